@@ -49,11 +49,15 @@ func (s *stream) noteTruncations() {
 // atEnd returns io.EOF, or an error if the log has lost the next records. next is the readable end.
 func (s *stream) atEnd(next int64) error {
 	v := s.view
-	if segments := v.views.Log.Segments(); s.last.seg == nil && len(segments) > 0 {
-		s.last = progress{seg: segments[len(segments)-1], offset: next, pos: -1}
+	if segments := v.views.Log.Segments(); len(segments) > 0 {
+		active := segments[len(segments)-1]
+		if s.last.seg == nil {
+			s.last = progress{seg: active, offset: next, pos: -1}
+		}
+		// If a broker has truncated its log, the next records have offsets that were read before. Only the
+		// segment shows that: during an append, the log's end offset is below records that can be read.
+		s.last.offset = min(s.last.offset, active.Next())
 	}
-	// If a broker has truncated its log, the next records have offsets that were read before.
-	s.last.offset = min(s.last.offset, next)
 	if !v.views.opts.SkipCorrupt && (v.selection == nil || next < v.selection.To) {
 		if err := v.views.Log.LostAt(next); err != nil {
 			return err
