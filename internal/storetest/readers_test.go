@@ -19,17 +19,29 @@ import (
 // openView is a view that is read while the log changes.
 type openView struct {
 	r    textReader
-	from int64 // the offset that it begins with
+	p    *logstore.Partition
 	pos  int64
 	last int64 // the offset of the record that was read last
 	rest string
 	size int64
 }
 
-// read reads some bytes, and returns the offsets of the records that end in them. A line consists
-// of the offset of its record, a key, and padding.
-func (v *openView) read(t *testing.T, size int) []int64 {
+// openRandomView opens all records of a log, or those from an offset on.
+func openRandomView(p *logstore.Partition, random *rand.Rand) *openView {
+	start := p.LogStartOffset()
+	from := start + random.Int64N(p.EndOffset()-start+1)
+	if random.IntN(2) == 0 {
+		from = 0
+	}
+	f := []format.Format{format.Values, format.TSV}[random.IntN(2)]
+	return &openView{r: openEither(random, p.Select(f, view.From(from))), p: p, last: max(from, start) - 1}
+}
+
+// read reads some bytes, and checks the records that end in them. It returns false at the end of the text. A line
+// consists of the offset of its record, a key, and padding.
+func (v *openView) read(t *testing.T, size int) bool {
 	t.Helper()
+	end := v.p.EndOffset()
 	b, err := v.r.Read(v.pos, size)
 	if err != nil {
 		t.Fatalf("read at %d: %v", v.pos, err)
@@ -38,7 +50,6 @@ func (v *openView) read(t *testing.T, size int) []int64 {
 	v.pos += int64(len(b.B))
 	lines := strings.SplitAfter(v.rest+string(b.B), "\n")
 	v.rest = lines[len(lines)-1]
-	var offsets []int64
 	for _, line := range lines[:len(lines)-1] {
 		if _, value, ok := strings.Cut(line, "\t"); ok { // in records.tsv
 			line = value
@@ -51,10 +62,54 @@ func (v *openView) read(t *testing.T, size int) []int64 {
 		if offset <= v.last {
 			t.Fatalf("offset %d comes after %d", offset, v.last)
 		}
+		v.checkSkipped(t, offset)
 		v.last = offset
-		offsets = append(offsets, offset)
 	}
-	return offsets
+	if len(b.B) == 0 {
+		v.checkSkipped(t, end)
+	}
+	return len(b.B) > 0
+}
+
+// checkSkipped checks that the log has no records between the one that was read last and an offset.
+func (v *openView) checkSkipped(t *testing.T, to int64) {
+	t.Helper()
+	if v.last+1 >= to {
+		return
+	}
+	o := v.p.Offsets(v.last + 1)
+	defer o.Close()
+	if o.Next() && o.Offset() < to || o.Err() != nil {
+		t.Fatalf("nothing came between the offsets %d and %d, but the log has %d, %v", v.last, to, o.Offset(), o.Err())
+	}
+}
+
+// checkSize checks that the view hasn't become shorter.
+func (v *openView) checkSize(t *testing.T) {
+	t.Helper()
+	size, err := v.r.Size()
+	if err != nil || size < v.size {
+		t.Fatalf("a view of %d bytes has %d now, %v", v.size, size, err)
+	}
+	v.size = size
+}
+
+// finish reads the view to its end, and closes it. The log must have the newest record of each key, unless that
+// was deleted.
+func (v *openView) finish(t *testing.T, newest map[int]int64) {
+	t.Helper()
+	defer v.r.Close()
+	for more := true; more; {
+		more = v.read(t, 2000)
+	}
+	for key, offset := range newest {
+		if _, err := v.p.Locate(offset); err != nil && offset >= v.p.LogStartOffset() {
+			t.Errorf("offset %d, the newest of key %d: %v", offset, key, err)
+		}
+	}
+	if v.rest != "" {
+		t.Errorf("%q is left at the end", v.rest)
+	}
 }
 
 func positionLine(offset int64, key int) string {
@@ -86,15 +141,10 @@ func readThroughEverything(t *testing.T, random *rand.Rand) {
 		case n < 50:
 			appendKeyed(t, p, random, newest)
 		case n < 53 && len(views) < 8:
-			from := p.LogStartOffset() + random.Int64N(p.EndOffset()-p.LogStartOffset()+1)
-			if random.IntN(2) == 0 {
-				from = 0 // the whole view
-			}
-			f := []format.Format{format.Values, format.TSV}[random.IntN(2)]
-			views = append(views, &openView{r: openEither(random, p.Select(f, view.From(from))), from: from, last: max(from, p.LogStartOffset()) - 1})
+			views = append(views, openRandomView(p, random))
 		case n < 54 && len(views) > 0:
 			i := random.IntN(len(views))
-			finishView(t, p, views[i], newest)
+			views[i].finish(t, newest)
 			views = append(views[:i], views[i+1:]...)
 		case n < 56:
 			if _, err := p.Compact(t.Context()); err != nil {
@@ -112,17 +162,12 @@ func readThroughEverything(t *testing.T, random *rand.Rand) {
 			v := views[random.IntN(len(views))]
 			v.read(t, 1+random.IntN(3000))
 			if random.IntN(2) == 0 {
-				continue
+				v.checkSize(t)
 			}
-			size, err := v.r.Size()
-			if err != nil || size < v.size {
-				t.Fatalf("a view of %d bytes has %d now, %v", v.size, size, err)
-			}
-			v.size = size
 		}
 	}
 	for _, v := range views {
-		finishView(t, p, v, newest)
+		v.finish(t, newest)
 	}
 }
 
@@ -159,44 +204,6 @@ func appendKeyed(t *testing.T, p *logstore.Partition, random *rand.Rand, newest 
 	}
 	if _, err := p.Append(records...); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// finishView reads a view to its end. It must have the newest record of each key, unless that was
-// deleted.
-func finishView(t *testing.T, p *logstore.Partition, v *openView, newest map[int]int64) {
-	t.Helper()
-	defer v.r.Close()
-	seen := map[int64]bool{}
-	before := v.last
-	for {
-		offsets := v.read(t, 2000)
-		for _, offset := range offsets {
-			seen[offset] = true
-		}
-		if len(offsets) == 0 && v.pos >= 0 {
-			b, err := v.r.Read(v.pos, 10)
-			if err != nil {
-				t.Fatal(err)
-			}
-			end := len(b.B) == 0
-			if !end {
-				v.pos += int64(len(b.B))
-				v.rest += string(b.B)
-			}
-			b.Release()
-			if end {
-				break
-			}
-		}
-	}
-	for key, offset := range newest {
-		if offset > before && offset >= p.LogStartOffset() && !seen[offset] {
-			t.Errorf("offset %d, the newest of key %d, did not come after %d", offset, key, before)
-		}
-	}
-	if v.rest != "" {
-		t.Errorf("%q is left at the end", v.rest)
 	}
 }
 

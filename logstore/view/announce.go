@@ -105,7 +105,8 @@ func (v *View) tryRemaining(ctx context.Context) (rest remaining, err error) {
 		segment.LoadTimestamps(v.segments, lookTime)
 	}
 	toRead := int64(0) // to find out whether segments are selected
-	for i := range v.pieces {
+	rest.known = v.endOf(v.gapless)
+	for i := v.gapless; i < len(v.pieces); i++ {
 		p := &v.pieces[i]
 		if p.final {
 			rest.known += p.size

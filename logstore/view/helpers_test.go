@@ -98,6 +98,14 @@ func (l *testLog) append(t testing.TB, values ...string) {
 	}
 }
 
+// refresh reads the changes of a broker.
+func (l *testLog) refresh(t testing.TB) {
+	t.Helper()
+	if err := l.Log.Refresh(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // readAll returns the text of a view. It checks the size of the view.
 func readAll(t testing.TB, v *View, size int) string {
 	t.Helper()

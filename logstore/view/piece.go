@@ -68,8 +68,8 @@ func (v *View) changeEnds(segments []*segment.Segment) bool {
 	if len(kept) == 0 || len(kept) > len(segments) || !slices.Equal(kept, segments[:len(kept)]) {
 		return false
 	}
-	if v.fixed {
-		v.maxEnd = max(v.maxEnd, v.end(), v.read.Load())
+	if removed > 0 {
+		v.gapless = 0
 	}
 	clear(v.pieces[:removed])
 	v.pieces, v.reached = v.pieces[removed:], max(v.reached-removed, 0)
@@ -82,10 +82,7 @@ func (v *View) changeEnds(segments []*segment.Segment) bool {
 // setSegments removes the pieces of other segments, and adds pieces for new ones. While a reader is
 // open, the other pieces keep their positions.
 func (v *View) setSegments(segments []*segment.Segment) {
-	if v.fixed {
-		v.maxEnd = max(v.maxEnd, v.end(), v.read.Load())
-	}
-	v.reached = 0
+	v.reached, v.gapless, v.unplaced = 0, 0, v.fixed
 	known := make(map[*segment.Segment]piece, len(v.pieces))
 	for _, p := range v.pieces {
 		known[p.seg] = p
@@ -141,7 +138,7 @@ func (v *View) updatePieces(ctx context.Context, start int64, g goal) (*measureT
 		}
 		return v.nextTask(ctx, i, most)
 	}
-	if v.fixed && v.reached-first > 1 {
+	if v.unplaced {
 		v.place()
 	}
 	return nil, nil
@@ -201,21 +198,21 @@ func (v *View) nextBase(i int) int64 {
 // firstToUpdate returns the first piece that may change, and its position. If no reader is open, the gaps
 // of the last readers are removed first.
 func (v *View) firstToUpdate() (i int, pos int64) {
+	for ; v.gapless < len(v.pieces) && v.pieces[v.gapless].final; v.gapless++ {
+		p, end := &v.pieces[v.gapless], v.endOf(v.gapless)
+		if v.fixed && p.pos != end {
+			break
+		}
+		p.pos = end
+	}
+	i = v.gapless
 	if v.fixed {
 		i = sort.Search(len(v.pieces), func(i int) bool { return !v.pieces[i].final })
 	} else {
 		v.maxEnd = 0
 		v.read.Store(0)
-		for i < len(v.pieces) && v.pieces[i].final {
-			v.pieces[i].pos = pos
-			pos = v.pieces[i].end()
-			i++
-		}
 	}
-	if i > 0 {
-		pos = v.pieces[i-1].end()
-	}
-	return i, pos
+	return i, v.endOf(i)
 }
 
 // updatePiece updates the size of a piece from its text. It hides the records below the log start offset,
@@ -296,6 +293,6 @@ func (v *View) place() {
 		}
 	}
 	rest := v.pieces[v.reached:]
-	v.reached = len(placed)
+	v.reached, v.unplaced = len(placed), false
 	v.pieces = append(placed, rest...)
 }

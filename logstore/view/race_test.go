@@ -39,20 +39,74 @@ func TestReadDuringAppend(t *testing.T) {
 	}
 }
 
+// TestCleanedWhileGrowing lets a log grow while a cleaned segment is measured, so that the view needs several
+// updates. The cleaned segment must still get a position, or readers would miss its records.
+func TestCleanedWhileGrowing(t *testing.T) {
+	d := memdisk.New()
+	writeFile(t, d, segmentPath(0), testbatch.Log(t, 0, 5, "a"))
+	writeFile(t, d, segmentPath(5), testbatch.Log(t, 5, 8, "a"))
+	l := newStore(d).open(t, "t", false, nil)
+	r := l.View(format.Values).Open()
+	defer r.Close()
+	checkSize(t, r, testbatch.Lines(0, 8, "a"))
+
+	cleanSegment(t, d, 0, testbatch.Log(t, 2, 5, "a"))
+	l.refresh(t)
+	if err := l.texts.get(l.Log.Segments()[0], format.Values).measure(t.Context(), measureStep, false); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, d, segmentPath(5), append(testbatch.Log(t, 5, 8, "a"), testbatch.Log(t, 8, 9, "a")...))
+	l.refresh(t)
+	checkSize(t, r, testbatch.Lines(0, 9, "a"))
+	if got, want := readFrom(t, r, 0, 1000), testbatch.Lines(2, 9, "a"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestUpdateDuringCleaning updates a view with a segment whose text index was just removed. The text that replaces it
+// must not get positions that a reader of the old segment will pass.
+func TestUpdateDuringCleaning(t *testing.T) {
+	d := memdisk.New()
+	writeFile(t, d, segmentPath(0), testbatch.Log(t, 0, 8, "a"))
+	l := newStore(d).open(t, "t", false, nil)
+	r := l.View(format.Values).Open()
+	defer r.Close()
+	checkSize(t, r, testbatch.Lines(0, 8, "a"))
+	first, err := r.Read(0, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	l.texts.Retired(l.Log.Segments()[0])
+	if _, err := r.view.locate(t.Context(), 0, progress{}); err != nil { // as another reader does
+		t.Fatal(err)
+	}
+	writeFile(t, d, segmentPath(8), testbatch.Log(t, 8, 20, "a"))
+	l.refresh(t)
+	cleanSegment(t, d, 0, testbatch.Log(t, 7, 8, "a"))
+	l.refresh(t)
+	if _, err := r.Size(); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := string(first.B)+readFrom(t, r, 1, 1000), testbatch.Lines(0, 20, "a"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// checkSize checks that a view is as long as a text.
+func checkSize(t *testing.T, r *Reader, text string) {
+	t.Helper()
+	if n, err := r.Size(); err != nil || n != int64(len(text)) {
+		t.Fatalf("the view has a size of %d, %v, want %d", n, err, len(text))
+	}
+}
+
 // cleanSegment replaces a segment by another file, as a broker's cleaner does.
 func cleanSegment(t *testing.T, d *memdisk.Disk, base int64, content []byte) {
 	t.Helper()
 	cleaned := segmentPath(base) + layout.SuffixCleaned
 	writeFile(t, d, cleaned, content)
 	if err := d.Rename(cleaned, segmentPath(base)); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// refresh reads the changes of a broker.
-func (l *testLog) refresh(t testing.TB) {
-	t.Helper()
-	if err := l.Log.Refresh(); err != nil {
 		t.Fatal(err)
 	}
 }

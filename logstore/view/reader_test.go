@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/clean"
@@ -175,23 +176,35 @@ func BenchmarkValuesOfSegments(b *testing.B) {
 	}
 }
 
-// BenchmarkSizeAfterRoll appends a record that rolls the log, and looks at the size of the text. The time
-// should not depend on the number of segments.
+// BenchmarkSizeAfterRoll appends a record that rolls the log, and looks at the size of the text, as stat does.
+// The time of the look should not depend on the number of segments.
 func BenchmarkSizeAfterRoll(b *testing.B) {
 	for _, segments := range []int{100, 10_000} {
-		b.Run(fmt.Sprintf("segments=%d", segments), func(b *testing.B) {
-			l := newLog(b, map[string]string{"segment.bytes": "120"})
-			v := l.View(format.Values)
-			for i := range segments {
-				l.append(b, fmt.Sprint("a record in its own segment ", i))
-			}
-			for b.Loop() {
-				l.append(b, "a record in its own segment")
-				if _, err := v.Size(); err != nil {
-					b.Fatal(err)
+		for readers := range 2 {
+			b.Run(fmt.Sprintf("segments=%d/readers=%d", segments, readers), func(b *testing.B) {
+				l := newLog(b, map[string]string{"segment.bytes": "120"})
+				v := l.View(format.Values)
+				for range readers {
+					defer v.Open().Close()
 				}
-			}
-		})
+				rollAndLook := func() time.Duration {
+					l.append(b, "a record in its own segment")
+					start := time.Now()
+					if _, err := v.Announce(b.Context()); err != nil {
+						b.Fatal(err)
+					}
+					return time.Since(start)
+				}
+				for range segments {
+					rollAndLook()
+				}
+				var took time.Duration
+				for b.Loop() {
+					took += rollAndLook()
+				}
+				b.ReportMetric(float64(took)/float64(b.N), "ns/look")
+			})
+		}
 	}
 }
 
@@ -236,17 +249,13 @@ func TestSegmentRemovedByBroker(t *testing.T) {
 	if err := d.Remove(segmentPath(2)); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Log.Refresh(); err != nil {
-		t.Fatal(err)
-	}
+	l.refresh(t)
 	if next, err := readUntil(r, pos, 1000); err != nil || next != pos {
 		t.Errorf("after the removal: read %d bytes, %v", next-pos, err)
 	}
 	added, want := testbatch.Log(t, 2, 5, "new"), testbatch.Lines(2, 5, "new")
 	writeFile(t, d, segmentPath(0), append(first, added...))
-	if err := l.Log.Refresh(); err != nil {
-		t.Fatal(err)
-	}
+	l.refresh(t)
 	if b, err := r.Read(pos, 1000); err != nil || string(b.B) != want {
 		t.Errorf("got %q, %v, want %q", b.B, err, want)
 	}

@@ -49,7 +49,7 @@ func (v *View) updateCachedSize() {
 	if v.cacheKey == nil {
 		return
 	}
-	size := viewSize + int64(len(v.pieces))*pieceSize + v.end()/selectionInterval*entrySize
+	size := viewSize + int64(len(v.pieces))*pieceSize + v.endOf(v.reached)/selectionInterval*entrySize
 	if size > v.cachedSize+v.cachedSize/4 {
 		v.cachedSize = size
 		v.views.opts.selections.Add(*v.cacheKey, v, size)

@@ -33,6 +33,10 @@ type View struct {
 	// reached is the number of pieces that have a position. The others weren't needed yet, and of the
 	// last one only a part may be measured.
 	reached int
+	// gapless is the number of pieces at the start that are final and have no gap before them. Updates skip them.
+	gapless int
+	// unplaced is set while new pieces before old ones may have no position. Measuring them can take several updates.
+	unplaced bool
 	// segments and start are the log's segments and start offset at the last update.
 	segments []*segment.Segment
 	start    int64
@@ -56,13 +60,13 @@ func (v *View) SizeContext(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	defer v.mu.Unlock()
-	return v.end(), nil
+	return v.endOf(v.reached), nil
 }
 
-// end returns the position after the last piece that was reached. The caller must hold mu.
-func (v *View) end() int64 {
-	if v.reached > 0 {
-		return v.pieces[v.reached-1].end()
+// endOf returns the position after the first n pieces. The caller must hold mu.
+func (v *View) endOf(n int) int64 {
+	if n > 0 {
+		return v.pieces[n-1].end()
 	}
 	return 0
 }
@@ -141,6 +145,9 @@ func (v *View) Log() *partition.Log { return v.views.Log }
 func (v *View) updateSegments() error {
 	if err := v.views.Log.CheckOpen(); err != nil {
 		return err
+	}
+	if v.fixed { // even if the segments are the same, because one may be retired, and lose its text, during the update
+		v.maxEnd = max(v.maxEnd, v.endOf(v.reached), v.read.Load())
 	}
 	segments := v.views.Log.Segments()
 	if v.selection != nil {
