@@ -35,28 +35,10 @@ type progress struct {
 // deleted or replaced, the text continues at the next offset. locate returns an error if there is damage
 // before that text.
 func (v *View) locate(ctx context.Context, pos int64, last progress) (l location, err error) {
-	g := v.newGoal(pos)
-	if err := v.lockUpdated(ctx, g); err != nil {
+	if pos, err = v.lockAt(ctx, pos, last); err != nil {
 		return location{}, err
 	}
-	moved := last.seg != nil && !v.has(last.seg)
-	if moved {
-		v.mu.Unlock()
-		g.offset = last.offset
-		if err := v.lockUpdated(ctx, g); err != nil {
-			return location{}, err
-		}
-	}
 	defer v.mu.Unlock()
-	if moved {
-		next, err := v.positionOf(ctx, last.offset)
-		if err != nil {
-			return location{}, err
-		}
-		if last.unmeasured || next > pos {
-			pos = next
-		}
-	}
 	l.piece, l.start = v.pieceAt(pos)
 	if !v.views.opts.SkipCorrupt {
 		end := l.start
@@ -74,6 +56,35 @@ func (v *View) locate(ctx context.Context, pos int64, last progress) (l location
 		}
 	}
 	return l, err
+}
+
+// lockAt is like lockUpdated, but updates the pieces up to the position where a stream goes on, and returns it.
+// That is pos, unless the segment that the stream has read is gone.
+func (v *View) lockAt(ctx context.Context, pos int64, last progress) (int64, error) {
+	for g := v.newGoal(pos); ; v.mu.Unlock() {
+		if err := v.lockUpdated(ctx, g); err != nil {
+			return 0, err
+		}
+		if last.seg == nil || v.has(last.seg) {
+			return pos, nil
+		}
+		if g.offset != last.offset {
+			g.offset = last.offset
+			continue
+		}
+		next, err := v.positionOf(ctx, last.offset)
+		if err != nil {
+			v.mu.Unlock()
+			return 0, err
+		}
+		if !last.unmeasured {
+			next = max(next, pos)
+		}
+		if next <= g.to {
+			return next, nil
+		}
+		g.to = next // it may be the end of a piece, and the next one must have a position
+	}
 }
 
 // pieceAt returns the piece at a position, or the next one after it, and the first position in it

@@ -54,9 +54,12 @@ func (s *stream) atEnd(next int64) error {
 		if s.last.seg == nil {
 			s.last = progress{seg: active, offset: next, pos: -1}
 		}
-		// If a broker has truncated its log, the next records have offsets that were read before. Only the
-		// segment shows that: during an append, the log's end offset is below records that can be read.
-		s.last.offset = min(s.last.offset, active.Next())
+		end := next
+		if !v.views.Log.ReadsCommitted() {
+			end = active.Next() // during an append, records can be read before the log's end offset has moved
+		}
+		// If a broker has truncated its log, the next records have offsets that were read before.
+		s.last.offset = min(s.last.offset, end)
 	}
 	if !v.views.opts.SkipCorrupt && (v.selection == nil || next < v.selection.To) {
 		if err := v.views.Log.LostAt(next); err != nil {

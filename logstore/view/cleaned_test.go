@@ -10,7 +10,8 @@ import (
 	"klogfs/logstore/segment"
 )
 
-// The tests of this file stop a change of a log halfway, where a concurrent reader may see it.
+// The tests of this file have an open reader while a segment is cleaned. Some stop a change halfway, where a
+// concurrent reader may see it.
 
 // TestReadDuringAppend reads a batch that its segment has published, while the log still has the old end offset.
 // That is not a truncation: the reader must not get the batch again after the segment was cleaned.
@@ -52,9 +53,7 @@ func TestCleanedWhileGrowing(t *testing.T) {
 
 	cleanSegment(t, d, 0, testbatch.Log(t, 2, 5, "a"))
 	l.refresh(t)
-	if err := l.texts.get(l.Log.Segments()[0], format.Values).measure(t.Context(), measureStep, false); err != nil {
-		t.Fatal(err)
-	}
+	l.measureFirst(t)
 	writeFile(t, d, segmentPath(5), append(testbatch.Log(t, 5, 8, "a"), testbatch.Log(t, 8, 9, "a")...))
 	l.refresh(t)
 	checkSize(t, r, testbatch.Lines(0, 9, "a"))
@@ -90,6 +89,35 @@ func TestUpdateDuringCleaning(t *testing.T) {
 	}
 	if got, want := string(first.B)+readFrom(t, r, 1, 1000), testbatch.Lines(0, 20, "a"); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestCleanedAtItsEnd has a reader at the end of a segment, which is then rolled and cleaned. The text must not end
+// after the cleaned segment.
+func TestCleanedAtItsEnd(t *testing.T) {
+	d := memdisk.New()
+	writeFile(t, d, segmentPath(0), testbatch.Log(t, 0, 5, "a"))
+	l := newStore(d).open(t, "t", false, nil)
+	r := l.View(format.Values).Open()
+	defer r.Close()
+	read := readFrom(t, r, 0, 1000)
+
+	writeFile(t, d, segmentPath(0), append(testbatch.Log(t, 0, 5, "a"), testbatch.Log(t, 5, 8, "a")...))
+	writeFile(t, d, segmentPath(8), testbatch.Log(t, 8, 10, "a"))
+	l.refresh(t)
+	cleanSegment(t, d, 0, testbatch.Log(t, 3, 5, "a"))
+	l.refresh(t)
+	l.measureFirst(t)
+	if got, want := readFrom(t, r, int64(len(read)), 1000), testbatch.Lines(8, 10, "a"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// measureFirst measures the values of the first segment, as another view of the log does.
+func (l *testLog) measureFirst(t *testing.T) {
+	t.Helper()
+	if err := l.texts.get(l.Log.Segments()[0], format.Values).measure(t.Context(), measureStep, false); err != nil {
+		t.Fatal(err)
 	}
 }
 
