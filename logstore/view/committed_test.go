@@ -2,6 +2,10 @@ package view
 
 import (
 	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,6 +58,41 @@ func TestTransactionInSeveralSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	read("one\ntwo\nthree\n")
+}
+
+// TestTransactionsEndWhileRead has readers that update a view all the time, while transactions of several segments
+// end. No segment may get its position before the text of the previous one is complete.
+func TestTransactionsEndWhileRead(t *testing.T) {
+	const records, each = 400, 10
+	l := newCommittedLog(t, map[string]string{"segment.bytes": "250"})
+	var done atomic.Bool
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer done.Store(true)
+	for _, from := range []int64{0, 0, 1, 1} {
+		readers.Go(func() {
+			r := l.Select(format.Values, From(from)).Open()
+			defer r.Close()
+			got := ""
+			for last := false; !last; runtime.Gosched() {
+				last = done.Load()
+				got += readFrom(t, r, int64(len(got)), 100)
+			}
+			if want := testbatch.Lines(from, records, "v"); got != want {
+				t.Errorf("got %d bytes, want %d: %q", len(got), len(want), got)
+			}
+		})
+	}
+	for i := range int32(records) {
+		_, err := l.producer.AppendBatch(inTxn(t, 1, i, fmt.Sprint("v", i)))
+		if err == nil && (i+1)%each == 0 {
+			_, err = l.producer.AppendBatch(testbatch.Marker(t, 0, 1, batch.ControlCommit))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		runtime.Gosched()
+	}
 }
 
 // TestCommittedWhileWriting checks what readers of committed records get while transactions are

@@ -115,17 +115,20 @@ func (v *View) updatePieces(ctx context.Context, start int64, g goal) (*measureT
 		if todo, err := v.measureHidden(ctx, p, start); err != nil || todo != nil {
 			return todo, err
 		}
-		empty := p.size == 0
 		if err := v.updatePiece(ctx, p, start); err != nil {
 			return nil, err
 		}
-		v.setPosition(p, end, i >= known, empty)
+		v.setPosition(p, end, i >= known)
 		if p.pos >= 0 {
 			end = p.end()
 		}
 		v.reached = max(v.reached, i+1)
-		if p.whole {
+		if p.final {
 			continue
+		}
+		if p.whole {
+			v.endAfter(i)
+			break
 		}
 		// If text after this piece has positions, the piece must be measured to its end.
 		last := i >= known-1
@@ -164,17 +167,21 @@ func (v *View) measureHidden(ctx context.Context, p *piece, start int64) (*measu
 }
 
 // setPosition sets the position of a piece. end is that of the text before it. isNew is set if the piece had
-// no position, and wasEmpty if it had no text.
-func (v *View) setPosition(p *piece, end int64, isNew, wasEmpty bool) {
+// no position.
+func (v *View) setPosition(p *piece, end int64, isNew bool) {
 	switch {
 	case !v.fixed:
 		p.pos = end
 	case isNew:
 		p.pos = max(end, v.maxEnd, v.read.Load())
-	case wasEmpty && p.pos >= 0:
-		// No reader has text of it yet, so it can make room for the pieces before it. At the end of a
-		// transaction, several pieces grow.
-		p.pos = max(p.pos, end)
+	}
+}
+
+// endAfter lets the text end with a piece that can still grow. If it has an open transaction, other pieces may
+// follow. They must not have positions before it is complete, even if the transaction has just ended.
+func (v *View) endAfter(i int) {
+	for ; v.reached > i+1; v.reached-- { // a truncation has opened the transaction again
+		v.pieces[v.reached-1].pos = -1
 	}
 }
 
