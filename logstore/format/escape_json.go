@@ -37,24 +37,34 @@ func appendEscaped(dst, s []byte) []byte {
 	n := len(dst)
 	dst = slices.Grow(dst, maxJSONChar*len(s)+8) // each write has eight bytes, even if fewer are needed
 	dst = dst[:cap(dst)]
-	for ; len(s) >= 8; s = s[8:] {
-		w := word(s)
+	for len(s) > 0 {
+		written, read := escapeWords(dst[n:], s)
+		next := min(read+8, len(s)) // after a word with a control character, or the last bytes
+		n = putEscaped(dst, n+written, s[read:next])
+		s = s[next:]
+	}
+	return dst[:n]
+}
+
+// escapeWordsGeneric escapes the complete words of s, up to the first one with a control character. It returns how
+// many bytes it has written and read. dst must have room for twice as many bytes as s has, and eight more.
+func escapeWordsGeneric(dst, s []byte) (written, read int) {
+	for ; read+8 <= len(s); read, written = read+8, written+8 {
+		w := word(s[read:])
 		if controls(w)&highs != 0 {
-			n = putEscaped(dst, n, s[:8])
-			continue
+			break
 		}
-		binary.LittleEndian.PutUint64(dst[n:], w)
+		binary.LittleEndian.PutUint64(dst[written:], w)
 		for found := quotes(w); found != 0; found &= found - 1 {
 			// Insert a backslash, and write the bytes after it again.
 			before := bits.TrailingZeros64(found) &^ 7
-			at := n + before/8
+			at := written + before/8
 			dst[at] = '\\'
 			binary.LittleEndian.PutUint64(dst[at+1:], w>>before)
-			n++
+			written++
 		}
-		n += 8
 	}
-	return dst[:putEscaped(dst, n, s)]
+	return written, read
 }
 
 // putEscaped writes a part of a JSON string to dst[n:], and returns the position after it.
