@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -135,6 +136,7 @@ func mountAction(c *cli.Context) error {
 	signals := handleSignals(log, out)
 	defer signals.stop()
 	limitMemory(storeOpts.DecodeBudget)
+	addProcessors()
 	storeOpts.Background = true
 	if err := checkParents(dirs); err != nil {
 		return err
@@ -201,6 +203,16 @@ func limitMemory(decode int64) {
 	const others = 192 << 20
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(decode + others)
+	}
+}
+
+// addProcessors lets a small machine run more goroutines at once than it has cores. A goroutine that waits for a
+// FUSE request keeps its processor for a while, and a core would idle although there are batches to decode. The
+// variable GOMAXPROCS and the CPU limit of a container override this.
+func addProcessors() {
+	const least = 4
+	if n := runtime.GOMAXPROCS(0); os.Getenv("GOMAXPROCS") == "" && n == runtime.NumCPU() && n > 1 && n < least {
+		runtime.GOMAXPROCS(least)
 	}
 }
 
