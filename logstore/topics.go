@@ -100,6 +100,9 @@ func (s *Store) CreateTopic(name string, partitions int32, settings map[string]s
 // createTopic is like CreateTopic, but the caller must hold changing and must have checked the
 // arguments.
 func (s *Store) createTopic(name string, partitions int32, settings map[string]string) error {
+	if name == layout.MetadataTopic {
+		return fmt.Errorf("%s: %w: Kafka reserves it for the cluster's metadata log: choose another name", name, layout.ErrInvalidTopic)
+	}
 	if other := s.catalog.colliding(name); other != "" {
 		return fmt.Errorf("%s: %w: it differs from the topic %s only in '.' and '_', which Kafka doesn't allow: choose another name",
 			name, layout.ErrInvalidTopic, other)

@@ -60,6 +60,7 @@ func TestTopicErrors(t *testing.T) {
 		{"exists", s.CreateTopic("t", 1, nil), logstore.ErrTopicExists},
 		{"bad name", s.CreateTopic("a/b", 1, nil), layout.ErrInvalidTopic},
 		{"empty name", s.CreateTopic("", 1, nil), layout.ErrInvalidTopic},
+		{"reserved name", s.CreateTopic(layout.MetadataTopic, 1, nil), layout.ErrInvalidTopic},
 		{"long name", s.CreateTopic(strings.Repeat("x", 250), 1, nil), layout.ErrNameTooLong},
 		{"bad config", s.CreateTopic("u", 1, map[string]string{"x": "y"}), config.ErrInvalidConfig},
 		{"partition exists", s.AddPartition(layout.TopicPartition{Topic: "t", Partition: 0}), logstore.ErrTopicExists},

@@ -9,30 +9,39 @@ import (
 
 // flagsFirst moves a command's flags in front of its arguments, because the cli
 // library accepts flags only there. Words after -- are never flags.
-func flagsFirst(commands []*cli.Command, args []string) []string {
+//
+// It returns an error if a flag for one value is repeated. The library would ignore all values but the last.
+func flagsFirst(commands []*cli.Command, args []string) ([]string, error) {
 	command, n := findCommand(commands, args)
 	if command == nil || len(command.Subcommands) > 0 {
-		return args
+		return args, nil
 	}
 	words := args[n:]
 	flags, arguments := args[:n:n], []string{"--"}
+	given := map[cli.Flag]bool{}
 	for i := 0; i < len(words); i++ {
 		word := words[i]
+		name, _, hasValue := strings.Cut(word, "=")
+		flag := valueFlag(command, name)
+		if _, repeatable := flag.(*cli.StringSliceFlag); flag != nil && !repeatable && given[flag] {
+			return nil, usage("%s is given more than once, but takes only one value", name)
+		}
+		given[flag] = true
 		switch {
 		case word == "--":
-			return slices.Concat(flags, arguments, words[i+1:])
+			return slices.Concat(flags, arguments, words[i+1:]), nil
 		case !strings.HasPrefix(word, "-") || word == "-":
 			arguments = append(arguments, word)
-		case !takesNext(command, word):
+		case flag == nil || hasValue:
 			flags = append(flags, word)
 		case i+1 == len(words):
-			return append(args[:n:n], word) // the library reports the missing value
+			return append(args[:n:n], word), nil // the library reports the missing value
 		default:
 			i++
 			flags = append(flags, word, words[i])
 		}
 	}
-	return slices.Concat(flags, arguments)
+	return slices.Concat(flags, arguments), nil
 }
 
 // findCommand returns the command that args name, nil if there is none, and how many
@@ -48,11 +57,14 @@ func findCommand(commands []*cli.Command, args []string) (command *cli.Command, 
 	return command, words
 }
 
-// takesNext reports whether the word after the flag is its value.
-func takesNext(command *cli.Command, flag string) bool {
-	name := strings.TrimPrefix(strings.TrimPrefix(flag, "-"), "-")
-	return slices.ContainsFunc(command.Flags, func(f cli.Flag) bool {
+// valueFlag returns the flag that a word names, if it takes a value. Otherwise it returns nil.
+func valueFlag(command *cli.Command, word string) cli.Flag {
+	name, isFlag := strings.CutPrefix(word, "-")
+	for _, f := range command.Flags {
 		documented, ok := f.(cli.DocGenerationFlag)
-		return ok && documented.TakesValue() && slices.Contains(f.Names(), name)
-	})
+		if isFlag && ok && documented.TakesValue() && slices.Contains(f.Names(), strings.TrimPrefix(name, "-")) {
+			return f
+		}
+	}
+	return nil
 }

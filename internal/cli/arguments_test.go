@@ -20,11 +20,22 @@ func TestFlagsFirst(t *testing.T) {
 		"klogfs follow mnt/t-0 --from":         "klogfs follow --from",
 		"klogfs mount a -o ro b --daemon":      "klogfs mount -o ro --daemon -- a b",
 		"klogfs check a --quiet b -- --json c": "klogfs check --quiet -- a b --json c",
+		"klogfs mount -o ro uid uid -o=nodev":  "klogfs mount -o ro -o=nodev -- uid uid",
 		"klogfs check - --frob a":              "klogfs check --frob -- - a",
 		"klogfs topic create --topic t --help": "klogfs topic create --topic t --help --",
 	} {
-		if got := flagsFirst(commands, strings.Fields(line)); !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("%s: got %s, want %s", line, got, want)
+		if got, err := flagsFirst(commands, strings.Fields(line)); err != nil || !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%s: got %s, %v, want %s", line, got, err, want)
+		}
+	}
+}
+
+func TestRepeatedFlag(t *testing.T) {
+	const want = "klogfs: --topic is given more than once, but takes only one value (see klogfs topic delete --help)\n"
+	for _, flags := range []string{"--topic a --topic b", "-topic=a --if-exists --topic=b"} {
+		var out strings.Builder
+		if code := Run(strings.Fields("klogfs topic delete "+flags), &out, &out); code != exitUsage || out.String() != want {
+			t.Errorf("%s: exit code %d, %q", flags, code, out.String())
 		}
 	}
 }

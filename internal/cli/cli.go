@@ -58,10 +58,13 @@ Exit codes: 0 success, 1 failure, 2 wrong command line, 3 damaged data found.`,
 		OnUsageError:    usageError,
 		ExitErrHandler:  func(*cli.Context, error) {},
 	}
-	err := app.Run(flagsFirst(app.Commands, args))
+	ordered, err := flagsFirst(app.Commands, args)
+	if err == nil {
+		err = app.Run(ordered)
+	}
 	name := app.Name
-	if command, _ := findCommand(app.Commands, args); command != nil {
-		name = command.HelpName
+	if command, words := findCommand(app.Commands, args); command != nil {
+		name += " " + strings.Join(args[1:words], " ")
 	}
 	return exitCode(err, name, stderr)
 }
