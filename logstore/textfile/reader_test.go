@@ -170,7 +170,7 @@ func TestBackwards(t *testing.T) {
 // TestAcrossMiddle reads a text from the start that has grown beyond the middle of the announced size. A
 // program may read a position twice.
 func TestAcrossMiddle(t *testing.T) {
-	const before, after = 1000, 300_000
+	const before, after = 100, 300_000 // the announced size must be small even if no sample is taken in time
 	b, p := newBroker(t, testbatch.Log(t, 0, before, "line "))
 	r := textfile.Open(p.View(format.Values))
 	defer r.Close()
