@@ -2,9 +2,11 @@ package storetest
 
 import (
 	"encoding/hex"
+	"errors"
 	"math/rand/v2"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 	"weak"
@@ -84,22 +86,27 @@ func readEveryWay(t *testing.T, p *logstore.Partition) {
 }
 
 // TestReaderLosesItsMemory checks that a reader whose memory the cleaner takes, within a large record
-// that the cleaner then removes, gets no record twice.
+// that the cleaner then removes, gets no record twice, and no other record as the rest of the line.
 func TestReaderLosesItsMemory(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New(), DecodeBudget: 8 << 20, ByHand: true})
 	p := teststore.NewTopic(t, s, "t", teststore.Compacted("segment.bytes", "20000000", "max.message.bytes", "16777216", "compression.type", "zstd"))
 	random := rand.New(rand.NewPCG(1, 1))
-	first := string(hexValue(random, 1_500_000))
+	first, large := string(hexValue(random, 1_500_000)), string(hexValue(random, 5_000_000))
 	teststore.Put(t, p, "first", first)
-	teststore.Put(t, p, "large", string(hexValue(random, 5_000_000)))
+	teststore.Put(t, p, "large", large)
 	teststore.Roll(t, p)
 	teststore.Put(t, p, "large", "new")
 	teststore.Roll(t, p)
 	r := p.View(format.Values).Open()
 	defer r.Close()
+	want := first + "\n" + large + "\nnew\n"
 	var text strings.Builder
 	for compacted := false; ; {
 		b, err := r.Read(int64(text.Len()), 1<<20)
+		if compacted && errors.Is(err, syscall.ESTALE) {
+			want = want[:min(text.Len(), len(first)+len(large)+1)]
+			break
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,8 +122,8 @@ func TestReaderLosesItsMemory(t *testing.T) {
 			}
 		}
 	}
-	if n := strings.Count(text.String(), first); n != 1 || !strings.HasSuffix(text.String(), "new\n") {
-		t.Errorf("the first record was read %d times, and the text ends with %q", n, text.String()[text.Len()-10:])
+	if text.String() != want {
+		t.Errorf("got %d bytes that end with %q, want %d", text.Len(), text.String()[text.Len()-10:], len(want))
 	}
 }
 

@@ -1,13 +1,19 @@
 package view
 
 import (
+	"errors"
+	"fmt"
+	"syscall"
 	"testing"
 
+	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
 )
 
 // The tests of this file have an open reader while a segment is cleaned. Some stop a change halfway, where a
@@ -110,6 +116,73 @@ func TestCleanedAtItsEnd(t *testing.T) {
 	l.measureFirst(t)
 	if got, want := readFrom(t, r, int64(len(read)), 1000), testbatch.Lines(8, 10, "a"); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestCleanedAfterTransaction has a reader that waits for the end of a transaction, whose first segment is then
+// cleaned. The next segment must not have a position yet, or the cleaned one would not fit before it.
+func TestCleanedAfterTransaction(t *testing.T) {
+	d := memdisk.New()
+	first, second := testbatch.Txn(t, 0, 1, 2), testbatch.Log(t, 2, 3, "v")
+	writeFile(t, d, segmentPath(0), first)
+	writeFile(t, d, segmentPath(2), second)
+	s := newStore(d)
+	s.env.Isolation = txn.ReadCommitted
+	l := s.open(t, "t", false, nil)
+	r := l.View(format.Values).Open()
+	defer r.Close()
+	checkSize(t, r, "")
+
+	writeFile(t, d, segmentPath(2), append(second, testbatch.Marker(t, 3, 1, batch.ControlCommit)...))
+	cleanSegment(t, d, 0, first)
+	l.refresh(t)
+	if got, want := readFrom(t, r, 0, 1000), testbatch.Lines(0, 3, "v"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestCleanedWithinLargeBatch has a reader that pauses in a large batch, and leaves its memory to others. Then the
+// text moves. The reader must get the rest of its line, or an error if a large record was removed.
+func TestCleanedWithinLargeBatch(t *testing.T) {
+	const large = 2 << 20
+	for _, c := range []struct {
+		line, pause int
+		removed     bool
+	}{{1024, 1500, false}, {large, 1500, false}, {large, large - 1, false}, {large, large + 1500, false}, {large, 1500, true}} {
+		var text []byte
+		big := testbatch.At(t, 0, batch.BuilderOptions{Codec: batch.CodecZstd}, func(b *batch.Builder) {
+			for i := range 2 * large / c.line {
+				line := append(fmt.Appendf(make([]byte, c.line-5), "%04d", i), '\n')
+				b.AppendValue(1000, line[:c.line-1])
+				text = append(text, line...)
+			}
+		})
+		next, d := int64(2*large/c.line), memdisk.New()
+		writeFile(t, d, segmentPath(0), append(big, testbatch.Log(t, next, next+1, "a")...))
+		writeFile(t, d, segmentPath(next+1), nil)
+		l := newStore(d).open(t, "t", false, nil)
+		r := l.View(format.Values).Open()
+		t.Cleanup(r.Close)
+		checkSize(t, r, string(text)+testbatch.Lines(next, next+1, "a"))
+		if _, err := r.Read(0, c.pause); err != nil {
+			t.Fatal(err)
+		}
+		fixture.Eventually(t, func() bool {
+			r.ifIdle(r.stream.freeMemory)
+			return !r.stream.large.started()
+		})
+		if c.removed {
+			big = testbatch.Log(t, next, next+1, "a")
+		}
+		cleanSegment(t, d, 0, big)
+		l.refresh(t)
+		if c.removed {
+			if _, err := readUntil(r, int64(c.pause), 1000); !errors.Is(err, syscall.ESTALE) {
+				t.Errorf("%+v: got %v", c, err)
+			}
+		} else if got, want := readFrom(t, r, int64(c.pause), 1<<20), string(text[c.pause:]); got != want {
+			t.Errorf("%+v: got %d bytes, want %d", c, len(got), len(want))
+		}
 	}
 }
 

@@ -49,14 +49,10 @@ func TestTransactionInSeveralSegments(t *testing.T) {
 		}
 	}
 	for i, value := range []string{"one", "two", "three"} {
-		if _, err := l.producer.AppendBatch(inTxn(t, 1, int32(i), value)); err != nil {
-			t.Fatal(err)
-		}
+		l.appendBatch(t, inTxn(t, 1, int32(i), value))
 	}
 	read("")
-	if _, err := l.producer.AppendBatch(testbatch.Marker(t, 0, 1, batch.ControlCommit)); err != nil {
-		t.Fatal(err)
-	}
+	l.appendBatch(t, testbatch.Marker(t, 0, 1, batch.ControlCommit))
 	read("one\ntwo\nthree\n")
 }
 
@@ -84,12 +80,9 @@ func TestTransactionsEndWhileRead(t *testing.T) {
 		})
 	}
 	for i := range int32(records) {
-		_, err := l.producer.AppendBatch(inTxn(t, 1, i, fmt.Sprint("v", i)))
-		if err == nil && (i+1)%each == 0 {
-			_, err = l.producer.AppendBatch(testbatch.Marker(t, 0, 1, batch.ControlCommit))
-		}
-		if err != nil {
-			t.Fatal(err)
+		l.appendBatch(t, inTxn(t, 1, i, fmt.Sprint("v", i)))
+		if (i+1)%each == 0 {
+			l.appendBatch(t, testbatch.Marker(t, 0, 1, batch.ControlCommit))
 		}
 		runtime.Gosched()
 	}
@@ -149,9 +142,7 @@ func TestDeleteRecordsInTransaction(t *testing.T) {
 		p := newCommittedLog(t, nil)
 		add := func(raw []byte) {
 			t.Helper()
-			if _, err := p.producer.AppendBatch(raw); err != nil {
-				t.Fatal(err)
-			}
+			p.appendBatch(t, raw)
 		}
 		v := p.View(format.Values)
 		sizes := func(want int64) {
@@ -203,9 +194,7 @@ func TestTransactionAfterTruncation(t *testing.T) {
 	} {
 		log = append(log, step.raw...)
 		writeFile(t, d, segmentPath(0), log)
-		if err := l.Log.Refresh(); err != nil {
-			t.Fatal(err)
-		}
+		l.refresh(t)
 		if b, err := r.Read(pos, 1000); err != nil || string(b.B) != step.want {
 			t.Errorf("got %q, %v, want %q", b.B, err, step.want)
 		}
@@ -224,14 +213,10 @@ func TestTruncatedMarker(t *testing.T) {
 	}
 	end := func(kind batch.ControlType) {
 		t.Helper()
-		if _, err := l.producer.AppendBatch(testbatch.Marker(t, 0, 1, kind)); err != nil {
-			t.Fatal(err)
-		}
+		l.appendBatch(t, testbatch.Marker(t, 0, 1, kind))
 	}
 	l.append(t, "before")
-	if _, err := l.producer.AppendBatch(inTxn(t, 1, 0, "in it")); err != nil {
-		t.Fatal(err)
-	}
+	l.appendBatch(t, inTxn(t, 1, 0, "in it"))
 	l.append(t, "after")
 	end(batch.ControlCommit)
 	check("before\nin it\nafter\n")

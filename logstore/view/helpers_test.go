@@ -98,6 +98,14 @@ func (l *testLog) append(t testing.TB, values ...string) {
 	}
 }
 
+// appendBatch appends a batch as a producer sends it.
+func (l *testLog) appendBatch(t testing.TB, raw []byte) {
+	t.Helper()
+	if _, err := l.producer.AppendBatch(raw); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // refresh reads the changes of a broker.
 func (l *testLog) refresh(t testing.TB) {
 	t.Helper()

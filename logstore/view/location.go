@@ -2,8 +2,10 @@ package view
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sort"
+	"syscall"
 
 	"klogfs/index"
 	"klogfs/logstore/segment"
@@ -29,6 +31,13 @@ type progress struct {
 	// unmeasured is set if the stream has read the segment while its length wasn't known. Then other text may
 	// have got positions that the stream has passed.
 	unmeasured bool
+	// partial is how many bytes of the record at offset were read. It is 0, except within a large record.
+	partial int64
+}
+
+// recordGone returns the error for a line that can't be completed.
+func (p *progress) recordGone() error {
+	return fmt.Errorf("%s: record %d was removed while it was read: %w", p.seg.Env.TopicPartition, p.offset, syscall.ESTALE)
 }
 
 // locate returns where to read the text at a position. If the segment that the stream has read was
@@ -39,6 +48,9 @@ func (v *View) locate(ctx context.Context, pos int64, last progress) (l location
 		return location{}, err
 	}
 	defer v.mu.Unlock()
+	if last.partial > 0 && last.offset < v.views.Log.LogStartOffset() {
+		return location{}, last.recordGone()
+	}
 	l.piece, l.start = v.pieceAt(pos)
 	if !v.views.opts.SkipCorrupt {
 		end := l.start
@@ -61,7 +73,7 @@ func (v *View) locate(ctx context.Context, pos int64, last progress) (l location
 // lockAt is like lockUpdated, but updates the pieces up to the position where a stream goes on, and returns it.
 // That is pos, unless the segment that the stream has read is gone.
 func (v *View) lockAt(ctx context.Context, pos int64, last progress) (int64, error) {
-	for g := v.newGoal(pos); ; v.mu.Unlock() {
+	for g := v.newGoal(pos); ; {
 		if err := v.lockUpdated(ctx, g); err != nil {
 			return 0, err
 		}
@@ -69,10 +81,11 @@ func (v *View) lockAt(ctx context.Context, pos int64, last progress) (int64, err
 			return pos, nil
 		}
 		if g.offset != last.offset {
+			v.mu.Unlock()
 			g.offset = last.offset
 			continue
 		}
-		next, err := v.positionOf(ctx, last.offset)
+		next, err := v.positionOf(ctx, last)
 		if err != nil {
 			v.mu.Unlock()
 			return 0, err
@@ -83,6 +96,7 @@ func (v *View) lockAt(ctx context.Context, pos int64, last progress) (int64, err
 		if next <= g.to {
 			return next, nil
 		}
+		v.mu.Unlock()
 		g.to = next // it may be the end of a piece, and the next one must have a position
 	}
 }
@@ -97,16 +111,21 @@ func (v *View) pieceAt(pos int64) (piece, int64) {
 	return v.pieces[i], max(pos, v.pieces[i].pos)
 }
 
-// positionOf returns the position of the first record with at least the given offset. The caller
-// must hold mu.
-func (v *View) positionOf(ctx context.Context, offset int64) (int64, error) {
-	i := sort.Search(v.reached, func(i int) bool { return v.pieces[i].seg.Base > offset }) - 1
+// positionOf returns the position of the text that follows what a stream has read. The caller must hold mu.
+func (v *View) positionOf(ctx context.Context, last progress) (int64, error) {
+	i := sort.Search(v.reached, func(i int) bool { return v.pieces[i].seg.Base > last.offset }) - 1
 	if i < 0 {
 		return 0, nil
 	}
 	p := &v.pieces[i]
-	text, _, err := p.text.sizeBelow(ctx, offset)
-	return p.pos + max(text-p.hidden, 0), err
+	text, _, err := p.text.sizeBelow(ctx, last.offset)
+	if err == nil && last.partial > 0 {
+		var end int64
+		if end, _, err = p.text.sizeBelow(ctx, last.offset+1); err == nil && end == text {
+			err = last.recordGone()
+		}
+	}
+	return p.pos + max(text-p.hidden, 0) + last.partial, err
 }
 
 // damageWithin returns the error of the first damage between two positions, inclusive, or nil.

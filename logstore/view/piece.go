@@ -115,23 +115,25 @@ func (v *View) updatePieces(ctx context.Context, start int64, g goal) (*measureT
 		if todo, err := v.measureHidden(ctx, p, start); err != nil || todo != nil {
 			return todo, err
 		}
+		empty := p.size == 0
 		if err := v.updatePiece(ctx, p, start); err != nil {
 			return nil, err
 		}
-		v.setPosition(p, end, i >= known)
+		v.setPosition(p, end, i >= known, empty)
 		if p.pos >= 0 {
 			end = p.end()
 		}
 		v.reached = max(v.reached, i+1)
-		if p.final {
+		last := i >= known-1
+		if p.final || p.whole && !last {
 			continue
 		}
 		if p.whole {
-			v.endAfter(i)
-			break
+			// The piece can still grow. If it has an open transaction, others may follow. They get no
+			// positions in this update, even if the transaction has just ended.
+			return nil, v.clearTruncated(ctx, v.pieces[i+1:])
 		}
 		// If text after this piece has positions, the piece must be measured to its end.
-		last := i >= known-1
 		if last && p.text.isLoaded() && v.reaches(i, end, g) {
 			break
 		}
@@ -140,9 +142,6 @@ func (v *View) updatePieces(ctx context.Context, start int64, g goal) (*measureT
 			most = min(max(g.to-end, 0), measureStep) // 0 only loads the text index
 		}
 		return v.nextTask(ctx, i, most)
-	}
-	if v.unplaced {
-		v.place()
 	}
 	return nil, nil
 }
@@ -167,22 +166,28 @@ func (v *View) measureHidden(ctx context.Context, p *piece, start int64) (*measu
 }
 
 // setPosition sets the position of a piece. end is that of the text before it. isNew is set if the piece had
-// no position.
-func (v *View) setPosition(p *piece, end int64, isNew bool) {
+// no position, and wasEmpty if it had no text.
+func (v *View) setPosition(p *piece, end int64, isNew, wasEmpty bool) {
 	switch {
 	case !v.fixed:
 		p.pos = end
 	case isNew:
 		p.pos = max(end, v.maxEnd, v.read.Load())
+	case wasEmpty && p.pos >= 0:
+		// A truncation has opened a transaction again. When it ends, the pieces before this one may need more room.
+		p.pos = max(p.pos, end)
 	}
 }
 
-// endAfter lets the text end with a piece that can still grow. If it has an open transaction, other pieces may
-// follow. They must not have positions before it is complete, even if the transaction has just ended.
-func (v *View) endAfter(i int) {
-	for ; v.reached > i+1; v.reached-- { // a truncation has opened the transaction again
-		v.pieces[v.reached-1].pos = -1
+// clearTruncated calls clearTruncated for the texts of pieces that come after the start of an open transaction.
+func (v *View) clearTruncated(ctx context.Context, pieces []piece) error {
+	for i := range pieces {
+		if err := v.setText(ctx, &pieces[i]); err != nil {
+			return err
+		}
+		pieces[i].text.clearTruncated(0)
 	}
+	return nil
 }
 
 // reaches reports whether the text of the pieces up to i, which ends at a position, is enough for a goal.

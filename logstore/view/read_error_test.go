@@ -102,9 +102,7 @@ func TestLatestReadError(t *testing.T) {
 		}
 	}
 	for range 20 { // no records for readers, so Latest looks further back
-		if _, err := l.producer.AppendBatch(testbatch.Ended(t, batch.ControlCommit, 1, 0, 0, 1000)); err != nil {
-			t.Fatal(err)
-		}
+		l.appendBatch(t, testbatch.Ended(t, batch.ControlCommit, 1, 0, 0, 1000))
 	}
 	d.fail = func(name string, _ int) error {
 		if name == segmentPath(2) {

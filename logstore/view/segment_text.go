@@ -167,14 +167,21 @@ func (t *segmentText) appendBatch(dst []byte, recs *batch.Records) ([]byte, erro
 	return dst, nil
 }
 
+// A chunk is a part of the text of a batch.
+type chunk struct {
+	text []byte
+	// offset is that of the record with which the text goes on. partial is how many of its bytes come before.
+	offset, partial int64
+}
+
 // chunks returns the text that appendBatch appends, in parts of limited size. A chunk is valid until
 // the next one.
-func (t *segmentText) chunks(recs *batch.Records) iter.Seq[[]byte] {
+func (t *segmentText) chunks(recs *batch.Records) iter.Seq[chunk] {
 	const chunkSize = 64 << 10
-	return func(yield func([]byte) bool) {
+	return func(yield func(chunk) bool) {
 		var buf []byte
-		flush := func() bool {
-			ok := len(buf) == 0 || yield(buf)
+		flush := func(next int64) bool {
+			ok := len(buf) == 0 || yield(chunk{text: buf, offset: next})
 			buf = buf[:0]
 			return ok
 		}
@@ -185,22 +192,33 @@ func (t *segmentText) chunks(recs *batch.Records) iter.Seq[[]byte] {
 			}
 			if r.Size() <= format.MaxUnsplit {
 				buf = t.appendRecord(buf, &recs.Header, &r)
-				if len(buf) >= chunkSize && !flush() {
+				if len(buf) >= chunkSize && !flush(r.Offset+1) {
 					return
 				}
 				continue
 			}
-			if !flush() {
+			if !flush(r.Offset) || !t.recordChunks(&recs.Header, &r, yield) {
 				return
 			}
-			for text := range t.format.Pieces(t.seg.Env.TopicPartition, &recs.Header, &r) {
-				if !yield(text) {
-					return
-				}
-			}
 		}
-		flush()
+		flush(r.Offset + 1)
 	}
+}
+
+// recordChunks calls yield with the chunks of a large record. It returns false if yield does.
+func (t *segmentText) recordChunks(h *batch.Header, r *batch.Record, yield func(chunk) bool) bool {
+	size := 0
+	for text := range t.format.Pieces(t.seg.Env.TopicPartition, h, r) {
+		size += len(text)
+		c := chunk{text: text, offset: r.Offset, partial: int64(size)}
+		if size > len(r.Value) && text[len(text)-1] == '\n' { // an earlier newline is the value's
+			c.offset, c.partial = r.Offset+1, 0
+		}
+		if !yield(c) {
+			return false
+		}
+	}
+	return true
 }
 
 // search returns the last batch in the index at or before a position in the text.

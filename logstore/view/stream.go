@@ -1,6 +1,7 @@
 package view
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -83,10 +84,12 @@ func (s *stream) freeMemory() {
 	if s.decoding == nil || !s.decoding.Decoder.Reclaimable() {
 		return
 	}
-	// If the segment is cleaned before the next read, the positions of its text change.
-	last, truncation := progress{seg: s.walker.Segment, offset: s.walker.Header.LeastOffset(), pos: -1}, s.truncation
+	// If the segment is cleaned before the next read, the positions of its text change. So keep the rest of
+	// the chunk, and remember which record comes after it.
+	last := progress{seg: s.walker.Segment, offset: s.large.offset, partial: s.large.partial, pos: -1, unmeasured: !s.piece.whole}
+	pending, truncation := bytes.Clone(s.pending), s.truncation
 	s.seek(s.pos)
-	s.last, s.truncation = last, truncation
+	s.pending, s.last, s.truncation = pending, last, truncation
 }
 
 // freeAhead frees the text that was decoded ahead.

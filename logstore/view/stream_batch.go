@@ -10,9 +10,10 @@ import (
 // largeBatch is a batch whose text is read in chunks. Its records stay decoded between reads. The
 // zero value is for no batch.
 type largeBatch struct {
-	next    func() ([]byte, bool) // returns the next chunk
-	end     func()                // ends the use of next
-	reached bool                  // whether text of the batch was returned
+	chunk                        // the last one
+	next    func() (chunk, bool) // returns the next chunk
+	end     func()               // ends the use of next
+	reached bool                 // whether text of the batch was returned
 }
 
 func (l *largeBatch) started() bool { return l.next != nil }
@@ -108,14 +109,15 @@ func (s *stream) decodeRecords() (ahead []byte, err error) {
 
 // readLarge sets pending to the next chunk of a large batch.
 func (s *stream) readLarge() {
-	text, ok := s.large.next()
+	c, ok := s.large.next()
 	if !ok {
 		s.large.stop()
 		s.decoding.Decoder.Trim(batch.KeptDecoded)
 		return
 	}
-	if s.setPending(text) && !s.large.reached {
-		s.large.reached = true
+	s.large.chunk = c
+	if s.setPending(c.text) && !s.large.reached {
+		s.large.reached, s.last.partial = true, 0
 		s.decoding.Decoder.Arrived()
 	}
 }

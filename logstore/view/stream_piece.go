@@ -12,7 +12,9 @@ import (
 // enterPiece starts to read the piece at pos, or the next one after it.
 func (s *stream) enterPiece(ctx context.Context) error {
 	s.decoding.Decoder.Trim(batch.KeptDecoded) // measuring the view may need the memory
-	s.noteTruncations()
+	if err := s.noteTruncations(); err != nil {
+		return err
+	}
 	if err := s.view.views.Log.AwaitTransactions(ctx); err != nil {
 		return err
 	}
@@ -23,6 +25,9 @@ func (s *stream) enterPiece(ctx context.Context) error {
 	l, err := s.view.locate(ctx, s.pos, s.last)
 	if err != nil {
 		return err
+	}
+	if s.truncation.Next.Load() != nil {
+		return nil // the log was truncated meanwhile, so the next step tries again
 	}
 	s.pos = l.start
 	if l.seg == nil {
@@ -39,11 +44,16 @@ func (s *stream) enterPiece(ctx context.Context) error {
 
 // noteTruncations updates the next offset if the log was truncated. The log then has other records
 // at the offsets that were removed.
-func (s *stream) noteTruncations() {
+func (s *stream) noteTruncations() error {
 	if s.truncation == nil {
 		s.truncation = s.view.views.Log.LastTruncation()
 	}
-	s.last.offset, s.truncation = s.truncation.After(s.last.offset)
+	end, truncation := s.truncation.After(math.MaxInt64)
+	if s.last.partial > 0 && end <= s.last.offset {
+		return s.last.recordGone()
+	}
+	s.last.offset, s.truncation = min(s.last.offset, end), truncation
+	return nil
 }
 
 // atEnd returns io.EOF, or an error if the log has lost the next records. next is the readable end.

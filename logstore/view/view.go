@@ -132,6 +132,9 @@ func (v *View) update(ctx context.Context, g goal) (todo *measureTask, err error
 	if todo, err = v.updatePieces(ctx, start, g); err != nil || todo != nil {
 		return todo, err
 	}
+	if v.unplaced {
+		v.place()
+	}
 	v.start = start
 	v.gapsRemoved()
 	v.updateCachedSize()
@@ -146,7 +149,8 @@ func (v *View) updateSegments() error {
 	if err := v.views.Log.CheckOpen(); err != nil {
 		return err
 	}
-	if v.fixed { // even if the segments are the same, because one may be retired, and lose its text, during the update
+	if v.fixed {
+		// Remember the end before each update: a segment that is retired during one loses its text.
 		v.maxEnd = max(v.maxEnd, v.endOf(v.reached), v.read.Load())
 	}
 	segments := v.views.Log.Segments()
