@@ -48,6 +48,11 @@ func (b *Builder) Begin(dst []byte, opts BuilderOptions) {
 // Len returns the current size of the batch in bytes, before compression.
 func (b *Builder) Len() int { return len(b.dst) - b.start }
 
+// LenWith returns what Len would return after Append. The batch must not be empty.
+func (b *Builder) LenWith(timestamp int64, key, value []byte, headers []RecordHeader) int {
+	return b.Len() + RecordSize(timestamp-b.baseTimestamp, b.count, key, value, headers)
+}
+
 // Count returns the current number of records.
 func (b *Builder) Count() int { return int(b.count) }
 

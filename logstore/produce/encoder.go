@@ -19,6 +19,9 @@ const (
 	compressedBatchBytes = 64 << 10
 )
 
+// codecOverhead is more than any codec adds to compressedBatchBytes that it can't compress.
+const codecOverhead = 128
+
 // encoder encodes records as record batches for one partition. Encoders come from a pool.
 type encoder struct {
 	builder batch.Builder
@@ -52,11 +55,11 @@ func newEncoder(c *config.Topic, now int64) *encoder {
 	e := encoders.Get().(*encoder)
 	e.data, e.batches, e.consumed = e.data[:0], e.batches[:0], e.consumed[:0]
 	e.opts = batch.BuilderOptions{Codec: c.Compression, Level: c.CompressionLevel}
-	size := int64(BatchBytes)
+	most := min(c.MaxMessageBytes, c.SegmentBytes)
+	e.targetSize = int(min(BatchBytes, most))
 	if c.Compression != batch.CodecNone {
-		size = compressedBatchBytes
+		e.targetSize = int(min(compressedBatchBytes, most-codecOverhead))
 	}
-	e.targetSize = int(min(size, c.MaxMessageBytes, c.SegmentBytes))
 	e.maxMessageBytes, e.segmentBytes = c.MaxMessageBytes, c.SegmentBytes
 	e.now, e.open = now, false
 	e.rules = c.Rules(now)
@@ -105,7 +108,7 @@ func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int
 	if err := e.rules.Check(timestamp, r.Key != nil); err != nil {
 		return &inputError{end, err}
 	}
-	if e.open && e.builder.Count() > 0 && e.builder.Len()+batch.RecordSize(0, 0, r.Key, r.Value, r.Headers) > e.targetSize {
+	if e.open && e.builder.Count() > 0 && e.builder.LenWith(timestamp, r.Key, r.Value, r.Headers) > e.targetSize {
 		if err := e.finish(); err != nil {
 			return err
 		}

@@ -2,6 +2,8 @@ package produce
 
 import (
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"syscall"
 	"testing"
@@ -139,5 +141,26 @@ func TestLinesAfterTooLongLine(t *testing.T) {
 	write("tail of y\ntwo\n", nil)
 	if got := text(t, p, format.Values); got != "one\ntwo\n" {
 		t.Errorf("%q", got)
+	}
+}
+
+// Short lines are never refused because the batches that are made of them exceed a limit.
+func TestBatchesStayWithinLimits(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	var lines strings.Builder
+	for range 5000 {
+		value := make([]byte, random.IntN(500))
+		for i := range value {
+			value[i] = byte(random.Uint32()) // compression makes these longer
+		}
+		fmt.Fprintf(&lines, `{"timestamp":%d,"value":%s}`+"\n", random.Int64N(1<<30), format.AppendJSONBytes(nil, value))
+	}
+	for _, codec := range []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"} {
+		for _, limit := range []string{"max.message.bytes", "segment.bytes"} {
+			p, _ := newProducer(t, map[string]string{limit: "4000", "compression.type": codec})
+			if _, err := NewLineWriter(p, format.JSONL).Write([]byte(lines.String())); err != nil || p.EndOffset() != 5000 {
+				t.Errorf("%s, %s: %d records, %v", codec, limit, p.EndOffset(), err)
+			}
+		}
 	}
 }
