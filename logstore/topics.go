@@ -67,7 +67,7 @@ func (s *Store) Topic(name string) (Topic, error) {
 // ErrInvalidTopic, ErrNameTooLong, ErrTopicExists, ErrInvalidConfig, ErrReadOnly or an error of the
 // disk. ErrInvalidTopic can also mean that another topic's name differs only in '.' and '_'.
 func (s *Store) CreateTopic(name string, partitions int32, settings map[string]string) error {
-	if err := layout.ValidateTopic(name); err != nil {
+	if err := layout.ValidateNewTopic(name); err != nil {
 		return err
 	}
 	if err := config.ValidateTopic(settings); err != nil {
@@ -100,9 +100,6 @@ func (s *Store) CreateTopic(name string, partitions int32, settings map[string]s
 // createTopic is like CreateTopic, but the caller must hold changing and must have checked the
 // arguments.
 func (s *Store) createTopic(name string, partitions int32, settings map[string]string) error {
-	if name == layout.MetadataTopic {
-		return fmt.Errorf("%s: %w: Kafka reserves it for the cluster's metadata log: choose another name", name, layout.ErrInvalidTopic)
-	}
 	if other := s.catalog.colliding(name); other != "" {
 		return fmt.Errorf("%s: %w: it differs from the topic %s only in '.' and '_', which Kafka doesn't allow: choose another name",
 			name, layout.ErrInvalidTopic, other)
@@ -123,7 +120,7 @@ func (s *Store) createTopic(name string, partitions int32, settings map[string]s
 // ErrPartitionOrder if tp isn't the next partition, and ErrRecovering if the committed offsets of
 // consumer groups aren't available yet after the start.
 func (s *Store) AddPartition(tp layout.TopicPartition) error {
-	if err := layout.ValidateTopic(tp.Topic); err != nil {
+	if err := layout.ValidateNewTopic(tp.Topic); err != nil {
 		return err
 	}
 	s.numbering.Lock()

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -21,7 +22,7 @@ func flagsFirst(commands []*cli.Command, args []string) ([]string, error) {
 	given := map[cli.Flag]bool{}
 	for i := 0; i < len(words); i++ {
 		word := words[i]
-		name, _, hasValue := strings.Cut(word, "=")
+		name, value, hasValue := strings.Cut(word, "=")
 		flag := valueFlag(command, name)
 		if _, repeatable := flag.(*cli.StringSliceFlag); flag != nil && !repeatable && given[flag] {
 			return nil, usage("%s is given more than once, but takes only one value", name)
@@ -32,16 +33,30 @@ func flagsFirst(commands []*cli.Command, args []string) ([]string, error) {
 			return slices.Concat(flags, arguments, words[i+1:]), nil
 		case !strings.HasPrefix(word, "-") || word == "-":
 			arguments = append(arguments, word)
-		case flag == nil || hasValue:
+		case flag == nil:
 			flags = append(flags, word)
+		case hasValue:
+			flags = append(flags, name+"="+decimal(flag, value))
 		case i+1 == len(words):
 			return append(args[:n:n], word), nil // the library reports the missing value
 		default:
 			i++
-			flags = append(flags, word, words[i])
+			flags = append(flags, word, decimal(flag, words[i]))
 		}
 	}
 	return slices.Concat(flags, arguments), nil
+}
+
+// decimal removes leading zeros from the value of a flag for a number. The library would read it as an octal
+// number, but offsets have such zeros in the names of segments.
+func decimal(flag cli.Flag, value string) string {
+	switch flag.(type) {
+	case *cli.IntFlag, *cli.Int64Flag, *cli.UintFlag:
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+			return strconv.FormatInt(n, 10)
+		}
+	}
+	return value
 }
 
 // findCommand returns the command that args name, nil if there is none, and how many

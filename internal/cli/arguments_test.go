@@ -21,6 +21,8 @@ func TestFlagsFirst(t *testing.T) {
 		"klogfs mount a -o ro b --daemon":      "klogfs mount -o ro --daemon -- a b",
 		"klogfs check a --quiet b -- --json c": "klogfs check --quiet -- a b --json c",
 		"klogfs mount -o ro uid uid -o=nodev":  "klogfs mount -o ro -o=nodev -- uid uid",
+		"klogfs mount --uid 010 --umask 022":   "klogfs mount --uid 10 --umask 022 --",
+		"klogfs mount --list-limit=-08":        "klogfs mount --list-limit=-8 --",
 		"klogfs check - --frob a":              "klogfs check --frob -- - a",
 		"klogfs topic create --topic t --help": "klogfs topic create --topic t --help --",
 	} {

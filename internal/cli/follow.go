@@ -53,6 +53,9 @@ func followAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if target, err := os.Readlink(dir); err == nil && !filepath.IsAbs(target) { // topics/<topic>/<partition>
+		dir = filepath.Join(filepath.Dir(dir), target)
+	}
 	tp, err := logstore.ParseTopicPartition(filepath.Base(dir))
 	if err != nil {
 		return usage("%s is not MOUNTPOINT/TOPIC-PARTITION: %v", dir, err)

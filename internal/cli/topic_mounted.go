@@ -11,6 +11,7 @@ import (
 
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 )
 
 // mountedTopics manages the topics of a mounted store through the files of the mount.
@@ -29,11 +30,11 @@ func (s mountedTopics) check() error {
 }
 
 func (s mountedTopics) create(name string, partitions int32, settings map[string]string) error {
-	if err := errors.Join(logstore.ValidateTopic(name), config.ValidateTopic(settings), s.check()); err != nil {
+	if err := errors.Join(layout.ValidateNewTopic(name), config.ValidateTopic(settings), s.check()); err != nil {
 		return err
 	}
 	err := s.createFirst(name, partitions)
-	if errors.Is(err, syscall.EINVAL) { // ValidateTopic has found no other reason
+	if errors.Is(err, syscall.EINVAL) { // ValidateNewTopic has found no other reason
 		return fmt.Errorf("%w: it differs from another topic's name only in '.' and '_', which Kafka doesn't allow: choose another name", err)
 	}
 	if err != nil {

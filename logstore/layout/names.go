@@ -57,6 +57,14 @@ func ValidateTopic(name string) error {
 	return nil
 }
 
+// ValidateNewTopic is like ValidateTopic, but also refuses a name that only Kafka itself may use.
+func ValidateNewTopic(name string) error {
+	if name == MetadataTopic {
+		return fmt.Errorf("%s: %w: Kafka reserves it for the cluster's metadata log: choose another name", name, ErrInvalidTopic)
+	}
+	return ValidateTopic(name)
+}
+
 // CollisionKey returns a text that is the same for topics whose names differ only in dots and underscores. Kafka
 // refuses to create such a topic, because its metrics have the same name (Topic.unifyCollisionChars).
 func CollisionKey(topic string) string { return strings.ReplaceAll(topic, ".", "_") }
