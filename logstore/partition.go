@@ -35,6 +35,8 @@ type Partition struct {
 	// last listed: the inode number of the partition's directory, and the ID of its topic.
 	inode   uint64
 	topicID string
+	// confirmed is when Store.confirm last looked at that directory. Store.refreshing guards it.
+	confirmed logdir.Listing
 }
 
 func newPartition(store *Store, tp layout.TopicPartition, d *logdir.Dir) *Partition {

@@ -163,6 +163,36 @@ func (s *Store) refresh() {
 	}
 }
 
+// refreshPartition is like refresh, for a caller that needs only one partition. A broker changes its log directory
+// every few seconds, and listing that would take longer the more partitions it has.
+func (s *Store) refreshPartition(tp layout.TopicPartition) {
+	if !s.Writable() && !s.confirm(tp) {
+		s.refresh()
+	}
+}
+
+// confirm reports whether a broker's partition is known and still has the same directory. If so, it reads new
+// checkpoints. After an error it returns false, and refresh reports the error.
+func (s *Store) confirm(tp layout.TopicPartition) bool {
+	s.refreshing.Lock()
+	defer s.refreshing.Unlock()
+	p := s.catalog.partition(tp)
+	if p == nil || p.topicID == "" || p.log.Dir.Marked() { // a marker file can hide partitions
+		return false
+	}
+	modified, err := p.log.Dir.LastChange()
+	begun := time.Now()
+	if err != nil || !p.confirmed.Stale(modified, begun) || !p.log.Dir.Listing.Stale(modified, begun) {
+		return err == nil
+	}
+	info, err := s.opts.Disk.Stat(p.log.Env.Dir)
+	if err != nil || info.Inode != p.inode || s.readReplaced(p.log.Dir) != nil {
+		return false
+	}
+	p.confirmed.Done(modified, begun)
+	return true
+}
+
 func (s *Store) refreshDir(d *logdir.Dir) error {
 	modified, err := d.LastChange()
 	begun := time.Now()

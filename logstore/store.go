@@ -128,7 +128,7 @@ func newStore(opts Options) *Store {
 	if opts.MeasureAtOnce > 0 {
 		s.views.MeasureAtOnce = opts.MeasureAtOnce
 	}
-	s.views.Refresh, s.views.Background = s.refresh, s.queueTask
+	s.views.Refresh, s.views.Background = s.refreshPartition, s.queueTask
 	s.cleaner = s.newCleaner()
 	s.groups = newGroups(s)
 	return s
@@ -189,7 +189,7 @@ func (s *Store) Partition(tp layout.TopicPartition) (*Partition, error) {
 // FindPartition is like Partition, but doesn't look for records that a broker has appended. Call Refresh
 // before you read.
 func (s *Store) FindPartition(tp layout.TopicPartition) (*Partition, error) {
-	s.refresh()
+	s.refreshPartition(tp)
 	if p := s.catalog.partition(tp); p != nil {
 		return p, nil
 	}

@@ -67,7 +67,7 @@ func (f *Follower) Read(ctx context.Context, size int) (*Bytes, error) {
 // readNow reads without waiting for new records.
 func (f *Follower) readNow(ctx context.Context, size int) (*Bytes, error) {
 	log := f.views.Log
-	f.views.opts.Refresh()
+	f.views.opts.Refresh(log.TopicPartition())
 	if err := log.Refresh(); err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ type testStore struct {
 // newStore returns a store on a disk.
 func newStore(d disk.FS) *testStore {
 	s := &testStore{opts: NewOptions(), now: 1_800_000_000_000}
-	s.opts.Refresh = func() {}
+	s.opts.Refresh = func(layout.TopicPartition) {}
 	s.env = testlog.NewEnv(d, slog.New(slog.DiscardHandler), func() time.Time { return time.UnixMilli(s.now) })
 	return s
 }

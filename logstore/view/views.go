@@ -23,8 +23,8 @@ type Options struct {
 	CacheDir string
 	// MeasureAtOnce is how many bytes of a log Announce measures.
 	MeasureAtOnce int64
-	// Refresh looks for partitions that a broker has created or deleted.
-	Refresh func()
+	// Refresh finds out whether a broker has deleted a partition.
+	Refresh func(layout.TopicPartition)
 	// Background runs long tasks in the background, one after the other. A task must end with its context,
 	// which ends when the store is closed.
 	Background func(task func(context.Context))
