@@ -16,7 +16,14 @@ import (
 // checkReads checks that a look at the start or the end of a large log reads little more than it shows. Each
 // command gets its own mount, because klogfs remembers what it has measured.
 func checkReads(t *testing.T, logs string) {
-	const most, mostPerByte = 10_000_000, 4
+	const (
+		// most is for the samples, and for batches that are read in part. A fast machine takes all samples, which
+		// are 6.5 MB of few-0.
+		most = 10_000_000
+		// The text that tail -n shows is measured, searched backwards, and read. The steps of the first two passes
+		// double, so each of them can read twice as much as it needs.
+		mostPerByte = 2 + 2 + 1
+	)
 	for name := range largeLogs() {
 		for _, line := range []string{"ls -l values", "head -n 10 values", "tail -n 10 values", "dd bs=4096 count=1 skip=$(($(stat -c %s values)-4096)) iflag=skip_bytes if=values"} {
 			withMount(t, logs, func(daemon *exec.Cmd, point string) {
