@@ -33,9 +33,9 @@ type Options struct {
 	// Background makes Open return before all logs are open. After a crash, it can take a while to
 	// recover them. Partition.Ready tells when a partition can be used.
 	Background bool
-	// ByHand disables the store's own retention and compaction. Only calls of ApplyRetention and Compact
-	// delete records. Set it if a program opens a store briefly and without its usual Config. The
-	// defaults might delete records that Config keeps.
+	// ByHand disables the store's periodic tasks, such as retention and compaction. Only calls of
+	// ApplyRetention and Compact delete records. Set it if a program opens a store briefly and without its
+	// usual Config. The defaults might delete records that Config keeps.
 	ByHand bool
 
 	// Config has settings of Kafka's server.properties. Open returns ErrInvalidConfig if one is invalid.

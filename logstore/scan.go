@@ -171,6 +171,16 @@ func (s *Store) refreshPartition(tp layout.TopicPartition) {
 	}
 }
 
+// closeDeleted closes the segments that another process has deleted. Otherwise they would use its disk space until
+// somebody looks at their partition. The cost depends on the number of open files, not on that of partitions.
+func (s *Store) closeDeleted() {
+	for _, path := range s.logs.Segments.Handles.Deleted() {
+		if tp, err := layout.ParseTopicPartition(filepath.Base(filepath.Dir(path))); err == nil {
+			_, _ = s.Partition(tp) // it fails if the partition was deleted, and has then closed all its segments
+		}
+	}
+}
+
 // confirm reports whether a broker's partition is known and still has the same directory. If so, it reads new
 // checkpoints. After an error it returns false, and refresh reports the error.
 func (s *Store) confirm(tp layout.TopicPartition) bool {

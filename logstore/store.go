@@ -93,6 +93,8 @@ func Open(dirs []string, opts Options) (*Store, error) {
 		s.every(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
 		s.every(config.ProducerIDCheck, s.expireProducers)
 		s.startCleaner()
+	} else {
+		s.every(config.RetentionCheck, s.closeDeleted)
 	}
 	return s, nil
 }

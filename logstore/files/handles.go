@@ -195,6 +195,34 @@ func (c *Cache) Close() {
 	closeAll(evicted)
 }
 
+// Deleted returns the paths of open files that are not in use, and that another process has deleted or replaced.
+// Their disk space isn't freed until their handles are retired. Only handles with WasReplaced are checked.
+func (c *Cache) Deleted() []string {
+	var paths []string
+	for _, h := range c.idleHandles() {
+		if h.WasReplaced == nil {
+			continue
+		}
+		h.opening.Lock()
+		path := h.path
+		h.opening.Unlock()
+		if info, err := c.disk.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && h.WasReplaced(info) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+func (c *Cache) idleHandles() []*Handle {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var handles []*Handle
+	for e := c.idle.Front(); e != nil; e = e.Next() {
+		handles = append(handles, e.Value.(*Handle))
+	}
+	return handles
+}
+
 // evict removes unused files from the cache until it is within its limit. The caller must hold mu,
 // and close the files after unlocking it.
 func (c *Cache) evict() []disk.File {
