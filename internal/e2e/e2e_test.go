@@ -97,7 +97,7 @@ func requireInScript(ts *testscript.TestScript, _ bool, args []string) {
 	fixture.Require(ts.Value(scriptTest{}).(testing.TB), args...)
 }
 
-// mounted is the script command "mounted DIR". It waits until a mount responds. "! mounted DIR"
+// mounted is the script command "mounted DIR". It waits until a mount has opened all logs. "! mounted DIR"
 // waits until DIR is no longer mounted.
 func mounted(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 1 {
@@ -108,7 +108,10 @@ func mounted(ts *testscript.TestScript, neg bool, args []string) {
 		if isMounted(path) == neg {
 			return fmt.Errorf("%s: mounted is still %v", path, neg)
 		}
-		return nil
+		if neg {
+			return nil
+		}
+		return checkOpen(path)
 	}))
 }
 

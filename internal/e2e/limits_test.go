@@ -91,17 +91,20 @@ func usageOf(tb testing.TB, pid int) usage {
 // waitOpen waits until a mount has opened all logs.
 func waitOpen(tb testing.TB, point string) {
 	tb.Helper()
-	fixture.Until(tb, func() error {
-		var status struct{ Recovering, Partitions int }
-		file, err := os.ReadFile(filepath.Join(point, "status.json"))
-		if err == nil {
-			err = json.Unmarshal(file, &status)
-		}
-		if err == nil && status.Recovering > 0 {
-			err = fmt.Errorf("%d partitions are still recovering", status.Recovering)
-		}
-		return err
-	})
+	fixture.Until(tb, func() error { return checkOpen(point) })
+}
+
+// checkOpen returns an error unless a mount has opened all logs.
+func checkOpen(point string) error {
+	var status struct{ Recovering int }
+	file, err := os.ReadFile(filepath.Join(point, "status.json"))
+	if err == nil {
+		err = json.Unmarshal(file, &status)
+	}
+	if err == nil && status.Recovering > 0 {
+		err = fmt.Errorf("%d partitions are still recovering", status.Recovering)
+	}
+	return err
 }
 
 // TestFewDescriptors uses a log with many more segments than the daemon can have file descriptors.

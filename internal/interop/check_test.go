@@ -18,7 +18,7 @@ import (
 // TestCheckOfABroker checks the log directory of a running broker that rolls, deletes and
 // compacts segments and ends transactions. It checks the directory again after the broker was
 // killed, and after a clean shutdown. No check may find damage. After the clean shutdown, the
-// only findings may be files that the broker was about to delete.
+// only findings may be files that the broker was about to delete, or that its cleaner was writing.
 func TestCheckOfABroker(t *testing.T) {
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
@@ -48,7 +48,7 @@ func TestCheckOfABroker(t *testing.T) {
 	b.Start()
 	b.Stop()
 	for _, f := range checkNoDamage(t, b.LogDir(), "after the shutdown") {
-		if !strings.HasSuffix(f.File, ".deleted") {
+		if !strings.HasPrefix(f.Problem, "files of deleted segments") && !strings.HasSuffix(f.File, ".cleaned") {
 			t.Errorf("after the shutdown: %+v", f)
 		}
 	}

@@ -246,7 +246,7 @@ func checkBrokerFiles(t *testing.T, logDir string) {
 	t.Helper()
 	suffixes := []string{
 		".log", ".index", ".timeindex", ".txnindex", ".snapshot", ".checkpoint", "-checkpoint", ".lock",
-		".deleted", ".cleaned", ".swap",
+		".deleted", ".cleaned", ".swap", "-checkpoint.tmp", ".checkpoint.part", "partition.metadata.tmp",
 		"meta.properties", "partition.metadata", "bootstrap.checkpoint", "quorum-state", ".kafka_cleanshutdown",
 	}
 	err := filepath.WalkDir(logDir, func(path string, d os.DirEntry, err error) error {
