@@ -55,6 +55,15 @@ func TestStartOnFullDisk(t *testing.T) {
 	}
 }
 
+// checkpoint syncs a log and writes the checkpoints. After a roll, the store would do that at any time.
+func checkpoint(t *testing.T, p *logstore.Partition) {
+	t.Helper()
+	log := p.Views.Log
+	if err := errors.Join(log.Sync(), log.Shared.WriteCheckpoints(log.Dir)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestDeleteRecordsOnFullDisk deletes records on a full disk. If removing segments frees the space
 // for the checkpoint, it succeeds. Otherwise, the records are still there, also after a restart.
 func TestDeleteRecordsOnFullDisk(t *testing.T) {
@@ -67,6 +76,7 @@ func TestDeleteRecordsOnFullDisk(t *testing.T) {
 		teststore.Produce(t, p, strings.Repeat("a", 900)) // a segment each
 	}
 	teststore.Produce(t, p, "b", "c", "d")
+	checkpoint(t, p)
 	last := bases(p)[len(bases(p))-1]
 	for _, test := range []struct {
 		room     bool // whether deleting a segment frees space
@@ -118,6 +128,7 @@ func TestCrashWhileDeletingOnFullDisk(t *testing.T) {
 		teststore.Produce(t, p, strings.Repeat("a", 900)) // a segment each
 	}
 	teststore.Produce(t, p, "b")
+	checkpoint(t, p)
 	first, end := bases(p)[len(bases(p))-1], p.EndOffset()
 	var crashed []string
 	d.set(func(op, _ string) error {

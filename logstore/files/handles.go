@@ -185,6 +185,13 @@ func (h *Handle) Retire(cause error) error {
 	return f.Close()
 }
 
+// IsRetired reports whether Retire was called.
+func (h *Handle) IsRetired() bool {
+	h.cache.mu.Lock()
+	defer h.cache.mu.Unlock()
+	return h.retired != nil
+}
+
 // Close closes all files that are not in use. The others, and files that are opened later, are closed
 // as soon as nobody uses them.
 func (c *Cache) Close() {

@@ -32,6 +32,9 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	}
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
+	if s.Gone() && s.File.IsRetired() {
+		return 0, layout.ErrDeleted // after a truncation, the file may already have other batches
+	}
 	published := off+int64(len(b)) <= s.Size()
 	truncated := published && !s.Env.Own && (err == nil || errors.Is(err, io.EOF)) // by the broker
 	if n < len(b) && (s.Gone() || truncated) {

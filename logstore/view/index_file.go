@@ -174,6 +174,9 @@ func (t *segmentText) formatSum(last index.TextBatch) (uint64, error) {
 // save writes the text index to its file if it has changed. If the segment is damaged, it writes nothing:
 // the damage isn't in the file, so the next start must find it again.
 func (t *segmentText) save() error {
+	if t.isBesideLog() && t.seg.HasSwapSuffix() {
+		return nil // the cleaner is renaming the segment's files, and might miss this one; Close tries again
+	}
 	name := t.fileName()
 	if name == "" || !t.canSave() {
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 )
 
@@ -94,4 +95,26 @@ func TestTruncatedDuringRead(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
+}
+
+// TestTruncatedWhileDiskReads replaces the end of a log after a read has got the open file. The other bytes that it
+// then reads are not damage.
+func TestTruncatedWhileDiskReads(t *testing.T) {
+	d := &readDisk{Disk: memdisk.New()}
+	l := newStore(d).open(t, "t", true, nil)
+	l.append(t, "a0")
+	seg := l.Log.Segments()[0]
+	pos := seg.Size()
+	l.append(t, "a1")
+	size, decoding := seg.Size(), batch.NewDecoding()
+	defer decoding.Release()
+	d.fail = func(string, int) error {
+		d.fail = nil
+		l.truncate(t, 1)
+		l.append(t, "b1", "b2", "b3")
+		return nil
+	}
+	if err := seg.DecodeBatch(decoding, pos, int(size-pos)); !l.Log.Replaced(err) {
+		t.Errorf("got %v, want an error that lets readers try again", err)
+	}
 }
