@@ -53,8 +53,8 @@ func followAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if target, err := os.Readlink(dir); err == nil && !filepath.IsAbs(target) { // topics/<topic>/<partition>
-		dir = filepath.Join(filepath.Dir(dir), target)
+	if target, err := filepath.EvalSymlinks(dir); err == nil { // it fails if nothing is mounted yet
+		dir = target // topics/<topic>/<partition> is a link
 	}
 	tp, err := logstore.ParseTopicPartition(filepath.Base(dir))
 	if err != nil {
