@@ -43,6 +43,19 @@ func TestDeletedFilesAreClosed(t *testing.T) {
 	}
 }
 
+// TestDeletionIsNoticed checks that a store that nobody uses forgets a deleted partition of which no file is open. A
+// new partition with the same name might get the same inode number, and be taken for it.
+func TestDeletionIsNoticed(t *testing.T) {
+	dir := testbatch.Broker(t, nil)
+	fixture.MkdirAll(t, filepath.Join(dir, "q-0"))
+	s := teststore.Open(t, dir, logstore.Options{Config: config.Server{config.RetentionCheck: "10"}})
+	p := teststore.Partition(t, s, "q-0")
+	if err := os.Remove(filepath.Join(dir, "q-0")); err != nil {
+		t.Fatal(err)
+	}
+	fixture.Eventually(t, p.Deleted)
+}
+
 // openFilesIn returns a line for each file below a directory that this process has open.
 func openFilesIn(t *testing.T, dir string) string {
 	t.Helper()

@@ -171,12 +171,17 @@ func (s *Store) refreshPartition(tp layout.TopicPartition) {
 	}
 }
 
-// closeDeleted closes the segments that another process has deleted. Otherwise they would use its disk space until
-// somebody looks at their partition. The cost depends on the number of open files, not on that of partitions.
-func (s *Store) closeDeleted() {
+// deletionCheck is the longest time between two calls of noticeDeletions. A broker keeps the directory of a deleted
+// partition for a minute. After that, a new partition with the same name can get its inode number.
+const deletionCheck = 30 * time.Second
+
+// noticeDeletions forgets the partitions and closes the segments that another process has deleted. Otherwise they
+// would use disk space until somebody looks at them.
+func (s *Store) noticeDeletions() {
+	s.refresh()
 	for _, path := range s.logs.Segments.Handles.Deleted() {
 		if tp, err := layout.ParseTopicPartition(filepath.Base(filepath.Dir(path))); err == nil {
-			_, _ = s.Partition(tp) // it fails if the partition was deleted, and has then closed all its segments
+			_, _ = s.Partition(tp) // lists its segments again, unless it was just deleted
 		}
 	}
 }

@@ -94,7 +94,7 @@ func Open(dirs []string, opts Options) (*Store, error) {
 		s.every(config.ProducerIDCheck, s.expireProducers)
 		s.startCleaner()
 	} else {
-		s.every(config.RetentionCheck, s.closeDeleted)
+		s.repeat(min(opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
 	}
 	return s, nil
 }
@@ -231,16 +231,18 @@ func (s *Store) partitionsOf(topic string) []*Partition {
 // now returns the time of Options.Clock in milliseconds since 1970.
 func (s *Store) now() int64 { return s.logs.Now() }
 
-// every runs a task repeatedly until Close. key is the setting that contains the interval. Nothing runs
-// if Options.ByHand is set.
-func (s *Store) every(key string, task func()) {
+// every is like repeat. key is the setting that contains the interval.
+func (s *Store) every(key string, task func()) { s.repeat(s.opts.Config.Duration(key), task) }
+
+// repeat runs a task repeatedly until Close. Nothing runs if Options.ByHand is set.
+func (s *Store) repeat(interval time.Duration, task func()) {
 	if s.opts.ByHand {
 		return
 	}
 	// The first run comes early, so that the task also runs in stores that are never open for long
 	// (log.initial.task.delay.ms).
 	const initialDelay = 30 * time.Second
-	interval := max(s.opts.Config.Duration(key), time.Millisecond)
+	interval = max(interval, time.Millisecond)
 	s.background.Go(func() {
 		timer := time.NewTimer(min(interval, initialDelay))
 		defer timer.Stop()
