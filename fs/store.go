@@ -165,7 +165,7 @@ type Text interface {
 	// Announce returns a size at once. If the text would take long to measure, the size is not exact, but
 	// larger than the text.
 	Announce(ctx context.Context) (size int64, exact bool, err error)
-	// IsExact reports whether Announce returns an exact size.
+	// IsExact reports whether Announce returns the length of the text: no estimate, and no size with gaps.
 	IsExact(ctx context.Context) (bool, error)
 	Open() TextReader
 }

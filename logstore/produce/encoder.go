@@ -19,7 +19,7 @@ const (
 	compressedBatchBytes = 64 << 10
 )
 
-// codecOverhead is more than any codec adds to compressedBatchBytes that it can't compress.
+// codecOverhead is an upper limit on the bytes that a codec adds to a batch that it can't compress.
 const codecOverhead = 128
 
 // encoder encodes records as record batches for one partition. Encoders come from a pool.

@@ -69,13 +69,36 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 	return Size{v.views.announced(v.format, rest), false, next}, nil
 }
 
-// IsExact reports whether AnnounceAtOnce returns an exact size. It measures nothing.
+// IsExact reports whether AnnounceAtOnce returns the length of the text: no estimate, and no size with gaps. It
+// measures nothing.
 func (v *View) IsExact(ctx context.Context) (bool, error) {
 	if v.isBehind() {
 		return false, nil
 	}
 	rest, err := v.remaining(ctx)
-	return err == nil && rest.bytes <= v.views.opts.MeasureAtOnce, err
+	if err != nil || rest.bytes > v.views.opts.MeasureAtOnce {
+		return false, err
+	}
+	if err := v.mu.Lock(ctx); err != nil {
+		return false, err
+	}
+	defer v.mu.Unlock()
+	return !v.fixed || !v.hasGaps(), nil
+}
+
+// hasGaps reports whether records that had positions were removed. The caller must hold mu.
+func (v *View) hasGaps() bool {
+	if v.reached == 0 {
+		return v.maxEnd > 0
+	}
+	for i := v.gapless; i < v.reached; i++ {
+		if v.pieces[i].pos != v.endOf(i) {
+			return true
+		}
+	}
+	// The next update makes gaps if the log start has moved, or if the last piece with a position was replaced.
+	return v.views.Log.LogStartOffset() > max(v.pieces[0].start, v.pieces[0].seg.Base) ||
+		v.pieces[v.reached-1].whole && v.maxEnd > v.endOf(v.reached)
 }
 
 // remaining is what isn't measured of a text.

@@ -139,3 +139,35 @@ func TestLookWhileReading(t *testing.T) {
 		t.Errorf("%d bytes, want %d", n, 200*100-10)
 	}
 }
+
+// TestGapsAreNotExact checks that a size isn't called exact while an open reader keeps the gaps of removed records.
+func TestGapsAreNotExact(t *testing.T) {
+	for _, c := range []struct{ start, end int64 }{{0, 6}, {1, 6}, {2, 6}, {6, 6}, {0, 4}} {
+		l := newLog(t, map[string]string{"segment.bytes": "100"})
+		for range 3 {
+			l.append(t, "a", "b") // a segment each
+		}
+		v := l.View(format.Values)
+		check := func(when string, want bool) {
+			t.Helper()
+			if exact, err := v.IsExact(t.Context()); exact != want || err != nil {
+				t.Errorf("%+v, %s: exact is %t, %v", c, when, exact, err)
+			}
+		}
+		r := v.Open()
+		readFrom(t, r, 0, 1000)
+		l.truncate(t, c.end)
+		if _, err := l.Log.DeleteRecords(c.start); err != nil {
+			t.Fatal(err)
+		}
+		check("at once", c.end-c.start == 6)
+		checkSize(t, r, "a\nb\na\nb\na\nb\n")
+		check("after a look at the size", c.end-c.start == 6)
+		r.Close()
+		check("without a reader", true)
+		r = v.Open()
+		readFrom(t, r, 0, 1000)
+		check("with a new reader", true)
+		r.Close()
+	}
+}

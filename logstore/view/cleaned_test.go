@@ -177,8 +177,9 @@ func TestCleanedWithinLargeBatch(t *testing.T) {
 		cleanSegment(t, d, 0, big)
 		l.refresh(t)
 		if c.removed {
-			if _, err := readUntil(r, int64(c.pause), 1000); !errors.Is(err, syscall.ESTALE) {
-				t.Errorf("%+v: got %v", c, err)
+			pos, err := readUntil(r, int64(c.pause), 1000)
+			if _, again := r.Read(pos, 1000); !errors.Is(err, syscall.ESTALE) || !errors.Is(again, syscall.ESTALE) {
+				t.Errorf("%+v: got %v, then %v", c, err, again)
 			}
 		} else if got, want := readFrom(t, r, int64(c.pause), 1<<20), string(text[c.pause:]); got != want {
 			t.Errorf("%+v: got %d bytes, want %d", c, len(got), len(want))

@@ -35,9 +35,12 @@ type progress struct {
 	partial int64
 }
 
-// recordGone returns the error for a line that can't be completed.
+// errRecordGone is returned for a line that can't be completed. All reads return it until the reader seeks.
+var errRecordGone = fmt.Errorf("removed while it was read: %w", syscall.ESTALE)
+
+// recordGone returns errRecordGone for the current record.
 func (p *progress) recordGone() error {
-	return fmt.Errorf("%s: record %d was removed while it was read: %w", p.seg.Env.TopicPartition, p.offset, syscall.ESTALE)
+	return fmt.Errorf("%s: record %d was %w", p.seg.Env.TopicPartition, p.offset, errRecordGone)
 }
 
 // locate returns where to read the text at a position. If the segment that the stream has read was
@@ -105,7 +108,9 @@ func (v *View) lockAt(ctx context.Context, pos int64, last progress) (int64, err
 // from pos on. At the end of the text the piece is empty. The caller must hold mu.
 func (v *View) pieceAt(pos int64) (piece, int64) {
 	i := sort.Search(v.reached, func(i int) bool { return v.pieces[i].end() > pos || !v.pieces[i].whole })
-	if i == v.reached {
+	// After a piece that can still grow there is no gap, but room for a transaction that a truncation has opened again.
+	growing := sort.Search(v.reached, func(i int) bool { return !v.pieces[i].final })
+	if i == v.reached || i > growing {
 		return piece{}, pos
 	}
 	return v.pieces[i], max(pos, v.pieces[i].pos)

@@ -179,7 +179,8 @@ func (v *View) setPosition(p *piece, end int64, isNew, wasEmpty bool) {
 	}
 }
 
-// clearTruncated calls clearTruncated for the texts of pieces that come after the start of an open transaction.
+// clearTruncated removes text that was measured before a truncation, from pieces that come after the start of an open
+// transaction. None of their bytes can be read now, and the transaction may end differently.
 func (v *View) clearTruncated(ctx context.Context, pieces []piece) error {
 	for i := range pieces {
 		if err := v.setText(ctx, &pieces[i]); err != nil {

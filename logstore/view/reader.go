@@ -97,7 +97,7 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*Bytes, 
 	r.ahead.size.Store(max(r.ahead.size.Load(), int64(size)))
 	b, err := r.read(ctx, size)
 	if err != nil {
-		if !isCanceled(ctx, err) {
+		if !isCanceled(ctx, err) && !errors.Is(err, errRecordGone) {
 			r.next = -1
 		}
 		return nil, err

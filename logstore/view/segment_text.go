@@ -170,7 +170,7 @@ func (t *segmentText) appendBatch(dst []byte, recs *batch.Records) ([]byte, erro
 // A chunk is a part of the text of a batch.
 type chunk struct {
 	text []byte
-	// offset is that of the record with which the text goes on. partial is how many of its bytes come before.
+	// offset is the next record to read, and partial is how many bytes of its line were returned.
 	offset, partial int64
 }
 

@@ -10,7 +10,7 @@ import (
 // largeBatch is a batch whose text is read in chunks. Its records stay decoded between reads. The
 // zero value is for no batch.
 type largeBatch struct {
-	chunk                        // the last one
+	chunk                        // the most recent one
 	next    func() (chunk, bool) // returns the next chunk
 	end     func()               // ends the use of next
 	reached bool                 // whether text of the batch was returned

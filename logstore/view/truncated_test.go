@@ -67,6 +67,21 @@ func TestTransactionEndsAgain(t *testing.T) {
 	}
 }
 
+// TestReadWhileOpenAgain reads while a truncation has opened a transaction again. The reader must wait for its text,
+// and not skip its positions as a gap.
+func TestReadWhileOpenAgain(t *testing.T) {
+	l := newLongTransaction(t, batch.ControlCommit)
+	r := l.View(format.Values).Open()
+	defer r.Close()
+	checkSize(t, r, longTransaction)
+	l.truncate(t, 4)
+	open := readFrom(t, r, 0, 1000)
+	l.appendBatch(t, testbatch.Marker(t, 0, 1, batch.ControlCommit))
+	if got := readFrom(t, r, 0, 1000); open != "" || got != longTransaction {
+		t.Errorf("got %q, then %q", open, got)
+	}
+}
+
 // TestTruncatedDuringRead replaces the end of a log while a read waits for the view.
 func TestTruncatedDuringRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
