@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -87,7 +88,9 @@ func (w *writeHandles) ofProcess(h *writeHandle) []*writeHandle {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	all := []*writeHandle{h}
-	for o := range h.file.open {
+	// If the file was deleted and created again, the new one has the same inode number. It has looked open as
+	// long as the deleted one was.
+	for o := range cmp.Or(w.files[h.file.id], h.file).open {
 		if o != h && h.process != "" && o.process == h.process {
 			all = append(all, o)
 		}

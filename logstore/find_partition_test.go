@@ -33,7 +33,7 @@ func TestKnownPartitionNeedsNoList(t *testing.T) {
 	if err := layout.WritePartitionMetadata(d, filepath.Join(dir, "p-0"), layout.NewUUID()); err != nil {
 		t.Fatal(err)
 	}
-	s := teststore.Open(t, dir, logstore.Options{Disk: d})
+	s := teststore.Open(t, dir, logstore.Options{Disk: d, ByHand: true})
 	teststore.Partition(t, s, "p-0")
 	d.lists.Store(0)
 	starts := layout.AppendOffsets(nil, map[layout.TopicPartition]int64{tp: 3})
