@@ -123,6 +123,9 @@ func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32,
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried, h.by.user = true, callerID(ctx)
+	if h.n.of.deleted() {
+		return 0, syscall.ESTALE
+	}
 	if h.refused {
 		return 0, syscall.EINVAL
 	}

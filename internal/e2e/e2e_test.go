@@ -135,7 +135,7 @@ func ended(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // bash is the script command "bash LINE…". It runs the lines as a bash script in the work
-// directory.
+// directory. The script ends when a command fails, but not after "! COMMAND": write "! COMMAND || exit 1".
 func bash(ts *testscript.TestScript, neg bool, args []string) {
 	err := ts.Exec("bash", "-euo", "pipefail", "-c", strings.Join(args, "\n"))
 	if neg == (err == nil) {
