@@ -58,7 +58,7 @@ func newWorld(rng *rand.Rand, failf func(string, ...any)) *world {
 
 func (w *world) open() error {
 	var err error
-	w.s, err = logstore.Open(crashDirs, logstore.Options{Disk: w.d, Log: w.log, Clock: w.clock.now})
+	w.s, err = logstore.Open(crashDirs, logstore.Options{Disk: w.d, Log: w.log, Clock: w.clock.now, ByHand: true})
 	return err
 }
 

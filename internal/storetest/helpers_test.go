@@ -23,7 +23,7 @@ func mustOpen(t testing.TB, dir string, opts logstore.Options) *logstore.Store {
 	if opts.Disk == nil {
 		opts.Disk = new(faultDisk)
 	}
-	s, err := logstore.Open([]string{dir}, opts)
+	s, err := logstore.Open([]string{dir}, teststore.WithoutTimers(opts))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestRetentionAgainstModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		c := &clock{1_800_000_000_000}
-		s, err := logstore.Open([]string{"/logs"}, logstore.Options{Disk: memdisk.New(), Clock: c.now})
+		s, err := logstore.Open([]string{"/logs"}, logstore.Options{Disk: memdisk.New(), Clock: c.now, ByHand: true})
 		if err != nil {
 			rt.Fatal(err)
 		}

@@ -27,7 +27,7 @@ import (
 func TestTruncateAgainstModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		dirs, opts := []string{"/log"}, logstore.Options{Disk: memdisk.New()}
+		dirs, opts := []string{"/log"}, logstore.Options{Disk: memdisk.New(), ByHand: true}
 		s, err := logstore.Open(dirs, opts)
 		if err != nil {
 			rt.Fatal(err)

@@ -20,12 +20,24 @@ var FewOffsets = config.Server{config.OffsetsPartitions: "3"}
 // Open opens a store, and closes it when the test ends.
 func Open(tb testing.TB, dir string, opts logstore.Options) *logstore.Store {
 	tb.Helper()
-	s, err := logstore.Open([]string{dir}, opts)
+	s, err := logstore.Open([]string{dir}, WithoutTimers(opts))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { Close(tb, s) })
 	return s
+}
+
+// WithoutTimers disables the periodic tasks of a store, unless the options set the interval of one. Otherwise the
+// cleaner and retention would change a test's logs only on machines where it takes long.
+func WithoutTimers(opts logstore.Options) logstore.Options {
+	for _, key := range []string{config.CleanerBackoff, config.RetentionCheck, config.FlushCheckpoint, config.ProducerIDCheck} {
+		if _, set := opts.Config[key]; set {
+			return opts
+		}
+	}
+	opts.ByHand = true
+	return opts
 }
 
 // Close closes a store.
