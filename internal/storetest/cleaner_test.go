@@ -214,6 +214,7 @@ func TestCleanerCheckpointBeyondLog(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, layout.CleanerFile), []byte("0\n1\nt 0 20\n"))
 	var log fixture.Buffer
 	s = openStore(t, dir, logstore.Options{Log: log.Logger(), Config: config.Server{config.CleanerBackoff: "1"}})
+	fixture.Eventually(t, func() bool { return strings.Contains(log.String(), "checkpoint is beyond the log") })
 	time.Sleep(20 * time.Millisecond) // enough to look for dirty logs several times
 	log.CheckCounts(t, map[string]int{"checkpoint is beyond the log": 1})
 	p := teststore.Partition(t, s, "t-0")
