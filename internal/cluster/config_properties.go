@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/magiconair/properties"
+)
+
+// clientProperties is the content of a client's configuration file. Errors must not quote
+// its values: after a stray backslash, any value can contain the password from the next line.
+type clientProperties map[string]string
+
+// These properties show which program a file was written for.
+var (
+	javaProperties = []string{
+		"sasl.jaas.config", "ssl.truststore.location", "ssl.truststore.certificates",
+		"ssl.keystore.type", "ssl.keystore.key",
+	}
+	kcatProperties = []string{
+		"sasl.mechanisms", "sasl.username", "sasl.password", "ssl.ca.location", "ssl.ca.pem",
+		"ssl.certificate.location", "ssl.certificate.pem", "ssl.key.location", "ssl.key.pem",
+		"enable.ssl.certificate.verification", "metadata.broker.list",
+	}
+)
+
+// parseClientProperties parses a file as the program does that it was written for. Java has
+// escape sequences and continuation lines, but for kcat a backslash is an ordinary character.
+// Both ignore the spaces around a value.
+func parseClientProperties(text string) (clientProperties, error) {
+	text = strings.TrimPrefix(text, "\ufeff")
+	if p := parseKcatProperties(text); p.first(kcatProperties...) != "" && p.first(javaProperties...) == "" {
+		return p, nil
+	}
+	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
+	// The loader doesn't continue a line that ends with CR LF.
+	loaded, err := loader.LoadBytes([]byte(strings.ReplaceAll(text, "\r\n", "\n") + "\n"))
+	if err != nil {
+		return nil, errors.New(`not a valid properties file: use key=value lines, and write a backslash as \\`)
+	}
+	p := clientProperties{}
+	for key, value := range loaded.Map() {
+		p[key] = strings.TrimSpace(value)
+	}
+	return p, nil
+}
+
+// parseKcatProperties parses key=value lines. A comment yields at most an unknown key.
+func parseKcatProperties(text string) clientProperties {
+	p := clientProperties{}
+	for line := range strings.Lines(text) {
+		if key, value, ok := strings.Cut(line, "="); ok {
+			p[strings.TrimSpace(key)] = strings.TrimSpace(value)
+		}
+	}
+	return p
+}
+
+// first returns the first of the keys that has a value, or "" if there is none.
+func (p clientProperties) first(keys ...string) string {
+	for _, key := range keys {
+		if p[key] != "" {
+			return key
+		}
+	}
+	return ""
+}
+
+// content returns the content of the file that a *.location property names, or the value of
+// any other property.
+func (p clientProperties) content(key string) ([]byte, error) {
+	if !strings.HasSuffix(key, ".location") {
+		return []byte(p[key]), nil
+	}
+	data, err := os.ReadFile(p[key])
+	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
+		return nil, pathErr.Err
+	}
+	return data, err
+}
