@@ -1,6 +1,9 @@
 package index
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Builder builds the offset index and the time index of a segment. It adds the same entries
 // as a broker does (org.apache.kafka.storage.internals.log.LogSegment.append): an entry for
@@ -17,6 +20,8 @@ type Builder struct {
 
 	offsets Offsets
 	times   Times
+	// The sizes of the entries that Forget has dropped, in bytes.
+	forgottenOffsets, forgottenTimes int
 }
 
 // NewBuilder returns a builder for the segment with a base offset. interval is
@@ -84,8 +89,25 @@ func (b *Builder) MaxTimestamp() (timestamp, offset int64) { return b.maxTimesta
 // Full reports whether one of the index files has reached maxBytes (segment.index.bytes).
 // The time index needs space for the final entry.
 func (b *Builder) Full(maxBytes int) bool {
-	return b.offsets.Len() >= maxBytes/OffsetEntrySize || b.times.Len() >= maxBytes/TimeEntrySize-1
+	return b.OffsetEntries() >= maxBytes/OffsetEntrySize || b.forgottenTimes/TimeEntrySize+b.times.Len() >= maxBytes/TimeEntrySize-1
 }
+
+// OffsetEntries returns how many entries were added to the offset index.
+func (b *Builder) OffsetEntries() int { return b.forgottenOffsets/OffsetEntrySize + b.offsets.Len() }
+
+// Forget frees the memory of all entries but the last one of each index. Offsets and Times then return only the
+// ends of the indexes.
+func (b *Builder) Forget() {
+	if n := len(b.offsets) - OffsetEntrySize; n > 0 {
+		b.offsets, b.forgottenOffsets = slices.Clone(b.offsets[n:]), b.forgottenOffsets+n
+	}
+	if n := len(b.times) - TimeEntrySize; n > 0 {
+		b.times, b.forgottenTimes = slices.Clone(b.times[n:]), b.forgottenTimes+n
+	}
+}
+
+// Forgotten returns how many bytes are missing at the start of Offsets and of Times.
+func (b *Builder) Forgotten() (offsets, times int) { return b.forgottenOffsets, b.forgottenTimes }
 
 // addOffset adds no entry if the offset or the position exceeds 32 bits. A search then
 // scans a larger part of the log.

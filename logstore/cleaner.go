@@ -29,7 +29,7 @@ func (s *Store) LastCompaction() *clean.Summary { return s.cleaner.Last() }
 
 // newCleaner returns the store's cleaner.
 func (s *Store) newCleaner() *clean.Cleaner {
-	return clean.New(clean.Store{Env: s.logs, Begin: s.beginCleaning, Logs: func() []*clean.Compactor {
+	return clean.New(clean.Store{Env: s.logs, Logs: func() []*clean.Compactor {
 		var logs []*clean.Compactor
 		for _, p := range s.Partitions() {
 			logs = append(logs, p.Compactor)
@@ -41,7 +41,7 @@ func (s *Store) newCleaner() *clean.Cleaner {
 // startCleaner starts cleaning dirty logs in the background, unless the configuration disables it.
 func (s *Store) startCleaner() {
 	if c := s.opts.Config; c.Get(config.CleanerEnable) == "true" && c.Number(config.CleanerThreads) > 0 {
-		s.every(config.CleanerBackoff, s.cleaner.CleanDirty)
+		s.every(config.CleanerBackoff, func() { s.cleaner.CleanDirty(context.Background()) })
 	}
 }
 

@@ -26,15 +26,16 @@ import (
 // it. Readers and writers of the topic get ErrDeleted. If DeleteTopic returns an error, the topic is
 // either unchanged or no longer found. In both cases, it can be deleted again.
 func (s *Store) DeleteTopic(name string) error {
-	id, err := s.deleteTopic(name)
+	id, err := s.deleteTopic(name, "")
 	if err == nil {
 		s.groups.TopicDeleted(name, id)
 	}
 	return err
 }
 
-// deleteTopic deletes a topic and returns its ID.
-func (s *Store) deleteTopic(name string) (id string, err error) {
+// deleteTopic deletes a topic and returns its ID. If aside isn't empty, the partitions are moved to a directory
+// with that name instead.
+func (s *Store) deleteTopic(name, aside string) (id string, err error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if err := s.checkWritable(); err != nil {
@@ -47,7 +48,7 @@ func (s *Store) deleteTopic(name string) (id string, err error) {
 	if err := s.finishDeletion(name); err != nil || record.Deleting {
 		return record.ID, err
 	}
-	return record.ID, s.deletePartitions(name, 0)
+	return record.ID, s.deletePartitions(name, 0, aside)
 }
 
 // DeletePartition deletes the last partition of a topic. If it is the only one, it deletes the topic.
@@ -80,12 +81,12 @@ func (s *Store) deletePartition(tp layout.TopicPartition) error {
 	if err := s.finishDeletion(tp.Topic); err != nil || unfinished {
 		return err
 	}
-	return s.deletePartitions(tp.Topic, tp.Partition)
+	return s.deletePartitions(tp.Topic, tp.Partition, "")
 }
 
 // deletePartitions deletes the partitions of a topic with the number from and above. If from is 0, it
 // deletes the topic. The caller must hold changing and must have finished earlier deletions.
-func (s *Store) deletePartitions(name string, from int32) error {
+func (s *Store) deletePartitions(name string, from int32, aside string) error {
 	record, _ := s.catalog.record(name)
 	parts := slices.DeleteFunc(s.catalog.partitionsOf(name), func(p *Partition) bool { return p.TopicPartition().Partition < from })
 	for _, p := range parts {
@@ -94,6 +95,7 @@ func (s *Store) deletePartitions(name string, from int32) error {
 		}
 	}
 	deleting := record.WithDeletion(from, dirsOf(parts))
+	deleting.Aside = aside
 	inDoubt, err := s.writeRecord(name, deleting)
 	if err != nil && !inDoubt {
 		return err
@@ -178,7 +180,11 @@ func (s *Store) deleteHidden(name string) error {
 // changing.
 func (s *Store) removeDirs(name string) error {
 	record, _ := s.catalog.record(name)
-	if err := s.deleteDirs(record.DeletingDirs); err != nil {
+	remove := s.deleteDirs
+	if record.Aside != "" {
+		remove = func(dirs []string) error { return s.moveDirs(dirs, record.Aside) }
+	}
+	if err := remove(record.DeletingDirs); err != nil {
 		return err
 	}
 	if record.Deleting {
@@ -228,6 +234,22 @@ func (s *Store) deleteDirs(dirs []string) error {
 	}
 	s.deleteInBackground(renamed)
 	return err
+}
+
+// moveDirs moves the directories of a mirror's partitions into a directory beside them. Like deleteDirs, it skips
+// missing ones.
+func (s *Store) moveDirs(dirs []string, aside string) error {
+	d, root := s.opts.Disk, s.dirs[0].Path
+	aside = filepath.Join(root, aside)
+	if err := errors.Join(d.Mkdir(aside), d.SyncDir(root)); err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		if err := layout.IgnoreMissing(d.Rename(dir, filepath.Join(aside, filepath.Base(dir)))); err != nil {
+			return err
+		}
+	}
+	return errors.Join(d.SyncDir(aside), d.SyncDir(root))
 }
 
 // deleteInBackground deletes the renamed directories of partitions.

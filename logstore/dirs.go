@@ -39,8 +39,10 @@ func (s *Store) findDirs(paths []string) error {
 			return fmt.Errorf("%s is %w: it is missing or empty", path, ErrNotLogDir)
 		}
 		d := logdir.New(s.opts.Disk, s.log, path)
-		d.New, d.Own = kind == logdir.Empty, !s.opts.ReadOnly && (kind != logdir.Foreign || s.opts.Adopt)
-		d.Foreign = kind == logdir.Foreign
+		d.New, d.Foreign, d.Mirror = kind == logdir.Empty, kind == logdir.Foreign, kind == logdir.Mirror || s.mirror != nil
+		if d.Own, err = s.mayWrite(path, kind); err != nil {
+			return err
+		}
 		s.dirs, s.catalog.ignored[d] = append(s.dirs, d), map[string]string{}
 	}
 	for _, d := range s.dirs {
@@ -48,11 +50,26 @@ func (s *Store) findDirs(paths []string) error {
 			if other.Own {
 				own, other = other, own
 			}
-			return config.Invalidf("%s belongs to a broker, but %s doesn't: mount them separately, or with --read-only",
+			return config.Invalidf("%s belongs to a broker or a mirror, but %s doesn't: mount them separately, or with --read-only",
 				other.Path, own.Path)
 		}
 	}
 	return nil
+}
+
+// mayWrite reports whether the store may write to a directory. It returns an error if it must, but may not.
+func (s *Store) mayWrite(path string, kind logdir.Kind) (bool, error) {
+	switch {
+	case s.mirror != nil && kind == logdir.Own:
+		return false, fmt.Errorf("%s is %w, but a klogfs store", path, ErrNotMirror)
+	case s.mirror != nil && kind == logdir.Foreign:
+		return false, fmt.Errorf("%s is %w, but the log directory of a broker", path, ErrNotMirror)
+	case kind == logdir.Mirror && s.opts.Adopt:
+		return false, config.Invalidf("%s is a mirror of a cluster, and can't be adopted", path)
+	case kind == logdir.Mirror:
+		return s.mirror != nil, nil
+	}
+	return !s.opts.ReadOnly && (kind != logdir.Foreign || s.opts.Adopt), nil
 }
 
 // openDirs checks the log directories and the cache directory, and locks the log directories that are
@@ -73,6 +90,11 @@ func (s *Store) openDirs() error {
 	}
 	if err := s.lockDirs(true); err != nil {
 		return err
+	}
+	if s.mirror != nil {
+		if err := s.mirror.claim(); err != nil {
+			return err
+		}
 	}
 	marker, err := encodeMarker(s.catalog.records())
 	for _, d := range s.dirs {

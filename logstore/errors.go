@@ -15,6 +15,8 @@ var (
 	ErrMissingDir = errors.New("log directory is missing")
 	// ErrNotLogDir is returned for a directory that is neither empty nor a log directory.
 	ErrNotLogDir = logdir.ErrNotLogDir
+	// ErrNotMirror is returned by OpenMirror for a log directory that contains anything else.
+	ErrNotMirror = errors.New("not a mirror of this cluster")
 	// ErrCacheDir is returned if Options.CacheDir can't be created or written.
 	ErrCacheDir = errors.New("cache directory can't be written")
 )

@@ -11,7 +11,8 @@ import (
 
 func newGroups(s *Store) *groups.Groups {
 	return groups.New(groups.Env{
-		Logs: s.logs, Config: s.opts.Config, Writable: s.Writable, CreateTopic: s.CreateTopic,
+		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.CreateTopic,
+		Writable: func() bool { return s.Writable() && s.mirror == nil }, // only the cluster changes the commits in a mirror
 		Partition: func(tp layout.TopicPartition) (*partition.Log, error) {
 			p, err := s.Partition(tp)
 			if err != nil {

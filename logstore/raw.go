@@ -32,8 +32,8 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(
 
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
-	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.MarkerFile, layout.LogStartFile, layout.MetaPropertiesFile, layout.RecoveryPointFile,
-	"replication-offset-checkpoint",
+	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.MarkerFile, layout.LogStartFile,
+	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, "replication-offset-checkpoint",
 }
 
 // RootFiles returns the names of the files at the root of the store's log directory.
@@ -56,7 +56,7 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 	switch {
 	case name == layout.MarkerFile && len(s.dirs) > 1:
 		return s.mergedMarker()
-	case name == layout.MarkerFile || name == layout.MetaPropertiesFile:
+	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile:
 		return s.readRootFile(s.dirs[0], name)
 	case name == layout.CleanShutdownFile: // exists only if every log directory has it
 		for _, d := range s.dirs {
@@ -79,7 +79,7 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 	default:
 		f, err = s.mergedCheckpoint(name)
 	}
-	if err == nil && name == layout.RecoveryPointFile && s.Writable() {
+	if err == nil && name == layout.RecoveryPointFile && (s.Writable() || s.IsMirror()) {
 		f.Content = s.limitRecoveryPoints(f.Content)
 	}
 	return f, err

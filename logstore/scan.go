@@ -84,6 +84,10 @@ func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[layout.TopicPa
 // partitionIn returns the topic-partition that an entry of a log directory contains. ok is false if
 // there is none or if it is being deleted.
 func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicPartition, ok bool) {
+	if _, aside := layout.ParseAsideName(info.Name); aside {
+		s.ignore(d, info.Name, slog.LevelDebug, "set aside by the mirror: mount this directory to read it")
+		return tp, false
+	}
 	tp, err := layout.ParseTopicPartition(info.Name)
 	if err != nil {
 		s.ignore(d, info.Name, slog.LevelInfo, "not a topic-partition")
@@ -192,7 +196,7 @@ func (s *Store) confirm(tp layout.TopicPartition) bool {
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
 	p := s.catalog.partition(tp)
-	if p == nil || p.topicID == "" || p.log.Dir.Marked() { // a marker file can hide partitions
+	if p == nil || p.topicID == "" {
 		return false
 	}
 	modified, err := p.log.Dir.LastChange()
@@ -203,6 +207,9 @@ func (s *Store) confirm(tp layout.TopicPartition) bool {
 	info, err := s.opts.Disk.Stat(p.log.Env.Dir)
 	if err != nil || info.Inode != p.inode || s.readReplaced(p.log.Dir) != nil {
 		return false
+	}
+	if record, _ := s.catalog.record(tp.Topic); record.ID != p.topicID || record.IsDeleting(tp.Partition) {
+		return false // a marker file hides a partition before its directory is renamed
 	}
 	p.confirmed.Done(modified, begun)
 	return true

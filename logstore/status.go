@@ -19,6 +19,9 @@ func (s *Store) LogDirs() []string {
 	return dirs
 }
 
+// IsMirror reports whether the store is a copy of a cluster.
+func (s *Store) IsMirror() bool { return s.dirs[0].Mirror }
+
 // Created returns the log directories that Open has created, or that were empty before.
 func (s *Store) Created() []string {
 	var created []string

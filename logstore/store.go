@@ -36,6 +36,7 @@ type Store struct {
 
 	dirs    []*logdir.Dir // either all are our own, or none
 	catalog *catalog
+	mirror  *Mirror // nil unless OpenMirror has opened the store
 
 	// numbering is held while a partition is added to a topic or deleted from it, and the offsets
 	// committed for it are deleted. Otherwise, they might apply to a later partition with that number.
@@ -75,8 +76,20 @@ func Open(dirs []string, opts Options) (*Store, error) {
 	}
 	opts.Config = opts.Config.InMilliseconds()
 	s := newStore(opts)
-	if err := s.findDirs(dirs); err != nil {
+	if err := s.open(dirs); err != nil {
 		return nil, err
+	}
+	if s.Writable() {
+		s.every(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
+		s.startCleaner()
+	}
+	return s, nil
+}
+
+// open opens the log directories, and starts the periodic tasks that delete no records.
+func (s *Store) open(dirs []string) error {
+	if err := s.findDirs(dirs); err != nil {
+		return err
 	}
 	err := s.openDirs()
 	if err == nil {
@@ -85,18 +98,16 @@ func Open(dirs []string, opts Options) (*Store, error) {
 	}
 	if err != nil {
 		s.background.Wait()
-		return nil, errors.Join(err, s.unlock())
+		return errors.Join(err, s.unlock())
 	}
 	s.background.Go(s.syncRolled)
 	if s.Writable() {
 		s.every(config.FlushCheckpoint, s.writeNewCheckpoints)
-		s.every(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
 		s.every(config.ProducerIDCheck, s.expireProducers)
-		s.startCleaner()
 	} else {
-		s.repeat(min(opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
+		s.repeat(min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
 	}
-	return s, nil
+	return nil
 }
 
 func newStore(opts Options) *Store {
@@ -123,7 +134,7 @@ func newStore(opts Options) *Store {
 			Files: opts.MaxOpenFiles, Indexes: opts.IndexMemory, Decoded: opts.DecodedMemory, Budget: opts.DecodeBudget,
 		}),
 		Log: opts.Log, Isolation: opts.Isolation, Expiration: opts.Config.Number(config.ProducerIDExpiration),
-		Topic: s.catalog.record, FlushLater: s.rolled.add, WriteCheckpoints: s.writeCheckpoints,
+		Topic: s.catalog.record, FlushLater: s.rolled.add, WriteCheckpoints: s.writeCheckpoints, AllowGaps: s.beginCleaning,
 		Removed: &s.retention.Removed, Done: make(chan struct{}),
 	}
 	s.views.SkipCorrupt = opts.SkipCorrupt

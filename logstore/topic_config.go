@@ -12,6 +12,9 @@ import (
 // configure makes partitions of a topic use the topic's own configuration and the store's.
 func (s *Store) configure(settings map[string]string, parts ...*Partition) {
 	effective := config.NewTopic(s.opts.Config, settings, s.opts.Compression)
+	if s.mirror != nil {
+		s.mirror.adjust(&effective)
+	}
 	for _, p := range parts {
 		p.log.Env.Config.Store(&effective)
 	}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -21,6 +22,7 @@ type directory struct {
 	disk disk.FS
 	// own is set if the directory belongs to klogfs, whose start repairs more than a broker's.
 	own    bool
+	mirror bool
 	files  []disk.Info
 	topics map[string]layout.Topic // in layout.MarkerFile
 	// used is set if another process has used the directory since the check began.
@@ -50,7 +52,7 @@ func (d *directory) read(log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	d.own = kind == logdir.Own
+	d.own, d.mirror = kind == logdir.Own || kind == logdir.Mirror, kind == logdir.Mirror
 	d.inUse() // remembers a process that stops during the check
 	d.Dir = logdir.New(d.disk, log, d.Path)
 	if err := d.ReadCheckpoints(func(string, error) {}); err != nil { // fileProblem returns errors of the files
@@ -126,7 +128,10 @@ func hasFile(files []disk.Info, name string) bool {
 // problem returns what is wrong with an entry of the directory, "" for nothing.
 func (d *directory) problem(info disk.Info) (problem, recovery string, damage bool) {
 	tp, err := layout.ParseTopicPartition(info.Name)
+	_, aside := layout.ParseAsideName(info.Name)
 	switch {
+	case d.mirror && (aside || info.Name == layout.MirrorStatusFile):
+		return "", "", false
 	case info.Kind == disk.KindDir && err == nil && d.isLeftover(tp, info):
 		return "it contains no log and is not a partition of the store", recoverIgnore, false
 	case info.Kind == disk.KindDir && err == nil, info.Name == logdir.LockFile:
@@ -151,7 +156,7 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 // isRootFile reports whether a name is that of a file of a log directory itself.
 func isRootFile(name string) bool {
 	switch name {
-	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile:
+	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile:
 		return true
 	}
 	return strings.HasSuffix(name, "-checkpoint")
@@ -178,6 +183,10 @@ func (d *directory) fileProblem(name string) (problem, recovery string) {
 		recovery = recoverFile
 	case name == layout.MarkerFile:
 		_, err = layout.ParseStoreMetadata(file)
+	case name == layout.MirrorFile:
+		_, err = layout.ParseMirror(file)
+	case name == layout.ClusterFile:
+		err, recovery = json.Unmarshal(file, &struct{}{}), recoverFile
 	case layout.Property(file, "version=") == "":
 		err = errors.New("it has no version")
 	}

@@ -78,7 +78,7 @@ func TestDirtiestFirst(t *testing.T) {
 	logs["clean"].put("k0", "again")
 	logs["clean"].roll()
 	logs["broken"].flip(100)
-	s.cleaner.CleanDirty()
+	s.cleaner.CleanDirty(t.Context())
 	if err := fmt.Sprint(logs["broken"].Uncleanable()); !strings.Contains(err, "broken-0") || !strings.Contains(err, "position 75") {
 		t.Errorf("the error of the damaged log is %q", err)
 	}
@@ -91,12 +91,12 @@ func TestDirtiestFirst(t *testing.T) {
 		t.Error("the damaged log has lost undamaged records")
 	}
 	logs["broken"].flip(100)
-	s.cleaner.CleanDirty()
+	s.cleaner.CleanDirty(t.Context())
 	if logs["broken"].Uncleanable() == nil {
 		t.Error("the cleaner does not skip the damaged log")
 	}
 	s.now += retryAfter.Milliseconds()
-	if s.cleaner.CleanDirty(); logs["broken"].Uncleanable() != nil {
+	if s.cleaner.CleanDirty(t.Context()); logs["broken"].Uncleanable() != nil {
 		t.Errorf("the repaired log is not cleaned later: %v", logs["broken"].Uncleanable())
 	}
 	if c := s.cleaner.Counters(); c.Passes.Load() != 4 || c.Failures.Load() != 1 || c.ReadRecords.Load() <= c.KeptRecords.Load()-1 {
@@ -140,7 +140,7 @@ func TestUncleanableIsLoggedOnce(t *testing.T) {
 	}
 	l.flip(100)
 	for range 4 {
-		s.cleaner.CleanDirty()
+		s.cleaner.CleanDirty(t.Context())
 		s.now += retryAfter.Milliseconds()
 	}
 	if got := s.cleaner.Counters().Failures.Load(); got != 4 {
@@ -148,7 +148,7 @@ func TestUncleanableIsLoggedOnce(t *testing.T) {
 	}
 	check(1, 0)
 	l.flip(100)
-	s.cleaner.CleanDirty()
+	s.cleaner.CleanDirty(t.Context())
 	check(2, 1)
 }
 

@@ -40,9 +40,6 @@ type Store struct {
 	Env *partition.Env
 	// Logs returns all logs of the store.
 	Logs func() []*Compactor
-	// Begin is called before passes replace segments. It must record that the offsets of these logs
-	// can have gaps from an offset on, unless that is on record.
-	Begin func(from map[*partition.Log]int64) error
 }
 
 // New returns the cleaner of a store.
@@ -105,7 +102,7 @@ func (c *Cleaner) Compact(ctx context.Context) (Summary, error) {
 // CleanDirty cleans the logs that are dirty enough, beginning with the dirtiest
 // (LogCleanerManager.grabFilthiestCompactedLog). It skips logs that another thread is cleaning. The status
 // of a log has the error if it can't be cleaned.
-func (c *Cleaner) CleanDirty() {
+func (c *Cleaner) CleanDirty(ctx context.Context) {
 	type candidate struct {
 		log   *Compactor
 		ratio float64
@@ -121,12 +118,12 @@ func (c *Cleaner) CleanDirty() {
 	for i, d := range dirty {
 		logs[i] = d.log
 	}
-	c.prepareAll(context.Background(), logs)
+	c.prepareAll(ctx, logs)
 	var g errgroup.Group
 	g.SetLimit(cap(c.slots))
 	for _, l := range logs {
 		g.Go(func() error {
-			l.cleanIfDue()
+			l.cleanIfDue(ctx)
 			return nil
 		})
 	}
@@ -162,7 +159,7 @@ func (c *Cleaner) prepare(ctx context.Context, logs ...dirtyLog) error {
 			from[d.log] = d.from
 		}
 	}
-	return errors.Join(err, c.store.Begin(from))
+	return errors.Join(err, c.store.Env.AllowGaps(from))
 }
 
 // clean cleans a log in as many passes as its keys need. The caller must hold l.cleaning.

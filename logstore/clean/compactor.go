@@ -73,13 +73,13 @@ func (l *Compactor) tryDue() (ratio float64, due bool) {
 }
 
 // cleanIfDue cleans the log, unless another thread has done that meanwhile. The log's status has the error.
-func (l *Compactor) cleanIfDue() {
-	if l.Shared.Closed.Load() || !l.cleaning.TryLock() {
+func (l *Compactor) cleanIfDue(ctx context.Context) {
+	if ctx.Err() != nil || l.Shared.Closed.Load() || !l.cleaning.TryLock() {
 		return
 	}
 	defer l.cleaning.Unlock()
 	if _, due := l.due(); due {
-		_, _ = l.cleaner.clean(context.Background(), l)
+		_, _ = l.cleaner.clean(ctx, l)
 	}
 }
 

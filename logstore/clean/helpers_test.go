@@ -47,15 +47,13 @@ func newStore(t testing.TB, d disk.FS, dir string) *testStore {
 			}
 		})
 	}
-	s.cleaner = New(Store{
-		Env: s.env, Logs: func() []*Compactor { return append([]*Compactor{}, s.logs...) },
-		Begin: func(from map[*partition.Log]int64) error {
-			for l, offset := range from {
-				l.RecordCleaned(offset)
-			}
-			return nil
-		},
-	}, nil)
+	s.env.AllowGaps = func(from map[*partition.Log]int64) error {
+		for l, offset := range from {
+			l.RecordCleaned(offset)
+		}
+		return nil
+	}
+	s.cleaner = New(Store{Env: s.env, Logs: func() []*Compactor { return append([]*Compactor{}, s.logs...) }}, nil)
 	return s
 }
 

@@ -56,3 +56,21 @@ func ValidateTopicChanges(changes map[string]string) error {
 	}
 	return ValidateTopic(set)
 }
+
+// FromCluster returns the configuration for a copy of a cluster's topic. own has the keys that were set for the
+// topic, and inherited the values of the others. The result leaves out what klogfs doesn't know, and inherited values
+// that are Kafka's defaults.
+func FromCluster(own, inherited map[string]string) map[string]string {
+	settings := map[string]string{}
+	for _, k := range topicKeys {
+		value, ok := own[k.topic]
+		if !ok {
+			value, ok = inherited[k.topic]
+			ok = ok && value != k.def
+		}
+		if ok && k.check(value) == nil {
+			settings[k.topic] = value
+		}
+	}
+	return settings
+}

@@ -54,6 +54,8 @@ type Topic struct {
 	// Removing is the number of partitions being deleted. Their numbers follow those of the
 	// remaining partitions.
 	Removing int32 `json:"removing,omitempty"`
+	// Aside is the name of the directory to which the partitions are moved instead of being deleted.
+	Aside string `json:"aside,omitempty"`
 	// DeletingDirs lists the directories that are being deleted.
 	DeletingDirs []string `json:"-"`
 	// Adopted is set if the store found existing logs of the topic instead of creating them.
@@ -99,14 +101,14 @@ func NewUUID() string {
 		_, _ = rand.Read(b[:]) // never fails
 		b[6] = b[6]&0x0f | 0x40
 		b[8] = b[8]&0x3f | 0x80
-		if id := formatUUID(b); !strings.HasPrefix(id, "-") {
+		if id := FormatUUID(b); !strings.HasPrefix(id, "-") {
 			return id
 		}
 	}
 }
 
-// formatUUID returns a UUID in Kafka's text form.
-func formatUUID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+// FormatUUID returns a UUID in Kafka's text form.
+func FormatUUID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 // ParseUUID parses a UUID in Kafka's text form. It returns the zero UUID for any other text.
 func ParseUUID(s string) (id [16]byte) {
@@ -175,6 +177,9 @@ const maxPartitions = 1 << 20
 func (t *Topic) check(name string) error {
 	if err := errors.Join(ValidateTopic(name), config.ValidateTopic(t.Config)); err != nil {
 		return err
+	}
+	if _, ok := ParseAsideName(t.Aside); t.Aside != "" && !ok {
+		return config.Invalidf("topic %s can't be set aside in %q", name, t.Aside)
 	}
 	if t.Partitions < 0 || t.Removing < 0 || t.Partitions > maxPartitions || t.Removing > maxPartitions ||
 		len(t.Dirs) > int(t.Partitions+t.Removing) {

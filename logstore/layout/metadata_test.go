@@ -47,7 +47,7 @@ func TestMarker(t *testing.T) {
 func TestUUID(t *testing.T) {
 	for range 1000 {
 		id := NewUUID()
-		if len(id) != 22 || id[0] == '-' || formatUUID(ParseUUID(id)) != id {
+		if len(id) != 22 || id[0] == '-' || FormatUUID(ParseUUID(id)) != id {
 			t.Fatal(id)
 		}
 	}

@@ -35,6 +35,8 @@ type (
 
 // Locks of long operations.
 type (
+	// MirrorMu is held while the metadata of a mirror is read or changed.
+	MirrorMu [30]struct{}
 	// StoreRetaining is held during a retention pass.
 	StoreRetaining [30]struct{}
 	// StoreMeasuring is held while the text of a log is measured in the background.

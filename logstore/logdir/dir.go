@@ -24,6 +24,8 @@ type Dir struct {
 	Own bool
 	// Foreign is true if klogfs has never written to the directory.
 	Foreign bool
+	// Mirror is true if the directory is a copy of a cluster. Only the process that copies it may write to it.
+	Mirror bool
 	// New is true if the directory was missing or contained no log before the store was opened.
 	New bool
 	// Clean is true if the last shutdown was clean.

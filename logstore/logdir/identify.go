@@ -26,6 +26,8 @@ const (
 	Own
 	// Foreign means that the directory belongs to a broker.
 	Foreign
+	// Mirror means that the directory is a copy of a cluster. It has layout.MirrorFile.
+	Mirror
 )
 
 // Identify returns the kind of a directory, or ErrNotLogDir.
@@ -33,6 +35,9 @@ func Identify(d disk.FS, path string) (Kind, error) {
 	infos, err := d.List(path)
 	if err != nil {
 		return Empty, fmt.Errorf("open log directory: %w", err)
+	}
+	if slices.ContainsFunc(infos, func(i disk.Info) bool { return i.Name == layout.MirrorFile }) {
+		return Mirror, nil
 	}
 	unknown, kind := "", Empty
 	for _, info := range infos {
@@ -56,7 +61,9 @@ func Identify(d disk.FS, path string) (Kind, error) {
 
 // inEmpty are the files that an empty log directory may contain. A crash while klogfs creates a
 // store leaves some of them.
-var inEmpty = []string{LockFile, "lost+found", layout.MarkerFile + layout.SuffixTemp, layout.MetaPropertiesFile + layout.SuffixTemp}
+var inEmpty = []string{
+	LockFile, "lost+found", layout.MarkerFile + layout.SuffixTemp, layout.MetaPropertiesFile + layout.SuffixTemp, layout.MirrorFile + layout.SuffixTemp,
+}
 
 // HoldsLog reports whether an entry of a log directory is a partition with a segment.
 func HoldsLog(d disk.FS, dir string, info disk.Info) bool {

@@ -85,11 +85,26 @@ func (p *Log) scheduleFlush() {
 // unchanged.
 func (p *Log) write(data []byte, batches []segment.Batch, now int64, written func()) error {
 	s := p.active()
-	p.untouched = false
 	p.assignEpoch()
 	p.assign(data, batches, now)
 	p.saveEpoch()
 	pos := s.Size()
+	if err := p.writeActive(data, batches, written); err != nil {
+		return err
+	}
+	for _, b := range batches {
+		p.unflushed += b.Records
+	}
+	p.observer.Appended(s, pos, batches)
+	p.notifyChange()
+	return nil
+}
+
+// writeActive writes batches that have their offsets to the active segment. It calls written before it raises the
+// end offset.
+func (p *Log) writeActive(data []byte, batches []segment.Batch, written func()) error {
+	s := p.active()
+	p.untouched = false
 	if err := s.Append(data, batches); err != nil {
 		if errors.Is(err, segment.ErrPartlyWritten) {
 			p.setOffline(err)
@@ -98,12 +113,7 @@ func (p *Log) write(data []byte, batches []segment.Batch, now int64, written fun
 	}
 	written()
 	p.end.Store(s.Next())
-	for _, b := range batches {
-		p.unflushed += b.Records
-	}
-	p.observer.Appended(s, pos, batches)
 	p.Shared.Appended.recordAppend(batches, len(data))
-	p.notifyChange()
 	return nil
 }
 

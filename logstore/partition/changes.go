@@ -10,7 +10,10 @@ import (
 // pollInterval returns how long a follower of a broker's log waits until it looks for new records. Each look
 // costs up to a millisecond of CPU time, most of it to wake up, so the time is longer if the last record is old.
 func (p *Log) pollInterval() time.Duration {
-	const least, most = 20 * time.Millisecond, 100 * time.Millisecond
+	least, most := 20*time.Millisecond, 100*time.Millisecond
+	if p.Env.Mirror {
+		most /= 2 // records need some time to get there
+	}
 	return min(max(time.Since(p.ModTime())/50, least), most)
 }
 

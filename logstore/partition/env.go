@@ -24,6 +24,8 @@ type Env struct {
 	FlushLater func(*Log)
 	// WriteCheckpoints writes the checkpoint files of a log directory.
 	WriteCheckpoints func(*logdir.Dir) error
+	// AllowGaps records that offsets can be missing between the segments of logs, each from an offset on.
+	AllowGaps func(from map[*Log]int64) error
 
 	Appended AppendCounters
 	Removed  *RemovalCounters

@@ -52,3 +52,23 @@ func endOfEpoch(epochs []layout.Epoch, epoch int32, end int64) EpochEnd {
 	}
 	return EpochEnd{epochs[higher-1].Epoch, epochs[higher].StartOffset}
 }
+
+// LastEpoch returns the leader epoch of the last record of our own log, or −1 if it has none.
+func (p *Log) LastEpoch() int32 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return EpochAt(p.epochs, p.EndOffset()-1)
+}
+
+// DivergesAt returns the offset from which on the leader doesn't have the records of this log
+// (AbstractFetcherThread.getOffsetTruncationState). The argument tells where LastEpoch ends in the leader's log.
+// Earlier records may differ, too: after a truncation, ask the leader again.
+func (p *Log) DivergesAt(leader EpochEnd) int64 {
+	end := p.EndOffset()
+	for _, e := range []EpochEnd{leader, p.OffsetForLeaderEpoch(leader.LeaderEpoch)} {
+		if e.EndOffset >= 0 {
+			end = min(end, e.EndOffset)
+		}
+	}
+	return end
+}

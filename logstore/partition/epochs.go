@@ -31,6 +31,12 @@ func (p *Log) startEpoch(readErr error) error {
 	if err != nil {
 		return err
 	}
+	if p.Env.Mirror { // only the cluster starts epochs
+		if lost >= 0 {
+			p.saveEpoch()
+		}
+		return nil
+	}
 	if len(p.epochs) > 0 || lost >= 0 {
 		p.ownEpoch = max(p.leaderEpoch(), lost) + 1
 	}

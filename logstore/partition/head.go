@@ -163,7 +163,6 @@ func (p *Log) dropHead(atOnce int) error {
 	for _, s := range gone {
 		s.MarkGone() // so that saveIndexes, which holds mu, writes no files for it
 	}
-	epochs := p.epochs
 	p.mu.Unlock()
 	if len(gone) == 0 {
 		return nil
@@ -180,12 +179,12 @@ func (p *Log) dropHead(atOnce int) error {
 			break // deleting the next ones would leave a gap
 		}
 	}
-	if err := layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), layout.AppendEpochs(nil, epochs)); err != nil {
+	p.mu.Lock() // an append may write a new epoch to the same file
+	if err := p.writeEpochs(); err != nil {
 		p.Env.Log.Warn("can't remove old epochs from the leader epoch checkpoint", slog.Any("cause", err))
-		p.mu.Lock()
 		p.epochWritten = false // the next record tries again
-		p.mu.Unlock()
 	}
+	p.mu.Unlock()
 	p.Env.Log.Debug("segments deleted", slog.Int("segments", len(gone)), slog.Int64("log-start-offset", p.LogStartOffset()))
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("delete segments of %s: %w", p.Name(), err)

@@ -82,7 +82,7 @@ func (p *Log) RecordLoss() {
 // offset, or nil.
 func (p *Log) missingBelow(durable int64) *OffsetRange {
 	if end := p.EndOffset(); end < durable {
-		return &OffsetRange{end, durable}
+		return &OffsetRange{From: end, To: durable}
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	p := &Log{
 		Env: &segment.Env{
 			Shared: e.Segments, Disk: e.Segments.Disk, Log: e.Log.With(slog.String("partition", tp.String())),
-			TopicPartition: tp, Dir: filepath.Join(d.Path, tp.String()), Own: d.Own, Renumbered: d.Renumbered,
+			TopicPartition: tp, Dir: filepath.Join(d.Path, tp.String()), Own: d.Own, Mirror: d.Mirror, Renumbered: d.Renumbered,
 		},
 		Shared: e, id: e.ids.Add(1), Dir: d, observer: o, opening: opening{ready: make(chan struct{})},
 	}

@@ -16,13 +16,16 @@ func (p *Log) Roll() error {
 // rollLocked seals the active segment and creates one at the end of the log. It creates the new
 // files before it changes anything else, so if the disk is full, the log stays as it was. The
 // caller must hold mu.
-func (p *Log) rollLocked() error {
+func (p *Log) rollLocked() error { return p.rollTo(p.end.Load()) }
+
+// rollTo is like rollLocked, but the new segment begins at an offset, which may be beyond the end.
+func (p *Log) rollTo(base int64) error {
 	old := p.active()
 	if err := p.cutTornTail(); err != nil {
 		return err
 	}
 	p.untouched = false
-	next, err := segment.Create(p.Env, p.end.Load())
+	next, err := segment.Create(p.Env, base)
 	if err != nil {
 		return fmt.Errorf("roll %s: %w", p.Name(), err)
 	}
@@ -40,6 +43,7 @@ func (p *Log) rollLocked() error {
 	segs := p.Segments()
 	grown := append(segs[:len(segs):len(segs)], next)
 	p.segs.Store(&grown)
+	p.end.Store(base)
 	p.Shared.Appended.Rolls.Add(1)
 	p.Shared.FlushLater(p)
 	return nil

@@ -3,6 +3,7 @@ package partition
 import (
 	"time"
 
+	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
 
@@ -52,10 +53,7 @@ type Status struct {
 }
 
 // OffsetRange is the offsets from From up to, but not including, To.
-type OffsetRange struct {
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
-}
+type OffsetRange = layout.OffsetRange
 
 // FutureSegment is a segment with a timestamp later than now.
 type FutureSegment struct {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 
 	"klogfs/batch"
 	"klogfs/logstore/disk"
@@ -34,6 +35,9 @@ func (p *Log) cutTail(s *segment.Segment, size int64) error {
 	}
 	defer s.File.Release()
 	at := s.Size()
+	if p.Env.Mirror && s.Next() >= p.Durable() {
+		return f.Truncate(at) // the mirror fetches these bytes again
+	}
 	kept, err := p.saveTail(s, f, at, size)
 	if err != nil {
 		return fmt.Errorf("save the tail of %s: %w", s.Path(layout.SuffixLog), err)
@@ -115,8 +119,12 @@ func (p *Log) openTail(s *segment.Segment, trust bool, durable int64) (batch.Sto
 
 // tailRules returns what is known about records beyond the end of the log.
 func (p *Log) tailRules(durable int64) *segment.TailRules {
+	gapless := p.gapless()
+	if p.Env.Mirror {
+		gapless = math.MaxInt64 // its segments follow each other without gaps, but the batches in them don't
+	}
 	return &segment.TailRules{
-		Durable: durable, Gapless: p.gapless(),
+		Durable: durable, Gapless: gapless,
 		EpochAt: func(offset int64) int32 { return EpochAt(p.epochs, offset) },
 		Progress: func(bytes int64) error {
 			p.bytesRead.Add(bytes)

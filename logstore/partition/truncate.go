@@ -10,9 +10,6 @@ import (
 	"klogfs/logstore/segment"
 )
 
-// TruncateTo, TruncateToEpoch and OffsetForLeaderEpoch serve to follow a Kafka cluster, which is not
-// implemented yet.
-
 // TruncateTo removes the records at and after an offset, like a follower whose leader doesn't have
 // them (UnifiedLog.truncateTo), and returns the new end offset. That can be lower than the given
 // offset, because whole batches are removed. If the offset is at or beyond the end, nothing
@@ -28,21 +25,7 @@ func (p *Log) TruncateTo(offset int64) (int64, error) {
 	case offset < 0:
 		return 0, fmt.Errorf("truncate %s to %d: %w", p.Name(), offset, ErrOffsetOutOfRange)
 	}
-	// Otherwise, a log start offset that rises meanwhile could get into the checkpoint, beyond the
-	// new end.
-	p.headMu.Lock()
-	defer p.headMu.Unlock()
-	return p.truncateTo(offset)
-}
-
-// truncateTo is like TruncateTo, but the caller must hold headMu.
-func (p *Log) truncateTo(offset int64) (int64, error) {
-	p.replaceMu.Lock()
-	defer p.replaceMu.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.syncMu.Lock()
-	defer p.syncMu.Unlock()
+	defer p.lockAll()()
 	err := p.checkWritable()
 	if err == nil && offset >= p.EndOffset() {
 		p.epochs = epochsBelow(p.epochs, p.EndOffset())
@@ -76,7 +59,22 @@ func (p *Log) truncateTo(offset int64) (int64, error) {
 	return p.EndOffset(), nil
 }
 
-// truncate is like truncateTo, but the caller must hold all locks. It removes the records in memory
+// lockAll stops all other changes of the log until unlock is called. Without headMu, a log start offset that rises
+// meanwhile could get into the checkpoint, beyond a new end.
+func (p *Log) lockAll() (unlock func()) {
+	p.headMu.Lock()
+	p.replaceMu.Lock()
+	p.mu.Lock()
+	p.syncMu.Lock()
+	return func() {
+		p.syncMu.Unlock()
+		p.mu.Unlock()
+		p.replaceMu.Unlock()
+		p.headMu.Unlock()
+	}
+}
+
+// truncate is like TruncateTo, but the caller must hold all locks. It removes the records in memory
 // first, so that nobody reads from files that are being truncated.
 func (p *Log) truncate(offset int64) error {
 	segs := p.Segments()
@@ -109,27 +107,33 @@ func (p *Log) truncate(offset int64) error {
 // shortened returns a copy of a segment that ends before the batch with an offset, and can grow.
 // The file still has all batches.
 func (p *Log) shortened(s *segment.Segment, offset int64) (*segment.Segment, error) {
-	pos, err := s.SeekOffset(offset)
+	pos, end, err := findCut(s, offset)
 	if err != nil {
 		return nil, err
-	}
-	w := s.Walk(pos)
-	defer w.Close()
-	end := offset // damage before the offset keeps its offsets
-	for pos = w.Stop; w.Next(); pos = w.Stop {
-		if w.Err == nil && w.Header.LastOffset() >= offset {
-			end = min(end, w.Header.BaseOffset)
-			break
-		}
-	}
-	if w.IOErr != nil {
-		return nil, w.IOErr
 	}
 	short := segment.New(p.Env, segment.File{Base: s.Base})
 	if _, err := short.OpenTail(pos, true, p.tailRules(end)); err != nil {
 		return nil, errors.Join(err, short.File.Retire(layout.ErrDeleted))
 	}
 	return short, nil
+}
+
+// findCut returns the position and the offset at which a segment ends without the batch that has an offset.
+func findCut(s *segment.Segment, offset int64) (pos, end int64, err error) {
+	pos, err = s.SeekOffset(offset)
+	if err != nil {
+		return 0, 0, err
+	}
+	w := s.Walk(pos)
+	defer w.Close()
+	end = offset // damage before the offset keeps its offsets
+	for pos = w.Stop; w.Next(); pos = w.Stop {
+		if w.Err == nil && w.Header.LastOffset() >= offset {
+			end = min(end, w.Header.BaseOffset)
+			break
+		}
+	}
+	return pos, end, w.IOErr
 }
 
 // Truncation describes a truncation and has a link to the next one. A reader keeps the last one
@@ -219,27 +223,4 @@ func (p *Log) restartAt(offset int64) error {
 		p.setOffline(fmt.Errorf("a truncation is on disk in part: %w", err))
 	}
 	return err
-}
-
-// TruncateToEpoch removes records that the leader doesn't have, and returns the new end offset
-// (AbstractFetcherThread.getOffsetTruncationState). The argument is the leader's answer to
-// OffsetForLeaderEpoch for the newest epoch of this log. If done is false, ask the leader again,
-// for the epoch that is now the newest.
-func (p *Log) TruncateToEpoch(leader EpochEnd) (end int64, done bool, err error) {
-	if leader.EndOffset < 0 {
-		return p.EndOffset(), true, nil // the leader knows nothing: truncate to the high watermark, which is the end
-	}
-	to, done := leader.EndOffset, true
-	if leader.LeaderEpoch >= 0 {
-		mine := p.OffsetForLeaderEpoch(leader.LeaderEpoch)
-		switch {
-		case mine.EndOffset < 0:
-		case mine.LeaderEpoch != leader.LeaderEpoch:
-			to, done = mine.EndOffset, false
-		default:
-			to = min(to, mine.EndOffset)
-		}
-	}
-	end, err = p.TruncateTo(to)
-	return end, done, err
 }

@@ -17,9 +17,9 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestTruncateToEpoch checks that a follower gets to the log of its leader by asking for its newest
+// TestDivergesAt checks that a follower gets to the log of its leader by asking for its newest
 // epoch until the leader knows it.
-func TestTruncateToEpoch(t *testing.T) {
+func TestDivergesAt(t *testing.T) {
 	s := openStore(t, t.TempDir(), options{})
 	follower := s.log(t, "follower-0")
 	for i, epoch := range []int32{0, 0, 2, 4, 4} {
@@ -29,19 +29,18 @@ func TestTruncateToEpoch(t *testing.T) {
 	leader := []layout.Epoch{{Epoch: 0, StartOffset: 0}, {Epoch: 3, StartOffset: 2}, {Epoch: 5, StartOffset: 9}}
 	const leaderEnd = 12
 	var ends []int64
-	for done := false; !done; {
-		latest := follower.epochs[len(follower.epochs)-1].Epoch
-		end, ok, err := follower.TruncateToEpoch(endOfEpoch(leader, latest, leaderEnd))
+	for range 3 {
+		end, err := follower.TruncateTo(follower.DivergesAt(endOfEpoch(leader, follower.LastEpoch(), leaderEnd)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		ends, done = append(ends, end), ok
+		ends = append(ends, end)
 	}
-	if want := []int64{3, 2}; !slices.Equal(ends, want) {
+	if want := []int64{3, 2, 2}; !slices.Equal(ends, want) {
 		t.Errorf("truncated to %v, want %v", ends, want)
 	}
-	if end, done, err := follower.TruncateToEpoch(UnknownEpochEnd); end != 2 || !done || err != nil {
-		t.Errorf("a leader that knows nothing: %d, %v, %v", end, done, err)
+	if end := follower.DivergesAt(UnknownEpochEnd); end != 2 {
+		t.Errorf("a leader that knows nothing: %d", end)
 	}
 }
 

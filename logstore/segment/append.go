@@ -17,7 +17,7 @@ import (
 type Batch struct {
 	Size         int   // in bytes
 	Text         int64 // the size of its values as lines of text, in bytes
-	Records      int64
+	Records      int64 // by how much the batch raises the end offset of the log
 	MaxTimestamp int64
 	CRC          uint32 // the log sets it
 }
@@ -73,7 +73,7 @@ func (s *Segment) Fit(batches []Batch, now int64) (n, size int) {
 	if s.endsInDamage || used > 0 && s.builder.Full(int(c.SegmentIndexBytes)) {
 		return 0, 0
 	}
-	room := int(c.SegmentIndexBytes)/index.TimeEntrySize - 1 - s.builder.Offsets().Len()
+	room := int(c.SegmentIndexBytes)/index.TimeEntrySize - 1 - s.builder.OffsetEntries()
 	first := s.firstTimestamp()
 	for _, b := range batches {
 		newest := b.MaxTimestamp

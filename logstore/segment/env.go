@@ -73,7 +73,9 @@ type Env struct {
 	// Dir is the partition's directory.
 	Dir string
 	// Own is true if we may write to the log. Otherwise, it belongs to a broker.
-	Own    bool
+	Own bool
+	// Mirror is true if the log is a copy of a partition of a cluster.
+	Mirror bool
 	Config atomic.Pointer[config.Topic]
 	// Renumbered reports whether the file system changes inode numbers.
 	Renumbered func() bool

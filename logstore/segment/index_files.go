@@ -26,6 +26,7 @@ func (s *Segment) ReplaceIndexes(ends, durable bool) (untouched bool, err error)
 	closing := index.TimeEntry{Timestamp: timestamp, RelativeOffset: int32(offset - s.Base)}.Append(nil)
 	if s.indexFilesMatch(offsets, times, closing) {
 		s.offsetsWritten, s.timesWritten = len(offsets), len(times)
+		s.forgetEntries()
 		return true, nil
 	}
 	err = s.rewriteIndexes()
@@ -84,13 +85,30 @@ func (s *Segment) rewriteIndexes() error {
 func (s *Segment) writeIndexes() error {
 	s.mu.RLock()
 	offsets, times := s.builder.Offsets(), s.builder.Times()
+	offsetsAt, timesAt := s.builder.Forgotten()
 	s.mu.RUnlock()
-	err := s.writeEntries(layout.SuffixOffset, offsets, &s.offsetsWritten)
-	return errors.Join(err, s.writeEntries(layout.SuffixTime, times, &s.timesWritten))
+	err := errors.Join(
+		s.appendEntries(layout.SuffixOffset, offsets[s.offsetsWritten-offsetsAt:], &s.offsetsWritten),
+		s.appendEntries(layout.SuffixTime, times[s.timesWritten-timesAt:], &s.timesWritten),
+	)
+	if err == nil {
+		s.forgetEntries()
+	}
+	return err
 }
 
-func (s *Segment) writeEntries(suffix string, entries []byte, written *int) error {
-	if len(entries) == *written {
+// forgetEntries is called when the index files have all entries. A mirror hardly ever searches its logs, so it
+// doesn't keep them in memory, which would need up to 5 MB for each partition.
+func (s *Segment) forgetEntries() {
+	if s.Env.Mirror {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.builder.Forget()
+	}
+}
+
+func (s *Segment) appendEntries(suffix string, entries []byte, written *int) error {
+	if len(entries) == 0 {
 		return nil
 	}
 	h := &s.offsetFile
@@ -105,10 +123,10 @@ func (s *Segment) writeEntries(suffix string, entries []byte, written *int) erro
 		return err
 	}
 	defer (*h).Release()
-	if _, err := f.WriteAt(entries[*written:], int64(*written)); err != nil {
+	if _, err := f.WriteAt(entries, int64(*written)); err != nil {
 		return err
 	}
-	*written = len(entries)
+	*written += len(entries)
 	return nil
 }
 

@@ -216,7 +216,7 @@ func (s *Segment) rebuildIndexes() (*indexes, error) {
 
 func (s *Segment) logRebuilt(level slog.Level, b *index.Builder) {
 	s.Env.Log.Log(context.Background(), level, "index rebuilt from the log",
-		slog.Int64("segment", s.Base), slog.Int("entries", b.Offsets().Len()))
+		slog.Int64("segment", s.Base), slog.Int("entries", b.OffsetEntries()))
 }
 
 func (s *Segment) buildIndexes(end int64) (*index.Builder, error) {

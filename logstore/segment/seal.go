@@ -25,7 +25,9 @@ func (s *Segment) Seal(next int64) {
 	ix := snapshot(s.builder)
 	s.builder = nil
 	s.mu.Unlock()
-	s.Env.Shared.indexes.Add(s, ix, ix.bytes())
+	if !s.Env.Mirror { // whose builders forget entries
+		s.Env.Shared.indexes.Add(s, ix, ix.bytes())
+	}
 	s.next.Store(next)
 	s.sealed.Store(true)
 }

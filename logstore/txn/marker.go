@@ -47,6 +47,16 @@ func ReadMarker(w *segment.Walker, d *batch.Decoding) *Marker {
 	return markerIn(&d.Records)
 }
 
+// DecodeMarker returns the marker in a control batch, or nil if it has none.
+func DecodeMarker(b []byte) (*Marker, error) {
+	d := batch.NewDecoding()
+	defer d.Release()
+	if err := d.Decoder.Decode(b, &d.Records); err != nil {
+		return nil, err
+	}
+	return markerIn(&d.Records), nil
+}
+
 // markerIn returns the marker in a control batch, or nil if it has none.
 func markerIn(recs *batch.Records) *Marker {
 	var r batch.Record

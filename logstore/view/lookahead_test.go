@@ -144,7 +144,8 @@ func TestLookahead(t *testing.T) {
 			}
 		}},
 		{"compacted", format.TSV, false, func(l *testLog) {
-			store := clean.Store{Env: l.Log.Shared, Begin: func(map[*partition.Log]int64) error { return nil }}
+			l.Log.Shared.AllowGaps = func(map[*partition.Log]int64) error { return nil }
+			store := clean.Store{Env: l.Log.Shared}
 			if _, err := clean.New(store, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -283,7 +283,8 @@ func TestCompactedAfterDeletion(t *testing.T) {
 	}
 	r := v.Open()
 	defer r.Close()
-	store := clean.Store{Env: l.Log.Shared, Begin: func(map[*partition.Log]int64) error { return nil }}
+	l.Log.Shared.AllowGaps = func(map[*partition.Log]int64) error { return nil }
+	store := clean.Store{Env: l.Log.Shared}
 	if _, err := clean.New(store, nil).Compactor(l.Log).Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}

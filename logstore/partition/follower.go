@@ -1,0 +1,145 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"klogfs/logstore/layout"
+	"klogfs/logstore/segment"
+)
+
+// StartAt deletes all records, and lets the log begin at any offset (UnifiedLog.truncateFullyAndStartAt). After a
+// crash or an error, the log may be empty and end where it did. Nobody may append meanwhile.
+func (p *Log) StartAt(offset int64) error {
+	if p.Bytes() > 0 || p.SegmentCount() > 1 {
+		if err := p.Roll(); err != nil {
+			return err
+		}
+		if err := removeHeads(p.Shared, map[*Log]int64{p: p.EndOffset()}); err != nil {
+			return err
+		}
+	}
+	defer p.lockAll()()
+	end := p.EndOffset()
+	if err := p.checkWritable(); err != nil || offset == end {
+		return err
+	}
+	// Neither the epochs nor the checkpoints may ever be beyond the end.
+	p.epochs, p.epochWritten = nil, false
+	err := p.writeEpochs()
+	if err == nil && offset < end {
+		err = p.lowerCheckpoints(offset)
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.moveEmptySegment(offset); err != nil {
+		p.setOffline(fmt.Errorf("move the start of the log to %d: %w", offset, err))
+		return err
+	}
+	return nil
+}
+
+// lowerCheckpoints lowers the offsets of an empty log in all checkpoints. The caller must hold all locks.
+func (p *Log) lowerCheckpoints(offset int64) error {
+	if p.EverCleaned() {
+		p.RecordCleaned(offset)
+	}
+	p.recoveryPoint.Store(min(p.recoveryPoint.Load(), offset))
+	p.logStart.Store(offset)
+	err := errors.Join(p.Dir.WriteCleaned(), p.Shared.WriteCheckpoints(p.Dir))
+	if err != nil {
+		p.logStart.Store(p.EndOffset())
+	}
+	return err
+}
+
+// moveEmptySegment gives the only segment another base offset. It renames the file, because a crash must not leave
+// two segments with a gap between them. The caller must hold all locks.
+func (p *Log) moveEmptySegment(base int64) error {
+	old := p.active()
+	err := p.changeFiles(1, func(_ int, suffix string) error {
+		if suffix == layout.SuffixLog {
+			return p.Env.Disk.Rename(old.Path(suffix), p.Path(layout.SegmentFile(base, suffix)))
+		}
+		return layout.IgnoreMissing(p.Env.Disk.Remove(old.Path(suffix)))
+	})
+	if err != nil {
+		return err
+	}
+	s, err := segment.Create(p.Env, base)
+	if err != nil {
+		return err
+	}
+	p.shorten([]*segment.Segment{s}, []*segment.Segment{old})
+	p.logStart.Store(base)
+	return p.resetState(s)
+}
+
+// FollowLogStarts deletes the records below the log start offsets of the logs' leaders. It keeps a segment, and those
+// after it, if it has a timestamp after keepSince.
+func FollowLogStarts(e *Env, leaders map[*Log]int64, keepSince int64) error {
+	var errs []error
+	starts := map[*Log]int64{}
+	for p, start := range leaders {
+		start, err := p.keptFrom(min(start, p.EndOffset()), keepSince)
+		if err == nil && start == p.EndOffset() {
+			_, err = p.rollAt(start) // so that the last segment is deleted, too
+		}
+		if err == nil && (start > p.LogStartOffset() || segmentsBelow(p.Segments(), start) > 0) {
+			starts[p] = start
+		} else if !p.Deleted() {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(append(errs, removeHeads(e, starts))...)
+}
+
+// keptFrom returns the log start offset for FollowLogStarts.
+func (p *Log) keptFrom(leaderStart, keepSince int64) (int64, error) {
+	for _, s := range p.Segments() {
+		if s.Base >= leaderStart {
+			break
+		}
+		if newest, err := s.LargestTimestamp(); err != nil || newest > keepSince {
+			return s.Base, err
+		}
+	}
+	return leaderStart, nil
+}
+
+// CopyTo copies the batches from the one with an offset on to log files in another directory, and syncs them.
+func (p *Log) CopyTo(dir string, offset int64) error {
+	p.replaceMu.Lock()
+	defer p.replaceMu.Unlock()
+	segs := p.Segments()
+	for _, s := range segs[segmentsBelow(segs, offset):] {
+		pos, base, err := findCut(s, offset)
+		if err != nil {
+			return err
+		}
+		f, err := p.Env.Disk.Create(filepath.Join(dir, layout.SegmentFile(max(base, s.Base), layout.SuffixLog)))
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(s, pos, s.Size()-pos))
+		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return p.Env.Disk.SyncDir(dir)
+}
+
+// HasDeletedSegments reports whether a crash has left segments below the log start offset.
+func (p *Log) HasDeletedSegments() bool { return segmentsBelow(p.Segments(), p.LogStartOffset()) > 0 }
+
+// CleanedBelow returns an offset from which on no record has made the cleaner remove an older one. The checkpoint
+// can't tell that, because a pass may be running or may have been interrupted.
+func (p *Log) CleanedBelow() int64 {
+	if !p.EverCleaned() {
+		return 0
+	}
+	return p.active().Base
+}
