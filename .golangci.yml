@@ -309,6 +309,7 @@ linters:
           allow:
             - klogfs/batch
             - klogfs/logstore/disk
+            - klogfs/internal/mirror/status
             - klogfs/internal/timestamp
             - klogfs/logstore$
             - klogfs/logstore/clean
@@ -324,6 +325,30 @@ linters:
           deny:
             - pkg: klogfs
               desc: fs may not import it
+        cluster:
+          list-mode: lax
+          files: ["**/internal/cluster/*.go", "!$test"]
+          allow:
+            - klogfs/logstore/layout
+          deny:
+            - pkg: klogfs
+              desc: internal/cluster knows nothing of stores
+        mirror:
+          list-mode: lax
+          files: ["**/internal/mirror/**", "!$test"]
+          allow:
+            - klogfs/internal/cluster
+            - klogfs/internal/mirror/status
+            - klogfs/logstore
+          deny:
+            - pkg: klogfs
+              desc: internal/mirror may not import it
+        protocol:
+          list-mode: lax
+          files: ["**/*.go", "!**/internal/cluster/*.go", "!**/internal/kafkatest/*.go", "!$test"]
+          deny:
+            - pkg: github.com/twmb/franz-go
+              desc: only internal/cluster and tests speak Kafka's protocol
         fuse:
           list-mode: lax
           files: ["**/*.go", "!**/fs/*.go", "!**/internal/bench/**/*.go", "!**/internal/powercut/*.go", "!**/internal/e2e/posix_test.go"]

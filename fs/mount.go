@@ -16,6 +16,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/mirror/status"
 )
 
 // Mounting.
@@ -64,6 +66,7 @@ type Mount struct {
 	// because of their file system.
 	noPassthrough map[string]bool
 	registry      *prometheus.Registry
+	mirror        *status.Reader // nil unless the store is a mirror
 	metrics       metricsFile
 }
 
@@ -94,6 +97,10 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	counted := newRequests(requestFlags{raw, &m.reads})
 	stats, _ := store.(statistics)
 	m.registry = newRegistry(stats, counted)
+	if s, ok := store.(storeStatus); ok && s.IsMirror() {
+		m.mirror = &status.Reader{Dir: store.LogDirs()[0]}
+		m.registry.MustRegister(status.Collector(m.mirror.Read))
+	}
 	m.metrics.registry = m.registry
 	addFusermountToPath()
 	m.server, err = fuse.NewServer(counted, point, m.mountOptions())

@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"klogfs/internal/mirror/status"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
@@ -16,6 +17,7 @@ import (
 // storeStatus is what a store in log directories has to add to status.json.
 type storeStatus interface {
 	NodeID() int
+	IsMirror() bool
 	Usage() []logstore.DirUsage
 	Recovery() (partitions int, read partition.Progress)
 	Warming() *partition.Progress
@@ -82,9 +84,14 @@ func (m *Mount) rootStatus() (content, error) {
 		Retention *logstore.RetentionPass `json:"retention,omitempty"`
 		// Compaction is the last compaction that was requested.
 		Compaction *clean.Summary `json:"compaction,omitempty"`
+		// Mirror tells how far a mirror is behind its cluster.
+		Mirror *status.Summary `json:"mirror,omitempty"`
 	}{
 		PID: os.Getpid(), NodeID: -1, LogDirs: m.store.LogDirs(), Writable: m.store.Writable(), Started: m.started,
 		Topics: len(m.store.Topics()), Partitions: len(parts), usage: usage{Offline: offline(parts)},
+	}
+	if m.mirror != nil {
+		st.Mirror = &m.mirror.Read().Summary
 	}
 	if s, ok := m.store.(storeStatus); ok {
 		for _, dir := range s.Usage() {
@@ -160,7 +167,14 @@ func (m *Mount) partitionStatus(p Partition) (content, error) {
 		Passthrough bool `json:"passthrough"`
 		// ResidentBytes is how much of the log is in the page cache.
 		ResidentBytes *int64 `json:"residentBytes,omitempty"`
+		// Mirror tells how far the partition is behind its leader, if a mirror copies it.
+		Mirror *status.Partition `json:"mirror,omitempty"`
 	}{Status: p.Status(), ExactSizes: exactSizes(p)}
+	if m.mirror != nil {
+		if copied, ok := m.mirror.Read().Partitions[p.Name()]; ok {
+			st.Mirror = &copied
+		}
+	}
 	if p, ok := p.(storedPartition); ok {
 		st.Passthrough = m.passthrough(p.LogDir())
 		if bytes, ok := p.ResidentBytes(); ok {

@@ -179,8 +179,16 @@ func openStore(c *cli.Context, opts logstore.Options, action func(*logstore.Stor
 		return hintUseMount(err)
 	}
 	if !opts.ReadOnly && !store.Writable() {
-		return errors.Join(fmt.Errorf("%s belongs to a Kafka broker: klogfs can only read it", c.String("log-dirs")), store.Close())
+		return errors.Join(fmt.Errorf("%s belongs to %s: klogfs can only read it", c.String("log-dirs"), owner(store)), store.Close())
 	}
 	announceNew(c.App.ErrWriter, store)
 	return errors.Join(action(store), store.Close())
+}
+
+// owner returns who writes to a store that can only be read.
+func owner(store *logstore.Store) string {
+	if store.IsMirror() {
+		return "the mirror of a cluster"
+	}
+	return "a Kafka broker"
 }

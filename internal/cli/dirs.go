@@ -7,6 +7,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/logdir"
 )
 
 // storeFlags returns the flags that say which store a command uses: the one in some log
@@ -59,9 +62,12 @@ func logDirArgs(c *cli.Context) ([]string, error) {
 	return dirs, checkNotMounts(dirs)
 }
 
-// checkNotMounts returns an error if one of the log directories is in a klogfs mount.
+// checkNotMounts returns an error if one of the log directories is in a klogfs mount, or is a cluster.
 func checkNotMounts(dirs []string) error {
 	for _, dir := range dirs {
+		if strings.HasPrefix(dir, cluster.Scheme) {
+			return usage("%s is a cluster, not a directory: klogfs mirror copies a cluster to a directory", dir)
+		}
 		if !isMount(dir) {
 			continue
 		}
@@ -80,7 +86,7 @@ func isMount(dir string) bool {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(dir, "status.json"))
-	return err == nil
+	return err == nil && !logdir.IsLogDir(dir) // a mirror has such a file, too
 }
 
 // splitList splits a list at its commas. It omits empty elements.

@@ -1,0 +1,192 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/cluster"
+	"klogfs/internal/mirror"
+	"klogfs/internal/mirror/status"
+	"klogfs/internal/timestamp"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+func mirrorCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "mirror",
+		Usage:     "copy the logs of a Kafka cluster, byte for byte",
+		ArgsUsage: "kafka://HOST:PORT[,HOST:PORT...] DIR",
+		Description: `Follow a cluster, and read the copy meanwhile:
+
+  klogfs mirror kafka://broker:9092 /backup/kafka &
+  klogfs mount /backup/kafka /mnt/kafka
+
+Add what is new to an archive of some topics, and stop:
+
+  klogfs mirror --once --keep forever --topic 'orders*' kafka://broker:9092 /backup/orders
+
+The copy has the cluster's offsets, timestamps, headers, transactions and consumer
+groups. DIR must be missing, empty, or a copy of the same cluster. The command
+continues where it stopped. DIR/status.json shows the lag of each partition.
+
+Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
+With --once, the exit code is 0 only if it has caught up.`,
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated (default: all, with __consumer_offsets)"},
+			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
+			&cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS and SASL from `FILE`: Kafka's client.properties, or a file of kcat"},
+			&cli.StringFlag{
+				Name: "keep", DefaultText: "as in the last run, at first cluster",
+				Usage: "keep records as long as the cluster does, forever, or at least up to an age such as 90d: `cluster|forever|DURATION`",
+			},
+			boolFlag("once", "stop when everything is copied that the cluster had at the start"),
+			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "with --once: fail after `DURATION` without progress, unless the disk is full"},
+			&cli.StringFlag{Name: "rate", Usage: "fetch at most `BYTES` per second, for example 50MB"},
+			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9309"},
+			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
+			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
+		},
+		OnUsageError: usageError,
+		Action:       mirrorAction,
+	}
+}
+
+func mirrorAction(c *cli.Context) error {
+	if c.NArg() != 2 || c.Args().Get(1) == "" {
+		return usage("mirror needs kafka://HOST:PORT and DIR")
+	}
+	opts, keep, err := mirrorOptions(c)
+	if err != nil {
+		return err
+	}
+	out := newProgressLine(c.App.ErrWriter)
+	if opts.Log, err = newLogger(out, c.String("log-level"), c.String("log-format")); err != nil {
+		return err
+	}
+	defer flushLog(opts.Log)
+	metrics, err := listenMetrics(c.String("metrics-listen"))
+	if err != nil {
+		return err
+	}
+	defer metrics.close()
+	signal.Ignore(syscall.SIGPIPE) // the mirror outlives the reader of its output
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+
+	client, err := dial(ctx, c)
+	if err != nil {
+		return mirrorError(err, opts.Once)
+	}
+	defer client.Close()
+	store, err := openMirror(ctx, c.Args().Get(1), logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
+	if err != nil {
+		return mirrorError(err, opts.Once)
+	}
+	m := mirror.New(client, store, opts)
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), status.Collector(m.Status))
+	metrics.serve(registry, opts.Log)
+	return showMirror(out, m, opts.Once, func() error {
+		return cmp.Or(mirrorError(m.Run(ctx), opts.Once), store.Close())
+	})
+}
+
+// mirrorOptions parses the flags. keep is nil without --keep.
+func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err error) {
+	patterns := func(flag string) []string { return splitList(strings.Join(c.StringSlice(flag), ",")) }
+	opts = mirror.Options{
+		Topics: mirror.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}, Once: c.Bool("once"), Timeout: c.Duration("timeout"),
+	}
+	switch err := opts.Topics.Validate(); {
+	case err != nil:
+		return opts, nil, usage("%v", err)
+	case c.IsSet("topic") && len(opts.Topics.Include) == 0:
+		return opts, nil, usage("--topic is empty")
+	case opts.Timeout <= 0:
+		return opts, nil, usage("--timeout %v is not above 0", opts.Timeout)
+	}
+	if text := c.String("rate"); c.IsSet("rate") {
+		rate, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
+		if err != nil || rate == 0 {
+			return opts, nil, usage("--rate %q is not a number of bytes such as 50MB", text)
+		}
+		opts.Rate = int64(min(rate, math.MaxInt64))
+	}
+	if text := c.String("keep"); c.IsSet("keep") {
+		age, err := timestamp.ParseDuration(text)
+		if keep = new(layout.Keep(age)); (err != nil || age <= 0) && keep.UnmarshalText([]byte(text)) != nil {
+			return opts, nil, usage("--keep %q is not cluster, forever or a duration such as 90d", text)
+		}
+	}
+	return opts, keep, nil
+}
+
+// dial connects to the cluster of the first argument, with the settings of --command-config.
+func dial(ctx context.Context, c *cli.Context) (*cluster.Client, error) {
+	brokers, err := cluster.ParseAddress(c.Args().First())
+	if err != nil {
+		return nil, usage("%v", err)
+	}
+	var config cluster.Config
+	if c.IsSet("command-config") {
+		if config, err = cluster.ReadConfig(c.String("command-config")); err != nil {
+			return nil, err
+		}
+	}
+	return cluster.Dial(ctx, brokers, config)
+}
+
+// openMirror opens the directory of a mirror. It waits while the disk is full.
+func openMirror(ctx context.Context, dir string, opts logstore.MirrorOptions) (*logstore.Mirror, error) {
+	if err := cmp.Or(checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
+		return nil, err
+	}
+	for first := true; ; first = false {
+		store, err := logstore.OpenMirror(dir, opts)
+		if !partition.IsFull(err) {
+			return store, err
+		}
+		if first {
+			opts.Log.Warn("the disk is full: the mirror waits, and starts when there is room", slog.String("log-dir", dir))
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// mirrorError adds advice to an error. It returns nil if a signal has stopped a mirror that has no other end.
+func mirrorError(err error, once bool) error {
+	switch {
+	case errors.Is(err, context.Canceled) && once:
+		return errors.New("stopped before the mirror had caught up: the same command continues")
+	case errors.Is(err, context.Canceled):
+		return nil
+	case errors.Is(err, logstore.ErrNotMirror), errors.Is(err, logstore.ErrNotLogDir), errors.Is(err, syscall.ENOTDIR):
+		return fmt.Errorf("%w: give a new or empty directory", err)
+	case errors.Is(err, cluster.ErrOtherCluster), errors.Is(err, mirror.ErrRebuilt):
+		return fmt.Errorf("%w: the copy is kept; to follow this cluster, give a new directory", err)
+	case errors.Is(err, logstore.ErrLocked):
+		return fmt.Errorf("%w: only one mirror can write to a directory", err)
+	case errors.Is(err, partition.ErrOffline):
+		return fmt.Errorf("%w: check the disk, and start the mirror again", err)
+	}
+	return err
+}

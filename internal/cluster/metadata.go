@@ -1,0 +1,148 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/logstore/layout"
+)
+
+// Metadata is what one broker knows about the cluster. It may be a little out of date.
+type Metadata struct {
+	// Brokers has the brokers that run, by ID.
+	Brokers map[int32]Broker
+	// Topics has the topics by name.
+	Topics map[string]Topic
+}
+
+// Broker is a broker with the address that it advertises.
+type Broker struct {
+	ID      int32
+	Address string
+}
+
+// String describes the broker in messages.
+func (b Broker) String() string { return fmt.Sprintf("broker %d at %s", b.ID, b.Address) }
+
+// Topic describes a topic.
+type Topic struct {
+	ID string
+	// Leaders has the leader of each partition.
+	Leaders           []Leader
+	ReplicationFactor int
+	// Err is the reason if the other fields aren't set.
+	Err error
+}
+
+// Leader is the ID of the broker that leads a partition, or −1 if none does, and the leader epoch.
+type Leader struct{ ID, Epoch int32 }
+
+// Metadata returns the brokers, and all topics that the user may describe. It returns ErrOtherCluster if the ID of
+// the cluster has changed.
+func (c *Client) Metadata(ctx context.Context) (Metadata, error) {
+	return c.metadata(ctx, c.kafka, theCluster, nil)
+}
+
+// theCluster is the peer of a request that any broker can answer.
+const theCluster = "the cluster"
+
+// FindTopics asks one broker for some topics. Their errors tell whether they are missing (ErrUnknownTopic) or only
+// hidden from the user (ErrDenied).
+func (c *Client) FindTopics(ctx context.Context, b Broker, names []string) (map[string]Topic, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	m, err := c.metadata(ctx, c.kafka.Broker(int(b.ID)), b.String(), names)
+	return m.Topics, err
+}
+
+// metadataRequest asks for some topics, or for all if names is nil.
+func metadataRequest(names []string) *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	req.AllowAutoTopicCreation = false
+	if names != nil {
+		req.Topics = make([]kmsg.MetadataRequestTopic, len(names))
+	}
+	for i := range names {
+		req.Topics[i].Topic = &names[i]
+	}
+	return req
+}
+
+func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string, names []string) (Metadata, error) {
+	resp, err := metadataRequest(names).RequestWith(ctx, from)
+	if err != nil {
+		return Metadata{}, c.explain(peer, err)
+	}
+	if id := text(resp.ClusterID); id != c.id {
+		return Metadata{}, fmt.Errorf("%w: its ID is %s, not %s", ErrOtherCluster, id, c.id)
+	}
+	m := Metadata{Brokers: map[int32]Broker{}, Topics: make(map[string]Topic, len(resp.Topics))}
+	for _, b := range resp.Brokers {
+		m.Brokers[b.NodeID] = Broker{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+	}
+	for i := range resp.Topics {
+		m.Topics[text(resp.Topics[i].Topic)] = c.newTopic(&resp.Topics[i])
+	}
+	return m, nil
+}
+
+func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
+	if err := c.topicError(t.ErrorCode, "Read", text(t.Topic)); err != nil { // Read includes Describe
+		return Topic{Err: err}
+	}
+	if t.TopicID == [16]byte{} {
+		return Topic{Err: errTooOld}
+	}
+	topic := Topic{ID: layout.FormatUUID(t.TopicID), Leaders: make([]Leader, len(t.Partitions))}
+	for _, p := range t.Partitions {
+		if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
+			return Topic{Err: ErrNoLeader} // the broker doesn't know all partitions yet
+		}
+		topic.Leaders[p.Partition] = Leader{p.Leader, p.LeaderEpoch}
+		// While a partition is being moved, it has more replicas.
+		topic.ReplicationFactor = min(cmp.Or(topic.ReplicationFactor, len(p.Replicas)), len(p.Replicas))
+	}
+	return topic
+}
+
+// TopicConfig is the configuration of a topic.
+type TopicConfig struct {
+	// Own has the keys that were set for the topic, and Inherited the broker's values of the others.
+	Own, Inherited map[string]string
+	// Err is the reason if they are unknown.
+	Err error
+}
+
+// TopicConfigs calls found with the configuration of each of some topics.
+func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(name string, config TopicConfig)) error {
+	const atOnce = 500 // each has some kilobytes
+	for names := range slices.Chunk(names, atOnce) {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		for _, name := range names {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+		}
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err != nil {
+			return c.explain(theCluster, err)
+		}
+		for _, r := range resp.Resources {
+			config := TopicConfig{map[string]string{}, make(map[string]string, len(r.Configs)), c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName)}
+			for _, key := range r.Configs {
+				if key.Value != nil && key.Source == kmsg.ConfigSourceDynamicTopicConfig {
+					config.Own[key.Name] = *key.Value
+				} else if key.Value != nil {
+					config.Inherited[key.Name] = *key.Value
+				}
+			}
+			found(r.ResourceName, config)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Settings is what a cluster knows besides its topics. A field is nil if it has never been read.
+type Settings struct {
+	// Features has the finalized level of each feature, such as metadata.version.
+	Features map[string]int16 `json:"features"`
+	ACLs     []ACL            `json:"acls"`
+	Quotas   []Quota          `json:"quotas"`
+	// SCRAMUsers has the users without their credentials, which brokers never send.
+	SCRAMUsers []SCRAMUser `json:"scramUsers"`
+}
+
+// ACL allows or denies an operation (org.apache.kafka.common.acl.AclBinding).
+type ACL struct {
+	ResourceType   string `json:"resourceType"`
+	ResourceName   string `json:"resourceName"`
+	PatternType    string `json:"patternType"`
+	Principal      string `json:"principal"`
+	Host           string `json:"host"`
+	Operation      string `json:"operation"`
+	PermissionType string `json:"permissionType"`
+}
+
+// Quota limits some clients.
+type Quota struct {
+	// Entity has a name for user, client-id or ip. Nil means the default.
+	Entity map[string]*string `json:"entity"`
+	Values map[string]float64 `json:"values"`
+}
+
+// SCRAMUser is a user who can log in with a SCRAM mechanism.
+type SCRAMUser struct {
+	Name       string `json:"name"`
+	Mechanism  string `json:"mechanism"`
+	Iterations int32  `json:"iterations"`
+}
+
+// ReadSettings updates settings. A field that can't be read keeps its value, and has an error in the result under
+// its name in JSON.
+func (c *Client) ReadSettings(ctx context.Context, s *Settings) map[string]error {
+	failed := map[string]error{}
+	for name, read := range map[string]func(context.Context, *Settings) error{
+		"features": c.readFeatures, "acls": c.readACLs, "quotas": c.readQuotas, "scramUsers": c.readSCRAMUsers,
+	} {
+		if err := read(ctx, s); err != nil {
+			failed[name] = err
+		}
+	}
+	return failed
+}
+
+func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
+	resp, err := versionsRequest().RequestWith(ctx, c.kafka)
+	if err != nil {
+		return c.explain(theCluster, err)
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return err
+	}
+	s.Features = map[string]int16{}
+	for _, f := range resp.FinalizedFeatures {
+		s.Features[f.Name] = f.MaxVersionLevel
+	}
+	return nil
+}
+
+func (c *Client) readACLs(ctx context.Context, s *Settings) error {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return c.explain(theCluster, err)
+	}
+	if err := c.clusterError(resp.ErrorCode, "Describe"); err != nil && resp.ErrorCode != kerr.SecurityDisabled.Code {
+		return err
+	}
+	var acls []ACL
+	for _, r := range resp.Resources {
+		for _, a := range r.ACLs {
+			acls = append(acls, ACL{
+				r.ResourceType.String(), r.ResourceName, r.ResourcePatternType.String(), a.Principal, a.Host, a.Operation.String(), a.PermissionType.String(),
+			})
+		}
+	}
+	return setSorted(&s.ACLs, acls)
+}
+
+func (c *Client) readQuotas(ctx context.Context, s *Settings) error {
+	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.kafka)
+	if err != nil {
+		return c.explain(theCluster, err)
+	}
+	if err := c.clusterError(resp.ErrorCode, "DescribeConfigs"); err != nil {
+		return err
+	}
+	var quotas []Quota
+	for _, e := range resp.Entries {
+		q := Quota{map[string]*string{}, map[string]float64{}}
+		for _, part := range e.Entity {
+			q.Entity[part.Type] = part.Name
+		}
+		for _, v := range e.Values {
+			q.Values[v.Key] = v.Value
+		}
+		quotas = append(quotas, q)
+	}
+	return setSorted(&s.Quotas, quotas)
+}
+
+func (c *Client) readSCRAMUsers(ctx context.Context, s *Settings) error {
+	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, c.kafka)
+	if err != nil {
+		return c.explain(theCluster, err)
+	}
+	if err := c.clusterError(resp.ErrorCode, "Describe"); err != nil {
+		return err
+	}
+	mechanisms := map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+	var users []SCRAMUser
+	for _, r := range resp.Results {
+		for _, info := range r.CredentialInfos {
+			users = append(users, SCRAMUser{r.User, cmp.Or(mechanisms[info.Mechanism], fmt.Sprint(info.Mechanism)), info.Iterations})
+		}
+	}
+	return setSorted(&s.SCRAMUsers, users)
+}
+
+// setSorted sets a field to a list in the order of its JSON, so that all brokers give the same result.
+func setSorted[T any](field *[]T, list []T) error {
+	byKey, keys := make(map[string]T, len(list)), make([]string, len(list))
+	for i, element := range list {
+		key, err := json.Marshal(element)
+		if err != nil {
+			return err
+		}
+		byKey[string(key)], keys[i] = element, string(key)
+	}
+	slices.Sort(keys)
+	*field = make([]T, len(keys))
+	for i, key := range keys {
+		(*field)[i] = byKey[key]
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/condition"
+	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
+)
+
+// Description is the content of layout.ClusterFile.
+type Description struct {
+	ClusterID string `json:"clusterId"`
+	cluster.Settings
+	Topics map[string]TopicDescription `json:"topics"`
+	// Outdated has the reasons why some of the other fields couldn't be read the last time, by their names.
+	Outdated map[string]string `json:"outdated,omitempty"`
+}
+
+// TopicDescription describes a topic as the cluster has it.
+type TopicDescription struct {
+	ID                string `json:"topicId"`
+	Partitions        int    `json:"partitions"`
+	ReplicationFactor int    `json:"replicationFactor"`
+	// Config has the keys that were set for the topic. It is nil if they have never been read.
+	Config map[string]string `json:"config"`
+}
+
+// describer saves the configuration of the cluster. It also compacts the logs, each time just after it has checked
+// that the cluster still compacts them. Only one goroutine at a time uses it.
+type describer struct {
+	*Mirror
+	last       Description
+	conditions condition.Tracker
+}
+
+func newDescriber(m *Mirror) *describer {
+	d := &describer{Mirror: m}
+	m.readJSON(layout.ClusterFile, &d.last)
+	return d
+}
+
+// readJSON reads a file that the last run has written. The mirror can do without it.
+func (m *Mirror) readJSON(name string, v any) {
+	file, err := m.store.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(file, v)
+	}
+	if layout.IgnoreMissing(err) != nil {
+		m.opts.Log.Warn("ignoring "+name+" of the last run", slog.Any("cause", err))
+	}
+}
+
+func (d *describer) run(ctx context.Context) error {
+	const ticks, topicsPerTick = 15, 100
+	for pause := d.opts.Tick / 10; sleep(ctx, pause, nil); {
+		if set := d.topics.Load(); set != nil {
+			if err := d.update(ctx); ctx.Err() == nil {
+				d.failures.set("save the configuration", err)
+			}
+			pause = time.Duration(max(ticks, len(set.byName)/topicsPerTick)) * d.opts.Tick
+		}
+	}
+	return ctx.Err()
+}
+
+func (d *describer) update(ctx context.Context) error {
+	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
+	failed := d.cluster.ReadSettings(ctx, &next.Settings)
+	settings, err := d.readTopics(ctx, next.Topics, failed)
+	if err == nil {
+		_, err = d.cluster.Metadata(ctx) // checks that the answers came from the same cluster
+	}
+	if err != nil {
+		return err
+	}
+	for name, settings := range settings {
+		err = cmp.Or(err, d.store.Configure(name, next.Topics[name].ID, settings))
+	}
+	if err == nil {
+		d.store.Clean(ctx)
+	}
+	for name, cause := range failed {
+		next.Outdated[name] = cause.Error()
+	}
+	d.warn(failed)
+	d.last = next
+	file, encoding := json.MarshalIndent(next, "", "  ")
+	if encoding != nil {
+		return encoding
+	}
+	return cmp.Or(err, d.store.DeleteExpired(), d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')))
+}
+
+// readTopics describes the topics of the store, and returns the configurations for their copies. If one can't be
+// read, it adds the reason to failed.
+func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescription, failed map[string]error) (map[string]map[string]string, error) {
+	for name, id := range d.store.TopicIDs() {
+		if d.last.Topics[name].ID == id {
+			topics[name] = d.last.Topics[name] // it may no longer be selected
+		}
+	}
+	copied, settings := d.topics.Load().byName, map[string]map[string]string{}
+	err := d.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(copied)), func(name string, c cluster.TopicConfig) {
+		t := TopicDescription{copied[name].ID, len(copied[name].replicas), copied[name].ReplicationFactor, topics[name].Config}
+		if c.Err == nil {
+			t.Config, settings[name] = c.Own, settingsFor(name, c)
+		} else {
+			failed["topics"] = cmp.Or(failed["topics"], c.Err)
+		}
+		topics[name] = t
+	})
+	return settings, err
+}
+
+// warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.
+func (d *describer) warn(failed map[string]error) {
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(failed)), slices.Collect(maps.Keys(d.last.Outdated))) {
+		if cause := failed[name]; !cluster.IsTemporary(cause) {
+			d.conditions.Report(d.opts.Log, slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
+		}
+	}
+}
+
+// settingsFor returns the configuration for the copy of a topic.
+func settingsFor(name string, c cluster.TopicConfig) map[string]string {
+	if c.Err != nil && (name == layout.GroupsTopic || name == layout.TransactionsTopic) {
+		return map[string]string{"cleanup.policy": "compact"} // as in every cluster
+	}
+	return config.FromCluster(c.Own, c.Inherited)
+}

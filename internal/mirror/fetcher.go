@@ -1,0 +1,180 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// fetcher fetches the partitions that one broker leads.
+type fetcher struct {
+	m    *Mirror
+	wake signal
+	// Only run uses session and replicas, which has its partitions.
+	session  cluster.Session
+	replicas map[cluster.Partition]*replica
+
+	// mu guards the fields below. Its holder takes no other lock.
+	mu sync.Mutex
+	// moved has the replicas that have come or gone since the last fetch.
+	moved map[*replica]bool
+	// answered is when the broker sent the last answers that were applied. err is the error of the last fetch.
+	answered time.Time
+	err      error
+}
+
+func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
+	return &fetcher{m: m, wake: newSignal(), session: m.cluster.NewSession(b), replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}}
+}
+
+// notice makes the fetcher look at a replica before the next fetch.
+func (f *fetcher) notice(r *replica) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.moved[r] = true
+}
+
+func (f *fetcher) state() (answered time.Time, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.answered, f.err
+}
+
+func (f *fetcher) setState(answered time.Time, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.err = err; err == nil {
+		f.answered = answered
+	}
+}
+
+func (f *fetcher) run(ctx context.Context) {
+	defer f.session.Close()
+	for failures := 0; ctx.Err() == nil; {
+		if f.updateSession(); len(f.replicas) == 0 {
+			f.setState(time.Time{}, nil)
+			sleep(ctx, time.Hour, f.wake)
+			continue
+		}
+		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
+		if err == nil {
+			failures = 0
+			f.apply(ctx, answers)
+		} else if ctx.Err() == nil {
+			failures++
+			f.setState(time.Time{}, err)
+			f.m.outdated.send()
+			sleep(ctx, f.m.backoff(failures, 2), nil)
+		}
+	}
+}
+
+func (f *fetcher) updateSession() {
+	f.mu.Lock()
+	moved := f.moved
+	f.moved = map[*replica]bool{}
+	f.mu.Unlock()
+	for r := range moved {
+		f.update(r)
+	}
+}
+
+// update passes the position of a replica to the session.
+func (f *fetcher) update(r *replica) {
+	if at, confirmed, ok := r.positionFor(f); ok {
+		f.replicas[r.id] = r
+		f.session.Set(r.id, at)
+		if !confirmed {
+			f.session.Reset() // silence would tell the replica nothing
+		}
+	} else if f.replicas[r.id] == r {
+		delete(f.replicas, r.id)
+		f.session.Remove(r.id)
+	}
+}
+
+// apply passes answers to their replicas, and waits until more may be fetched.
+func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
+	now, bytes := time.Now(), 0
+	f.recordMissed(answers)
+	var full atomic.Bool
+	var g errgroup.Group
+	g.SetLimit(16) // some answers need a sync
+	for i := range answers {
+		a, r := &answers[i], f.replicas[answers[i].Partition]
+		bytes += len(a.Batches)
+		g.Go(func() error {
+			if partition.IsFull(r.apply(f, a, now)) {
+				full.Store(true)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // the replicas have the errors
+	for i := range answers {
+		f.update(f.replicas[answers[i].Partition])
+	}
+	f.setState(now, nil)
+	f.m.pace(ctx, bytes)
+	if full.Load() {
+		// Fetching goes on, because its answers tell which records can be deleted.
+		sleep(ctx, 2*f.m.opts.Tick, nil)
+	}
+}
+
+// recordMissed records the offsets that replicas are about to skip, all with one write. If that fails, the answers
+// get the error, so that nothing is skipped silently.
+func (f *fetcher) recordMissed(answers []cluster.Answer) {
+	missed := map[layout.TopicPartition]layout.OffsetRange{}
+	var skipping []*cluster.Answer
+	for i := range answers {
+		if a, r := &answers[i], f.replicas[answers[i].Partition]; errors.Is(a.Err, cluster.ErrOutOfRange) {
+			if offsets := r.missedBy(a); offsets.From < offsets.To {
+				missed[r.log.TopicPartition()], skipping = offsets, append(skipping, a)
+			}
+		}
+	}
+	if len(missed) == 0 {
+		return
+	}
+	if err := f.m.store.RecordMissed(missed); err != nil {
+		for _, a := range skipping {
+			a.Err = err
+		}
+	}
+}
+
+// fetchBytes returns how much one fetch may return. The fetches from all brokers share some memory.
+func (m *Mirror) fetchBytes() int {
+	const shared, least, most = 24 << 20, 256 << 10, 8 << 20
+	brokers := 1
+	if set := m.topics.Load(); set != nil {
+		brokers = max(set.brokers, 1)
+	}
+	return min(max(shared/brokers, least), most, m.limit.Burst())
+}
+
+// newLimiter returns a limiter of bytes per second, or one without a limit for 0.
+func newLimiter(perSecond int64) *rate.Limiter {
+	const largestBurst = 1 << 30
+	if perSecond == 0 {
+		return rate.NewLimiter(rate.Inf, largestBurst)
+	}
+	return rate.NewLimiter(rate.Limit(perSecond), int(min(perSecond/10+1, largestBurst)))
+}
+
+// pace waits as long as it may take to fetch some bytes.
+func (m *Mirror) pace(ctx context.Context, bytes int) {
+	for ; m.opts.Rate > 0 && bytes > 0 && m.limit.WaitN(ctx, min(bytes, m.limit.Burst())) == nil; bytes -= m.limit.Burst() {
+		m.pacing.Store(true)
+	}
+}

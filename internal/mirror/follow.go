@@ -1,0 +1,158 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// follow changes the log according to an answer of the leader. The callers of this method and of the others in this
+// file, except missedBy, must hold mu.
+func (r *replica) follow(a *cluster.Answer) error {
+	outOfRange := errors.Is(a.Err, cluster.ErrOutOfRange)
+	switch {
+	case a.Err != nil && !outOfRange:
+		return a.Err
+	case a.Diverging != nil:
+		return r.truncate(a)
+	case a.LogStart < a.Asked.Offset && r.isEmpty(): // there is no record whose epoch the leader could check
+		r.leaderStart.Store(a.LogStart)
+		return r.startAt(a.LogStart)
+	case a.LogStart < r.skipped: // another leader has more
+		r.skipped = 0
+		return nil
+	case outOfRange && a.LogStart > a.Asked.Offset:
+		return r.skip(a)
+	case outOfRange:
+		return fmt.Errorf("%w: it has no offset %d after leader epoch %d: if the cluster was restored from a backup, begin a new mirror",
+			partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
+	}
+	return r.append(a)
+}
+
+func (r *replica) isEmpty() bool { return r.log.LogStartOffset() == r.log.EndOffset() }
+
+func (r *replica) isArchive() bool { return r.m.store.Keep() != layout.KeepCluster }
+
+// startAt empties the log.
+func (r *replica) startAt(offset int64) error {
+	r.skipped = 0
+	if err := r.log.StartAt(offset); err != nil {
+		return err
+	}
+	r.refilling, r.goalTime = true, time.Time{}
+	return nil
+}
+
+var fetchedPool = sync.Pool{New: func() any { return new(partition.Fetched) }}
+
+func (r *replica) append(a *cluster.Answer) error {
+	fetched := fetchedPool.Get().(*partition.Fetched)
+	defer func() {
+		fetched.Data = nil
+		fetchedPool.Put(fetched)
+	}()
+	if err := fetched.Parse(a.Batches); err != nil {
+		return fmt.Errorf("the leader's record batch at offset %d is damaged: %w: elect another leader", a.Asked.Offset, err)
+	}
+	if len(fetched.Headers) == 0 {
+		return nil
+	}
+	if r.mayLackTombstones() && fetched.HasGaps(a.Asked.Offset) {
+		return r.startOver(a, "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
+	}
+	if err := r.m.store.CheckRoom(len(fetched.Data)); err != nil {
+		return err
+	}
+	if base := fetched.Headers[0].BaseOffset; base < a.Asked.Offset && r.isEmpty() { // the log starts within this batch
+		if err := r.startAt(base); err != nil {
+			return err
+		}
+	}
+	err := r.log.AppendFetched(fetched)
+	if end := r.log.EndOffset(); end > a.Asked.Offset {
+		r.skipped = 0
+		r.m.copiedOffsets.Add(end - a.Asked.Offset)
+		r.m.steps.Add(1)
+	}
+	if err == nil {
+		r.m.copiedBytes.Add(int64(len(fetched.Data)))
+	}
+	return err
+}
+
+// mayLackTombstones reports whether the leader's cleaner has had the time to remove tombstones and transaction markers
+// that belong to copied records. Then deleted keys would stay in the copy, and transactions would never end.
+func (r *replica) mayLackTombstones() bool {
+	c := r.log.Env.Config.Load()
+	return c.Compact && !r.isArchive() && !r.refilling && time.Since(r.complete) > config.Milliseconds(c.DeleteRetentionMs)
+}
+
+// startOver sets the whole log aside, to copy it again.
+func (r *replica) startOver(a *cluster.Answer, reason string) error {
+	dir, err := r.m.store.CopyAside(r.log, 0)
+	if err != nil {
+		return err
+	}
+	r.log.Env.Log.Warn("copying the partition again, the old copy was set aside", slog.String("cause", reason), slog.String("directory", dir))
+	return r.startAt(a.LogStart)
+}
+
+// truncate removes records that the leader doesn't have.
+func (r *replica) truncate(a *cluster.Answer) error {
+	end, from := r.log.EndOffset(), r.log.DivergesAt(partition.EpochEnd(*a.Diverging))
+	if from >= end {
+		return fmt.Errorf("%w: its epoch %d ends at offset %d", partition.ErrOtherHistory, a.Diverging.LeaderEpoch, a.Diverging.EndOffset)
+	}
+	var err error
+	// If the lost records have replaced others of their keys, only the leader still has those.
+	if from <= r.log.LogStartOffset() || from < r.log.CleanedBelow() {
+		err = r.startOver(a, fmt.Sprintf("the cluster has lost the offsets %d to %d", from, end-1))
+	} else {
+		err = r.cutAt(from)
+	}
+	if err == nil {
+		r.m.truncated.Add(end - from)
+	}
+	return err
+}
+
+func (r *replica) cutAt(offset int64) error {
+	dir, err := r.m.store.CopyAside(r.log, offset)
+	if err != nil {
+		return err
+	}
+	r.log.Env.Log.Warn("the cluster has lost records, as in an unclean election: their copy was set aside",
+		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), slog.String("directory", dir))
+	_, err = r.log.TruncateTo(offset)
+	return err
+}
+
+// missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange.
+func (r *replica) missedBy(a *cluster.Answer) layout.OffsetRange {
+	if r.initial && a.Asked.Offset == 0 {
+		return layout.OffsetRange{}
+	}
+	return layout.OffsetRange{From: a.Asked.Offset, To: a.LogStart}
+}
+
+// skip continues at the leader's log start offset.
+func (r *replica) skip(a *cluster.Answer) error {
+	if r.isArchive() && !r.isEmpty() {
+		r.skipped = a.LogStart
+	} else if err := r.startAt(a.LogStart); err != nil {
+		return err
+	}
+	if missed := r.missedBy(a); missed.From < missed.To {
+		r.m.missed.Add(missed.To - missed.From)
+		r.log.Env.Log.Warn("the cluster has deleted records before they were copied", slog.Int64("first-offset", missed.From), slog.Int64("last-offset", missed.To-1))
+	}
+	return nil
+}

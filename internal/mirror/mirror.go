@@ -1,0 +1,165 @@
+// Package mirror copies the logs of a Kafka cluster to a log directory, byte for byte.
+//
+// Each partition has a replica, and each broker a fetcher. These goroutines work together:
+//
+//	topics.go     reads the metadata, adds and sets aside topics, and assigns replicas to the fetchers of their leaders
+//	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go)
+//	describe.go   saves the configuration of the cluster, and compacts the logs
+//	mirror.go     syncs the logs, and follows the log start offsets
+//	report.go     writes the status, logs problems, and notices when the mirror has caught up
+//
+// If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
+// where to continue, so a start after a crash is like any other.
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// Cluster has the methods of cluster.Client that a mirror needs.
+type Cluster interface {
+	ID() string
+	Metadata(context.Context) (cluster.Metadata, error)
+	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
+	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
+	ReadSettings(context.Context, *cluster.Settings) map[string]error
+	NewSession(cluster.Broker) cluster.Session
+}
+
+// Options configure a mirror.
+type Options struct {
+	Topics Selection
+	// Once ends Run when the mirror has caught up, or when it has made no progress for Timeout.
+	Once    bool
+	Timeout time.Duration
+	// Rate limits the bytes that are fetched per second. 0 means no limit.
+	Rate int64
+	// Tick is the time between two runs of the periodic tasks of a small mirror. 0 means a second.
+	Tick time.Duration
+	Log  *slog.Logger
+}
+
+// Mirror follows a cluster.
+type Mirror struct {
+	cluster Cluster
+	store   *logstore.Mirror
+	opts    Options
+	limit   *rate.Limiter
+	started time.Time
+
+	// topics is nil until the metadata was read. It is replaced, never changed.
+	topics   atomic.Pointer[topicSet]
+	failures failures
+	// truncating is locked for reading during a truncation, and for writing while log start offsets are applied. An
+	// offset of the history before the truncation must not delete records of the one after it.
+	truncating sync.RWMutex
+
+	// outdated asks for new metadata, and advanced for a look at whether the mirror has caught up.
+	outdated, advanced signal
+	caughtUp           chan struct{}
+
+	copiedBytes, copiedOffsets, missed, truncated atomic.Int64
+	// steps grows with all progress, and pacing is set whenever Options.Rate holds it up.
+	steps  atomic.Int64
+	pacing atomic.Bool
+}
+
+// New returns a mirror that copies a cluster to a store.
+func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
+	opts.Tick = cmp.Or(opts.Tick, time.Second)
+	return &Mirror{
+		cluster: c, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
+		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
+	}
+}
+
+// CaughtUp returns a channel that is closed when all records were copied that the cluster had at the start.
+func (m *Mirror) CaughtUp() <-chan struct{} { return m.caughtUp }
+
+// Run copies the cluster until the context ends, and returns its error. With Options.Once, it returns nil when the
+// mirror has caught up. Other errors mean that waiting won't help. Run can be called only once.
+func (m *Mirror) Run(ctx context.Context) error {
+	g, running := errgroup.WithContext(ctx)
+	topics, describer := newTopicFollower(m), newDescriber(m)
+	g.Go(func() error { return topics.run(running) })
+	g.Go(func() error { return describer.run(running) })
+	g.Go(func() error { return m.maintain(running) })
+	g.Go(func() error { return m.report(running) })
+	err := g.Wait()
+	if end := (*finished)(nil); errors.As(err, &end) {
+		err = cmp.Or(end.failure, m.followLogStarts(), describer.update(ctx), m.store.Sync())
+	}
+	return cmp.Or(err, m.writeStatus(false))
+}
+
+// maintain syncs the logs and deletes what the leaders have deleted.
+func (m *Mirror) maintain(ctx context.Context) error {
+	for sleep(ctx, m.interval(), nil) {
+		err := m.store.Sync()
+		if errors.Is(err, partition.ErrOffline) {
+			return err
+		}
+		m.failures.set("sync", err)
+		m.failures.set("delete records", m.followLogStarts())
+	}
+	return ctx.Err()
+}
+
+func (m *Mirror) followLogStarts() error {
+	m.truncating.Lock()
+	defer m.truncating.Unlock()
+	starts := map[*partition.Log]int64{}
+	for r := range m.topics.Load().replicas {
+		if start := r.leaderStart.Load(); start > r.log.LogStartOffset() || r.log.HasDeletedSegments() {
+			starts[r.log] = start
+		}
+	}
+	return m.store.FollowLogStarts(starts)
+}
+
+// interval returns the time between two runs of a task that looks at all partitions. It grows with their number, so
+// that such tasks need the same small share of a core.
+func (m *Mirror) interval() time.Duration {
+	const perTick, mostTicks = 2000, 15
+	return time.Duration(min(max(m.Partitions()/perTick, 1), mostTicks)) * m.opts.Tick
+}
+
+// signal wakes a goroutine. Signals that it hasn't received yet count as one.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// sleep waits for some time, or for a signal if it isn't nil. It returns false if the context has ended.
+func sleep(ctx context.Context, d time.Duration, wake signal) bool {
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// backoff returns the time to wait after some failures in a row, from a 16th of a tick up to some ticks.
+func (m *Mirror) backoff(failures, mostTicks int) time.Duration {
+	return min(m.opts.Tick/32<<min(failures, 16), time.Duration(mostTicks)*m.opts.Tick)
+}

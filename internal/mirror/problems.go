@@ -1,0 +1,110 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/partition"
+)
+
+// errFull replaces all errors that a full disk causes.
+var errFull = errors.New("the disk is full: the mirror waits, and goes on when there is room")
+
+// problem is an error that some partitions, topics or tasks have in common.
+type problem struct {
+	err error
+	// first is the name of one of them, and count their number.
+	first string
+	count int
+}
+
+// Error returns the message with what it concerns.
+func (p *problem) Error() string {
+	if p.count > 1 {
+		return fmt.Sprintf("%s and %d more: %v", p.first, p.count-1, p.err)
+	}
+	return fmt.Sprintf("%s: %v", p.first, p.err)
+}
+
+// Unwrap returns the error.
+func (p *problem) Unwrap() error { return p.err }
+
+// problems has problems by the message of their error.
+type problems map[string]*problem
+
+func (ps problems) add(what string, err error) {
+	if partition.IsFull(err) {
+		err = errFull
+	}
+	p := ps[err.Error()]
+	if p == nil {
+		p = &problem{err: err, first: what}
+		ps[err.Error()] = p
+	}
+	p.first = min(p.first, what)
+	p.count++
+}
+
+func (ps problems) sorted() []*problem {
+	return slices.SortedFunc(maps.Values(ps), func(a, b *problem) int { return strings.Compare(a.first, b.first) })
+}
+
+// needsPerson reports whether an error stays until somebody does something about it.
+func needsPerson(err error) bool {
+	return errors.Is(err, cluster.ErrDenied) || errors.Is(err, errNoTopic) || errors.Is(err, partition.ErrOtherHistory)
+}
+
+// failures has the last errors of periodic tasks. The zero value is ready to use.
+type failures struct{ byTask sync.Map }
+
+func (f *failures) set(task string, err error) {
+	if err == nil {
+		f.byTask.Delete(task)
+	} else {
+		f.byTask.Store(task, err)
+	}
+}
+
+func (f *failures) addTo(ps problems) {
+	for task, err := range f.byTask.Range {
+		ps.add(task.(string), err.(error))
+	}
+}
+
+// problemLog logs each problem when it begins and when it ends.
+type problemLog struct {
+	log *slog.Logger
+	// grace is how long a temporary problem must last to be logged. Most end sooner, with new metadata.
+	grace  time.Duration
+	began  map[string]time.Time
+	logged map[string]bool
+}
+
+func (l *problemLog) update(ps problems, now time.Time) {
+	for message := range l.began {
+		if ps[message] != nil {
+			continue
+		}
+		if l.logged[message] {
+			l.log.Info("resolved: " + message)
+		}
+		delete(l.began, message)
+		delete(l.logged, message)
+	}
+	for message, p := range ps {
+		if l.began[message].IsZero() {
+			l.began[message] = now
+		}
+		if !l.logged[message] && (!cluster.IsTemporary(p.err) || now.Sub(l.began[message]) >= l.grace) {
+			l.logged[message] = true
+			l.log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package mirror
+
+import (
+	"cmp"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/internal/mirror/status"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// replica is the copy of a partition.
+type replica struct {
+	m    *Mirror
+	log  *partition.Log
+	name string
+	id   cluster.Partition
+	// initial is set if the partition existed when the mirror was begun. What was deleted before isn't missed.
+	initial bool
+	// leaderStart is the leader's log start offset, or 0 until it has answered.
+	leaderStart atomic.Int64
+
+	// mu guards the fields below, and is held while the log changes.
+	mu sync.Mutex
+	// fetcher is nil while the partition isn't fetched. confirmed is set if its leader has accepted the position.
+	fetcher     *fetcher
+	leaderEpoch int32
+	confirmed   bool
+	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
+	skipped int64
+	// refilling is set from when the log is empty until it has reached the high watermark.
+	refilling bool
+	progress
+
+	// err is the last of some failures in a row. The same leader is tried again at retry.
+	err      error
+	failures int
+	retry    time.Time
+}
+
+// progress is what a replica knows about its lag.
+type progress struct {
+	// highWatermark is the leader's, or −1 until it has answered.
+	highWatermark int64
+	// goal is the high watermark at goalTime. When the log has reached it, the present one is the next goal.
+	goal     int64
+	goalTime time.Time
+	// caughtUp is set when the first goal was reached.
+	caughtUp bool
+	// complete is a time before which all records are in the log.
+	complete time.Time
+}
+
+// newReplica returns the replica with a log. complete is from the last run, or zero if it is unknown.
+func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Time) *replica {
+	if complete.IsZero() {
+		complete = log.ModTime()
+	}
+	return &replica{
+		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
+		initial: m.store.IsNew() && m.topics.Load() == nil, refilling: log.Bytes() == 0,
+		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
+	}
+}
+
+// assign passes the replica to the fetcher of its leader, which is nil if there is none.
+func (r *replica) assign(f *fetcher, leaderEpoch int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.isFinished():
+	case f == nil:
+		r.moveTo(nil)
+		r.err = cluster.ErrNoLeader
+	case leaderEpoch != r.leaderEpoch || f != r.fetcher && !time.Now().Before(r.retry):
+		r.moveTo(f)
+		r.leaderEpoch = leaderEpoch
+	}
+}
+
+// moveTo sets the fetcher. The caller must hold mu.
+func (r *replica) moveTo(f *fetcher) {
+	r.complete, r.confirmed = r.completeAt(), false
+	for _, concerned := range []*fetcher{r.fetcher, f} {
+		if concerned != nil {
+			concerned.notice(r)
+		}
+	}
+	r.fetcher = f
+}
+
+// isFinished reports whether a single run needs no more records. The caller must hold mu.
+func (r *replica) isFinished() bool { return r.m.opts.Once && r.caughtUp }
+
+// isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
+func (r *replica) isWorthWaitingFor() bool {
+	const patience = 30 // ticks, enough for an election
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	err := r.problem()
+	return !r.caughtUp && (err == nil || cluster.IsTemporary(err) && time.Since(r.m.started) < patience*r.m.opts.Tick)
+}
+
+// positionFor returns what a fetcher should fetch. ok is false if the replica isn't assigned to it.
+func (r *replica) positionFor(f *fetcher) (at cluster.Position, confirmed, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.position(), r.confirmed, r.fetcher == f
+}
+
+// position returns what to fetch next. The caller must hold mu.
+func (r *replica) position() cluster.Position {
+	at := cluster.Position{Topic: r.log.TopicPartition().Topic, Offset: r.next(), LastEpoch: -1, LeaderEpoch: r.leaderEpoch}
+	if r.skipped == 0 {
+		at.LastEpoch = r.log.LastEpoch()
+	}
+	return at
+}
+
+// next returns the offset to fetch next. The caller must hold mu.
+func (r *replica) next() int64 { return max(r.skipped, r.log.EndOffset()) }
+
+// apply follows an answer that a fetcher has received at a time, unless the answer is outdated.
+func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
+	if a.Diverging != nil || a.Err != nil {
+		r.m.truncating.RLock()
+		defer r.m.truncating.RUnlock()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.fetcher != f || a.Asked != r.position() {
+		return nil
+	}
+	r.complete, r.confirmed = r.completeAt(), false
+	if a.Err == nil {
+		r.leaderStart.Store(a.LogStart)
+		r.highWatermark = a.HighWatermark
+	}
+	switch r.err = r.follow(a); {
+	case partition.IsFull(r.err):
+	case r.err != nil:
+		r.failures++
+		r.retry = now.Add(r.m.backoff(r.failures, 30))
+		r.moveTo(nil)
+		r.m.outdated.send()
+	case a.Err == nil && a.Diverging == nil:
+		r.failures, r.confirmed = 0, true
+		r.advance(now)
+	}
+	return r.err
+}
+
+// advance updates the progress after an answer. The caller must hold mu.
+func (r *replica) advance(now time.Time) {
+	next := r.next()
+	if next >= r.highWatermark || r.goalTime.IsZero() {
+		r.goal, r.goalTime = r.highWatermark, now
+	}
+	if next < r.goal {
+		return
+	}
+	r.complete, r.goal, r.goalTime, r.refilling = r.goalTime, r.highWatermark, now, false
+	if !r.caughtUp {
+		r.caughtUp = true
+		r.m.steps.Add(1)
+		r.m.advanced.send()
+	}
+	if r.isFinished() {
+		r.moveTo(nil)
+		if r.log.TopicPartition().Topic == layout.GroupsTopic {
+			r.m.outdated.send() // the other topics wait for this one
+		}
+	}
+}
+
+// completeAt is like complete, but knows that a partition without an answer is unchanged. The caller must hold mu.
+func (r *replica) completeAt() time.Time {
+	if r.confirmed && r.next() >= r.highWatermark {
+		if answered, _ := r.fetcher.state(); answered.After(r.complete) {
+			return answered
+		}
+	}
+	return r.complete
+}
+
+// problem returns the reason if the partition isn't being copied. The caller must hold mu.
+func (r *replica) problem() error {
+	if r.fetcher == nil {
+		return r.err
+	}
+	_, err := r.fetcher.state()
+	return cmp.Or(err, r.err)
+}
+
+// status describes the replica, except for Missed and Error.
+func (r *replica) status(now time.Time) (s status.Partition, caughtUp bool, problem error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s = status.Partition{LogEndOffset: r.log.EndOffset(), HighWatermark: r.highWatermark}
+	if s.Records = max(r.highWatermark-r.next(), 0); s.Records > 0 {
+		s.Bytes = int64(float64(s.Records) * r.bytesPerOffset())
+	}
+	// A broker answers at once if a record arrives, so there is no lag while a fetch waits.
+	if lag := now.Sub(r.completeAt()); s.Records > 0 || lag > time.Second {
+		s.Seconds = status.Seconds(lag)
+	}
+	return s, r.caughtUp, r.problem()
+}
+
+// bytesPerOffset estimates the size of the next records from the newest ones, or from those of other partitions.
+func (r *replica) bytesPerOffset() float64 {
+	bytes, offsets := r.m.copiedBytes.Load(), r.m.copiedOffsets.Load()
+	if segs := r.log.Segments(); segs[len(segs)-1].Size() > 0 {
+		last := segs[len(segs)-1]
+		bytes, offsets = last.Size(), last.Next()-last.Base
+	}
+	return float64(bytes) / float64(max(offsets, 1))
+}

@@ -1,0 +1,179 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/internal/mirror/status"
+	"klogfs/logstore/layout"
+)
+
+// survey is the state of all topics and replicas.
+type survey struct {
+	lag      status.Lag
+	problems problems
+	// Those that haven't caught up are either blocked, if that needs a person, or waiting.
+	caughtUp, waiting, blocked int
+}
+
+// survey looks at all replicas. It adds them to partitions, unless that is nil.
+func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
+	s, set, now := &survey{problems: problems{}}, m.topics.Load(), time.Now()
+	m.failures.addTo(s.problems)
+	if set == nil {
+		s.waiting++
+		return s
+	}
+	for name, err := range set.failed {
+		s.count(name, false, err)
+	}
+	for r := range set.replicas {
+		p, caughtUp, err := r.status(now)
+		s.count(r.name, caughtUp, err)
+		s.lag = status.Lag{Records: s.lag.Records + p.Records, Bytes: s.lag.Bytes + p.Bytes, Seconds: max(s.lag.Seconds, p.Seconds)}
+		if partitions != nil {
+			if p.Missed = m.store.Missed(r.log.TopicPartition()); err != nil {
+				p.Error = err.Error()
+			}
+			partitions[r.name] = p
+		}
+	}
+	return s
+}
+
+func (s *survey) count(name string, caughtUp bool, err error) {
+	if err != nil {
+		s.problems.add(name, err)
+	}
+	switch {
+	case caughtUp:
+		s.caughtUp++
+	case needsPerson(err):
+		s.blocked++
+	default:
+		s.waiting++
+	}
+}
+
+// cause returns the first of the problems that do or don't need a person, or nil.
+func (s *survey) cause(blocking bool) error {
+	for _, p := range s.problems.sorted() {
+		if needsPerson(p) == blocking {
+			return p
+		}
+	}
+	return nil
+}
+
+// report logs problems and writes the status, until there is a reason to end.
+func (m *Mirror) report(ctx context.Context) error {
+	log := problemLog{m.opts.Log, 3 * m.opts.Tick, map[string]time.Time{}, map[string]bool{}}
+	written, progressed, steps := time.Now(), time.Now(), int64(0)
+	for sleep(ctx, m.interval()/100, nil) && sleep(ctx, m.interval()-time.Since(written), m.advanced) {
+		s, now := m.survey(nil), time.Now()
+		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[errFull.Error()] != nil {
+			progressed, steps = now, n
+		}
+		if err := m.reasonToEnd(s, now.Sub(progressed)); err != nil {
+			return err
+		}
+		if now.Sub(written) >= m.interval() {
+			written = now
+			log.update(s.problems, now)
+			m.failures.set("write the status", m.writeStatus(true))
+		}
+	}
+	return ctx.Err()
+}
+
+// reasonToEnd notices when the mirror has caught up, and returns nil if it should go on. idle is the time since the
+// last progress.
+func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
+	if s.waiting+s.blocked == 0 && !m.hasCaughtUp() {
+		close(m.caughtUp)
+	}
+	switch blocking := s.cause(true); {
+	case m.opts.Once && s.waiting == 0:
+		return &finished{blocking}
+	case m.opts.Once && idle > m.opts.Timeout:
+		return fmt.Errorf("no progress for %v: %w", m.opts.Timeout, cmp.Or(s.cause(false), errors.New("the brokers send no records")))
+	case s.waiting+s.caughtUp == 0 && !m.hasCaughtUp() && errors.Is(blocking, cluster.ErrDenied):
+		return blocking // nothing at all can be copied
+	}
+	return nil
+}
+
+// finished ends the goroutines of a single run when nothing more can be copied. failure is nil if it has caught up.
+type finished struct{ failure error }
+
+// Error implements error.
+func (*finished) Error() string { return "finished" }
+
+func (m *Mirror) hasCaughtUp() bool {
+	select {
+	case <-m.caughtUp:
+		return true
+	default:
+		return false
+	}
+}
+
+// Status describes the mirror and its partitions.
+func (m *Mirror) Status() *status.Status {
+	partitions := make(map[string]status.Partition, m.Partitions())
+	return &status.Status{Summary: m.summary(partitions), Partitions: partitions}
+}
+
+// Summary is like Status, without the partitions.
+func (m *Mirror) Summary() status.Summary { return m.summary(nil) }
+
+// Partitions returns the number of partitions that are being copied.
+func (m *Mirror) Partitions() int {
+	if set := m.topics.Load(); set != nil {
+		return set.partitions
+	}
+	return 0
+}
+
+func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary {
+	sum := status.Summary{
+		ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Running: true, Updated: time.Now().Truncate(time.Millisecond), CaughtUp: m.hasCaughtUp(),
+		CopiedBytes: m.copiedBytes.Load(), MissedOffsets: m.missed.Load(), TruncatedOffsets: m.truncated.Load(), Problems: []string{},
+	}
+	s := m.survey(partitions)
+	sum.Lag = s.lag
+	for _, p := range s.problems.sorted() {
+		sum.Problems = append(sum.Problems, p.Error())
+	}
+	return sum
+}
+
+// writeStatus writes the status file. Until the partitions are known, the file of the last run says more.
+func (m *Mirror) writeStatus(running bool) error {
+	if m.topics.Load() == nil {
+		return nil
+	}
+	s := m.Status()
+	s.Running = running
+	file, err := json.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return err
+	}
+	return m.store.ReplaceFile(layout.MirrorStatusFile, append(file, '\n'))
+}
+
+// lastComplete returns when the partitions were last complete according to the status file, by their names.
+func (m *Mirror) lastComplete() map[string]time.Time {
+	var last status.Status
+	m.readJSON(layout.MirrorStatusFile, &last)
+	complete := make(map[string]time.Time, len(last.Partitions))
+	for name, p := range last.Partitions {
+		complete[name] = last.Updated.Add(-max(p.Duration(), time.Second)) // a lag of less is shown as 0
+	}
+	return complete
+}

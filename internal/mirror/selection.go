@@ -1,0 +1,48 @@
+package mirror
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"klogfs/logstore/layout"
+)
+
+// Selection chooses topics by patterns of path.Match. The zero value has all topics.
+type Selection struct{ Include, Exclude []string }
+
+// Validate returns an error for a malformed pattern.
+func (s Selection) Validate() error {
+	for _, pattern := range slices.Concat(s.Include, s.Exclude) {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return fmt.Errorf("%q is neither a topic nor a pattern such as 'orders-*'", pattern)
+		}
+	}
+	return nil
+}
+
+func (s Selection) has(topic string) bool {
+	return (len(s.Include) == 0 || matches(topic, s.Include...)) && !matches(topic, s.Exclude...)
+}
+
+func matches(topic string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		ok, _ := path.Match(pattern, topic) // validated
+		return ok
+	})
+}
+
+// names returns the selected topics that are known by name. Only for these can the cluster be asked why it doesn't
+// list them.
+func (s Selection) names() []string {
+	return slices.DeleteFunc(append([]string{layout.GroupsTopic}, s.Include...), func(name string) bool {
+		return layout.ValidateTopic(name) != nil || !s.has(name)
+	})
+}
+
+// unmatched returns the included patterns that match none of some topics.
+func (s Selection) unmatched(topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(s.Include), func(pattern string) bool {
+		return slices.ContainsFunc(topics, func(topic string) bool { return matches(topic, pattern) })
+	})
+}

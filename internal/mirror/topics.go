@@ -1,0 +1,253 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore/layout"
+)
+
+// ErrRebuilt is returned if a cluster has its old ID, but not its old data. To follow it would empty the copy just
+// when it is needed.
+var ErrRebuilt = errors.New("the cluster seems to have been set up anew: it no longer has the " + layout.GroupsTopic + " of the copy")
+
+// errNoTopic is the problem of a pattern in Selection.Include that matches nothing.
+var errNoTopic = errors.New("the cluster has no such topic, or the user has no ACL to describe it")
+
+// topicSet is the topics that are being copied.
+type topicSet struct {
+	byName map[string]topic
+	// failed has the reasons why topics can't be followed, by their names or patterns.
+	failed              map[string]error
+	partitions, brokers int
+}
+
+type topic struct {
+	cluster.Topic
+	replicas []*replica
+}
+
+// replicas iterates over all replicas. The set may be nil.
+func (s *topicSet) replicas(yield func(*replica) bool) {
+	if s == nil {
+		return
+	}
+	for _, t := range s.byName {
+		for _, r := range t.replicas {
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// topicFollower makes the topics of the store agree with the metadata of the cluster. Only one goroutine uses it.
+type topicFollower struct {
+	*Mirror
+	// next is the set that is being built.
+	next     *topicSet
+	fetchers map[cluster.Broker]*fetcher
+	fetching sync.WaitGroup
+	// complete has replica.complete of the last run, by the name of the partition.
+	complete map[string]time.Time
+}
+
+func newTopicFollower(m *Mirror) *topicFollower {
+	return &topicFollower{Mirror: m, next: &topicSet{byName: map[string]topic{}}, fetchers: map[cluster.Broker]*fetcher{}, complete: m.lastComplete()}
+}
+
+func (f *topicFollower) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer f.fetching.Wait()
+	defer cancel()
+	for {
+		err := f.update(ctx)
+		if errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, ErrRebuilt) {
+			return err
+		}
+		if ctx.Err() == nil {
+			f.failures.set("read the metadata", err)
+		}
+		least := f.interval() / 10
+		if !sleep(ctx, least, nil) || !sleep(ctx, f.interval()-least, f.outdated) {
+			return ctx.Err()
+		}
+	}
+}
+
+// update reads the metadata and applies it.
+func (f *topicFollower) update(ctx context.Context) error {
+	meta, err := f.cluster.Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	listed := slices.Collect(maps.Keys(meta.Topics))
+	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.has(name) })
+	f.next = &topicSet{byName: maps.Clone(f.next.byName), failed: map[string]error{}, brokers: len(meta.Brokers)}
+	if err := f.removeDeleted(ctx, meta); err != nil {
+		return err
+	}
+	f.addNew(ctx, meta)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, pattern := range f.opts.Topics.unmatched(listed) {
+		if f.next.failed[pattern] == nil {
+			f.next.failed[pattern] = errNoTopic
+		}
+	}
+	f.assign(ctx, meta.Brokers)
+	f.topics.Store(f.next)
+	f.advanced.send()
+	return nil
+}
+
+// removeDeleted finds out why the metadata lacks topics, and sets aside those that were deleted.
+func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) error {
+	missing := map[string]string{} // the ID of the copy, or "" if there is none
+	for _, name := range f.opts.Topics.names() {
+		if _, ok := meta.Topics[name]; !ok {
+			missing[name] = ""
+		}
+	}
+	for name, id := range f.store.TopicIDs() {
+		if f.opts.Topics.has(name) && meta.Topics[name].ID != id {
+			missing[name] = id
+		}
+	}
+	deleted := f.confirmDeleted(ctx, meta.Brokers, missing)
+	if slices.Contains(deleted, layout.GroupsTopic) {
+		return ErrRebuilt
+	}
+	for _, name := range deleted {
+		for _, r := range f.next.byName[name].replicas {
+			r.assign(nil, -1)
+		}
+		delete(f.next.byName, name)
+		if dir, err := f.store.SetTopicAside(name); err != nil {
+			f.next.failed[name] = err
+		} else {
+			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", dir))
+		}
+	}
+	return nil
+}
+
+// confirmDeleted returns those of some copied topics that all brokers know to be deleted. One broker isn't enough,
+// because its metadata may be older than the topic. And the metadata also lacks topics that the user may not see.
+func (f *topicFollower) confirmDeleted(ctx context.Context, brokers map[int32]cluster.Broker, ids map[string]string) []string {
+	if len(brokers) == 0 {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(ids))
+	for _, b := range brokers {
+		if len(names) == 0 {
+			break
+		}
+		found, err := f.cluster.FindTopics(ctx, b, names)
+		names = slices.DeleteFunc(names, func(name string) bool {
+			switch t, ok := found[name]; {
+			case err != nil:
+				f.next.failed[name] = err
+			case !ok || t.Err == nil && t.ID == ids[name]:
+				f.next.failed[name] = cluster.ErrUnknownTopic // to some brokers
+			case t.Err != nil && !errors.Is(t.Err, cluster.ErrUnknownTopic):
+				f.next.failed[name] = t.Err
+			}
+			return f.next.failed[name] != nil || ids[name] == ""
+		})
+	}
+	return names
+}
+
+// addNew creates topics and partitions, and takes over the leaders of all.
+func (f *topicFollower) addNew(ctx context.Context, meta cluster.Metadata) {
+	stored := f.store.TopicIDs()
+	unknown := map[string]bool{}
+	for name, t := range meta.Topics {
+		switch {
+		case t.Err != nil:
+			f.next.failed[name] = t.Err
+		case f.next.failed[name] != nil:
+		case stored[name] == "":
+			unknown[name] = true
+		default:
+			f.add(name, t, nil)
+		}
+	}
+	// The configuration comes first, so that segments are rolled where the leader's are.
+	err := f.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(unknown)), func(name string, c cluster.TopicConfig) {
+		if !unknown[name] || ctx.Err() != nil {
+			return
+		}
+		delete(unknown, name)
+		if cluster.IsTemporary(c.Err) {
+			f.next.failed[name] = c.Err
+		} else {
+			f.add(name, meta.Topics[name], settingsFor(name, c))
+		}
+	})
+	for name := range unknown {
+		f.next.failed[name] = fmt.Errorf("read the configuration: %w", cmp.Or(err, cluster.ErrUnknownTopic))
+	}
+}
+
+// add adds the replicas of a topic that are missing. settings is the configuration if the store doesn't have the topic.
+func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]string) {
+	replicas := f.next.byName[name].replicas
+	if len(replicas) < len(t.Leaders) {
+		logs, err := f.store.AddTopic(name, t.ID, int32(len(t.Leaders)), settings)
+		if err != nil {
+			f.next.failed[name] = err
+		}
+		for _, log := range logs[min(len(replicas), len(logs)):] {
+			if err := log.CheckUsable(); err != nil {
+				f.next.failed[name] = err
+				break
+			}
+			replicas = append(replicas, newReplica(f.Mirror, log, t.ID, f.complete[log.Name()]))
+			delete(f.complete, log.Name())
+			f.steps.Add(1)
+		}
+	}
+	if len(replicas) > 0 {
+		f.next.byName[name] = topic{t, replicas}
+	}
+}
+
+// assign passes each replica to the fetcher of its leader.
+func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Broker) {
+	for _, b := range brokers {
+		if f.fetchers[b] == nil {
+			fetcher := newFetcher(f.Mirror, b)
+			f.fetchers[b] = fetcher
+			f.fetching.Go(func() { fetcher.run(ctx) })
+		}
+	}
+	// A single run copies the commits first, so that no group is ahead of the copied records.
+	onlyCommits := f.opts.Once && slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor)
+	for name, t := range f.next.byName {
+		f.next.partitions += len(t.replicas)
+		if onlyCommits && name != layout.GroupsTopic {
+			continue
+		}
+		for i, r := range t.replicas {
+			if i < len(t.Leaders) {
+				r.assign(f.fetchers[brokers[t.Leaders[i].ID]], t.Leaders[i].Epoch)
+			} else {
+				r.assign(nil, -1)
+			}
+		}
+	}
+	for _, fetcher := range f.fetchers {
+		fetcher.wake.send()
+	}
+}
