@@ -41,17 +41,16 @@ type MirrorOptions struct {
 	ClusterID string
 	// Keep is remembered in the directory. Nil means what it was the last time, or layout.KeepCluster.
 	Keep *layout.Keep
-	// Disk, Log and Clock are as in Options.
-	Disk  disk.FS
-	Log   *slog.Logger
-	Clock func() time.Time
+	// Disk and Log are as in Options.
+	Disk disk.FS
+	Log  *slog.Logger
 }
 
 // OpenMirror opens the copy of a cluster, or begins one if the directory is missing or empty. If it contains anything
 // else, OpenMirror changes nothing and returns ErrNotMirror or ErrNotLogDir.
 func OpenMirror(dir string, opts MirrorOptions) (*Mirror, error) {
 	s := newStore(Options{
-		Disk: opts.Disk, Log: opts.Log, Clock: opts.Clock,
+		Disk: opts.Disk, Log: opts.Log,
 		IndexMemory: 4 << 20, Config: config.Server{config.CleanerDedupeBuffer: "33554432"},
 	})
 	s.mirror = &Mirror{s: s, opts: opts}
@@ -231,7 +230,7 @@ func (m *Mirror) RecordMissed(missed map[TopicPartition]layout.OffsetRange) erro
 	ids, all := m.TopicIDs(), map[string]map[int32][]layout.OffsetRange{}
 	for _, id := range ids { // forgets deleted topics
 		if known := m.meta.Missed[id]; known != nil {
-			all[id] = known
+			all[id] = maps.Clone(known)
 		}
 	}
 	for tp, r := range missed {
@@ -239,12 +238,17 @@ func (m *Mirror) RecordMissed(missed map[TopicPartition]layout.OffsetRange) erro
 		if all[id] == nil {
 			all[id] = map[int32][]layout.OffsetRange{}
 		}
-		ranges := all[id][tp.Partition]
+		ranges := slices.Clone(all[id][tp.Partition])
 		for n := len(ranges); n > 0 && ranges[n-1].To >= r.From; n-- {
 			r.From, ranges = min(r.From, ranges[n-1].From), ranges[:n-1]
 		}
 		all[id][tp.Partition] = append(ranges[max(len(ranges)+1-most, 0):], r)
 	}
+	old := m.meta.Missed
 	m.meta.Missed = all
-	return m.writeMeta()
+	err := m.writeMeta()
+	if err != nil {
+		m.meta.Missed = old
+	}
+	return err
 }

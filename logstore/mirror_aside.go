@@ -31,7 +31,7 @@ func (m *Mirror) CopyAside(log *partition.Log, offset int64) (dir string, err er
 	d, dir := m.s.opts.Disk, m.newAside(log.TopicPartition())
 	to := filepath.Join(dir, log.Name())
 	if err = d.Mkdir(to); err == nil {
-		err = errors.Join(log.CopyTo(to, offset), d.SyncDir(dir), d.SyncDir(m.Dir()))
+		err = errors.Join(log.CopyTo(to, offset), d.SyncDir(dir), d.SyncDir(m.Dir()), m.CheckRoom(0))
 	}
 	if err != nil {
 		return "", errors.Join(err, layout.IgnoreMissing(layout.RemoveAll(d, dir)))

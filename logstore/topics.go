@@ -198,10 +198,10 @@ func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
 	if err := s.clearNames(name, from, to); err != nil {
 		return err
 	}
-	added, err := s.createPartitions(name, from, to, record)
-	if err == nil {
-		err = s.forgetFormer(added)
+	if err := s.forgetFormer(name, from, to); err != nil {
+		return err
 	}
+	added, err := s.createPartitions(name, from, to, record)
 	grown := record
 	grown.Partitions, grown.Dirs = to, slices.Clone(record.Dirs)
 	for _, p := range added {
@@ -252,21 +252,18 @@ var newPartitionFiles = []string{
 	layout.SegmentFile(0, layout.SuffixOffset), layout.SegmentFile(0, layout.SuffixTime), layout.SegmentFile(0, layout.SuffixLog),
 }
 
-// forgetFormer removes the offsets of former partitions from the checkpoints if they had the same
-// names as new ones.
-func (s *Store) forgetFormer(added []*Partition) error {
-	outdated, cleaned := map[*logdir.Dir]bool{}, map[*logdir.Dir]bool{}
-	for _, p := range added {
-		d, tp := p.log.Dir, p.TopicPartition()
-		outdated[d] = outdated[d] || d.MayContain(tp)
-		cleaned[d] = cleaned[d] || d.CleanedOnDisk(tp)
-	}
-	var err error
+// forgetFormer removes the offsets of former partitions from the checkpoints, before new ones get their names.
+func (s *Store) forgetFormer(topic string, from, to int32) (err error) {
 	for _, d := range s.dirs {
-		if err == nil && outdated[d] {
+		outdated, cleaned := false, false
+		for i := from; i < to; i++ {
+			tp := layout.TopicPartition{Topic: topic, Partition: i}
+			outdated, cleaned = outdated || d.MayContain(tp), cleaned || d.CleanedOnDisk(tp)
+		}
+		if err == nil && outdated {
 			err = s.writeCheckpoints(d)
 		}
-		if err == nil && cleaned[d] {
+		if err == nil && cleaned {
 			err = d.WriteCleaned()
 		}
 	}

@@ -124,8 +124,10 @@ func (l *logCheck) checkIrregular(name, suffix string) {
 // may belong to a segment that is being created.
 func (l *logCheck) checkOrphan(base int64, name string) {
 	log := layout.SegmentFile(base, layout.SuffixLog)
-	if _, err := l.Env.Disk.Stat(l.Path(log)); !errors.Is(err, fs.ErrNotExist) {
-		return
+	for _, name := range []string{log + layout.SuffixSwap, log} { // the cleaner renames the indexes first
+		if _, err := l.Env.Disk.Stat(l.Path(name)); !errors.Is(err, fs.ErrNotExist) {
+			return
+		}
 	}
 	file, err := layout.ReadFile(l.Env.Disk, l.Path(name))
 	switch {

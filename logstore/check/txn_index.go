@@ -31,6 +31,9 @@ func (l *logCheck) checkTxnIndexes() error {
 // Each of them must have an entry, and there must be no other entries.
 func (c *segmentCheck) checkTxnIndex() error {
 	file, err := layout.ReadRegular(c.seg.Env.Disk, c.seg.Path(layout.SuffixTxn))
+	if errors.Is(err, fs.ErrNotExist) && (c.seg.HasSwapSuffix() || c.seg.Next() <= c.LogStartOffset()) {
+		return nil // the segment is being renamed or deleted, and its indexes come first
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.report(layout.SuffixTxn, -1, err.Error(), recoverIndex, true)
 		return nil

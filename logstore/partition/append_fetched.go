@@ -63,20 +63,18 @@ func (f *Fetched) HasGaps(offset int64) bool {
 }
 
 // AppendFetched appends batches without changing them (UnifiedLog.appendAsFollower). Offsets may be missing before
-// and between them. After an error, the log may have the first ones. Only one goroutine may call it at a time.
+// and between them. After an error, the log may have the first ones, and the next call completes its indexes. Only
+// one goroutine may call it at a time.
 //
 // A new segment begins at the end of the log, even if its first batch begins later. So recovery can tell the
 // leader's gaps from batches that a crash has removed at the end of a segment.
 func (p *Log) AppendFetched(f *Fetched) error {
-	if len(f.Headers) == 0 {
-		return nil
-	}
-	first, end := &f.Headers[0], p.EndOffset()
-	if first.BaseOffset < end {
-		return fmt.Errorf("%w: it has a batch that begins at offset %d, but the copy ends at %d", ErrOtherHistory, first.BaseOffset, end)
-	}
-	if !fitsSegmentAt(first, end) {
-		if err := p.skipTo(first.BaseOffset); err != nil {
+	switch end := p.EndOffset(); {
+	case len(f.Headers) == 0:
+	case f.Headers[0].BaseOffset < end:
+		return fmt.Errorf("%w: it has a batch that begins at offset %d, but the copy ends at %d", ErrOtherHistory, f.Headers[0].BaseOffset, end)
+	case !fitsSegmentAt(&f.Headers[0], end):
+		if err := p.skipTo(f.Headers[0].BaseOffset); err != nil {
 			return err
 		}
 	}
@@ -85,7 +83,10 @@ func (p *Log) AppendFetched(f *Fetched) error {
 	if err := p.checkWritable(); err != nil {
 		return err
 	}
-	return p.writeFetched(f.Data, f.Headers)
+	if err := p.writeFetched(f.Data, f.Headers); err != nil {
+		return err
+	}
+	return p.active().WriteAborted()
 }
 
 // skipTo begins a segment after a gap that is too long to be within one.

@@ -134,12 +134,3 @@ func (p *Log) CopyTo(dir string, offset int64) error {
 
 // HasDeletedSegments reports whether a crash has left segments below the log start offset.
 func (p *Log) HasDeletedSegments() bool { return segmentsBelow(p.Segments(), p.LogStartOffset()) > 0 }
-
-// CleanedBelow returns an offset from which on no record has made the cleaner remove an older one. The checkpoint
-// can't tell that, because a pass may be running or may have been interrupted.
-func (p *Log) CleanedBelow() int64 {
-	if !p.EverCleaned() {
-		return 0
-	}
-	return p.active().Base
-}

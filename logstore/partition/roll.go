@@ -24,6 +24,9 @@ func (p *Log) rollTo(base int64) error {
 	if err := p.cutTornTail(); err != nil {
 		return err
 	}
+	if err := old.WriteAborted(); err != nil { // nobody would rebuild that index of a sealed segment
+		return fmt.Errorf("roll %s: %w", p.Name(), err)
+	}
 	p.untouched = false
 	next, err := segment.Create(p.Env, base)
 	if err != nil {

@@ -136,7 +136,7 @@ func (s *Segment) FinishIndexes() error {
 	s.mu.Lock()
 	s.builder.Close()
 	s.mu.Unlock()
-	err := errors.Join(s.writeIndexes(), s.writeAborted())
+	err := errors.Join(s.writeIndexes(), s.WriteAborted())
 	for _, f := range []struct {
 		h    *files.Handle
 		size int

@@ -20,9 +20,9 @@ type abortedTxns struct {
 	pending []byte
 }
 
-// writeAborted appends the pending entries to the transaction index. If that fails, the next call
+// WriteAborted appends the pending entries to the transaction index. If that fails, the next call
 // tries again.
-func (s *Segment) writeAborted() error {
+func (s *Segment) WriteAborted() error {
 	a := &s.aborted
 	if len(a.pending) == 0 {
 		return nil
@@ -89,5 +89,5 @@ func (s *Segment) ReadAborted() (txns []index.AbortedTxn, whole bool) {
 // AddAborted returns an error, and the next call writes it.
 func (s *Segment) AddAborted(txn index.AbortedTxn) error {
 	s.aborted.pending = txn.Append(s.aborted.pending)
-	return s.writeAborted()
+	return s.WriteAborted()
 }

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -224,7 +225,8 @@ func (d *Disk) Mkdir(name string) error {
 	return nil
 }
 
-// Rename renames a file or directory within its directory, and atomically replaces newName.
+// Rename renames a file or directory, and atomically replaces newName. A move to another directory is durable at
+// once, with the earlier changes of both directories: a journal never keeps only a half of it.
 func (d *Disk) Rename(oldName, newName string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -236,13 +238,16 @@ func (d *Disk) Rename(oldName, newName string) error {
 	if n == nil || to == nil {
 		return notExist("rename", oldName)
 	}
-	if from != to {
-		return &fs.PathError{Op: "rename", Path: oldName, Err: unix.EXDEV} // a store only renames within a directory
-	}
-	delete(to.names, oldBase)
+	delete(from.names, oldBase)
 	to.names[newBase] = n
-	to.pendingNames = append(to.pendingNames, nameChange{name: newBase, node: n, old: oldBase})
 	to.modified = d.now()
+	if from == to {
+		to.pendingNames = append(to.pendingNames, nameChange{name: newBase, node: n, old: oldBase})
+		return nil
+	}
+	for _, dir := range []*node{from, to} {
+		dir.durableNames, dir.pendingNames, dir.modified = maps.Clone(dir.names), nil, to.modified
+	}
 	return nil
 }
 
