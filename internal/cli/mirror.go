@@ -67,11 +67,12 @@ With --once, the exit code is 0 only if it has caught up.`,
 }
 
 func mirrorAction(c *cli.Context) error {
-	if c.NArg() != 2 || c.Args().Get(1) == "" {
+	dir := c.Args().Get(1)
+	if c.NArg() != 2 || dir == "" || strings.HasPrefix(dir, cluster.Scheme) {
 		return usage("mirror needs kafka://HOST:PORT and DIR")
 	}
 	opts, keep, err := mirrorOptions(c)
-	if err != nil {
+	if err := cmp.Or(err, checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
 		return err
 	}
 	out := newProgressLine(c.App.ErrWriter)
@@ -93,17 +94,25 @@ func mirrorAction(c *cli.Context) error {
 		return mirrorError(err, opts.Once)
 	}
 	defer client.Close()
-	store, err := openMirror(ctx, c.Args().Get(1), logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
-	if err != nil {
-		return mirrorError(err, opts.Once)
-	}
-	m := mirror.New(client, store, opts)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), status.Collector(m.Status))
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics.serve(registry, opts.Log)
-	return showMirror(out, m, opts.Once, func() error {
-		return cmp.Or(mirrorError(m.Run(ctx), opts.Once), store.Close())
-	})
+	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
+		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
+		if err != nil {
+			return err
+		}
+		m := mirror.New(client, store, opts)
+		registry.MustRegister(status.Collector(m.Status))
+		defer registry.Unregister(status.Collector(m.Status))
+		return showMirror(out, m, opts.Once, func() error {
+			err, closing := m.Run(ctx), store.Close()
+			if errors.Is(err, context.Canceled) {
+				return cmp.Or(closing, err)
+			}
+			return cmp.Or(err, closing)
+		})
+	}), opts.Once)
 }
 
 // mirrorOptions parses the flags. keep is nil without --keep.
@@ -151,23 +160,18 @@ func dial(ctx context.Context, c *cli.Context) (*cluster.Client, error) {
 	return cluster.Dial(ctx, brokers, config)
 }
 
-// openMirror opens the directory of a mirror. It waits while the disk is full.
-func openMirror(ctx context.Context, dir string, opts logstore.MirrorOptions) (*logstore.Mirror, error) {
-	if err := cmp.Or(checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
-		return nil, err
-	}
-	for first := true; ; first = false {
-		store, err := logstore.OpenMirror(dir, opts)
-		if !partition.IsFull(err) {
-			return store, err
+// retryIfFull calls run again as long as a full disk makes it fail.
+func retryIfFull(ctx context.Context, log *slog.Logger, run func() error) error {
+	for pause := time.Second; ; pause = min(2*pause, 10*time.Second) {
+		err := run()
+		if !partition.IsFull(err) || ctx.Err() != nil {
+			return err
 		}
-		if first {
-			opts.Log.Warn("the disk is full: the mirror waits, and starts when there is room", slog.String("log-dir", dir))
-		}
+		log.Warn(mirror.ErrFull.Error())
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(time.Second):
+			return ctx.Err()
+		case <-time.After(pause):
 		}
 	}
 }

@@ -21,7 +21,7 @@ const Scheme = "kafka://"
 // ParseAddress returns the brokers in an address such as kafka://a:9092,b:9092. The default port is 9092.
 func ParseAddress(address string) ([]string, error) {
 	if strings.Contains(address, "@") { // the error must not show a password
-		return nil, fmt.Errorf("a %s address can't have a user or password: put them in the file of --command-config", Scheme)
+		return nil, fmt.Errorf("a %s address can't have a user or password: put them in the --command-config file", Scheme)
 	}
 	if !strings.HasPrefix(address, Scheme) {
 		return nil, fmt.Errorf("%q is not the address of a cluster, such as %slocalhost:9092", address, Scheme)

@@ -46,18 +46,19 @@ type SCRAMUser struct {
 	Iterations int32  `json:"iterations"`
 }
 
-// ReadSettings updates settings. A field that can't be read keeps its value, and has an error in the result under
-// its name in JSON.
-func (c *Client) ReadSettings(ctx context.Context, s *Settings) map[string]error {
-	failed := map[string]error{}
+// ReadSettings updates settings. A field that can't be read keeps its value, and gets an error in failed under its
+// name in JSON. Fields that already have one aren't read.
+func (c *Client) ReadSettings(ctx context.Context, s *Settings, failed map[string]error) {
 	for name, read := range map[string]func(context.Context, *Settings) error{
 		"features": c.readFeatures, "acls": c.readACLs, "quotas": c.readQuotas, "scramUsers": c.readSCRAMUsers,
 	} {
+		if failed[name] != nil {
+			continue
+		}
 		if err := read(ctx, s); err != nil {
 			failed[name] = err
 		}
 	}
-	return failed
 }
 
 func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
@@ -120,7 +121,10 @@ func (c *Client) readQuotas(ctx context.Context, s *Settings) error {
 }
 
 func (c *Client) readSCRAMUsers(ctx context.Context, s *Settings) error {
-	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, c.kafka)
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	// An empty list means all users, as null does. But a broker never answers if it denies a request with null.
+	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{}
+	resp, err := req.RequestWith(ctx, c.kafka)
 	if err != nil {
 		return c.explain(theCluster, err)
 	}

@@ -25,7 +25,7 @@ func metricNames(text []byte) map[string]bool {
 	return names
 }
 
-// scrape returns the metrics of a mount after all kinds of requests.
+// scrape returns the metrics of a mount after all kinds of requests, and those of a mirror.
 func scrape(t *testing.T) []byte {
 	t.Helper()
 	point := mount(t, "-c", "offsets.topic.num.partitions=1", t.TempDir())
@@ -34,7 +34,9 @@ func scrape(t *testing.T) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return text
+	mirror := t.TempDir()
+	mustRun(t, mirror, `echo '{"version": 1}' > mirror.json && echo '{"partitions": {"a-0": {}}}' > status.json`)
+	return append(text, mustRun(t, mount(t, mirror), "grep klogfs_mirror_ metrics")...)
 }
 
 // dashboard returns the text of the Grafana dashboard, and its queries.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -40,6 +41,9 @@ type describer struct {
 	*Mirror
 	last       Description
 	conditions condition.Tracker
+	// denied has the settings that aren't asked for until a time, because a broker logs an error for each attempt.
+	denied      map[string]error
+	deniedUntil time.Time
 }
 
 func newDescriber(m *Mirror) *describer {
@@ -60,13 +64,13 @@ func (m *Mirror) readJSON(name string, v any) {
 }
 
 func (d *describer) run(ctx context.Context) error {
-	const ticks, topicsPerTick = 15, 100
-	for pause := d.opts.Tick / 10; sleep(ctx, pause, nil); {
+	const least, perTopic = 15 * time.Second, 10 * time.Millisecond
+	for pause := 100 * time.Millisecond; sleep(ctx, pause, nil); {
 		if set := d.topics.Load(); set != nil {
 			if err := d.update(ctx); ctx.Err() == nil {
 				d.failures.set("save the configuration", err)
 			}
-			pause = time.Duration(max(ticks, len(set.byName)/topicsPerTick)) * d.opts.Tick
+			pause = max(least, time.Duration(len(set.byName))*perTopic)
 		}
 	}
 	return ctx.Err()
@@ -74,7 +78,7 @@ func (d *describer) run(ctx context.Context) error {
 
 func (d *describer) update(ctx context.Context) error {
 	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
-	failed := d.cluster.ReadSettings(ctx, &next.Settings)
+	failed := d.readSettings(ctx, &next.Settings)
 	settings, err := d.readTopics(ctx, next.Topics, failed)
 	if err == nil {
 		_, err = d.cluster.Metadata(ctx) // checks that the answers came from the same cluster
@@ -98,6 +102,17 @@ func (d *describer) update(ctx context.Context) error {
 		return encoding
 	}
 	return cmp.Or(err, d.store.DeleteExpired(), d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')))
+}
+
+// readSettings updates settings, and returns the errors of those that can't be read.
+func (d *describer) readSettings(ctx context.Context, s *cluster.Settings) map[string]error {
+	if now := time.Now(); now.After(d.deniedUntil) {
+		d.denied, d.deniedUntil = map[string]error{}, now.Add(10*time.Minute)
+	}
+	d.cluster.ReadSettings(ctx, s, d.denied)
+	failed := maps.Clone(d.denied)
+	maps.DeleteFunc(d.denied, func(_ string, err error) bool { return !errors.Is(err, cluster.ErrDenied) })
+	return failed
 }
 
 // readTopics describes the topics of the store, and returns the configurations for their copies. If one can't be
@@ -124,7 +139,7 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 // warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.
 func (d *describer) warn(failed map[string]error) {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(failed)), slices.Collect(maps.Keys(d.last.Outdated))) {
-		if cause := failed[name]; !cluster.IsTemporary(cause) {
+		if cause := failed[name]; !cluster.IsTemporary(cause) || d.opts.Once || d.last.Outdated[name] != "" {
 			d.conditions.Report(d.opts.Log, slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
 		}
 	}

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -73,7 +74,7 @@ func (f *fetcher) run(ctx context.Context) {
 			failures++
 			f.setState(time.Time{}, err)
 			f.m.outdated.send()
-			sleep(ctx, f.m.backoff(failures, 2), nil)
+			sleep(ctx, backoff(failures, 2*time.Second), nil)
 		}
 	}
 }
@@ -127,7 +128,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 	f.m.pace(ctx, bytes)
 	if full.Load() {
 		// Fetching goes on, because its answers tell which records can be deleted.
-		sleep(ctx, 2*f.m.opts.Tick, nil)
+		sleep(ctx, 2*time.Second, nil)
 	}
 }
 
@@ -150,6 +151,12 @@ func (f *fetcher) recordMissed(answers []cluster.Answer) {
 		for _, a := range skipping {
 			a.Err = err
 		}
+		return
+	}
+	for tp, offsets := range missed {
+		f.m.missed.Add(offsets.To - offsets.From)
+		f.m.opts.Log.Warn("the cluster has deleted records before they were copied", slog.String("partition", tp.String()),
+			slog.Int64("first-offset", offsets.From), slog.Int64("last-offset", offsets.To-1))
 	}
 }
 

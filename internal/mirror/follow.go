@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/internal/cluster"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -43,12 +44,8 @@ func (r *replica) isArchive() bool { return r.m.store.Keep() != layout.KeepClust
 
 // startAt empties the log.
 func (r *replica) startAt(offset int64) error {
-	r.skipped = 0
-	if err := r.log.StartAt(offset); err != nil {
-		return err
-	}
-	r.refilling, r.goalTime = true, time.Time{}
-	return nil
+	r.skipped, r.goalTime = 0, time.Time{}
+	return r.log.StartAt(offset)
 }
 
 var fetchedPool = sync.Pool{New: func() any { return new(partition.Fetched) }}
@@ -63,7 +60,7 @@ func (r *replica) append(a *cluster.Answer) error {
 		return fmt.Errorf("the leader's record batch at offset %d is damaged: %w: elect another leader", a.Asked.Offset, err)
 	}
 	if len(fetched.Headers) == 0 {
-		return nil
+		return r.log.AppendFetched(fetched) // completes the last call, if that has failed
 	}
 	if r.mayLackTombstones() && fetched.HasGaps(a.Asked.Offset) {
 		return r.startOver(a, "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
@@ -71,10 +68,11 @@ func (r *replica) append(a *cluster.Answer) error {
 	if err := r.m.store.CheckRoom(len(fetched.Data)); err != nil {
 		return err
 	}
-	if base := fetched.Headers[0].BaseOffset; base < a.Asked.Offset && r.isEmpty() { // the log starts within this batch
-		if err := r.startAt(base); err != nil {
-			return err
-		}
+	if err := r.makeWayFor(&fetched.Headers[0]); err != nil {
+		return err
+	}
+	if r.isEmpty() || r.isRefilling() {
+		r.refilled = time.Now()
 	}
 	err := r.log.AppendFetched(fetched)
 	if end := r.log.EndOffset(); end > a.Asked.Offset {
@@ -88,11 +86,36 @@ func (r *replica) append(a *cluster.Answer) error {
 	return err
 }
 
+// makeWayFor prepares the log for a batch, if the leader had no epoch to check.
+func (r *replica) makeWayFor(h *batch.Header) error {
+	switch {
+	case r.isEmpty() && h.BaseOffset < r.log.EndOffset(): // the leader's log starts within the batch
+		return r.startAt(h.BaseOffset)
+	case r.skipped > 0:
+		if from := r.log.DivergesAt(partition.EpochEnd{LeaderEpoch: h.PartitionLeaderEpoch, EndOffset: h.BaseOffset}); from < r.log.EndOffset() {
+			return r.cutAt(from)
+		}
+	}
+	return nil
+}
+
 // mayLackTombstones reports whether the leader's cleaner has had the time to remove tombstones and transaction markers
 // that belong to copied records. Then deleted keys would stay in the copy, and transactions would never end.
 func (r *replica) mayLackTombstones() bool {
-	c := r.log.Env.Config.Load()
-	return c.Compact && !r.isArchive() && !r.refilling && time.Since(r.complete) > config.Milliseconds(c.DeleteRetentionMs)
+	return r.followsKeys() && !r.isEmpty() && !r.isRefilling() && time.Since(r.complete) > r.deleteRetention()
+}
+
+// followsKeys reports whether the log should have the same keys as the leader's compacted log.
+func (r *replica) followsKeys() bool { return r.log.Env.Config.Load().Compact && !r.isArchive() }
+
+// isRefilling reports whether the log is being copied from its start without a break. However long that takes, another
+// attempt wouldn't be faster.
+func (r *replica) isRefilling() bool {
+	return time.Since(r.refilled) < max(r.deleteRetention(), time.Hour)
+}
+
+func (r *replica) deleteRetention() time.Duration {
+	return config.Milliseconds(r.log.Env.Config.Load().DeleteRetentionMs)
 }
 
 // startOver sets the whole log aside, to copy it again.
@@ -113,7 +136,7 @@ func (r *replica) truncate(a *cluster.Answer) error {
 	}
 	var err error
 	// If the lost records have replaced others of their keys, only the leader still has those.
-	if from <= r.log.LogStartOffset() || from < r.log.CleanedBelow() {
+	if from <= r.log.LogStartOffset() || r.followsKeys() {
 		err = r.startOver(a, fmt.Sprintf("the cluster has lost the offsets %d to %d", from, end-1))
 	} else {
 		err = r.cutAt(from)
@@ -135,24 +158,26 @@ func (r *replica) cutAt(offset int64) error {
 	return err
 }
 
-// missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange.
+// missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange. It
+// leaves out those that are on record.
 func (r *replica) missedBy(a *cluster.Answer) layout.OffsetRange {
 	if r.initial && a.Asked.Offset == 0 {
 		return layout.OffsetRange{}
 	}
-	return layout.OffsetRange{From: a.Asked.Offset, To: a.LogStart}
+	missed := layout.OffsetRange{From: a.Asked.Offset, To: a.LogStart}
+	for _, known := range r.m.store.Missed(r.log.TopicPartition()) {
+		if known.From <= missed.From && missed.From < known.To {
+			missed.From = known.To
+		}
+	}
+	return missed
 }
 
 // skip continues at the leader's log start offset.
 func (r *replica) skip(a *cluster.Answer) error {
 	if r.isArchive() && !r.isEmpty() {
 		r.skipped = a.LogStart
-	} else if err := r.startAt(a.LogStart); err != nil {
-		return err
+		return nil
 	}
-	if missed := r.missedBy(a); missed.From < missed.To {
-		r.m.missed.Add(missed.To - missed.From)
-		r.log.Env.Log.Warn("the cluster has deleted records before they were copied", slog.Int64("first-offset", missed.From), slog.Int64("last-offset", missed.To-1))
-	}
-	return nil
+	return r.startAt(a.LogStart)
 }

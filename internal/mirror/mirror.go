@@ -35,7 +35,7 @@ type Cluster interface {
 	Metadata(context.Context) (cluster.Metadata, error)
 	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
 	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
-	ReadSettings(context.Context, *cluster.Settings) map[string]error
+	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
 	NewSession(cluster.Broker) cluster.Session
 }
 
@@ -47,8 +47,6 @@ type Options struct {
 	Timeout time.Duration
 	// Rate limits the bytes that are fetched per second. 0 means no limit.
 	Rate int64
-	// Tick is the time between two runs of the periodic tasks of a small mirror. 0 means a second.
-	Tick time.Duration
 	Log  *slog.Logger
 }
 
@@ -79,7 +77,6 @@ type Mirror struct {
 
 // New returns a mirror that copies a cluster to a store.
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
-	opts.Tick = cmp.Or(opts.Tick, time.Second)
 	return &Mirror{
 		cluster: c, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
@@ -90,7 +87,8 @@ func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 func (m *Mirror) CaughtUp() <-chan struct{} { return m.caughtUp }
 
 // Run copies the cluster until the context ends, and returns its error. With Options.Once, it returns nil when the
-// mirror has caught up. Other errors mean that waiting won't help. Run can be called only once.
+// mirror has caught up. It waits while the disk is full, and returns ENOSPC only if the store must be opened again.
+// Other errors mean that waiting won't help. Run can be called only once.
 func (m *Mirror) Run(ctx context.Context) error {
 	g, running := errgroup.WithContext(ctx)
 	topics, describer := newTopicFollower(m), newDescriber(m)
@@ -133,8 +131,8 @@ func (m *Mirror) followLogStarts() error {
 // interval returns the time between two runs of a task that looks at all partitions. It grows with their number, so
 // that such tasks need the same small share of a core.
 func (m *Mirror) interval() time.Duration {
-	const perTick, mostTicks = 2000, 15
-	return time.Duration(min(max(m.Partitions()/perTick, 1), mostTicks)) * m.opts.Tick
+	const perPartition = 500 * time.Microsecond
+	return min(max(time.Duration(m.Partitions())*perPartition, time.Second), 15*time.Second)
 }
 
 // signal wakes a goroutine. Signals that it hasn't received yet count as one.
@@ -159,7 +157,7 @@ func sleep(ctx context.Context, d time.Duration, wake signal) bool {
 	return ctx.Err() == nil
 }
 
-// backoff returns the time to wait after some failures in a row, from a 16th of a tick up to some ticks.
-func (m *Mirror) backoff(failures, mostTicks int) time.Duration {
-	return min(m.opts.Tick/32<<min(failures, 16), time.Duration(mostTicks)*m.opts.Tick)
+// backoff returns the time to wait after some failures in a row. It doubles with each.
+func backoff(failures int, most time.Duration) time.Duration {
+	return min(25*time.Millisecond<<min(failures, 16), most)
 }

@@ -14,8 +14,8 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// errFull replaces all errors that a full disk causes.
-var errFull = errors.New("the disk is full: the mirror waits, and goes on when there is room")
+// ErrFull replaces all errors that a full disk causes.
+var ErrFull = errors.New("the disk is full: the mirror waits, and goes on when there is room")
 
 // problem is an error that some partitions, topics or tasks have in common.
 type problem struct {
@@ -41,7 +41,7 @@ type problems map[string]*problem
 
 func (ps problems) add(what string, err error) {
 	if partition.IsFull(err) {
-		err = errFull
+		err = ErrFull
 	}
 	p := ps[err.Error()]
 	if p == nil {
@@ -80,12 +80,13 @@ func (f *failures) addTo(ps problems) {
 
 // problemLog logs each problem when it begins and when it ends.
 type problemLog struct {
-	log *slog.Logger
-	// grace is how long a temporary problem must last to be logged. Most end sooner, with new metadata.
-	grace  time.Duration
+	log    *slog.Logger
 	began  map[string]time.Time
 	logged map[string]bool
 }
+
+// grace is how long a temporary problem must last to be logged. Most end sooner, with new metadata.
+const grace = 3 * time.Second
 
 func (l *problemLog) update(ps problems, now time.Time) {
 	for message := range l.began {
@@ -102,7 +103,7 @@ func (l *problemLog) update(ps problems, now time.Time) {
 		if l.began[message].IsZero() {
 			l.began[message] = now
 		}
-		if !l.logged[message] && (!cluster.IsTemporary(p.err) || now.Sub(l.began[message]) >= l.grace) {
+		if !l.logged[message] && (!cluster.IsTemporary(p.err) || now.Sub(l.began[message]) >= grace) {
 			l.logged[message] = true
 			l.log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
 		}

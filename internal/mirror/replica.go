@@ -32,8 +32,8 @@ type replica struct {
 	confirmed   bool
 	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
 	skipped int64
-	// refilling is set from when the log is empty until it has reached the high watermark.
-	refilling bool
+	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
+	refilled time.Time
 	progress
 
 	// err is the last of some failures in a row. The same leader is tried again at retry.
@@ -62,7 +62,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	}
 	return &replica{
 		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
-		initial: m.store.IsNew() && m.topics.Load() == nil, refilling: log.Bytes() == 0,
+		initial:  m.store.IsNew() && m.topics.Load() == nil,
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 	}
 }
@@ -98,11 +98,11 @@ func (r *replica) isFinished() bool { return r.m.opts.Once && r.caughtUp }
 
 // isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
 func (r *replica) isWorthWaitingFor() bool {
-	const patience = 30 // ticks, enough for an election
+	const patience = 30 * time.Second // enough for an election
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	err := r.problem()
-	return !r.caughtUp && (err == nil || cluster.IsTemporary(err) && time.Since(r.m.started) < patience*r.m.opts.Tick)
+	return !r.caughtUp && (err == nil || cluster.IsTemporary(err) && time.Since(r.m.started) < patience)
 }
 
 // positionFor returns what a fetcher should fetch. ok is false if the replica isn't assigned to it.
@@ -144,7 +144,7 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 	case partition.IsFull(r.err):
 	case r.err != nil:
 		r.failures++
-		r.retry = now.Add(r.m.backoff(r.failures, 30))
+		r.retry = now.Add(backoff(r.failures, 30*time.Second))
 		r.moveTo(nil)
 		r.m.outdated.send()
 	case a.Err == nil && a.Diverging == nil:
@@ -163,7 +163,7 @@ func (r *replica) advance(now time.Time) {
 	if next < r.goal {
 		return
 	}
-	r.complete, r.goal, r.goalTime, r.refilling = r.goalTime, r.highWatermark, now, false
+	r.complete, r.goal, r.goalTime, r.refilled = r.goalTime, r.highWatermark, now, time.Time{}
 	if !r.caughtUp {
 		r.caughtUp = true
 		r.m.steps.Add(1)

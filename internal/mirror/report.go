@@ -72,11 +72,11 @@ func (s *survey) cause(blocking bool) error {
 
 // report logs problems and writes the status, until there is a reason to end.
 func (m *Mirror) report(ctx context.Context) error {
-	log := problemLog{m.opts.Log, 3 * m.opts.Tick, map[string]time.Time{}, map[string]bool{}}
+	log := problemLog{m.opts.Log, map[string]time.Time{}, map[string]bool{}}
 	written, progressed, steps := time.Now(), time.Now(), int64(0)
 	for sleep(ctx, m.interval()/100, nil) && sleep(ctx, m.interval()-time.Since(written), m.advanced) {
 		s, now := m.survey(nil), time.Now()
-		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[errFull.Error()] != nil {
+		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[ErrFull.Error()] != nil {
 			progressed, steps = now, n
 		}
 		if err := m.reasonToEnd(s, now.Sub(progressed)); err != nil {
