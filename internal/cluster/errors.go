@@ -2,10 +2,14 @@ package cluster
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -29,7 +33,7 @@ var (
 func IsTemporary(err error) bool {
 	var network net.Error
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) ||
-		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF))
+		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
 }
 
 // connectionError is returned if a request got no answer.
@@ -47,33 +51,90 @@ func (e *connectionError) Error() string {
 	if errors.Is(cause, context.DeadlineExceeded) {
 		return e.peer + " doesn't answer"
 	}
+	if isHangUp(cause) {
+		return e.peer + " closed the connection"
+	}
 	return fmt.Sprintf("can't reach %s: %v", e.peer, cause)
 }
 
 // Unwrap returns the cause.
 func (e *connectionError) Unwrap() error { return e.cause }
 
+// isHangUp reports whether the peer closed the connection. Which error that causes depends on timing.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// inConfigFile ends advice about client properties.
+const inConfigFile = "in the --command-config file"
+
 // explain describes the error of a request that got no answer from a peer.
 func (c *Client) explain(peer string, err error) error {
+	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return explainCertificate(peer, invalid)
+	}
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Errorf("%s doesn't accept the user %s with this password: correct them in the file of --command-config", peer, c.config.user)
+		return fmt.Errorf("%s rejected the %s login of user %q: check the user name and password %s", peer, c.config.sasl.Name(), c.config.user, inConfigFile)
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return fmt.Errorf("%s doesn't offer the SASL mechanism %s: change sasl.mechanism %s", peer, c.config.sasl.Name(), inConfigFile)
+	case errors.Is(err, kerr.IllegalSaslState):
+		return fmt.Errorf("%s doesn't use SASL: check the port, or change security.protocol %s", peer, inConfigFile)
 	case errors.Is(err, errTooOld):
 		return fmt.Errorf("%s: %w", peer, err)
 	}
 	return &connectionError{peer, err}
 }
 
+// explainCertificate describes why the certificate of a peer was rejected.
+func explainCertificate(peer string, err *tls.CertificateVerificationError) error {
+	var invalid x509.CertificateInvalidError
+	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%s has a certificate from the unknown CA %q: set ssl.truststore.location or ssl.ca.location %s",
+			peer, err.UnverifiedCertificates[0].Issuer, inConfigFile)
+	case errors.As(err, new(x509.HostnameError)):
+		return fmt.Errorf("%s: %w: use an address that the certificate lists, or set an empty ssl.endpoint.identification.algorithm %s",
+			peer, err.Err, inConfigFile)
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		// The original message contains the current time, but a lasting problem must keep its message.
+		return fmt.Errorf("%s: the certificate %q is only valid from %s to %s: renew it, or check the clock",
+			peer, invalid.Cert.Subject, invalid.Cert.NotBefore.Format(time.RFC3339), invalid.Cert.NotAfter.Format(time.RFC3339))
+	}
+	return fmt.Errorf("%s: %w", peer, err)
+}
+
 // explainDial is like explain, for the first request. Then the address or the configuration may be wrong.
 func (c *Client) explainDial(address string, err error) error {
 	err = c.explain(address, err)
-	if op := (*net.OpError)(nil); errors.As(err, &op) && op.Op == "dial" {
+	op, isOp := errors.AsType[*net.OpError](err)
+	switch {
+	case !errors.As(err, new(*connectionError)):
+		return err
+	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)
+	case isOp && op.Op == "remote error": // a TLS alert
+		return fmt.Errorf("%s rejected the connection (%w): check the client certificate, ssl.keystore.location or ssl.certificate.location %s",
+			address, op.Err, inConfigFile)
+	case isHangUp(err):
+		return fmt.Errorf("%w: it may need %s %s", err, c.config.alternatives(), inConfigFile)
 	}
-	if errors.As(err, new(*connectionError)) {
-		return fmt.Errorf("%w: check that this is a broker's port, and security.protocol in the file of --command-config", err)
+	return fmt.Errorf("%w: check that this is a broker's port, and security.protocol %s", err, inConfigFile)
+}
+
+// alternatives returns the properties to try if a broker closes a new connection without giving a reason.
+func (c Config) alternatives() string {
+	switch {
+	case c.tls == nil && c.sasl == nil:
+		return "security.protocol=SSL, SASL_SSL or SASL_PLAINTEXT"
+	case c.tls == nil:
+		return "security.protocol=SASL_SSL or SSL"
+	case c.sasl != nil:
+		return "security.protocol=SASL_PLAINTEXT or PLAINTEXT"
+	case len(c.tls.Certificates) == 0: // the alert about a missing certificate can get lost
+		return "ssl.keystore.location, or security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
 	}
-	return err
+	return "security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
 }
 
 // topicError returns the error with a code, or nil. operation is what an ACL must allow on the topic.
