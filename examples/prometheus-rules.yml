@@ -1,4 +1,4 @@
-# Alert rules for klogfs mounts, for rule_files of prometheus.yml.
+# Alert rules for klogfs mounts and mirrors, for rule_files of prometheus.yml.
 groups:
   - name: klogfs
     rules:
@@ -53,3 +53,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} is {{ $value }} records behind, and falling further behind"
+      - alert: KlogfsMirrorBehind
+        expr: max by (instance, topic) (klogfs_mirror_lag_seconds) > 300
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the copy of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind the cluster"
+      - alert: KlogfsMirrorProblems
+        expr: klogfs_mirror_problems > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't copy everything; its status.json says why"
+      # A mirror misses records mostly right after a start, before the first scrape, which increase alone doesn't see.
+      - alert: KlogfsMirrorMissedRecords
+        expr: klogfs_mirror_missed_offsets_total > 0 unless klogfs_mirror_missed_offsets_total == klogfs_mirror_missed_offsets_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster deleted records before {{ $labels.instance }} had copied them; its status.json has the offsets"
