@@ -337,6 +337,7 @@ linters:
           list-mode: lax
           files: ["**/internal/mirror/**", "!$test"]
           allow:
+            - klogfs/batch
             - klogfs/internal/cluster
             - klogfs/internal/mirror/status
             - klogfs/logstore

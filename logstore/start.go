@@ -74,6 +74,9 @@ func (s *Store) repairTopics() error {
 		if record.Deleting {
 			continue // finishDeletions has failed
 		}
+		if err := s.deleteUnrecorded(name, &record); err != nil {
+			return err
+		}
 		if id := s.foreignID(name, &record); id != "" {
 			s.log.Warn("the log of a topic is from another topic with the same name, keeping its records and ignoring the old configuration",
 				slog.String("topic", name), slog.String("topic-id", id))
@@ -99,7 +102,9 @@ func (s *Store) repairTopics() error {
 		if err := s.restoreMissing(name, &record); err != nil {
 			return err
 		}
-		s.catalog.setRecord(name, record)
+		if s.catalog.setRecord(name, record); record.Partitions == 0 {
+			s.catalog.deleteRecord(name)
+		}
 	}
 	for _, p := range s.catalog.all() {
 		tp := p.TopicPartition()
@@ -108,9 +113,6 @@ func (s *Store) repairTopics() error {
 			s.ignore(p.log.Dir, tp.String(), slog.LevelWarn, "partitions with lower numbers are missing")
 			s.catalog.remove(p)
 			s.drop([]*Partition{p})
-		}
-		if record.Partitions == 0 {
-			s.catalog.deleteRecord(tp.Topic)
 		}
 	}
 	err := s.writeMarkers(s.catalog.records())
@@ -122,6 +124,18 @@ func (s *Store) repairTopics() error {
 		return nil
 	}
 	return err
+}
+
+// deleteUnrecorded deletes the partitions of a mirror whose creation was interrupted. They must not become part of
+// a later topic with the same name, which may have fewer.
+func (s *Store) deleteUnrecorded(name string, record *layout.Topic) error {
+	parts := slices.DeleteFunc(s.catalog.partitionsOf(name), func(p *Partition) bool { return p.TopicPartition().Partition < record.Partitions })
+	if s.mirror == nil || slices.ContainsFunc(parts, func(p *Partition) bool { return !p.log.Empty() }) {
+		return nil
+	}
+	s.catalog.remove(parts...)
+	s.drop(parts)
+	return s.deleteDirs(dirsOf(parts))
 }
 
 // foreignID returns the topic ID of a topic's first partition if it isn't that of its record, else "". Then the

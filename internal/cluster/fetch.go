@@ -66,13 +66,16 @@ type Session interface {
 }
 
 // NewSession returns a session without partitions.
-func (c *Client) NewSession(b Broker) Session {
-	return &session{c: c, broker: b, positions: map[Partition]Position{}, changed: map[Partition]bool{}}
+func (c *Client) NewSession(b Broker) Session { return c.newSession(b, c.kafka.Broker(int(b.ID))) }
+
+func (c *Client) newSession(b Broker, leader kmsg.Requestor) *session {
+	return &session{c: c, broker: b, leader: leader, positions: map[Partition]Position{}, changed: map[Partition]bool{}}
 }
 
 type session struct {
 	c      *Client
 	broker Broker
+	leader kmsg.Requestor
 	// id is 0 if the broker has no session. A request with epoch 0 has all partitions, and begins a new one.
 	id, epoch int32
 	positions map[Partition]Position
@@ -105,16 +108,14 @@ func (s *session) Close() {
 	defer cancel()
 	req := kmsg.NewPtrFetchRequest()
 	req.SessionID, req.SessionEpoch = s.id, -1
-	_, _ = req.RequestWith(ctx, s.leader()) // otherwise the broker frees it when it needs room
+	_, _ = req.RequestWith(ctx, s.leader) // otherwise the broker frees it when it needs room
 }
-
-func (s *session) leader() kmsg.Requestor { return s.c.kafka.Broker(int(s.broker.ID)) }
 
 // Fetch implements Session.
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	req := s.request(maxBytes)
 	s.epoch, s.changed, s.hurry = 0, map[Partition]bool{}, false // after an error, the broker's state is unknown
-	resp, err := req.RequestWith(ctx, s.leader())
+	resp, err := req.RequestWith(ctx, s.leader)
 	if err != nil {
 		return nil, s.c.explain(s.broker.String(), err)
 	}
@@ -215,7 +216,7 @@ func (s *session) findLogStarts(ctx context.Context, answers []Answer) {
 		}
 		req.Topics = append(req.Topics, t)
 	}
-	resp, err := req.RequestWith(ctx, s.leader())
+	resp, err := req.RequestWith(ctx, s.leader)
 	if err != nil {
 		return
 	}

@@ -36,7 +36,7 @@ func scrape(t *testing.T) []byte {
 	}
 	mirror := t.TempDir()
 	mustRun(t, mirror, `echo '{"version": 1}' > mirror.json && echo '{"partitions": {"a-0": {}}}' > status.json`)
-	return append(text, mustRun(t, mount(t, mirror), "grep klogfs_mirror_ metrics")...)
+	return append(text, mustRun(t, mount(t, mirror), "grep klogfs_mirror_ metrics")+"\n"...)
 }
 
 // dashboard returns the text of the Grafana dashboard, and its queries.

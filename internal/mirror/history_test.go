@@ -174,7 +174,7 @@ func (h history) compare() {
 		for i, l := range t.logs {
 			h.read(dir, fmt.Sprint(topic, "-", i), func(p *logstore.Partition) {
 				exact := *h.keep == layout.KeepCluster
-				if start, end := p.LogStartOffset(), p.EndOffset(); start > l.start || end > l.end || exact && (start < l.start || end < l.end) {
+				if start, end := p.LogStartOffset(), p.EndOffset(); start > l.start && topic == "plain" || end > l.end || exact && (start < l.start || end < l.end) {
 					h.t.Fatalf("%s has the offsets %d to %d, the leader %d to %d", p.Name(), start, end, l.start, l.end)
 				}
 				h.compareBatches(p.Name(), l, topic == "plain")

@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// scriptedBroker describes the fetches that it gets, and answers with the next response. Nil means a broken connection.
+type scriptedBroker struct {
+	responses []*kmsg.FetchResponse
+	got       []string
+}
+
+func (b *scriptedBroker) Request(_ context.Context, r kmsg.Request) (kmsg.Response, error) {
+	req := r.(*kmsg.FetchRequest)
+	var parts []string
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			parts = append(parts, fmt.Sprintf("%d@%d", p.Partition, p.FetchOffset))
+		}
+	}
+	for _, t := range req.ForgottenTopics {
+		parts = append(parts, fmt.Sprint("not ", t.Partitions))
+	}
+	slices.Sort(parts)
+	b.got = append(b.got, fmt.Sprintf("%d/%d %s", req.SessionID, req.SessionEpoch, parts))
+	resp := b.responses[0]
+	if b.responses = b.responses[1:]; resp == nil {
+		return nil, io.EOF
+	}
+	return resp, nil
+}
+
+// TestSession checks that requests have only what has changed, unless the broker may lack the rest.
+func TestSession(t *testing.T) {
+	b := &scriptedBroker{responses: []*kmsg.FetchResponse{
+		{SessionID: 7}, {SessionID: 7}, {SessionID: 7}, nil, {SessionID: 8}, {ErrorCode: kerr.FetchSessionIDNotFound.Code}, {}, {SessionID: 9}, {},
+	}}
+	s := new(Client).newSession(Broker{}, b)
+	set := func(number int32, offset int64) {
+		s.Set(Partition{Number: number}, Position{Topic: "a", Offset: offset})
+	}
+	fetch := func(ok bool) {
+		t.Helper()
+		if _, err := s.Fetch(t.Context(), 1); (err == nil) != ok {
+			t.Fatalf("after %q: %v", b.got, err)
+		}
+	}
+	for number := range int32(3) {
+		set(number, 0)
+	}
+	fetch(true)
+	fetch(true)
+	set(0, 0)
+	set(1, 5)
+	s.Remove(Partition{Number: 2})
+	for _, ok := range []bool{true, false, true, true, true} {
+		fetch(ok)
+	}
+	s.Close()
+	want := []string{
+		"0/0 [0@0 1@0 2@0]", "7/1 []", "7/2 [1@5 not [2]]",
+		"7/3 []", "7/0 [0@0 1@5]", // the connection breaks
+		"8/1 []", "8/0 [0@0 1@5]", // the broker has dropped the session
+		"0/0 [0@0 1@5]", // and had no room for another
+		"9/-1 []",
+	}
+	if !slices.Equal(b.got, want) {
+		t.Errorf("requests:\n%q, want\n%q", b.got, want)
+	}
+}
