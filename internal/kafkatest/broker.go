@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,10 +50,19 @@ type node struct {
 // the broker is killed. If the test has failed, the end of the broker's log is printed.
 func (k *Kafka) NewBroker(tb testing.TB, logDir string, props map[string]string) *Broker {
 	tb.Helper()
-	b := &Broker{tb, &node{k: k, logDir: logDir, work: tb.TempDir()}}
-	ports := freePorts(tb, 2)
-	b.addr = ports[0]
-	b.writeProperties(ports[1], props)
+	b := k.newNode(tb, logDir, ReserveAddr(tb), props)
+	if _, err := os.Stat(filepath.Join(logDir, "meta.properties")); errors.Is(err, os.ErrNotExist) {
+		k.Run(tb, "kafka.tools.StorageTool", "format", "--standalone", "-t", newUUID(), "-c", b.properties())
+	}
+	return b
+}
+
+// newNode is like NewBroker, but doesn't format the log directory. The node's controller listens
+// on the address controller.
+func (k *Kafka) newNode(tb testing.TB, logDir, controller string, props map[string]string) *Broker {
+	tb.Helper()
+	b := &Broker{tb, &node{k: k, logDir: logDir, work: tb.TempDir(), addr: ReserveAddr(tb)}}
+	b.writeProperties(controller, props)
 	var err error
 	if b.output, err = os.OpenFile(b.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644); err != nil {
 		tb.Fatal(err)
@@ -67,9 +74,6 @@ func (k *Kafka) NewBroker(tb testing.TB, logDir string, props map[string]string)
 			tb.Logf("end of the broker's log:\n%s", b.logTail())
 		}
 	})
-	if _, err := os.Stat(filepath.Join(logDir, "meta.properties")); errors.Is(err, os.ErrNotExist) {
-		k.Run(tb, "kafka.tools.StorageTool", "format", "--standalone", "-t", clusterID(), "-c", b.properties())
-	}
 	return b
 }
 
@@ -127,27 +131,12 @@ func (b *Broker) writeProperties(controller string, props map[string]string) {
 	}
 }
 
-// clusterID returns a new UUID in Kafka's format.
-func clusterID() string {
+// newUUID returns a new UUID in Kafka's format.
+func newUUID() string {
 	var id [16]byte
 	rand.Read(id[:])
 	id[0] &= 0x7f // an ID that starts with a dash looks like a flag
 	return base64.RawURLEncoding.EncodeToString(id[:])
-}
-
-// freePorts returns n unused loopback addresses.
-func freePorts(tb testing.TB, n int) []string {
-	tb.Helper()
-	var addrs []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			tb.Fatal(err)
-		}
-		defer func() { _ = l.Close() }() // frees the port
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs
 }
 
 // Addr returns the address for clients. It stays the same after a restart.
@@ -158,6 +147,13 @@ func (b *Broker) LogDir() string { return b.logDir }
 
 // Start starts the broker and waits until all partitions have a leader.
 func (b *Broker) Start() {
+	b.tb.Helper()
+	b.launch()
+	b.waitReady()
+}
+
+// launch starts the broker's process.
+func (b *Broker) launch() {
 	b.tb.Helper()
 	if b.cmd != nil {
 		b.tb.Fatal("the broker is already running")
@@ -174,16 +170,24 @@ func (b *Broker) Start() {
 		_ = cmd.Wait() // ProcessState has the result
 		close(exited)
 	}()
-	b.waitReady()
 }
 
-// waitReady waits until ready returns nil.
+// waitReady waits until the broker answers and all partitions have a leader.
 func (b *Broker) waitReady() {
+	b.tb.Helper()
+	b.waitFor((*metadata).checkLeaders)
+}
+
+// waitFor waits until the broker answers with metadata for which check returns nil.
+func (b *Broker) waitFor(check func(*metadata) error) {
 	b.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	for {
-		err := b.ready(ctx)
+		m, err := fetchMetadata(ctx, b.addr)
+		if err == nil {
+			err = check(m)
+		}
 		if err == nil {
 			return
 		}
@@ -195,35 +199,6 @@ func (b *Broker) waitReady() {
 		case <-time.After(pollInterval):
 		}
 	}
-}
-
-// ready returns nil if the broker answers and all partitions have a leader.
-func (b *Broker) ready(ctx context.Context) error {
-	out, stderr, err := run(ctx, "kcat", "-L", "-J", "-m", "2", "-b", b.addr)
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, stderr)
-	}
-	var metadata struct {
-		Brokers []struct{ ID int }
-		Topics  []struct {
-			Topic      string
-			Partitions []struct{ Leader int }
-		}
-	}
-	if err := json.Unmarshal(out, &metadata); err != nil {
-		return fmt.Errorf("parse metadata: %w", err)
-	}
-	if len(metadata.Brokers) == 0 {
-		return errors.New("no broker in the metadata")
-	}
-	for _, t := range metadata.Topics {
-		for i, p := range t.Partitions {
-			if p.Leader < 0 {
-				return fmt.Errorf("%s-%d has no leader", t.Topic, i)
-			}
-		}
-	}
-	return nil
 }
 
 // Stop shuts the broker down with SIGTERM and waits until it has exited.

@@ -1,0 +1,106 @@
+package kafkatest
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"klogfs/internal/fixture"
+)
+
+// ClusterSize is the number of nodes in a Cluster. Their IDs start at 1.
+const ClusterSize = 3
+
+// clusterProperties are the server properties in which a node of a Cluster differs from a single
+// Broker.
+var clusterProperties = map[string]string{
+	"controller.quorum.bootstrap.servers":      "", // the voters are static
+	"default.replication.factor":               "3",
+	"offsets.topic.replication.factor":         "3",
+	"transaction.state.log.replication.factor": "3",
+	// A killed leader is replaced after the session timeout. A slow node stays in the cluster
+	// unless it misses ten heartbeats.
+	"broker.session.timeout.ms":              "5000",
+	"broker.heartbeat.interval.ms":           "500",
+	"initial.broker.registration.timeout.ms": fmt.Sprint(startTimeout.Milliseconds()),
+	"replica.fetch.backoff.ms":               "100",
+	"replica.fetch.wait.max.ms":              "200",
+	"auto.leader.rebalance.enable":           "false",
+	"log.cleaner.dedupe.buffer.size":         "8388608",
+}
+
+// Cluster is a Kafka cluster. Each node is a broker and a controller, so it elects leaders only
+// while at least two nodes are running. If a method fails, the test fails. A Cluster is not safe
+// for concurrent use.
+type Cluster struct {
+	tb    testing.TB
+	id    string
+	nodes []*Broker
+}
+
+// NewCluster returns a new cluster, without starting it. props override the default server
+// properties of all nodes. When the test ends, the nodes are killed.
+func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
+	tb.Helper()
+	c := &Cluster{tb: tb, id: newUUID()}
+	var controllers, voters []string
+	for i := range ClusterSize {
+		controllers = append(controllers, ReserveAddr(tb))
+		voters = append(voters, fmt.Sprintf("%d@%s", i+1, controllers[i]))
+	}
+	all := maps.Clone(clusterProperties)
+	all["controller.quorum.voters"] = strings.Join(voters, ",")
+	maps.Copy(all, props)
+	for i, controller := range controllers {
+		// With static voters, a node needs only this file. Kafka's tool would take seconds.
+		logDir := tb.TempDir()
+		fixture.WriteFile(tb, filepath.Join(logDir, "meta.properties"),
+			fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.id, i+1, newUUID()))
+		all["node.id"] = fmt.Sprint(i + 1)
+		c.nodes = append(c.nodes, k.newNode(tb, logDir, controller, all))
+	}
+	return c
+}
+
+// In returns the same cluster for a subtest: errors end only the subtest.
+func (c *Cluster) In(tb testing.TB) *Cluster { return &Cluster{tb, c.id, c.nodes} }
+
+// ID returns the cluster ID.
+func (c *Cluster) ID() string { return c.id }
+
+// Node returns the node with an ID.
+func (c *Cluster) Node(id int32) *Broker { return c.nodes[id-1].In(c.tb) }
+
+// Addrs returns the addresses of all nodes for clients.
+func (c *Cluster) Addrs() []string {
+	var addrs []string
+	for _, b := range c.nodes {
+		addrs = append(addrs, b.Addr())
+	}
+	return addrs
+}
+
+// Start starts all nodes that are not running, at the same time. It waits until each node
+// reports that the cluster is complete and that all replicas are in sync.
+func (c *Cluster) Start() {
+	c.tb.Helper()
+	for _, b := range c.nodes {
+		if b.cmd == nil {
+			b.In(c.tb).launch()
+		}
+	}
+	for _, b := range c.nodes {
+		b.In(c.tb).waitFor((*metadata).checkInSync)
+	}
+}
+
+// StartNode starts one node and waits until it has joined the cluster. Unlike Broker.Start, it
+// doesn't wait for partitions that have no leader.
+func (c *Cluster) StartNode(id int32) {
+	c.tb.Helper()
+	b := c.Node(id)
+	b.launch()
+	b.waitFor(func(m *metadata) error { return m.checkListed(id) })
+}
