@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -30,7 +31,7 @@ type Mirror struct {
 	s    *Store
 	opts MirrorOptions
 
-	// mu guards meta.Missed and layout.MirrorFile. The other fields of meta don't change.
+	// mu guards meta and layout.MirrorFile. meta.Keep doesn't change.
 	mu   locks.Mutex[locks.MirrorMu]
 	meta layout.Mirror
 }
@@ -76,6 +77,9 @@ func (m *Mirror) claim() error {
 		return fmt.Errorf("%s is %w (ID %s), but of the cluster with ID %s", m.Dir(), ErrNotMirror, m.opts.ClusterID, m.meta.ClusterID)
 	}
 	if m.opts.Keep != nil {
+		if *m.opts.Keep < m.meta.Keep {
+			m.s.log.Warn("the mirror now keeps less, and deletes the rest", slog.Any("keep", *m.opts.Keep), slog.Any("before", m.meta.Keep))
+		}
 		m.meta.Keep = *m.opts.Keep
 	}
 	return m.writeMeta()
@@ -211,8 +215,39 @@ func (m *Mirror) FollowLogStarts(leaders map[*partition.Log]int64) error {
 	return partition.FollowLogStarts(m.s.logs, leaders, keepSince)
 }
 
-// Clean compacts the logs that are dirty enough, as far as Keep allows. It logs errors.
-func (m *Mirror) Clean(ctx context.Context) { m.s.cleaner.CleanDirty(ctx) }
+// Clean compacts those logs of some topics that are dirty enough, as far as Keep allows. If some can't be cleaned, it
+// returns the reason for the first.
+func (m *Mirror) Clean(ctx context.Context, topics []string) error {
+	var logs []*clean.Compactor
+	for _, topic := range topics {
+		for _, p := range m.s.catalog.partitionsOf(topic) {
+			logs = append(logs, p.Compactor)
+		}
+	}
+	m.s.cleaner.CleanDirtyOf(ctx, logs)
+	for _, l := range logs {
+		if err := l.Uncleanable(); err != nil && !partition.IsFull(err) { // there may be room by now
+			return fmt.Errorf("%s: %w", l.Name(), err)
+		}
+	}
+	return nil
+}
+
+// GroupsTopicID returns the first ID of the cluster's __consumer_offsets that it was ever called with. current is
+// empty if it is unknown.
+func (m *Mirror) GroupsTopicID(current string) (string, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.meta.GroupsTopicID != "" || current == "" {
+		return m.meta.GroupsTopicID, nil
+	}
+	m.meta.GroupsTopicID = current
+	err := m.writeMeta()
+	if err != nil {
+		m.meta.GroupsTopicID = ""
+	}
+	return current, err
+}
 
 // Missed returns the offsets of a partition that the cluster deleted before they were copied.
 func (m *Mirror) Missed(tp TopicPartition) []layout.OffsetRange {

@@ -33,7 +33,7 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
 	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.MarkerFile, layout.LogStartFile,
-	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, "replication-offset-checkpoint",
+	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, "replication-offset-checkpoint", layout.MirrorStatusFile,
 }
 
 // RootFiles returns the names of the files at the root of the store's log directory.
@@ -56,7 +56,7 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 	switch {
 	case name == layout.MarkerFile && len(s.dirs) > 1:
 		return s.mergedMarker()
-	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile:
+	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile:
 		return s.readRootFile(s.dirs[0], name)
 	case name == layout.CleanShutdownFile: // exists only if every log directory has it
 		for _, d := range s.dirs {

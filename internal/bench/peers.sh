@@ -273,6 +273,18 @@ look_topics() {
 list_topics() { timed k_list ls -l "$mnt/topics" >/dev/null; }
 list_floor() { timed floor_list ls -l "$floor/dirs" >/dev/null; }
 
+# Copies a partition with six times the input from the broker, and syncs it.
+mirror_large() {
+	broker_topics --create --topic large --partitions 1
+	for i in 1 2 3 4 5 6; do produce large; done
+	for ((round = 1; round <= rounds; round++)); do both mirror_klogfs mirror_kcat; done
+}
+mirror_klogfs() {
+	rm -rf "$work/mirror"
+	timed k_mirror "$klogfs" mirror --once --topic large "kafka://$addr" "$work/mirror"
+}
+mirror_kcat() { timed b_mirror consume large; }
+
 # --- output -----------------------------------------------------------------
 
 # speed TEST KLOGFS PEER BYTES PEERNAME TARGET: prints a row with the speeds and their ratio.
@@ -300,6 +312,7 @@ table() {
 	speed "\`cat values\`, lz4" k_values.lz4 b_values.lz4 "$bytes" "\`kcat -C -e\`" "≥ 8 × as fast"
 	speed "\`cat lines > write\`, zstd" k_write.zstd b_write.zstd "$bytes" "\`kcat -P -l -z zstd\`" ""
 	speed "\`cat values\`, zstd" k_values.zstd b_values.zstd "$bytes" "\`kcat -C -e\`" "≥ 5 × as fast"
+	speed "\`klogfs mirror --once\`, to disk" k_mirror b_mirror $((6 * bytes)) "\`kcat -C -e\`" "≥ 2.5 × as fast"
 	latency "\`offset/<n>\`" k_offset floor "a bare go-fuse file" "≤ 1.1 × the time"
 	latency "\`time/<t>\`" k_time k_offset2 "\`offset/<n>\`" "≤ 1.5 × the time"
 	awk -v k="$(median k_raw)" -v p="$(median n_raw)" -v n="$repeat" 'BEGIN {
@@ -337,6 +350,7 @@ daemon=''
 "$work/bin/biglog" "$work/large" large "$large"
 for ((round = 1; round <= rounds; round++)); do first_look >/dev/null; done
 look_topics
+mirror_large
 idle=$("$work/bin/idle" -partitions "$topics" "$klogfs" | sort | paste -sd,)
 table
 # Also print the warnings and errors of klogfs.

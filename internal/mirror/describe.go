@@ -90,7 +90,8 @@ func (d *describer) update(ctx context.Context) error {
 		err = cmp.Or(err, d.store.Configure(name, next.Topics[name].ID, settings))
 	}
 	if err == nil {
-		d.store.Clean(ctx)
+		confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
+		d.failures.set("compact", d.store.Clean(ctx, confirmed))
 	}
 	for name, cause := range failed {
 		next.Outdated[name] = cause.Error()

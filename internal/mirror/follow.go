@@ -21,6 +21,9 @@ func (r *replica) follow(a *cluster.Answer) error {
 	switch {
 	case a.Err != nil && !outOfRange:
 		return a.Err
+	case r.log.LastEpoch() > a.Asked.LeaderEpoch:
+		return fmt.Errorf("%w: its epoch %d is older than the copy's: if the cluster was restored from a backup, begin a new mirror",
+			partition.ErrOtherHistory, a.Asked.LeaderEpoch)
 	case a.Diverging != nil:
 		return r.truncate(a)
 	case a.LogStart < a.Asked.Offset && r.isEmpty(): // there is no record whose epoch the leader could check
@@ -32,8 +35,7 @@ func (r *replica) follow(a *cluster.Answer) error {
 	case outOfRange && a.LogStart > a.Asked.Offset:
 		return r.skip(a)
 	case outOfRange:
-		return fmt.Errorf("%w: it has no offset %d after leader epoch %d: if the cluster was restored from a backup, begin a new mirror",
-			partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
+		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
 	}
 	return r.append(a)
 }
@@ -95,6 +97,9 @@ func (r *replica) makeWayFor(h *batch.Header) error {
 		if from := r.log.DivergesAt(partition.EpochEnd{LeaderEpoch: h.PartitionLeaderEpoch, EndOffset: h.BaseOffset}); from < r.log.EndOffset() {
 			return r.cutAt(from)
 		}
+		if h.PartitionLeaderEpoch != r.log.LastEpoch() {
+			r.log.Env.Log.Warn("the leader has changed within the missed offsets: after an unclean election, the cluster may have replaced the last records before them")
+		}
 	}
 	return nil
 }
@@ -125,7 +130,12 @@ func (r *replica) startOver(a *cluster.Answer, reason string) error {
 		return err
 	}
 	r.log.Env.Log.Warn("copying the partition again, the old copy was set aside", slog.String("cause", reason), slog.String("directory", dir))
-	return r.startAt(a.LogStart)
+	if err := r.startAt(a.LogStart); err != nil {
+		return err
+	}
+	r.complete = time.Now() // otherwise, the next run would start over, too
+	r.m.steps.Add(1)
+	return nil
 }
 
 // truncate removes records that the leader doesn't have.
@@ -143,6 +153,7 @@ func (r *replica) truncate(a *cluster.Answer) error {
 	}
 	if err == nil {
 		r.m.truncated.Add(end - from)
+		r.m.steps.Add(1)
 	}
 	return err
 }
@@ -161,7 +172,7 @@ func (r *replica) cutAt(offset int64) error {
 // missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange. It
 // leaves out those that are on record.
 func (r *replica) missedBy(a *cluster.Answer) layout.OffsetRange {
-	if r.initial && a.Asked.Offset == 0 {
+	if r.initial.Load() && a.Asked.Offset == 0 {
 		return layout.OffsetRange{}
 	}
 	missed := layout.OffsetRange{From: a.Asked.Offset, To: a.LogStart}

@@ -70,6 +70,9 @@ type Mirror struct {
 	caughtUp           chan struct{}
 
 	copiedBytes, copiedOffsets, missed, truncated atomic.Int64
+	// committed is when a single run fetched its last commits, as the time since started. It needs all records up to
+	// then, so that no group is ahead of them.
+	committed atomic.Int64
 	// steps grows with all progress, and pacing is set whenever Options.Rate holds it up.
 	steps  atomic.Int64
 	pacing atomic.Bool

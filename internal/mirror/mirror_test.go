@@ -60,6 +60,7 @@ func TestHiddenTopicIsKept(t *testing.T) {
 		}
 		w.must(w.stop())
 		clear(w.topics)
+		w.create("b")
 		w.opts.Topics.Exclude = []string{"a*"}
 		w.must(w.once())
 		w.aside(0)
@@ -74,6 +75,7 @@ func TestOtherCluster(t *testing.T) {
 	} {
 		simulate(t, func(w *world) {
 			w.create(layout.GroupsTopic)
+			w.opts.Topics.Include = []string{"a"}
 			w.start()
 			w.do(func() { w.produce(w.create("a"), "x") })
 			w.do(func() { w.produce(w.create("a"), "y z"); change(w) })
@@ -106,6 +108,16 @@ func TestMissedOffsets(t *testing.T) {
 			w.checkNoDamage()
 		})
 	}
+}
+
+func TestMissedInFirstRun(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() {})
+		w.do(func() { w.produce(l, "a b c"); l.start = 2 })
+		w.log.CheckCounts(w.t, map[string]int{"first-offset=0 last-offset=1": 1})
+	})
 }
 
 func TestKeep(t *testing.T) {
@@ -154,7 +166,12 @@ func TestOnceFails(t *testing.T) {
 		"no progress for 1m0s: bad-0: the partition has no leader": func(_ *world, l *fakeLog) { l.leader.ID = -1 },
 		"bad-0: the leader's record batch at offset 1 is damaged":  func(_ *world, l *fakeLog) { l.batches[1].raw[64]++ },
 		"bad-0: " + partition.ErrOtherHistory.Error():              func(_ *world, l *fakeLog) { l.leader.Epoch = 0 },
-		"typo: the cluster has no such topic":                      func(w *world, _ *fakeLog) { w.opts.Topics.Include = []string{"g*", "typo"} },
+		"aren't excluded: the cluster has no such topic": func(w *world, _ *fakeLog) {
+			w.opts.Topics.Exclude = []string{"bad"}
+			w.must(w.once())
+			w.opts.Topics.Exclude = []string{"*"}
+		},
+		"typo: the cluster has no such topic": func(w *world, _ *fakeLog) { w.opts.Topics.Include = []string{"g*", "typo"} },
 	} {
 		simulate(t, func(w *world) {
 			bad := w.create("bad")
@@ -182,18 +199,18 @@ func TestOnceCopiesCommitsFirst(t *testing.T) {
 		for i := range 100 {
 			w.change(func() {
 				w.produce(records, "x")
-				if w.produce(commits, "x"); i == 30 {
+				if w.produce(commits, "x"); i == 50 { // after the other topics have stopped waiting
 					commits.elect(0)
 				}
 			})
-			w.pass(100 * time.Millisecond)
+			w.pass(time.Second)
 		}
 		w.must(w.wait())
 		var ends []int64
 		for _, name := range []string{layout.GroupsTopic + "-0", "a-0"} {
 			w.read(dir, name, func(p *logstore.Partition) { ends = append(ends, p.EndOffset()) })
 		}
-		if ends[0] < 30 || ends[0] > ends[1] || ends[1] == 100 {
+		if ends[0] < 50 || ends[0] > ends[1] || ends[1] == 100 {
 			w.t.Errorf("copied %d commits and %d records", ends[0], ends[1])
 		}
 	})

@@ -19,8 +19,9 @@ type replica struct {
 	log  *partition.Log
 	name string
 	id   cluster.Partition
-	// initial is set if the partition existed when the mirror was begun. What was deleted before isn't missed.
-	initial bool
+	// initial is set if the partition existed when the mirror was begun, until the leader has sent its log. What was
+	// deleted before isn't missed.
+	initial atomic.Bool
 	// leaderStart is the leader's log start offset, or 0 until it has answered.
 	leaderStart atomic.Int64
 
@@ -60,11 +61,12 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	if complete.IsZero() {
 		complete = log.ModTime()
 	}
-	return &replica{
+	r := &replica{
 		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
-		initial:  m.store.IsNew() && m.topics.Load() == nil,
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 	}
+	r.initial.Store(m.store.IsNew() && m.topics.Load() == nil)
+	return r
 }
 
 // assign passes the replica to the fetcher of its leader, which is nil if there is none.
@@ -94,7 +96,14 @@ func (r *replica) moveTo(f *fetcher) {
 }
 
 // isFinished reports whether a single run needs no more records. The caller must hold mu.
-func (r *replica) isFinished() bool { return r.m.opts.Once && r.caughtUp }
+func (r *replica) isFinished() bool { return r.m.opts.Once && r.hasCaughtUp() }
+
+// hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
+func (r *replica) hasCaughtUp() bool {
+	return r.caughtUp && (r.hasCommits() || r.complete.Sub(r.m.started) >= time.Duration(r.m.committed.Load()))
+}
+
+func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == layout.GroupsTopic }
 
 // isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
 func (r *replica) isWorthWaitingFor() bool {
@@ -149,6 +158,7 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 		r.m.outdated.send()
 	case a.Err == nil && a.Diverging == nil:
 		r.failures, r.confirmed = 0, true
+		r.initial.Store(false)
 		r.advance(now)
 	}
 	return r.err
@@ -171,7 +181,8 @@ func (r *replica) advance(now time.Time) {
 	}
 	if r.isFinished() {
 		r.moveTo(nil)
-		if r.log.TopicPartition().Topic == layout.GroupsTopic {
+		if r.hasCommits() {
+			r.m.committed.Store(int64(time.Since(r.m.started)))
 			r.m.outdated.send() // the other topics wait for this one
 		}
 	}
@@ -208,7 +219,7 @@ func (r *replica) status(now time.Time) (s status.Partition, caughtUp bool, prob
 	if lag := now.Sub(r.completeAt()); s.Records > 0 || lag > time.Second {
 		s.Seconds = status.Seconds(lag)
 	}
-	return s, r.caughtUp, r.problem()
+	return s, r.hasCaughtUp(), r.problem()
 }
 
 // bytesPerOffset estimates the size of the next records from the newest ones, or from those of other partitions.

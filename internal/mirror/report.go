@@ -32,6 +32,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	for name, err := range set.failed {
 		s.count(name, false, err)
 	}
+	committed := m.committed.Load()
 	for r := range set.replicas {
 		p, caughtUp, err := r.status(now)
 		s.count(r.name, caughtUp, err)
@@ -42,6 +43,9 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 			}
 			partitions[r.name] = p
 		}
+	}
+	if m.committed.Load() != committed {
+		s.waiting++ // those that were counted before may need more records now
 	}
 	return s
 }

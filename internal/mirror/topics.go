@@ -17,7 +17,7 @@ import (
 
 // ErrRebuilt is returned if a cluster has its old ID, but not its old data. To follow it would empty the copy just
 // when it is needed.
-var ErrRebuilt = errors.New("the cluster seems to have been set up anew: it no longer has the " + layout.GroupsTopic + " of the copy")
+var ErrRebuilt = errors.New("the cluster seems to have been set up anew: it no longer has its " + layout.GroupsTopic)
 
 // errNoTopic is the problem of a pattern in Selection.Include that matches nothing.
 var errNoTopic = errors.New("the cluster has no such topic, or the user has no ACL to describe it")
@@ -68,6 +68,9 @@ func (f *topicFollower) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer f.fetching.Wait()
 	defer cancel()
+	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), f.opts.Topics.has); len(left) > 0 {
+		f.opts.Log.Info("topics of the copy aren't selected, and stay as they are", slog.Int("topics", len(left)), slog.String("first", left[0]))
+	}
 	for {
 		err := f.update(ctx)
 		if errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, ErrRebuilt) {
@@ -90,11 +93,12 @@ func (f *topicFollower) update(ctx context.Context) error {
 		return err
 	}
 	listed := slices.Collect(maps.Keys(meta.Topics))
-	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.has(name) })
 	f.next = &topicSet{byName: maps.Clone(f.next.byName), failed: map[string]error{}, brokers: len(meta.Brokers)}
-	if err := f.removeDeleted(ctx, meta); err != nil {
+	if err := f.checkNotRebuilt(ctx, meta); err != nil {
 		return err
 	}
+	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.has(name) })
+	f.removeDeleted(ctx, meta)
 	f.addNew(ctx, meta)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -104,14 +108,35 @@ func (f *topicFollower) update(ctx context.Context) error {
 			f.next.failed[pattern] = errNoTopic
 		}
 	}
+	if len(meta.Topics)+len(f.next.failed) == 0 && len(f.opts.Topics.Exclude) > 0 {
+		f.next.failed["topics that aren't excluded"] = errNoTopic
+	}
 	f.assign(ctx, meta.Brokers)
 	f.topics.Store(f.next)
 	f.advanced.send()
 	return nil
 }
 
+// checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded. It
+// returns another error as long as that is in doubt.
+func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metadata) error {
+	const name = layout.GroupsTopic
+	id, err := f.store.GroupsTopicID(meta.Topics[name].ID)
+	if err != nil || id == meta.Topics[name].ID || matches(name, f.opts.Topics.Exclude...) {
+		return err
+	}
+	failed := map[string]error{}
+	if len(f.confirmDeleted(ctx, meta.Brokers, map[string]string{name: id}, failed)) > 0 {
+		return ErrRebuilt
+	}
+	if err := failed[name]; !errors.Is(err, cluster.ErrDenied) {
+		return err
+	}
+	return nil
+}
+
 // removeDeleted finds out why the metadata lacks topics, and sets aside those that were deleted.
-func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) error {
+func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) {
 	missing := map[string]string{} // the ID of the copy, or "" if there is none
 	for _, name := range f.opts.Topics.names() {
 		if _, ok := meta.Topics[name]; !ok {
@@ -123,11 +148,7 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 			missing[name] = id
 		}
 	}
-	deleted := f.confirmDeleted(ctx, meta.Brokers, missing)
-	if slices.Contains(deleted, layout.GroupsTopic) {
-		return ErrRebuilt
-	}
-	for _, name := range deleted {
+	for _, name := range f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed) {
 		for _, r := range f.next.byName[name].replicas {
 			r.assign(nil, -1)
 		}
@@ -138,12 +159,12 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", dir))
 		}
 	}
-	return nil
 }
 
 // confirmDeleted returns those of some copied topics that all brokers know to be deleted. One broker isn't enough,
 // because its metadata may be older than the topic. And the metadata also lacks topics that the user may not see.
-func (f *topicFollower) confirmDeleted(ctx context.Context, brokers map[int32]cluster.Broker, ids map[string]string) []string {
+// If a topic may still exist, failed gets the reason.
+func (f *topicFollower) confirmDeleted(ctx context.Context, brokers map[int32]cluster.Broker, ids map[string]string, failed map[string]error) []string {
 	if len(brokers) == 0 {
 		return nil
 	}
@@ -156,13 +177,13 @@ func (f *topicFollower) confirmDeleted(ctx context.Context, brokers map[int32]cl
 		names = slices.DeleteFunc(names, func(name string) bool {
 			switch t, ok := found[name]; {
 			case err != nil:
-				f.next.failed[name] = err
+				failed[name] = err
 			case !ok || t.Err == nil && t.ID == ids[name]:
-				f.next.failed[name] = cluster.ErrUnknownTopic // to some brokers
+				failed[name] = cluster.ErrUnknownTopic // to some brokers
 			case t.Err != nil && !errors.Is(t.Err, cluster.ErrUnknownTopic):
-				f.next.failed[name] = t.Err
+				failed[name] = t.Err
 			}
-			return f.next.failed[name] != nil || ids[name] == ""
+			return failed[name] != nil || ids[name] == ""
 		})
 	}
 	return names
@@ -232,7 +253,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 			f.fetching.Go(func() { fetcher.run(ctx) })
 		}
 	}
-	// A single run copies the commits first, so that no group is ahead of the copied records.
+	// A single run needs the records of all commits, so it copies the commits first.
 	onlyCommits := f.opts.Once && slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor)
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)

@@ -102,13 +102,16 @@ func (c *Cleaner) Compact(ctx context.Context) (Summary, error) {
 // CleanDirty cleans the logs that are dirty enough, beginning with the dirtiest
 // (LogCleanerManager.grabFilthiestCompactedLog). It skips logs that another thread is cleaning. The status
 // of a log has the error if it can't be cleaned.
-func (c *Cleaner) CleanDirty(ctx context.Context) {
+func (c *Cleaner) CleanDirty(ctx context.Context) { c.CleanDirtyOf(ctx, c.store.Logs()) }
+
+// CleanDirtyOf is like CleanDirty, for only some logs.
+func (c *Cleaner) CleanDirtyOf(ctx context.Context, some []*Compactor) {
 	type candidate struct {
 		log   *Compactor
 		ratio float64
 	}
 	var dirty []candidate
-	for _, l := range c.store.Logs() {
+	for _, l := range some {
 		if ratio, due := l.tryDue(); due {
 			dirty = append(dirty, candidate{l, ratio})
 		}

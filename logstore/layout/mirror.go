@@ -26,6 +26,8 @@ type Mirror struct {
 	Version   int    `json:"version"`
 	ClusterID string `json:"clusterId"`
 	Keep      Keep   `json:"keep"`
+	// GroupsTopicID is the ID of the cluster's GroupsTopic, even if that isn't copied. It is empty until it is known.
+	GroupsTopicID string `json:"groupsTopicId,omitempty"`
 	// Missed has the offsets that the cluster deleted before they were copied, by topic ID and partition.
 	Missed map[string]map[int32][]OffsetRange `json:"missed,omitempty"`
 }

@@ -60,6 +60,8 @@ type (
 	PartitionMu [55]struct{}
 	// PartitionSyncing is held while a log is synced.
 	PartitionSyncing [60]struct{}
+	// EpochsWriting is held while the leader epoch checkpoint of a log is replaced.
+	EpochsWriting [65]struct{}
 	// LogDirWriting is held while the checkpoint files of a log directory are replaced.
 	LogDirWriting [65]struct{}
 )

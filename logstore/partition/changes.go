@@ -12,7 +12,7 @@ import (
 func (p *Log) pollInterval() time.Duration {
 	least, most := 20*time.Millisecond, 100*time.Millisecond
 	if p.Env.Mirror {
-		most /= 2 // records need some time to get there
+		most = least // records need some time to get there
 	}
 	return min(max(time.Since(p.ModTime())/50, least), most)
 }

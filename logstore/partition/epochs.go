@@ -223,7 +223,19 @@ func (p *Log) scanEpochs() ([]layout.Epoch, error) {
 
 // writeEpochs writes the leader epoch checkpoint.
 func (p *Log) writeEpochs() error {
+	p.epochsMu.Lock()
+	defer p.epochsMu.Unlock()
 	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), layout.AppendEpochs(nil, p.epochs))
+}
+
+// writeEpochsUnlocked is like writeEpochs, but the caller must not hold mu, and appends don't wait for the disk.
+func (p *Log) writeEpochsUnlocked() error {
+	p.mu.Lock()
+	file := layout.AppendEpochs(nil, p.epochs)
+	p.epochsMu.Lock()
+	defer p.epochsMu.Unlock()
+	p.mu.Unlock()
+	return layout.ReplaceFile(p.Env.Disk, p.Path(layout.EpochFile), file)
 }
 
 // tryWriteEpochs is like writeEpochs, but only logs an error, and reports whether it succeeded. An

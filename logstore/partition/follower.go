@@ -134,3 +134,15 @@ func (p *Log) CopyTo(dir string, offset int64) error {
 
 // HasDeletedSegments reports whether a crash has left segments below the log start offset.
 func (p *Log) HasDeletedSegments() bool { return segmentsBelow(p.Segments(), p.LogStartOffset()) > 0 }
+
+// BytesFrom returns how many bytes CopyTo copies.
+func (p *Log) BytesFrom(offset int64) (int64, error) {
+	segs := p.Segments()
+	segs = segs[segmentsBelow(segs, offset):]
+	before, _, err := findCut(segs[0], offset)
+	bytes := -before
+	for _, s := range segs {
+		bytes += s.Size()
+	}
+	return bytes, err
+}

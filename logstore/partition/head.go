@@ -179,12 +179,12 @@ func (p *Log) dropHead(atOnce int) error {
 			break // deleting the next ones would leave a gap
 		}
 	}
-	p.mu.Lock() // an append may write a new epoch to the same file
-	if err := p.writeEpochs(); err != nil {
+	if err := p.writeEpochsUnlocked(); err != nil {
 		p.Env.Log.Warn("can't remove old epochs from the leader epoch checkpoint", slog.Any("cause", err))
+		p.mu.Lock()
 		p.epochWritten = false // the next record tries again
+		p.mu.Unlock()
 	}
-	p.mu.Unlock()
 	p.Env.Log.Debug("segments deleted", slog.Int("segments", len(gone)), slog.Int64("log-start-offset", p.LogStartOffset()))
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("delete segments of %s: %w", p.Name(), err)

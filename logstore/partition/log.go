@@ -74,6 +74,8 @@ type writer struct {
 	mu locks.Mutex[locks.PartitionMu]
 	// epochs has the leader epochs if we own the log. A broker's are read when they are needed.
 	epochs []layout.Epoch
+	// epochsMu is locked before mu is unlocked, so that their versions reach the checkpoint in order.
+	epochsMu locks.Mutex[locks.EpochsWriting]
 	// ownEpoch is the leader epoch of the records that this store appends. epochWritten reports
 	// whether the checkpoint has it.
 	ownEpoch     int32
