@@ -185,7 +185,7 @@ func openStore(c *cli.Context, opts logstore.Options, action func(*logstore.Stor
 	return errors.Join(action(store), store.Close())
 }
 
-// owner returns who writes to a store that can only be read.
+// owner names the writer of a read-only store, for error messages.
 func owner(store *logstore.Store) string {
 	if store.IsMirror() {
 		return "the mirror of a cluster"

@@ -57,7 +57,7 @@ func parseKcatProperties(text string) clientProperties {
 	return p
 }
 
-// first returns the first of the keys that has a value, or "" if there is none.
+// first returns the first key that is set. It returns "" if no key is set.
 func (p clientProperties) first(keys ...string) string {
 	for _, key := range keys {
 		if p[key] != "" {

@@ -21,7 +21,7 @@ type Partition struct {
 type Position struct {
 	// Topic is the name of the topic.
 	Topic string
-	// Offset is the next offset. LastEpoch is the leader epoch of the record before it, or −1 if there is none. The
+	// Offset is the next offset. LastEpoch is the leader epoch of the record before it (−1 if unknown). The
 	// leader uses it to check that its log has that record.
 	Offset    int64
 	LastEpoch int32

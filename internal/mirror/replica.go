@@ -69,7 +69,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	return r
 }
 
-// assign passes the replica to the fetcher of its leader, which is nil if there is none.
+// assign passes the replica to the fetcher of its leader. f is nil if the partition has no leader.
 func (r *replica) assign(f *fetcher, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

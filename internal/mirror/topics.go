@@ -137,7 +137,7 @@ func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metada
 
 // removeDeleted finds out why the metadata lacks topics, and sets aside those that were deleted.
 func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) {
-	missing := map[string]string{} // the ID of the copy, or "" if there is none
+	missing := map[string]string{} // topic IDs by name; empty for topics that were never copied
 	for _, name := range f.opts.Topics.names() {
 		if _, ok := meta.Topics[name]; !ok {
 			missing[name] = ""
