@@ -30,6 +30,8 @@ type fakeTopic struct {
 	logs   []*fakeLog
 	// hidden is the error that broker 0 has for the topic.
 	hidden error
+	// configErr is the error for its configuration.
+	configErr error
 }
 
 type fakeLog struct {
@@ -46,6 +48,7 @@ type fakeBatch struct {
 	raw        []byte
 	key, value string
 	cleaned    bool
+	horizon    time.Time // from when on the cleaner removes a tombstone
 }
 
 // change calls a function that changes the cluster.
@@ -90,12 +93,16 @@ func (l *fakeLog) elect(lacks int) {
 	l.epochs = append(l.epochs, layout.Epoch{Epoch: l.leader.Epoch, StartOffset: l.end})
 }
 
-// clean removes the older records of each key, and tombstones after two days.
+// clean removes the older records of each key. As in Kafka, a tombstone stays for delete.retention.ms after its first
+// cleaning, whatever its timestamp is (KIP-534).
 func (l *fakeLog) clean() {
 	seen := map[string]bool{}
 	l.cleaned = len(l.batches)
 	for i, b := range slices.Backward(l.batches) {
-		expired := b.value == "" && time.Since(time.UnixMilli(b.MaxTimestamp)) > 2*day && i < len(l.batches)-1
+		if b.horizon.IsZero() {
+			l.batches[i].horizon = time.Now().Add(day)
+		}
+		expired := b.value == "" && time.Now().After(l.batches[i].horizon) && i < len(l.batches)-1
 		l.batches[i].cleaned, seen[b.key] = b.ProducerID < 0 && (seen[b.key] || expired), true
 	}
 }
@@ -182,7 +189,7 @@ func (c *fakeCluster) TopicConfigs(_ context.Context, names []string, found func
 		config := cluster.TopicConfig{Err: cluster.ErrUnknownTopic}
 		c.mu.Lock()
 		if t := c.topics[name]; t != nil {
-			config = cluster.TopicConfig{Own: maps.Clone(t.config)}
+			config = cluster.TopicConfig{Own: maps.Clone(t.config), Err: t.configErr}
 		}
 		c.mu.Unlock()
 		found(name, config)

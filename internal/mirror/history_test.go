@@ -83,6 +83,7 @@ func (h history) trouble() {
 	case 3:
 		h.must(h.stop())
 		h.events()
+		h.cleanAll()
 		h.pass(7 * day)
 		h.events()
 		h.start()
@@ -105,6 +106,13 @@ func (h history) trouble() {
 			}
 			h.start()
 		}
+	}
+}
+
+// cleanAll cleans the compacted logs, so that their tombstones can expire.
+func (h history) cleanAll() {
+	for _, l := range h.topics["keyed"].logs {
+		h.change(l.clean)
 	}
 }
 

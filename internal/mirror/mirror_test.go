@@ -145,20 +145,6 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-func TestMissedTombstone(t *testing.T) {
-	simulate(t, func(w *world) {
-		l := w.create("a", "cleanup.policy", "compact")
-		w.produce(l, "gone=1 kept=2")
-		w.must(w.once())
-		w.produce(l, "gone= new=3")
-		w.pass(7 * day)
-		l.clean()
-		w.must(w.once())
-		w.checkRecords(dir, "a-0", "1:2 3:3")
-		w.checkRecords(w.aside(1)[0], "a-0", "0:1 1:2")
-	})
-}
-
 // TestOnceFails checks that a run fails if one partition can't be copied, and copies the others.
 func TestOnceFails(t *testing.T) {
 	for want, change := range map[string]func(*world, *fakeLog){

@@ -1,0 +1,77 @@
+package mirror
+
+import (
+	"testing"
+	"time"
+
+	"klogfs/internal/cluster"
+)
+
+func TestMissedTombstone(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact")
+		w.produce(l, "gone=1 kept=2")
+		w.must(w.once())
+		w.produce(l, "gone= new=3")
+		l.clean()
+		w.pass(7 * day)
+		l.clean()
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "1:2 3:3")
+		w.checkRecords(w.aside(1)[0], "a-0", "0:1 1:2")
+	})
+}
+
+// TestCleaningDuringFirstCopy: however old a tombstone is, it outlasts its value by delete.retention.ms. So a first
+// copy can go on when the leader cleans the log.
+func TestCleaningDuringFirstCopy(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact")
+		w.produce(l, "gone=1 kept=2 gone= kept=3")
+		w.pass(7 * day)
+		w.opts.Rate = int64(len(l.batches[0].raw))
+		w.start()
+		w.pass(500 * time.Millisecond)
+		w.do(l.clean)
+		w.checkRecords(dir, "a-0", "0:1 2: 3:3")
+		w.aside(0)
+	})
+}
+
+// TestInterruptedSecondCopy: a partition that is being copied again isn't set aside once more after a restart.
+func TestInterruptedSecondCopy(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact")
+		w.produce(l, "a=1")
+		w.must(w.once())
+		w.produce(l, "b=2 b=3 c=4 d=5 e=6 f=7 f=8")
+		w.pass(7 * day)
+		l.clean()
+		w.opts.Rate = int64(len(l.batches[0].raw))
+		w.start()
+		w.pass(3500 * time.Millisecond)
+		w.aside(1)
+		if end := w.m.Status().Partitions["a-0"].LogEndOffset; end == 0 || end > 6 {
+			w.t.Fatalf("the second copy ends at %d, want it before the last gap", end)
+		}
+		w.must(w.stop())
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "0:1 2:3 3:4 4:5 5:6 7:8")
+		w.aside(1)
+	})
+}
+
+// TestUnknownPolicy: the copy isn't compacted while nobody can tell whether the topic still is.
+func TestUnknownPolicy(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact", "segment.bytes", "100")
+		w.must(w.once())
+		w.topics["a"].configErr = cluster.ErrDenied
+		w.produce(l, "k=1 k=2 k=3")
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "0:1 1:2 2:3")
+		w.topics["a"].configErr = nil
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "1:2 2:3")
+	})
+}
