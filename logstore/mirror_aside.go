@@ -28,14 +28,13 @@ func (m *Mirror) SetTopicAside(name string) (dir string, err error) {
 
 // CopyAside copies the records of a log from an offset on, and returns the directory that has the copy.
 func (m *Mirror) CopyAside(log *partition.Log, offset int64) (dir string, err error) {
-	bytes, err := log.BytesFrom(offset)
-	if err := errors.Join(err, m.CheckRoom(int(bytes))); err != nil {
+	if err := m.CheckRoom(0); err != nil { // the truncation writes checkpoints
 		return "", err
 	}
 	d, dir := m.s.opts.Disk, m.newAside(log.TopicPartition())
 	to := filepath.Join(dir, log.Name())
 	if err = d.Mkdir(to); err == nil {
-		err = errors.Join(log.CopyTo(to, offset), d.SyncDir(dir), d.SyncDir(m.Dir()))
+		err = errors.Join(log.CopyTo(to, offset, m.CheckRoom), d.SyncDir(dir), d.SyncDir(m.Dir()))
 	}
 	if err != nil {
 		return "", errors.Join(err, layout.IgnoreMissing(layout.RemoveAll(d, dir)))

@@ -27,6 +27,8 @@ type Position struct {
 	LastEpoch int32
 	// LeaderEpoch is the current one according to the metadata.
 	LeaderEpoch int32
+	// Peek asks for as few records as possible. The high watermark tells whether there are any.
+	Peek bool
 }
 
 // Answer is the result of a fetch for one partition.
@@ -158,6 +160,9 @@ func (s *session) request(maxBytes int) *kmsg.FetchRequest {
 		part := kmsg.NewFetchRequestTopicPartition()
 		part.Partition, part.PartitionMaxBytes = p.Number, req.MaxBytes
 		part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = at.Offset, at.LastEpoch, at.LeaderEpoch
+		if at.Peek {
+			part.PartitionMaxBytes = 1
+		}
 		wanted[p.TopicID] = append(wanted[p.TopicID], part)
 	}
 	for id, parts := range wanted {

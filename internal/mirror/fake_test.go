@@ -126,6 +126,7 @@ func (l *fakeLog) read(broker int32, at cluster.Position, maxBytes int) cluster.
 		a.Err = cluster.ErrOutOfRange
 	case at.LastEpoch >= 0 && (end.LeaderEpoch < at.LastEpoch || end.EndOffset < at.Offset):
 		a.Diverging = &end
+	case at.Peek && l.end%2 == 0: // only one partition of an answer gets a batch that is above the limit
 	default:
 		for _, b := range l.batches {
 			if !b.cleaned && b.LastOffset() >= at.Offset && len(a.Batches) < maxBytes {

@@ -22,8 +22,7 @@ func (r *replica) follow(a *cluster.Answer) error {
 	case a.Err != nil && !outOfRange:
 		return a.Err
 	case r.log.LastEpoch() > a.Asked.LeaderEpoch:
-		return fmt.Errorf("%w: its epoch %d is older than the copy's: if the cluster was restored from a backup, begin a new mirror",
-			partition.ErrOtherHistory, a.Asked.LeaderEpoch)
+		return fmt.Errorf("%w: its epoch %d is older than the copy's", partition.ErrOtherHistory, a.Asked.LeaderEpoch)
 	case a.Diverging != nil:
 		return r.truncate(a)
 	case a.LogStart < a.Asked.Offset && r.isEmpty(): // there is no record whose epoch the leader could check
@@ -31,6 +30,9 @@ func (r *replica) follow(a *cluster.Answer) error {
 		return r.startAt(a.LogStart)
 	case a.LogStart < r.skipped: // another leader has more
 		r.skipped = 0
+		return nil
+	case outOfRange && a.Asked.Offset < r.next(): // the leader has deleted the batch to compare
+		r.comparison = compared
 		return nil
 	case outOfRange && a.LogStart > a.Asked.Offset:
 		return r.skip(a)
@@ -58,13 +60,14 @@ func (r *replica) append(a *cluster.Answer) error {
 		fetched.Data = nil
 		fetchedPool.Put(fetched)
 	}()
-	if err := fetched.Parse(a.Batches); err != nil {
-		return fmt.Errorf("the leader's record batch at offset %d is damaged: %w: elect another leader", a.Asked.Offset, err)
+	if err := r.parse(a, fetched); err != nil {
+		return err
 	}
 	if len(fetched.Headers) == 0 {
 		return r.log.AppendFetched(fetched) // completes the last call, if that has failed
 	}
-	if r.mayLackTombstones() && fetched.HasGaps(a.Asked.Offset) {
+	from := r.next()
+	if r.mayLackTombstones() && fetched.HasGaps(from) {
 		return r.startOver(a, "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
 	}
 	if err := r.m.store.CheckRoom(len(fetched.Data)); err != nil {
@@ -77,15 +80,32 @@ func (r *replica) append(a *cluster.Answer) error {
 		r.refilled = time.Now()
 	}
 	err := r.log.AppendFetched(fetched)
-	if end := r.log.EndOffset(); end > a.Asked.Offset {
+	if end := r.log.EndOffset(); end > from {
 		r.skipped = 0
-		r.m.copiedOffsets.Add(end - a.Asked.Offset)
+		r.m.copiedOffsets.Add(end - from)
 		r.m.steps.Add(1)
 	}
 	if err == nil {
 		r.m.copiedBytes.Add(int64(len(fetched.Data)))
 	}
 	return err
+}
+
+// parse sets fetched to the batches of an answer that the log doesn't have yet.
+func (r *replica) parse(a *cluster.Answer, fetched *partition.Fetched) error {
+	if err := fetched.Parse(a.Batches); err != nil {
+		return fmt.Errorf("the leader's record batch at offset %d is damaged: %w: elect another leader", a.Asked.Offset, err)
+	}
+	if len(fetched.Headers) == 0 {
+		return nil
+	}
+	if a.Asked.Offset < r.next() {
+		if err := r.log.RemoveOverlap(fetched); err != nil {
+			return err
+		}
+	}
+	r.comparison = compared
+	return nil
 }
 
 // makeWayFor prepares the log for a batch, if the leader had no epoch to check.
@@ -125,7 +145,7 @@ func (r *replica) deleteRetention() time.Duration {
 
 // startOver sets the whole log aside, to copy it again.
 func (r *replica) startOver(a *cluster.Answer, reason string) error {
-	dir, err := r.m.store.CopyAside(r.log, 0)
+	dir, err := r.m.store.CopyAside(r.log, partition.WholeLog)
 	if err != nil {
 		return err
 	}
@@ -144,6 +164,7 @@ func (r *replica) truncate(a *cluster.Answer) error {
 	if from >= end {
 		return fmt.Errorf("%w: its epoch %d ends at offset %d", partition.ErrOtherHistory, a.Diverging.LeaderEpoch, a.Diverging.EndOffset)
 	}
+	r.comparison = notCompared
 	var err error
 	// If the lost records have replaced others of their keys, only the leader still has those.
 	if from <= r.log.LogStartOffset() || r.followsKeys() {
@@ -175,7 +196,7 @@ func (r *replica) missedBy(a *cluster.Answer) layout.OffsetRange {
 	if r.initial.Load() && a.Asked.Offset == 0 {
 		return layout.OffsetRange{}
 	}
-	missed := layout.OffsetRange{From: a.Asked.Offset, To: a.LogStart}
+	missed := layout.OffsetRange{From: max(a.Asked.Offset, r.log.EndOffset()), To: a.LogStart}
 	for _, known := range r.m.store.Missed(r.log.TopicPartition()) {
 		if known.From <= missed.From && missed.From < known.To {
 			missed.From = known.To

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +37,8 @@ type world struct {
 	log  fixture.Buffer
 	opts Options
 	keep *layout.Keep
+	// free is the room that the disk reports.
+	free atomic.Int64
 
 	// These are set while the mirror runs.
 	m      *Mirror
@@ -42,11 +46,19 @@ type world struct {
 	ended  chan error
 }
 
+type limitedDisk struct {
+	*memdisk.Disk
+	free *atomic.Int64
+}
+
+func (d limitedDisk) Free(string) int64 { return d.free.Load() }
+
 func simulate(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &fakeCluster{changed: make(chan struct{}), id: "fake", topics: map[string]*fakeTopic{}, down: map[int32]error{}}
 		w := &world{fakeCluster: c, t: t, disk: memdisk.New()}
 		w.opts = Options{Log: w.log.Logger(), Timeout: time.Minute}
+		w.free.Store(math.MaxInt64)
 		defer func() {
 			if w.m != nil {
 				w.stop()
@@ -73,7 +85,7 @@ func (w *world) do(change func()) {
 
 func (w *world) start() {
 	w.t.Helper()
-	store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: w.ID(), Keep: w.keep, Disk: w.disk, Log: w.opts.Log})
+	store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: w.ID(), Keep: w.keep, Disk: limitedDisk{w.disk, &w.free}, Log: w.opts.Log})
 	w.must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	m, ended := New(w.fakeCluster, store, w.opts), make(chan error, 1)

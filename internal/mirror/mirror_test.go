@@ -16,21 +16,6 @@ import (
 	"klogfs/logstore/partition"
 )
 
-func TestLostRecordsAreSetAside(t *testing.T) {
-	simulate(t, func(w *world) {
-		l := w.create("a")
-		w.start()
-		w.do(func() { w.produce(l, "a b c,d") })
-		w.do(func() { l.elect(2); w.produce(l, "B C D E") })
-		w.checkRecords(dir, "a-0", "0:a 1:B 2:C 3:D 4:E")
-		w.checkRecords(w.aside(1)[0], "a-0", "1:b 2:c 3:d")
-		w.log.CheckCounts(w.t, map[string]int{"first-offset=1 last-offset=3": 1})
-		if n := w.m.Summary().TruncatedOffsets; n != 3 {
-			w.t.Errorf("%d offsets were truncated, want 3", n)
-		}
-	})
-}
-
 func TestDeletedTopicIsSetAside(t *testing.T) {
 	for keep, left := range map[layout.Keep]int{layout.KeepCluster: 0, layout.Keep(day): 0, layout.Keep(9 * day): 1, layout.KeepForever: 1} {
 		simulate(t, func(w *world) {

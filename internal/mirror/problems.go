@@ -61,6 +61,14 @@ func needsPerson(err error) bool {
 	return errors.Is(err, cluster.ErrDenied) || errors.Is(err, errNoTopic) || errors.Is(err, partition.ErrOtherHistory)
 }
 
+// advise adds what to do to the error of a replica.
+func advise(err error) error {
+	if errors.Is(err, partition.ErrOtherHistory) {
+		return fmt.Errorf("%w: if the cluster was restored from a backup, keep this copy and begin a new one", err)
+	}
+	return err
+}
+
 // failures has the last errors of periodic tasks. The zero value is ready to use.
 type failures struct{ byTask sync.Map }
 

@@ -31,6 +31,7 @@ type replica struct {
 	fetcher     *fetcher
 	leaderEpoch int32
 	confirmed   bool
+	comparison  comparison
 	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
 	skipped int64
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
@@ -42,6 +43,17 @@ type replica struct {
 	failures int
 	retry    time.Time
 }
+
+// comparison tells how far the last batch of a copy was compared with the leader's, which is done before anything
+// from that leader is appended. Leader epochs aren't enough: a cluster that was restored from snapshots of its disks
+// uses them again, for other records.
+type comparison int
+
+const (
+	notCompared comparison = iota // the replica waits until the leader has records
+	comparing                     // it fetches from its last offset on
+	compared
+)
 
 // progress is what a replica knows about its lag.
 type progress struct {
@@ -92,7 +104,7 @@ func (r *replica) moveTo(f *fetcher) {
 			concerned.notice(r)
 		}
 	}
-	r.fetcher = f
+	r.fetcher, r.comparison = f, notCompared
 }
 
 // isFinished reports whether a single run needs no more records. The caller must hold mu.
@@ -124,8 +136,16 @@ func (r *replica) positionFor(f *fetcher) (at cluster.Position, confirmed, ok bo
 // position returns what to fetch next. The caller must hold mu.
 func (r *replica) position() cluster.Position {
 	at := cluster.Position{Topic: r.log.TopicPartition().Topic, Offset: r.next(), LastEpoch: -1, LeaderEpoch: r.leaderEpoch}
-	if r.skipped == 0 {
-		at.LastEpoch = r.log.LastEpoch()
+	if r.skipped > 0 {
+		return at
+	}
+	at.LastEpoch = r.log.LastEpoch()
+	switch {
+	case r.isEmpty():
+	case r.comparison == notCompared:
+		at.Peek = true
+	case r.comparison == comparing:
+		at.Offset--
 	}
 	return at
 }
@@ -149,7 +169,11 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 		r.leaderStart.Store(a.LogStart)
 		r.highWatermark = a.HighWatermark
 	}
-	switch r.err = r.follow(a); {
+	if a.Asked.Peek && a.Err == nil && a.Diverging == nil && (a.HighWatermark > a.Asked.Offset || len(a.Batches) > 0) {
+		r.comparison, r.confirmed = comparing, true
+		return nil // the next answer tells whether an earlier error has ended
+	}
+	switch r.err = advise(r.follow(a)); {
 	case partition.IsFull(r.err):
 	case r.err != nil:
 		r.failures++

@@ -28,6 +28,8 @@ type FS interface {
 	Restrict(name string) error
 	// Rename renames a file or directory, and atomically replaces newName.
 	Rename(oldName, newName string) error
+	// Link gives a file a second name. Not all file systems can do that.
+	Link(oldName, newName string) error
 	// Remove removes a file or an empty directory.
 	Remove(name string) error
 	// List returns the entries of a directory, sorted by name.

@@ -67,6 +67,9 @@ func newDirMode(name string) fs.FileMode {
 // Rename renames a file or directory, and atomically replaces newName.
 func (OS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
+// Link creates a hard link.
+func (OS) Link(oldName, newName string) error { return os.Link(oldName, newName) }
+
 // Remove removes a file or an empty directory.
 func (OS) Remove(name string) error { return os.Remove(name) }
 

@@ -110,17 +110,33 @@ func (p *Log) keptFrom(leaderStart, keepSince int64) (int64, error) {
 	return leaderStart, nil
 }
 
-// CopyTo copies the batches from the one with an offset on to log files in another directory, and syncs them.
-func (p *Log) CopyTo(dir string, offset int64) error {
+// WholeLog is the offset for CopyTo before StartAt.
+const WholeLog = -1
+
+// CopyTo saves what TruncateTo will remove for an offset, durably, as log files in another directory. Segments that
+// will be deleted get a hard link if possible, which takes neither time nor room. Before it copies any bytes, it
+// calls checkRoom.
+func (p *Log) CopyTo(dir string, offset int64, checkRoom func(bytes int) error) error {
+	if err := p.Sync(); err != nil {
+		return err
+	}
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	segs := p.Segments()
 	for _, s := range segs[segmentsBelow(segs, offset):] {
-		pos, base, err := findCut(s, offset)
+		pos, base, err := findCut(s, max(offset, s.Base))
 		if err != nil {
 			return err
 		}
-		f, err := p.Env.Disk.Create(filepath.Join(dir, layout.SegmentFile(max(base, s.Base), layout.SuffixLog)))
+		to := filepath.Join(dir, layout.SegmentFile(max(base, s.Base), layout.SuffixLog))
+		// StartAt uses an empty segment again.
+		if s.Base > offset && s.Size() > 0 && p.Env.Disk.Link(s.Path(layout.SuffixLog), to) == nil {
+			continue
+		}
+		if err := checkRoom(int(s.Size() - pos)); err != nil {
+			return err
+		}
+		f, err := p.Env.Disk.Create(to)
 		if err != nil {
 			return err
 		}
@@ -134,15 +150,3 @@ func (p *Log) CopyTo(dir string, offset int64) error {
 
 // HasDeletedSegments reports whether a crash has left segments below the log start offset.
 func (p *Log) HasDeletedSegments() bool { return segmentsBelow(p.Segments(), p.LogStartOffset()) > 0 }
-
-// BytesFrom returns how many bytes CopyTo copies.
-func (p *Log) BytesFrom(offset int64) (int64, error) {
-	segs := p.Segments()
-	segs = segs[segmentsBelow(segs, offset):]
-	before, _, err := findCut(segs[0], offset)
-	bytes := -before
-	for _, s := range segs {
-		bytes += s.Size()
-	}
-	return bytes, err
-}

@@ -28,10 +28,10 @@ import (
 
 // Op is a call that changes the disk.
 type Op struct {
-	// Name is the name of the method: Create, Mkdir, Rename, Remove, SyncDir, Lock,
+	// Name is the name of the method: Create, Mkdir, Rename, Link, Remove, SyncDir, Lock,
 	// WriteAt, Truncate or Sync.
 	Name string
-	// Path is the path of the file. For Rename it is the old path.
+	// Path is the path of the file. For Rename and Link it is the old path.
 	Path string
 	// Number is the number of the call, starting at 1.
 	Number int
@@ -248,6 +248,25 @@ func (d *Disk) Rename(oldName, newName string) error {
 	for _, dir := range []*node{from, to} {
 		dir.durableNames, dir.pendingNames, dir.modified = maps.Clone(dir.names), nil, to.modified
 	}
+	return nil
+}
+
+// Link gives a file a second name.
+func (d *Disk) Link(oldName, newName string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.beforeOp("Link", oldName); err != nil {
+		return err
+	}
+	n, _, _ := d.find(oldName)
+	existing, parent, base := d.find(newName)
+	switch {
+	case n == nil || parent == nil:
+		return notExist("link", oldName)
+	case existing != nil:
+		return &fs.PathError{Op: "link", Path: newName, Err: unix.EEXIST}
+	}
+	d.link(parent, base, n)
 	return nil
 }
 

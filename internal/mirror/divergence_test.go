@@ -1,0 +1,105 @@
+package mirror
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+
+	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+func TestLostRecordsAreSetAside(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() { w.produce(l, "a b c,d") })
+		w.do(func() { l.elect(2); w.produce(l, "B C D E") })
+		w.checkRecords(dir, "a-0", "0:a 1:B 2:C 3:D 4:E")
+		w.checkRecords(w.aside(1)[0], "a-0", "1:b 2:c 3:d")
+		w.log.CheckCounts(w.t, map[string]int{"first-offset=1 last-offset=3": 1})
+		if n := w.m.Summary().TruncatedOffsets; n != 3 {
+			w.t.Errorf("%d offsets were truncated, want 3", n)
+		}
+	})
+}
+
+// TestSettingAsideNeedsNoRoom: whole segments are linked. Without hard links, the mirror waits for room to copy them.
+func TestSettingAsideNeedsNoRoom(t *testing.T) {
+	for _, links := range []bool{true, false} {
+		simulate(t, func(w *world) {
+			w.disk.Fail(func(op memdisk.Op) error {
+				if op.Name == "Link" && !links {
+					return syscall.EPERM
+				}
+				return nil
+			})
+			l, large := w.create("a", "segment.bytes", "100"), strings.Repeat("x", 5000)
+			w.start()
+			w.do(func() { w.produce(l, "a b "+large) })
+			w.free.Store(1<<20 + 2000)
+			w.do(func() { l.elect(2); w.produce(l, "B C") })
+			if !links {
+				w.aside(0)
+				w.checkRecords(dir, "a-0", "0:a 1:b 2:"+large)
+				w.do(func() { w.free.Store(2 << 20) })
+			}
+			w.checkRecords(dir, "a-0", "0:a 1:B 2:C")
+			w.checkRecords(w.aside(1)[0], "a-0", "1:b 2:"+large)
+		})
+	}
+}
+
+// TestRestoredCluster: the same leader epoch has other records than before, so the leader notices nothing.
+func TestRestoredCluster(t *testing.T) {
+	for _, restored := range []string{"a B C D", "a b,c D", "a b c,D"} {
+		simulate(t, func(w *world) {
+			l := w.create("a")
+			w.produce(l, "a b c")
+			w.must(w.once())
+			*l = *newFakeLog()
+			w.produce(l, restored)
+			if err := w.once(); !errors.Is(err, partition.ErrOtherHistory) {
+				w.t.Errorf("%s: got %v, want %v", restored, err, partition.ErrOtherHistory)
+			}
+			w.start()
+			w.do(func() {})
+			w.do(func() { l.elect(0); w.produce(l, "E") })
+			w.checkRecords(dir, "a-0", "0:a 1:b 2:c")
+			w.log.CheckCounts(w.t, map[string]int{"another record batch at offset 2": 1, "resolved": 0})
+		})
+	}
+}
+
+// TestRestoredClusterIsShorter: the records that a truncation has left are compared, too.
+func TestRestoredClusterIsShorter(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() { w.produce(l, "a b c") })
+		w.do(func() { *l = *newFakeLog(); w.produce(l, "A B") })
+		w.do(func() { w.produce(l, "C D") })
+		w.checkRecords(dir, "a-0", "0:a 1:b")
+		w.checkRecords(w.aside(1)[0], "a-0", "2:c")
+		w.log.CheckCounts(w.t, map[string]int{"another record batch at offset 1": 1})
+	})
+}
+
+// TestLastBatchIsGone: the mirror goes on if the leader has nothing to compare with.
+func TestLastBatchIsGone(t *testing.T) {
+	for _, remove := range []func(*fakeLog){(*fakeLog).clean, func(l *fakeLog) { l.start = 1 }} {
+		simulate(t, func(w *world) {
+			l := w.create("a", "cleanup.policy", "compact,delete")
+			w.keep = new(layout.KeepForever)
+			w.produce(l, "k=1")
+			w.must(w.once())
+			w.produce(l, "k=2")
+			remove(l)
+			w.must(w.once())
+			w.checkRecords(dir, "a-0", "0:1 1:2")
+			w.log.CheckCounts(w.t, map[string]int{"WARN": 0})
+		})
+	}
+}

@@ -1,0 +1,52 @@
+package partition
+
+import (
+	"fmt"
+
+	"klogfs/batch"
+)
+
+// RemoveOverlap removes the first of some batches that were fetched from the last offset of the log on, unless the
+// leader's cleaner has done that. It returns ErrOtherHistory if the log ends with a different batch.
+func (p *Log) RemoveOverlap(f *Fetched) error {
+	last, leaders := p.EndOffset()-1, &f.Headers[0]
+	if leaders.BaseOffset > last {
+		return nil
+	}
+	own, err := Retry(p, func() (*batch.Header, error) { return p.headerAt(last) })
+	if err != nil {
+		return err
+	}
+	if leaders.LastOffset() != last || own != nil && !mayBeSame(own, leaders) {
+		return fmt.Errorf("%w: it has another record batch at offset %d", ErrOtherHistory, last)
+	}
+	f.Data, f.Headers = f.Data[leaders.Size():], f.Headers[1:]
+	return nil
+}
+
+// headerAt returns the header of the batch that ends at an offset. It is nil if that was cleaned away or is damaged.
+func (p *Log) headerAt(last int64) (found *batch.Header, err error) {
+	segs := p.Segments()
+	s := segs[segmentsBelow(segs, last)]
+	pos, err := s.SeekOffset(last)
+	if err != nil {
+		return nil, err
+	}
+	w := s.Walk(pos)
+	defer w.Close()
+	for found == nil && w.Next() {
+		if w.Err == nil && w.Header.LastOffset() == last {
+			found = new(w.Header)
+		}
+	}
+	return found, w.IOErr
+}
+
+// mayBeSame reports whether two batches with the same last offset are equal, except for what a cleaner changes.
+func mayBeSame(a, b *batch.Header) bool {
+	if a.Magic != batch.Magic || b.Magic != batch.Magic {
+		return true // a cleaner converts old formats
+	}
+	cleaned := func(h *batch.Header) bool { return h.Count <= h.LastOffsetDelta || h.Attributes.HasDeleteHorizon() }
+	return a.BaseOffset == b.BaseOffset && a.PartitionLeaderEpoch == b.PartitionLeaderEpoch && (a.CRC == b.CRC || cleaned(a) || cleaned(b))
+}
