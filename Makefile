@@ -21,10 +21,10 @@ deps:
 
 # Skips tests whose requirements are missing on this machine, and lists these at the end.
 test:
-	@$(GO) run ./internal/gotest -timeout 30m $(PACKAGES)
+	@$(GO) run ./internal/gotest -timeout 45m $(PACKAGES)
 
 race:
-	$(GO) test -race -timeout 30m $(RACEFLAGS) $(PACKAGES)
+	$(GO) test -race -timeout 45m $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
 # of inputs: with a duration, go test may report a failure if the time ends while it

@@ -85,8 +85,8 @@ func testMirrorWrongDirectory(t *testing.T, c *testCluster) {
 		m := c.newMirrorAt(dir, "--topic", topic)
 		m.start("--once")
 		m.wait(1)
-		if m.stderr.Count("\n") != 1 || !strings.Contains(m.stderr.String(), want) {
-			t.Errorf("got the message %q, want one line with %q", &m.stderr, want)
+		if m.stderr.Count("\n") != 1 || m.stderr.Count("give a new or empty directory") != 1 || !strings.Contains(m.stderr.String(), want) {
+			t.Errorf("got the message %q, want one line with %q and advice", &m.stderr, want)
 		}
 		if diff := cmp.Diff(before, fileStates(t, dir)); diff != "" {
 			t.Errorf("the directory has changed (-before +after):\n%s", diff)

@@ -48,6 +48,8 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	}
 	for _, topic := range []string{"txn", "trimmed"} {
 		load.advance()
+		c.Start() // waits until other replicas can take over
+		load.resume()
 		c.Node(c.leaderOf(topic)).Kill()
 		load.advance()
 		c.Start()
@@ -62,8 +64,8 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	c.waitForMarkers("txn")
 	c.trimWithinBatch("trimmed")
 
-	killed.once()
 	c.checkWorkloadCopy(steady, mounted)
+	killed.once() // by now, retention has followed the last writes
 	c.checkWorkloadCopy(killed, newMount(t, killed.dir, "--isolation", readCommitted))
 	steady.stop()
 	c.checkBrokerAccepts(killed)
@@ -124,10 +126,10 @@ func (c *testCluster) trimWithinBatch(topic string) int64 {
 	c.t.Helper()
 	records := randomRecords(topic, 1, 100, 30)
 	c.produce(records)
-	base, start := records[0].Offset, records[50].Offset
+	start := records[50].Offset
 	retry(c.t, func(ctx context.Context) error { return c.deleteRecords(ctx, topic, start) })
 	waitForBatch(c.t, c.Node(c.leaderOf(topic)).LogDir(), topic+"-0", "a batch around the log start offset",
-		func(h batch.Header) bool { return h.BaseOffset == base && h.LastOffset() > start })
+		func(h batch.Header) bool { return h.BaseOffset < start && start <= h.LastOffset() })
 	return start
 }
 

@@ -72,14 +72,21 @@ func (l *workload) waitFor(ok func(*worker) bool) {
 	}
 }
 
-// advance lets each worker do stepsPerAdvance more steps, and waits for the first three.
+// resume lets each worker do stepsPerAdvance more steps.
+func (l *workload) resume() {
+	for _, w := range l.workers {
+		w.limit.Store(w.steps.Load() + stepsPerAdvance)
+	}
+}
+
+// advance is like resume, but waits for the first three steps.
 func (l *workload) advance() {
 	l.t.Helper()
 	goals := map[*worker]int64{}
 	for _, w := range l.workers {
 		goals[w] = w.steps.Load() + 3
-		w.limit.Store(w.steps.Load() + stepsPerAdvance)
 	}
+	l.resume()
 	l.waitFor(func(w *worker) bool { return w.steps.Load() >= goals[w] })
 }
 

@@ -132,7 +132,7 @@ func (s *secureBroker) waitForACL(t *testing.T, acl *kadm.ACLBuilder, want int) 
 	t.Helper()
 	fixture.Until(t, func() error {
 		got, err := s.admin.DescribeACLs(t.Context(), acl)
-		if err == nil && len(got[0].Described) != want {
+		if err == nil && (got[0].Err != nil || len(got[0].Described) != want) {
 			return fmt.Errorf("got %+v, want %d ACLs", got, want)
 		}
 		return err

@@ -78,7 +78,7 @@ func (s *secureBroker) failsToConnect(t *testing.T) {
 		{"SASL_PLAINTEXT to SASL_SSL", s.addrs["SASL_SSL"], securePlain("admin"), "security.protocol"},
 		{"SASL_SSL to SASL_PLAINTEXT", s.addrs["SASL_PLAINTEXT"], secureSCRAM("PLAIN", secureJAASPassword), "SASL_PLAINTEXT"},
 		{"SSL to SASL_SSL", s.addrs["SASL_SSL"], mutualTLS, "SASL_SSL"},
-		{"SASL_PLAINTEXT to PLAINTEXT", s.addrs["PLAINTEXT"], securePlain("admin"), "security.protocol"},
+		{"SASL_PLAINTEXT to PLAINTEXT", s.addrs["PLAINTEXT"], securePlain("admin"), "doesn't use SASL"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m := s.newMirror(t, tt.addr, tt.config)

@@ -20,9 +20,7 @@ var clusterProperties = map[string]string{
 	"default.replication.factor":               "3",
 	"offsets.topic.replication.factor":         "3",
 	"transaction.state.log.replication.factor": "3",
-	// A killed leader is replaced after the session timeout. A slow node stays in the cluster
-	// unless it misses ten heartbeats.
-	"broker.session.timeout.ms":              "5000",
+	// A slow node stays in the cluster unless it misses all heartbeats for 9 seconds.
 	"broker.heartbeat.interval.ms":           "500",
 	"initial.broker.registration.timeout.ms": fmt.Sprint(startTimeout.Milliseconds()),
 	"replica.fetch.backoff.ms":               "100",
@@ -54,7 +52,8 @@ func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
 	all["controller.quorum.voters"] = strings.Join(voters, ",")
 	maps.Copy(all, props)
 	for i, controller := range controllers {
-		// With static voters, a node needs only this file. Kafka's tool would take seconds.
+		// With static voters, a node needs only this file. Kafka's tool would take seconds. It would also turn
+		// on features such as transaction.version, which only a single Broker has.
 		logDir := tb.TempDir()
 		fixture.WriteFile(tb, filepath.Join(logDir, "meta.properties"),
 			fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.id, i+1, newUUID()))

@@ -61,7 +61,9 @@ func simulate(t *testing.T, test func(*world)) {
 		w.free.Store(math.MaxInt64)
 		defer func() {
 			if w.m != nil {
-				w.stop()
+				if err := w.stop(); err != nil {
+					t.Error(err)
+				}
 			}
 			if t.Failed() {
 				t.Log(w.log.String())
