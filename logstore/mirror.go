@@ -233,20 +233,24 @@ func (m *Mirror) Clean(ctx context.Context, topics []string) error {
 	return nil
 }
 
-// GroupsTopicID returns the first ID of the cluster's __consumer_offsets that it was ever called with. current is
-// empty if it is unknown.
-func (m *Mirror) GroupsTopicID(current string) (string, error) {
+// GroupsTopicID returns the recorded ID of the cluster's __consumer_offsets.
+func (m *Mirror) GroupsTopicID() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.meta.GroupsTopicID != "" || current == "" {
-		return m.meta.GroupsTopicID, nil
-	}
-	m.meta.GroupsTopicID = current
+	return m.meta.GroupsTopicID
+}
+
+// SetGroupsTopicID durably records the ID of the cluster's __consumer_offsets.
+func (m *Mirror) SetGroupsTopicID(id string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	old := m.meta.GroupsTopicID
+	m.meta.GroupsTopicID = id
 	err := m.writeMeta()
 	if err != nil {
-		m.meta.GroupsTopicID = ""
+		m.meta.GroupsTopicID = old
 	}
-	return current, err
+	return err
 }
 
 // Missed returns the offsets of a partition that the cluster deleted before they were copied.

@@ -88,6 +88,8 @@ func mirrorAction(c *cli.Context) error {
 	signal.Ignore(syscall.SIGPIPE) // the mirror outlives the reader of its output
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	// A later signal kills the process, which is safe. Some programs, such as timeout, send two at once.
+	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })
 
 	client, err := dial(ctx, c)
 	if err != nil {

@@ -130,6 +130,9 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	if s.id = resp.SessionID; s.id != 0 {
 		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
 	}
+	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 { // a quota holds records back; the client waits that long
+		return s.Fetch(ctx, maxBytes)
+	}
 	answers := s.answers(resp)
 	s.findLogStarts(ctx, answers)
 	return answers, nil

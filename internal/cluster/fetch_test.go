@@ -75,3 +75,14 @@ func TestSession(t *testing.T) {
 		t.Errorf("requests:\n%q, want\n%q", b.got, want)
 	}
 }
+
+// TestThrottledFetch: a broker that enforces a quota answers for no partition, although they may have records.
+func TestThrottledFetch(t *testing.T) {
+	topics := []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{kmsg.NewFetchResponseTopicPartition()}}}
+	b := &scriptedBroker{responses: []*kmsg.FetchResponse{{ThrottleMillis: 1}, {ThrottleMillis: 1, Topics: topics}}}
+	s := new(Client).newSession(Broker{}, b)
+	s.Set(Partition{}, Position{Topic: "a"})
+	if answers, err := s.Fetch(t.Context(), 1); err != nil || len(answers) != 1 {
+		t.Errorf("got %+v and %v, want one answer", answers, err)
+	}
+}

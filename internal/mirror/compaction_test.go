@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -73,5 +74,17 @@ func TestUnknownPolicy(t *testing.T) {
 		w.topics["a"].configErr = nil
 		w.must(w.once())
 		w.checkRecords(dir, "a-0", "1:2 2:3")
+	})
+}
+
+// TestPolicyOfRecreatedTopic: the copy of a deleted topic doesn't get the configuration of its successor, even if it
+// can't be set aside yet.
+func TestPolicyOfRecreatedTopic(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.start()
+		w.do(func() { w.produce(w.create("a", "segment.bytes", "100"), "k=1 k=2 k=3") })
+		w.do(func() { w.down[2] = errors.New("refused"); w.create("a", "cleanup.policy", "compact") })
+		w.do(func() { clear(w.down) })
+		w.checkRecords(w.aside(1)[0], "a-0", "0:1 1:2 2:3")
 	})
 }

@@ -80,9 +80,6 @@ func (d *describer) update(ctx context.Context) error {
 	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
 	failed := d.readSettings(ctx, &next.Settings)
 	settings, err := d.readTopics(ctx, next.Topics, failed)
-	if err == nil {
-		_, err = d.cluster.Metadata(ctx) // checks that the answers came from the same cluster
-	}
 	if err != nil {
 		return err
 	}
@@ -124,17 +121,35 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 			topics[name] = d.last.Topics[name] // it may no longer be selected
 		}
 	}
-	copied, settings := d.topics.Load().byName, map[string]map[string]string{}
+	copied, configs := d.topics.Load().byName, map[string]cluster.TopicConfig{}
+	settings := map[string]map[string]string{}
 	err := d.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(copied)), func(name string, c cluster.TopicConfig) {
-		t := TopicDescription{copied[name].ID, len(copied[name].replicas), copied[name].ReplicationFactor, topics[name].Config}
 		if c.Err == nil {
-			t.Config, settings[name] = c.Own, settingsFor(name, c)
-		} else {
-			failed["topics"] = cmp.Or(failed["topics"], c.Err)
+			settings[name] = settingsFor(name, c)
 		}
-		topics[name] = t
+		c.Inherited = nil // too large to keep for all topics
+		configs[name] = c
 	})
-	return settings, err
+	if err != nil {
+		return nil, err
+	}
+	// The answers go by name. Later metadata tells whether they were about the same topics of the same cluster.
+	meta, err := d.cluster.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		t, c := meta.Topics[name], configs[name]
+		if t.Err != nil || t.ID != copied[name].ID {
+			delete(settings, name)
+			continue
+		}
+		if c.Err != nil {
+			c.Own, failed["topics"] = topics[name].Config, cmp.Or(failed["topics"], c.Err)
+		}
+		topics[name] = TopicDescription{t.ID, len(copied[name].replicas), t.ReplicationFactor, c.Own}
+	}
+	return settings, nil
 }
 
 // warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.

@@ -103,3 +103,18 @@ func TestLastBatchIsGone(t *testing.T) {
 		})
 	}
 }
+
+// TestEpochsNewerThanLog: a backup may have the segments from before an unclean election, and the epochs from after it.
+func TestEpochsNewerThanLog(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.produce(l, "a b c d")
+		w.must(w.once())
+		l.elect(2)
+		w.produce(l, "C D E")
+		w.must(layout.ReplaceFile(w.disk, dir+"/a-0/"+layout.EpochFile, layout.AppendEpochs(nil, l.epochs)))
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "0:a 1:b 2:C 3:D 4:E")
+		w.checkNoDamage()
+	})
+}

@@ -72,6 +72,25 @@ func TestOtherCluster(t *testing.T) {
 	}
 }
 
+// TestGroupsTopicDeleted: one run that excludes the topic by its name accepts that, but no pattern does.
+func TestGroupsTopicDeleted(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.create("a")
+		w.create(layout.GroupsTopic)
+		w.must(w.once())
+		w.produce(w.create(layout.GroupsTopic), "new")
+		w.opts.Topics.Exclude = []string{"_*"}
+		if err := w.once(); !errors.Is(err, ErrRebuilt) {
+			w.t.Errorf("got %v, want %v", err, ErrRebuilt)
+		}
+		for _, exclude := range [][]string{{layout.GroupsTopic}, nil} {
+			w.opts.Topics.Exclude = exclude
+			w.must(w.once())
+		}
+		w.checkRecords(dir, layout.GroupsTopic+"-0", "0:new")
+	})
+}
+
 func TestMissedOffsets(t *testing.T) {
 	for keep, want := range map[layout.Keep]string{layout.KeepCluster: "5:f", layout.KeepForever: "1:b 5:f"} {
 		simulate(t, func(w *world) {
@@ -142,6 +161,10 @@ func TestOnceFails(t *testing.T) {
 			w.must(w.once())
 			w.opts.Topics.Exclude = []string{"*"}
 		},
+		"no progress for 20s: __consumer_offsets-0": func(w *world, _ *fakeLog) {
+			w.create(layout.GroupsTopic).leader.ID = -1
+			w.opts.Timeout, w.opts.Topics.Exclude = 20*time.Second, []string{"bad"}
+		},
 		"typo: the cluster has no such topic": func(w *world, _ *fakeLog) { w.opts.Topics.Include = []string{"g*", "typo"} },
 	} {
 		simulate(t, func(w *world) {
@@ -184,6 +207,38 @@ func TestOnceCopiesCommitsFirst(t *testing.T) {
 		if ends[0] < 50 || ends[0] > ends[1] || ends[1] == 100 {
 			w.t.Errorf("copied %d commits and %d records", ends[0], ends[1])
 		}
+	})
+}
+
+// TestOnceWithIdlePartition: a partition that got its only answer just before the last commit needs no other one.
+func TestOnceWithIdlePartition(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.create("a")
+		w.opts.Once = true
+		w.start()
+		w.m.committed.Store(int64(time.Second))
+		w.must(w.wait())
+	})
+}
+
+// TestLagOfHiddenTopic: the lag of a topic that can't be followed outlasts restarts, so that its alert stays on.
+func TestLagOfHiddenTopic(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.create("b")
+		w.must(w.once())
+		w.topics["a"].hidden = cluster.ErrDenied
+		w.pass(day)
+		if err := w.once(); !errors.Is(err, cluster.ErrDenied) {
+			w.t.Errorf("got %v, want %v", err, cluster.ErrDenied)
+		}
+		w.start()
+		w.do(func() { w.produce(l, "x") })
+		if p := w.m.Status().Partitions["a-0"]; p.Duration().Round(time.Hour) != day || p.Error != cluster.ErrDenied.Error() {
+			w.t.Errorf("after a day without access: %+v", p)
+		}
+		w.do(func() { w.topics["a"].hidden = nil })
+		w.checkRecords(dir, "a-0", "0:x")
 	})
 }
 

@@ -81,18 +81,22 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	return r
 }
 
-// assign passes the replica to the fetcher of its leader. f is nil if the partition has no leader.
+// assign passes the replica to the fetcher of its leader.
 func (r *replica) assign(f *fetcher, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.isFinished():
-	case f == nil:
-		r.moveTo(nil)
-		r.err = cluster.ErrNoLeader
-	case leaderEpoch != r.leaderEpoch || f != r.fetcher && !time.Now().Before(r.retry):
+	if !r.isFinished() && (leaderEpoch != r.leaderEpoch || f != r.fetcher && !time.Now().Before(r.retry)) {
 		r.moveTo(f)
 		r.leaderEpoch = leaderEpoch
+	}
+}
+
+// suspend takes the replica from its fetcher until it is assigned again.
+func (r *replica) suspend(reason error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.moveTo(nil); !r.isFinished() {
+		r.err = reason
 	}
 }
 
@@ -112,14 +116,15 @@ func (r *replica) isFinished() bool { return r.m.opts.Once && r.hasCaughtUp() }
 
 // hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
 func (r *replica) hasCaughtUp() bool {
-	return r.caughtUp && (r.hasCommits() || r.complete.Sub(r.m.started) >= time.Duration(r.m.committed.Load()))
+	return r.caughtUp && (r.hasCommits() || r.completeAt().Sub(r.m.started) >= time.Duration(r.m.committed.Load()))
 }
 
 func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == layout.GroupsTopic }
 
 // isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
 func (r *replica) isWorthWaitingFor() bool {
-	const patience = 30 * time.Second // enough for an election
+	const election = 30 * time.Second
+	patience := min(election, r.m.opts.Timeout/2)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	err := r.problem()

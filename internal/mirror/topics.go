@@ -100,6 +100,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.has(name) })
 	f.removeDeleted(ctx, meta)
 	f.addNew(ctx, meta)
+	f.addFailed()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -117,13 +118,16 @@ func (f *topicFollower) update(ctx context.Context) error {
 	return nil
 }
 
-// checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded. It
-// returns another error as long as that is in doubt.
+// checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded by its
+// name. It returns another error as long as that is in doubt.
 func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metadata) error {
 	const name = layout.GroupsTopic
-	id, err := f.store.GroupsTopicID(meta.Topics[name].ID)
-	if err != nil || id == meta.Topics[name].ID || matches(name, f.opts.Topics.Exclude...) {
-		return err
+	id, current := f.store.GroupsTopicID(), meta.Topics[name].ID
+	switch {
+	case id == current:
+		return nil
+	case id == "" || slices.Contains(f.opts.Topics.Exclude, name):
+		return f.store.SetGroupsTopicID(current)
 	}
 	failed := map[string]error{}
 	if len(f.confirmDeleted(ctx, meta.Brokers, map[string]string{name: id}, failed)) > 0 {
@@ -150,7 +154,7 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 	}
 	for _, name := range f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed) {
 		for _, r := range f.next.byName[name].replicas {
-			r.assign(nil, -1)
+			r.suspend(cluster.ErrUnknownTopic)
 		}
 		delete(f.next.byName, name)
 		if dir, err := f.store.SetTopicAside(name); err != nil {
@@ -221,10 +225,22 @@ func (f *topicFollower) addNew(ctx context.Context, meta cluster.Metadata) {
 	}
 }
 
+// addFailed adds replicas without leaders for the copied topics that can't be followed, so that they have a lag.
+func (f *topicFollower) addFailed() {
+	if len(f.next.failed) == 0 {
+		return
+	}
+	for name, id := range f.store.TopicIDs() {
+		if f.next.failed[name] != nil && f.next.byName[name].replicas == nil {
+			f.add(name, cluster.Topic{ID: id}, nil)
+		}
+	}
+}
+
 // add adds the replicas of a topic that are missing. settings is the configuration if the store doesn't have the topic.
 func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]string) {
 	replicas := f.next.byName[name].replicas
-	if len(replicas) < len(t.Leaders) {
+	if replicas == nil || len(replicas) < len(t.Leaders) {
 		logs, err := f.store.AddTopic(name, t.ID, int32(len(t.Leaders)), settings)
 		if err != nil {
 			f.next.failed[name] = err
@@ -261,10 +277,10 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 			continue
 		}
 		for i, r := range t.replicas {
-			if i < len(t.Leaders) {
+			if i < len(t.Leaders) && f.fetchers[brokers[t.Leaders[i].ID]] != nil {
 				r.assign(f.fetchers[brokers[t.Leaders[i].ID]], t.Leaders[i].Epoch)
 			} else {
-				r.assign(nil, -1)
+				r.suspend(cmp.Or(f.next.failed[name], cluster.ErrNoLeader))
 			}
 		}
 	}

@@ -181,6 +181,12 @@ func (p *Log) verifyEpochs() error {
 		return errNoEpochs
 	case p.lacksNewestEpoch():
 		return errEpochBehind
+	case p.Env.Mirror: // the leader relies on this epoch, and the files of a backup may be from different moments
+		last, err := p.headerAt(p.end.Load() - 1)
+		if last != nil && last.PartitionLeaderEpoch >= 0 && last.PartitionLeaderEpoch != EpochAt(p.epochs, last.LastOffset()) {
+			return errEpochBehind
+		}
+		return err
 	}
 	return nil
 }

@@ -144,6 +144,9 @@ func (w *Walker) leftFromCrash(rules *TailRules) bool {
 		return false
 	}
 	old := h.PartitionLeaderEpoch < rules.EpochAt(h.BaseOffset)
+	if w.Segment.Env.Mirror {
+		return old // the leader's log may have gaps
+	}
 	return (old || !w.offsetUnknown && h.BaseOffset > w.Before && h.BaseOffset > rules.Durable) && rules.Gapless <= rules.Durable
 }
 
