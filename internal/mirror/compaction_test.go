@@ -23,6 +23,20 @@ func TestMissedTombstone(t *testing.T) {
 	})
 }
 
+// TestPauseWithoutCleaning: if the leader still has all records, no tombstone was missed.
+func TestPauseWithoutCleaning(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact")
+		for range 2 {
+			w.produce(l, "k=v")
+			w.must(w.once())
+			w.pass(7 * day)
+		}
+		w.checkRecords(dir, "a-0", "0:v 1:v")
+		w.aside(0)
+	})
+}
+
 // TestCleaningDuringFirstCopy: however old a tombstone is, it outlasts its value by delete.retention.ms. So a first
 // copy can go on when the leader cleans the log.
 func TestCleaningDuringFirstCopy(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -33,6 +34,9 @@ func TestSettingAsideNeedsNoRoom(t *testing.T) {
 			w.disk.Fail(func(op memdisk.Op) error {
 				if op.Name == "Link" && !links {
 					return syscall.EPERM
+				}
+				if op.Name == "WriteAt" && strings.Contains(op.Path, "-stray") && !links && w.free.Load() < 2<<20 {
+					w.t.Error("a copy was begun without room to finish it")
 				}
 				return nil
 			})
@@ -64,13 +68,55 @@ func TestRestoredCluster(t *testing.T) {
 			if err := w.once(); !errors.Is(err, partition.ErrOtherHistory) {
 				w.t.Errorf("%s: got %v, want %v", restored, err, partition.ErrOtherHistory)
 			}
+			l.start = l.end // now there is nothing to compare with
 			w.start()
-			w.do(func() {})
 			w.do(func() { l.elect(0); w.produce(l, "E") })
+			w.checkNoDamage()
 			w.checkRecords(dir, "a-0", "0:a 1:b 2:c")
 			w.log.CheckCounts(w.t, map[string]int{"another record batch at offset 2": 1, "resolved": 0})
 		})
 	}
+}
+
+// TestRestoredWhileRunning: a leader isn't trusted after an election or an outage, not even with its log start offset.
+func TestRestoredWhileRunning(t *testing.T) {
+	for _, outage := range []error{nil, errors.New("refused")} {
+		simulate(t, func(w *world) {
+			l := w.create("a")
+			w.start()
+			w.do(func() { w.produce(l, "a b c") })
+			w.do(func() { w.down[0] = outage })
+			w.do(func() {
+				*l = *newFakeLog()
+				w.produce(l, "A B C D")
+				if l.start, w.down[0] = 2, nil; outage == nil {
+					l.elect(0)
+				}
+			})
+			w.do(func() { l.start = 3 })
+			w.checkRecords(dir, "a-0", "0:a 1:b 2:c")
+
+			w.must(w.stop())
+			w.must(w.disk.Rename(dir+"/a-0", "/a-0")) // as the documentation advises
+			w.must(w.once())
+			w.checkRecords(dir, "a-0", "3:D")
+		})
+	}
+}
+
+// TestErrorOutlastsComparison: each new attempt begins with a comparison, whose success doesn't resolve the problem.
+func TestErrorOutlastsComparison(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.produce(l, "a b")
+		l.batches[1].raw[64]++
+		w.start()
+		for range 2000 {
+			if w.pass(time.Millisecond); w.m.Status().Partitions["a-0"].Error == "" && time.Since(w.m.started) > 10*time.Millisecond {
+				w.t.Fatal("the damaged batch is no longer reported")
+			}
+		}
+	})
 }
 
 // TestRestoredClusterIsShorter: the records that a truncation has left are compared, too.
@@ -89,7 +135,7 @@ func TestRestoredClusterIsShorter(t *testing.T) {
 
 // TestLastBatchIsGone: the mirror goes on if the leader has nothing to compare with.
 func TestLastBatchIsGone(t *testing.T) {
-	for _, remove := range []func(*fakeLog){(*fakeLog).clean, func(l *fakeLog) { l.start = 1 }} {
+	for _, remove := range []func(*fakeLog){(*fakeLog).clean, func(l *fakeLog) { l.start = 1 }, func(l *fakeLog) { l.batches[0].raw[64]++ }} {
 		simulate(t, func(w *world) {
 			l := w.create("a", "cleanup.policy", "compact,delete")
 			w.keep = new(layout.KeepForever)

@@ -71,7 +71,12 @@ func (f *fetcher) run(ctx context.Context) {
 			failures = 0
 			f.apply(ctx, answers)
 		} else if ctx.Err() == nil {
-			failures++
+			if failures++; failures == 1 {
+				for _, r := range f.replicas {
+					r.compareAgain()
+					f.notice(r)
+				}
+			}
 			f.setState(time.Time{}, err)
 			f.m.outdated.send()
 			sleep(ctx, backoff(failures, 2*time.Second), nil)

@@ -38,6 +38,9 @@ func (r *replica) follow(a *cluster.Answer) error {
 		return r.skip(a)
 	case outOfRange:
 		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
+	case a.Asked.Peek && (a.HighWatermark > a.Asked.Offset || len(a.Batches) > 0):
+		r.comparison = comparing
+		return nil
 	}
 	return r.append(a)
 }
@@ -89,23 +92,6 @@ func (r *replica) append(a *cluster.Answer) error {
 		r.m.copiedBytes.Add(int64(len(fetched.Data)))
 	}
 	return err
-}
-
-// parse sets fetched to the batches of an answer that the log doesn't have yet.
-func (r *replica) parse(a *cluster.Answer, fetched *partition.Fetched) error {
-	if err := fetched.Parse(a.Batches); err != nil {
-		return fmt.Errorf("the leader's record batch at offset %d is damaged: %w: elect another leader", a.Asked.Offset, err)
-	}
-	if len(fetched.Headers) == 0 {
-		return nil
-	}
-	if a.Asked.Offset < r.next() {
-		if err := r.log.RemoveOverlap(fetched); err != nil {
-			return err
-		}
-	}
-	r.comparison = compared
-	return nil
 }
 
 // makeWayFor prepares the log for a batch, if the leader had no epoch to check.

@@ -32,6 +32,8 @@ type replica struct {
 	leaderEpoch int32
 	confirmed   bool
 	comparison  comparison
+	// stopped is set for good if the comparison has failed, also in an earlier run.
+	stopped bool
 	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
 	skipped int64
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
@@ -43,17 +45,6 @@ type replica struct {
 	failures int
 	retry    time.Time
 }
-
-// comparison tells how far the last batch of a copy was compared with the leader's, which is done before anything
-// from that leader is appended. Leader epochs aren't enough: a cluster that was restored from snapshots of its disks
-// uses them again, for other records.
-type comparison int
-
-const (
-	notCompared comparison = iota // the replica waits until the leader has records
-	comparing                     // it fetches from its last offset on
-	compared
-)
 
 // progress is what a replica knows about its lag.
 type progress struct {
@@ -77,6 +68,8 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 	}
+	r.err = advise(log.CheckHistory())
+	r.stopped = r.err != nil
 	r.initial.Store(m.store.IsNew() && m.topics.Load() == nil)
 	return r
 }
@@ -111,8 +104,8 @@ func (r *replica) moveTo(f *fetcher) {
 	r.fetcher, r.comparison = f, notCompared
 }
 
-// isFinished reports whether a single run needs no more records. The caller must hold mu.
-func (r *replica) isFinished() bool { return r.m.opts.Once && r.hasCaughtUp() }
+// isFinished reports whether this run fetches no more records. The caller must hold mu.
+func (r *replica) isFinished() bool { return r.stopped || r.m.opts.Once && r.hasCaughtUp() }
 
 // hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
 func (r *replica) hasCaughtUp() bool {
@@ -171,14 +164,19 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 	}
 	r.complete, r.confirmed = r.completeAt(), false
 	if a.Err == nil {
-		r.leaderStart.Store(a.LogStart)
+		r.leaderStart.Store(min(r.leaderStart.Load(), a.LogStart))
 		r.highWatermark = a.HighWatermark
 	}
-	if a.Asked.Peek && a.Err == nil && a.Diverging == nil && (a.HighWatermark > a.Asked.Offset || len(a.Batches) > 0) {
-		r.comparison, r.confirmed = comparing, true
+	from := r.next()
+	err := r.follow(a)
+	if a.Err == nil && r.comparison != comparing { // another history must not delete records
+		r.leaderStart.Store(a.LogStart)
+	}
+	if err == nil && r.onlyCompared(a, from) {
+		r.confirmed = true
 		return nil // the next answer tells whether an earlier error has ended
 	}
-	switch r.err = advise(r.follow(a)); {
+	switch r.err = advise(err); {
 	case partition.IsFull(r.err):
 	case r.err != nil:
 		r.failures++

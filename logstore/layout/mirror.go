@@ -18,6 +18,9 @@ const (
 	MirrorStatusFile = "status.json"
 )
 
+// OtherHistoryFile marks a partition of a mirror whose leader was found to have other records. It is empty.
+const OtherHistoryFile = "other-history"
+
 // MirrorVersion is the version of MirrorFile that this code reads and writes.
 const MirrorVersion = 1
 

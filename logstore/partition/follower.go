@@ -115,14 +115,14 @@ const WholeLog = -1
 
 // CopyTo saves what TruncateTo will remove for an offset, durably, as log files in another directory. Segments that
 // will be deleted get a hard link if possible, which takes neither time nor room. Before it copies any bytes, it
-// calls checkRoom.
+// calls checkRoom with their number.
 func (p *Log) CopyTo(dir string, offset int64, checkRoom func(bytes int) error) error {
 	if err := p.Sync(); err != nil {
 		return err
 	}
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
-	segs := p.Segments()
+	segs, copies, bytes := p.Segments(), map[string]io.Reader{}, 0
 	for _, s := range segs[segmentsBelow(segs, offset):] {
 		pos, base, err := findCut(s, max(offset, s.Base))
 		if err != nil {
@@ -133,14 +133,18 @@ func (p *Log) CopyTo(dir string, offset int64, checkRoom func(bytes int) error) 
 		if s.Base > offset && s.Size() > 0 && p.Env.Disk.Link(s.Path(layout.SuffixLog), to) == nil {
 			continue
 		}
-		if err := checkRoom(int(s.Size() - pos)); err != nil {
-			return err
-		}
+		copies[to] = io.NewSectionReader(s, pos, s.Size()-pos)
+		bytes += int(s.Size() - pos)
+	}
+	if err := checkRoom(bytes); err != nil {
+		return err
+	}
+	for to, from := range copies {
 		f, err := p.Env.Disk.Create(to)
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(s, pos, s.Size()-pos))
+		_, err = io.Copy(io.NewOffsetWriter(f, 0), from)
 		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 			return err
 		}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 
 	"klogfs/batch"
+	"klogfs/logstore/layout"
 )
 
 // RemoveOverlap removes the first of some batches that were fetched from the last offset of the log on, unless the
-// leader's cleaner has done that. It returns ErrOtherHistory if the log ends with a different batch.
+// leader's cleaner has done that. It returns ErrOtherHistory if the log ends with a different batch. It
+// records that for CheckHistory, because the leader will delete the evidence.
 func (p *Log) RemoveOverlap(f *Fetched) error {
 	last, leaders := p.EndOffset()-1, &f.Headers[0]
 	if leaders.BaseOffset > last {
@@ -18,10 +20,25 @@ func (p *Log) RemoveOverlap(f *Fetched) error {
 		return err
 	}
 	if leaders.LastOffset() != last || own != nil && !mayBeSame(own, leaders) {
-		return fmt.Errorf("%w: it has another record batch at offset %d", ErrOtherHistory, last)
+		if err := layout.ReplaceFile(p.Env.Disk, p.Path(layout.OtherHistoryFile), nil); err != nil {
+			return err
+		}
+		return p.otherHistory()
 	}
 	f.Data, f.Headers = f.Data[leaders.Size():], f.Headers[1:]
 	return nil
+}
+
+// CheckHistory returns ErrOtherHistory if RemoveOverlap has ever done so.
+func (p *Log) CheckHistory() error {
+	if _, err := p.Env.Disk.Stat(p.Path(layout.OtherHistoryFile)); err != nil {
+		return layout.IgnoreMissing(err)
+	}
+	return p.otherHistory()
+}
+
+func (p *Log) otherHistory() error {
+	return fmt.Errorf("%w: it has another record batch at offset %d", ErrOtherHistory, p.EndOffset()-1)
 }
 
 // headerAt returns the header of the batch that ends at an offset. It is nil if that was cleaned away or is damaged.
