@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -157,14 +156,14 @@ func (h history) append(topic string, l *fakeLog) {
 	case topic == "keyed" && kind == 0:
 		h.produce(l, fmt.Sprintf("k%d=", h.IntN(20)))
 	case topic == "keyed" && kind == 1:
-		l.append(testbatch.Sent(h.t, time.Now().UnixMilli(), true, producer, 0, 0, 2), "", "")
-		l.append(testbatch.Ended(h.t, batch.ControlAbort, producer, 0, 0, time.Now().UnixMilli()), "", "")
+		h.begin(l, producer)
+		h.end(l, producer, batch.ControlAbort)
 	case topic == "keyed":
 		h.produce(l, fmt.Sprintf("k%d=%d", h.IntN(20), h.Int()))
 	case kind == 0:
-		l.append(testbatch.Sent(h.t, time.Now().UnixMilli(), true, producer, 0, 0, 2), "", "")
+		h.begin(l, producer)
 	case kind == 1:
-		l.append(testbatch.Ended(h.t, batch.ControlType(h.IntN(2)), producer, 0, 0, time.Now().UnixMilli()), "", "")
+		h.end(l, producer, batch.ControlType(h.IntN(2)))
 	default:
 		h.produce(l, fmt.Sprint(h.Int(), strings.Repeat(",x", h.IntN(4))))
 	}

@@ -144,6 +144,13 @@ func segmentsBelow(segs []*segment.Segment, offset int64) int {
 	return max(next-1, 0)
 }
 
+// LiveSegments is like Segments, without those below the log start offset. An interrupted deletion may have left any
+// of them: one with the start of a transaction, for example, but not the one with its end.
+func (p *Log) LiveSegments() []*segment.Segment {
+	segs := p.Segments()
+	return segs[segmentsBelow(segs, p.LogStartOffset()):]
+}
+
 // dropHead deletes the segments below the log start offset, at most atOnce in one step. After a
 // crash, any segments of one step may still exist, so the log start offset must be durable before,
 // unless atOnce is 1 (UnifiedLog.deleteSegments).

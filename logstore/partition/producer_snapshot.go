@@ -62,7 +62,7 @@ func (p *Log) loadProducers(files []disk.Info, from int64) error {
 	p.active().ResumeTxnIndex(files)
 	entries, at := p.newestValid(snapshots, from == math.MaxInt64)
 	p.producers = txn.NewProducers(entries, at)
-	for _, s := range p.Segments() {
+	for _, s := range p.LiveSegments() {
 		if s.Base >= from {
 			p.trySnapshot(s.Base)
 		}
@@ -168,7 +168,7 @@ func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.Pro
 			p.Env.Log.Warn("can't remove an invalid producer snapshot", slog.String("file", name), slog.Any("cause", err))
 		}
 	}
-	return nil, p.Segments()[0].Base
+	return nil, p.LiveSegments()[0].Base
 }
 
 // replayProducers updates the state of the producers with the batches of a segment from an offset

@@ -55,6 +55,7 @@ func (s *Segment) Append(data []byte, batches []Batch) error {
 	if err := s.writeIndexes(); err != nil {
 		s.Env.Log.Warn("index entries not written, will retry with the next append", slog.Int64("segment", s.Base), slog.Any("cause", err))
 	}
+	s.noProducers = false
 	s.next.Store(next)
 	s.size.Store(pos)
 	return nil

@@ -63,7 +63,7 @@ type Segment struct {
 	offsetFile, timeFile         *files.Handle
 	aborted                      abortedTxns
 	// noProducers is true if OpenTail has read the whole segment and found no batch of an
-	// idempotent producer.
+	// idempotent producer. Append resets it.
 	noProducers bool
 	// endsInDamage is true if the active segment ends in damage. Then the next batch begins a new
 	// segment.
@@ -106,7 +106,7 @@ type lastBatch struct {
 func (s *Segment) LastHeader() *batch.Header { return &s.last.header }
 
 // NoProducers reports whether OpenTail has read the whole segment and found no batch of an
-// idempotent producer.
+// idempotent producer, and nothing was appended since.
 func (s *Segment) NoProducers() bool { return s.noProducers }
 
 // Growing reports whether Create or OpenTail has prepared the segment for appending.

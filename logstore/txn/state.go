@@ -133,7 +133,7 @@ func (st *State) AbortedIn(from, to int64) map[int64]index.AbortedTxn {
 // readEarlier adds the transactions that ended before the state began, unless it has them. It reads
 // the log from its first segment on.
 func (st *State) readEarlier(log Log) error {
-	segs, since := log.Segments(), st.since.Load()
+	segs, since := log.LiveSegments(), st.since.Load()
 	if len(segs) == 0 || since <= segs[0].Base {
 		return nil
 	}

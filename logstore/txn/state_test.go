@@ -43,11 +43,11 @@ func newTestLog(t *testing.T) *testLog {
 	return &testLog{env: e, snapshots: map[int64][]index.ProducerEntry{}}
 }
 
-func (l *testLog) Writable() bool               { return l.own }
-func (l *testLog) Segments() []*segment.Segment { return l.segs }
-func (l *testLog) LogStartOffset() int64        { return l.segs[0].Base }
-func (l *testLog) EndOffset() int64             { return l.end }
-func (l *testLog) CountCorruption(error)        {}
+func (l *testLog) Writable() bool                   { return l.own }
+func (l *testLog) LiveSegments() []*segment.Segment { return l.segs }
+func (l *testLog) LogStartOffset() int64            { return l.segs[0].Base }
+func (l *testLog) EndOffset() int64                 { return l.end }
+func (l *testLog) CountCorruption(error)            {}
 func (l *testLog) NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, int) {
 	for i := len(segs) - 1; i > 0; i-- {
 		if entries, ok := l.snapshots[segs[i].Base]; ok {

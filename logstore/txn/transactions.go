@@ -46,7 +46,8 @@ func ParseIsolation(name string) (Isolation, error) {
 type Log interface {
 	// Writable reports whether it is an own log, whose appends update the state.
 	Writable() bool
-	Segments() []*segment.Segment
+	// LiveSegments leaves out the segments below the log start offset.
+	LiveSegments() []*segment.Segment
 	LogStartOffset() int64
 	EndOffset() int64
 	// NewestSnapshot returns the newest snapshot of the producers that a broker made at the start
@@ -89,7 +90,7 @@ func (t *Transactions) IsStableBehind(bytes int64) bool {
 	if t.Log.Writable() {
 		return false
 	}
-	segs := t.Log.Segments()
+	segs := t.Log.LiveSegments()
 	unread, begun := t.following.Load().unread(segs)
 	if begun || unread <= bytes {
 		return unread > bytes
@@ -105,7 +106,7 @@ func (t *Transactions) IsStableBehind(bytes int64) bool {
 // IsBehind reports whether StableOffset and Refresh must read more than some bytes of the log first. It
 // doesn't wait for another goroutine that reads them.
 func (t *Transactions) IsBehind(bytes int64) bool {
-	segs, st := t.Log.Segments(), t.following.Load()
+	segs, st := t.Log.LiveSegments(), t.following.Load()
 	unread := int64(0)
 	if !t.Log.Writable() {
 		var begun bool
@@ -131,7 +132,7 @@ func (t *Transactions) FirstOpen() (int64, error) {
 		}
 	}
 	st := t.state.Load()
-	if segs := t.Log.Segments(); len(segs) > 0 {
+	if segs := t.Log.LiveSegments(); len(segs) > 0 {
 		st.Forget(segs[0].Base)
 	}
 	st.mu.RLock()
@@ -162,8 +163,8 @@ func (t *Transactions) refresh() (*State, error) {
 // follow reads what a broker has appended to its log. If the segment that was read last is gone, it
 // starts again at the newest snapshot. The caller must hold reading.
 func (t *Transactions) follow() error {
-	st, end := t.following.Load(), t.Log.EndOffset() // before Segments, so that they have all below it
-	segs := t.Log.Segments()
+	st, end := t.following.Load(), t.Log.EndOffset() // before the segments, so that they have all below it
+	segs := t.Log.LiveSegments()
 	i := slices.Index(segs, st.seg.Load())
 	if i < 0 && len(segs) > 0 {
 		var entries []index.ProducerEntry
