@@ -55,7 +55,7 @@ type Client struct {
 func Dial(ctx context.Context, brokers []string, config Config) (*Client, error) {
 	const largestResponse = 1 << 30 // a fetch returns the first batch however large it is
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.ClientID(cmp.Or(config.clientID, "klogfs")), kgo.DisableClientMetrics(),
+		kgo.SeedBrokers(brokers...), kgo.ClientID(config.id()), kgo.DisableClientMetrics(),
 		kgo.RequestTimeoutOverhead(cmp.Or(config.timeout, 30*time.Second)), kgo.RequestRetries(3), kgo.BrokerMaxReadBytes(largestResponse),
 	}
 	if config.tls != nil {
@@ -144,3 +144,5 @@ func text(s *string) string {
 	}
 	return *s
 }
+
+func (c Config) id() string { return cmp.Or(c.clientID, "klogfs") }

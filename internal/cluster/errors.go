@@ -25,6 +25,8 @@ var (
 	ErrOutOfRange error = kerr.OffsetOutOfRange
 	// ErrNoLeader means that no broker leads a partition.
 	ErrNoLeader = errors.New("the partition has no leader")
+	// ErrThrottled is returned by a fetch that a broker has left empty. The next one waits as long as the broker asks.
+	ErrThrottled = errors.New("a quota holds back records")
 
 	errTooOld = errors.New("the broker is too old: klogfs needs Kafka 3.1 or later")
 )
@@ -32,7 +34,7 @@ var (
 // IsTemporary reports whether an error is usual while brokers stop, start or pass on partitions.
 func IsTemporary(err error) bool {
 	var network net.Error
-	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) ||
+	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) || errors.Is(err, ErrThrottled) ||
 		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
 }
 
@@ -117,7 +119,7 @@ func (c *Client) explainDial(address string, err error) error {
 		return fmt.Errorf("%s rejected the connection (%w): check the client certificate, ssl.keystore.location or ssl.certificate.location %s",
 			address, op.Err, inConfigFile)
 	case isHangUp(err):
-		return fmt.Errorf("%w: it may need %s %s", err, c.config.alternatives(), inConfigFile)
+		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s", err, c.config.alternatives(), inConfigFile)
 	}
 	return fmt.Errorf("%w: check that this is a broker's port, and security.protocol %s", err, inConfigFile)
 }

@@ -130,8 +130,8 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	if s.id = resp.SessionID; s.id != 0 {
 		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
 	}
-	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 { // a quota holds records back; the client waits that long
-		return s.Fetch(ctx, maxBytes)
+	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
+		return nil, fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", s.broker, ErrThrottled, s.c.config.id())
 	}
 	answers := s.answers(resp)
 	s.findLogStarts(ctx, answers)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -82,6 +83,9 @@ func TestThrottledFetch(t *testing.T) {
 	b := &scriptedBroker{responses: []*kmsg.FetchResponse{{ThrottleMillis: 1}, {ThrottleMillis: 1, Topics: topics}}}
 	s := new(Client).newSession(Broker{}, b)
 	s.Set(Partition{}, Position{Topic: "a"})
+	if _, err := s.Fetch(t.Context(), 1); !errors.Is(err, ErrThrottled) {
+		t.Errorf("got %v, want %v", err, ErrThrottled)
+	}
 	if answers, err := s.Fetch(t.Context(), 1); err != nil || len(answers) != 1 {
 		t.Errorf("got %+v and %v, want one answer", answers, err)
 	}

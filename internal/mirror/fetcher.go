@@ -66,11 +66,13 @@ func (f *fetcher) run(ctx context.Context) {
 			sleep(ctx, time.Hour, f.wake)
 			continue
 		}
-		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
-		if err == nil {
+		switch answers, err := f.session.Fetch(ctx, f.m.fetchBytes()); {
+		case err == nil:
 			failures = 0
 			f.apply(ctx, answers)
-		} else if ctx.Err() == nil {
+		case errors.Is(err, cluster.ErrThrottled):
+			f.setState(time.Time{}, err)
+		case ctx.Err() == nil:
 			if failures++; failures == 1 {
 				for _, r := range f.replicas {
 					r.compareAgain()
