@@ -2,10 +2,14 @@ package mirror
 
 import (
 	"errors"
+	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
 	"klogfs/internal/cluster"
+	"klogfs/logstore/disk/memdisk"
+	"klogfs/logstore/layout"
 )
 
 func TestMissedTombstone(t *testing.T) {
@@ -74,6 +78,32 @@ func TestInterruptedSecondCopy(t *testing.T) {
 		w.checkRecords(dir, "a-0", "0:1 2:3 3:4 4:5 5:6 7:8")
 		w.aside(1)
 	})
+}
+
+// TestPowerFailsDuringSecondCopy: records that never reached the disk aren't taken for cleaned ones.
+func TestPowerFailsDuringSecondCopy(t *testing.T) {
+	for seed := range uint64(20) {
+		simulate(t, func(w *world) {
+			l := w.create("a", "cleanup.policy", "compact", "segment.bytes", "100")
+			w.produce(l, "a=1 b=2 c=3 d=4 e=5")
+			w.must(w.once())
+			l.elect(1)
+			written := false
+			w.disk.Fail(func(op memdisk.Op) error {
+				written = written || op.Name == "WriteAt" && strings.HasSuffix(op.Path, layout.SuffixLog)
+				if written && op.Name == "Sync" {
+					return memdisk.ErrStopped
+				}
+				return nil
+			})
+			if err := w.once(); !errors.Is(err, memdisk.ErrStopped) {
+				w.t.Fatalf("got %v, want %v", err, memdisk.ErrStopped)
+			}
+			w.disk = w.disk.Crash(rand.New(rand.NewPCG(seed, 0)))
+			w.must(w.once())
+			w.checkRecords(dir, "a-0", "0:1 1:2 2:3 3:4")
+		})
+	}
 }
 
 // TestUnknownPolicy: the copy isn't compacted while nobody can tell whether the topic still is.

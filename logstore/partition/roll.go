@@ -27,6 +27,12 @@ func (p *Log) rollTo(base int64) error {
 	if err := old.WriteAborted(); err != nil { // nobody would rebuild that index of a sealed segment
 		return fmt.Errorf("roll %s: %w", p.Name(), err)
 	}
+	// After a truncation, recovery accepts any gap in a cleaned log. A mirror would never fetch what a crash took there.
+	if p.Env.Mirror && p.EverCleaned() {
+		if err := p.syncLocked(); err != nil {
+			return err
+		}
+	}
 	p.untouched = false
 	next, err := segment.Create(p.Env, base)
 	if err != nil {
