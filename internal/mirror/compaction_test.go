@@ -12,11 +12,13 @@ import (
 	"klogfs/logstore/layout"
 )
 
+// TestMissedTombstone also checks that the policy counts that the topic has now, not the one of the last run.
 func TestMissedTombstone(t *testing.T) {
 	simulate(t, func(w *world) {
-		l := w.create("a", "cleanup.policy", "compact")
+		l := w.create("a")
 		w.produce(l, "gone=1 kept=2")
 		w.must(w.once())
+		w.topics["a"].config["cleanup.policy"] = "compact"
 		w.produce(l, "gone= new=3")
 		l.clean()
 		w.pass(7 * day)

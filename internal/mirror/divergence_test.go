@@ -164,3 +164,22 @@ func TestEpochsNewerThanLog(t *testing.T) {
 		w.checkNoDamage()
 	})
 }
+
+// TestLostAfterLongGap: the copy has skipped to its first batch, but the cluster loses that before there is room for it.
+func TestLostAfterLongGap(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() {})
+		w.disk.Fail(func(op memdisk.Op) error {
+			if op.Name == "WriteAt" && strings.HasSuffix(op.Path, layout.SuffixLog) {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		w.do(func() { l.end = 1 << 32; w.produce(l, "lost") })
+		w.do(func() { l.elect(1); w.produce(l, "a") })
+		w.do(func() { w.disk.Fail(nil) })
+		w.checkRecords(dir, "a-0", "0:a")
+	})
+}

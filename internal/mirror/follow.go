@@ -45,7 +45,10 @@ func (r *replica) follow(a *cluster.Answer) error {
 	return r.append(a)
 }
 
-func (r *replica) isEmpty() bool { return r.log.LogStartOffset() == r.log.EndOffset() }
+// isEmpty reports whether the log has no records. It may still have offsets, if its first append failed after a gap.
+func (r *replica) isEmpty() bool {
+	return r.log.LogStartOffset() == r.log.EndOffset() || r.log.LastEpoch() < 0 && r.log.Bytes() == 0
+}
 
 func (r *replica) isArchive() bool { return r.m.store.Keep() != layout.KeepCluster }
 

@@ -195,34 +195,46 @@ func (f *topicFollower) confirmDeleted(ctx context.Context, brokers map[int32]cl
 
 // addNew creates topics and partitions, and takes over the leaders of all.
 func (f *topicFollower) addNew(ctx context.Context, meta cluster.Metadata) {
-	stored := f.store.TopicIDs()
 	unknown := map[string]bool{}
 	for name, t := range meta.Topics {
 		switch {
 		case t.Err != nil:
 			f.next.failed[name] = t.Err
 		case f.next.failed[name] != nil:
-		case stored[name] == "":
+		case f.next.byName[name].Leaders == nil:
 			unknown[name] = true
 		default:
 			f.add(name, t, nil)
 		}
 	}
-	// The configuration comes first, so that segments are rolled where the leader's are.
+	// The configuration comes first, also after a restart: it tells where to roll, and whether tombstones can be missed.
 	err := f.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(unknown)), func(name string, c cluster.TopicConfig) {
 		if !unknown[name] || ctx.Err() != nil {
 			return
 		}
 		delete(unknown, name)
-		if cluster.IsTemporary(c.Err) {
-			f.next.failed[name] = c.Err
-		} else {
-			f.add(name, meta.Topics[name], settingsFor(name, c))
+		if err := f.addConfigured(name, meta.Topics[name], c); err != nil {
+			f.next.failed[name] = err
 		}
 	})
 	for name := range unknown {
 		f.next.failed[name] = fmt.Errorf("read the configuration: %w", cmp.Or(err, cluster.ErrUnknownTopic))
 	}
+}
+
+// addConfigured is like add, but first updates the configuration of a stored topic, if the user may read it.
+func (f *topicFollower) addConfigured(name string, t cluster.Topic, c cluster.TopicConfig) error {
+	if cluster.IsTemporary(c.Err) {
+		return c.Err
+	}
+	settings := settingsFor(name, c)
+	if c.Err == nil {
+		if err := f.store.Configure(name, t.ID, settings); err != nil {
+			return err
+		}
+	}
+	f.add(name, t, settings)
+	return nil
 }
 
 // addFailed adds replicas without leaders for the copied topics that can't be followed, so that they have a lag.
