@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"klogfs/internal/fixture"
@@ -141,19 +142,21 @@ func TestAdoptedLogsStay(t *testing.T) {
 
 // TestByHand checks that a store with ByHand deletes no records unless it is told to.
 func TestByHand(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	teststore.Close(t, teststore.Open(t, dir, logstore.Options{}))
-	s := teststore.Open(t, dir, logstore.Options{ByHand: true, Config: config.Server{"log.retention.check.interval.ms": "1", "log.retention.bytes": "0"}})
-	p := teststore.NewTopic(t, s, "t", nil)
-	teststore.Produce(t, p, "stays")
-	time.Sleep(50 * time.Millisecond) // enough for many passes, if there were any
-	if p.LogStartOffset() != 0 || s.LastRetention() != nil {
-		t.Errorf("the log starts at %d, after %+v", p.LogStartOffset(), s.LastRetention())
-	}
-	if _, err := s.ApplyRetention(); err != nil || p.LogStartOffset() != 1 {
-		t.Errorf("after ApplyRetention, the log starts at %d, %v", p.LogStartOffset(), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		teststore.Close(t, teststore.Open(t, dir, logstore.Options{}))
+		s := teststore.Open(t, dir, logstore.Options{ByHand: true, Config: config.Server{"log.retention.check.interval.ms": "1", "log.retention.bytes": "0"}})
+		p := teststore.NewTopic(t, s, "t", nil)
+		teststore.Produce(t, p, "stays")
+		time.Sleep(50 * time.Millisecond) // enough for many passes, if there were any
+		synctest.Wait()
+		if p.LogStartOffset() != 0 || s.LastRetention() != nil {
+			t.Errorf("the log starts at %d, after %+v", p.LogStartOffset(), s.LastRetention())
+		}
+		if _, err := s.ApplyRetention(); err != nil || p.LogStartOffset() != 1 {
+			t.Errorf("after ApplyRetention, the log starts at %d, %v", p.LogStartOffset(), err)
+		}
+	})
 }
 
 // TestRetentionInBackground checks that a store applies retention in the background, and that the

@@ -2,8 +2,6 @@ package kafkatest
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"klogfs/logstore/layout"
 )
 
 const (
@@ -52,7 +52,7 @@ func (k *Kafka) NewBroker(tb testing.TB, logDir string, props map[string]string)
 	tb.Helper()
 	b := k.newNode(tb, logDir, ReserveAddr(tb), props)
 	if _, err := os.Stat(filepath.Join(logDir, "meta.properties")); errors.Is(err, os.ErrNotExist) {
-		k.Run(tb, "kafka.tools.StorageTool", "format", "--standalone", "-t", newUUID(), "-c", b.properties())
+		k.Run(tb, "kafka.tools.StorageTool", "format", "--standalone", "-t", layout.NewUUID(), "-c", b.properties())
 	}
 	return b
 }
@@ -129,14 +129,6 @@ func (b *Broker) writeProperties(controller string, props map[string]string) {
 	if err := os.WriteFile(b.properties(), []byte(s.String()), 0o644); err != nil {
 		b.tb.Fatal(err)
 	}
-}
-
-// newUUID returns a new UUID in Kafka's format.
-func newUUID() string {
-	var id [16]byte
-	rand.Read(id[:])
-	id[0] &= 0x7f // an ID that starts with a dash looks like a flag
-	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
 // Addr returns the address for clients. It stays the same after a restart.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/fixture"
+	"klogfs/logstore/layout"
 )
 
 // ClusterSize is the number of nodes in a Cluster. Their IDs start at 1.
@@ -42,7 +43,7 @@ type Cluster struct {
 // properties of all nodes. When the test ends, the nodes are killed.
 func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
 	tb.Helper()
-	c := &Cluster{tb: tb, id: newUUID()}
+	c := &Cluster{tb: tb, id: layout.NewUUID()}
 	var controllers, voters []string
 	for i := range ClusterSize {
 		controllers = append(controllers, ReserveAddr(tb))
@@ -56,7 +57,7 @@ func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
 		// on features such as transaction.version, which only a single Broker has.
 		logDir := tb.TempDir()
 		fixture.WriteFile(tb, filepath.Join(logDir, "meta.properties"),
-			fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.id, i+1, newUUID()))
+			fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.id, i+1, layout.NewUUID()))
 		all["node.id"] = fmt.Sprint(i + 1)
 		c.nodes = append(c.nodes, k.newNode(tb, logDir, controller, all))
 	}

@@ -17,7 +17,7 @@ import (
 
 // ErrRebuilt is returned if a cluster has its old ID, but not its old data. To follow it would empty the copy just
 // when it is needed.
-var ErrRebuilt = errors.New("the cluster seems to have been set up anew: it no longer has its " + layout.GroupsTopic)
+var ErrRebuilt = errors.New("the cluster seems to have been rebuilt: it no longer has its " + layout.GroupsTopic)
 
 // errNoTopic is the problem of a pattern in Selection.Include that matches nothing.
 var errNoTopic = errors.New("the cluster has no such topic, or the user has no ACL to describe it")

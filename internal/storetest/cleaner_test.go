@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"klogfs/batch"
@@ -185,44 +186,50 @@ func TestCleanLegacy(t *testing.T) {
 // TestCleanLogIsNotRead checks that after a start, the cleaner finds out which logs are clean
 // without reading them.
 func TestCleanLogIsNotRead(t *testing.T) {
-	dir, d := t.TempDir(), &countingDisk{}
-	s := openStore(t, dir, logstore.Options{ByHand: true})
-	p := teststore.NewTopic(t, s, "t", teststore.Compacted("segment.bytes", "20000"))
-	for i := range 2000 {
-		teststore.Put(t, p, fmt.Sprint("k", i), "v")
-	}
-	compact(t, p)
-	teststore.Close(t, s)
-	s = openStore(t, dir, logstore.Options{Disk: d, Config: config.Server{config.CleanerBackoff: "10"}})
-	before := d.read.Load()
-	time.Sleep(50 * time.Millisecond) // enough to look for dirty logs several times
-	if s.Cleaner().Passes.Load() > 0 {
-		t.Error("a clean log is cleaned")
-	}
-	if read := d.read.Load() - before; read > 0 {
-		t.Errorf("looking for dirty logs has read %d bytes", read)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir, d := t.TempDir(), &countingDisk{}
+		s := openStore(t, dir, logstore.Options{ByHand: true})
+		p := teststore.NewTopic(t, s, "t", teststore.Compacted("segment.bytes", "20000"))
+		for i := range 2000 {
+			teststore.Put(t, p, fmt.Sprint("k", i), "v")
+		}
+		compact(t, p)
+		teststore.Close(t, s)
+		s = openStore(t, dir, logstore.Options{Disk: d, Config: config.Server{config.CleanerBackoff: "10"}})
+		before := d.read.Load()
+		time.Sleep(50 * time.Millisecond) // enough to look for dirty logs several times
+		synctest.Wait()
+		if s.Cleaner().Passes.Load() > 0 {
+			t.Error("a clean log is cleaned")
+		}
+		if read := d.read.Load() - before; read > 0 {
+			t.Errorf("looking for dirty logs has read %d bytes", read)
+		}
+	})
 }
 
 // TestCleanerCheckpointBeyondLog: if the cleaner's checkpoint is beyond the end of a log, the next
 // start corrects it and logs that once. New records are cleaned.
 func TestCleanerCheckpointBeyondLog(t *testing.T) {
-	dir := t.TempDir()
-	s := openStore(t, dir, logstore.Options{ByHand: true})
-	teststore.Put(t, teststore.NewTopic(t, s, "t", teststore.Compacted()), "k", "0")
-	teststore.Close(t, s)
-	fixture.WriteFile(t, filepath.Join(dir, layout.CleanerFile), []byte("0\n1\nt 0 20\n"))
-	var log fixture.Buffer
-	s = openStore(t, dir, logstore.Options{Log: log.Logger(), Config: config.Server{config.CleanerBackoff: "1"}})
-	fixture.Eventually(t, func() bool { return strings.Contains(log.String(), "checkpoint is beyond the log") })
-	time.Sleep(20 * time.Millisecond) // enough to look for dirty logs several times
-	log.CheckCounts(t, map[string]int{"checkpoint is beyond the log": 1})
-	p := teststore.Partition(t, s, "t-0")
-	for i := range 30 {
-		teststore.Put(t, p, "k", fmt.Sprint(i))
-	}
-	compact(t, p)
-	if got := teststore.Text(t, p, format.Values); got != "29\n" {
-		t.Errorf("after a pass of the cleaner the log has %q", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := openStore(t, dir, logstore.Options{ByHand: true})
+		teststore.Put(t, teststore.NewTopic(t, s, "t", teststore.Compacted()), "k", "0")
+		teststore.Close(t, s)
+		fixture.WriteFile(t, filepath.Join(dir, layout.CleanerFile), []byte("0\n1\nt 0 20\n"))
+		var log fixture.Buffer
+		s = openStore(t, dir, logstore.Options{Log: log.Logger(), Config: config.Server{config.CleanerBackoff: "1"}})
+		fixture.Eventually(t, func() bool { return strings.Contains(log.String(), "checkpoint is beyond the log") })
+		time.Sleep(20 * time.Millisecond) // enough to look for dirty logs several times
+		synctest.Wait()
+		log.CheckCounts(t, map[string]int{"checkpoint is beyond the log": 1})
+		p := teststore.Partition(t, s, "t-0")
+		for i := range 30 {
+			teststore.Put(t, p, "k", fmt.Sprint(i))
+		}
+		compact(t, p)
+		if got := teststore.Text(t, p, format.Values); got != "29\n" {
+			t.Errorf("after a pass of the cleaner the log has %q", got)
+		}
+	})
 }
