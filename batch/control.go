@@ -40,6 +40,9 @@ func (t ControlType) String() string {
 // EndTxn reports whether the record ends a transaction.
 func (t ControlType) EndTxn() bool { return t == ControlAbort || t == ControlCommit }
 
+// Key returns the key of a control record of this type.
+func (t ControlType) Key() []byte { return binary.BigEndian.AppendUint16([]byte{0, 0}, uint16(t)) }
+
 // ParseControl decodes the key of a control record: a version and a type. Later versions
 // are read like the first one. It returns ErrTruncated if the key is too short, and
 // ErrMagic if the version is negative.

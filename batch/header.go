@@ -188,6 +188,12 @@ func SetPartitionLeaderEpoch(b []byte, epoch int32) {
 	binary.BigEndian.PutUint32(b[offsetEpoch:], uint32(epoch))
 }
 
+// SetProducerID sets the producer ID of a batch. b must be exactly one batch.
+func SetProducerID(b []byte, id int64) {
+	binary.BigEndian.PutUint64(b[offsetProducerID:], uint64(id))
+	putCRC(b)
+}
+
 // SetLogAppendTime sets the timestamp of all records to ms, in milliseconds since 1970. b
 // must be exactly one batch.
 func SetLogAppendTime(b []byte, ms int64) {

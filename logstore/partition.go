@@ -70,6 +70,9 @@ func (p *Partition) Records(from int64) iter.Seq2[Record, error] { return p.log.
 // Locate finds the record with an offset. It returns ErrNoRecord if there is none.
 func (p *Partition) Locate(offset int64) (record.Location, error) { return p.log.Locate(offset) }
 
+// Files returns the log for code that reads its files, such as a restore. Don't change the log through it.
+func (p *Partition) Files() *partition.Log { return p.log }
+
 // close saves the text indexes of the log and closes it.
 func (p *Partition) close() error {
 	_ = p.SaveTexts() // the text can be measured again

@@ -33,7 +33,7 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
 	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.MarkerFile, layout.LogStartFile,
-	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, "replication-offset-checkpoint", layout.MirrorStatusFile,
+	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile,
 }
 
 // RootFiles returns the names of the files at the root of the store's log directory.

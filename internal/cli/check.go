@@ -106,18 +106,24 @@ func printFinding(w io.Writer, f check.Finding, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(w).Encode(f)
 	}
-	kind, place := "note", ""
+	kind := "note"
 	if f.Damage {
 		kind = "damage"
 	}
+	_, err := fmt.Fprintf(w, "%s: %s: %s; next start: %s\n", kind, placeOf(f), f.Problem, f.Recovery)
+	return err
+}
+
+// placeOf returns the file of a finding, and the place in it.
+func placeOf(f check.Finding) string {
+	place := f.Path()
 	if f.Position >= 0 {
-		place = fmt.Sprintf(" at position %d", f.Position)
+		place += fmt.Sprintf(" at position %d", f.Position)
 	}
 	if f.TopicPartition != "" && f.Path() == filepath.Join(f.LogDir, f.File) {
 		place += " of " + f.TopicPartition
 	}
-	_, err := fmt.Fprintf(w, "%s: %s%s: %s; next start: %s\n", kind, f.Path(), place, f.Problem, f.Recovery)
-	return err
+	return place
 }
 
 // progressTo shows a progress bar in bytes if w is a terminal. Otherwise progress is nil. At the end, the bar is

@@ -42,7 +42,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 		Writer:    stdout,
 		ErrWriter: stderr,
 		Commands: []*cli.Command{
-			mountCommand(), umountCommand(), mirrorCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
+			mountCommand(), umountCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
 			dumpLogCommand(), checkCommand(), recoverCommand(), followCommand(), warmCommand(), logDirsCommand(), versionCommand(), helpCommand(),
 		},
 		Description: `Mount a directory, then read the file README in it: it has commands to try.

@@ -119,16 +119,11 @@ func mirrorAction(c *cli.Context) error {
 
 // mirrorOptions parses the flags. keep is nil without --keep.
 func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err error) {
-	patterns := func(flag string) []string { return splitList(strings.Join(c.StringSlice(flag), ",")) }
-	opts = mirror.Options{
-		Topics: mirror.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}, Once: c.Bool("once"), Timeout: c.Duration("timeout"),
+	opts = mirror.Options{Once: c.Bool("once"), Timeout: c.Duration("timeout")}
+	if opts.Topics, err = topicSelection(c); err != nil {
+		return opts, nil, err
 	}
-	switch err := opts.Topics.Validate(); {
-	case err != nil:
-		return opts, nil, usage("%v", err)
-	case c.IsSet("topic") && len(opts.Topics.Include) == 0:
-		return opts, nil, usage("--topic is empty")
-	case opts.Timeout <= 0:
+	if opts.Timeout <= 0 {
 		return opts, nil, usage("--timeout %v is not above 0", opts.Timeout)
 	}
 	if text := c.String("rate"); c.IsSet("rate") {
@@ -145,6 +140,19 @@ func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err 
 		}
 	}
 	return opts, keep, nil
+}
+
+// topicSelection parses --topic and --exclude.
+func topicSelection(c *cli.Context) (mirror.Selection, error) {
+	patterns := func(flag string) []string { return splitList(strings.Join(c.StringSlice(flag), ",")) }
+	topics := mirror.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}
+	if err := topics.Validate(); err != nil {
+		return topics, usage("%v", err)
+	}
+	if c.IsSet("topic") && len(topics.Include) == 0 {
+		return topics, usage("--topic is empty")
+	}
+	return topics, nil
 }
 
 // dial connects to the cluster of the first argument, with the settings of --command-config.

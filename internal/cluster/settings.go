@@ -32,6 +32,15 @@ type ACL struct {
 	PermissionType string `json:"permissionType"`
 }
 
+// Codes returns the numbers that Kafka's protocol has for the names in the ACL. It returns an error for an unknown name.
+func (a *ACL) Codes() (resourceType, patternType, operation, permissionType int8, err error) {
+	r, err1 := kmsg.ParseACLResourceType(a.ResourceType)
+	t, err2 := kmsg.ParseACLResourcePatternType(a.PatternType)
+	o, err3 := kmsg.ParseACLOperation(a.Operation)
+	p, err4 := kmsg.ParseACLPermissionType(a.PermissionType)
+	return int8(r), int8(t), int8(o), int8(p), cmp.Or(err1, err2, err3, err4)
+}
+
 // Quota limits some clients.
 type Quota struct {
 	// Entity has a name for user, client-id or ip. Nil means the default.

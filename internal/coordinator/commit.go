@@ -10,6 +10,7 @@ import (
 const (
 	commitKeyType      = 1
 	commitValueVersion = 4
+	withExpiry         = 1
 	// withEpoch is the first version of a value with a leader epoch, flexible the first one
 	// with compact strings and tagged fields.
 	withEpoch = 3
@@ -60,6 +61,16 @@ func (c *OffsetCommit) Value() []byte {
 	}
 	b = append(b, 1, 0, byte(len(c.TopicID))) // one tagged field: tag 0, its length
 	return append(b, c.TopicID[:]...)
+}
+
+// LastingValue is like Value, but a broker never lets the offset expire. Only version 1 of the value has a time of
+// expiry. It has neither the leader epoch nor the topic ID. The commit must not be a tombstone.
+func (c *OffsetCommit) LastingValue() []byte {
+	b := binary.BigEndian.AppendUint16(nil, withExpiry)
+	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
+	b = appendName(b, c.Metadata)
+	b = binary.BigEndian.AppendUint64(b, uint64(c.CommitTimestamp))
+	return binary.BigEndian.AppendUint64(b, math.MaxInt64)
 }
 
 func appendName(b []byte, s string) []byte {

@@ -1,6 +1,6 @@
 // Package coordinator decodes the records of Kafka's internal topics to the same JSON as
 // Kafka's dump tool: __consumer_offsets, __transaction_state, __share_group_state and
-// __cluster_metadata. It also encodes offset commits.
+// __cluster_metadata. It also converts those records that klogfs writes to Go structs and back.
 //
 // A key starts with a type, and a value with a version. Both are an int16. schemas.txt describes
 // the other fields. Like Kafka, the package ignores any bytes after them.

@@ -21,7 +21,8 @@ func (s Selection) Validate() error {
 	return nil
 }
 
-func (s Selection) has(topic string) bool {
+// Has reports whether a topic is selected.
+func (s Selection) Has(topic string) bool {
 	return (len(s.Include) == 0 || matches(topic, s.Include...)) && !matches(topic, s.Exclude...)
 }
 
@@ -36,12 +37,12 @@ func matches(topic string, patterns ...string) bool {
 // list them.
 func (s Selection) names() []string {
 	return slices.DeleteFunc(append([]string{layout.GroupsTopic}, s.Include...), func(name string) bool {
-		return layout.ValidateTopic(name) != nil || !s.has(name)
+		return layout.ValidateTopic(name) != nil || !s.Has(name)
 	})
 }
 
-// unmatched returns the included patterns that match none of some topics.
-func (s Selection) unmatched(topics []string) []string {
+// Unmatched returns the included patterns that match none of some topics.
+func (s Selection) Unmatched(topics []string) []string {
 	return slices.DeleteFunc(slices.Clone(s.Include), func(pattern string) bool {
 		return slices.ContainsFunc(topics, func(topic string) bool { return matches(topic, pattern) })
 	})

@@ -68,7 +68,7 @@ func (f *topicFollower) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer f.fetching.Wait()
 	defer cancel()
-	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), f.opts.Topics.has); len(left) > 0 {
+	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), f.opts.Topics.Has); len(left) > 0 {
 		f.opts.Log.Info("topics of the copy aren't selected, and stay as they are", slog.Int("topics", len(left)), slog.String("first", left[0]))
 	}
 	for {
@@ -97,14 +97,14 @@ func (f *topicFollower) update(ctx context.Context) error {
 	if err := f.checkNotRebuilt(ctx, meta); err != nil {
 		return err
 	}
-	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.has(name) })
+	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.Has(name) })
 	f.removeDeleted(ctx, meta)
 	f.addNew(ctx, meta)
 	f.addFailed()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	for _, pattern := range f.opts.Topics.unmatched(listed) {
+	for _, pattern := range f.opts.Topics.Unmatched(listed) {
 		if f.next.failed[pattern] == nil {
 			f.next.failed[pattern] = errNoTopic
 		}
@@ -148,7 +148,7 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 		}
 	}
 	for name, id := range f.store.TopicIDs() {
-		if f.opts.Topics.has(name) && meta.Topics[name].ID != id {
+		if f.opts.Topics.Has(name) && meta.Topics[name].ID != id {
 			missing[name] = id
 		}
 	}

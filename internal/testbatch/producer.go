@@ -18,10 +18,9 @@ func Sent(tb testing.TB, timestamp int64, transactional bool, id int64, epoch in
 // Ended returns the control batch with which a coordinator ends a producer's transaction.
 func Ended(tb testing.TB, kind batch.ControlType, producer int64, epoch int16, coordinatorEpoch int32, timestamp int64) []byte {
 	tb.Helper()
-	key := binary.BigEndian.AppendUint16(make([]byte, 2), uint16(kind))
 	value := binary.BigEndian.AppendUint32(make([]byte, 2), uint32(coordinatorEpoch))
 	opts := batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: epoch, BaseSequence: -1}, Transactional: true, Control: true}
-	return New(tb, opts, func(b *batch.Builder) { b.Append(timestamp, key, value, nil) })
+	return New(tb, opts, func(b *batch.Builder) { b.Append(timestamp, kind.Key(), value, nil) })
 }
 
 // Txn returns a batch of a producer's transaction at an offset. Each value is "v" and the offset.

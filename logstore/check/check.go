@@ -38,10 +38,18 @@ func (f *Finding) Path() string {
 	return filepath.Join(f.LogDir, f.TopicPartition, f.File)
 }
 
+// Derived reports whether the file is an index or a producer snapshot, which can be rebuilt from the log.
+func (f *Finding) Derived() bool { return f.Recovery == recoverIndex || f.Recovery == recoverProducers }
+
 // Options are the options of Run. The zero value is valid.
 type Options struct {
 	// Disk is the file system, nil for the operating system's.
 	Disk disk.FS
+	// Topics selects the topics whose logs are read. Nil means all.
+	Topics func(topic string) bool
+	// Quick reads only the end of each segment, unless something is wrong there. That finds files that are missing or
+	// too short, but not damage within them.
+	Quick bool
 	// Found is called with each finding, one at a time.
 	Found func(Finding)
 	// Progress is called with the number of bytes that have been checked, and the number of all
@@ -84,7 +92,7 @@ func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 	if err != nil {
 		return sum, err
 	}
-	p := &pass{disk: opts.Disk, dirs: dirs, progress: opts.Progress}
+	p := &pass{disk: opts.Disk, dirs: dirs, topics: opts.Topics, quick: opts.Quick, progress: opts.Progress}
 	suspects, err := p.run(ctx, report)
 	sum.Partitions, sum.Segments = len(p.logs), p.segments
 	sum.Batches, sum.Records, sum.Bytes = p.batches.Load(), p.records.Load(), p.done.Load()

@@ -38,6 +38,9 @@ func (l *logCheck) checkEpochs() error {
 		// A crash can come after the epoch was written and before its first record.
 		l.report(layout.EpochFile, fmt.Sprintf("epoch %d begins at offset %d, but the log ends at %d", last.Epoch, last.StartOffset, l.EndOffset()), recoverFile, !l.dir.crashed())
 	}
+	if l.pass.quick {
+		return nil
+	}
 	return l.compareEpochs(epochs)
 }
 

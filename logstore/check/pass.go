@@ -22,7 +22,9 @@ import (
 type pass struct {
 	disk     disk.FS
 	dirs     []*directory
-	only     map[place]bool // the places to check, nil for all
+	only     map[place]bool    // the places to check, nil for all
+	topics   func(string) bool // as in Options
+	quick    bool
 	progress func(done, total int64)
 
 	logs     []*logCheck
@@ -92,6 +94,9 @@ func (p *pass) open(env *partition.Env) error {
 
 // selected reports whether to check a place.
 func (p *pass) selected(l *logCheck, base int64) bool {
+	if p.topics != nil && !p.topics(l.TopicPartition().Topic) {
+		return false
+	}
 	return p.only == nil || p.only[place{l.Name(), base}]
 }
 

@@ -38,12 +38,16 @@ func (c *segmentCheck) report(suffix string, position int64, problem, recovery s
 // run checks the segment and its offset and time indexes.
 func (c *segmentCheck) run(ctx context.Context) error {
 	c.end = c.seg.Size()
-	c.offsets.entries = readIndex(c, layout.SuffixOffset, index.OffsetEntrySize, index.ParseOffsets)
-	c.times.entries = readIndex(c, layout.SuffixTime, index.TimeEntrySize, index.ParseTimes)
-	if err := c.checkBatches(ctx); err != nil {
-		return fmt.Errorf("check %s: %w", c.seg.Path(layout.SuffixLog), err)
+	if c.pass.quick && c.endsWell() {
+		c.pass.addProgress(c.end)
+	} else {
+		c.offsets.entries = readIndex(c, layout.SuffixOffset, index.OffsetEntrySize, index.ParseOffsets)
+		c.times.entries = readIndex(c, layout.SuffixTime, index.TimeEntrySize, index.ParseTimes)
+		if err := c.checkBatches(ctx); err != nil {
+			return fmt.Errorf("check %s: %w", c.seg.Path(layout.SuffixLog), err)
+		}
+		c.checkGap()
 	}
-	c.checkGap()
 	info, err := c.seg.Env.Disk.Stat(c.seg.Path(layout.SuffixLog))
 	if err != nil {
 		return err
@@ -53,6 +57,26 @@ func (c *segmentCheck) run(ctx context.Context) error {
 	}
 	c.checkRest()
 	return nil
+}
+
+// endsWell reports whether the batches from the last index entry on are intact, and end where the next segment begins.
+// After an error it returns false, and checkBatches meets the error again.
+func (c *segmentCheck) endsWell() bool {
+	pos, err := c.seg.SeekOffset(c.seg.Next())
+	if err != nil {
+		return false
+	}
+	w := c.seg.WalkTo(pos, c.end, math.MaxInt64)
+	defer w.Close()
+	for w.Next() {
+		if w.Err != nil || w.Restored {
+			return false
+		}
+		if valid, _ := w.Verify(); !valid {
+			return false
+		}
+	}
+	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.everCleaned())
 }
 
 // checkBatches decodes each batch, and compares it with the previous one and with the indexes.

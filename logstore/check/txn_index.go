@@ -15,6 +15,9 @@ import (
 
 // checkTxnIndexes compares the transaction indexes with the markers in the log.
 func (l *logCheck) checkTxnIndexes() error {
+	if l.pass.quick {
+		return nil
+	}
 	if err := l.Txns.Refresh(); err != nil {
 		return err
 	}

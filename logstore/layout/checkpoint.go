@@ -13,10 +13,14 @@ import (
 const (
 	RecoveryPointFile = "recovery-point-offset-checkpoint"
 	LogStartFile      = "log-start-offset-checkpoint"
+	HighWatermarkFile = "replication-offset-checkpoint"
 	CleanerFile       = "cleaner-offset-checkpoint"
 	EpochFile         = "leader-epoch-checkpoint"
 	CleanShutdownFile = ".kafka_cleanshutdown"
 )
+
+// CleanShutdown is the content of CleanShutdownFile, without the epoch of a broker.
+const CleanShutdown = `{"version":0,"brokerEpoch":-1}`
 
 // errCheckpoint is returned for a checkpoint file that isn't in Kafka's format: a line "0", a line
 // with the number of entries, and a line for each entry

@@ -209,7 +209,7 @@ func WriteMetaProperties(d disk.FS, dir, directoryID string) error {
 	text, err := ReadFile(d, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		text = fmt.Appendf(nil, "#\n#klogfs\nnode.id=1\nversion=1\ncluster.id=%s\n", NewUUID())
+		text = metaProperties(NewUUID(), 1)
 	case err != nil:
 		return err
 	case len(text) > 0 && text[len(text)-1] != '\n':
@@ -218,11 +218,24 @@ func WriteMetaProperties(d disk.FS, dir, directoryID string) error {
 	return ReplaceFile(d, name, fmt.Appendf(text, "directory.id=%s\n", directoryID))
 }
 
+func metaProperties(clusterID string, nodeID int32) []byte {
+	return fmt.Appendf(nil, "#\n#klogfs\nnode.id=%d\nversion=1\ncluster.id=%s\n", nodeID, clusterID)
+}
+
+// EncodeMetaProperties returns the content of MetaPropertiesFile for a node of a cluster.
+func EncodeMetaProperties(clusterID string, nodeID int32, directoryID string) []byte {
+	return fmt.Appendf(metaProperties(clusterID, nodeID), "directory.id=%s\n", directoryID)
+}
+
+// EncodePartitionMetadata returns the content of PartitionMetadataFile.
+func EncodePartitionMetadata(topicID string) []byte {
+	return []byte("version: 0\ntopic_id: " + topicID)
+}
+
 // WritePartitionMetadata writes PartitionMetadataFile
 // (org.apache.kafka.storage.internals.checkpoint.PartitionMetadataFile).
 func WritePartitionMetadata(d disk.FS, dir, topicID string) error {
-	text := "version: 0\ntopic_id: " + topicID
-	return ReplaceFile(d, filepath.Join(dir, PartitionMetadataFile), []byte(text))
+	return ReplaceFile(d, filepath.Join(dir, PartitionMetadataFile), EncodePartitionMetadata(topicID))
 }
 
 // Property returns the rest of the line of a properties file that begins with prefix, "" if

@@ -92,7 +92,7 @@ func Around(path string) string {
 // IsLogDir reports whether a directory of the machine has a file that only log directories have.
 func IsLogDir(dir string) bool {
 	return slices.ContainsFunc([]string{
-		layout.MetaPropertiesFile, layout.MarkerFile, layout.CleanShutdownFile, layout.RecoveryPointFile, layout.LogStartFile, layout.CleanerFile, "replication-offset-checkpoint",
+		layout.MetaPropertiesFile, layout.MarkerFile, layout.CleanShutdownFile, layout.RecoveryPointFile, layout.LogStartFile, layout.CleanerFile, layout.HighWatermarkFile,
 	}, func(name string) bool {
 		_, err := disk.OS{}.Stat(filepath.Join(dir, name))
 		return err == nil

@@ -164,5 +164,5 @@ func (d *Dir) Claim(marker []byte) error {
 // WriteCleanShutdown creates the file that tells brokers and klogfs that the logs need no recovery
 // (CleanShutdownFileHandler).
 func (d *Dir) WriteCleanShutdown() error {
-	return layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.CleanShutdownFile), []byte(`{"version":0,"brokerEpoch":-1}`))
+	return layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.CleanShutdownFile), []byte(layout.CleanShutdown))
 }

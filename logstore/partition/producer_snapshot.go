@@ -136,14 +136,15 @@ func (p *Log) usefulSnapshots(files []disk.Info, latest int64) ([]producerSnapsh
 // of these segments, and the index of the new segment. If no snapshot can be used, it returns 0.
 func (p *Log) NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, int) {
 	for i := len(segs) - 1; i > 0; i-- {
-		if entries, err := p.readSnapshot(segs[i].Base); err == nil {
+		if entries, err := p.ReadSnapshot(segs[i].Base); err == nil {
 			return entries, i
 		}
 	}
 	return nil, 0
 }
 
-func (p *Log) readSnapshot(at int64) ([]index.ProducerEntry, error) {
+// ReadSnapshot reads the snapshot of the producers at an offset.
+func (p *Log) ReadSnapshot(at int64) ([]index.ProducerEntry, error) {
 	file, err := layout.ReadFile(p.Env.Disk, p.Path(layout.SegmentFile(at, layout.SuffixProducers)))
 	if err != nil {
 		return nil, err
@@ -158,7 +159,7 @@ func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.Pro
 		if clean && s.size == index.EmptySnapshotSize {
 			return nil, s.offset
 		}
-		entries, err := p.readSnapshot(s.offset)
+		entries, err := p.ReadSnapshot(s.offset)
 		if err == nil {
 			return entries, s.offset
 		}

@@ -102,6 +102,15 @@ func (s *Segment) LoadIndexes() error {
 	return err
 }
 
+// IndexBuilder returns a builder that has the entries of the segment's indexes.
+func (s *Segment) IndexBuilder() (*index.Builder, error) {
+	ix, err := s.indexes()
+	if err != nil {
+		return nil, err
+	}
+	return index.Resume(s.Base, s.Env.IndexInterval(), ix.offsets, ix.times, ix.maxTimestamp, ix.maxOffset), nil
+}
+
 // readIndexes reads the entries of both index files.
 func (s *Segment) readIndexes() (index.Offsets, index.Times, error) {
 	offsets, err1 := s.ReadIndex(layout.SuffixOffset)

@@ -15,6 +15,9 @@ type Marker struct {
 	coordinatorEpoch int32
 }
 
+// Commits reports whether the marker commits its transaction.
+func (m *Marker) Commits() bool { return m.kind == batch.ControlCommit }
+
 // ErrMarker is returned for a control batch that doesn't end a transaction.
 var ErrMarker = errors.New("a control batch must have a single record that ends a transaction")
 
@@ -68,4 +71,14 @@ func markerIn(recs *batch.Records) *Marker {
 		return nil
 	}
 	return &marker
+}
+
+// EncodeMarker returns the control batch that ends a producer's open transaction, as its last coordinator would have
+// written it. It has the timestamp of the producer's last batch.
+func (ps *Producers) EncodeMarker(producer int64, kind batch.ControlType) ([]byte, error) {
+	s := ps.ByID[producer]
+	var b batch.Builder
+	b.Begin(nil, batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: s.Epoch, BaseSequence: -1}, Transactional: true, Control: true})
+	b.Append(max(s.timestamp, 0), kind.Key(), binary.BigEndian.AppendUint32([]byte{0, 0}, uint32(max(s.coordinatorEpoch, 0))), nil)
+	return b.Finish()
 }

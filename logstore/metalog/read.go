@@ -1,8 +1,8 @@
-// Package metalog reads the topic configurations in the metadata log of a Kafka cluster.
 package metalog
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -13,14 +13,19 @@ import (
 	"klogfs/logstore/partition"
 )
 
+// Read returns the metadata in a cluster's metadata log.
+func Read(log *partition.Log) (*Image, error) {
+	r := newReader(log)
+	err := r.refresh()
+	return r.image, errors.Join(err, r.undecoded)
+}
+
 // TopicConfigs are the topic configurations in a metadata log, which is read once and then for new
 // records only. The zero value is ready to use, by several goroutines at once.
 type TopicConfigs struct {
 	mu        locks.Mutex[locks.ClusterConfigMu]
-	log       *partition.Log
-	next      int64 // the offset of the next record to read
+	reader    *reader
 	shortened int64 // TimesShortened of the log when it was read
-	topics    map[string]map[string]string
 }
 
 // Get returns the configuration of a topic, or nil if it is unknown. log is the cluster's metadata
@@ -28,15 +33,26 @@ type TopicConfigs struct {
 func (c *TopicConfigs) Get(log *partition.Log, topic string) (map[string]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if shortened := log.TimesShortened(); c.log != log || shortened != c.shortened {
-		c.log, c.next, c.shortened, c.topics = log, 0, shortened, map[string]map[string]string{}
+	if shortened := log.TimesShortened(); c.reader == nil || c.reader.log != log || shortened != c.shortened {
+		c.reader, c.shortened = newReader(log), shortened
 	}
-	err := c.refresh()
-	return maps.Clone(c.topics[topic]), err
+	err := c.reader.refresh()
+	return maps.Clone(c.reader.image.Configs[topic]), err
 }
 
+// reader applies the records of a metadata log to an image.
+type reader struct {
+	log   *partition.Log
+	next  int64 // the offset of the next record to read
+	image *Image
+	// undecoded is the reason why the first record was skipped.
+	undecoded error
+}
+
+func newReader(log *partition.Log) *reader { return &reader{log: log, image: NewImage()} }
+
 // refresh reads new records. The newest snapshot has those that were deleted from the log.
-func (c *TopicConfigs) refresh() error {
+func (c *reader) refresh() error {
 	if start := c.log.LogStartOffset(); start > c.next {
 		if err := c.readSnapshot(); err != nil {
 			return err
@@ -51,25 +67,18 @@ func (c *TopicConfigs) refresh() error {
 	return records.Err
 }
 
-// apply updates the configurations with a record.
-func (c *TopicConfigs) apply(r *batch.Record) {
-	t, ok := coordinator.ParseTopicConfig(r.Value)
-	if !ok {
-		return
+// apply updates the image with a record.
+func (c *reader) apply(r *batch.Record) {
+	record, err := coordinator.ParseMetadata(r.Value)
+	if err != nil && c.undecoded == nil {
+		c.undecoded = fmt.Errorf("offset %d of %s: %w", r.Offset, c.log.Name(), err)
 	}
-	if t.Key == "" || c.topics[t.Topic] == nil {
-		c.topics[t.Topic] = map[string]string{}
-	}
-	if t.Value != nil {
-		c.topics[t.Topic][t.Key] = *t.Value
-	} else {
-		delete(c.topics[t.Topic], t.Key)
-	}
+	c.image.Apply(record)
 }
 
-// readSnapshot replaces the configurations by those in the newest snapshot in the directory of the log.
-// Without a readable snapshot, it keeps them.
-func (c *TopicConfigs) readSnapshot() error {
+// readSnapshot replaces the image by that in the newest snapshot in the directory of the log.
+// Without a readable snapshot, it keeps it.
+func (c *reader) readSnapshot() error {
 	env := c.log.Env
 	infos, err := env.Disk.List(env.Dir)
 	if err != nil {
@@ -88,19 +97,19 @@ func (c *TopicConfigs) readSnapshot() error {
 	if err != nil {
 		return err
 	}
-	before := c.topics
-	c.topics = map[string]map[string]string{}
+	before := c.image
+	c.image = NewImage()
 	info, err := f.Stat()
 	if err == nil {
 		err = c.readBatches(batch.NewScanner(f, 0, info.Size))
 	}
 	if err != nil {
-		c.topics = before
+		c.image = before
 	}
 	return errors.Join(err, f.Close())
 }
 
-func (c *TopicConfigs) readBatches(sc *batch.Scanner) error {
+func (c *reader) readBatches(sc *batch.Scanner) error {
 	dec, recs := batch.Decoder{Budget: c.log.Shared.Segments.Budget}, batch.Records{}
 	defer dec.Trim(0)
 	for sc.Next() {

@@ -1,0 +1,261 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
+
+	"klogfs/batch"
+	"klogfs/internal/cluster"
+	"klogfs/internal/restore"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/timestamp"
+	"klogfs/logstore/check"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+func restoreCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "restore",
+		Usage:     "turn a backup into log directories on which new Kafka brokers start",
+		ArgsUsage: "DIR [ID=]TARGET...",
+		Description: `  klogfs restore /backup/kafka /var/lib/kafka/data
+  klogfs restore --until 2026-12-17T14:00 --topic 'orders*' /backup/kafka node1 node2 node3
+
+DIR is a mirror, a klogfs store, a broker's log directory, or a copy of raw/. It is only
+read, and may be in use. Each TARGET must be missing or empty, and becomes the log.dirs of
+one broker. Their node.id is 1, 2, 3 and so on, unless you write ID=TARGET.
+
+The new cluster has the backup's topics, offsets, consumer groups, ACLs and quotas. Open
+transactions are aborted. Retention and the expiry of offsets are off. The command prints
+the script that turns them on, and saves it in each TARGET.
+
+The exit code is 3 if the backup is damaged. docs/backup.md has the details.`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},
+			&cli.StringSliceFlag{Name: "topic", Usage: "restore the topics that match `GLOB`, and their groups; may be repeated (default: all)"},
+			&cli.StringSliceFlag{Name: "exclude", Usage: "don't restore the topics that match `GLOB`; may be repeated"},
+			&cli.StringSliceFlag{Name: "controller", Usage: "also write the log directory of a controller that is not a broker: `ID=DIR`; may be repeated"},
+			&cli.StringFlag{Name: "cluster-id", Usage: "give the new cluster this `ID` instead of a random one"},
+			&cli.StringFlag{Name: "scram-passwords", Usage: "read the passwords of SCRAM users from `FILE`, which has lines user=password"},
+			boolFlag("verify", "read all records, even if reflinks make that unnecessary"),
+			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what to do if the backup is damaged: stop and restore nothing, or skip the damage"},
+			boolFlag("into-existing", "fill new topics of an existing cluster: each TARGET is a log directory of a stopped broker"),
+			boolFlag("print-create", "only print a script that creates the topics for --into-existing; takes no TARGET"),
+		},
+		OnUsageError: usageError,
+		Action:       restoreAction,
+	}
+}
+
+func restoreAction(c *cli.Context) error {
+	opts, err := restoreOptions(c)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	stderr, begun := c.App.ErrWriter, time.Now()
+	opts.Warn = func(message string) { fmt.Fprintf(stderr, "klogfs: warning: %s\n", message) }
+	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
+	opts.Progress = func(step string) (func(done, total int64), func()) { return progressTo(ctx, stderr, step) }
+	if c.Bool("print-create") {
+		script, err := restore.CreateScript(ctx, opts)
+		if err == nil {
+			_, err = io.WriteString(c.App.Writer, script)
+		}
+		return restoreError(err)
+	}
+	report, err := restore.Run(ctx, opts)
+	if err != nil {
+		return restoreError(err)
+	}
+	printRestored(stderr, report, time.Since(begun))
+	printNextSteps(stderr, &opts, report)
+	if _, err := io.WriteString(c.App.Writer, report.RetentionScript); err != nil {
+		return err
+	}
+	if report.Damage > 0 {
+		return fmt.Errorf("%w in %s: everything else was restored", errDamaged, plural(report.Damage, "place", "places"))
+	}
+	return nil
+}
+
+// restoreOptions parses the flags and arguments.
+func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
+	opts = restore.Options{
+		Backup: splitList(c.Args().First()), Existing: c.Bool("into-existing"), ClusterID: c.String("cluster-id"), Verify: c.Bool("verify"),
+		SkipDamage: c.String("on-corrupt") == "skip",
+	}
+	newOnly := slices.IndexFunc([]string{"controller", "cluster-id", "scram-passwords"}, c.IsSet) >= 0
+	switch {
+	case c.Bool("print-create") && (len(opts.Backup) == 0 || c.NArg() > 1):
+		return opts, usage("--print-create needs DIR, and takes no TARGET")
+	case !c.Bool("print-create") && (len(opts.Backup) == 0 || c.NArg() < 2):
+		return opts, usage("restore needs DIR and TARGET")
+	case newOnly && (opts.Existing || c.Bool("print-create")):
+		return opts, usage("--controller, --cluster-id and --scram-passwords are only for a new cluster")
+	case c.IsSet("cluster-id") && layout.ParseUUID(opts.ClusterID) == [16]byte{}:
+		return opts, usage("--cluster-id %q is not an ID as kafka-storage.sh random-uuid prints it", opts.ClusterID)
+	case !opts.SkipDamage && c.String("on-corrupt") != "stop":
+		return opts, usage("--on-corrupt %q is not one of stop, skip", c.String("on-corrupt"))
+	}
+	if c.IsSet("until") {
+		until, err := timestamp.Parse(c.String("until"), time.Now())
+		if opts.Until = &until; err != nil {
+			return opts, usage("--until %v", err)
+		}
+	}
+	if opts.Topics, err = topicSelection(c); err != nil {
+		return opts, err
+	}
+	if opts.Brokers, opts.Controllers, err = parseNodes(c.Args().Tail(), c.StringSlice("controller")); err != nil {
+		return opts, err
+	}
+	if c.IsSet("scram-passwords") {
+		opts.Passwords, err = readPasswords(c.String("scram-passwords"))
+	}
+	return opts, cmp.Or(err, checkNotMounts(opts.Backup))
+}
+
+// parseNodes parses words of the form [ID=]DIR. Without an ID, a broker's is its position.
+func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []restore.Node, err error) {
+	var nodes []restore.Node
+	for i, word := range slices.Concat(brokerWords, controllerWords) {
+		node := restore.Node{ID: int32(i + 1), Dir: word}
+		number, dir, ok := strings.Cut(word, "=")
+		id, err := strconv.ParseUint(number, 10, 31)
+		if ok = ok && err == nil; ok {
+			node = restore.Node{ID: int32(id), Dir: dir}
+		}
+		switch {
+		case !ok && i >= len(brokerWords):
+			return nil, nil, usage("--controller %q is not ID=DIR", word)
+		case node.Dir == "":
+			return nil, nil, usage("a TARGET is empty")
+		case strings.HasPrefix(node.Dir, cluster.Scheme):
+			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/backup.md shows how to restore into a cluster that exists", node.Dir)
+		case strings.Contains(node.Dir, ","):
+			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
+		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.ID == node.ID }):
+			return nil, nil, usage("two nodes have the ID %d", node.ID)
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes[:len(brokerWords)], nodes[len(brokerWords):], nil
+}
+
+// readPasswords reads lines user=password. A password is the rest of its line, as it is. Errors don't quote the file.
+func readPasswords(name string) (map[string]string, error) {
+	file, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	passwords := map[string]string{}
+	for i, line := range strings.Split(strings.TrimPrefix(string(file), "\ufeff"), "\n") {
+		if line = strings.TrimSuffix(line, "\r"); line == "" || line[0] == '#' {
+			continue
+		}
+		user, password, _ := strings.Cut(line, "=")
+		if passwords[user] = password; user == "" || password == "" {
+			return nil, fmt.Errorf("%s, line %d: not user=password", name, i+1)
+		}
+	}
+	return passwords, nil
+}
+
+// restoreError adds advice to an error.
+func restoreError(err error) error {
+	switch {
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted: nothing was restored")
+	case errors.Is(err, restore.ErrDamaged):
+		return fmt.Errorf("%w: nothing was restored; use another backup, or --on-corrupt skip to restore what is intact", errDamaged)
+	case batch.IsCorruption(err):
+		return fmt.Errorf("%w: %w: nothing was restored; --verify names all damage, and --on-corrupt skip restores what is intact", errDamaged, err)
+	case errors.Is(err, logcopy.ErrTruncated):
+		return fmt.Errorf("%w: nothing was restored; try again", err)
+	case partition.IsFull(err):
+		return fmt.Errorf("%w: nothing was restored; make room, or select fewer topics", err)
+	case errors.Is(err, os.ErrPermission):
+		return fmt.Errorf("%w: run as a user who can read the backup and write to each TARGET", err)
+	}
+	return err
+}
+
+// printRestored says what was restored.
+func printRestored(w io.Writer, r *restore.Report, took time.Duration) {
+	how := "copied"
+	if r.Shared {
+		how = "as reflinks"
+	}
+	fmt.Fprintf(w, "klogfs: restored %s, %s and %s, %s %s, in %v\n", plural(r.Topics, "topic", "topics"), plural(r.Partitions, "partition", "partitions"),
+		plural(r.Groups, "group", "groups"), humanize.Bytes(uint64(r.Bytes)), how, took.Round(10*time.Millisecond))
+	if !r.Verified {
+		fmt.Fprintln(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
+	}
+	if r.CutOffsets > 0 {
+		fmt.Fprintf(w, "klogfs: left out %s after --until\n", plural(int(r.CutOffsets), "offset", "offsets"))
+	}
+	t := r.Transactions
+	if aborted := t[logcopy.Aborted] + t[logcopy.Torn] + t[logcopy.Unknown]; aborted+t[logcopy.Committed] > 0 {
+		fmt.Fprintf(w, "klogfs: ended open transactions with %s and %s\n",
+			plural(aborted, "abort marker", "abort markers"), plural(t[logcopy.Committed], "commit marker", "commit markers"))
+	}
+	if t[logcopy.Unknown] > 0 {
+		fmt.Fprintln(w, "klogfs: a transaction that was being committed when the backup ended may be committed in some partitions only; an earlier --until avoids that")
+	}
+}
+
+// printNextSteps says how to start the brokers.
+func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
+	first := opts.Brokers[0].Dir
+	if os.Geteuid() == 0 {
+		fmt.Fprintln(w, "klogfs: the files belong to root: give them to the user who runs Kafka, with chown -R")
+	}
+	if opts.Existing {
+		fmt.Fprintf(w, "klogfs: do the same for the other brokers, start all, and run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, restore.GroupsFile))
+	} else {
+		printNodes(w, opts, r.ClusterID)
+	}
+	fmt.Fprintf(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, restore.RetentionFile))
+}
+
+func printNodes(w io.Writer, opts *restore.Options, clusterID string) {
+	controllers, roles := opts.Controllers, "broker"
+	if len(controllers) == 0 {
+		controllers, roles = opts.Brokers, "broker,controller"
+	}
+	fmt.Fprintf(w, "klogfs: cluster %s is ready; don't format it, but start it with these settings in server.properties:\n", clusterID)
+	for i, node := range slices.Concat(opts.Brokers, opts.Controllers) {
+		if i >= len(opts.Brokers) {
+			roles = "controller"
+		}
+		dir, err := filepath.Abs(node.Dir)
+		if err != nil {
+			dir = node.Dir
+		}
+		fmt.Fprintf(w, "  node.id=%d  process.roles=%s  log.dirs=%s\n", node.ID, roles, dir)
+	}
+	if len(controllers) > 1 {
+		var voters []string
+		for _, node := range controllers {
+			voters = append(voters, fmt.Sprintf("%d@HOST%[1]d:9093", node.ID))
+		}
+		fmt.Fprintf(w, "  on each node: controller.quorum.voters=%s\n", strings.Join(voters, ","))
+	}
+}

@@ -1,0 +1,189 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"klogfs/internal/mirror"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+	"klogfs/logstore/metalog"
+	"klogfs/logstore/partition"
+)
+
+// backup is what is restored.
+type backup struct {
+	store *logstore.Store
+	warn  func(string)
+	// inUse is set if another process writes to the backup.
+	inUse bool
+	moment
+	// cluster has the features, ACLs, quotas and users.
+	cluster *metalog.Image
+	// topics has the selected topics, and parts their partitions in order.
+	topics map[string]*topic
+	parts  []*part
+	// damage has what was found wrong before the logs were checked.
+	damage []problem
+}
+
+// topic is a topic to restore.
+type topic struct {
+	name, id   string
+	partitions int32
+	replicas   int
+	config     map[string]string
+	// adopted is set if commits with another topic ID are for this topic, too.
+	adopted bool
+	parts   []*part
+}
+
+// defaultReplicas is the replication factor of a topic if the backup has none.
+const defaultReplicas = 3
+
+// part is a partition to restore.
+type part struct {
+	layout.TopicPartition
+	topic *topic
+	// source is nil if the backup lacks the partition. Then log is empty.
+	source *partition.Log
+	log    *logcopy.Log
+	// targets get a replica. The first one leads.
+	targets []*target
+	written logcopy.Result
+	// seenEpoch is the highest leader epoch that a group has seen.
+	seenEpoch int32
+}
+
+func (p *part) destination() logcopy.Destination {
+	dest := logcopy.Destination{TopicID: p.topic.id, IndexInterval: p.topic.indexInterval()}
+	for _, t := range p.targets {
+		dest.Dirs = append(dest.Dirs, filepath.Join(t.staging(), p.String()))
+	}
+	return dest
+}
+
+func (t *topic) indexInterval() int {
+	if p := t.parts[0].source; p != nil {
+		return p.Env.IndexInterval()
+	}
+	return int(config.NewTopic(nil, nil, 0).IndexIntervalBytes)
+}
+
+// part returns a partition, or nil if it isn't restored.
+func (b *backup) part(topic string, number int32) *part {
+	if t := b.topics[topic]; t != nil && number >= 0 && number < t.partitions {
+		return t.parts[number]
+	}
+	return nil
+}
+
+// openBackup opens a backup, and takes the logs of the selected topics as they are.
+func openBackup(ctx context.Context, opts Options) (*backup, error) {
+	b, err := describeBackup(ctx, opts, true)
+	if err != nil {
+		return nil, err
+	}
+	// The groups come first, so that they aren't ahead of the records.
+	for _, internal := range []bool{true, false} {
+		parts := slices.DeleteFunc(slices.Clone(b.parts), func(p *part) bool { return isInternal(p.Topic) != internal })
+		if err = each(ctx, parts, b.freeze); err != nil {
+			b.close()
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.
+func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, err error) {
+	b := &backup{warn: opts.Warn}
+	if b.store, err = logstore.Open(opts.Backup, logstore.Options{ReadOnly: true, MustExist: true, ByHand: true}); err != nil {
+		return nil, err
+	}
+	for _, dir := range b.store.LogDirs() {
+		locked, err := disk.OS{}.Locked(filepath.Join(dir, logdir.LockFile))
+		b.inUse = b.inUse || locked || err != nil
+	}
+	if wait {
+		err = b.chooseMoment(ctx, opts.Until)
+	}
+	if err == nil {
+		err = b.findTopics(opts.Topics)
+	}
+	if err != nil {
+		b.close()
+		return nil, err
+	}
+	return b, nil
+}
+
+func (b *backup) close() {
+	for _, p := range b.parts {
+		if p.log != nil {
+			p.log.Close()
+		}
+	}
+	_ = b.store.Close() // it was only read
+}
+
+func (b *backup) freeze(_ context.Context, p *part) (err error) {
+	switch {
+	case p.source == nil || p.Topic == layout.TransactionsTopic:
+		p.log = logcopy.Empty(0)
+	case p.source.Offline() != nil && !b.inUse: // verify names the cause
+		p.log = logcopy.Empty(p.source.Durable())
+	default:
+		p.log, err = logcopy.Freeze(p.source, b.inUse)
+	}
+	if errors.Is(err, syscall.EMFILE) {
+		return fmt.Errorf("%w: all segments of a backup that is in use stay open: raise ulimit -n, or stop the process that writes it", err)
+	}
+	return err
+}
+
+// findTopics finds the selected topics and their partitions.
+func (b *backup) findTopics(selection mirror.Selection) error {
+	logs := map[layout.TopicPartition]*partition.Log{}
+	for _, p := range b.store.Partitions() {
+		logs[p.TopicPartition()] = p.Files()
+	}
+	if err := b.describe(logs); err != nil {
+		return err
+	}
+	if unmatched := selection.Unmatched(slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
+		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics",
+			strings.Join(unmatched, ", "), strings.Join(b.store.LogDirs(), ","))
+	}
+	maps.DeleteFunc(b.topics, func(name string, _ *topic) bool {
+		if isInternal(name) {
+			return !mirror.Selection{Exclude: selection.Exclude}.Has(name)
+		}
+		return !selection.Has(name)
+	})
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
+		return fmt.Errorf("%s has no topics to restore", strings.Join(b.store.LogDirs(), ","))
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
+		t := b.topics[name]
+		t.id = cmp.Or(t.id, layout.NewUUID())
+		for number := range t.partitions {
+			tp := layout.TopicPartition{Topic: name, Partition: number}
+			t.parts = append(t.parts, &part{TopicPartition: tp, topic: t, source: logs[tp]})
+		}
+		b.parts = append(b.parts, t.parts...)
+	}
+	b.adaptConfigs()
+	return nil
+}

@@ -1,0 +1,105 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"klogfs/logstore/check"
+	"klogfs/logstore/layout"
+)
+
+// ErrDamaged is returned if the backup is damaged. Options.Damaged was called for each place.
+var ErrDamaged = errors.New("the backup is damaged")
+
+// problem is damage in a file of the log directory itself.
+type problem struct{ file, text string }
+
+// alwaysVerified is the size up to which reading all batches takes about a second.
+const alwaysVerified = 1 << 30
+
+// verify checks the backup. It reads all batches, unless that would take much longer than restoring them.
+func (r *restore) verify(ctx context.Context) error {
+	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || r.report.Bytes <= alwaysVerified
+	progress, end := r.Progress("check")
+	var findings []check.Finding
+	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
+		Quick: !r.report.Verified, Progress: progress,
+		Topics: func(name string) bool { return r.topics[name] != nil || name == layout.MetadataTopic },
+		Found:  func(f check.Finding) { findings = append(findings, f) },
+	})
+	if end(); err != nil {
+		return err
+	}
+	var rebuilt []string
+	for _, f := range r.addOwnFindings(findings) {
+		if p := r.partOf(&f); f.Derived() && f.Damage && p != nil {
+			rebuilt = append(rebuilt, f.Path())
+		}
+		r.handle(&f)
+	}
+	warnOf(r.Warn, rebuilt, "rebuilding damaged indexes: %s")
+	if r.report.Damage > 0 && !r.SkipDamage {
+		return ErrDamaged
+	}
+	return nil
+}
+
+// addOwnFindings adds the damage that a check doesn't find.
+func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
+	damaged := map[string]bool{}
+	for _, f := range findings {
+		damaged[f.TopicPartition] = damaged[f.TopicPartition] || f.Damage
+		damaged[f.File] = damaged[f.File] || f.Damage
+	}
+	add := func(partition, file, text string) {
+		findings = append(findings, check.Finding{
+			LogDir: r.store.LogDirs()[0], TopicPartition: partition, File: file, Segment: -1, Position: -1, Problem: text, Damage: true,
+		})
+	}
+	for _, p := range r.damage {
+		if !damaged[p.file] {
+			add("", p.file, p.text)
+		}
+	}
+	for _, p := range r.parts {
+		switch {
+		case damaged[p.String()]:
+		case p.source == nil:
+			add(p.String(), "", "the backup doesn't have this partition")
+		case p.source.TopicID() != "" && p.source.TopicID() != p.topic.id:
+			add(p.String(), layout.PartitionMetadataFile, fmt.Sprintf("it has ID %s, but the topic has %s: the records are from another topic with this name", p.source.TopicID(), p.topic.id))
+		}
+	}
+	return findings
+}
+
+// partOf returns the partition of a finding, or nil if it isn't restored from that log directory.
+func (r *restore) partOf(f *check.Finding) *part {
+	tp, _ := layout.ParseTopicPartition(f.TopicPartition) // no partition has the zero value
+	if p := r.part(tp.Topic, tp.Partition); p != nil && (p.source == nil || p.source.LogDir() == f.LogDir) {
+		return p
+	}
+	return nil
+}
+
+// handle decides what a finding means for the restore.
+func (r *restore) handle(f *check.Finding) {
+	p := r.partOf(f)
+	switch {
+	case p == nil && f.TopicPartition != "" && f.TopicPartition != layout.MetadataTopic+"-0":
+	case f.Derived() || !f.Damage:
+		if p != nil && f.Derived() {
+			base, _, _ := layout.ParseSegmentFile(f.File)
+			p.log.Distrust(base)
+		}
+	case p != nil && f.Segment >= 0 && !p.log.Includes(f.Segment, f.Position):
+		r.Warn(fmt.Sprintf("damage after the cut, which isn't restored: %s at position %d: %s", f.Path(), f.Position, f.Problem))
+	default:
+		r.report.Damage++
+		r.Damaged(*f)
+		if p != nil {
+			p.log.SkipDamage()
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package restore
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"klogfs/internal/coordinator"
+	"klogfs/internal/mirror"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/metalog"
+	"klogfs/logstore/partition"
+)
+
+// describe finds out what the backup knows besides its logs. A store of klogfs has its topics in its marker file, a
+// mirror has more in layout.ClusterFile, and a broker has everything in its metadata log.
+func (b *backup) describe(logs map[layout.TopicPartition]*partition.Log) (err error) {
+	b.cluster, b.topics = metalog.NewImage(), map[string]*topic{}
+	if metadata := logs[layout.TopicPartition{Topic: layout.MetadataTopic}]; metadata != nil && !metadata.Dir.Marked() {
+		err = b.describeBroker(metadata)
+	} else {
+		err = b.describeStore()
+	}
+	if err != nil {
+		return err
+	}
+	b.addUnrecorded(logs)
+	if b.store.IsMirror() {
+		b.describeMirror()
+	}
+	return nil
+}
+
+func (b *backup) describeBroker(metadata *partition.Log) (err error) {
+	if b.cluster, err = metalog.Read(metadata); err != nil {
+		return fmt.Errorf("read the metadata log of the backup: %w", err)
+	}
+	for id, t := range b.cluster.Topics {
+		b.topics[t.Name] = &topic{
+			name: t.Name, id: id, partitions: t.Partitions, replicas: max(t.ReplicationFactor, 1), config: b.cluster.Configs[t.Name], adopted: true,
+		}
+	}
+	return nil
+}
+
+func (b *backup) describeStore() error {
+	file, err := b.store.RootFile(layout.MarkerFile)
+	if err != nil {
+		return layout.IgnoreMissing(err)
+	}
+	m, err := layout.ParseStoreMetadata(file.Content)
+	if err != nil {
+		return err
+	}
+	for name, r := range m.Topics {
+		if !r.Deleting && r.Partitions > 0 && name != layout.MetadataTopic {
+			b.topics[name] = &topic{name: name, id: r.ID, partitions: r.Partitions, replicas: defaultReplicas, config: r.Config, adopted: r.Adopted}
+		}
+	}
+	return nil
+}
+
+// addUnrecorded adds the topics and partitions that only have logs.
+func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
+	var unknown []string
+	recorded := maps.Clone(b.topics)
+	for tp, log := range logs {
+		t := b.topics[tp.Topic]
+		switch {
+		case tp.Topic == layout.MetadataTopic || recorded[tp.Topic] != nil && tp.Partition < t.partitions:
+			continue
+		case log.Dir.Marked() && log.Empty(): // its creation was interrupted
+			continue
+		case t == nil:
+			t = &topic{name: tp.Topic, id: log.TopicID(), replicas: defaultReplicas, config: map[string]string{}, adopted: true}
+			b.topics[tp.Topic], unknown = t, append(unknown, tp.Topic)
+		}
+		t.partitions = max(t.partitions, tp.Partition+1)
+		if recorded[tp.Topic] == nil && log.EverCleaned() {
+			t.config["cleanup.policy"] = "compact"
+		}
+	}
+	warnOf(b.warn, unknown, "the backup has neither the configuration nor the number of partitions of %s: check them")
+}
+
+// describeMirror adds what layout.ClusterFile has.
+func (b *backup) describeMirror() {
+	var d mirror.Description
+	file, err := b.store.RootFile(layout.ClusterFile)
+	if err == nil {
+		err = json.Unmarshal(file.Content, &d)
+	}
+	if err != nil {
+		b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("%v: ACLs, quotas, users and feature levels are unknown", err)})
+		return
+	}
+	for _, field := range slices.Sorted(maps.Keys(d.Outdated)) {
+		b.warn(fmt.Sprintf("%s in %s may be outdated or missing: %s", field, layout.ClusterFile, d.Outdated[field]))
+	}
+	for name, t := range b.topics {
+		if described := d.Topics[name]; described.ID == t.id {
+			// The marker file also has the values that the topic got from its brokers, but lacks keys that klogfs doesn't know.
+			config := map[string]string{}
+			maps.Copy(config, t.config)
+			maps.Copy(config, described.Config)
+			t.config, t.replicas = config, cmp.Or(max(described.ReplicationFactor, 0), t.replicas)
+		}
+	}
+	maps.Copy(b.cluster.Features, d.Features)
+	b.addSecurity(&d)
+}
+
+// addSecurity adds the ACLs, quotas and users of a mirror.
+func (b *backup) addSecurity(d *mirror.Description) {
+	for _, a := range d.ACLs {
+		r := &coordinator.ACLRecord{ID: layout.NewUUID(), ResourceName: a.ResourceName, Principal: a.Principal, Host: a.Host}
+		var err error
+		if r.ResourceType, r.PatternType, r.Operation, r.PermissionType, err = a.Codes(); err != nil {
+			b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("can't restore the ACL %v: %v", a, err)})
+			continue
+		}
+		b.cluster.Apply(r)
+	}
+	for _, q := range d.Quotas {
+		var entity []coordinator.QuotaEntity
+		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
+			entity = append(entity, coordinator.QuotaEntity{Type: kind, Name: q.Entity[kind]})
+		}
+		for key, value := range q.Values {
+			b.cluster.Apply(&coordinator.QuotaRecord{Entity: entity, Key: key, Value: value})
+		}
+	}
+	for _, u := range d.SCRAMUsers {
+		i := slices.IndexFunc(mechanisms, func(m mechanism) bool { return m.name == u.Mechanism })
+		if i < 0 || u.Iterations < 1 {
+			b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("can't restore the SCRAM user %v", u)})
+			continue
+		}
+		b.cluster.Apply(&coordinator.SCRAMRecord{SCRAMUser: coordinator.SCRAMUser{Name: u.Name, Mechanism: int8(i + 1)}, Iterations: u.Iterations})
+	}
+}

@@ -1,0 +1,181 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+	"klogfs/logstore/metalog"
+)
+
+// planExisting locks the log directories of stopped brokers, and finds the replicas to fill in them.
+func (r *restore) planExisting(context.Context) (err error) {
+	if r.inUse {
+		return errors.New("the backup is in use, but all replicas must get the same records: stop the process that writes it")
+	}
+	for _, t := range r.targets {
+		if t.lock, err = (disk.OS{}).Lock(filepath.Join(t.Dir, logdir.LockFile)); err != nil {
+			return fmt.Errorf("%w: stop the broker first", err)
+		}
+		store, err := logstore.Open([]string{t.Dir}, logstore.Options{ReadOnly: true, ByHand: true})
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(r.checkCreated(store), r.findReplicas(t, store), store.Close()); err != nil {
+			return err
+		}
+	}
+	if len(r.copied()) == 0 {
+		return errors.New("the brokers have no partition of the backup's topics: " + createFirst)
+	}
+	return nil
+}
+
+const createFirst = "create the topics first, with the commands of klogfs restore --print-create"
+
+// checkCreated returns an error unless the cluster has the topics, without retention. Only one of a broker's log
+// directories has the metadata log that tells.
+func (r *restore) checkCreated(broker *logstore.Store) error {
+	log, err := broker.Partition(layout.TopicPartition{Topic: layout.MetadataTopic})
+	if err != nil {
+		return nil //nolint:nilerr // it is in another log directory
+	}
+	cluster, err := metalog.Read(log.Files())
+	if err != nil {
+		return fmt.Errorf("read the metadata log in %s: %w", log.LogDir(), err)
+	}
+	partitions := map[string]int32{}
+	for _, t := range cluster.Topics {
+		partitions[t.Name] = t.Partitions
+	}
+	var missing, retained []string
+	for name, t := range r.topics {
+		switch {
+		case isInternal(name):
+		case partitions[name] < t.partitions:
+			missing = append(missing, name)
+		case t.hasRetention() && cluster.Configs[name]["retention.ms"] != "-1":
+			retained = append(retained, name)
+		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("the cluster of %s lacks partitions of %s: %s", log.LogDir(), list(missing), createFirst)
+	}
+	if len(retained) > 0 {
+		return fmt.Errorf("the cluster of %s would delete the old records of %s: set retention.ms=-1 for these topics first", log.LogDir(), list(retained))
+	}
+	return nil
+}
+
+// findReplicas adds a target to the partitions that it has.
+func (r *restore) findReplicas(t *target, broker *logstore.Store) error {
+	for _, replica := range broker.Partitions() {
+		tp := replica.TopicPartition()
+		p := r.part(tp.Topic, tp.Partition)
+		switch {
+		case p == nil || isInternal(tp.Topic):
+		case replica.Offline() != nil:
+			return replica.Offline()
+		case replica.EndOffset() > 0:
+			return fmt.Errorf("%s has had records: only a new partition can be restored into", filepath.Join(t.Dir, tp.String()))
+		default:
+			p.targets, t.parts = append(p.targets, t), append(t.parts, p)
+		}
+	}
+	return nil
+}
+
+// finishExisting replaces the empty logs of the brokers.
+func (r *restore) finishExisting(ctx context.Context) error {
+	r.report.RetentionScript = r.retentionScript()
+	for _, t := range r.targets {
+		old, err := t.readCheckpoints()
+		if err != nil {
+			return err
+		}
+		files := t.checkpoints(old)
+		files[RetentionFile], files[GroupsFile] = []byte(r.report.RetentionScript), []byte(r.groupsScript())
+		if err := cmp.Or(t.keepTopicIDs(), t.write(files), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	for _, t := range r.targets {
+		t.staged = false // it has the only copy of partition.metadata from now on
+		err := t.removeEmptyLogs()
+		if err == nil {
+			err = t.commit()
+		}
+		if t.moved = nil; err != nil {
+			return fmt.Errorf("%w: to finish, move the content of %s to %s", err, t.staging(), t.Dir)
+		}
+	}
+	return nil
+}
+
+func (t *target) readCheckpoints() (map[string]map[layout.TopicPartition]int64, error) {
+	all := map[string]map[layout.TopicPartition]int64{}
+	for _, name := range checkpointFiles {
+		file, err := os.ReadFile(filepath.Join(t.Dir, name))
+		if err == nil {
+			all[name], err = layout.ParseOffsets(file)
+		}
+		if layout.IgnoreMissing(err) != nil {
+			return nil, fmt.Errorf("read %s of %s: %w", name, t.Dir, err)
+		}
+	}
+	return all, nil
+}
+
+// keepTopicIDs gives the copies the IDs of the cluster's topics.
+func (t *target) keepTopicIDs() error {
+	for _, p := range t.parts {
+		name := filepath.Join(p.String(), layout.PartitionMetadataFile)
+		file, err := os.ReadFile(filepath.Join(t.Dir, name))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(t.staging(), name), file, 0o644)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *target) removeEmptyLogs() error {
+	for _, p := range t.parts {
+		if err := os.RemoveAll(filepath.Join(t.Dir, p.String())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CreateScript returns a shell script that creates the selected topics of a backup in a cluster, for Options.Existing.
+func CreateScript(ctx context.Context, opts Options) (string, error) {
+	b, err := describeBackup(ctx, opts, false)
+	if err != nil {
+		return "", err
+	}
+	defer b.close()
+	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
+	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
+		if t := b.topics[name]; !isInternal(name) {
+			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --topic %s --partitions %d`, quote(name), t.partitions)
+			config := t.firstConfig()
+			for _, key := range slices.Sorted(maps.Keys(config)) {
+				fmt.Fprintf(script, " --config %s", quote(key+"="+config[key]))
+			}
+			script.WriteByte('\n')
+		}
+	}
+	return script.String(), nil
+}

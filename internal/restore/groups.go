@@ -1,0 +1,153 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"klogfs/internal/coordinator"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/layout"
+)
+
+// commitKey identifies what a commit is for.
+type commitKey struct {
+	group string
+	layout.TopicPartition
+}
+
+// commit is the offset of a group, and the record that it is from.
+type commit struct {
+	coordinator.OffsetCommit
+	offset int64 // of the record
+	late   bool
+}
+
+// replaces reports whether a commit counts instead of an old one, which may be nil. The newest one before the cut
+// counts. If there is none, compaction may have removed it, and the first one after the cut is closest.
+func (c *commit) replaces(old *commit) bool {
+	switch {
+	case old == nil || old.late && !c.late:
+		return !c.late || !c.Tombstone
+	case !c.late:
+		return c.offset > old.offset
+	case old.late:
+		return c.offset < old.offset && !c.Tombstone
+	}
+	return false
+}
+
+// groupLog is what a partition of __consumer_offsets says about the restored partitions.
+type groupLog struct {
+	commits map[commitKey]*commit
+	// shareGroups has the newest record of each key that a share group needs.
+	shareGroups map[string]logcopy.Record
+}
+
+// readGroupLog reads a partition of __consumer_offsets.
+func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, error) {
+	l := &groupLog{map[commitKey]*commit{}, map[string]logcopy.Record{}}
+	err := from.log.Records(ctx, r.decided, func(record logcopy.Record) {
+		parsed, ok := coordinator.ParseOffsetCommit(record.Key, record.Value)
+		if !ok {
+			// A share group that has lost its records would lose its state, too. Later ones do no harm.
+			if _, share := coordinator.ShareGroupOf(record.Key); share && (!record.Late || record.Value != nil) {
+				l.shareGroups[string(record.Key)] = record
+			}
+			return
+		}
+		p := r.part(parsed.Topic, parsed.Partition)
+		if p == nil || parsed.TopicID != [16]byte{} && layout.FormatUUID(parsed.TopicID) != p.topic.id && !p.topic.adopted {
+			return
+		}
+		p.seenEpoch = max(p.seenEpoch, parsed.LeaderEpoch)
+		key, c := commitKey{parsed.Group, p.TopicPartition}, &commit{parsed, record.Offset, record.Late}
+		if c.replaces(l.commits[key]) {
+			l.commits[key] = c
+		}
+	})
+	maps.DeleteFunc(l.commits, func(_ commitKey, c *commit) bool { return c.Tombstone })
+	maps.DeleteFunc(l.shareGroups, func(_ string, record logcopy.Record) bool { return record.Value == nil })
+	if err != nil {
+		return nil, fmt.Errorf("restore %s: %w", from, err)
+	}
+	return l, nil
+}
+
+// eachGroupLog reads the groups, moves them back to the ends of their partitions, and calls a function with each
+// partition of __consumer_offsets.
+func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) error) error {
+	r.groups = map[commitKey]*commit{}
+	names, late := map[string]bool{}, []string{}
+	for _, p := range r.partsOf(layout.GroupsTopic) {
+		l, err := r.readGroupLog(ctx, p)
+		if err != nil {
+			return err
+		}
+		for key, c := range l.commits {
+			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).log.End)
+			r.groups[key], names[c.Group] = c, true
+			if c.late && !r.markersOnly {
+				late = append(late, c.Group)
+			}
+		}
+		for key := range l.shareGroups {
+			name, _ := coordinator.ShareGroupOf([]byte(key))
+			names[name] = names[name] || !r.Existing
+		}
+		if err := f(p, l); err != nil {
+			return fmt.Errorf("restore %s: %w", p, err)
+		}
+	}
+	var lost []string
+	for name, restored := range names {
+		if restored {
+			r.report.Groups++
+		} else {
+			lost = append(lost, name)
+		}
+	}
+	warnOf(r.Warn, lost, "share groups can't be restored into an existing cluster: %s")
+	warnOf(r.Warn, late, "for some partitions, the backup has only commits after --until of the groups %s: "+
+		"they continue at the first of these, or at the end of the partition")
+	return nil
+}
+
+func (b *backup) partsOf(topic string) []*part {
+	if t := b.topics[topic]; t != nil {
+		return t.parts
+	}
+	return nil
+}
+
+// readGroups only reads the groups.
+func (r *restore) readGroups(ctx context.Context) error {
+	return r.eachGroupLog(ctx, func(*part, *groupLog) error { return nil })
+}
+
+// restoreGroups writes __consumer_offsets with the offsets of the groups, but without their members: new ones needn't
+// wait until the old ones have timed out. It writes __transaction_state without records, because no transaction is open.
+// Each transactional.id gets a new producer ID.
+func (r *restore) restoreGroups(ctx context.Context) error {
+	for _, p := range r.partsOf(layout.TransactionsTopic) {
+		if err := p.create(nil); err != nil {
+			return fmt.Errorf("restore %s: %w", p, err)
+		}
+	}
+	return r.eachGroupLog(ctx, func(p *part, l *groupLog) error {
+		records := slices.SortedFunc(maps.Values(l.shareGroups), func(a, b logcopy.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+		for _, c := range slices.SortedFunc(maps.Values(l.commits), func(a, b *commit) int { return cmp.Compare(a.offset, b.offset) }) {
+			records = append(records, logcopy.Record{Key: c.Key(), Value: c.LastingValue()})
+		}
+		return p.create(records)
+	})
+}
+
+// create writes a new log for a partition.
+func (p *part) create(records []logcopy.Record) (err error) {
+	p.written, err = logcopy.Create(p.destination(), records, time.Now().UnixMilli())
+	return err
+}

@@ -1,0 +1,281 @@
+package logcopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"klogfs/batch"
+	"klogfs/index"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
+)
+
+// Options are the options of Copy.
+type Options struct {
+	Destination
+	Decided Decided
+	// Existing makes the copy fit for a new topic of a cluster that exists. That cluster has its own leader epochs and
+	// producer IDs, so each batch gets epoch 0, and its producer an ID that the cluster will never assign.
+	Existing bool
+}
+
+// unassigned is the bit of producer IDs that Options.Existing flips.
+const unassigned = 1 << 62
+
+// copier copies a log.
+type copier struct {
+	*Log
+	*writer
+	opts Options
+	// from is the offset from which on the batches are read.
+	from     int64
+	decoding *batch.Decoding
+}
+
+// Copy writes the log up to its cut, and ends its open transactions. Unless SkipDamage was called, it returns a
+// *batch.CorruptionError for damage that it meets.
+func (l *Log) Copy(ctx context.Context, opts Options) (Result, error) {
+	c := newCopier(l, opts)
+	defer c.decoding.Release()
+	defer c.abandon()
+	err := c.copySegments(ctx)
+	if err == nil {
+		err = c.endTransactions(ctx)
+	}
+	if changed := l.checkUnchanged(); errors.Is(changed, ErrTruncated) || err == nil {
+		err = changed // a truncation also explains other errors
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	return c.finish(l.Start)
+}
+
+func newCopier(l *Log, opts Options) *copier {
+	c := &copier{Log: l, opts: opts, from: l.End, decoding: batch.NewDecoding()}
+	var entries []index.ProducerEntry
+	if len(l.kept()) > 0 {
+		trusted := min(l.trusted, l.End)
+		if c.rewrites() {
+			trusted = 0
+		}
+		entries, c.from = l.newestSnapshot(trusted)
+	}
+	for i := range entries {
+		entries[i].ProducerID = c.producerID(entries[i].ProducerID)
+	}
+	c.writer = newWriter(opts.Destination, txn.NewProducers(entries, c.from), c.from)
+	if !opts.Existing {
+		c.writer.epochs = slices.DeleteFunc(slices.Clone(l.epochs), func(e layout.Epoch) bool { return e.StartOffset >= c.from })
+	}
+	return c
+}
+
+// rewrites reports whether the batches are written one by one.
+func (c *copier) rewrites() bool { return c.rewrite || c.opts.Existing }
+
+// producerID converts the ID that a producer has in the source to that in the copy, or back.
+func (c *copier) producerID(id int64) int64 {
+	if c.opts.Existing && id >= 0 {
+		return id ^ unassigned
+	}
+	return id
+}
+
+func (c *copier) copySegments(ctx context.Context) error {
+	segs := c.kept()
+	if len(segs) == 0 {
+		return c.begin(c.End)
+	}
+	for i, s := range segs {
+		if err := c.begin(s.Base); err != nil {
+			return err
+		}
+		if i == len(segs)-1 {
+			if err := c.snapshotLast(); err != nil {
+				return err
+			}
+		}
+		copySegment := c.shareSegment
+		if c.rewrites() {
+			copySegment = c.rewriteSegment
+		}
+		if err := copySegment(ctx, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// snapshotLast writes the state of the producers at the start of the last segment, which was just begun. Without it, a
+// broker that crashes would read the whole log.
+func (c *copier) snapshotLast() error {
+	if c.base >= c.from {
+		return c.snapshot()
+	}
+	if entries, offset := c.newestSnapshot(c.base); offset == c.base && offset > c.segs[0].Base {
+		return c.writeSnapshot(offset, entries)
+	}
+	return nil
+}
+
+// eachBatch calls visit for the batches and the damage of a kept segment from a position on.
+func (c *copier) eachBatch(ctx context.Context, i int, pos int64, visit func(*segment.Walker) error) error {
+	return c.walk(ctx, place{i, pos}, i+1, func(at place, w *segment.Walker) (bool, error) {
+		if at.pos >= c.keptSize(i) {
+			return false, nil
+		}
+		return true, visit(w)
+	})
+}
+
+// shareSegment copies the bytes of a segment as they are.
+func (c *copier) shareSegment(ctx context.Context, i int) (err error) {
+	s := c.segs[i]
+	if err := c.share(ctx, s.Segment, c.keptSize(i)); err != nil {
+		return err
+	}
+	if s.Base >= c.from {
+		return c.eachBatch(ctx, i, 0, c.trackShared)
+	}
+	for _, e := range s.aborted {
+		if e.LastOffset < c.from {
+			c.writer.aborted = e.Append(c.writer.aborted)
+		}
+	}
+	if s.Next() > c.from {
+		pos, err := s.SeekOffset(c.from)
+		if err == nil {
+			err = c.eachBatch(ctx, i, pos, c.trackShared)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	c.index, err = s.IndexBuilder()
+	return err
+}
+
+func (c *copier) trackShared(w *segment.Walker) error {
+	if w.Err == nil && w.Restored {
+		return w.Segment.Corruption(w.Pos, batch.ErrLength)
+	}
+	if w.Err != nil || w.Header.LastOffset() < c.from {
+		return w.Err
+	}
+	if marker := txn.ReadMarker(w, c.decoding); w.Err == nil {
+		c.track(&w.Header, marker)
+	}
+	return w.Err
+}
+
+// rewriteSegment copies the intact batches of a segment.
+func (c *copier) rewriteSegment(ctx context.Context, i int) error {
+	s, d := &c.segs[i], c.decoding
+	err := c.eachBatch(ctx, i, 0, func(w *segment.Walker) error {
+		c.progress(w.Stop - w.Pos)
+		err := w.Err
+		if err == nil {
+			err = w.Decode(&d.Decoder, &d.Records)
+		}
+		if err == nil {
+			err = d.Records.Validate()
+		}
+		if err == nil && w.Header.LastOffset() >= c.next {
+			return cmp.Or(c.replaceAborts(s, w.Header.LeastOffset()), c.rewriteBatch(w))
+		}
+		if c.rewrite && batch.IsCorruption(err) {
+			return nil
+		}
+		return err
+	})
+	end := s.Next()
+	if i == len(c.kept())-1 {
+		end = c.End
+	}
+	if err == nil {
+		err = c.replaceAborts(s, end)
+	}
+	if err != nil {
+		return err
+	}
+	return c.pad(end)
+}
+
+func (c *copier) rewriteBatch(w *segment.Walker) error {
+	d, h := c.decoding, &w.Header
+	d.Buf = slices.Grow(d.Buf[:0], h.Size())[:h.Size()]
+	if err := w.Segment.ReadFull(d.Buf, w.Pos); err != nil {
+		return err
+	}
+	if h.Magic == batch.Magic {
+		copy(d.Buf, h.Frame()) // the walker may have corrected it
+	}
+	if h.Magic == batch.Magic && c.opts.Existing {
+		batch.SetPartitionLeaderEpoch(d.Buf, 0)
+		batch.SetProducerID(d.Buf, c.producerID(h.ProducerID))
+	}
+	return c.append(d.Buf)
+}
+
+// replaceAborts writes the abort markers that damage has destroyed, between the last batch and an offset. Without them,
+// the producer's next marker could commit aborted records.
+func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
+	first, _ := slices.BinarySearchFunc(s.aborted, c.next, func(e index.AbortedTxn, next int64) int { return cmp.Compare(e.LastOffset, next) })
+	for _, e := range s.aborted[first:] {
+		if e.LastOffset >= end {
+			break
+		}
+		producer := c.producerID(e.ProducerID)
+		if _, open := c.producers.Open[producer]; open && e.LastOffset >= c.next {
+			if err := c.endTransaction(producer, batch.ControlAbort, e.LastOffset, c.lastEpoch()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pad lets the segment end at an offset, with a batch that has no records. So lost offsets aren't used again, and
+// consumers get past them.
+func (c *copier) pad(end int64) error {
+	if c.next >= end || end-1-c.base > math.MaxInt32 {
+		return nil
+	}
+	empty := batch.Header{Magic: batch.Magic, Length: batch.HeaderSize - batch.LogOverhead, MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
+	return c.appendNew(batch.AppendEmpty(nil, &empty), end-1, c.lastEpoch())
+}
+
+// endTransactions ends the open transactions. Their markers get a segment of their own, so that the others stay equal
+// to their sources.
+func (c *copier) endTransactions(ctx context.Context) error {
+	open := map[int64]int64{}
+	for producer, first := range c.producers.Open {
+		open[c.producerID(producer)] = first // the ID in the source
+	}
+	outcomes, err := c.outcomes(ctx, open, c.opts.Decided)
+	if err != nil || len(open) == 0 {
+		return err
+	}
+	epoch := max(c.LeaderEpoch(), c.result.LeaderEpoch) + 1
+	if c.opts.Existing {
+		epoch = 0
+	}
+	if c.next > c.base {
+		err = cmp.Or(c.snapshot(), c.begin(c.next))
+	}
+	for _, producer := range c.openProducers() {
+		outcome, kind := outcomes[c.producerID(producer)], batch.ControlAbort
+		if outcome == Committed {
+			kind = batch.ControlCommit
+		}
+		if c.result.Ended[outcome]++; err == nil {
+			err = c.endTransaction(producer, kind, c.next, epoch)
+		}
+	}
+	return err
+}

@@ -1,0 +1,236 @@
+// Package restore turns a backup into log directories on which Kafka brokers start.
+//
+// A backup is any log directory: a mirror, a store of klogfs, or a broker's. Run
+//
+//  1. takes its logs as they are at one moment, and cuts them (backup.go, moment.go),
+//  2. checks them for damage (damage.go),
+//  3. copies them to a staging directory in each target, and ends open transactions (package logcopy),
+//  4. writes the state of the groups anew (groups.go, shares.go),
+//  5. writes the metadata from which the new cluster begins (metadata.go), and moves everything into place (target.go).
+//
+// With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/mirror"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/check"
+	"klogfs/logstore/layout"
+)
+
+// Node is a node of the new cluster, and its log directory.
+type Node struct {
+	ID  int32
+	Dir string
+}
+
+// Options are the options of Run.
+type Options struct {
+	// Backup has the log directories to restore.
+	Backup []string
+	// Brokers get the partitions. Without Controllers, each of them is also a controller.
+	Brokers, Controllers []Node
+	// Existing means that the directories of Brokers belong to stopped brokers that have the topics, without records.
+	Existing bool
+	// Topics selects the topics. Kafka's internal ones are restored unless they are excluded.
+	Topics mirror.Selection
+	// Until, if not nil, is the time of the newest batches to restore, in milliseconds since 1970.
+	Until *int64
+	// ClusterID is the ID of the new cluster. If it is empty, the cluster gets a random one.
+	ClusterID string
+	// Passwords has those of SCRAM users, by name.
+	Passwords map[string]string
+	// Verify makes Run read all batches, even if it could restore a large backup without that.
+	Verify bool
+	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
+	SkipDamage bool
+
+	// Warn is called with what the user should know, and Damaged with each damaged place, one call at a time.
+	Warn    func(string)
+	Damaged func(check.Finding)
+	// Progress is called at the start of each step that can take long. The results may be nil. Otherwise, several
+	// goroutines call the first with numbers of bytes, and Run calls the second at the end of the step.
+	Progress func(step string) (func(done, total int64), func())
+}
+
+// Report describes a restore.
+type Report struct {
+	ClusterID string
+	// Topics, Partitions and Bytes don't count Kafka's internal topics, or replicas.
+	Topics, Partitions, Groups int
+	Bytes                      int64
+	// Shared is set if all copies share their blocks with the backup, and Verified if all batches were read.
+	Shared, Verified bool
+	// Damage is the number of damaged places that were left out.
+	Damage int
+	// CutOffsets is the number of offsets after Options.Until.
+	CutOffsets int64
+	// Transactions counts the parts of transactions that were open, by their outcome. A part is in one partition.
+	Transactions [logcopy.Unknown + 1]int
+	// RetentionScript is the content of RetentionFile.
+	RetentionScript string
+}
+
+// restore is one call of Run.
+type restore struct {
+	Options
+	*backup
+	targets []*target // the brokers, then the controllers
+	report  Report
+	// groups has the commits that were restored.
+	groups map[commitKey]*commit
+}
+
+// Run restores a backup. If it returns an error, the targets are as they were, unless the error says otherwise.
+func Run(ctx context.Context, opts Options) (_ *Report, err error) {
+	r := &restore{Options: opts}
+	if r.targets, err = newTargets(opts); err != nil {
+		return nil, err
+	}
+	defer func() {
+		for _, t := range slices.Backward(r.targets) {
+			err = errors.Join(err, t.close(err == nil))
+		}
+	}()
+	if r.backup, err = openBackup(ctx, opts); err != nil {
+		return nil, err
+	}
+	defer r.backup.close()
+	steps := []func(context.Context) error{r.planNew, r.cut, r.prepare, r.verify, r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew}
+	if opts.Existing {
+		steps = []func(context.Context) error{r.planExisting, r.cut, r.prepare, r.verify, r.copyLogs, r.readGroups, r.finishExisting}
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return &r.report, nil
+}
+
+// planNew checks what the new cluster needs, and spreads the replicas over its brokers.
+func (r *restore) planNew(context.Context) error {
+	brokers, first := r.targets[:len(r.Brokers)], 0
+	for _, p := range r.parts {
+		for i := range min(p.topic.replicas, len(brokers)) {
+			t := brokers[(first+i)%len(brokers)]
+			p.targets, t.parts = append(p.targets, t), append(t.parts, p)
+		}
+		first++
+	}
+	return r.setPasswords()
+}
+
+// prepare creates the staging directories, and checks that they have room.
+func (r *restore) prepare(context.Context) error {
+	r.report.Shared = !r.Existing
+	for _, t := range r.targets {
+		if err := t.stage(); err != nil {
+			return err
+		}
+	}
+	topics := map[*topic]bool{}
+	for _, p := range r.copied() {
+		bytes, _ := p.log.Size()
+		topics[p.topic], r.report.Partitions, r.report.Bytes = true, r.report.Partitions+1, r.report.Bytes+bytes
+		for _, t := range p.targets {
+			shared, err := t.reserve(p, !r.Existing)
+			if err != nil {
+				return err
+			}
+			r.report.Shared = r.report.Shared && shared
+		}
+	}
+	r.report.Topics, r.report.Shared = len(topics), r.report.Shared && r.report.Bytes > 0
+	return checkRoom(r.targets)
+}
+
+// copied returns the partitions whose logs are copied.
+func (r *restore) copied() []*part {
+	return slices.DeleteFunc(slices.Clone(r.parts), func(p *part) bool { return isInternal(p.Topic) || len(p.targets) == 0 })
+}
+
+func (r *restore) copyLogs(ctx context.Context) error {
+	progress, end := r.Progress("copy")
+	defer end()
+	var done atomic.Int64
+	parts := r.copied()
+	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
+		opts := logcopy.Options{Destination: p.destination(), Decided: r.decided, Existing: r.Existing}
+		if progress != nil {
+			opts.Progress = func(bytes int64) { progress(done.Add(bytes), r.report.Bytes) }
+		}
+		p.written, err = p.log.Copy(ctx, opts)
+		return err
+	})
+	for _, p := range parts {
+		for outcome, n := range p.written.Ended {
+			r.report.Transactions[outcome] += n
+		}
+	}
+	r.warnOf(parts, func(p *part) bool { return p.written.Ended[logcopy.Torn] > 0 },
+		"a transaction is committed in other partitions, but aborted in %s, where it has records after the cut")
+	return err
+}
+
+// each calls a function for some partitions, several at a time.
+func each(ctx context.Context, parts []*part, f func(context.Context, *part) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(4 * runtime.GOMAXPROCS(0)) // they wait for the disk
+	for _, p := range parts {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := f(ctx, p); err != nil {
+				return fmt.Errorf("restore %s: %w", p, err)
+			}
+			return nil
+		})
+	}
+	return g.Wait()
+}
+
+// warnOf warns if a condition holds for some partitions. format has a %s for their names.
+func (r *restore) warnOf(parts []*part, condition func(*part) bool, format string) {
+	var names []string
+	for _, p := range parts {
+		if condition(p) {
+			names = append(names, p.String())
+		}
+	}
+	warnOf(r.Warn, names, format)
+}
+
+// warnOf warns if there are any names. format has a %s for them.
+func warnOf(warn func(string), names []string, format string) {
+	if len(names) > 0 {
+		warn(fmt.Sprintf(format, list(names)))
+	}
+}
+
+// list returns the first of some names, and the number of the others.
+func list(names []string) string {
+	const most = 10
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// isInternal reports whether a topic has the state of Kafka's coordinators. Such a log refers to members, producers and
+// offsets that the new cluster doesn't have, so it is written anew instead of being copied.
+func isInternal(topic string) bool {
+	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
+}

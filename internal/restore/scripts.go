@@ -1,0 +1,93 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Shell scripts that a restore writes to each target. A broker ignores them.
+const (
+	// RetentionFile turns on retention and the expiry of offsets.
+	RetentionFile = "enable-retention.sh"
+	// GroupsFile commits the offsets of the groups in an existing cluster.
+	GroupsFile = "commit-offsets.sh"
+)
+
+// newScript begins a shell script that runs Kafka's tools with its own arguments.
+func newScript(purpose string) *strings.Builder {
+	var s strings.Builder
+	fmt.Fprintf(&s, `#!/bin/sh
+# %s
+# It needs Kafka's tools in the PATH, and passes its arguments to them: --bootstrap-server HOST:PORT [--command-config FILE]
+set -e
+`, purpose)
+	return &s
+}
+
+var plainWord = regexp.MustCompile(`^[\w.,=:/-]+$`)
+
+// quote returns a word for the shell.
+func quote(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// retentionScript returns the content of RetentionFile.
+func (r *restore) retentionScript() string {
+	topics := map[string][]string{} // by the flags that they need
+	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
+		if flags := r.topics[name].retentionFlags(); flags != "" {
+			topics[flags] = append(topics[flags], name)
+		}
+	}
+	script := newScript("Turns retention on again. The brokers then delete what is too old, for good.")
+	for _, flags := range slices.Sorted(maps.Keys(topics)) {
+		fmt.Fprintf(script, "for topic in %s; do\n\tkafka-configs.sh \"$@\" --alter --topic \"$topic\"%s\ndone\n", strings.Join(topics[flags], " "), flags)
+	}
+	if len(r.groups) > 0 && !r.Existing {
+		script.WriteString("# Restored offsets never expire. This commits them again, so that they do. Active groups do that themselves.\n" +
+			"kafka-consumer-groups.sh \"$@\" --reset-offsets --all-groups --all-topics --to-current --execute\n")
+	}
+	return script.String()
+}
+
+// retentionFlags returns the flags of kafka-configs.sh that give the topic its retention back, or "" if it has that.
+func (t *topic) retentionFlags() (flags string) {
+	var set, unset []string
+	for _, key := range retentionKeys {
+		switch value, ok := t.config[key]; {
+		case !t.hasRetention() || value == "-1":
+		case ok:
+			set = append(set, key+"="+value)
+		default:
+			unset = append(unset, key)
+		}
+	}
+	if len(set) > 0 {
+		flags += " --add-config " + quote(strings.Join(set, ","))
+	}
+	if len(unset) > 0 {
+		flags += " --delete-config " + strings.Join(unset, ",")
+	}
+	return flags
+}
+
+// groupsScript returns the content of GroupsFile.
+func (r *restore) groupsScript() string {
+	lines := map[string][]string{}
+	for key, c := range r.groups {
+		lines[key.group] = append(lines[key.group], fmt.Sprintf("%s,%d,%d\n", c.Topic, c.Partition, c.Offset))
+	}
+	script := newScript("Commits the offsets that the consumer groups had in the backup. Run it before their consumers start.")
+	for _, group := range slices.Sorted(maps.Keys(lines)) {
+		slices.Sort(lines[group])
+		fmt.Fprintf(script, "kafka-consumer-groups.sh \"$@\" --reset-offsets %s --from-file /dev/stdin --execute <<'END'\n%sEND\n",
+			quote("--group="+group), strings.Join(lines[group], ""))
+	}
+	return script.String()
+}
