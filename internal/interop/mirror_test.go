@@ -20,7 +20,7 @@ func TestMirrorOfCluster(t *testing.T) {
 		"log.cleaner.backoff.ms":          "500",
 		"log.retention.check.interval.ms": "500",
 		"log.initial.task.delay.ms":       "500",
-	})
+	}, "--feature", "eligible.leader.replicas.version=0") // so that an election can be unclean
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *testCluster)

@@ -51,10 +51,16 @@ type node struct {
 func (k *Kafka) NewBroker(tb testing.TB, logDir string, props map[string]string) *Broker {
 	tb.Helper()
 	b := k.newNode(tb, logDir, ReserveAddr(tb), props)
-	if _, err := os.Stat(filepath.Join(logDir, "meta.properties")); errors.Is(err, os.ErrNotExist) {
-		k.Run(tb, "kafka.tools.StorageTool", "format", "--standalone", "-t", layout.NewUUID(), "-c", b.properties())
-	}
+	b.format(layout.NewUUID(), "--standalone")
 	return b
+}
+
+// format formats the log directory, unless that was done.
+func (b *Broker) format(clusterID string, flags ...string) {
+	b.tb.Helper()
+	if _, err := os.Stat(filepath.Join(b.logDir, layout.MetaPropertiesFile)); errors.Is(err, os.ErrNotExist) {
+		b.k.Run(b.tb, "kafka.tools.StorageTool", append([]string{"format", "-t", clusterID, "-c", b.properties()}, flags...)...)
+	}
 }
 
 // newNode is like NewBroker, but doesn't format the log directory. The node's controller listens
@@ -140,12 +146,12 @@ func (b *Broker) LogDir() string { return b.logDir }
 // Start starts the broker and waits until all partitions have a leader.
 func (b *Broker) Start() {
 	b.tb.Helper()
-	b.launch()
+	b.Launch()
 	b.waitReady()
 }
 
-// launch starts the broker's process.
-func (b *Broker) launch() {
+// Launch starts the broker's process, without waiting for it.
+func (b *Broker) Launch() {
 	b.tb.Helper()
 	if b.cmd != nil {
 		b.tb.Fatal("the broker is already running")

@@ -3,11 +3,11 @@ package kafkatest
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
 	"klogfs/logstore/layout"
 )
 
@@ -35,15 +35,28 @@ var clusterProperties = map[string]string{
 // for concurrent use.
 type Cluster struct {
 	tb    testing.TB
-	id    string
 	nodes []*Broker
 }
 
 // NewCluster returns a new cluster, without starting it. props override the default server
-// properties of all nodes. When the test ends, the nodes are killed.
-func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
+// properties of all nodes, and formatFlags are for kafka-storage.sh. When the test ends, the nodes are killed.
+func (k *Kafka) NewCluster(tb testing.TB, props map[string]string, formatFlags ...string) *Cluster {
 	tb.Helper()
-	c := &Cluster{tb: tb, id: layout.NewUUID()}
+	var logDirs []string
+	for range ClusterSize {
+		logDirs = append(logDirs, tb.TempDir())
+	}
+	c, id := k.ClusterOn(tb, logDirs, props), layout.NewUUID()
+	for _, b := range c.nodes {
+		b.format(id, formatFlags...)
+	}
+	return c
+}
+
+// ClusterOn is like NewCluster, for a formatted log directory of each node.
+func (k *Kafka) ClusterOn(tb testing.TB, logDirs []string, props map[string]string) *Cluster {
+	tb.Helper()
+	c := &Cluster{tb: tb}
 	var controllers, voters []string
 	for i := range ClusterSize {
 		controllers = append(controllers, ReserveAddr(tb))
@@ -53,22 +66,24 @@ func (k *Kafka) NewCluster(tb testing.TB, props map[string]string) *Cluster {
 	all["controller.quorum.voters"] = strings.Join(voters, ",")
 	maps.Copy(all, props)
 	for i, controller := range controllers {
-		// With static voters, a node needs only this file. Kafka's tool would take seconds. It would also turn
-		// on features such as transaction.version, which only a single Broker has.
-		logDir := tb.TempDir()
-		fixture.WriteFile(tb, filepath.Join(logDir, "meta.properties"),
-			fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n", c.id, i+1, layout.NewUUID()))
 		all["node.id"] = fmt.Sprint(i + 1)
-		c.nodes = append(c.nodes, k.newNode(tb, logDir, controller, all))
+		c.nodes = append(c.nodes, k.newNode(tb, logDirs[i], controller, all))
 	}
 	return c
 }
 
 // In returns the same cluster for a subtest: errors end only the subtest.
-func (c *Cluster) In(tb testing.TB) *Cluster { return &Cluster{tb, c.id, c.nodes} }
+func (c *Cluster) In(tb testing.TB) *Cluster { return &Cluster{tb, c.nodes} }
 
 // ID returns the cluster ID.
-func (c *Cluster) ID() string { return c.id }
+func (c *Cluster) ID() string {
+	c.tb.Helper()
+	file, err := os.ReadFile(filepath.Join(c.nodes[0].logDir, layout.MetaPropertiesFile))
+	if err != nil {
+		c.tb.Fatal(err)
+	}
+	return layout.Property(file, "cluster.id=")
+}
 
 // Node returns the node with an ID.
 func (c *Cluster) Node(id int32) *Broker { return c.nodes[id-1].In(c.tb) }
@@ -88,7 +103,7 @@ func (c *Cluster) Start() {
 	c.tb.Helper()
 	for _, b := range c.nodes {
 		if b.cmd == nil {
-			b.In(c.tb).launch()
+			b.In(c.tb).Launch()
 		}
 	}
 	for _, b := range c.nodes {
@@ -101,6 +116,14 @@ func (c *Cluster) Start() {
 func (c *Cluster) StartNode(id int32) {
 	c.tb.Helper()
 	b := c.Node(id)
-	b.launch()
+	b.Launch()
 	b.waitFor(func(m *metadata) error { return m.checkListed(id) })
+}
+
+// Each calls a method of each node, such as (*Broker).Kill.
+func (c *Cluster) Each(method func(*Broker)) {
+	c.tb.Helper()
+	for _, b := range c.nodes {
+		method(b.In(c.tb))
+	}
 }

@@ -9,8 +9,10 @@ package kafkatest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -21,8 +23,8 @@ import (
 	"klogfs/internal/fixture"
 )
 
-// Version is the version of Kafka.
-const Version = "4.4.0"
+// Version is the version of Kafka. Set $KLOGFS_KAFKA_VERSION to try another one.
+var Version = cmp.Or(os.Getenv("KLOGFS_KAFKA_VERSION"), "4.4.0")
 
 // toolTimeout limits the running time of a command line tool.
 const toolTimeout = 3 * time.Minute

@@ -34,6 +34,8 @@ type backup struct {
 	// topics has the selected topics, and parts their partitions in order.
 	topics map[string]*topic
 	parts  []*part
+	// recoveryPoints tell where logs ended that are lost.
+	recoveryPoints map[layout.TopicPartition]int64
 	// damage has what was found wrong before the logs were checked.
 	damage []problem
 }
@@ -95,6 +97,9 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	if file, err := b.store.RootFile(layout.RecoveryPointFile); err == nil {
+		b.recoveryPoints, _ = layout.ParseOffsets(file.Content) // verify reports errors of the file
+	}
 	// The groups come first, so that they aren't ahead of the records.
 	for _, internal := range []bool{true, false} {
 		parts := slices.DeleteFunc(slices.Clone(b.parts), func(p *part) bool { return isInternal(p.Topic) != internal })
@@ -140,10 +145,10 @@ func (b *backup) close() {
 
 func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	switch {
-	case p.source == nil || p.Topic == layout.TransactionsTopic:
+	case p.Topic == layout.TransactionsTopic:
 		p.log = logcopy.Empty(0)
-	case p.source.Offline() != nil && !b.inUse: // verify names the cause
-		p.log = logcopy.Empty(p.source.Durable())
+	case p.source == nil || p.source.Offline() != nil && !b.inUse: // verify reports both
+		p.log = logcopy.Empty(b.recoveryPoints[p.TopicPartition])
 	default:
 		p.log, err = logcopy.Freeze(p.source, b.inUse)
 	}

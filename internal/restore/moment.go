@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -21,8 +23,8 @@ type moment struct {
 	until *int64
 	// markersOnly is set if only the markers of transactions can end a log.
 	markersOnly bool
-	// committing returns the producers whose transactions were committed at until, but may have lacked markers.
-	committing func() (map[int64]bool, error)
+	// committing returns the time by which all markers were written of each producer's last commit before until.
+	committing func() (map[int64]int64, error)
 }
 
 // chooseMoment decides where the logs end.
@@ -124,30 +126,45 @@ func (b *backup) newestTransaction() (newest int64, err error) {
 	return newest, nil
 }
 
-// readCommitting returns the producers whose transactions were in the state PrepareCommit at the moment.
-func (b *backup) readCommitting() (map[int64]bool, error) {
-	const longest = 15 * time.Minute // that a coordinator is assumed to need for its markers
-	committing := map[int64]bool{}
+// readCommitting implements moment.committing.
+func (b *backup) readCommitting() (map[int64]int64, error) {
+	all := map[int64]int64{}
 	for _, log := range b.transactionLogs() {
-		first, err := log.OffsetForTime(*b.until - longest.Milliseconds())
-		if errors.Is(err, layout.ErrNoRecord) || batch.IsCorruption(err) { // verify reports damage
-			continue
-		} else if err != nil {
-			return nil, err
+		committing, err := readCommitting(log, *b.until)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", log.Name(), err)
 		}
-		records, passed := partition.Cursor{Log: log, Offset: first.Offset, End: log.EndOffset()}, false
-		for !passed && records.Next(func(r *batch.Record) {
-			passed = passed || r.Timestamp > *b.until
-			if s, ok := coordinator.ParseTransactionState(r.Key, r.Value); ok && !passed {
-				committing[s.ProducerID] = s.Status == coordinator.PrepareCommit
-			}
-		}) {
-		}
-		if records.Close(); records.Err != nil {
-			return nil, records.Err
+		maps.Copy(all, committing)
+	}
+	return all, nil
+}
+
+// readCommitting is like moment.committing, for a partition of __transaction_state and a time.
+func readCommitting(log *partition.Log, until int64) (map[int64]int64, error) {
+	const longest = int64(15 * time.Minute / time.Millisecond) // that a coordinator is assumed to need for its markers
+	first, err := log.OffsetForTime(until - longest)
+	if errors.Is(err, layout.ErrNoRecord) || batch.IsCorruption(err) { // verify reports damage
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	completed, pending, now := map[int64]int64{}, map[int64]bool{}, int64(0)
+	apply := func(r *batch.Record) {
+		now = max(now, r.Timestamp)
+		switch s, ok := coordinator.ParseTransactionState(r.Key, r.Value); {
+		case !ok:
+		case now <= until && s.Status == coordinator.PrepareCommit:
+			completed[s.ProducerID], pending[s.ProducerID] = math.MaxInt64, true
+		case pending[s.ProducerID] && s.Status != coordinator.PrepareCommit:
+			completed[s.ProducerID] = now
+			delete(pending, s.ProducerID)
 		}
 	}
-	return committing, nil
+	records := partition.Cursor{Log: log, Offset: first.Offset, End: log.EndOffset()}
+	defer records.Close()
+	for (now <= until || len(pending) > 0 && now <= until+longest) && records.Next(apply) {
+	}
+	return completed, records.Err
 }
 
 // decided implements logcopy.Decided.
@@ -155,8 +172,8 @@ func (m *moment) decided(producer, timestamp int64) (bool, error) {
 	if timestamp <= *m.until {
 		return true, nil // another producer's timestamp has ended this log early
 	}
-	committing, err := m.committing()
-	return committing[producer], err
+	completed, err := m.committing()
+	return timestamp <= completed[producer], err // a later marker is that of the producer's next transaction
 }
 
 // cut ends the logs at the moment.

@@ -76,7 +76,7 @@ func (l *Log) walk(ctx context.Context, from place, end int, visit func(place, *
 }
 
 // Decided reports whether a coordinator had committed a producer's transaction at the time of the cut. timestamp is
-// that of the transaction's commit marker, which is after the cut.
+// that of the transaction's commit marker, whose position is after the cut.
 type Decided func(producer, timestamp int64) (bool, error)
 
 // Outcome says how a copy ends a transaction that is open at its end.

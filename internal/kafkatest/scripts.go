@@ -1,0 +1,40 @@
+package kafkatest
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// scriptClasses has the main class of some scripts in the bin directory of a release. The jars come without the scripts.
+var scriptClasses = map[string]string{
+	"kafka-configs.sh":                "org.apache.kafka.tools.ConfigCommand",
+	"kafka-console-consumer.sh":       "org.apache.kafka.tools.consumer.ConsoleConsumer",
+	"kafka-console-producer.sh":       "org.apache.kafka.tools.ConsoleProducer",
+	"kafka-console-share-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleShareConsumer",
+	"kafka-consumer-groups.sh":        "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"kafka-producer-perf-test.sh":     "org.apache.kafka.tools.ProducerPerformance",
+	"kafka-server-start.sh":           "kafka.Kafka",
+	"kafka-topics.sh":                 "org.apache.kafka.tools.TopicCommand",
+	"kafka-transactions.sh":           "org.apache.kafka.tools.TransactionsCommand",
+}
+
+// Scripts returns a directory for the PATH with scripts that run Kafka's tools, such as kafka-topics.sh.
+func (k *Kafka) Scripts(tb testing.TB) string {
+	tb.Helper()
+	dir := tb.TempDir()
+	for name, class := range scriptClasses {
+		if name == "kafka-configs.sh" && Version < "4.4" {
+			class = "kafka.admin.ConfigCommand"
+		}
+		args := strings.Join(k.java(dir, "-Xmx512m", class), "' '")
+		if name != "kafka-server-start.sh" {
+			args = strings.Replace(args, "LogLevel=info", "LogLevel=warn", 1)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\nexec java '"+args+"' \"$@\"\n"), 0o755); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	return dir
+}

@@ -1,0 +1,111 @@
+package restore_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"klogfs/batch"
+	"klogfs/internal/fixture"
+	"klogfs/internal/restore"
+	"klogfs/internal/teststore"
+	"klogfs/logstore/layout"
+)
+
+// batchSize is that of each batch of source.count.
+const batchSize = 70
+
+func segmentOf(dir string, base int64, suffix string) string {
+	return filepath.Join(dir, "a-0", layout.SegmentFile(base, suffix))
+}
+
+func TestDamage(t *testing.T) {
+	edit := func(base int64, change func([]byte) []byte) func(string) {
+		return func(dir string) { fixture.EditFile(t, segmentOf(dir, base, layout.SuffixLog), change) }
+	}
+	remove := func(pattern string) func(string) {
+		return func(dir string) {
+			names, _ := filepath.Glob(filepath.Join(dir, pattern))
+			for _, name := range names {
+				os.RemoveAll(name)
+			}
+		}
+	}
+	for name, test := range map[string]struct {
+		damage      func(dir string)
+		named, left string
+	}{
+		"a value":             {edit(3, fixture.Flip(2*batchSize-2)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
+		"a timestamp":         {edit(0, fixture.Flip(36)), "00000000000000000000.log", "2 3 4 5 6 7 8 9"},
+		"a length":            {edit(3, fixture.Flip(10)), "wrong length", "1 2 3 4 5 6 7 8 9"},
+		"an offset":           {edit(3, fixture.Flip(batchSize+5)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
+		"the last batch":      {edit(6, fixture.Flip(3*batchSize-2)), "00000000000000000006.log", "1 2 3 4 5 6 7 8"},
+		"a short segment":     {edit(3, func(b []byte) []byte { return b[:batchSize+9] }), "00000000000000000003.log", "1 2 3 4 7 8 9"},
+		"a short log":         {edit(6, func(b []byte) []byte { return b[:batchSize] }), "the log ends at 7", "1 2 3 4 5 6 7"},
+		"a missing segment":   {remove("a-0/*03.*"), "a segment between them is missing", "1 2 3 7 8 9"},
+		"the first segment":   {remove("a-0/*00.*"), "first segment begins at offset 3", "4 5 6 7 8 9"},
+		"all segments":        {remove("a-0/0*"), "the records between are lost", ""},
+		"a missing partition": {remove("a-0"), "a-0: the partition's directory is missing", ""},
+		"another topic": {func(dir string) {
+			fixture.WriteFile(t, dir+"/a-0/partition.metadata", layout.EncodePartitionMetadata(layout.NewUUID()))
+		}, "from another topic", "1 2 3 4 5 6 7 8 9"},
+		"cluster.json": {func(dir string) { os.Remove(asMirror(t, dir, "") + "/cluster.json") }, "ACLs, quotas", "1 2 3 4 5 6 7 8 9"},
+		"an ACL":       {func(dir string) { asMirror(t, dir, `,"acls":[{"operation":"FLY"}]`) }, "can't restore the ACL", "1 2 3 4 5 6 7 8 9"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSource(t, "a-0")
+			s.count("a-0", 9)
+			test.damage(s.closed())
+			// The cut is after all records, but a damaged timestamp is after the cut.
+			for _, until := range []*int64{nil, new(int64(100))} {
+				r := try(t, s.dir, restore.Options{Until: until})
+				if _, err := os.Stat(r.dir); !errors.Is(r.err, restore.ErrDamaged) || err == nil {
+					t.Fatalf("the error is %v, and that of the target %v", r.err, err)
+				}
+				r.says("damage: ", test.named)
+				r = run(t, s.dir, restore.Options{Until: until, SkipDamage: true})
+				r.says("damage: ", test.named)
+				restored := r.open()
+				if got, end := values(t, restored, "a-0"), teststore.Partition(t, restored, "a-0").EndOffset(); got != test.left || end != 9 || r.Damage == 0 {
+					t.Errorf("got %q up to offset %d with damage in %d places, want %q up to 9", got, end, r.Damage, test.left)
+				}
+			}
+		})
+	}
+}
+
+// TestHarmlessDamage: the restore names it, but needs nothing that is damaged.
+func TestHarmlessDamage(t *testing.T) {
+	s := newSource(t, "a-0", "b-0")
+	s.count("a-0", 9)
+	s.count("b-0", 2)
+	fixture.EditFile(t, segmentOf(s.closed(), 0, layout.SuffixOffset), fixture.Flip(7))
+	fixture.EditFile(t, segmentOf(s.dir, 6, layout.SuffixLog), fixture.Flip(3*batchSize-2))
+	fixture.EditFile(t, filepath.Join(s.dir, "b-0", layout.SegmentFile(0, layout.SuffixLog)), fixture.Flip(batchSize-2))
+	opts := restore.Options{Until: new(int64(7))}
+	opts.Topics.Include = []string{"a"}
+	r := run(t, s.dir, opts)
+	r.says("rebuilding damaged indexes: "+segmentOf(s.dir, 0, layout.SuffixOffset), "damage after the cut")
+	if got := values(t, r.open(), "a-0"); got != "1 2 3 4 5 6 7" || r.Damage != 0 {
+		t.Errorf("got %q with damage in %d places", got, r.Damage)
+	}
+}
+
+// TestDamagedTransactions: aborted records stay hidden.
+func TestDamagedTransactions(t *testing.T) {
+	for name, damage := range map[string]func(dir string){
+		"marker": func(dir string) { fixture.EditFile(t, segmentOf(dir, 0, layout.SuffixLog), fixture.Flip(batchSize+66)) },
+		"index":  func(dir string) { os.Remove(segmentOf(dir, 0, layout.SuffixTxn)) },
+	} {
+		s := newSource(t, "a-0")
+		s.value("a-0", 1, 7, "x")
+		s.marker("a-0", 2, 7, batch.ControlAbort)
+		s.value("a-0", 3, 7, "y")
+		s.marker("a-0", 4, 7, batch.ControlCommit)
+		damage(s.closed())
+		if got := values(t, run(t, s.dir, restore.Options{SkipDamage: true}).open(), "a-0"); got != "y" {
+			t.Errorf("with a damaged %s: got %q, want y", name, got)
+		}
+	}
+}
