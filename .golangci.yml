@@ -344,6 +344,31 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/mirror may not import it
+        restore:
+          list-mode: lax
+          files: ["**/internal/restore/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/internal/coordinator
+            - klogfs/internal/mirror
+            - klogfs/internal/restore/logcopy
+            - klogfs/logstore
+          deny:
+            - pkg: klogfs
+              desc: internal/restore may not import it
+        logcopy:
+          list-mode: lax
+          files: ["**/internal/restore/logcopy/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/index
+            - klogfs/logstore/layout
+            - klogfs/logstore/partition
+            - klogfs/logstore/segment
+            - klogfs/logstore/txn
+          deny:
+            - pkg: klogfs
+              desc: internal/restore/logcopy knows one log, and nothing of stores or clusters
         protocol:
           list-mode: lax
           files: ["**/*.go", "!**/internal/cluster/*.go", "!**/internal/kafkatest/*.go", "!$test"]

@@ -84,10 +84,22 @@ func (r *restore) groupsScript() string {
 		lines[key.group] = append(lines[key.group], fmt.Sprintf("%s,%d,%d\n", c.Topic, c.Partition, c.Offset))
 	}
 	script := newScript("Commits the offsets that the consumer groups had in the backup. Run it before their consumers start.")
+	script.WriteString(commitFunction)
 	for _, group := range slices.Sorted(maps.Keys(lines)) {
 		slices.Sort(lines[group])
-		fmt.Fprintf(script, "kafka-consumer-groups.sh \"$@\" --reset-offsets %s --from-file /dev/stdin --execute <<'END'\n%sEND\n",
-			quote("--group="+group), strings.Join(lines[group], ""))
+		fmt.Fprintf(script, "commit \"$@\" %s <<'END'\n%sEND\n", quote("--group="+group), strings.Join(lines[group], ""))
 	}
+	script.WriteString("exit $code\n")
 	return script.String()
 }
+
+// commitFunction commits the offsets on its standard input. Kafka's tool reads its file twice, and exits with 0 after an error.
+const commitFunction = `code=0 dir=$(mktemp -d)
+trap 'rm -r "$dir"' EXIT
+commit() {
+	cat > "$dir/offsets.csv"
+	kafka-consumer-groups.sh "$@" --reset-offsets --from-file "$dir/offsets.csv" --execute > "$dir/out" || code=1
+	cat "$dir/out"
+	if grep -q '^Error' "$dir/out"; then code=1; fi
+}
+`
