@@ -191,7 +191,7 @@ func (m *Mirror) Sync() error {
 		}
 		changed = true
 		g.Go(func() error {
-			if err := p.Sync(); !p.Deleted() {
+			if err := p.log.SyncWithBookmark(); !p.Deleted() {
 				return err
 			}
 			return nil

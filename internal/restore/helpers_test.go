@@ -140,7 +140,9 @@ func (s *source) must(err error) {
 	}
 }
 
-func (s *source) part(name string) *logstore.Partition { return teststore.Partition(s.t, s.Store, name) }
+func (s *source) part(name string) *logstore.Partition {
+	return teststore.Partition(s.t, s.Store, name)
+}
 
 func (s *source) reopen() {
 	teststore.Close(s.t, s.Store)

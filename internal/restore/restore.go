@@ -105,7 +105,7 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	if r.backup, err = openBackup(ctx, opts); err != nil {
 		return nil, err
 	}
-	defer r.backup.close()
+	defer r.close()
 	steps := []func(context.Context) error{r.planNew, r.cut, r.prepare, r.verify, r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew}
 	if opts.Existing {
 		steps = []func(context.Context) error{r.planExisting, r.cut, r.prepare, r.verify, r.copyLogs, r.readGroups, r.finishExisting}

@@ -77,6 +77,7 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.checkQuorumState()
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
+	case info.Name == layout.BookmarkFile: // readers validate it
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):

@@ -29,7 +29,9 @@ func TestQuick(t *testing.T) {
 	}
 	for partition, change := range map[string]func(segments []string){
 		"codec-none-0": func(segments []string) { os.Remove(segments[1]) },
-		"codec-lz4-0":  func(segments []string) { fixture.EditFile(t, segments[0], func(b []byte) []byte { return b[:len(b)-1] }) },
+		"codec-lz4-0": func(segments []string) {
+			fixture.EditFile(t, segments[0], func(b []byte) []byte { return b[:len(b)-1] })
+		},
 		"codec-gzip-0": func(segments []string) {
 			fixture.EditFile(t, segments[0], func(b []byte) []byte { return fixture.Flip(len(b) - 1)(b) })
 		},

@@ -21,6 +21,9 @@ const (
 // OtherHistoryFile marks a partition of a mirror whose leader was found to have other records. It is empty.
 const OtherHistoryFile = "other-history"
 
+// BookmarkFile has the state of the producers of a mirror's partition at a recent offset.
+const BookmarkFile = "producer-bookmark"
+
 // MirrorVersion is the version of MirrorFile that this code reads and writes.
 const MirrorVersion = 1
 

@@ -86,7 +86,11 @@ func (p *Log) AppendFetched(f *Fetched) error {
 	if err := p.writeFetched(f.Data, f.Headers); err != nil {
 		return err
 	}
-	return p.active().WriteAborted()
+	if err := p.active().WriteAborted(); err != nil || len(f.Headers) == 0 {
+		return err
+	}
+	p.lastFetched, p.unmarked = f.Headers[len(f.Headers)-1], p.unmarked+int64(len(f.Data))
+	return nil
 }
 
 // skipTo begins a segment after a gap that is too long to be within one.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"klogfs/batch"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -85,6 +86,9 @@ type writer struct {
 	// its newest snapshot.
 	producers  *txn.Producers
 	snapshotAt int64
+	// lastFetched is the last batch that a mirror has appended, and unmarked the number of bytes since its bookmark.
+	lastFetched batch.Header
+	unmarked    int64
 	// untouched reports whether the files are unchanged since the last clean shutdown.
 	untouched      bool
 	flushScheduled bool // whether a flush after flush.ms is scheduled

@@ -144,7 +144,7 @@ func (c *copier) shareSegment(ctx context.Context, i int) (err error) {
 	}
 	for _, e := range s.aborted {
 		if e.LastOffset < c.from {
-			c.writer.aborted = e.Append(c.writer.aborted)
+			c.aborted = e.Append(c.aborted)
 		}
 	}
 	if s.Next() > c.from {

@@ -22,7 +22,7 @@ func (l *Log) Cut(ctx context.Context, until int64, markersOnly bool) (*batch.He
 		var found *batch.Header
 		err = l.walk(ctx, place{i, 0}, i+1, func(at place, w *segment.Walker) (bool, error) {
 			h := &w.Header
-			if w.Err != nil || h.MaxTimestamp <= until || h.LastOffset() < l.Start || markersOnly && !h.Attributes.Control() {
+			if damaged := w.Err != nil; damaged || h.MaxTimestamp <= until || h.LastOffset() < l.Start || markersOnly && !h.Attributes.Control() {
 				return true, nil
 			}
 			valid, err := w.Verify() // a damaged timestamp must not end the log
@@ -107,8 +107,8 @@ func (l *Log) outcomes(ctx context.Context, open map[int64]int64, decided Decide
 	defer d.Release()
 	err := l.walk(ctx, *l.cut, len(l.segs), func(_ place, w *segment.Walker) (_ bool, err error) {
 		producer := w.Header.ProducerID
-		if w.Err != nil || all[producer] != Unknown {
-			return w.Err == nil, nil // a damaged batch may have been a marker
+		if damaged := w.Err != nil; damaged || all[producer] != Unknown {
+			return !damaged, nil // a damaged batch may have been a marker
 		}
 		marker := txn.ReadMarker(w, d)
 		if marker == nil {

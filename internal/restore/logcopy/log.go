@@ -31,6 +31,9 @@ type Log struct {
 	// epochs is the content of the checkpoint, and snapshots has the offsets of the producer snapshots in order.
 	epochs    []layout.Epoch
 	snapshots []int64
+	// bookmark is the state of the producers at the offset bookmarked, which is 0 if there is none.
+	bookmark   []index.ProducerEntry
+	bookmarked int64
 	// trusted is the offset up to which indexes, epochs and snapshots can be used without reading the batches.
 	trusted int64
 	rewrite bool
@@ -76,7 +79,10 @@ func (l *Log) freeze() error {
 		}
 		l.segs = append(l.segs, frozenSegment{Segment: s})
 	}
-	l.trusted = l.durable
+	if entries, offset, err := p.ReadBookmark(); err == nil { // without one, Copy reads more
+		l.bookmark, l.bookmarked = entries, offset
+	}
+	l.trusted = max(l.durable, l.bookmarked)
 	if l.epochs, _ = p.ReadEpochs(); len(l.epochs) == 0 { // the batches have them, too
 		l.Distrust(0)
 	}
@@ -189,7 +195,10 @@ func (l *Log) LeaderEpoch() int32 {
 // newestSnapshot returns the newest state of the producers that can be trusted, and its offset. The log must have
 // segments.
 func (l *Log) newestSnapshot(trusted int64) ([]index.ProducerEntry, int64) {
-	first := l.segs[0].Base
+	entries, first := []index.ProducerEntry(nil), l.segs[0].Base
+	if l.bookmarked > first && l.bookmarked <= trusted {
+		entries, first = l.bookmark, l.bookmarked
+	}
 	for _, offset := range slices.Backward(l.snapshots) {
 		if offset < first || offset > max(trusted, first) {
 			continue
@@ -198,7 +207,7 @@ func (l *Log) newestSnapshot(trusted int64) ([]index.ProducerEntry, int64) {
 			return entries, offset
 		}
 	}
-	return nil, first
+	return entries, first
 }
 
 // ErrTruncated is returned if another process has removed batches at the end of a log while it was copied.
