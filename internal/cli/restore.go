@@ -84,7 +84,7 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return restoreError(err)
 	}
-	printRestored(stderr, report, time.Since(begun))
+	printRestored(stderr, report, opts.Until != nil, time.Since(begun))
 	printNextSteps(stderr, &opts, report)
 	if _, err := io.WriteString(c.App.Writer, report.RetentionScript); err != nil {
 		return err
@@ -118,6 +118,11 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		until, err := timestamp.Parse(c.String("until"), time.Now())
 		if opts.Until = &until; err != nil {
 			return opts, usage("--until %v", err)
+		}
+		elsewhere, _ := timestamp.Parse(c.String("until"), time.Now().Add(-24*time.Hour).In(time.FixedZone("", 1)))
+		if opts.Existing && elsewhere != until {
+			return opts, usage("all brokers must get the same records, but --until %s depends on the clock or the time zone: give --until %s",
+				c.String("until"), time.UnixMilli(until).Format(time.RFC3339Nano))
 		}
 	}
 	if opts.Topics, err = topicSelection(c); err != nil {
@@ -180,7 +185,7 @@ func readPasswords(name string) (map[string]string, error) {
 
 // restoreError adds advice to an error.
 func restoreError(err error) error {
-	switch {
+	switch { // none of these matches a *restore.UnfinishedError
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted: nothing was restored")
 	case errors.Is(err, restore.ErrDamaged):
@@ -198,7 +203,7 @@ func restoreError(err error) error {
 }
 
 // printRestored says what was restored.
-func printRestored(w io.Writer, r *restore.Report, took time.Duration) {
+func printRestored(w io.Writer, r *restore.Report, until bool, took time.Duration) {
 	how := "copied"
 	if r.Shared {
 		how = "as reflinks"
@@ -208,8 +213,10 @@ func printRestored(w io.Writer, r *restore.Report, took time.Duration) {
 	if !r.Verified {
 		fmt.Fprintln(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
 	}
-	if r.CutOffsets > 0 {
-		fmt.Fprintf(w, "klogfs: left out %s after --until\n", plural(int(r.CutOffsets), "offset", "offsets"))
+	if cut := plural(int(r.CutOffsets), "offset", "offsets"); until {
+		fmt.Fprintf(w, "klogfs: left out %s after --until\n", cut)
+	} else if r.CutOffsets > 0 {
+		fmt.Fprintf(w, "klogfs: left out %s that the mirror has copied during the restore, to keep transactions whole\n", cut)
 	}
 	t := r.Transactions
 	if aborted := t[logcopy.Aborted] + t[logcopy.Torn] + t[logcopy.Unknown]; aborted+t[logcopy.Committed] > 0 {

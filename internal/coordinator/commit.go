@@ -77,13 +77,19 @@ func appendName(b []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint16(b, uint16(len(s))), s...)
 }
 
+// IsCommitKey reports whether a key of __consumer_offsets has the type of a commit.
+func IsCommitKey(key []byte) bool {
+	typ, ok := prefix(key)
+	return ok && (typ == 0 || typ == commitKeyType)
+}
+
 // ParseOffsetCommit decodes a record of __consumer_offsets. It returns false if the record
 // is not a commit, or if it is invalid. A nil value is a tombstone.
 func ParseOffsetCommit(key, value []byte) (OffsetCommit, bool) {
-	typ, ok := prefix(key)
-	if !ok || typ != 0 && typ != 1 {
+	if !IsCommitKey(key) {
 		return OffsetCommit{}, false
 	}
+	typ, _ := prefix(key)
 	r := reader{b: key[2:]}
 	text := &field{kind: kindString}
 	c := OffsetCommit{Group: r.string(text), Topic: r.string(text), Partition: int32(r.int(4, false)), LeaderEpoch: -1, Tombstone: value == nil}

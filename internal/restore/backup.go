@@ -122,7 +122,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 		b.inUse = b.inUse || locked || err != nil
 	}
 	if wait {
-		err = b.chooseMoment(ctx, opts.Until)
+		err = b.chooseMoment(ctx, opts)
 	}
 	if err == nil {
 		err = b.findTopics(opts.Topics)
@@ -158,6 +158,9 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	return err
 }
 
+// mostMissing limits the empty partitions that a stray directory, such as orders-20261217, adds to a topic.
+const mostMissing = 10_000
+
 // findTopics finds the selected topics and their partitions.
 func (b *backup) findTopics(selection mirror.Selection) error {
 	logs := map[layout.TopicPartition]*partition.Log{}
@@ -182,6 +185,9 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
+		if int(t.partitions) > len(logs)+mostMissing {
+			return fmt.Errorf("topic %s would have %d partitions, far more than the backup has: leave it out with --exclude", name, t.partitions)
+		}
 		t.id = cmp.Or(t.id, layout.NewUUID())
 		for number := range t.partitions {
 			tp := layout.TopicPartition{Topic: name, Partition: number}

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,26 +50,27 @@ func (r *restore) verify(ctx context.Context) error {
 func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 	damaged := map[string]bool{}
 	for _, f := range findings {
-		damaged[f.TopicPartition] = damaged[f.TopicPartition] || f.Damage
-		damaged[f.File] = damaged[f.File] || f.Damage
+		if f.Damage && !f.Derived() {
+			damaged[cmp.Or(f.TopicPartition, f.File)] = true
+		}
 	}
-	add := func(partition, file, text string) {
+	add := func(dir, partition, file, text string) {
 		findings = append(findings, check.Finding{
-			LogDir: r.store.LogDirs()[0], TopicPartition: partition, File: file, Segment: -1, Position: -1, Problem: text, Damage: true,
+			LogDir: dir, TopicPartition: partition, File: file, Segment: -1, Position: -1, Problem: text, Damage: true,
 		})
 	}
 	for _, p := range r.damage {
 		if !damaged[p.file] {
-			add("", p.file, p.text)
+			add(r.store.LogDirs()[0], "", p.file, p.text)
 		}
 	}
 	for _, p := range r.parts {
 		switch {
 		case damaged[p.String()]:
 		case p.source == nil:
-			add(p.String(), "", "the backup doesn't have this partition")
+			add(r.store.LogDirs()[0], p.String(), "", "the backup doesn't have this partition")
 		case p.source.TopicID() != "" && p.source.TopicID() != p.topic.id:
-			add(p.String(), layout.PartitionMetadataFile, fmt.Sprintf("it has ID %s, but the topic has %s: the records are from another topic with this name", p.source.TopicID(), p.topic.id))
+			add(p.source.LogDir(), p.String(), layout.PartitionMetadataFile, fmt.Sprintf("it has ID %s, but the topic has %s: the records are from another topic with this name", p.source.TopicID(), p.topic.id))
 		}
 	}
 	return findings

@@ -4,11 +4,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/coordinator"
 	"klogfs/internal/fixture"
 	"klogfs/internal/restore"
+	"klogfs/internal/testbatch"
 	"klogfs/internal/teststore"
 	"klogfs/logstore/layout"
 )
@@ -95,17 +98,75 @@ func TestHarmlessDamage(t *testing.T) {
 // TestDamagedTransactions: aborted records stay hidden.
 func TestDamagedTransactions(t *testing.T) {
 	for name, damage := range map[string]func(dir string){
-		"marker": func(dir string) { fixture.EditFile(t, segmentOf(dir, 0, layout.SuffixLog), fixture.Flip(batchSize+66)) },
-		"index":  func(dir string) { os.Remove(segmentOf(dir, 0, layout.SuffixTxn)) },
+		"marker": func(dir string) { fixture.EditFile(t, segmentOf(dir, 1, layout.SuffixLog), fixture.Flip(66)) },
+		"segment": func(dir string) {
+			for _, suffix := range []string{layout.SuffixLog, layout.SuffixTxn} {
+				os.Remove(segmentOf(dir, 1, suffix))
+			}
+		},
+		"index": func(dir string) { os.Remove(segmentOf(dir, 1, layout.SuffixTxn)) },
 	} {
 		s := newSource(t, "a-0")
 		s.value("a-0", 1, 7, "x")
+		teststore.Roll(t, s.part("a-0"))
 		s.marker("a-0", 2, 7, batch.ControlAbort)
+		teststore.Roll(t, s.part("a-0"))
 		s.value("a-0", 3, 7, "y")
 		s.marker("a-0", 4, 7, batch.ControlCommit)
 		damage(s.closed())
 		if got := values(t, run(t, s.dir, restore.Options{SkipDamage: true}).open(), "a-0"); got != "y" {
 			t.Errorf("with a damaged %s: got %q, want y", name, got)
 		}
+	}
+}
+
+// TestLossBeforeCut: the lost segment may have had records from before the cut.
+func TestLossBeforeCut(t *testing.T) {
+	s := newSource(t, "a-0")
+	s.count("a-0", 9)
+	s.closed()
+	for _, suffix := range []string{layout.SuffixLog, layout.SuffixOffset, layout.SuffixTime} {
+		s.must(os.Remove(segmentOf(s.dir, 3, suffix)))
+	}
+	if r := try(t, s.dir, restore.Options{Until: new(int64(6))}); !errors.Is(r.err, restore.ErrDamaged) {
+		t.Errorf("the error is %v", r.err)
+	}
+}
+
+func TestDamagedMetadataLog(t *testing.T) {
+	hostile, err := coordinator.EncodeMetadata(&coordinator.TopicRecord{Name: "../x$(id)", TopicID: layout.NewUUID()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for base, want := range map[int64]string{0: "holds a character other than", 5: "no snapshot of the records below offset 5"} {
+		dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 3, "v")})
+		fixture.MkdirAll(t, dir+"/__cluster_metadata-0")
+		fixture.WriteFile(t, dir+"/__cluster_metadata-0/"+layout.SegmentFile(base, layout.SuffixLog), testbatch.Values(t, base, 1, string(hostile)))
+		r := run(t, dir, restore.Options{SkipDamage: true})
+		if r.says(want); r.Damage == 0 || r.Topics != 1 {
+			t.Errorf("restored %d topics, with damage in %d places", r.Topics, r.Damage)
+		}
+	}
+}
+
+// TestSeveralDirectories: a second directory has a partition of another topic with the same name.
+func TestSeveralDirectories(t *testing.T) {
+	first, second := newSource(t, "a-0"), newSource(t, "a-0", "a-1")
+	second.count("a-1", 2)
+	second.closed()
+	second.must(errors.Join(os.RemoveAll(second.dir+"/a-0"), os.Remove(second.dir+"/"+layout.MarkerFile)))
+	r := try(t, first.closed(), restore.Options{Backup: []string{second.dir}})
+	if r.says("a-1/partition.metadata", "from another topic"); !errors.Is(r.err, restore.ErrDamaged) {
+		t.Errorf("the error is %v", r.err)
+	}
+}
+
+func TestStrayDirectory(t *testing.T) {
+	dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 3, "v")})
+	if err := os.CopyFS(dir+"/old-2147483647", os.DirFS(dir+"/p-0")); err != nil {
+		t.Fatal(err)
+	}
+	if r := try(t, dir, restore.Options{}); r.err == nil || !strings.Contains(r.err.Error(), "topic old would have 2147483647 partitions") {
+		t.Errorf("the error is %v", r.err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"klogfs/internal/coordinator"
@@ -16,14 +17,11 @@ import (
 
 // describe finds out what the backup knows besides its logs. A store of klogfs has its topics in its marker file, a
 // mirror has more in layout.ClusterFile, and a broker has everything in its metadata log.
-func (b *backup) describe(logs map[layout.TopicPartition]*partition.Log) (err error) {
+func (b *backup) describe(logs map[layout.TopicPartition]*partition.Log) error {
 	b.cluster, b.topics = metalog.NewImage(), map[string]*topic{}
 	if metadata := logs[layout.TopicPartition{Topic: layout.MetadataTopic}]; metadata != nil && !metadata.Dir.Marked() {
-		err = b.describeBroker(metadata)
-	} else {
-		err = b.describeStore()
-	}
-	if err != nil {
+		b.describeBroker(metadata)
+	} else if err := b.describeStore(); err != nil {
 		return err
 	}
 	b.addUnrecorded(logs)
@@ -33,16 +31,20 @@ func (b *backup) describe(logs map[layout.TopicPartition]*partition.Log) (err er
 	return nil
 }
 
-func (b *backup) describeBroker(metadata *partition.Log) (err error) {
+func (b *backup) describeBroker(metadata *partition.Log) {
+	var err error
 	if b.cluster, err = metalog.Read(metadata); err != nil {
-		return fmt.Errorf("read the metadata log of the backup: %w", err)
+		b.damage = append(b.damage, problem{metadata.Name(), fmt.Sprintf("%v: topics, ACLs, quotas and users may be missing", err)})
 	}
 	for id, t := range b.cluster.Topics {
-		b.topics[t.Name] = &topic{
-			name: t.Name, id: id, partitions: t.Partitions, replicas: max(t.ReplicationFactor, 1), config: b.cluster.Configs[t.Name], adopted: true,
+		if err := layout.ValidateNewTopic(t.Name); err != nil {
+			b.damage = append(b.damage, problem{metadata.Name(), err.Error()})
+		} else if t.Partitions > 0 {
+			b.topics[t.Name] = &topic{
+				name: t.Name, id: id, partitions: t.Partitions, replicas: max(t.ReplicationFactor, 1), config: b.cluster.Configs[t.Name], adopted: true,
+			}
 		}
 	}
-	return nil
 }
 
 func (b *backup) describeStore() error {
@@ -77,7 +79,7 @@ func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
 			t = &topic{name: tp.Topic, id: log.TopicID(), replicas: defaultReplicas, config: map[string]string{}, adopted: true}
 			b.topics[tp.Topic], unknown = t, append(unknown, tp.Topic)
 		}
-		t.partitions = max(t.partitions, tp.Partition+1)
+		t.partitions = max(t.partitions, min(tp.Partition, math.MaxInt32-1)+1)
 		if recorded[tp.Topic] == nil && log.EverCleaned() {
 			t.config["cleanup.policy"] = "compact"
 		}

@@ -26,6 +26,13 @@ func (r *restore) planExisting(context.Context) (err error) {
 		if t.lock, err = (disk.OS{}).Lock(filepath.Join(t.Dir, logdir.LockFile)); err != nil {
 			return fmt.Errorf("%w: stop the broker first", err)
 		}
+		if exists(filepath.Join(t.staging(), readyFile)) {
+			return &UnfinishedError{cmp.Or(t.replaceLogs(),
+				fmt.Errorf("an earlier restore into %s was interrupted, and is complete now: run this command for the other directories only", t.Dir))}
+		}
+		if exists(t.staging()) {
+			return fmt.Errorf("an earlier restore into %s was killed before it changed any log: remove %s", t.Dir, t.staging())
+		}
 		store, err := logstore.Open([]string{t.Dir}, logstore.Options{ReadOnly: true, ByHand: true})
 		if err != nil {
 			return err
@@ -63,7 +70,7 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 		case isInternal(name):
 		case partitions[name] < t.partitions:
 			missing = append(missing, name)
-		case t.hasRetention() && cluster.Configs[name]["retention.ms"] != "-1":
+		case deletesRecords(cluster.Configs[name]):
 			retained = append(retained, name)
 		}
 	}
@@ -71,9 +78,14 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 		return fmt.Errorf("the cluster of %s lacks partitions of %s: %s", log.LogDir(), list(missing), createFirst)
 	}
 	if len(retained) > 0 {
-		return fmt.Errorf("the cluster of %s would delete the old records of %s: set retention.ms=-1 for these topics first", log.LogDir(), list(retained))
+		return fmt.Errorf("the cluster of %s would delete the old records of %s: set retention.ms=-1 and retention.bytes=-1 for these topics first", log.LogDir(), list(retained))
 	}
 	return nil
+}
+
+// deletesRecords reports whether a topic's own configuration lets a broker delete old segments.
+func deletesRecords(config map[string]string) bool {
+	return (&topic{config: config}).hasRetention() && slices.ContainsFunc(retentionKeys, func(key string) bool { return config[key] != "-1" })
 }
 
 // findReplicas adds a target to the partitions that it has.
@@ -109,16 +121,34 @@ func (r *restore) finishExisting(ctx context.Context) error {
 		}
 	}
 	for _, t := range r.targets {
-		t.staged = false // it has the only copy of partition.metadata from now on
-		err := t.removeEmptyLogs()
-		if err == nil {
-			err = t.commit()
+		err := t.write(map[string][]byte{readyFile: nil})
+		if t.staged = false; err == nil {
+			err = t.replaceLogs()
 		}
-		if t.moved = nil; err != nil {
-			return fmt.Errorf("%w: to finish, move the content of %s to %s", err, t.staging(), t.Dir)
+		if err != nil {
+			return &UnfinishedError{fmt.Errorf("%w: run this command again, from %s on", err, t.Dir)}
 		}
 	}
 	return nil
+}
+
+// readyFile is in the staging directory once everything there is durable. From then on, the broker may lack some of its old
+// directories, so the restore must be finished instead of undone.
+const readyFile = "ready"
+
+// replaceLogs moves the content of the staging directory into place. It can be called again after a crash.
+func (t *target) replaceLogs() error {
+	entries, err := os.ReadDir(t.staging())
+	for i := 0; err == nil && i < len(entries); i++ {
+		if entries[i].IsDir() {
+			err = os.RemoveAll(filepath.Join(t.Dir, entries[i].Name()))
+		}
+	}
+	if err == nil {
+		err = t.commit()
+	}
+	t.moved = nil // they must stay
+	return err
 }
 
 func (t *target) readCheckpoints() (map[string]map[layout.TopicPartition]int64, error) {
@@ -144,15 +174,6 @@ func (t *target) keepTopicIDs() error {
 			err = os.WriteFile(filepath.Join(t.staging(), name), file, 0o644)
 		}
 		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (t *target) removeEmptyLogs() error {
-	for _, p := range t.parts {
-		if err := os.RemoveAll(filepath.Join(t.Dir, p.String())); err != nil {
 			return err
 		}
 	}

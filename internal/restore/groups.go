@@ -49,18 +49,19 @@ type groupLog struct {
 
 // readGroupLog reads a partition of __consumer_offsets.
 func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, error) {
-	l := &groupLog{map[commitKey]*commit{}, map[string]logcopy.Record{}}
+	l, invalid := &groupLog{map[commitKey]*commit{}, map[string]logcopy.Record{}}, 0
 	err := from.log.Records(ctx, r.decided, func(record logcopy.Record) {
 		parsed, ok := coordinator.ParseOffsetCommit(record.Key, record.Value)
-		if !ok {
+		if !ok && coordinator.IsCommitKey(record.Key) {
+			invalid++
+		} else if !ok {
 			// A share group that has lost its records would lose its state, too. Later ones do no harm.
 			if _, share := coordinator.ShareGroupOf(record.Key); share && (!record.Late || record.Value != nil) {
 				l.shareGroups[string(record.Key)] = record
 			}
-			return
 		}
 		p := r.part(parsed.Topic, parsed.Partition)
-		if p == nil || parsed.TopicID != [16]byte{} && layout.FormatUUID(parsed.TopicID) != p.topic.id && !p.topic.adopted {
+		if !ok || p == nil || parsed.TopicID != [16]byte{} && layout.FormatUUID(parsed.TopicID) != p.topic.id && !p.topic.adopted {
 			return
 		}
 		p.seenEpoch = max(p.seenEpoch, parsed.LeaderEpoch)
@@ -73,6 +74,9 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 	maps.DeleteFunc(l.shareGroups, func(_ string, record logcopy.Record) bool { return record.Value == nil })
 	if err != nil {
 		return nil, fmt.Errorf("restore %s: %w", from, err)
+	}
+	if invalid > 0 {
+		r.Warn(fmt.Sprintf("%d commits in %s can't be decoded, so groups may have older offsets or none", invalid, from))
 	}
 	return l, nil
 }
@@ -90,7 +94,7 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 		for key, c := range l.commits {
 			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).log.End)
 			r.groups[key], names[c.Group] = c, true
-			if c.late && !r.markersOnly {
+			if c.late && r.Until != nil {
 				late = append(late, c.Group)
 			}
 		}

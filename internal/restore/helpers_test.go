@@ -38,7 +38,7 @@ func try(t testing.TB, backup string, opts restore.Options) *result {
 		opts.Brokers = []restore.Node{{ID: 1, Dir: filepath.Join(t.TempDir(), "target")}}
 	}
 	r := &result{t: t, dir: opts.Brokers[0].Dir}
-	opts.Backup = []string{backup}
+	opts.Backup = append([]string{backup}, opts.Backup...)
 	opts.Warn = func(message string) { r.messages += message + "\n" }
 	opts.Damaged = func(f check.Finding) { r.messages += fmt.Sprintf("damage: %s: %s\n", f.Path(), f.Problem) }
 	if opts.Progress == nil {
@@ -56,7 +56,7 @@ func run(t testing.TB, backup string, opts restore.Options) *result {
 		t.Fatalf("%v\n%s", r.err, r.messages)
 	}
 	_, err := check.Run(t.Context(), []string{r.dir}, check.Options{Found: func(f check.Finding) {
-		if f.Damage || f.Derived() && !strings.HasPrefix(f.TopicPartition, "legacy") {
+		if f.Damage || f.Derived() && (!opts.Existing || f.TopicPartition == "a-0") {
 			t.Errorf("%s: %s", f.Path(), f.Problem)
 		}
 	}})

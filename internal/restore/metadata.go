@@ -23,7 +23,9 @@ const (
 	// epochMargin is added to the highest known leader epoch. A client that still runs may have seen later ones, and
 	// ignores metadata with an epoch below those.
 	epochMargin = 1000
-	// producerMargin is the same for producer IDs.
+	// mostEpoch leaves room for a million elections. Only damage leads to a higher one.
+	mostEpoch = math.MaxInt32 - 1_000_000
+	// producerMargin is like epochMargin, for producer IDs.
 	producerMargin = 1_000_000
 )
 
@@ -83,11 +85,7 @@ func (r *restore) metadata(now time.Time) (records []coordinator.MetadataRecord,
 			records = append(records, &coordinator.FeatureLevelRecord{Name: name, FeatureLevel: features[name]})
 		}
 	}
-	next, err := r.nextProducerID(now)
-	if err != nil {
-		return nil, err
-	}
-	records = append(records, &coordinator.ProducerIDsRecord{BrokerID: r.targets[0].ID, BrokerEpoch: -1, NextProducerID: next})
+	records = append(records, &coordinator.ProducerIDsRecord{BrokerID: r.targets[0].ID, BrokerEpoch: -1, NextProducerID: r.nextProducerID(now)})
 	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
 		if records, err = r.topics[name].appendRecords(records, features[metadataVersion] >= withDirectories); err != nil {
 			return nil, err
@@ -110,15 +108,12 @@ func (r *restore) metadata(now time.Time) (records []coordinator.MetadataRecord,
 //
 // Old segments may not have been read, and producers that still run may have written nothing yet. So the ID is at least
 // the time in microseconds. No cluster gets near that by counting, not even one that an earlier restore has begun.
-func (r *restore) nextProducerID(now time.Time) (int64, error) {
+func (r *restore) nextProducerID(now time.Time) int64 {
 	highest := r.cluster.NextProducerID
 	for _, p := range r.parts {
 		highest = max(highest, p.written.ProducerID)
 	}
-	if highest > math.MaxInt64-math.MaxInt32*producerMargin {
-		return 0, fmt.Errorf("the backup has producer ID %d, which leaves too few for the new cluster: exclude the topics of that producer", highest)
-	}
-	return max(highest+producerMargin, now.UnixMicro()), nil
+	return max(highest+producerMargin, now.UnixMicro())
 }
 
 // appendRecords appends the records that create the topic.
@@ -130,7 +125,7 @@ func (t *topic) appendRecords(records []coordinator.MetadataRecord, directories 
 	}
 	for _, p := range t.parts {
 		epoch := max(p.log.LeaderEpoch(), p.written.LeaderEpoch, p.seenEpoch)
-		if epoch > math.MaxInt32-epochMargin*epochMargin {
+		if epoch > mostEpoch {
 			return nil, fmt.Errorf("%s has leader epoch %d, which leaves too few for the new cluster: exclude its topic", p, epoch)
 		}
 		// The controller takes a broker that registers for the first time as one that has crashed, and removes it from

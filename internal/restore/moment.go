@@ -21,39 +21,48 @@ import (
 type moment struct {
 	// until is in milliseconds since 1970. If it is nil, the logs are restored up to their ends.
 	until *int64
-	// markersOnly is set if only the markers of transactions can end a log.
-	markersOnly bool
+	// ends is set if the moment was taken of a running mirror. Only markers after these offsets can end a log then.
+	ends map[layout.TopicPartition]int64
 	// committing returns the time by which all markers were written of each producer's last commit before until.
 	committing func() (map[int64]int64, error)
 }
 
 // chooseMoment decides where the logs end.
-//
-// A mirror copies each partition on its own, so at any time it may have a transaction's marker in one partition, and
-// lack its records in another. If it runs, the moment is the newest time in its __transaction_state, by the brokers'
-// clocks. Once the mirror has copied what the cluster has now, it has all of each transaction that was committed then.
-func (b *backup) chooseMoment(ctx context.Context, until *int64) error {
-	b.until, b.committing = until, sync.OnceValues(b.readCommitting)
+func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
+	b.until, b.committing = opts.Until, sync.OnceValues(b.readCommitting)
 	if !b.store.IsMirror() {
 		return nil
+	}
+	if _, copied := b.mirrorStatus().Partitions[layout.TransactionsTopic+"-0"]; copied {
+		err = b.takeMoment(ctx, opts)
+	}
+	b.warnOfLag(b.mirrorStatus())
+	return err
+}
+
+// takeMoment finds a moment at which a running mirror has each transaction whole, unless the mirror is behind.
+//
+// A mirror copies each partition on its own, so at any time it may have a transaction's marker in one partition, and lack
+// its records in another. After a first wait, __transaction_state has the decision for each marker that was there. Its
+// newest timestamp is the moment, by the brokers' clocks. After a second wait, the mirror has all records and markers of
+// those decisions. Whatever the clocks say, nothing is cut that the mirror had at the start.
+func (b *backup) takeMoment(ctx context.Context, opts Options) error {
+	ends := map[layout.TopicPartition]int64{}
+	for _, p := range b.store.Partitions() {
+		ends[p.TopicPartition()] = p.EndOffset()
+	}
+	if complete, err := b.awaitMirror(ctx, opts); !complete || b.until != nil {
+		return err
 	}
 	newest, err := b.newestTransaction()
 	if err != nil {
 		return err
 	}
-	s, complete := b.mirrorStatus(), false
-	if newest >= 0 {
-		if s, complete, err = b.awaitMirror(ctx); err != nil {
-			return err
-		}
+	complete, err := b.awaitMirror(ctx, opts)
+	if complete {
+		b.until, b.ends = &newest, ends
 	}
-	if complete && until == nil {
-		b.until, b.markersOnly = &newest, true
-	}
-	if !complete {
-		b.warnOfLag(s)
-	}
-	return nil
+	return err
 }
 
 func (b *backup) mirrorStatus() *status.Status {
@@ -62,23 +71,26 @@ func (b *backup) mirrorStatus() *status.Status {
 
 // awaitMirror waits until a mirror has copied what the cluster has now. It returns false if the mirror doesn't run, or is
 // too far behind.
-func (b *backup) awaitMirror(ctx context.Context) (s *status.Status, complete bool, err error) {
+func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 	// A large mirror writes its status every 15 seconds. A lag of up to a second is shown as 0.
 	const mostLag, timeout, pause = 10 * time.Second, 45 * time.Second, 200 * time.Millisecond
-	for begun := time.Now(); ; {
-		s = b.mirrorStatus()
-		if complete = s.Updated.Add(-max(s.Duration(), time.Second)).After(begun); !s.Running || complete {
-			return s, s.Running && complete, nil
+	_, end := opts.Progress("wait")
+	defer end()
+	for begun := time.Now(); time.Since(begun) < timeout; {
+		s := b.mirrorStatus()
+		if !s.Running || s.Duration() > mostLag {
+			break
 		}
-		if s.Duration() > mostLag || time.Since(begun) > timeout {
-			return s, false, nil
+		if s.Updated.Add(-max(s.Duration(), time.Second)).After(begun) {
+			return true, nil
 		}
 		select {
 		case <-ctx.Done():
-			return nil, false, ctx.Err()
+			return false, ctx.Err()
 		case <-time.After(pause):
 		}
 	}
+	return false, nil
 }
 
 // warnOfLag says if a mirror is known to lack records of its cluster.
@@ -86,7 +98,7 @@ func (b *backup) warnOfLag(s *status.Status) {
 	if s.Records > 0 && !s.Running {
 		b.warn(fmt.Sprintf("the mirror was %d records behind its cluster at %s", s.Records, s.Updated.Format(time.RFC3339)))
 	}
-	if s.Seconds > 0 && s.Running {
+	if s.Seconds > 1 && s.Running {
 		b.warn(fmt.Sprintf("the mirror is %v behind its cluster", s.Duration()))
 	}
 	if len(s.Problems) > 0 {
@@ -183,16 +195,24 @@ func (r *restore) cut(ctx context.Context) error {
 	}
 	var mu sync.Mutex
 	cutAt := map[*part]*batch.Header{}
-	err := each(ctx, r.parts, func(ctx context.Context, p *part) error {
+	err := each(ctx, r.parts, func(ctx context.Context, p *part) (err error) {
+		var h *batch.Header
 		end := p.log.End
-		h, err := p.log.Cut(ctx, *r.until, r.markersOnly)
+		if r.Until != nil {
+			h, err = p.log.Cut(ctx, *r.until)
+		} else {
+			h, err = p.log.CutAtMarker(ctx, *r.until, r.ends[p.TopicPartition])
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		if h != nil && !isInternal(p.Topic) && !r.markersOnly {
+		if h != nil && !isInternal(p.Topic) {
 			cutAt[p], r.report.CutOffsets = h, r.report.CutOffsets+end-p.log.End
 		}
 		return err
 	})
+	if r.Until == nil {
+		return err
+	}
 	r.warnOf(r.parts, func(p *part) bool { return cutAt[p] != nil && cutAt[p].MaxTimestamp > time.Now().UnixMilli() },
 		"a timestamp in the future ends %s, perhaps too early")
 	r.warnOf(r.parts, func(p *part) bool { return cutAt[p] != nil && p.topic.compacted() },

@@ -12,6 +12,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ type Report struct {
 	Shared, Verified bool
 	// Damage is the number of damaged places that were left out.
 	Damage int
-	// CutOffsets is the number of offsets after Options.Until.
+	// CutOffsets is the number of offsets after Options.Until, or after the moment that was taken of a running mirror.
 	CutOffsets int64
 	// Transactions counts the parts of transactions that were open, by their outcome. A part is in one partition.
 	Transactions [logcopy.Unknown + 1]int
@@ -91,15 +92,23 @@ type restore struct {
 	groups map[commitKey]*commit
 }
 
-// Run restores a backup. If it returns an error, the targets are as they were, unless the error says otherwise.
+// UnfinishedError is returned if a restore has failed, and the targets are no longer as they were. It hides its
+// cause from errors.Is, so that no advice for that cause says otherwise.
+type UnfinishedError struct{ error }
+
+// Run restores a backup. If it returns another error than an *UnfinishedError, the targets are as they were.
 func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	r := &restore{Options: opts}
 	if r.targets, err = newTargets(opts); err != nil {
 		return nil, err
 	}
 	defer func() {
+		var closing error
 		for _, t := range slices.Backward(r.targets) {
-			err = errors.Join(err, t.close(err == nil))
+			closing = cmp.Or(closing, t.close(err == nil))
+		}
+		if closing != nil {
+			err = &UnfinishedError{errors.Join(err, closing)}
 		}
 	}()
 	if r.backup, err = openBackup(ctx, opts); err != nil {
@@ -178,8 +187,8 @@ func (r *restore) copyLogs(ctx context.Context) error {
 			r.report.Transactions[outcome] += n
 		}
 	}
-	r.warnOf(parts, func(p *part) bool { return p.written.Ended[logcopy.Torn] > 0 },
-		"a transaction is committed in other partitions, but aborted in %s, where it has records after the cut")
+	r.warnOf(parts, func(p *part) bool { return p.written.Torn },
+		"a transaction that was committed before --until is missing in %s: a batch with a later timestamp precedes some of its records")
 	return err
 }
 

@@ -77,15 +77,11 @@ func TestProducerIDs(t *testing.T) {
 	for _, highest := range []int64{5, 1 << 60} {
 		s := newSource(t, "a-0")
 		s.value("a-0", 1, highest, "x")
+		s.value("a-0", 1, math.MaxInt64, "no cluster gets that far")
 		begun := time.Now().UnixMicro()
 		if next := bootstrap[*coordinator.ProducerIDsRecord](run(t, s.closed(), restore.Options{}))[0].NextProducerID; next <= highest || next < begun {
 			t.Errorf("the next producer ID after %d is %d", highest, next)
 		}
-	}
-	s := newSource(t, "a-0")
-	s.value("a-0", 1, math.MaxInt64, "x")
-	if r := try(t, s.closed(), restore.Options{}); r.err == nil || !strings.Contains(r.err.Error(), "leaves too few") {
-		t.Errorf("with the highest possible ID: %v", r.err)
 	}
 }
 

@@ -42,7 +42,7 @@ func (r *restore) retentionScript() string {
 	topics := map[string][]string{} // by the flags that they need
 	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
 		if flags := r.topics[name].retentionFlags(); flags != "" {
-			topics[flags] = append(topics[flags], name)
+			topics[flags] = append(topics[flags], quote(name))
 		}
 	}
 	script := newScript("Turns retention on again. The brokers then delete what is too old, for good.")

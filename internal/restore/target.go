@@ -77,13 +77,11 @@ func checkTarget(dir string, existing bool) error {
 	switch real, _ := disk.Resolve(dir); { // checkApart has returned its error
 	case layout.IgnoreMissing(err) != nil:
 		return err
-	case has(stagingDir) && existing:
-		return fmt.Errorf("another restore writes to %s, or was killed: then remove %s", dir, filepath.Join(dir, stagingDir))
-	case has(stagingDir):
-		return fmt.Errorf("another restore writes to %s, or was killed: then remove everything in it", dir)
 	case existing && (!has(layout.MetaPropertiesFile) || has(layout.MarkerFile)):
 		return fmt.Errorf("%s is not the log directory of a broker: --into-existing needs one of its log.dirs", dir)
 	case existing:
+	case has(stagingDir):
+		return fmt.Errorf("another restore writes to %s, or was killed: then remove everything in it", dir)
 	case has("lost+found") && len(entries) == 1:
 		return fmt.Errorf("%s has lost+found, and a broker doesn't start with that: restore to a new directory in it", dir)
 	case len(entries) > 0:
@@ -210,6 +208,7 @@ func (t *target) sync() error {
 // commit moves the content of the staging directory into place, and then removes it.
 func (t *target) commit() error {
 	entries, err := os.ReadDir(t.staging())
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == readyFile })
 	for i := 0; err == nil && i < len(entries); i++ {
 		to := filepath.Join(t.Dir, entries[i].Name())
 		if err = os.Rename(filepath.Join(t.staging(), entries[i].Name()), to); err == nil {
@@ -220,7 +219,7 @@ func (t *target) commit() error {
 		err = t.sync()
 	}
 	if err == nil {
-		err = os.Remove(t.staging())
+		err = os.RemoveAll(t.staging())
 	}
 	if err != nil {
 		return err

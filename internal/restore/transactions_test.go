@@ -14,11 +14,11 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -135,9 +135,12 @@ func TestHistories(t *testing.T) {
 	})
 }
 
-// TestCutWithinCommitted: another producer's timestamp ends a-0 and a-1 before the markers of committed transactions.
+// TestCutWithinCommitted: another producer's timestamp ends the logs before the markers of a committed transaction.
 func TestCutWithinCommitted(t *testing.T) {
-	s := newSource(t, "a-0", "a-1")
+	s := newSource(t, "a-0", "a-1", "a-2")
+	s.value("a-2", 100, noProducer, "late")
+	s.value("a-2", 1, 7, "first")
+	s.marker("a-2", 3, 7, batch.ControlCommit)
 	for _, partition := range []string{"a-0", "a-1"} {
 		s.value(partition, 1, 7, "first")
 		s.value(partition, 100, noProducer, "late")
@@ -146,7 +149,7 @@ func TestCutWithinCommitted(t *testing.T) {
 	s.marker("a-0", 3, 7, batch.ControlCommit)
 	s.marker("a-1", 3, 7, batch.ControlCommit)
 	r := run(t, s.closed(), restore.Options{Until: new(int64(50))})
-	r.says("aborted in a-1, where it has records after the cut")
+	r.says("committed before --until is missing in a-1, a-2:")
 	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Transactions[logcopy.Committed] != 1 {
 		t.Errorf("the values are %q and %q", values(t, restored, "a-0"), values(t, restored, "a-1"))
 	}
@@ -166,33 +169,52 @@ func TestCutBeforeNextCommit(t *testing.T) {
 	}
 }
 
-// TestRunningMirror: the mirror has copied a transaction's marker in one partition, but nothing else of it yet.
+// setStatus writes the status of a running mirror that copies some partition.
+func (s *source) setStatus(partition string, lagSeconds int, updated time.Time) {
+	s.must(layout.ReplaceFile(disk.OS{}, filepath.Join(s.dir, layout.MirrorStatusFile),
+		fmt.Appendf(nil, `{"running":true,"lagSeconds":%d,"updated":%q,"partitions":{%q:{}}}`, lagSeconds, updated.Format(time.RFC3339Nano), partition)))
+}
+
+// TestRunningMirror: at no time has the mirror copied all of each transaction.
 func TestRunningMirror(t *testing.T) {
 	s := newSource(t, "a-0", "a-1", "b-0", "__transaction_state-0")
 	s.value("a-0", 1, 7, "first")
-	s.value("a-1", 1, 7, "first")
-	s.state(2, 7, coordinator.PrepareCommit)
 	s.marker("a-0", 2, 7, batch.ControlCommit)
-	s.marker("a-1", 3, 7, batch.ControlCommit)
-	s.state(3, 7, completeCommit)
-	s.value("a-0", 4, 7, "second")
-	s.marker("a-0", 5, 7, batch.ControlCommit)
-	s.value("b-0", 6, noProducer, "plain")
+	s.value("b-0", 1, 8, "old")
+	s.marker("b-0", 99, 8, batch.ControlCommit) // by a broker whose clock is ahead
 	asMirror(t, s.dir, "")
-	// Its status is always new.
-	fixture.WriteFile(t, filepath.Join(s.dir, layout.MirrorStatusFile), fmt.Appendf(nil, `{"running":true,"updated":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)))
-	restored := run(t, s.dir, restore.Options{}).open()
-	for partition, want := range map[string]string{"a-0": "first", "a-1": "first", "b-0": "plain"} {
+	s.setStatus("__transaction_state-0", 0, time.Now().Add(time.Hour)) // so that no wait takes time
+	waits := []func(){
+		func() { s.state(2, 7, coordinator.PrepareCommit) },
+		func() {
+			s.value("a-1", 1, 7, "first")
+			s.marker("a-1", 3, 7, batch.ControlCommit)
+			s.state(3, 7, completeCommit)
+			s.value("a-0", 4, 7, "second")
+			s.marker("a-0", 5, 7, batch.ControlCommit)
+			s.value("b-0", 6, noProducer, "plain")
+		},
+	}
+	restored := run(t, s.dir, restore.Options{Progress: func(step string) (func(int64, int64), func()) {
+		if step == "wait" {
+			waits[0]()
+			waits = waits[1:]
+		}
+		return nil, func() {}
+	}}).open()
+	for partition, want := range map[string]string{"a-0": "first", "a-1": "first", "b-0": "old plain"} {
 		if got := values(t, restored, partition); got != want {
 			t.Errorf("%s has %q, want %q", partition, got, want)
 		}
 	}
 
-	// If the cluster is dead, the mirror won't get more, and everything counts.
-	fixture.WriteFile(t, filepath.Join(s.dir, layout.MirrorStatusFile), fmt.Appendf(nil, `{"running":true,"lagSeconds":60,"updated":%q}`, time.Now().Format(time.RFC3339)))
-	r := run(t, s.dir, restore.Options{})
-	if r.says("the mirror is 1m0s behind"); values(t, r.open(), "a-0") != "first second" {
-		t.Errorf("a-0 has %q", values(t, r.open(), "a-0"))
+	// If the cluster is dead, or if __transaction_state is no longer copied, everything counts.
+	for partition, lag := range map[string]int{"__transaction_state-0": 60, "a-0": 5} {
+		s.setStatus(partition, lag, time.Now())
+		r := run(t, s.dir, restore.Options{})
+		if r.says("s behind its cluster"); values(t, r.open(), "a-0") != "first second" {
+			t.Errorf("a-0 has %q", values(t, r.open(), "a-0"))
+		}
 	}
 }
 

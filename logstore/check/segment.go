@@ -76,7 +76,7 @@ func (c *segmentCheck) endsWell() bool {
 			return false
 		}
 	}
-	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.everCleaned())
+	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.EverCleaned())
 }
 
 // checkBatches decodes each batch, and compares it with the previous one and with the indexes.

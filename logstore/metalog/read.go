@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,11 +14,11 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// Read returns the metadata in a cluster's metadata log.
+// Read returns the metadata in a cluster's metadata log. If some of it is missing, Read returns an error and the rest.
 func Read(log *partition.Log) (*Image, error) {
 	r := newReader(log)
 	err := r.refresh()
-	return r.image, errors.Join(err, r.undecoded)
+	return r.image, cmp.Or(err, r.skipped)
 }
 
 // TopicConfigs are the topic configurations in a metadata log, which is read once and then for new
@@ -45,8 +46,8 @@ type reader struct {
 	log   *partition.Log
 	next  int64 // the offset of the next record to read
 	image *Image
-	// undecoded is the reason why the first record was skipped.
-	undecoded error
+	// skipped is the first reason why the image lacks records.
+	skipped error
 }
 
 func newReader(log *partition.Log) *reader { return &reader{log: log, image: NewImage()} }
@@ -70,8 +71,8 @@ func (c *reader) refresh() error {
 // apply updates the image with a record.
 func (c *reader) apply(r *batch.Record) {
 	record, err := coordinator.ParseMetadata(r.Value)
-	if err != nil && c.undecoded == nil {
-		c.undecoded = fmt.Errorf("offset %d of %s: %w", r.Offset, c.log.Name(), err)
+	if err != nil && c.skipped == nil {
+		c.skipped = fmt.Errorf("offset %d of %s: %w", r.Offset, c.log.Name(), err)
 	}
 	c.image.Apply(record)
 }
@@ -91,6 +92,7 @@ func (c *reader) readSnapshot() error {
 		}
 	}
 	if newest == "" {
+		c.skipped = cmp.Or(c.skipped, fmt.Errorf("%s has no snapshot of the records below offset %d", c.log.Name(), c.log.LogStartOffset()))
 		return nil
 	}
 	f, err := env.Disk.Open(c.log.Path(newest))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 
@@ -23,8 +24,8 @@ type Options struct {
 	Existing bool
 }
 
-// unassigned is the bit of producer IDs that Options.Existing flips.
-const unassigned = 1 << 62
+// Unassigned is the lowest producer ID that no cluster will ever assign. Options.Existing sets this bit.
+const Unassigned = 1 << 62
 
 // copier copies a log.
 type copier struct {
@@ -32,8 +33,10 @@ type copier struct {
 	*writer
 	opts Options
 	// from is the offset from which on the batches are read.
-	from     int64
-	decoding *batch.Decoding
+	from int64
+	// sourceIDs has the IDs that the producers of the copy have in the source, if these differ.
+	sourceIDs map[int64]int64
+	decoding  *batch.Decoding
 }
 
 // Copy writes the log up to its cut, and ends its open transactions. Unless SkipDamage was called, it returns a
@@ -56,7 +59,7 @@ func (l *Log) Copy(ctx context.Context, opts Options) (Result, error) {
 }
 
 func newCopier(l *Log, opts Options) *copier {
-	c := &copier{Log: l, opts: opts, from: l.End, decoding: batch.NewDecoding()}
+	c := &copier{Log: l, opts: opts, from: l.End, sourceIDs: map[int64]int64{}, decoding: batch.NewDecoding()}
 	var entries []index.ProducerEntry
 	if len(l.kept()) > 0 {
 		trusted := min(l.trusted, l.End)
@@ -78,10 +81,18 @@ func newCopier(l *Log, opts Options) *copier {
 // rewrites reports whether the batches are written one by one.
 func (c *copier) rewrites() bool { return c.rewrite || c.opts.Existing }
 
-// producerID converts the ID that a producer has in the source to that in the copy, or back.
+// producerID returns the ID that a producer of the source has in the copy.
 func (c *copier) producerID(id int64) int64 {
-	if c.opts.Existing && id >= 0 {
-		return id ^ unassigned
+	if !c.opts.Existing || id < 0 {
+		return id
+	}
+	c.sourceIDs[id|Unassigned] = id
+	return id | Unassigned
+}
+
+func (c *copier) sourceID(id int64) int64 {
+	if source, ok := c.sourceIDs[id]; ok {
+		return source
 	}
 	return id
 }
@@ -200,6 +211,9 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 	if err == nil {
 		err = c.replaceAborts(s, end)
 	}
+	if err == nil && c.rewrite && i < len(c.kept())-1 {
+		err = c.abortEndedIn(end)
+	}
 	if err != nil {
 		return err
 	}
@@ -240,6 +254,26 @@ func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
 	return nil
 }
 
+// abortEndedIn aborts the transactions whose markers were between the last batch and the segment that begins at an offset.
+// Their index may be lost with them, so it isn't known whether they were committed.
+func (c *copier) abortEndedIn(end int64) error {
+	entries, err := c.source.ReadSnapshot(end)
+	if c.next >= end || err != nil && c.source.EverCleaned() {
+		return nil //nolint:nilerr // without the snapshot, a gap that the cleaner has left says nothing
+	}
+	for _, producer := range c.openProducers() {
+		stillOpen := slices.ContainsFunc(entries, func(e index.ProducerEntry) bool {
+			return e.ProducerID == c.sourceID(producer) && e.CurrentTxnFirstOffset >= 0 && e.CurrentTxnFirstOffset < c.next
+		})
+		if !stillOpen && c.next < end {
+			if err := c.endTransaction(producer, batch.ControlAbort, c.next, c.lastEpoch()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // pad lets the segment end at an offset, with a batch that has no records. So lost offsets aren't used again, and
 // consumers get past them.
 func (c *copier) pad(end int64) error {
@@ -253,11 +287,12 @@ func (c *copier) pad(end int64) error {
 // endTransactions ends the open transactions. Their markers get a segment of their own, so that the others stay equal
 // to their sources.
 func (c *copier) endTransactions(ctx context.Context) error {
-	open := map[int64]int64{}
-	for producer, first := range c.producers.Open {
-		open[c.producerID(producer)] = first // the ID in the source
+	var open []int64
+	for _, producer := range c.openProducers() {
+		open = append(open, c.sourceID(producer))
 	}
 	outcomes, err := c.outcomes(ctx, open, c.opts.Decided)
+	c.result.Torn = slices.Contains(slices.Collect(maps.Values(outcomes)), Torn)
 	if err != nil || len(open) == 0 {
 		return err
 	}
@@ -269,7 +304,7 @@ func (c *copier) endTransactions(ctx context.Context) error {
 		err = cmp.Or(c.snapshot(), c.begin(c.next))
 	}
 	for _, producer := range c.openProducers() {
-		outcome, kind := outcomes[c.producerID(producer)], batch.ControlAbort
+		outcome, kind := outcomes[c.sourceID(producer)], batch.ControlAbort
 		if outcome == Committed {
 			kind = batch.ControlCommit
 		}

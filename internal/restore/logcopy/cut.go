@@ -8,10 +8,23 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// Cut ends the log before its first batch with a timestamp after a time, in milliseconds since 1970. If markersOnly is
-// set, only the markers of transactions count. Cut returns the header of that batch, or nil if there is none.
-func (l *Log) Cut(ctx context.Context, until int64, markersOnly bool) (*batch.Header, error) {
+// Cut ends the log before its first batch with a timestamp after a time, in milliseconds since 1970. It returns the header
+// of that batch, or nil if there is none.
+func (l *Log) Cut(ctx context.Context, until int64) (*batch.Header, error) {
+	return l.cutFirst(ctx, until, l.Start, func(*batch.Header) bool { return true })
+}
+
+// CutAtMarker is like Cut, but only the markers of transactions from an offset on count.
+func (l *Log) CutAtMarker(ctx context.Context, until, from int64) (*batch.Header, error) {
+	return l.cutFirst(ctx, until, max(from, l.Start), func(h *batch.Header) bool { return h.Attributes.Control() })
+}
+
+func (l *Log) cutFirst(ctx context.Context, until, from int64, counts func(*batch.Header) bool) (found *batch.Header, _ error) {
+	l.until = until
 	for i, s := range l.segs {
+		if s.Next() <= from {
+			continue
+		}
 		newest, err := s.MaxTimestamp()
 		if err != nil {
 			return nil, err
@@ -19,15 +32,17 @@ func (l *Log) Cut(ctx context.Context, until int64, markersOnly bool) (*batch.He
 		if newest <= until {
 			continue
 		}
-		var found *batch.Header
-		err = l.walk(ctx, place{i, 0}, i+1, func(at place, w *segment.Walker) (bool, error) {
-			h := &w.Header
-			if damaged := w.Err != nil; damaged || h.MaxTimestamp <= until || h.LastOffset() < l.Start || markersOnly && !h.Attributes.Control() {
+		pos, err := s.SeekOffset(from - 1) // so that the walk knows where the batch before the cut ends
+		if err != nil {
+			return nil, err
+		}
+		err = l.walk(ctx, place{i, pos}, i+1, func(at place, w *segment.Walker) (bool, error) {
+			if h := &w.Header; !intact(w) || h.MaxTimestamp <= until || h.LastOffset() < from || !counts(h) {
 				return true, nil
 			}
 			valid, err := w.Verify() // a damaged timestamp must not end the log
 			if valid {
-				found, l.cut, l.End = new(*h), &at, w.Before
+				found, l.cut, l.firstLate, l.End = new(w.Header), &at, at, w.Before
 			}
 			return !valid, err
 		})
@@ -40,6 +55,9 @@ func (l *Log) Cut(ctx context.Context, until int64, markersOnly bool) (*batch.He
 	}
 	return nil, nil
 }
+
+// intact reports whether a walk is at a batch, and not at damage.
+func intact(w *segment.Walker) bool { return w.Err == nil }
 
 // endWithBatch moves a cut at the start of a segment to the end of the last batch before it. Compaction leaves gaps
 // between segments, and a consumer never gets to the end of a log that ends with one.
@@ -95,29 +113,34 @@ const (
 
 // outcomes looks for the markers of some producers after the cut. The markers of a transaction have different
 // timestamps in different partitions. If each partition went by its own, a cut between them would commit only a part.
-func (l *Log) outcomes(ctx context.Context, open map[int64]int64, decided Decided) (map[int64]Outcome, error) {
+//
+// It also adds Torn for other producers, if one of the first batches after the cut commits a transaction before its time.
+func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (map[int64]Outcome, error) {
 	all, continued, left := map[int64]Outcome{}, map[int64]bool{}, len(open)
-	for producer := range open {
+	for _, producer := range open {
 		all[producer] = Unknown
 	}
-	if l.cut == nil || left == 0 {
+	if l.cut == nil {
 		return all, nil
 	}
-	d := batch.NewDecoding()
+	d, glance := batch.NewDecoding(), 1000 // batches
 	defer d.Release()
 	err := l.walk(ctx, *l.cut, len(l.segs), func(_ place, w *segment.Walker) (_ bool, err error) {
-		producer := w.Header.ProducerID
-		if damaged := w.Err != nil; damaged || all[producer] != Unknown {
-			return !damaged, nil // a damaged batch may have been a marker
+		if !intact(w) {
+			return false, nil // it may have been a marker
 		}
-		marker := txn.ReadMarker(w, d)
-		if marker == nil {
-			continued[producer] = true
-			return w.Err == nil, nil
+		h, marker := &w.Header, txn.ReadMarker(w, d)
+		switch known, isOpen := all[h.ProducerID]; {
+		case marker == nil:
+			continued[h.ProducerID] = true
+		case known == Unknown:
+			all[h.ProducerID], err = outcome(marker, h, continued[h.ProducerID], decided)
+			left--
+		case !isOpen && marker.Commits() && h.MaxTimestamp <= l.until && continued[h.ProducerID]:
+			all[h.ProducerID] = Torn
 		}
-		all[producer], err = outcome(marker, &w.Header, continued[producer], decided)
-		left--
-		return left > 0, err
+		glance--
+		return intact(w) && (left > 0 || glance > 0), err
 	})
 	return all, err
 }

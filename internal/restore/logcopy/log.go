@@ -28,6 +28,9 @@ type Log struct {
 	durable int64
 	// cut is where the copy ends, or nil if it has everything.
 	cut *place
+	// firstLate is the batch that has caused the cut, because its timestamp is after until.
+	firstLate place
+	until     int64
 	// epochs is the content of the checkpoint, and snapshots has the offsets of the producer snapshots in order.
 	epochs    []layout.Epoch
 	snapshots []int64
@@ -147,13 +150,13 @@ func (l *Log) SkipDamage() {
 	}
 }
 
-// Includes reports whether a position in the segment with a base offset is before the cut.
+// Includes reports whether a position in the segment with a base offset is before the batch that has caused the cut.
 func (l *Log) Includes(base, pos int64) bool {
 	if l.cut == nil {
 		return true
 	}
-	last := l.segs[l.cut.segment].Base
-	return base < last || base == last && pos < l.cut.pos
+	last := l.segs[l.firstLate.segment].Base
+	return base < last || base == last && pos < l.firstLate.pos
 }
 
 // kept returns the segments to copy.

@@ -35,11 +35,13 @@ type Destination struct {
 type Result struct {
 	// Start and End are the log start offset and the log end offset.
 	Start, End int64
-	// LeaderEpoch and ProducerID are the highest that were seen.
+	// LeaderEpoch and ProducerID are the highest that were seen. Producer IDs from Unassigned on don't count.
 	LeaderEpoch int32
 	ProducerID  int64
 	// Ended counts the transactions that were open, by their Outcome.
 	Ended [Unknown + 1]int
+	// Torn is set if the cut is known to have removed records of a transaction that was committed before its time.
+	Torn bool
 }
 
 // writer writes the files of a log, one segment after the other.
@@ -61,9 +63,15 @@ type writer struct {
 func newWriter(dest Destination, producers *txn.Producers, next int64) *writer {
 	w := &writer{Destination: dest, producers: producers, next: next}
 	for id := range producers.ByID {
-		w.result.ProducerID = max(w.result.ProducerID, id)
+		w.noteProducer(id)
 	}
 	return w
+}
+
+func (w *writer) noteProducer(id int64) {
+	if id < Unassigned {
+		w.result.ProducerID = max(w.result.ProducerID, id)
+	}
 }
 
 // begin ends the current segment, and creates the next one.
@@ -170,7 +178,8 @@ func (w *writer) track(h *batch.Header, marker *txn.Marker) {
 		w.epochs = slices.DeleteFunc(w.epochs, func(e layout.Epoch) bool { return e.Epoch >= epoch || e.StartOffset >= h.BaseOffset })
 		w.epochs = append(w.epochs, layout.Epoch{Epoch: epoch, StartOffset: h.BaseOffset})
 	}
-	w.result.LeaderEpoch, w.result.ProducerID = max(w.result.LeaderEpoch, h.PartitionLeaderEpoch), max(w.result.ProducerID, h.ProducerID)
+	w.noteProducer(h.ProducerID)
+	w.result.LeaderEpoch = max(w.result.LeaderEpoch, h.PartitionLeaderEpoch)
 	w.size, w.next = w.size+int64(h.Size()), h.NextOffset()
 }
 

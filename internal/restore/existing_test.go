@@ -1,0 +1,128 @@
+package restore_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"klogfs/batch"
+	"klogfs/internal/coordinator"
+	"klogfs/internal/fixture"
+	"klogfs/internal/restore"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/testbatch"
+	"klogfs/internal/teststore"
+	"klogfs/logstore/layout"
+)
+
+// stoppedBroker returns options for a broker that has the empty partitions a-0 and a-1 with a configuration, and records in p-0.
+func stoppedBroker(t *testing.T, config ...string) restore.Options {
+	dir, id := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 3, "v")}), layout.NewUUID()
+	fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), []byte("0\n1\np 0 2\n"))
+	records := []coordinator.MetadataRecord{&coordinator.TopicRecord{Name: "a", TopicID: id}, &coordinator.PartitionRecord{TopicID: id, PartitionID: 1}}
+	for _, setting := range config {
+		key, value, _ := strings.Cut(setting, "=")
+		records = append(records, &coordinator.ConfigRecord{ResourceType: coordinator.TopicResource, ResourceName: "a", Name: key, Value: &value})
+	}
+	var values []string
+	for _, r := range records {
+		value, err := coordinator.EncodeMetadata(r)
+		if values = append(values, string(value)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, log := range map[string][]byte{"a-0": nil, "a-1": nil, "__cluster_metadata-0": testbatch.Values(t, 0, 1, values...)} {
+		fixture.MkdirAll(t, filepath.Join(dir, name))
+		fixture.WriteFile(t, filepath.Join(dir, name, layout.SegmentFile(0, layout.SuffixLog)), log)
+		fixture.WriteFile(t, filepath.Join(dir, name, layout.PartitionMetadataFile), layout.EncodePartitionMetadata(id))
+	}
+	return restore.Options{Existing: true, Brokers: []restore.Node{{Dir: dir}}}
+}
+
+var noRetention = []string{"retention.ms=-1", "retention.bytes=-1"}
+
+// TestExisting restores into a cluster, and that into another one.
+func TestExisting(t *testing.T) {
+	s := newSource(t, "a-0", "a-1")
+	s.count("a-1", 5)
+	s.reopen() // for another leader epoch
+	s.value("a-0", 1, 7, "committed")
+	s.value("a-0", 1, 8, "open")
+	s.value("a-0", 9, noProducer, "late")
+	s.marker("a-0", 2, 7, batch.ControlCommit)
+	backup := s.closed()
+	for range 2 {
+		opts := stoppedBroker(t, noRetention...)
+		opts.Until, opts.Topics.Include = new(int64(5)), []string{"a"}
+		id, _ := os.ReadFile(opts.Brokers[0].Dir + "/a-0/partition.metadata")
+		r := run(t, backup, opts)
+		restored := r.open()
+		for partition, want := range map[string]string{"a-0": "committed", "a-1": "1 2 3 4 5", "p-0": "v2"} {
+			if got := values(t, restored, partition); got != want {
+				t.Errorf("%s has %q, want %q", partition, got, want)
+			}
+		}
+		w := teststore.Partition(t, restored, "a-0").Files().Segments()[0].Walk(0)
+		for w.Next() {
+			if w.Header.PartitionLeaderEpoch != 0 || w.Header.ProducerID < logcopy.Unassigned {
+				t.Errorf("a batch has the header %+v", w.Header)
+			}
+		}
+		w.Close()
+		if now, _ := os.ReadFile(r.dir + "/a-0/partition.metadata"); string(now) != string(id) {
+			t.Errorf("the topic has %s, and had %s", now, id)
+		}
+		backup = r.dir
+	}
+}
+
+func TestExistingIsRefused(t *testing.T) {
+	s := newSource(t, "a-0", "a-1", "b-0")
+	s.must(s.AlterTopic("a", map[string]string{"cleanup.policy": "compact"}))
+	for want, config := range map[string][]string{"lacks partitions of b": noRetention, "would delete the old records of a": {"retention.ms=-1"}} {
+		opts := stoppedBroker(t, config...)
+		if strings.HasSuffix(want, " a") {
+			opts.Topics.Include = []string{"a"}
+		}
+		before := fixture.States(t, opts.Brokers[0].Dir+"/a-0")
+		if r := try(t, s.closed(), opts); r.err == nil || !strings.Contains(r.err.Error(), want) || len(fixture.States(t, r.dir+"/a-0")) != len(before) {
+			t.Errorf("got %v, want %s", r.err, want)
+		}
+	}
+}
+
+// TestExistingAfterKill: the command was killed after it had removed the broker's directory of a-0.
+func TestExistingAfterKill(t *testing.T) {
+	s := newSource(t, "a-0", "a-1")
+	s.count("a-0", 4)
+	opts := stoppedBroker(t, noRetention...)
+	dir := run(t, s.closed(), opts).dir
+	fixture.MkdirAll(t, dir+"/unfinished-restore")
+	s.must(os.Rename(dir+"/a-0", dir+"/unfinished-restore/a-0"))
+	fixture.WriteFile(t, dir+"/unfinished-restore/ready", nil)
+	r := try(t, s.dir, opts)
+	if unfinished := (*restore.UnfinishedError)(nil); !errors.As(r.err, &unfinished) || !strings.Contains(r.err.Error(), "is complete now") {
+		t.Errorf("the error is %v", r.err)
+	}
+	if _, err := os.Stat(dir + "/unfinished-restore"); values(t, r.open(), "a-0") != "1 2 3 4" || err == nil {
+		t.Errorf("a-0 has %q, and the error for the staging directory is %v", values(t, r.open(), "a-0"), err)
+	}
+}
+
+// TestGroupsScript runs the script with a tool that fails as Kafka's does: with exit code 0.
+func TestGroupsScript(t *testing.T) {
+	s := newSource(t, "a-0", "__consumer_offsets-0")
+	s.count("a-0", 4)
+	s.commit(1, noProducer, "active", "a-0", 1)
+	s.commit(1, noProducer, "it's $(odd)", "a-0", 2)
+	dir, tools := run(t, s.closed(), stoppedBroker(t, noRetention...)).dir, t.TempDir()
+	s.must(os.WriteFile(tools+"/kafka-consumer-groups.sh", []byte("#!/bin/sh\necho \"$1 $2\" $(cat $5)\n[ \"$2\" != --group=active ] || echo Error\n"), 0o755))
+	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
+	out, err := exec.Command("sh", filepath.Join(dir, restore.GroupsFile), "-x").CombinedOutput()
+	if want := "-x --group=active a,0,1\nError\n-x --group=it's $(odd) a,0,2\n"; string(out) != want || err == nil {
+		t.Errorf("got %q, %v, want %q and an error", out, err, want)
+	}
+}
