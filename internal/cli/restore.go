@@ -8,14 +8,13 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
@@ -67,12 +66,22 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // by nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
 	stderr, begun := c.App.ErrWriter, time.Now()
+	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
 	opts.Warn = func(message string) { fmt.Fprintf(stderr, "klogfs: warning: %s\n", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
-	opts.Progress = func(step string) (func(done, total int64), func()) { return progressTo(ctx, stderr, step) }
+	opts.Progress = func(step string) (func(done, total int64), func()) {
+		if step == restore.StepWait {
+			waiting()
+		}
+		return progressTo(ctx, stderr, step)
+	}
 	if c.Bool("print-create") {
 		script, err := restore.CreateScript(ctx, opts)
 		if err == nil {
@@ -84,9 +93,10 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return restoreError(err)
 	}
-	printRestored(stderr, report, opts.Until != nil, time.Since(begun))
+	_, err = io.WriteString(c.App.Writer, report.RetentionScript)
+	printRestored(stderr, report, opts.Until, time.Since(begun))
 	printNextSteps(stderr, &opts, report)
-	if _, err := io.WriteString(c.App.Writer, report.RetentionScript); err != nil {
+	if err != nil {
 		return err
 	}
 	if report.Damage > 0 {
@@ -156,6 +166,8 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/backup.md shows how to restore into a cluster that exists", node.Dir)
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
+		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.Dir == node.Dir }):
+			return nil, nil, usage("%s is given twice", node.Dir)
 		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.ID == node.ID }):
 			return nil, nil, usage("two nodes have the ID %d", node.ID)
 		}
@@ -200,69 +212,4 @@ func restoreError(err error) error {
 		return fmt.Errorf("%w: run as a user who can read the backup and write to each TARGET", err)
 	}
 	return err
-}
-
-// printRestored says what was restored.
-func printRestored(w io.Writer, r *restore.Report, until bool, took time.Duration) {
-	how := "copied"
-	if r.Shared {
-		how = "as reflinks"
-	}
-	fmt.Fprintf(w, "klogfs: restored %s, %s and %s, %s %s, in %v\n", plural(r.Topics, "topic", "topics"), plural(r.Partitions, "partition", "partitions"),
-		plural(r.Groups, "group", "groups"), humanize.Bytes(uint64(r.Bytes)), how, took.Round(10*time.Millisecond))
-	if !r.Verified {
-		fmt.Fprintln(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
-	}
-	if cut := plural(int(r.CutOffsets), "offset", "offsets"); until {
-		fmt.Fprintf(w, "klogfs: left out %s after --until\n", cut)
-	} else if r.CutOffsets > 0 {
-		fmt.Fprintf(w, "klogfs: left out %s that the mirror has copied during the restore, to keep transactions whole\n", cut)
-	}
-	t := r.Transactions
-	if aborted := t[logcopy.Aborted] + t[logcopy.Torn] + t[logcopy.Unknown]; aborted+t[logcopy.Committed] > 0 {
-		fmt.Fprintf(w, "klogfs: ended open transactions with %s and %s\n",
-			plural(aborted, "abort marker", "abort markers"), plural(t[logcopy.Committed], "commit marker", "commit markers"))
-	}
-	if t[logcopy.Unknown] > 0 {
-		fmt.Fprintln(w, "klogfs: a transaction that was being committed when the backup ended may be committed in some partitions only; an earlier --until avoids that")
-	}
-}
-
-// printNextSteps says how to start the brokers.
-func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
-	first := opts.Brokers[0].Dir
-	if os.Geteuid() == 0 {
-		fmt.Fprintln(w, "klogfs: the files belong to root: give them to the user who runs Kafka, with chown -R")
-	}
-	if opts.Existing {
-		fmt.Fprintf(w, "klogfs: do the same for the other brokers, start all, and run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, restore.GroupsFile))
-	} else {
-		printNodes(w, opts, r.ClusterID)
-	}
-	fmt.Fprintf(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, restore.RetentionFile))
-}
-
-func printNodes(w io.Writer, opts *restore.Options, clusterID string) {
-	controllers, roles := opts.Controllers, "broker"
-	if len(controllers) == 0 {
-		controllers, roles = opts.Brokers, "broker,controller"
-	}
-	fmt.Fprintf(w, "klogfs: cluster %s is ready; don't format it, but start it with these settings in server.properties:\n", clusterID)
-	for i, node := range slices.Concat(opts.Brokers, opts.Controllers) {
-		if i >= len(opts.Brokers) {
-			roles = "controller"
-		}
-		dir, err := filepath.Abs(node.Dir)
-		if err != nil {
-			dir = node.Dir
-		}
-		fmt.Fprintf(w, "  node.id=%d  process.roles=%s  log.dirs=%s\n", node.ID, roles, dir)
-	}
-	if len(controllers) > 1 {
-		var voters []string
-		for _, node := range controllers {
-			voters = append(voters, fmt.Sprintf("%d@HOST%[1]d:9093", node.ID))
-		}
-		fmt.Fprintf(w, "  on each node: controller.quorum.voters=%s\n", strings.Join(voters, ","))
-	}
 }

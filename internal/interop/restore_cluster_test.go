@@ -57,7 +57,7 @@ func TestRestoreOfCluster(t *testing.T) {
 	})
 	t.Run("ThreeBrokers", func(t *testing.T) {
 		r := runRestore(t, 3, lost.mirror).start(t, restoreProperties)
-		checkContains(t, "the messages", r.stderr, "these SCRAM users can't log in: scrammer")
+		checkContains(t, "the messages", r.stderr, "these SCRAM users can't log in: scrammer", "the mirror was last up to date at", "ready for Kafka 4.4 or later")
 		r.checkCluster(lost)
 		leaders := map[int32]bool{}
 		for _, p := range r.describe("txn").Partitions {
@@ -117,9 +117,16 @@ func loseCluster(t *testing.T) *lostCluster {
 	tools.shell("seq 150 199 | kcat -b $SERVER -P -t jobs")
 	c.leaveTransactionOpen()
 
-	for range 3 {
+	for whole, tries := 0, 0; whole < 3; tries++ {
+		if tries == 10 {
+			t.Fatal("the mirror is always behind")
+		}
 		load.resume()
-		checkWholeTransactions(t, runRestore(t, 1, m.dir).dirs[0])
+		// On a slow machine the mirror may be too far behind to promise it.
+		if r := runRestore(t, 1, m.dir); !strings.Contains(r.stderr, "doesn't catch up") {
+			checkWholeTransactions(t, r.dirs[0])
+			whole++
+		}
 	}
 	lost.topics = c.listTopics()
 	c.waitForCopy(m, "jobs", "open", "single")
@@ -332,7 +339,7 @@ func (r *restored) checkEarly(lost *lostCluster) {
 			}
 		}
 	}
-	checkContains(t, "the messages", r.stderr, "only commits after --until of the groups classic, exactly-once:")
+	checkContains(t, "the messages", r.stderr, "has no older ones: classic, exactly-once\n")
 	if got := r.commits("classic")["jobs-0"]; got != 100 {
 		t.Errorf("a group that had read on is at %d, want the end, 100", got)
 	}

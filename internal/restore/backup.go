@@ -113,6 +113,9 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 
 // describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.
 func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, err error) {
+	if err := checkMarkers(opts); err != nil {
+		return nil, err
+	}
 	b := &backup{warn: opts.Warn}
 	if b.store, err = logstore.Open(opts.Backup, logstore.Options{ReadOnly: true, MustExist: true, ByHand: true}); err != nil {
 		return nil, err
@@ -174,6 +177,7 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics",
 			strings.Join(unmatched, ", "), strings.Join(b.store.LogDirs(), ","))
 	}
+	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
 	maps.DeleteFunc(b.topics, func(name string, _ *topic) bool {
 		if isInternal(name) {
 			return !mirror.Selection{Exclude: selection.Exclude}.Has(name)

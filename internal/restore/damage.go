@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -39,9 +41,27 @@ func (r *restore) verify(ctx context.Context) error {
 		}
 		r.handle(&f)
 	}
-	warnOf(r.Warn, rebuilt, "rebuilding damaged indexes: %s")
 	if r.report.Damage > 0 && !r.SkipDamage {
 		return ErrDamaged
+	}
+	warnOf(r.Warn, rebuilt, "rebuilding damaged indexes: %s")
+	return nil
+}
+
+// checkMarkers returns ErrDamaged if the file with the topics of a store can't be parsed. No store opens then.
+func checkMarkers(opts Options) error {
+	for _, dir := range opts.Backup {
+		file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MarkerFile))
+		if err != nil {
+			continue // there needn't be one, and the store reports other errors
+		}
+		if _, err := layout.ParseStoreMetadata(file); err != nil {
+			opts.Damaged(check.Finding{
+				LogDir: dir, File: layout.MarkerFile, Segment: -1, Position: -1, Damage: true,
+				Problem: fmt.Sprintf("%v: to restore the records without the topics' configuration, first move this file away", err),
+			})
+			return ErrDamaged
+		}
 	}
 	return nil
 }
@@ -90,11 +110,12 @@ func (r *restore) handle(f *check.Finding) {
 	p := r.partOf(f)
 	switch {
 	case p == nil && f.TopicPartition != "" && f.TopicPartition != layout.MetadataTopic+"-0":
+	case f.Derived() && p != nil:
+		base, _, _ := layout.ParseSegmentFile(f.File)
+		p.log.Distrust(base)
+	case f.Uncertain():
+		r.Warn(fmt.Sprintf("can't tell whether the logs are complete: %s: %s", f.Path(), f.Problem))
 	case f.Derived() || !f.Damage:
-		if p != nil && f.Derived() {
-			base, _, _ := layout.ParseSegmentFile(f.File)
-			p.log.Distrust(base)
-		}
 	case p != nil && f.Segment >= 0 && !p.log.Includes(f.Segment, f.Position):
 		r.Warn(fmt.Sprintf("damage after the cut, which isn't restored: %s at position %d: %s", f.Path(), f.Position, f.Problem))
 	default:

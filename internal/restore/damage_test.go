@@ -54,6 +54,7 @@ func TestDamage(t *testing.T) {
 			fixture.WriteFile(t, dir+"/a-0/partition.metadata", layout.EncodePartitionMetadata(layout.NewUUID()))
 		}, "from another topic", "1 2 3 4 5 6 7 8 9"},
 		"cluster.json": {func(dir string) { os.Remove(asMirror(t, dir, "") + "/cluster.json") }, "ACLs, quotas", "1 2 3 4 5 6 7 8 9"},
+		"klogfs.json":  {func(dir string) { os.Remove(asMirror(t, dir, "") + "/klogfs.json") }, "such as retention", "1 2 3 4 5 6 7 8 9"},
 		"an ACL":       {func(dir string) { asMirror(t, dir, `,"acls":[{"operation":"FLY"}]`) }, "can't restore the ACL", "1 2 3 4 5 6 7 8 9"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -167,6 +168,21 @@ func TestStrayDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := try(t, dir, restore.Options{}); r.err == nil || !strings.Contains(r.err.Error(), "topic old would have 2147483647 partitions") {
+		t.Errorf("the error is %v", r.err)
+	}
+}
+
+func TestLostOffsetsAreNamed(t *testing.T) {
+	s := newSource(t, "a-0")
+	s.count("a-0", 9)
+	fixture.EditFile(t, segmentOf(s.closed(), 0, layout.SuffixLog), fixture.Flip(2*batchSize-2))
+	s.must(os.Remove(segmentOf(s.dir, 3, layout.SuffixLog)))
+	fixture.WriteFile(t, filepath.Join(s.dir, layout.RecoveryPointFile), []byte("junk"))
+	run(t, s.dir, restore.Options{SkipDamage: true}).says("these offsets are lost: 1 to 1 of a-0, 3 to 5 of a-0\n", "can't tell whether the logs are complete")
+
+	fixture.WriteFile(t, filepath.Join(s.dir, layout.MarkerFile), []byte("junk"))
+	r := try(t, s.dir, restore.Options{SkipDamage: true})
+	if r.says("first move this file away"); !errors.Is(r.err, restore.ErrDamaged) {
 		t.Errorf("the error is %v", r.err)
 	}
 }

@@ -49,6 +49,9 @@ func (b *backup) describeBroker(metadata *partition.Log) {
 
 func (b *backup) describeStore() error {
 	file, err := b.store.RootFile(layout.MarkerFile)
+	if layout.IsGone(err) && b.store.IsMirror() {
+		b.damage = append(b.damage, problem{layout.MarkerFile, "the file is missing: it has what the topics got from their brokers' configuration, such as retention"})
+	}
 	if err != nil {
 		return layout.IgnoreMissing(err)
 	}
@@ -84,7 +87,7 @@ func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
 			t.config["cleanup.policy"] = "compact"
 		}
 	}
-	warnOf(b.warn, unknown, "the backup has neither the configuration nor the number of partitions of %s: check them")
+	warnOf(b.warn, unknown, "the backup has only the logs of %s: check their configuration and their number of partitions")
 }
 
 // describeMirror adds what layout.ClusterFile has.

@@ -18,13 +18,13 @@ import (
 )
 
 // planExisting locks the log directories of stopped brokers, and finds the replicas to fill in them.
-func (r *restore) planExisting(context.Context) (err error) {
+func (r *restore) planExisting(context.Context) error {
 	if r.inUse {
 		return errors.New("the backup is in use, but all replicas must get the same records: stop the process that writes it")
 	}
 	for _, t := range r.targets {
-		if t.lock, err = (disk.OS{}).Lock(filepath.Join(t.Dir, logdir.LockFile)); err != nil {
-			return fmt.Errorf("%w: stop the broker first", err)
+		if err := t.lockBroker(); err != nil {
+			return err
 		}
 		if exists(filepath.Join(t.staging(), readyFile)) {
 			return &UnfinishedError{cmp.Or(t.replaceLogs(),
@@ -43,6 +43,28 @@ func (r *restore) planExisting(context.Context) (err error) {
 	}
 	if len(r.copied()) == 0 {
 		return errors.New("the brokers have no partition of the backup's topics: " + createFirst)
+	}
+	return nil
+}
+
+// lockBroker keeps the broker from starting until close.
+func (t *target) lockBroker() error {
+	name := filepath.Join(t.Dir, logdir.LockFile)
+	created := !exists(name)
+	lock, err := disk.OS{}.Lock(name)
+	if errors.Is(err, logstore.ErrLocked) {
+		return fmt.Errorf("%w: stop the broker first", err)
+	} else if err != nil {
+		return err
+	}
+	t.unlock = func() (err error) {
+		if created {
+			err = os.Remove(name)
+		}
+		return errors.Join(err, lock.Close())
+	}
+	if created {
+		return t.giveToOwner(name) // in case this process is killed
 	}
 	return nil
 }
@@ -115,7 +137,7 @@ func (r *restore) finishExisting(ctx context.Context) error {
 			return err
 		}
 		files := t.checkpoints(old)
-		files[RetentionFile], files[GroupsFile] = []byte(r.report.RetentionScript), []byte(r.groupsScript())
+		files[r.report.RetentionFile], files[r.report.GroupsFile] = []byte(r.report.RetentionScript), []byte(r.groupsScript())
 		if err := cmp.Or(t.keepTopicIDs(), t.write(files), ctx.Err()); err != nil {
 			return err
 		}
@@ -190,7 +212,7 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		if t := b.topics[name]; !isInternal(name) {
-			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --topic %s --partitions %d`, quote(name), t.partitions)
+			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --if-not-exists --topic %s --partitions %d`, quote(name), t.partitions)
 			config := t.firstConfig()
 			for _, key := range slices.Sorted(maps.Keys(config)) {
 				fmt.Fprintf(script, " --config %s", quote(key+"="+config[key]))

@@ -121,8 +121,29 @@ func TestGroupsScript(t *testing.T) {
 	dir, tools := run(t, s.closed(), stoppedBroker(t, noRetention...)).dir, t.TempDir()
 	s.must(os.WriteFile(tools+"/kafka-consumer-groups.sh", []byte("#!/bin/sh\necho \"$1 $2\" $(cat $5)\n[ \"$2\" != --group=active ] || echo Error\n"), 0o755))
 	t.Setenv("PATH", tools+":"+os.Getenv("PATH"))
-	out, err := exec.Command("sh", filepath.Join(dir, restore.GroupsFile), "-x").CombinedOutput()
+	out, err := exec.Command("sh", filepath.Join(dir, "commit-offsets.sh"), "-x").CombinedOutput()
 	if want := "-x --group=active a,0,1\nError\n-x --group=it's $(odd) a,0,2\n"; string(out) != want || err == nil {
 		t.Errorf("got %q, %v, want %q and an error", out, err, want)
+	}
+}
+
+// TestExistingAsRoot: the broker runs as another user, and can start after each run, also after one that was refused.
+func TestExistingAsRoot(t *testing.T) {
+	fixture.Require(t, "root")
+	s := newSource(t, "a-0", "a-1")
+	s.count("a-0", 4)
+	opts := stoppedBroker(t, noRetention...)
+	dir := opts.Brokers[0].Dir
+	fixture.WriteFile(t, dir+"/commit-offsets.sh", []byte("of an earlier restore"))
+	s.must(exec.Command("chown", "-R", "12345:23456", dir).Run())
+	first, second := run(t, s.closed(), opts), try(t, s.dir, opts)
+	if second.err == nil || !strings.Contains(second.err.Error(), "has had records") {
+		t.Errorf("the second run: %v", second.err)
+	}
+	if out, err := exec.Command("find", dir, "!", "-uid", "12345", "-o", "!", "-gid", "23456", "-o", "-name", ".lock").Output(); len(out) > 0 || err != nil {
+		t.Errorf("the broker may be unable to write to %s, %v", out, err)
+	}
+	if earlier, _ := os.ReadFile(dir + "/commit-offsets.sh"); string(earlier) != "of an earlier restore" || first.GroupsFile != "commit-offsets-2.sh" {
+		t.Errorf("the script is %s, and the earlier one has %q", first.GroupsFile, earlier)
 	}
 }

@@ -115,8 +115,7 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 		}
 	}
 	warnOf(r.Warn, lost, "share groups can't be restored into an existing cluster: %s")
-	warnOf(r.Warn, late, "for some partitions, the backup has only commits after --until of the groups %s: "+
-		"they continue at the first of these, or at the end of the partition")
+	warnOf(r.Warn, late, "some offsets of these groups are newer than --until, because the backup has no older ones: %s")
 	return nil
 }
 

@@ -32,6 +32,13 @@ const (
 // defaultFeatures are those of a new cluster of Kafka 4.0, for a backup that has none. Each later release can start with them.
 var defaultFeatures = map[string]int16{metadataVersion: 25, "group.version": 1, "transaction.version": 2}
 
+// releaseFor returns the oldest release of Kafka 4 that knows a level of metadata.version.
+func releaseFor(level int16) string {
+	newest := []int16{25, 27, 29, 30, 33} // of 4.0, 4.1 and so on
+	minor, _ := slices.BinarySearch(newest, level)
+	return fmt.Sprint("4.", minor)
+}
+
 // finishNew writes the metadata of the new cluster, and completes the log directories.
 func (r *restore) finishNew(ctx context.Context) error {
 	now := time.Now()
@@ -50,7 +57,7 @@ func (r *restore) finishNew(ctx context.Context) error {
 	}
 	for _, t := range r.targets {
 		files := t.checkpoints(nil)
-		files[layout.CleanShutdownFile], files[RetentionFile] = []byte(layout.CleanShutdown), []byte(r.report.RetentionScript)
+		files[layout.CleanShutdownFile], files[r.report.RetentionFile] = []byte(layout.CleanShutdown), []byte(r.report.RetentionScript)
 		if slices.Contains(controllers, t) {
 			files[layout.BootstrapFile] = bootstrap
 		}
@@ -79,6 +86,7 @@ func (r *restore) metadata(now time.Time) (records []coordinator.MetadataRecord,
 	if features[metadataVersion] < oldestMetadata {
 		features = defaultFeatures
 	}
+	r.report.Release = releaseFor(features[metadataVersion])
 	records = append(records, &coordinator.FeatureLevelRecord{Name: metadataVersion, FeatureLevel: features[metadataVersion]})
 	for _, name := range slices.Sorted(maps.Keys(features)) {
 		if name != metadataVersion && name != "kraft.version" && features[name] > 0 { // the quorum keeps kraft.version itself

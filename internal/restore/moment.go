@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,12 +18,17 @@ import (
 	"klogfs/logstore/partition"
 )
 
+// StepWait is the step of Options.Progress in which Run waits for a running mirror.
+const StepWait = "wait"
+
 // moment says where the logs end.
 type moment struct {
 	// until is in milliseconds since 1970. If it is nil, the logs are restored up to their ends.
 	until *int64
 	// ends is set if the moment was taken of a running mirror. Only markers after these offsets can end a log then.
 	ends map[layout.TopicPartition]int64
+	// complete is the time up to which a mirror has everything. It is zero if that is unknown.
+	complete time.Time
 	// committing returns the time by which all markers were written of each producer's last commit before until.
 	committing func() (map[int64]int64, error)
 }
@@ -33,10 +39,18 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	if !b.store.IsMirror() {
 		return nil
 	}
-	if _, copied := b.mirrorStatus().Partitions[layout.TransactionsTopic+"-0"]; copied {
+	s := b.mirrorStatus()
+	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running {
 		err = b.takeMoment(ctx, opts)
+		s = b.mirrorStatus()
 	}
-	b.warnOfLag(b.mirrorStatus())
+	b.warnOfLag(s)
+	if !s.Updated.IsZero() {
+		b.complete = time.Now().Add(-max(s.Duration(), time.Second))
+	}
+	if opts.ClusterID != "" && opts.ClusterID == s.ClusterID {
+		b.warn("the new cluster has the ID of the old one: stop the mirror, because it would follow the new cluster into the backup")
+	}
 	return err
 }
 
@@ -74,7 +88,7 @@ func (b *backup) mirrorStatus() *status.Status {
 func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 	// A large mirror writes its status every 15 seconds. A lag of up to a second is shown as 0.
 	const mostLag, timeout, pause = 10 * time.Second, 45 * time.Second, 200 * time.Millisecond
-	_, end := opts.Progress("wait")
+	_, end := opts.Progress(StepWait)
 	defer end()
 	for begun := time.Now(); time.Since(begun) < timeout; {
 		s := b.mirrorStatus()
@@ -90,6 +104,7 @@ func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 		case <-time.After(pause):
 		}
 	}
+	b.warn("the mirror doesn't catch up, so it is restored as it is")
 	return false, nil
 }
 
@@ -102,7 +117,7 @@ func (b *backup) warnOfLag(s *status.Status) {
 		b.warn(fmt.Sprintf("the mirror is %v behind its cluster", s.Duration()))
 	}
 	if len(s.Problems) > 0 {
-		b.warn("the mirror has reported: " + strings.Join(s.Problems, "; "))
+		b.warn("status of the mirror: " + strings.Join(s.Problems, "; "))
 	}
 }
 
@@ -188,6 +203,11 @@ func (m *moment) decided(producer, timestamp int64) (bool, error) {
 	return timestamp <= completed[producer], err // a later marker is that of the producer's next transaction
 }
 
+// isWhole reports whether the backup is known to have the end of each transaction that was decided at the moment.
+func (m *moment) isWhole() bool {
+	return m.ends != nil || m.until != nil && *m.until < m.complete.UnixMilli()
+}
+
 // cut ends the logs at the moment.
 func (r *restore) cut(ctx context.Context) error {
 	if r.until == nil {
@@ -212,6 +232,9 @@ func (r *restore) cut(ctx context.Context) error {
 	})
 	if r.Until == nil {
 		return err
+	}
+	if r.report.CutOffsets > 0 && !slices.ContainsFunc(r.copied(), func(p *part) bool { return p.log.End > p.log.Start }) {
+		r.Warn("no record is as old as --until, so all topics are empty")
 	}
 	r.warnOf(r.parts, func(p *part) bool { return cutAt[p] != nil && cutAt[p].MaxTimestamp > time.Now().UnixMilli() },
 		"a timestamp in the future ends %s, perhaps too early")

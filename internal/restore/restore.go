@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -76,10 +77,18 @@ type Report struct {
 	Damage int
 	// CutOffsets is the number of offsets after Options.Until, or after the moment that was taken of a running mirror.
 	CutOffsets int64
-	// Transactions counts the parts of transactions that were open, by their outcome. A part is in one partition.
-	Transactions [logcopy.Unknown + 1]int
-	// RetentionScript is the content of RetentionFile.
-	RetentionScript string
+	// Aborts and Commits count the markers that have ended open transactions. MayBeTorn is set if one of the aborted
+	// transactions may be committed in other partitions.
+	Aborts, Commits int
+	MayBeTorn       bool
+	// Newest is the newest timestamp of the restored records, and Complete the time up to which a mirror has everything of
+	// its cluster. Both may be zero.
+	Newest, Complete time.Time
+	// Release is the oldest release of Kafka that starts on a new cluster's directories, such as 4.0.
+	Release string
+	// RetentionScript turns on retention and the expiry of offsets. Each target has it in a file with the name
+	// RetentionFile. With Options.Existing, the script GroupsFile there commits the offsets of the groups.
+	RetentionScript, RetentionFile, GroupsFile string
 }
 
 // restore is one call of Run.
@@ -142,6 +151,7 @@ func (r *restore) planNew(context.Context) error {
 
 // prepare creates the staging directories, and checks that they have room.
 func (r *restore) prepare(context.Context) error {
+	r.nameScripts()
 	r.report.Shared = !r.Existing
 	for _, t := range r.targets {
 		if err := t.stage(); err != nil {
@@ -182,14 +192,31 @@ func (r *restore) copyLogs(ctx context.Context) error {
 		p.written, err = p.log.Copy(ctx, opts)
 		return err
 	})
+	if err == nil {
+		r.summarize(parts)
+	}
+	return err
+}
+
+// summarize adds to the report what was copied.
+func (r *restore) summarize(parts []*part) {
+	var lost []string
 	for _, p := range parts {
-		for outcome, n := range p.written.Ended {
-			r.report.Transactions[outcome] += n
+		ended := p.written.Ended
+		r.report.Aborts += ended[logcopy.Aborted] + ended[logcopy.Torn] + ended[logcopy.Unknown]
+		r.report.Commits += ended[logcopy.Committed]
+		r.report.MayBeTorn = r.report.MayBeTorn || ended[logcopy.Unknown] > 0 && !r.isWhole()
+		if newest := time.UnixMilli(p.written.Timestamp); p.written.Timestamp > 0 && newest.After(r.report.Newest) {
+			r.report.Newest = newest
+		}
+		for _, offsets := range p.written.Lost {
+			lost = append(lost, fmt.Sprintf("%d to %d of %s", offsets.From, offsets.To-1, p))
 		}
 	}
+	r.report.Complete = r.complete
+	warnOf(r.Warn, lost, "these offsets are lost: %s")
 	r.warnOf(parts, func(p *part) bool { return p.written.Torn },
 		"a transaction that was committed before --until is missing in %s: a batch with a later timestamp precedes some of its records")
-	return err
 }
 
 // each calls a function for some partitions, several at a time.

@@ -3,18 +3,24 @@ package restore
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// Shell scripts that a restore writes to each target. A broker ignores them.
-const (
-	// RetentionFile turns on retention and the expiry of offsets.
-	RetentionFile = "enable-retention.sh"
-	// GroupsFile commits the offsets of the groups in an existing cluster.
-	GroupsFile = "commit-offsets.sh"
-)
+// nameScripts chooses the names of the scripts in the targets. A broker ignores these files. Those of an earlier restore
+// into an existing cluster may not have run yet, so they stay.
+func (r *restore) nameScripts() {
+	for n, suffix := 2, ".sh"; ; n, suffix = n+1, fmt.Sprintf("-%d.sh", n) {
+		r.report.RetentionFile, r.report.GroupsFile = "enable-retention"+suffix, "commit-offsets"+suffix
+		if !slices.ContainsFunc(r.targets, func(t *target) bool {
+			return exists(filepath.Join(t.Dir, r.report.RetentionFile)) || exists(filepath.Join(t.Dir, r.report.GroupsFile))
+		}) {
+			return
+		}
+	}
+}
 
 // newScript begins a shell script that runs Kafka's tools with its own arguments.
 func newScript(purpose string) *strings.Builder {
@@ -37,7 +43,7 @@ func quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// retentionScript returns the content of RetentionFile.
+// retentionScript returns the content of Report.RetentionFile.
 func (r *restore) retentionScript() string {
 	topics := map[string][]string{} // by the flags that they need
 	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
@@ -45,7 +51,8 @@ func (r *restore) retentionScript() string {
 			topics[flags] = append(topics[flags], quote(name))
 		}
 	}
-	script := newScript("Turns retention on again. The brokers then delete what is too old, for good.")
+	script := newScript("Turns retention on again. The brokers then delete what is too old, for good.\n" +
+		"# With --delete-config, a topic gets the default of the new brokers. Unless you have changed that, it is 7 days.")
 	for _, flags := range slices.Sorted(maps.Keys(topics)) {
 		fmt.Fprintf(script, "for topic in %s; do\n\tkafka-configs.sh \"$@\" --alter --topic \"$topic\"%s\ndone\n", strings.Join(topics[flags], " "), flags)
 	}
@@ -77,7 +84,7 @@ func (t *topic) retentionFlags() (flags string) {
 	return flags
 }
 
-// groupsScript returns the content of GroupsFile.
+// groupsScript returns the content of Report.GroupsFile.
 func (r *restore) groupsScript() string {
 	lines := map[string][]string{}
 	for key, c := range r.groups {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -33,8 +32,8 @@ type target struct {
 	needed int64
 
 	// What close must undo.
-	lock    io.Closer // of an existing log directory
-	created []string  // directories, the outermost first
+	unlock  func() error // an existing log directory
+	created []string     // directories, the outermost first
 	staged  bool
 	moved   []string // from the staging directory
 }
@@ -84,6 +83,8 @@ func checkTarget(dir string, existing bool) error {
 		return fmt.Errorf("another restore writes to %s, or was killed: then remove everything in it", dir)
 	case has("lost+found") && len(entries) == 1:
 		return fmt.Errorf("%s has lost+found, and a broker doesn't start with that: restore to a new directory in it", dir)
+	case logdir.IsLogDir(dir):
+		return fmt.Errorf("%s is not empty, but a log directory: give the backup first, and then new or empty directories", dir)
 	case len(entries) > 0:
 		return fmt.Errorf("%s is not empty, it has %s: give a new or empty directory", dir, entries[0].Name())
 	case logdir.Around(real) != "":
@@ -190,7 +191,22 @@ func (t *target) write(files map[string][]byte) error {
 			return err
 		}
 	}
-	return t.sync()
+	return cmp.Or(t.giveToOwner(t.staging()), t.sync())
+}
+
+// giveToOwner gives a file or a tree to the owner of the target, if root writes into another user's directory. Otherwise a
+// broker that runs as that user couldn't write to it.
+func (t *target) giveToOwner(path string) error {
+	var owner unix.Stat_t
+	if err := unix.Stat(t.Dir, &owner); err != nil || os.Geteuid() != 0 || owner.Uid == 0 {
+		return err
+	}
+	return filepath.WalkDir(path, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || name == t.staging() { // the owner must not be able to change the tree meanwhile
+			return err
+		}
+		return os.Lchown(name, int(owner.Uid), int(owner.Gid))
+	})
 }
 
 // sync syncs the whole file system, which is much faster than syncing each of many files.
@@ -232,8 +248,8 @@ func (t *target) close(succeeded bool) (err error) {
 	if !succeeded {
 		err = t.undo()
 	}
-	if t.lock != nil {
-		err = errors.Join(err, t.lock.Close())
+	if t.unlock != nil {
+		err = errors.Join(err, t.unlock())
 	}
 	return err
 }

@@ -150,7 +150,7 @@ func TestCutWithinCommitted(t *testing.T) {
 	s.marker("a-1", 3, 7, batch.ControlCommit)
 	r := run(t, s.closed(), restore.Options{Until: new(int64(50))})
 	r.says("committed before --until is missing in a-1, a-2:")
-	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Transactions[logcopy.Committed] != 1 {
+	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Commits != 1 {
 		t.Errorf("the values are %q and %q", values(t, restored, "a-0"), values(t, restored, "a-1"))
 	}
 }
@@ -196,7 +196,7 @@ func TestRunningMirror(t *testing.T) {
 		},
 	}
 	restored := run(t, s.dir, restore.Options{Progress: func(step string) (func(int64, int64), func()) {
-		if step == "wait" {
+		if step == restore.StepWait {
 			waits[0]()
 			waits = waits[1:]
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 )
 
 // Finding is a problem with a file of a log directory.
@@ -40,6 +41,11 @@ func (f *Finding) Path() string {
 
 // Derived reports whether the file is an index or a producer snapshot, which can be rebuilt from the log.
 func (f *Finding) Derived() bool { return f.Recovery == recoverIndex || f.Recovery == recoverProducers }
+
+// Uncertain reports whether records may be lost, or may have come back, although the finding is no damage.
+func (f *Finding) Uncertain() bool {
+	return !f.Damage && (f.Recovery == recoverFirstSegment || f.File == layout.RecoveryPointFile)
+}
 
 // Options are the options of Run. The zero value is valid.
 type Options struct {
@@ -110,17 +116,18 @@ func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 
 // What the next start does about a problem.
 const (
-	recoverIndex     = "the index is rebuilt from the log"
-	recoverFile      = "the file is ignored and rebuilt"
-	recoverFromLog   = "it is rebuilt from the log"
-	recoverProducers = "the state of the producers is rebuilt from the log"
-	recoverBatch     = "no repair: these offsets stay unreadable, later records are kept"
-	recoverTail      = "the log is cut off here"
-	recoverCut       = "the log is cut off here, after the recovery point"
-	recoverSave      = recoverCut + "; klogfs saves the removed bytes in a file next to the segment"
-	recoverRemove    = "it is removed"
-	recoverIgnore    = "it is ignored"
-	recoverEmptyLog  = "an empty log is created"
-	recoverNoStart   = "the broker refuses to start"
-	recoverNoDir     = "klogfs refuses to open the store for writing, unless all its log directories are given"
+	recoverIndex        = "the index is rebuilt from the log"
+	recoverFile         = "the file is ignored and rebuilt"
+	recoverFromLog      = "it is rebuilt from the log"
+	recoverProducers    = "the state of the producers is rebuilt from the log"
+	recoverBatch        = "no repair: these offsets stay unreadable, later records are kept"
+	recoverTail         = "the log is cut off here"
+	recoverCut          = "the log is cut off here, after the recovery point"
+	recoverSave         = recoverCut + "; klogfs saves the removed bytes in a file next to the segment"
+	recoverRemove       = "it is removed"
+	recoverIgnore       = "it is ignored"
+	recoverEmptyLog     = "an empty log is created"
+	recoverFirstSegment = "the log begins with its first segment"
+	recoverNoStart      = "the broker refuses to start"
+	recoverNoDir        = "klogfs refuses to open the store for writing, unless all its log directories are given"
 )

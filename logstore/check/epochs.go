@@ -54,7 +54,7 @@ func (l *logCheck) compareEpochs(epochs []layout.Epoch) error {
 		}
 		if first && h.LastOffset() < epochs[0].StartOffset && l.dir.Checkpoints().LogStarts[l.Env.TopicPartition] == 0 {
 			l.report(layout.LogStartFile, fmt.Sprintf("it has no offset for the partition, although the leader epochs begin at %d: deleted records reappear", epochs[0].StartOffset),
-				"the log begins with its first segment", !l.dir.own && !l.dir.crashed())
+				recoverFirstSegment, !l.dir.own && !l.dir.crashed())
 			return false
 		}
 		first = false

@@ -51,7 +51,7 @@ func (l *logCheck) checkFirstSegment(first *segment.Segment) {
 	}
 	if ok && start < first.Base {
 		l.report("", fmt.Sprintf("its first segment begins at offset %d, its %s at %d: the records between were deleted, are in remote storage or are missing",
-			first.Base, source, start), "the log begins with its first segment", damage)
+			first.Base, source, start), recoverFirstSegment, damage)
 	}
 }
 

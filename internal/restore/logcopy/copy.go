@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math"
 	"slices"
 
 	"klogfs/batch"
@@ -182,106 +181,6 @@ func (c *copier) trackShared(w *segment.Walker) error {
 		c.track(&w.Header, marker)
 	}
 	return w.Err
-}
-
-// rewriteSegment copies the intact batches of a segment.
-func (c *copier) rewriteSegment(ctx context.Context, i int) error {
-	s, d := &c.segs[i], c.decoding
-	err := c.eachBatch(ctx, i, 0, func(w *segment.Walker) error {
-		c.progress(w.Stop - w.Pos)
-		err := w.Err
-		if err == nil {
-			err = w.Decode(&d.Decoder, &d.Records)
-		}
-		if err == nil {
-			err = d.Records.Validate()
-		}
-		if err == nil && w.Header.LastOffset() >= c.next {
-			return cmp.Or(c.replaceAborts(s, w.Header.LeastOffset()), c.rewriteBatch(w))
-		}
-		if c.rewrite && batch.IsCorruption(err) {
-			return nil
-		}
-		return err
-	})
-	end := s.Next()
-	if i == len(c.kept())-1 {
-		end = c.End
-	}
-	if err == nil {
-		err = c.replaceAborts(s, end)
-	}
-	if err == nil && c.rewrite && i < len(c.kept())-1 {
-		err = c.abortEndedIn(end)
-	}
-	if err != nil {
-		return err
-	}
-	return c.pad(end)
-}
-
-func (c *copier) rewriteBatch(w *segment.Walker) error {
-	d, h := c.decoding, &w.Header
-	d.Buf = slices.Grow(d.Buf[:0], h.Size())[:h.Size()]
-	if err := w.Segment.ReadFull(d.Buf, w.Pos); err != nil {
-		return err
-	}
-	if h.Magic == batch.Magic {
-		copy(d.Buf, h.Frame()) // the walker may have corrected it
-	}
-	if h.Magic == batch.Magic && c.opts.Existing {
-		batch.SetPartitionLeaderEpoch(d.Buf, 0)
-		batch.SetProducerID(d.Buf, c.producerID(h.ProducerID))
-	}
-	return c.append(d.Buf)
-}
-
-// replaceAborts writes the abort markers that damage has destroyed, between the last batch and an offset. Without them,
-// the producer's next marker could commit aborted records.
-func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
-	first, _ := slices.BinarySearchFunc(s.aborted, c.next, func(e index.AbortedTxn, next int64) int { return cmp.Compare(e.LastOffset, next) })
-	for _, e := range s.aborted[first:] {
-		if e.LastOffset >= end {
-			break
-		}
-		producer := c.producerID(e.ProducerID)
-		if _, open := c.producers.Open[producer]; open && e.LastOffset >= c.next {
-			if err := c.endTransaction(producer, batch.ControlAbort, e.LastOffset, c.lastEpoch()); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// abortEndedIn aborts the transactions whose markers were between the last batch and the segment that begins at an offset.
-// Their index may be lost with them, so it isn't known whether they were committed.
-func (c *copier) abortEndedIn(end int64) error {
-	entries, err := c.source.ReadSnapshot(end)
-	if c.next >= end || err != nil && c.source.EverCleaned() {
-		return nil //nolint:nilerr // without the snapshot, a gap that the cleaner has left says nothing
-	}
-	for _, producer := range c.openProducers() {
-		stillOpen := slices.ContainsFunc(entries, func(e index.ProducerEntry) bool {
-			return e.ProducerID == c.sourceID(producer) && e.CurrentTxnFirstOffset >= 0 && e.CurrentTxnFirstOffset < c.next
-		})
-		if !stillOpen && c.next < end {
-			if err := c.endTransaction(producer, batch.ControlAbort, c.next, c.lastEpoch()); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// pad lets the segment end at an offset, with a batch that has no records. So lost offsets aren't used again, and
-// consumers get past them.
-func (c *copier) pad(end int64) error {
-	if c.next >= end || end-1-c.base > math.MaxInt32 {
-		return nil
-	}
-	empty := batch.Header{Magic: batch.Magic, Length: batch.HeaderSize - batch.LogOverhead, MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
-	return c.appendNew(batch.AppendEmpty(nil, &empty), end-1, c.lastEpoch())
 }
 
 // endTransactions ends the open transactions. Their markers get a segment of their own, so that the others stay equal

@@ -2,20 +2,15 @@ package logcopy
 
 import (
 	"bufio"
-	"context"
 	"errors"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
 )
 
@@ -38,6 +33,10 @@ type Result struct {
 	// LeaderEpoch and ProducerID are the highest that were seen. Producer IDs from Unassigned on don't count.
 	LeaderEpoch int32
 	ProducerID  int64
+	// Timestamp is the newest one, in milliseconds since 1970, or 0.
+	Timestamp int64
+	// Lost has the offsets of the batches that damage has destroyed.
+	Lost []layout.OffsetRange
 	// Ended counts the transactions that were open, by their Outcome.
 	Ended [Unknown + 1]int
 	// Torn is set if the cut is known to have removed records of a transaction that was committed before its time.
@@ -107,6 +106,8 @@ func (w *writer) end() (err error) {
 	}
 	w.files, w.out = nil, nil
 	w.index.Close()
+	newest, _ := w.index.MaxTimestamp()
+	w.result.Timestamp = max(w.result.Timestamp, newest)
 	if err == nil && len(w.aborted) > 0 {
 		err = w.writeFile(layout.SegmentFile(w.base, layout.SuffixTxn), w.aborted)
 	}
@@ -227,67 +228,3 @@ func (w *writer) endTransaction(producer int64, kind batch.ControlType, offset i
 
 // openProducers returns the producers with an open transaction, in order.
 func (w *writer) openProducers() []int64 { return slices.Sorted(maps.Keys(w.producers.Open)) }
-
-// share makes the first bytes of another segment the content of the current one. The files share their blocks with it
-// if the file system can do that.
-func (w *writer) share(ctx context.Context, from *segment.Segment, size int64) error {
-	var copies []*os.File
-	for _, f := range w.files {
-		if size == 0 || reflink(f, from) != nil { // a copy will meet any lasting error again
-			copies = append(copies, f)
-		} else if err := f.Truncate(size); err != nil {
-			return err
-		}
-	}
-	if len(copies) == 0 {
-		w.progress(size)
-		return nil
-	}
-	buf, out := make([]byte, min(size, 1<<20)), toAll(copies)
-	for pos := int64(0); pos < size; pos += int64(len(buf)) {
-		buf = buf[:min(int64(len(buf)), size-pos)]
-		if err := errors.Join(ctx.Err(), from.ReadFull(buf, pos)); err != nil {
-			return err
-		}
-		if _, err := out.Write(buf); err != nil {
-			return err
-		}
-		w.progress(int64(len(buf)))
-	}
-	return nil
-}
-
-func (w *writer) progress(bytes int64) {
-	if w.Progress != nil {
-		w.Progress(bytes)
-	}
-}
-
-func toAll(files []*os.File) io.Writer {
-	writers := make([]io.Writer, len(files))
-	for i, f := range files {
-		writers[i] = f
-	}
-	return io.MultiWriter(writers...)
-}
-
-// reflink gives an empty file the content of a segment without copying it. Unlike with a hard link, a later write to
-// one of the files doesn't change the other.
-func reflink(to *os.File, from *segment.Segment) error {
-	f, err := from.File.Acquire()
-	if err != nil {
-		return err
-	}
-	defer from.File.Release()
-	return unix.IoctlFileClone(int(to.Fd()), f.Fd())
-}
-
-// CanShare reports whether a copy in a directory can share the blocks of the log, which must have bytes to copy.
-func (l *Log) CanShare(dir string) (bool, error) {
-	f, err := os.CreateTemp(dir, "reflink")
-	if err != nil {
-		return false, err
-	}
-	ok := reflink(f, l.segs[0].Segment) == nil
-	return ok, errors.Join(f.Close(), os.Remove(f.Name()))
-}
