@@ -71,6 +71,7 @@ check:
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/bench/peers.sh
+	internal/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.
 demo: build

@@ -20,7 +20,7 @@ python3 "$lines" > lines
 backup() {
 	rm -rf xfs/backup
 	mkdir xfs/backup
-	"$klogfs" topic create --log-dirs xfs/backup --topic t --partitions "$1" > /dev/null
+	"$klogfs" topic create --log-dirs xfs/backup --topic t --partitions "$1" &> /dev/null
 	"$klogfs" mount --daemon --log-file log xfs/backup mnt 2> /dev/null
 	(while cat lines; do :; done || true) | head -c "$(($2 * 920000))" | dd of=mnt/t-0/write bs=15k iflag=fullblock status=none
 	"$klogfs" umount mnt

@@ -82,6 +82,9 @@ func TestRestoreOfStore(t *testing.T) {
 	r := runRestore(t, 1, backup).start(t, eagerRetention)
 
 	r.waitForExpiry()
+	if epoch := r.describe("old").Partitions[0].LeaderEpoch; epoch <= 6 {
+		t.Errorf("old-0 has leader epoch %d, but its last records have 6", epoch)
+	}
 	r.checkOldStore()
 	r.checkLogs()
 	if diff := cmp.Diff(before, fixture.States(t, backup)); diff != "" {
@@ -160,7 +163,6 @@ func (r *restored) checkOldStore() {
 	checkEqual(t, "ids-0", r.kcat("ids", 0), []byte("\n\n\n\n\nfranz-go\njava\nkcat\n"))
 	r.produce([]*kgo.Record{{Topic: "odd", Value: []byte("x")}})
 
-	// Kafka's consumer ignores a leader whose epoch is below that of its last commit.
 	checkEqual(t, "records for the group", []byte(r.consume("old", 20, "--group billing")), numbers(250, 270))
 	r.produce([]*kgo.Record{{Topic: "old", Value: []byte("300")}})
 	checkEqual(t, "later records for the group", []byte(r.consume("old", 31, "--group billing")), numbers(270, 301))
