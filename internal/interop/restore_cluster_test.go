@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -117,16 +118,17 @@ func loseCluster(t *testing.T) *lostCluster {
 	tools.shell("seq 150 199 | kcat -b $SERVER -P -t jobs")
 	c.leaveTransactionOpen()
 
-	for whole, tries := 0, 0; whole < 3; tries++ {
-		if tries == 10 {
-			t.Fatal("the mirror is always behind")
-		}
-		load.resume()
-		// On a slow machine the mirror may be too far behind to promise it.
-		if r := runRestore(t, 1, m.dir); !strings.Contains(r.stderr, "doesn't catch up") {
+	for range 3 {
+		retry(t, func(context.Context) error {
+			load.resume()
+			r := runRestore(t, 1, m.dir)
+			if strings.Contains(r.stderr, "doesn't catch up") { // on a slow machine
+				c.waitForCopy(m, "txn")
+				return errors.New(r.stderr)
+			}
 			checkWholeTransactions(t, r.dirs[0])
-			whole++
-		}
+			return nil
+		})
 	}
 	lost.topics = c.listTopics()
 	c.waitForCopy(m, "jobs", "open", "single")

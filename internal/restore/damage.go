@@ -86,7 +86,7 @@ func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 	}
 	for _, p := range r.parts {
 		switch {
-		case damaged[p.String()]:
+		case p.source == nil && damaged[p.String()]:
 		case p.source == nil:
 			add(r.store.LogDirs()[0], p.String(), "", "the backup doesn't have this partition")
 		case p.source.TopicID() != "" && p.source.TopicID() != p.topic.id:

@@ -186,3 +186,40 @@ func TestLostOffsetsAreNamed(t *testing.T) {
 		t.Errorf("the error is %v", r.err)
 	}
 }
+
+// TestLostSegment: in each case, the segment with offset 2 is lost with its indexes.
+func TestLostSegment(t *testing.T) {
+	write := func(lost func(*source), remove ...string) string {
+		s := newSource(t, "a-0")
+		s.value("a-0", 1, 7, "aborted")
+		s.value("a-0", 9, 8, "committed")
+		teststore.Roll(t, s.part("a-0"))
+		s.marker("a-0", 2, 7, batch.ControlAbort)
+		lost(s)
+		teststore.Roll(t, s.part("a-0"))
+		s.marker("a-0", 3, 7, batch.ControlCommit)
+		s.marker("a-0", 9, 8, batch.ControlCommit)
+		names, _ := filepath.Glob(segmentOf(s.closed(), 2, ".*"))
+		for _, name := range remove {
+			names = append(names, filepath.Join(s.dir, "a-0", name))
+		}
+		for _, name := range names {
+			s.must(os.Remove(name))
+		}
+		return s.dir
+	}
+	// After the cut, the producer's next marker is that of another transaction.
+	r := run(t, write(func(s *source) { s.value("a-0", 2, 7, "next") }), restore.Options{Until: new(int64(5))})
+	if got := values(t, r.open(), "a-0"); got != "" || !r.MayBeTorn {
+		t.Errorf("with a cut before it: got %q", got)
+	}
+	// Without the next snapshot, one lost offset could be the marker of either producer.
+	r = try(t, write(func(*source) {}, layout.SegmentFile(3, layout.SuffixProducers)), restore.Options{SkipDamage: true})
+	if r.err == nil || !strings.Contains(r.err.Error(), "can't tell which transactions have ended in the lost offsets 2 to 2") {
+		t.Errorf("without the snapshot: %v", r.err)
+	}
+	// The cleaner explains only the gaps below its checkpoint.
+	dir := write(func(*source) {})
+	fixture.WriteFile(t, filepath.Join(dir, layout.CleanerFile), []byte("0\n1\na 0 2\n"))
+	run(t, dir, restore.Options{}).says("can't tell whether the logs are complete", "a segment between them is missing")
+}

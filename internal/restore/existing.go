@@ -26,13 +26,11 @@ func (r *restore) planExisting(context.Context) error {
 		if err := t.lockBroker(); err != nil {
 			return err
 		}
-		if exists(filepath.Join(t.staging(), readyFile)) {
-			return &UnfinishedError{cmp.Or(t.replaceLogs(),
-				fmt.Errorf("an earlier restore into %s was interrupted, and is complete now: run this command for the other directories only", t.Dir))}
-		}
-		if exists(t.staging()) {
-			return fmt.Errorf("an earlier restore into %s was killed before it changed any log: remove %s", t.Dir, t.staging())
-		}
+	}
+	if err := r.resume(); err != nil {
+		return err
+	}
+	for _, t := range r.targets {
 		store, err := logstore.Open([]string{t.Dir}, logstore.Options{ReadOnly: true, ByHand: true})
 		if err != nil {
 			return err
@@ -45,6 +43,24 @@ func (r *restore) planExisting(context.Context) error {
 		return errors.New("the brokers have no partition of the backup's topics: " + createFirst)
 	}
 	return nil
+}
+
+// resume returns nil unless an earlier run was killed. If that may have changed a log, resume finishes its work.
+func (r *restore) resume() error {
+	var dirs []string
+	staged := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return !exists(t.staging()) })
+	for _, t := range staged {
+		dirs = append(dirs, t.staging())
+	}
+	if len(staged) == 0 {
+		return nil
+	}
+	if !slices.ContainsFunc(staged, func(t *target) bool { return exists(filepath.Join(t.staging(), readyFile)) }) {
+		return fmt.Errorf("an earlier restore was killed before it changed any log: remove %s", list(dirs))
+	}
+	return cmp.Or(replaceAll(staged), error(&UnfinishedError{
+		fmt.Errorf("this run has only finished an earlier one that was interrupted; its scripts are in %s", staged[0].Dir),
+	}))
 }
 
 // lockBroker keeps the broker from starting until close.
@@ -92,7 +108,7 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 		case isInternal(name):
 		case partitions[name] < t.partitions:
 			missing = append(missing, name)
-		case deletesRecords(cluster.Configs[name]):
+		case t.losesRecordsWith(cluster.Configs[name]):
 			retained = append(retained, name)
 		}
 	}
@@ -100,14 +116,16 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 		return fmt.Errorf("the cluster of %s lacks partitions of %s: %s", log.LogDir(), list(missing), createFirst)
 	}
 	if len(retained) > 0 {
-		return fmt.Errorf("the cluster of %s would delete the old records of %s: set retention.ms=-1 and retention.bytes=-1 for these topics first", log.LogDir(), list(retained))
+		return fmt.Errorf("the cluster of %s would delete the old records of %s: give these topics the configuration that klogfs restore --print-create prints", log.LogDir(), list(retained))
 	}
 	return nil
 }
 
-// deletesRecords reports whether a topic's own configuration lets a broker delete old segments.
-func deletesRecords(config map[string]string) bool {
-	return (&topic{config: config}).hasRetention() && slices.ContainsFunc(retentionKeys, func(key string) bool { return config[key] != "-1" })
+// losesRecordsWith reports whether a broker would delete some of the topic's records if it had another configuration.
+func (t *topic) losesRecordsWith(config map[string]string) bool {
+	other := &topic{config: config}
+	return other.compacted() && !t.compacted() ||
+		other.hasRetention() && slices.ContainsFunc(retentionKeys, func(key string) bool { return config[key] != "-1" })
 }
 
 // findReplicas adds a target to the partitions that it has.
@@ -142,19 +160,28 @@ func (r *restore) finishExisting(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, t := range r.targets {
-		err := t.write(map[string][]byte{readyFile: nil})
+	return replaceAll(r.targets)
+}
+
+// replaceAll moves the content of complete staging directories into place.
+func replaceAll(targets []*target) (err error) {
+	for _, t := range targets {
 		if t.staged = false; err == nil {
+			err = t.write(map[string][]byte{readyFile: nil})
+		}
+	}
+	for _, t := range targets {
+		if err == nil {
 			err = t.replaceLogs()
 		}
-		if err != nil {
-			return &UnfinishedError{fmt.Errorf("%w: run this command again, from %s on", err, t.Dir)}
-		}
+	}
+	if err != nil {
+		return &UnfinishedError{fmt.Errorf("%w: run this command again", err)}
 	}
 	return nil
 }
 
-// readyFile is in the staging directory once everything there is durable. From then on, the broker may lack some of its old
+// readyFile is in a staging directory once all of them are complete and durable. From then on, the broker may lack some of its old
 // directories, so the restore must be finished instead of undone.
 const readyFile = "ready"
 

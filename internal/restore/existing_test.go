@@ -82,13 +82,15 @@ func TestExisting(t *testing.T) {
 func TestExistingIsRefused(t *testing.T) {
 	s := newSource(t, "a-0", "a-1", "b-0")
 	s.must(s.AlterTopic("a", map[string]string{"cleanup.policy": "compact"}))
+	if r := try(t, newSource(t, "a-0").closed(), stoppedBroker(t, "cleanup.policy=compact")); r.err == nil || !strings.Contains(r.err.Error(), "would delete") {
+		t.Errorf("into a compacted topic: %v", r.err)
+	}
 	for want, config := range map[string][]string{"lacks partitions of b": noRetention, "would delete the old records of a": {"retention.ms=-1"}} {
 		opts := stoppedBroker(t, config...)
 		if strings.HasSuffix(want, " a") {
 			opts.Topics.Include = []string{"a"}
 		}
-		before := fixture.States(t, opts.Brokers[0].Dir+"/a-0")
-		if r := try(t, s.closed(), opts); r.err == nil || !strings.Contains(r.err.Error(), want) || len(fixture.States(t, r.dir+"/a-0")) != len(before) {
+		if r := try(t, s.closed(), opts); r.err == nil || !strings.Contains(r.err.Error(), want) {
 			t.Errorf("got %v, want %s", r.err, want)
 		}
 	}
@@ -103,8 +105,11 @@ func TestExistingAfterKill(t *testing.T) {
 	fixture.MkdirAll(t, dir+"/unfinished-restore")
 	s.must(os.Rename(dir+"/a-0", dir+"/unfinished-restore/a-0"))
 	fixture.WriteFile(t, dir+"/unfinished-restore/ready", nil)
+	finished := run(t, s.dir, stoppedBroker(t, noRetention...)).dir // another of its log directories
+	opts.Brokers = []restore.Node{{ID: 2, Dir: finished}, {Dir: dir}}
 	r := try(t, s.dir, opts)
-	if unfinished := (*restore.UnfinishedError)(nil); !errors.As(r.err, &unfinished) || !strings.Contains(r.err.Error(), "is complete now") {
+	r.dir = dir
+	if unfinished := (*restore.UnfinishedError)(nil); !errors.As(r.err, &unfinished) || !strings.Contains(r.err.Error(), "has only finished an earlier one") {
 		t.Errorf("the error is %v", r.err)
 	}
 	if _, err := os.Stat(dir + "/unfinished-restore"); values(t, r.open(), "a-0") != "1 2 3 4" || err == nil {

@@ -27,7 +27,7 @@ type commit struct {
 }
 
 // replaces reports whether a commit counts instead of an old one, which may be nil. The newest one before the cut
-// counts. If there is none, compaction may have removed it, and the first one after the cut is closest.
+// counts. Without one, compaction may have removed it, and the first one after the cut is closest.
 func (c *commit) replaces(old *commit) bool {
 	switch {
 	case old == nil || old.late && !c.late:

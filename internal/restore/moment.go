@@ -46,7 +46,7 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	}
 	b.warnOfLag(s)
 	if !s.Updated.IsZero() {
-		b.complete = time.Now().Add(-max(s.Duration(), time.Second))
+		b.complete = upToDateAt(s)
 	}
 	if opts.ClusterID != "" && opts.ClusterID == s.ClusterID {
 		b.warn("the new cluster has the ID of the old one: stop the mirror, because it would follow the new cluster into the backup")
@@ -83,10 +83,19 @@ func (b *backup) mirrorStatus() *status.Status {
 	return (&status.Reader{Dir: b.store.LogDirs()[0]}).Read()
 }
 
+// upToDateAt returns the last time at which a mirror is known to have had everything of its cluster.
+func upToDateAt(s *status.Status) time.Time {
+	lag := s.Duration()
+	if !s.Running {
+		lag -= time.Since(s.Updated) // which the reader has added
+	}
+	return s.Updated.Add(-max(lag, time.Second)) // a lag of less is shown as 0
+}
+
 // awaitMirror waits until a mirror has copied what the cluster has now. It returns false if the mirror doesn't run, or is
 // too far behind.
 func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
-	// A large mirror writes its status every 15 seconds. A lag of up to a second is shown as 0.
+	// A large mirror writes its status every 15 seconds.
 	const mostLag, timeout, pause = 10 * time.Second, 45 * time.Second, 200 * time.Millisecond
 	_, end := opts.Progress(StepWait)
 	defer end()
@@ -95,7 +104,7 @@ func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 		if !s.Running || s.Duration() > mostLag {
 			break
 		}
-		if s.Updated.Add(-max(s.Duration(), time.Second)).After(begun) {
+		if upToDateAt(s).After(begun) {
 			return true, nil
 		}
 		select {
@@ -156,23 +165,25 @@ func (b *backup) newestTransaction() (newest int64, err error) {
 // readCommitting implements moment.committing.
 func (b *backup) readCommitting() (map[int64]int64, error) {
 	all := map[int64]int64{}
+	var damaged []string
 	for _, log := range b.transactionLogs() {
-		committing, err := readCommitting(log, *b.until)
+		committing, err := readCommitting(log, *b.until, func(error) { damaged = append(damaged, log.Name()) })
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", log.Name(), err)
 		}
 		maps.Copy(all, committing)
 	}
+	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	return all, nil
 }
 
 // readCommitting is like moment.committing, for a partition of __transaction_state and a time.
-func readCommitting(log *partition.Log, until int64) (map[int64]int64, error) {
+func readCommitting(log *partition.Log, until int64, damaged func(error)) (map[int64]int64, error) {
 	const longest = int64(15 * time.Minute / time.Millisecond) // that a coordinator is assumed to need for its markers
-	first, err := log.OffsetForTime(until - longest)
-	if errors.Is(err, layout.ErrNoRecord) || batch.IsCorruption(err) { // verify reports damage
+	first, err := log.OffsetForTime(until - longest)           // after damage, its offset is 0
+	if errors.Is(err, layout.ErrNoRecord) {
 		return nil, nil
-	} else if err != nil {
+	} else if err != nil && !batch.IsCorruption(err) {
 		return nil, err
 	}
 	completed, pending, now := map[int64]int64{}, map[int64]bool{}, int64(0)
@@ -187,7 +198,7 @@ func readCommitting(log *partition.Log, until int64) (map[int64]int64, error) {
 			delete(pending, s.ProducerID)
 		}
 	}
-	records := partition.Cursor{Log: log, Offset: first.Offset, End: log.EndOffset()}
+	records := partition.Cursor{Log: log, Offset: first.Offset, End: log.EndOffset(), Damaged: damaged}
 	defer records.Close()
 	for (now <= until || len(pending) > 0 && now <= until+longest) && records.Next(apply) {
 	}
@@ -205,7 +216,8 @@ func (m *moment) decided(producer, timestamp int64) (bool, error) {
 
 // isWhole reports whether the backup is known to have the end of each transaction that was decided at the moment.
 func (m *moment) isWhole() bool {
-	return m.ends != nil || m.until != nil && *m.until < m.complete.UnixMilli()
+	const forMarkers = time.Second
+	return m.ends != nil || m.until != nil && *m.until < m.complete.Add(-forMarkers).UnixMilli()
 }
 
 // cut ends the logs at the moment.

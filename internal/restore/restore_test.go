@@ -126,6 +126,9 @@ func TestConfigurationOfMirror(t *testing.T) {
 		"topics":{"a":{"topicId":"`+a.ID+`","config":{"retention.bytes":"7","remote.storage.enable":"true","new.key":"v"}}}`)
 	r := run(t, dir, restore.Options{Topics: mirror.Selection{Exclude: []string{"o*"}}})
 	r.says("12 records behind", "acls in cluster.json may be outdated or missing: denied", "leaving out remote.storage.enable for the new cluster in a", "can't log in: u")
+	if want := time.Date(2026, 1, 2, 3, 4, 4, 0, time.UTC); !r.Complete.Equal(want) {
+		t.Errorf("the mirror was up to date at %v, want %v", r.Complete, want)
+	}
 	var got []string
 	for _, c := range bootstrap[*coordinator.ConfigRecord](r) {
 		got = append(got, c.ResourceName+" "+c.Name+"="+*c.Value)

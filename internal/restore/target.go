@@ -168,8 +168,11 @@ func (t *target) checkpoints(old map[string]map[layout.TopicPartition]int64) map
 			switch {
 			case name == layout.RecoveryPointFile || name == layout.HighWatermarkFile:
 				offsets[p.TopicPartition] = p.written.End
-			case name == layout.LogStartFile || !isInternal(p.Topic) && p.source != nil && p.source.EverCleaned():
-				offsets[p.TopicPartition] = p.written.Start // the cleaner begins again, but it explains the gaps
+			case name == layout.LogStartFile:
+				offsets[p.TopicPartition] = p.written.Start
+			case !isInternal(p.Topic) && p.source != nil && p.source.EverCleaned():
+				cleaned, _ := p.source.Dir.Cleaned(p.TopicPartition)
+				offsets[p.TopicPartition] = max(min(cleaned, p.log.LastBase()), p.written.Start)
 			}
 		}
 		files[name] = layout.AppendOffsets(nil, offsets)

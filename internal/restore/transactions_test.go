@@ -137,7 +137,12 @@ func TestHistories(t *testing.T) {
 
 // TestCutWithinCommitted: another producer's timestamp ends the logs before the markers of a committed transaction.
 func TestCutWithinCommitted(t *testing.T) {
-	s := newSource(t, "a-0", "a-1", "a-2")
+	s := newSource(t, "a-0", "a-1", "a-2", "a-3")
+	s.value("a-3", 1, 8, "first")
+	s.value("a-3", 100, noProducer, "late")
+	s.marker("a-3", 2, 8, batch.ControlCommit)
+	s.value("a-3", 3, 8, "next")
+	s.marker("a-3", 4, 8, batch.ControlCommit)
 	s.value("a-2", 100, noProducer, "late")
 	s.value("a-2", 1, 7, "first")
 	s.marker("a-2", 3, 7, batch.ControlCommit)
@@ -149,8 +154,8 @@ func TestCutWithinCommitted(t *testing.T) {
 	s.marker("a-0", 3, 7, batch.ControlCommit)
 	s.marker("a-1", 3, 7, batch.ControlCommit)
 	r := run(t, s.closed(), restore.Options{Until: new(int64(50))})
-	r.says("committed before --until is missing in a-1, a-2:")
-	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Commits != 1 {
+	r.says("committed before --until is missing in a-1, a-2, a-3:")
+	if restored := r.open(); values(t, restored, "a-0") != "first" || values(t, restored, "a-1") != "" || r.Commits != 2 {
 		t.Errorf("the values are %q and %q", values(t, restored, "a-0"), values(t, restored, "a-1"))
 	}
 }

@@ -44,7 +44,7 @@ func (f *Finding) Derived() bool { return f.Recovery == recoverIndex || f.Recove
 
 // Uncertain reports whether records may be lost, or may have come back, although the finding is no damage.
 func (f *Finding) Uncertain() bool {
-	return !f.Damage && (f.Recovery == recoverFirstSegment || f.File == layout.RecoveryPointFile)
+	return !f.Damage && (f.Recovery == recoverFirstSegment || f.Recovery == recoverGap || f.File == layout.RecoveryPointFile)
 }
 
 // Options are the options of Run. The zero value is valid.
@@ -128,6 +128,7 @@ const (
 	recoverIgnore       = "it is ignored"
 	recoverEmptyLog     = "an empty log is created"
 	recoverFirstSegment = "the log begins with its first segment"
+	recoverGap          = "readers skip these offsets"
 	recoverNoStart      = "the broker refuses to start"
 	recoverNoDir        = "klogfs refuses to open the store for writing, unless all its log directories are given"
 )

@@ -171,11 +171,11 @@ func (l *logCheck) checkOffsets() error {
 	return nil
 }
 
-// everCleaned reports whether the log has ever been compacted. It reads the checkpoint again, because a
-// cleaner may have started during the check.
-func (l *logCheck) everCleaned() bool {
+// cleanedTo returns the offset below which the log was compacted, and whether it ever was. It reads the checkpoint again,
+// because a cleaner may have started during the check.
+func (l *logCheck) cleanedTo() (offset int64, ever bool) {
 	file, _ := layout.ReadRegular(l.Env.Disk, filepath.Join(l.dir.Path, layout.CleanerFile)) // fileProblem returns the error
 	cleaned, _ := layout.ParseOffsets(file)
-	_, ok := cleaned[l.Env.TopicPartition]
-	return ok
+	offset, ever = cleaned[l.Env.TopicPartition]
+	return offset, ever
 }

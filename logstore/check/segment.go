@@ -76,7 +76,8 @@ func (c *segmentCheck) endsWell() bool {
 			return false
 		}
 	}
-	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.EverCleaned())
+	cleaned, _ := c.Dir.Cleaned(c.TopicPartition())
+	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.seg.Next() <= cleaned)
 }
 
 // checkBatches decodes each batch, and compares it with the previous one and with the indexes.
@@ -154,7 +155,11 @@ func (c *segmentCheck) reportDamage(from int64, w *segment.Walker, err error) {
 // removed them, a segment is missing.
 func (c *segmentCheck) checkGap() {
 	s := c.seg
-	if !s.Sealed() || s.Size() > c.end || c.gaps || c.next >= s.Next() || c.damaged || c.everCleaned() {
+	if !s.Sealed() || s.Size() > c.end || c.gaps || c.next >= s.Next() || c.damaged {
+		return
+	}
+	cleaned, ever := c.cleanedTo()
+	if s.Next() <= cleaned {
 		return
 	}
 	files, err := c.ListSegments()
@@ -167,8 +172,12 @@ func (c *segmentCheck) checkGap() {
 	if epochs, err := c.ReadEpochs(); err == nil && len(epochs) > 0 && s.Next() <= epochs[0].StartOffset {
 		return // both segments were deleted, this one after it was copied
 	}
-	c.report(layout.SuffixLog, s.Size(), fmt.Sprintf("it ends at offset %d, but the next segment begins at %d: a segment between them is missing", c.next, s.Next()),
-		"no repair: these offsets are lost", true)
+	problem := fmt.Sprintf("it ends at offset %d, but the next segment begins at %d: a segment between them is missing", c.next, s.Next())
+	if ever { // the checkpoint is written after a cleaning
+		c.report(layout.SuffixLog, s.Size(), problem+", unless a cleaning was interrupted", recoverGap, false)
+	} else {
+		c.report(layout.SuffixLog, s.Size(), problem, "no repair: these offsets are lost", true)
+	}
 }
 
 // checkTail checks the bytes after the last batch of a file of this size.

@@ -89,7 +89,8 @@ func (c *segmentCheck) txnProblem(aborted map[int64]index.AbortedTxn, e index.Ab
 	if e.FirstOffset == log.FirstOffset && e.LastStableOffset == log.LastStableOffset {
 		return "", nil
 	}
-	complete := c.LogStartOffset() == 0 && !c.everCleaned()
+	_, cleaned := c.cleanedTo()
+	complete := c.LogStartOffset() == 0 && !cleaned
 	if e.FirstOffset > log.FirstOffset || complete && e.FirstOffset != log.FirstOffset {
 		return fmt.Sprintf("the transaction of producer %d that ends at offset %d begins at %d, not at %d", e.ProducerID, e.LastOffset, log.FirstOffset, e.FirstOffset), nil
 	}

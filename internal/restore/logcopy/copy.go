@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"klogfs/batch"
@@ -190,9 +189,8 @@ func (c *copier) endTransactions(ctx context.Context) error {
 	for _, producer := range c.openProducers() {
 		open = append(open, c.sourceID(producer))
 	}
-	outcomes, err := c.outcomes(ctx, open, c.opts.Decided)
-	c.result.Torn = slices.Contains(slices.Collect(maps.Values(outcomes)), Torn)
-	if err != nil || len(open) == 0 {
+	outcomes, torn, err := c.outcomes(ctx, open, c.opts.Decided)
+	if c.result.Torn = torn; err != nil || len(open) == 0 {
 		return err
 	}
 	epoch := max(c.LeaderEpoch(), c.result.LeaderEpoch) + 1

@@ -114,35 +114,36 @@ const (
 // outcomes looks for the markers of some producers after the cut. The markers of a transaction have different
 // timestamps in different partitions. If each partition went by its own, a cut between them would commit only a part.
 //
-// It also adds Torn for other producers, if one of the first batches after the cut commits a transaction before its time.
-func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (map[int64]Outcome, error) {
-	all, continued, left := map[int64]Outcome{}, map[int64]bool{}, len(open)
+// torn is set if it finds records of a transaction that was committed before the time of the cut. It looks for these at
+// least in the first batches after the cut.
+func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all map[int64]Outcome, torn bool, _ error) {
+	all = map[int64]Outcome{}
 	for _, producer := range open {
 		all[producer] = Unknown
 	}
 	if l.cut == nil {
-		return all, nil
+		return all, false, nil
 	}
-	d, glance := batch.NewDecoding(), 1000 // batches
+	continued, left, glance, next := map[int64]bool{}, len(open), 1000, l.End
+	d := batch.NewDecoding()
 	defer d.Release()
-	err := l.walk(ctx, *l.cut, len(l.segs), func(_ place, w *segment.Walker) (_ bool, err error) {
-		if !intact(w) {
-			return false, nil // it may have been a marker
+	err := l.walk(ctx, *l.cut, len(l.segs), func(at place, w *segment.Walker) (_ bool, err error) {
+		if !intact(w) || at.pos == 0 && next < w.Segment.Base && !l.source.EverCleaned() {
+			return false, nil // what is lost may have had a marker
 		}
 		h, marker := &w.Header, txn.ReadMarker(w, d)
-		switch known, isOpen := all[h.ProducerID]; {
+		switch {
 		case marker == nil:
-			continued[h.ProducerID] = true
-		case known == Unknown:
+		case all[h.ProducerID] == Unknown:
 			all[h.ProducerID], err = outcome(marker, h, continued[h.ProducerID], decided)
-			left--
-		case !isOpen && marker.Commits() && h.MaxTimestamp <= l.until && continued[h.ProducerID]:
-			all[h.ProducerID] = Torn
+			torn, left = torn || all[h.ProducerID] == Torn, left-1
+		default:
+			torn = torn || marker.Commits() && h.MaxTimestamp <= l.until && continued[h.ProducerID]
 		}
-		glance--
+		continued[h.ProducerID], glance, next = marker == nil, glance-1, w.NextOffset
 		return intact(w) && (left > 0 || glance > 0), err
 	})
-	return all, err
+	return all, torn, err
 }
 
 // outcome returns the outcome of a transaction whose marker is after the cut. continued says whether it has records

@@ -186,6 +186,14 @@ func (l *Log) Size() (bytes int64, segments int) {
 	return bytes, max(len(l.kept()), 1)
 }
 
+// LastBase returns the base offset of the last segment to copy.
+func (l *Log) LastBase() int64 {
+	if kept := l.kept(); len(kept) > 0 {
+		return kept[len(kept)-1].Base
+	}
+	return l.End
+}
+
 // LeaderEpoch returns the newest leader epoch in the checkpoint, even if that begins after the cut. Without one, it
 // returns 0.
 func (l *Log) LeaderEpoch() int32 {

@@ -3,6 +3,7 @@ package logcopy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
@@ -93,18 +94,25 @@ func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
 // abortEndedIn aborts the transactions whose markers were between the last batch and the segment that begins at an offset.
 // Their index may be lost with them, so it isn't known whether they were committed.
 func (c *copier) abortEndedIn(end int64) error {
-	entries, err := c.source.ReadSnapshot(end)
-	if c.next >= end || err != nil && c.source.EverCleaned() {
-		return nil // without the snapshot, a gap that the cleaner has left says nothing
+	if c.next >= end {
+		return nil
 	}
-	for _, producer := range c.openProducers() {
-		stillOpen := slices.ContainsFunc(entries, func(e index.ProducerEntry) bool {
+	entries, err := c.source.ReadSnapshot(end)
+	if unknown := err != nil; unknown && c.source.EverCleaned() {
+		return nil // a gap that the cleaner has left says nothing
+	}
+	ended := slices.DeleteFunc(c.openProducers(), func(producer int64) bool {
+		return slices.ContainsFunc(entries, func(e index.ProducerEntry) bool {
 			return e.ProducerID == c.sourceID(producer) && e.CurrentTxnFirstOffset >= 0 && e.CurrentTxnFirstOffset < c.next
 		})
-		if !stillOpen && c.next < end {
-			if err := c.endTransaction(producer, batch.ControlAbort, c.next, c.lastEpoch()); err != nil {
-				return err
-			}
+	})
+	if int64(len(ended)) > end-c.next {
+		return fmt.Errorf("can't tell which transactions have ended in the lost offsets %d to %d: exclude the topic, or restore an earlier state", c.next, end-1)
+	}
+	for _, producer := range ended {
+		c.result.Ended[Aborted]++
+		if err := c.endTransaction(producer, batch.ControlAbort, c.next, c.lastEpoch()); err != nil {
+			return err
 		}
 	}
 	return nil
