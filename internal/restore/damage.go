@@ -27,7 +27,7 @@ func (r *restore) verify(ctx context.Context) error {
 	progress, end := r.Progress("check")
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
-		Quick: !r.report.Verified, Progress: progress,
+		Quick: !r.report.Verified, Gaps: true, Progress: progress,
 		Topics: func(name string) bool { return r.topics[name] != nil || name == layout.MetadataTopic },
 		Found:  func(f check.Finding) { findings = append(findings, f) },
 	})

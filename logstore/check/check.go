@@ -56,6 +56,9 @@ type Options struct {
 	// Quick reads only the end of each segment, unless something is wrong there. That finds files that are missing or
 	// too short, but not damage within them.
 	Quick bool
+	// Gaps also reports gaps between the segments of a compacted log that are beyond the cleaner's checkpoint. These are no
+	// damage: a segment may be missing there, but a cleaner can leave them, too.
+	Gaps bool
 	// Found is called with each finding, one at a time.
 	Found func(Finding)
 	// Progress is called with the number of bytes that have been checked, and the number of all
@@ -98,7 +101,7 @@ func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 	if err != nil {
 		return sum, err
 	}
-	p := &pass{disk: opts.Disk, dirs: dirs, topics: opts.Topics, quick: opts.Quick, progress: opts.Progress}
+	p := &pass{disk: opts.Disk, dirs: dirs, topics: opts.Topics, quick: opts.Quick, gaps: opts.Gaps, progress: opts.Progress}
 	suspects, err := p.run(ctx, report)
 	sum.Partitions, sum.Segments = len(p.logs), p.segments
 	sum.Batches, sum.Records, sum.Bytes = p.batches.Load(), p.records.Load(), p.done.Load()

@@ -25,6 +25,7 @@ type pass struct {
 	only     map[place]bool    // the places to check, nil for all
 	topics   func(string) bool // as in Options
 	quick    bool
+	gaps     bool
 	progress func(done, total int64)
 
 	logs     []*logCheck

@@ -77,7 +77,7 @@ func (c *segmentCheck) endsWell() bool {
 		}
 	}
 	cleaned, _ := c.Dir.Cleaned(c.TopicPartition())
-	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || c.seg.Next() <= cleaned)
+	return w.IOErr == nil && w.Stop == c.end && (w.NextOffset == c.seg.Next() || w.NextOffset < cleaned)
 }
 
 // checkBatches decodes each batch, and compares it with the previous one and with the indexes.
@@ -159,7 +159,7 @@ func (c *segmentCheck) checkGap() {
 		return
 	}
 	cleaned, ever := c.cleanedTo()
-	if s.Next() <= cleaned {
+	if c.next < cleaned || ever && !c.pass.gaps {
 		return
 	}
 	files, err := c.ListSegments()
@@ -173,8 +173,8 @@ func (c *segmentCheck) checkGap() {
 		return // both segments were deleted, this one after it was copied
 	}
 	problem := fmt.Sprintf("it ends at offset %d, but the next segment begins at %d: a segment between them is missing", c.next, s.Next())
-	if ever { // the checkpoint is written after a cleaning
-		c.report(layout.SuffixLog, s.Size(), problem+", unless a cleaning was interrupted", recoverGap, false)
+	if ever {
+		c.report(layout.SuffixLog, s.Size(), problem+", unless the cleaner has removed these records", recoverGap, false)
 	} else {
 		c.report(layout.SuffixLog, s.Size(), problem, "no repair: these offsets are lost", true)
 	}
