@@ -29,6 +29,9 @@ func TestRestoreWithoutRoom(t *testing.T) {
 
 // TestRestoreWithReflinks restores three replicas of a backup that takes most of its disk.
 func TestRestoreWithReflinks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it writes 1 GB")
+	}
 	require(t, "/dev/fuse", "root", "bash", "mkfs.xfs")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
