@@ -23,8 +23,9 @@ deps:
 test:
 	@$(GO) run ./internal/gotest -timeout 45m $(PACKAGES)
 
+# By default, each klogfs command of the tests would sleep for a second before it exits.
 race:
-	$(GO) test -race -timeout 45m $(RACEFLAGS) $(PACKAGES)
+	GORACE=atexit_sleep_ms=0 $(GO) test -race -timeout 45m $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
 # of inputs: with a duration, go test may report a failure if the time ends while it
