@@ -42,9 +42,9 @@ func (f *Finding) Path() string {
 // Derived reports whether the file is an index or a producer snapshot, which can be rebuilt from the log.
 func (f *Finding) Derived() bool { return f.Recovery == recoverIndex || f.Recovery == recoverProducers }
 
-// Uncertain reports whether records may be lost, or may have come back, although the finding is no damage.
+// Uncertain reports whether records may be lost, although the finding is no damage.
 func (f *Finding) Uncertain() bool {
-	return !f.Damage && (f.Recovery == recoverFirstSegment || f.Recovery == recoverGap || f.File == layout.RecoveryPointFile)
+	return !f.Damage && (f.Recovery == recoverFirstSegment && f.File != layout.LogStartFile || f.Recovery == recoverGap || f.File == layout.RecoveryPointFile)
 }
 
 // Options are the options of Run. The zero value is valid.

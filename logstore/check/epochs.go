@@ -49,18 +49,15 @@ func (l *logCheck) checkEpochs() error {
 func (l *logCheck) compareEpochs(epochs []layout.Epoch) error {
 	start, first := l.LogStartOffset(), true
 	return l.eachBatch(func(h *batch.Header) bool {
-		if h.LastOffset() < start {
+		if h.LastOffset() < start || h.PartitionLeaderEpoch < 0 { // the old message formats have no epochs
 			return true
 		}
 		if first && h.LastOffset() < epochs[0].StartOffset && l.dir.Checkpoints().LogStarts[l.Env.TopicPartition] == 0 {
 			l.report(layout.LogStartFile, fmt.Sprintf("it has no offset for the partition, although the leader epochs begin at %d: deleted records reappear", epochs[0].StartOffset),
-				recoverFirstSegment, !l.dir.own && !l.dir.crashed())
+				recoverFirstSegment, !l.dir.own && l.dir.Clean.Load()) // a broker that runs saves it once a minute
 			return false
 		}
 		first = false
-		if h.Magic < batch.Magic || h.PartitionLeaderEpoch < 0 {
-			return true
-		}
 		// In a copy that was made while old records were deleted, the first epoch may begin after
 		// the log start offset.
 		offset := max(h.BaseOffset, start)

@@ -201,6 +201,20 @@ func TestCheckOfEmptyCheckpoints(t *testing.T) {
 	}
 }
 
+// The epochs of a log that was upgraded from an old message format begin after its first records.
+func TestCheckOfRecordsBeforeEpochs(t *testing.T) {
+	for epoch, want := range map[int32]int{-1: 0, 0: 1} {
+		first := testbatch.Log(t, 0, 1, "value")
+		batch.SetPartitionLeaderEpoch(first, epoch)
+		dir := testbatch.Broker(t, map[int64][]byte{0: append(first, testbatch.Log(t, 1, 3, "value")...)})
+		fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.EpochFile), []byte("0\n1\n0 1\n"))
+		found, _ := checked(t, dir)
+		if found = slices.DeleteFunc(found, func(f Finding) bool { return !strings.Contains(f.Problem, "reappear") }); len(found) != want {
+			t.Errorf("with the epoch %d, found %+v", epoch, found)
+		}
+	}
+}
+
 // A cleaner removes the records of an aborted transaction before its marker. Until then the index keeps
 // the entry.
 func TestCheckOfACleanedTransaction(t *testing.T) {
