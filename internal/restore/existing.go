@@ -47,19 +47,23 @@ func (r *restore) planExisting(context.Context) error {
 
 // resume returns nil unless an earlier run was killed. If that may have changed a log, resume finishes its work.
 func (r *restore) resume() error {
-	var dirs []string
-	staged := slices.DeleteFunc(slices.Clone(r.targets), func(t *target) bool { return !exists(t.staging()) })
-	for _, t := range staged {
-		dirs = append(dirs, t.staging())
+	var ready []*target
+	var finished, partial []string
+	for _, t := range r.targets {
+		if exists(filepath.Join(t.staging(), readyFile)) {
+			ready, finished = append(ready, t), append(finished, t.Dir)
+		} else if exists(t.staging()) {
+			partial = append(partial, t.staging())
+		}
 	}
-	if len(staged) == 0 {
+	if len(partial) > 0 { // they may be from another run than those that are ready
+		return fmt.Errorf("an earlier restore was killed before it had written %s: remove that", list(partial))
+	}
+	if len(ready) == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(staged, func(t *target) bool { return exists(filepath.Join(t.staging(), readyFile)) }) {
-		return fmt.Errorf("an earlier restore was killed before it changed any log: remove %s", list(dirs))
-	}
-	return cmp.Or(replaceAll(staged), error(&UnfinishedError{
-		fmt.Errorf("this run has only finished an earlier one that was interrupted; its scripts are in %s", staged[0].Dir),
+	return cmp.Or(replaceAll(ready), error(&UnfinishedError{
+		fmt.Errorf("this run has only finished an earlier one that was interrupted, in %s; its scripts are there", list(finished)),
 	}))
 }
 

@@ -107,6 +107,11 @@ func TestExistingAfterKill(t *testing.T) {
 	fixture.WriteFile(t, dir+"/unfinished-restore/ready", nil)
 	finished := run(t, s.dir, stoppedBroker(t, noRetention...)).dir // another of its log directories
 	opts.Brokers = []restore.Node{{ID: 2, Dir: finished}, {Dir: dir}}
+	fixture.MkdirAll(t, finished+"/unfinished-restore/a-0") // of another run, which was killed earlier
+	if r := try(t, s.dir, opts); r.err == nil || !strings.Contains(r.err.Error(), finished+"/unfinished-restore: remove that") {
+		t.Errorf("with a partial copy, the error is %v", r.err)
+	}
+	s.must(os.RemoveAll(finished + "/unfinished-restore"))
 	r := try(t, s.dir, opts)
 	r.dir = dir
 	if unfinished := (*restore.UnfinishedError)(nil); !errors.As(r.err, &unfinished) || !strings.Contains(r.err.Error(), "has only finished an earlier one") {

@@ -58,8 +58,8 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 //
 // A mirror copies each partition on its own, so at any time it may have a transaction's marker in one partition, and lack
 // its records in another. After a first wait, __transaction_state has the decision for each marker that was there. Its
-// newest timestamp is the moment, by the brokers' clocks. After a second wait, the mirror has all records and markers of
-// those decisions. Whatever the clocks say, nothing is cut that the mirror had at the start.
+// newest timestamp is the moment, by the brokers' clocks. Once the coordinators have written the markers of those
+// decisions, a last wait brings them into the mirror. Whatever the clocks say, nothing is cut that the mirror had at the start.
 func (b *backup) takeMoment(ctx context.Context, opts Options) error {
 	ends := map[layout.TopicPartition]int64{}
 	for _, p := range b.store.Partitions() {
@@ -72,11 +72,22 @@ func (b *backup) takeMoment(ctx context.Context, opts Options) error {
 	if err != nil {
 		return err
 	}
-	complete, err := b.awaitMirror(ctx, opts)
-	if complete {
-		b.until, b.ends = &newest, ends
+	const mostWaits = 10 // a marker waits as long as its partition has no leader
+	for range mostWaits {
+		committing, _, err := b.commitsAt(newest) // b.committing reports the damage
+		if err != nil {
+			return err
+		}
+		if complete, err := b.awaitMirror(ctx, opts); !complete {
+			return err
+		}
+		if !slices.Contains(slices.Collect(maps.Values(committing)), stillCommitting) {
+			b.until, b.ends = &newest, ends
+			return nil
+		}
 	}
-	return err
+	b.warn("the cluster doesn't finish a commit, so the mirror is restored as it is")
+	return nil
 }
 
 func (b *backup) mirrorStatus() *status.Status {
@@ -164,18 +175,26 @@ func (b *backup) newestTransaction() (newest int64, err error) {
 
 // readCommitting implements moment.committing.
 func (b *backup) readCommitting() (map[int64]int64, error) {
-	all := map[int64]int64{}
-	var damaged []string
+	all, damaged, err := b.commitsAt(*b.until)
+	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
+	return all, err
+}
+
+// commitsAt is like moment.committing, for any time. It also returns the names of damaged logs.
+func (b *backup) commitsAt(until int64) (all map[int64]int64, damaged []string, _ error) {
+	all = map[int64]int64{}
 	for _, log := range b.transactionLogs() {
-		committing, err := readCommitting(log, *b.until, func(error) { damaged = append(damaged, log.Name()) })
+		committing, err := readCommitting(log, until, func(error) { damaged = append(damaged, log.Name()) })
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", log.Name(), err)
+			return nil, nil, fmt.Errorf("read %s: %w", log.Name(), err)
 		}
 		maps.Copy(all, committing)
 	}
-	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
-	return all, nil
+	return all, damaged, nil
 }
+
+// stillCommitting is the time of a commit whose markers may not all be written.
+const stillCommitting = math.MaxInt64
 
 // readCommitting is like moment.committing, for a partition of __transaction_state and a time.
 func readCommitting(log *partition.Log, until int64, damaged func(error)) (map[int64]int64, error) {
@@ -192,7 +211,7 @@ func readCommitting(log *partition.Log, until int64, damaged func(error)) (map[i
 		switch s, ok := coordinator.ParseTransactionState(r.Key, r.Value); {
 		case !ok:
 		case now <= until && s.Status == coordinator.PrepareCommit:
-			completed[s.ProducerID], pending[s.ProducerID] = math.MaxInt64, true
+			completed[s.ProducerID], pending[s.ProducerID] = stillCommitting, true
 		case pending[s.ProducerID] && s.Status != coordinator.PrepareCommit:
 			completed[s.ProducerID] = now
 			delete(pending, s.ProducerID)

@@ -160,6 +160,20 @@ func TestCutAtGap(t *testing.T) {
 	}
 }
 
+// TestCleanerCheckpoint: a broker would never remove the old values of a key before the checkpoint, but it would remove
+// their tombstone.
+func TestCleanerCheckpoint(t *testing.T) {
+	for cleaned, want := range map[int64]int64{3: 3, 7: 6, math.MaxInt64: 0} {
+		s := newSource(t, "a-0")
+		s.count("a-0", 8)
+		fixture.WriteFile(t, filepath.Join(s.closed(), layout.CleanerFile), fmt.Appendf(nil, "0\n1\na 0 %d\n", cleaned))
+		got, err := os.ReadFile(filepath.Join(run(t, s.dir, restore.Options{}).dir, layout.CleanerFile))
+		if string(got) != fmt.Sprintf("0\n1\na 0 %d\n", want) {
+			t.Errorf("the checkpoint %d has become %q, %v, want %d", cleaned, got, err, want)
+		}
+	}
+}
+
 func TestCutByFutureTimestamp(t *testing.T) {
 	s := newSource(t, "a-0")
 	for _, timestamp := range []int64{1, time.Now().Add(30 * time.Minute).UnixMilli(), 2} {
@@ -185,5 +199,41 @@ func TestFailureUndoesAll(t *testing.T) {
 	left, _ := filepath.Glob(dir + "/*/*")
 	if _, err := os.Stat(dir + "/new"); r.err == nil || err == nil || len(left) != 1 {
 		t.Errorf("the error is %v, and %q are left", r.err, left)
+	}
+}
+
+// TestDeletionBeforeKill: a broker shortens its leader epochs at once when it deletes records, but saves the log start
+// offset only once a minute.
+func TestDeletionBeforeKill(t *testing.T) {
+	for _, c := range []struct {
+		name                 string
+		logStart, epochStart int
+		until                *int64
+		want                 string
+	}{
+		{"never saved", 0, 4, nil, "1 2 3 4 5 6"},
+		{"saved earlier", 2, 4, nil, "3 4 5 6"},
+		{"all records", 0, 6, nil, "1 2 3 4 5 6"},
+		{"with a cut", 0, 6, new(int64(4)), "1 2 3 4"},
+		{"saved", 4, 4, nil, "5 6"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSource(t, "a-0")
+			s.count("a-0", 6)
+			dir := s.closed()
+			fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), fmt.Appendf(nil, "0\n1\na 0 %d\n", c.logStart))
+			fixture.WriteFile(t, filepath.Join(dir, "a-0", layout.EpochFile), fmt.Appendf(nil, "0\n1\n0 %d\n", c.epochStart))
+			r := run(t, dir, restore.Options{Until: c.until})
+			epochs, err := os.ReadFile(filepath.Join(r.dir, "a-0", layout.EpochFile))
+			if got := values(t, r.open(), "a-0"); got != c.want || string(epochs) != fmt.Sprintf("0\n1\n0 %d\n", c.logStart) {
+				t.Errorf("the log has %s and the epochs %q, %v, want %s", got, epochs, err, c.want)
+			}
+			if c.logStart < c.epochStart {
+				r.says(fmt.Sprint("a-0 before offset ", min(c.epochStart, 6-int(r.CutOffsets))))
+			}
+			if n := strings.Count(r.messages, "\n"); n != min(c.epochStart-c.logStart, 1) {
+				t.Errorf("the messages are:\n%s", r.messages)
+			}
+		})
 	}
 }

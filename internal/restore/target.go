@@ -171,13 +171,21 @@ func (t *target) checkpoints(old map[string]map[layout.TopicPartition]int64) map
 			case name == layout.LogStartFile:
 				offsets[p.TopicPartition] = p.written.Start
 			case !isInternal(p.Topic) && p.source != nil && p.source.EverCleaned():
-				cleaned, _ := p.source.Dir.Cleaned(p.TopicPartition)
-				offsets[p.TopicPartition] = max(min(cleaned, p.log.LastBase()), p.written.Start)
+				offsets[p.TopicPartition] = p.firstDirty()
 			}
 		}
 		files[name] = layout.AppendOffsets(nil, offsets)
 	}
 	return files
+}
+
+// firstDirty returns the offset at which the cleaner of the new broker must begin.
+func (p *part) firstDirty() int64 {
+	cleaned, _ := p.source.Dir.Cleaned(p.TopicPartition)
+	if cleaned > p.source.EndOffset() { // the log was truncated, and nothing is known to be clean
+		return p.written.Start
+	}
+	return max(min(cleaned, p.log.LastBase()), p.written.Start)
 }
 
 var checkpointFiles = []string{layout.RecoveryPointFile, layout.HighWatermarkFile, layout.LogStartFile, layout.CleanerFile}

@@ -40,10 +40,15 @@ type copier struct {
 // Copy writes the log up to its cut, and ends its open transactions. Unless SkipDamage was called, it returns a
 // *batch.CorruptionError for damage that it meets.
 func (l *Log) Copy(ctx context.Context, opts Options) (Result, error) {
+	deleted, err := l.findDeleted(ctx)
+	if err != nil {
+		return Result{}, cmp.Or(l.checkUnchanged(), err)
+	}
 	c := newCopier(l, opts)
 	defer c.decoding.Release()
 	defer c.abandon()
-	err := c.copySegments(ctx)
+	c.result.Deleted = deleted
+	err = c.copySegments(ctx)
 	if err == nil {
 		err = c.endTransactions(ctx)
 	}

@@ -6,6 +6,7 @@
 package logcopy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -138,6 +139,27 @@ func (l *Log) Close() {
 
 // Distrust makes Copy rebuild the indexes and the state of the producers from an offset on.
 func (l *Log) Distrust(offset int64) { l.trusted = min(l.trusted, offset) }
+
+// findDeleted returns the offset at which the leader epochs begin if the log has earlier records, and otherwise 0. Then
+// Copy rebuilds the epochs. A broker that deletes records shortens its epochs at once, but saves the log start offset
+// only once a minute. The records stay, because a checkpoint that was lost and begun anew looks the same.
+func (l *Log) findDeleted(ctx context.Context) (before int64, _ error) {
+	if len(l.epochs) == 0 || l.epochs[0].StartOffset <= l.Start {
+		return 0, nil
+	}
+	err := l.walk(ctx, place{}, len(l.kept()), func(_ place, w *segment.Walker) (bool, error) {
+		h := &w.Header
+		if !intact(w) || h.LastOffset() < l.Start || h.PartitionLeaderEpoch < 0 { // the old message formats have none
+			return true, nil
+		}
+		if first := min(l.epochs[0].StartOffset, l.End); h.BaseOffset < first {
+			before = first
+			l.Distrust(0)
+		}
+		return false, nil
+	})
+	return before, err
+}
 
 // SkipDamage makes Copy decode every batch, and leave out the damaged ones. The offsets of lost records stay in use.
 func (l *Log) SkipDamage() {

@@ -37,6 +37,8 @@ type Result struct {
 	Timestamp int64
 	// Lost has the offsets of the batches that damage has destroyed.
 	Lost []layout.OffsetRange
+	// Deleted is the offset before which the source seems to have deleted records that the copy has, or 0.
+	Deleted int64
 	// Ended counts the transactions that were open, by their Outcome.
 	Ended [Unknown + 1]int
 	// Torn is set if the cut is known to have removed records of a transaction that was committed before its time.
