@@ -36,8 +36,8 @@ func TestRestoreWithReflinks(t *testing.T) {
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
 	out, err := run(t, dir, "truncate -s 2G image && mkfs.xfs -q image && mkdir disk && mount -o loop image disk")
-	if strings.Contains(out, "unknown filesystem type") {
-		t.Skip("missing xfs: the kernel doesn't have it") // unlike a program, CI can't install it
+	if strings.Contains(out, "unknown filesystem type") || strings.Contains(out, "loop device") {
+		t.Skip("missing xfs: the kernel can't mount it from a file") // unlike a program, CI can't install it
 	} else if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

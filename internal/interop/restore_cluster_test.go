@@ -304,6 +304,9 @@ func (r *restored) compareLog(p *logstore.Partition) {
 	if tp.String() == "zstd-0" || tp.String() == "txn-1" {
 		checkEqual(t, tp.String()+" for Kafka's consumer", []byte(r.consume(tp.Topic, len(records), fmt.Sprint("--offset earliest --partition ", tp.Partition))), values.Bytes())
 	}
+	if tp.Topic == "short" && len(records) == 0 { // retention has overtaken the mirror
+		return
+	}
 	for _, record := range []logstore.Record{records[len(records)/3], records[len(records)-1]} {
 		checkEqual(t, fmt.Sprint(tp, " at offset ", record.Offset),
 			r.kcat(tp.Topic, tp.Partition, append(uncommitted, "-c", "1", "-o", fmt.Sprint(record.Offset))...), append(record.Value, '\n'))

@@ -3,6 +3,7 @@ package interop
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -170,8 +171,9 @@ func (r *restored) checkOldStore() {
 
 // TestRestoreIntoExistingCluster follows the steps in docs/backup.md.
 func TestRestoreIntoExistingCluster(t *testing.T) {
-	k := kafkatest.Require(t)
-	backup, c := oldStore(t), k.NewCluster(t, eagerRetention)
+	k, props := kafkatest.Require(t), maps.Clone(eagerRetention)
+	delete(props, "offsets.retention.minutes") // the script makes ordinary commits
+	backup, c := oldStore(t), k.NewCluster(t, props)
 	c.Start()
 	r := &restored{kafkaClient: newKafkaClient(t, c.Addrs()...), scripts: k.Scripts(t)}
 	r.createTopic("other", 1, 3, nil)
