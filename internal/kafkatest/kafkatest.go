@@ -77,7 +77,9 @@ func (k *Kafka) Try(tb testing.TB, class string, args ...string) ([]byte, error)
 // unpack themselves into the directory for temporary files.
 func (k *Kafka) java(temp, heap, class string, args ...string) []string {
 	return append([]string{
-		heap, "-XX:TieredStopAtLevel=1", "-Djava.awt.headless=true", "-Djava.io.tmpdir=" + temp,
+		// These flags shorten the start, which is most of the life of a test's JVM.
+		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+		heap, "-Djava.awt.headless=true", "-Djava.io.tmpdir=" + temp,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=info",
 		"-cp", filepath.Join(k.dir, "*"), class,
 	}, args...)
