@@ -12,6 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -212,6 +213,20 @@ func TestCheckOfRecordsBeforeEpochs(t *testing.T) {
 		if found = slices.DeleteFunc(found, func(f Finding) bool { return !strings.Contains(f.Problem, "reappear") }); len(found) != want {
 			t.Errorf("with the epoch %d, found %+v", epoch, found)
 		}
+	}
+}
+
+// A broker that runs saves the log start offsets only once a minute.
+func TestCheckAfterRecentDeletion(t *testing.T) {
+	dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 3, "value")})
+	fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.EpochFile), []byte("0\n1\n0 2\n"))
+	lock, err := disk.OS{}.Lock(filepath.Join(dir, logdir.LockFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if found := damageIn(t, dir); len(found) != 0 {
+		t.Errorf("found %v", found)
 	}
 }
 
