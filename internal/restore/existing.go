@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -50,14 +51,14 @@ func (r *restore) resume() error {
 	var ready []*target
 	var finished, partial []string
 	for _, t := range r.targets {
-		if exists(filepath.Join(t.staging(), readyFile)) {
+		if slices.ContainsFunc(r.targets, t.isReadyWith) {
 			ready, finished = append(ready, t), append(finished, t.Dir)
 		} else if exists(t.staging()) {
 			partial = append(partial, t.staging())
 		}
 	}
-	if len(partial) > 0 { // they may be from another run than those that are ready
-		return fmt.Errorf("an earlier restore was killed before it had written %s: remove that", list(partial))
+	if len(partial) > 0 {
+		return fmt.Errorf("an earlier restore was killed before it changed any log: remove %s", list(partial))
 	}
 	if len(ready) == 0 {
 		return nil
@@ -65,6 +66,13 @@ func (r *restore) resume() error {
 	return cmp.Or(replaceAll(ready), error(&UnfinishedError{
 		fmt.Errorf("this run has only finished an earlier one that was interrupted, in %s; its scripts are there", list(finished)),
 	}))
+}
+
+// isReadyWith reports whether another target, or t itself, shows that the staging directory of t is complete.
+func (t *target) isReadyWith(other *target) bool {
+	own, err1 := os.ReadFile(filepath.Join(t.staging(), runFile))
+	others, err2 := os.ReadFile(filepath.Join(other.staging(), runFile))
+	return exists(filepath.Join(other.staging(), readyFile)) && (t == other || err1 == nil && err2 == nil && bytes.Equal(own, others))
 }
 
 // lockBroker keeps the broker from starting until close.
@@ -153,12 +161,14 @@ func (r *restore) findReplicas(t *target, broker *logstore.Store) error {
 // finishExisting replaces the empty logs of the brokers.
 func (r *restore) finishExisting(ctx context.Context) error {
 	r.report.RetentionScript = r.retentionScript()
+	run := layout.NewUUID()
 	for _, t := range r.targets {
 		old, err := t.readCheckpoints()
 		if err != nil {
 			return err
 		}
 		files := t.checkpoints(old)
+		files[runFile] = []byte(run)
 		files[r.report.RetentionFile], files[r.report.GroupsFile] = []byte(r.report.RetentionScript), []byte(r.groupsScript())
 		if err := cmp.Or(t.keepTopicIDs(), t.write(files), ctx.Err()); err != nil {
 			return err
@@ -188,6 +198,9 @@ func replaceAll(targets []*target) (err error) {
 // readyFile is in a staging directory once all of them are complete and durable. From then on, the broker may lack some of its old
 // directories, so the restore must be finished instead of undone.
 const readyFile = "ready"
+
+// runFile has the same content in all staging directories of one run.
+const runFile = "run"
 
 // replaceLogs moves the content of the staging directory into place. It can be called again after a crash.
 func (t *target) replaceLogs() error {

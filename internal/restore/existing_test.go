@@ -96,29 +96,36 @@ func TestExistingIsRefused(t *testing.T) {
 	}
 }
 
-// TestExistingAfterKill: the command was killed after it had removed the broker's directory of a-0.
+// TestExistingAfterKill: the command was killed when only the first of a broker's directories was marked as ready.
 func TestExistingAfterKill(t *testing.T) {
 	s := newSource(t, "a-0", "a-1")
 	s.count("a-0", 4)
-	opts := stoppedBroker(t, noRetention...)
-	dir := run(t, s.closed(), opts).dir
-	fixture.MkdirAll(t, dir+"/unfinished-restore")
-	s.must(os.Rename(dir+"/a-0", dir+"/unfinished-restore/a-0"))
-	fixture.WriteFile(t, dir+"/unfinished-restore/ready", nil)
-	finished := run(t, s.dir, stoppedBroker(t, noRetention...)).dir // another of its log directories
-	opts.Brokers = []restore.Node{{ID: 2, Dir: finished}, {Dir: dir}}
-	fixture.MkdirAll(t, finished+"/unfinished-restore/a-0") // of another run, which was killed earlier
-	if r := try(t, s.dir, opts); r.err == nil || !strings.Contains(r.err.Error(), finished+"/unfinished-restore: remove that") {
-		t.Errorf("with a partial copy, the error is %v", r.err)
+	s.closed()
+	opts := restore.Options{Existing: true}
+	for i, id := range []string{"this run", "this run", "another run", ""} {
+		dir := run(t, s.dir, stoppedBroker(t, noRetention...)).dir
+		opts.Brokers = append(opts.Brokers, restore.Node{ID: int32(i), Dir: dir})
+		if id != "" {
+			fixture.MkdirAll(t, dir+"/unfinished-restore")
+			fixture.WriteFile(t, dir+"/unfinished-restore/run", []byte(id))
+			s.must(os.Rename(dir+"/a-0", dir+"/unfinished-restore/a-0"))
+		}
 	}
-	s.must(os.RemoveAll(finished + "/unfinished-restore"))
+	fixture.WriteFile(t, opts.Brokers[0].Dir+"/unfinished-restore/ready", nil)
+	partial := opts.Brokers[2].Dir + "/unfinished-restore"
+	if r := try(t, s.dir, opts); r.err == nil || !strings.HasSuffix(r.err.Error(), "remove "+partial) {
+		t.Errorf("with a copy of another run, the error is %v", r.err)
+	}
+	s.must(os.RemoveAll(partial))
 	r := try(t, s.dir, opts)
-	r.dir = dir
 	if unfinished := (*restore.UnfinishedError)(nil); !errors.As(r.err, &unfinished) || !strings.Contains(r.err.Error(), "has only finished an earlier one") {
 		t.Errorf("the error is %v", r.err)
 	}
-	if _, err := os.Stat(dir + "/unfinished-restore"); values(t, r.open(), "a-0") != "1 2 3 4" || err == nil {
-		t.Errorf("a-0 has %q, and the error for the staging directory is %v", values(t, r.open(), "a-0"), err)
+	for _, node := range opts.Brokers[:2] {
+		r.dir = node.Dir
+		if left, _ := filepath.Glob(r.dir + "/[ru][un]*"); values(t, r.open(), "a-0") != "1 2 3 4" || len(left) > 0 {
+			t.Errorf("a-0 has %q, and %q are left", values(t, r.open(), "a-0"), left)
+		}
 	}
 }
 

@@ -188,9 +188,15 @@ const prepareAbort, completeCommit, completeAbort = 3, 4, 5
 // state appends the state of a producer's transaction to __transaction_state-0.
 func (s *source) state(timestamp, producer int64, status byte) {
 	s.t.Helper()
+	s.stateOf(byte(producer), timestamp, producer, status)
+}
+
+// stateOf is like state, for a transactional.id of one byte.
+func (s *source) stateOf(id byte, timestamp, producer int64, status byte) {
+	s.t.Helper()
 	value := binary.BigEndian.AppendUint64([]byte{0, 0}, uint64(producer))
 	value = append(append(value, 0, 0, 0, 0, 0, 0, status), make([]byte, 4+8+8)...)
-	s.record("__transaction_state-0", timestamp, noProducer, []byte{0, 0, 0, 1, byte(producer)}, value)
+	s.record("__transaction_state-0", timestamp, noProducer, []byte{0, 0, 0, 1, id}, value)
 }
 
 // commit appends a commit to __consumer_offsets-0. A negative offset means a tombstone.

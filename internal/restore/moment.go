@@ -72,21 +72,22 @@ func (b *backup) takeMoment(ctx context.Context, opts Options) error {
 	if err != nil {
 		return err
 	}
-	const mostWaits = 10 // a marker waits as long as its partition has no leader
-	for range mostWaits {
-		committing, _, err := b.commitsAt(newest) // b.committing reports the damage
+	const mostWaits = 5 // a marker waits as long as its partition has no leader
+	unfinished := true
+	for i := 0; unfinished && i < mostWaits; i++ {
+		commits, _, err := b.commitsAt(newest) // b.committing reports the damage
 		if err != nil {
 			return err
 		}
+		unfinished = slices.Contains(slices.Collect(maps.Values(commits)), stillCommitting)
 		if complete, err := b.awaitMirror(ctx, opts); !complete {
 			return err
 		}
-		if !slices.Contains(slices.Collect(maps.Values(committing)), stillCommitting) {
-			b.until, b.ends = &newest, ends
-			return nil
-		}
 	}
-	b.warn("the cluster doesn't finish a commit, so the mirror is restored as it is")
+	if unfinished {
+		b.warn("the cluster hasn't finished a commit: that transaction may be committed in some partitions only")
+	}
+	b.until, b.ends = &newest, ends
 	return nil
 }
 
@@ -205,16 +206,18 @@ func readCommitting(log *partition.Log, until int64, damaged func(error)) (map[i
 	} else if err != nil && !batch.IsCorruption(err) {
 		return nil, err
 	}
-	completed, pending, now := map[int64]int64{}, map[int64]bool{}, int64(0)
+	// pending has the producer of each transactional.id that is committing. The commit may give it a new producer ID.
+	completed, pending, now := map[int64]int64{}, map[string]int64{}, int64(0)
 	apply := func(r *batch.Record) {
 		now = max(now, r.Timestamp)
+		producer, committing := pending[string(r.Key)]
 		switch s, ok := coordinator.ParseTransactionState(r.Key, r.Value); {
 		case !ok:
 		case now <= until && s.Status == coordinator.PrepareCommit:
-			completed[s.ProducerID], pending[s.ProducerID] = stillCommitting, true
-		case pending[s.ProducerID] && s.Status != coordinator.PrepareCommit:
-			completed[s.ProducerID] = now
-			delete(pending, s.ProducerID)
+			completed[s.ProducerID], pending[string(r.Key)] = stillCommitting, s.ProducerID
+		case committing && s.Status != coordinator.PrepareCommit:
+			completed[producer] = now
+			delete(pending, string(r.Key))
 		}
 	}
 	records := partition.Cursor{Log: log, Offset: first.Offset, End: log.EndOffset(), Damaged: damaged}

@@ -235,7 +235,7 @@ func (t *target) sync() error {
 // commit moves the content of the staging directory into place, and then removes it.
 func (t *target) commit() error {
 	entries, err := os.ReadDir(t.staging())
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == readyFile })
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == readyFile || e.Name() == runFile })
 	for i := 0; err == nil && i < len(entries); i++ {
 		to := filepath.Join(t.Dir, entries[i].Name())
 		if err = os.Rename(filepath.Join(t.staging(), entries[i].Name()), to); err == nil {

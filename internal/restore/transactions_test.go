@@ -191,8 +191,8 @@ func TestRunningMirror(t *testing.T) {
 	s.setStatus("__transaction_state-0", 0, time.Now().Add(time.Hour)) // so that no wait takes time
 	waits := []func(){
 		func() { s.state(2, 7, coordinator.PrepareCommit) },
-		func() { s.value("a-1", 1, 7, "first") }, // its broker is slow to write the marker
-		func() { s.state(3, 7, completeCommit) },
+		func() { s.value("a-1", 1, 7, "first") },       // its broker is slow to write the marker
+		func() { s.stateOf(7, 3, 70, completeCommit) }, // the producer has used up its epochs
 		func() {
 			s.marker("a-1", 3, 7, batch.ControlCommit)
 			s.value("a-0", 4, 7, "second")
@@ -214,7 +214,7 @@ func TestRunningMirror(t *testing.T) {
 	}
 
 	s.state(7, 9, coordinator.PrepareCommit)
-	run(t, s.dir, restore.Options{}).says("the cluster doesn't finish a commit")
+	run(t, s.dir, restore.Options{}).says("the cluster hasn't finished a commit")
 
 	// If the cluster is dead, or if __transaction_state is no longer copied, everything counts.
 	for partition, lag := range map[string]int{"__transaction_state-0": 60, "a-0": 5} {
