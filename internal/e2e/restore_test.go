@@ -37,7 +37,7 @@ func TestRestoreWithReflinks(t *testing.T) {
 	t.Cleanup(func() { detachAll(t, dir) })
 	out, err := run(t, dir, "truncate -s 2G image && mkfs.xfs -q image && mkdir disk && mount -o loop image disk")
 	if strings.Contains(out, "unknown filesystem type") || strings.Contains(out, "loop device") {
-		t.Skip("missing xfs: the kernel can't mount it from a file") // unlike a program, CI can't install it
+		fixture.Missing(t, "xfs", "the kernel can't mount it from a file")
 	} else if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -48,10 +47,21 @@ func (r *restore) planExisting(context.Context) error {
 
 // resume returns nil unless an earlier run was killed. If that may have changed a log, resume finishes its work.
 func (r *restore) resume() error {
+	runs, readyRuns := map[*target]string{}, map[string]bool{}
+	for _, t := range r.targets {
+		run, err := os.ReadFile(filepath.Join(t.staging(), runFile))
+		if layout.IgnoreMissing(err) != nil {
+			return err
+		}
+		runs[t] = string(run)
+		if len(run) > 0 && exists(filepath.Join(t.staging(), readyFile)) {
+			readyRuns[runs[t]] = true
+		}
+	}
 	var ready []*target
 	var finished, partial []string
 	for _, t := range r.targets {
-		if slices.ContainsFunc(r.targets, t.isReadyWith) {
+		if readyRuns[runs[t]] || exists(filepath.Join(t.staging(), readyFile)) {
 			ready, finished = append(ready, t), append(finished, t.Dir)
 		} else if exists(t.staging()) {
 			partial = append(partial, t.staging())
@@ -66,13 +76,6 @@ func (r *restore) resume() error {
 	return cmp.Or(replaceAll(ready), error(&UnfinishedError{
 		fmt.Errorf("this run has only finished an earlier one that was interrupted, in %s; its scripts are there", list(finished)),
 	}))
-}
-
-// isReadyWith reports whether another target, or t itself, shows that the staging directory of t is complete.
-func (t *target) isReadyWith(other *target) bool {
-	own, err1 := os.ReadFile(filepath.Join(t.staging(), runFile))
-	others, err2 := os.ReadFile(filepath.Join(other.staging(), runFile))
-	return exists(filepath.Join(other.staging(), readyFile)) && (t == other || err1 == nil && err2 == nil && bytes.Equal(own, others))
 }
 
 // lockBroker keeps the broker from starting until close.

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"klogfs/batch"
@@ -115,6 +116,11 @@ func TestExistingAfterKill(t *testing.T) {
 	partial := opts.Brokers[2].Dir + "/unfinished-restore"
 	if r := try(t, s.dir, opts); r.err == nil || !strings.HasSuffix(r.err.Error(), "remove "+partial) {
 		t.Errorf("with a copy of another run, the error is %v", r.err)
+	}
+	s.must(os.Remove(partial + "/run"))
+	fixture.MkdirAll(t, partial+"/run")
+	if r := try(t, s.dir, opts); !errors.Is(r.err, syscall.EISDIR) {
+		t.Errorf("if the ID of a run can't be read, the error is %v", r.err)
 	}
 	s.must(os.RemoveAll(partial))
 	r := try(t, s.dir, opts)
