@@ -310,6 +310,7 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/internal/mirror/status
+            - klogfs/internal/remote
             - klogfs/internal/timestamp
             - klogfs/logstore$
             - klogfs/logstore/clean
@@ -333,6 +334,16 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/cluster knows nothing of stores
+        remote:
+          list-mode: lax
+          files: ["**/internal/remote/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/internal/cluster
+            - klogfs/logstore
+          deny:
+            - pkg: klogfs
+              desc: internal/remote knows nothing of mounts or commands
         mirror:
           list-mode: lax
           files: ["**/internal/mirror/**", "!$test"]

@@ -227,3 +227,10 @@ func StatedSize(b []byte) int64 {
 	}
 	return LogOverhead + int64(binary.BigEndian.Uint32(b[at:]))
 }
+
+// SetProducer sets the producer ID, its epoch and the base sequence of a batch. b must be exactly one batch.
+func SetProducer(b []byte, p Producer) {
+	binary.BigEndian.PutUint16(b[offsetProducerEpoch:], uint16(p.Epoch))
+	binary.BigEndian.PutUint32(b[offsetBaseSequence:], uint32(p.BaseSequence))
+	SetProducerID(b, p.ID)
+}

@@ -72,18 +72,37 @@ func untilTerminated(request context.Context, f func(context.Context) error) err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(request))
 	defer cancel()
-	go func() {
-		const interval = 100 * time.Millisecond
-		for id := fmt.Sprint(callerID(request)); !isTerminating(id); {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(interval):
-			}
-		}
-		cancel()
-	}()
+	go awaitTermination(callerID(request), ctx.Done(), cancel)
 	return f(ctx)
+}
+
+// signalInterval is how often the signals of an interrupted caller are looked at.
+const signalInterval = 100 * time.Millisecond
+
+// awaitTermination calls cancel when a signal asks a thread to end. It returns then, or when done is closed.
+func awaitTermination(thread uint32, done <-chan struct{}, cancel func()) {
+	for id := fmt.Sprint(thread); !isTerminating(id); {
+		select {
+		case <-done:
+			return
+		case <-time.After(signalInterval):
+		}
+	}
+	cancel()
+}
+
+// whenTerminated returns a channel that is closed if a request is interrupted by a signal that asks its caller to end.
+// A request that is about to succeed gets a moment for that. The caller must call stop when the request has ended.
+func whenTerminated(interrupted <-chan struct{}, thread uint32) (terminated <-chan struct{}, stop func()) {
+	ended, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		select {
+		case <-interrupted:
+			time.AfterFunc(signalInterval, func() { awaitTermination(thread, done, func() { close(ended) }) })
+		case <-done:
+		}
+	}()
+	return ended, func() { close(done) }
 }
 
 // isTerminating reports whether a thread has a pending signal that asks it to end. If klogfs

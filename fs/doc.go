@@ -4,6 +4,7 @@
 //
 //	store.go           what a mount needs from a store
 //	local.go           the store in log directories, from package logstore
+//	cluster.go         a cluster, from package remote; interrupts.go: waiting for it
 //	mount.go           mounting, options, unmounting
 //	attr.go            inode numbers, modes, timeouts
 //	node_root.go       the root

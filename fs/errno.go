@@ -7,7 +7,9 @@ import (
 	"syscall"
 
 	"klogfs/batch"
+	"klogfs/internal/remote"
 	"klogfs/logstore"
+	"klogfs/logstore/produce"
 )
 
 // errnos maps errors to errnos. The first match counts.
@@ -38,6 +40,12 @@ var errnos = []struct {
 	{logstore.ErrClosed, syscall.EIO},
 	{logstore.ErrNotLogDir, syscall.EINVAL},
 	{logstore.ErrLocked, syscall.EBUSY},
+	{remote.ErrTimeout, syscall.ETIMEDOUT},
+	{remote.ErrTooFewReplicas, syscall.EAGAIN},
+	{remote.ErrDenied, syscall.EACCES},
+	{remote.ErrForbidden, syscall.EPERM},
+	{remote.ErrActiveGroup, syscall.EBUSY},
+	{produce.ErrUnconfirmed, syscall.ECANCELED}, // not EINTR, after which programs write the same again
 	{context.Canceled, syscall.EINTR},
 }
 

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"klogfs/logstore"
+	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
@@ -30,7 +32,6 @@ var (
 	_ rawPartition    = localPartition{}
 	_ storedPartition = localPartition{}
 	_ batchTarget     = localPartition{}
-	_ recordDeleter   = localPartition{}
 	_ storedRecord    = localRecord{}
 )
 
@@ -38,21 +39,80 @@ type localStore struct{ *logstore.Store }
 
 func (s localStore) Name() string { return strings.Join(s.LogDirs(), ",") }
 
-func (s localStore) Partition(tp logstore.TopicPartition) (Partition, error) {
+func (s localStore) Partition(_ context.Context, tp logstore.TopicPartition) (Partition, error) {
 	p, err := s.FindPartition(tp)
 	return localPartition{p}, err
 }
 
-func (s localStore) Partitions() []Partition { return localPartitions(s.Store.Partitions()) }
+func (s localStore) Partitions(context.Context) []Partition {
+	return localPartitions(s.Store.Partitions())
+}
 
-func (s localStore) TopicLog(name string) (TopicLog, error) {
+func (s localStore) TopicLog(_ context.Context, name string) (TopicLog, error) {
 	t, err := s.Store.TopicLog(name)
 	return localTopic{t}, err
 }
 
-func (s localStore) OpenGroup(group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error) {
+func (s localStore) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error) {
 	r, err := s.Store.OpenGroup(group, tp, f)
-	return localGroupReader{r}, err
+	return groupReader{r}, err
+}
+
+func (s localStore) Topic(_ context.Context, name string) (logstore.Topic, error) {
+	return s.Store.Topic(name)
+}
+
+func (s localStore) CreateTopic(_ context.Context, name string, partitions int32, config map[string]string) error {
+	return s.Store.CreateTopic(name, partitions, config)
+}
+
+func (s localStore) DeleteTopic(_ context.Context, name string) error {
+	return s.Store.DeleteTopic(name)
+}
+
+func (s localStore) AddPartition(_ context.Context, tp logstore.TopicPartition) error {
+	return s.Store.AddPartition(tp)
+}
+
+func (s localStore) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
+	return s.Store.DeletePartition(tp)
+}
+
+func (s localStore) TopicConfig(_ context.Context, topic string) (map[string]string, error) {
+	return s.Store.TopicConfig(topic)
+}
+
+func (s localStore) EffectiveConfig(_ context.Context, topic string) (map[string]config.Value, error) {
+	return s.Store.EffectiveConfig(topic)
+}
+
+func (s localStore) Configure(_ context.Context, topic string, change config.Change) error {
+	if change.Replace {
+		return s.AlterTopic(topic, change.Values)
+	}
+	return s.AlterTopicConfig(topic, change.Values)
+}
+
+func (s localStore) CheckConfig(_ context.Context, _ string, change config.Change) error {
+	return change.Validate()
+}
+
+func (s localStore) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
+
+func (s localStore) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	return s.Store.Group(name)
+}
+
+func (s localStore) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+	return s.Store.GroupPosition(group, tp)
+}
+
+func (s localStore) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	return s.Store.CommitOffsets(group, offsets)
+}
+
+func (s localStore) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+	return s.Store.DeleteOffsets(group, partitions...)
 }
 
 func localPartitions(parts []*logstore.Partition) []Partition {
@@ -90,19 +150,36 @@ func (p localPartition) NewValueWriter(key []byte) ValueWriter {
 	return produce.NewValueWriter(p.Partition, key)
 }
 
-func (p localPartition) NewBatchWriter() Writer { return p.Partition.NewBatchWriter() }
+func (p localPartition) NewBatchWriter() Writer { return batchWriter{p.Partition.NewBatchWriter()} }
 
-func (p localPartition) Locate(offset int64) (Record, error) {
+func (p localPartition) Locate(_ context.Context, offset int64) (Record, error) {
 	l, err := p.Partition.Locate(offset)
 	return localRecord{l}, err
 }
 
-func (p localPartition) Earliest() (int64, error) { return offsetOf(p.Partition.Earliest()) }
+func (p localPartition) Earliest(context.Context) (int64, error) {
+	return offsetOf(p.Partition.Earliest())
+}
 
-func (p localPartition) Latest() (int64, error) { return offsetOf(p.Partition.Latest()) }
+func (p localPartition) Latest(context.Context) (int64, error) { return offsetOf(p.Partition.Latest()) }
 
-func (p localPartition) OffsetForTime(ms int64) (int64, error) {
+func (p localPartition) OffsetForTime(_ context.Context, ms int64) (int64, error) {
 	return offsetOf(p.Partition.OffsetForTime(ms))
+}
+
+func (p localPartition) NewestOffsets(_ context.Context, n int) (int64, error) {
+	return p.Partition.NewestOffsets(n)
+}
+
+func (p localPartition) Status(context.Context) partition.Status { return p.Partition.Status() }
+
+func (p localPartition) Bounds(context.Context) (start, end int64, err error) {
+	err = p.Refresh()
+	return p.LogStartOffset(), p.EndOffset(), err
+}
+
+func (p localPartition) DeleteRecords(_ context.Context, before int64) (int64, error) {
+	return p.Partition.DeleteRecords(before)
 }
 
 func offsetOf(l record.Location, err error) (int64, error) { return l.Offset, err }
@@ -113,9 +190,9 @@ func (p localPartition) Select(f logstore.Format, only logstore.Selection) Text 
 	return localText{p.Partition.Select(f, only)}
 }
 
-func (p localPartition) Follow(f logstore.Format) (Follower, error) {
+func (p localPartition) Follow(_ context.Context, f logstore.Format) (Follower, error) {
 	r, err := p.Partition.Follow(f)
-	return localFollower{r}, err
+	return follower{r}, err
 }
 
 type localRecord struct{ record.Location }
@@ -124,7 +201,7 @@ func (r localRecord) Offset() int64 { return r.Location.Offset }
 
 func (r localRecord) Timestamp() int64 { return r.Location.Timestamp }
 
-func (r localRecord) ReadPart(part record.Part) ([]byte, error) {
+func (r localRecord) ReadPart(_ context.Context, part record.Part) ([]byte, error) {
 	switch part {
 	case record.PartKey:
 		return r.AppendKey(nil)
@@ -135,6 +212,16 @@ func (r localRecord) ReadPart(part record.Part) ([]byte, error) {
 	return r.ReadValue(nil)
 }
 
+func (r localRecord) ReadRecord(context.Context) (*logstore.Record, error) {
+	return r.Location.ReadRecord()
+}
+
+type batchWriter struct{ *produce.BatchWriter }
+
+func (w batchWriter) WriteContext(_ context.Context, b []byte) (int, error) { return w.Write(b) }
+
+func (w batchWriter) FlushContext(context.Context) error { return w.Flush() }
+
 type localText struct{ *view.View }
 
 func (t localText) Announce(ctx context.Context) (int64, bool, error) {
@@ -142,33 +229,4 @@ func (t localText) Announce(ctx context.Context) (int64, bool, error) {
 	return size.Bytes, size.Exact, err
 }
 
-func (t localText) Open() TextReader { return localReader{textfile.Open(t.View)} }
-
-type localReader struct{ *textfile.Reader }
-
-func (r localReader) Again() TextReader { return localReader{r.Reader.Again()} }
-
-func (r localReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
-	return textOf(r.ReadContext(ctx, pos, size))
-}
-
-type localGroupReader struct{ *groups.Reader }
-
-func (r localGroupReader) Again() TextReader { return localReader{r.Reader.Again()} }
-
-func (r localGroupReader) ReadText(ctx context.Context, pos int64, size int) ([]byte, Buffer, error) {
-	return textOf(r.ReadContext(ctx, pos, size))
-}
-
-type localFollower struct{ *view.Follower }
-
-func (f localFollower) ReadText(ctx context.Context, size int) ([]byte, Buffer, error) {
-	return textOf(f.Read(ctx, size))
-}
-
-func textOf(b *view.Bytes, err error) ([]byte, Buffer, error) {
-	if err != nil {
-		return nil, nil, err
-	}
-	return b.B, b, nil
-}
+func (t localText) Open() TextReader { return textReader{textfile.Open(t.View)} }

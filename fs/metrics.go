@@ -3,6 +3,7 @@ package fs
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -150,7 +151,7 @@ type metricsFile struct {
 	last content
 }
 
-func (f *metricsFile) content() (content, error) {
+func (f *metricsFile) content(context.Context) (content, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()

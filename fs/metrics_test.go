@@ -20,7 +20,7 @@ func TestMetricsOfAnyDirectory(t *testing.T) {
 	}
 	defer store.Close()
 	f := metricsFile{registry: newRegistry(store, newRequests(nil))}
-	if c, err := f.content(); err != nil || !bytes.Contains(c.data, []byte("klogfs_segments{log_dir=\"/\uFFFD\"} 0")) {
+	if c, err := f.content(t.Context()); err != nil || !bytes.Contains(c.data, []byte("klogfs_segments{log_dir=\"/\uFFFD\"} 0")) {
 		t.Errorf("%v: %s", err, c.data)
 	}
 }
@@ -45,7 +45,7 @@ func BenchmarkMetrics(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				f := metricsFile{registry: registry}
-				c, err := f.content()
+				c, err := f.content(b.Context())
 				if err != nil {
 					b.Fatal(err)
 				}

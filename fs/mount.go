@@ -66,6 +66,7 @@ type Mount struct {
 	// because of their file system.
 	noPassthrough map[string]bool
 	registry      *prometheus.Registry
+	remote        remoteStore    // nil unless the store is a cluster
 	mirror        *status.Reader // nil unless the store is a mirror
 	metrics       metricsFile
 }
@@ -94,12 +95,18 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
+	if m.remote, _ = store.(remoteStore); m.remote != nil {
+		raw = interrupts{raw}
+	}
 	counted := newRequests(requestFlags{raw, &m.reads})
 	stats, _ := store.(statistics)
 	m.registry = newRegistry(stats, counted)
 	if s, ok := store.(storeStatus); ok && s.IsMirror() {
 		m.mirror = &status.Reader{Dir: store.LogDirs()[0]}
 		m.registry.MustRegister(status.Collector(m.mirror.Read))
+	}
+	if m.remote != nil {
+		m.registry.MustRegister(clusterCollector{m.remote})
 	}
 	m.metrics.registry = m.registry
 	addFusermountToPath()

@@ -168,25 +168,25 @@ func (n *node) enterDir(ctx context.Context, dir directory, id gofs.StableAttr, 
 // linkNode is a symbolic link whose target is computed at every use.
 type linkNode struct {
 	node
-	target func() (string, error)
+	target func(context.Context) (string, error)
 }
 
 // Readlink returns the target.
-func (n *linkNode) Readlink(context.Context) ([]byte, syscall.Errno) {
-	target, err := n.target()
+func (n *linkNode) Readlink(ctx context.Context) ([]byte, syscall.Errno) {
+	target, err := n.target(ctx)
 	return []byte(target), n.m.errno("read link", n.Path(nil), err)
 }
 
 // Getattr returns the attributes.
-func (n *linkNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	target, err := n.target()
+func (n *linkNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	target, err := n.target(ctx)
 	n.m.linkAttr(&out.Attr, target)
 	return n.m.errno("stat link", n.Path(nil), err)
 }
 
 // enterLink is like enterDir, for a symbolic link.
-func (n *node) enterLink(ctx context.Context, id gofs.StableAttr, target func() (string, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	to, err := target()
+func (n *node) enterLink(ctx context.Context, id gofs.StableAttr, target func(context.Context) (string, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	to, err := target(ctx)
 	if err != nil {
 		return nil, n.m.errno("look up link", n.Path(nil), err)
 	}
@@ -194,8 +194,8 @@ func (n *node) enterLink(ctx context.Context, id gofs.StableAttr, target func() 
 	return n.NewInode(ctx, &linkNode{node{m: n.m}, target}, id), 0
 }
 
-func fixedTarget(target string) func() (string, error) {
-	return func() (string, error) { return target, nil }
+func fixedTarget(target string) func(context.Context) (string, error) {
+	return func(context.Context) (string, error) { return target, nil }
 }
 
 // listEntries returns the entries of a small directory.

@@ -21,8 +21,8 @@ func (n *committedNode) offsetFile() *commandNode {
 }
 
 // offset returns the committed offset and a newline.
-func (n *committedNode) offset() (content, error) {
-	c, err := n.committed()
+func (n *committedNode) offset(ctx context.Context) (content, error) {
+	c, err := n.committed(ctx)
 	return number(c.Offset, c), err
 }
 
@@ -39,25 +39,27 @@ func (n *committedNode) Create(ctx context.Context, name string, flags, _ uint32
 }
 
 // commit commits the offset that was written.
-func (n *committedNode) commit(_ context.Context, text string) error {
-	offset, err := n.parse(text)
+func (n *committedNode) commit(ctx context.Context, text string) error {
+	offset, err := n.parse(ctx, text)
 	if err != nil {
 		return err
 	}
-	return n.m.store.CommitOffsets(n.group, map[logstore.TopicPartition]int64{n.tp: offset})
+	return n.m.store.CommitOffsets(ctx, n.group, map[logstore.TopicPartition]int64{n.tp: offset})
 }
 
 // parse returns the offset for a number, "earliest" or "latest".
-func (n *committedNode) parse(text string) (int64, error) {
-	p, err := n.m.store.Partition(n.tp)
+func (n *committedNode) parse(ctx context.Context, text string) (int64, error) {
+	p, err := n.m.store.Partition(ctx, n.tp)
 	if err != nil {
 		return 0, err
 	}
 	switch text {
 	case "earliest":
-		return p.LogStartOffset(), nil
+		start, _, err := p.Bounds(ctx)
+		return start, err
 	case "latest":
-		return p.EndOffset(), nil
+		_, end, err := p.Bounds(ctx)
+		return end, err
 	}
 	offset, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {

@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"syscall"
@@ -28,8 +29,8 @@ const (
 )
 
 // committed returns what the group committed, or ErrUnknownGroup.
-func (n *committedNode) committed() (groups.Committed, error) {
-	all, err := n.m.store.Group(n.group)
+func (n *committedNode) committed(ctx context.Context) (groups.Committed, error) {
+	all, err := n.m.store.Group(ctx, n.group)
 	if err != nil {
 		return groups.Committed{}, err
 	}
@@ -50,7 +51,7 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	if name == nameOffset {
 		return n.enterSmallFile(ctx, n.fileID(kindCommittedOffset), n.offset, n.offsetFile(), out)
 	}
-	if p, err := n.m.store.Partition(n.tp); err == nil {
+	if p, err := n.m.store.Partition(ctx, n.tp); err == nil {
 		if errno := n.m.awaitTransactions(ctx, p); errno != 0 {
 			return nil, errno
 		}
@@ -69,12 +70,14 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 // Readdir lists the offset, if one was committed, and the lag, if the partition exists. The views
 // aren't listed: otherwise a program that reads all files of the mount would commit their records
 // as read.
-func (n *committedNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
+func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	var entries []fuse.DirEntry
-	if _, err := n.committed(); err == nil {
+	if _, err := n.committed(ctx); err == nil {
 		entries = append(entries, entry(nameOffset, n.fileID(kindCommittedOffset))) // first: rm -r removes it before the lag
+	} else if !errors.Is(err, logstore.ErrUnknownGroup) {
+		return nil, n.m.errno("list", n.Path(nil), err)
 	}
-	if _, err := n.m.store.Partition(n.tp); err == nil {
+	if _, err := n.m.store.Partition(ctx, n.tp); err == nil {
 		entries = append(entries, entry(nameLag, n.fileID(kindCommittedLag)))
 	}
 	return listEntries(entries...)
@@ -82,17 +85,17 @@ func (n *committedNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno)
 
 // Unlink deletes the committed offset. The other files depend on it, and can't be deleted while
 // it exists.
-func (n *committedNode) Unlink(_ context.Context, name string) syscall.Errno {
-	_, err := n.committed()
+func (n *committedNode) Unlink(ctx context.Context, name string) syscall.Errno {
+	_, err := n.committed(ctx)
 	if name != nameOffset && err == nil {
 		return n.denied()
 	}
-	return n.deleteOffsets(n.group, n.tp)
+	return n.deleteOffsets(ctx, n.group, n.tp)
 }
 
 // lag returns how many offsets the group is behind.
-func (n *committedNode) lag() (content, error) {
-	at, err := n.m.store.GroupPosition(n.group, n.tp)
+func (n *committedNode) lag(ctx context.Context) (content, error) {
+	at, err := n.m.store.GroupPosition(ctx, n.group, n.tp)
 	if err != nil {
 		return content{}, err
 	}
@@ -105,11 +108,11 @@ func number(v int64, c groups.Committed) content {
 
 // enterUnread looks up a view of the records that the group hasn't read.
 func (n *committedNode) enterUnread(ctx context.Context, f logstore.Format, k kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	p, err := n.m.store.Partition(n.tp)
+	p, err := n.m.store.Partition(ctx, n.tp)
 	if err != nil {
 		return nil, n.m.errno("look up", n.Path(nil), err)
 	}
-	at, err := n.m.store.GroupPosition(n.group, n.tp)
+	at, err := n.m.store.GroupPosition(ctx, n.group, n.tp)
 	if err != nil {
 		return nil, n.m.errno("look up", n.Path(nil), err)
 	}
@@ -130,7 +133,7 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	r, err := n.m.store.OpenGroup(n.group, n.p.TopicPartition(), n.format)
+	r, err := n.m.store.OpenGroup(ctx, n.group, n.p.TopicPartition(), n.format)
 	if err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
@@ -168,19 +171,19 @@ func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
 	if !h.group.Pending() || !by.isLastClose(callerID(ctx)) {
 		return 0
 	}
-	return h.commit()
+	return h.commit(ctx)
 }
 
 // Release closes the view. It commits what no Flush has committed.
 func (h *unreadHandle) Release(ctx context.Context) syscall.Errno {
-	errno := h.commit()
+	errno := h.commit(ctx)
 	_ = h.viewHandle.Release(ctx) // it never fails
 	return errno
 }
 
-func (h *unreadHandle) commit() syscall.Errno {
+func (h *unreadHandle) commit(ctx context.Context) syscall.Errno {
 	if !h.mayCommit || !h.group.Pending() {
 		return 0
 	}
-	return h.n.m.errno("commit at close", h.n.p.Name(), h.group.Commit())
+	return h.n.m.errno("commit at close", h.n.p.Name(), h.group.CommitContext(ctx))
 }

@@ -33,8 +33,8 @@ func (n *topicNode) enterConfig(ctx context.Context, out *fuse.EntryOut) (*gofs.
 }
 
 // config returns the keys that were set for the topic, sorted.
-func (n *topicNode) config() (content, error) {
-	config, err := n.m.store.TopicConfig(n.topic)
+func (n *topicNode) config(ctx context.Context) (content, error) {
+	config, err := n.m.store.TopicConfig(ctx, n.topic)
 	if err != nil {
 		return content{}, err
 	}
@@ -57,15 +57,15 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 		h.empty()
 		return 0
 	}
-	return n.configure(n.m.store.AlterTopic, nil)
+	return n.configure(ctx, config.Change{Replace: true})
 }
 
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
-func (n *configNode) configure(change func(topic string, config map[string]string) error, config map[string]string) syscall.Errno {
+func (n *configNode) configure(ctx context.Context, change config.Change) syscall.Errno {
 	err := logstore.ErrDeleted
 	if !n.of.deleted() {
-		err = change(n.of.topic, config)
+		err = n.m.store.Configure(ctx, n.of.topic, change)
 	}
 	return n.m.errno("configure topic", n.of.topic, err)
 }
@@ -81,9 +81,9 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if errno := n.m.nodes.write(ctx, n.StableAttr(), flags); errno != 0 {
 		return nil, 0, errno
 	}
-	h := &configHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags), parse: parseConfig, alter: n.m.store.AlterTopic, emptied: flags&syscall.O_TRUNC != 0}
-	if flags&syscall.O_APPEND != 0 {
-		h.parse, h.alter = parseChanges, n.m.store.AlterTopicConfig
+	h := &configHandle{
+		contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags),
+		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
@@ -97,9 +97,8 @@ type roomChecker interface {
 // configHandle collects what is written: a whole configuration or, with O_APPEND, changes to it.
 type configHandle struct {
 	contentHandle
-	n     *configNode
-	parse func([]byte) (map[string]string, error)
-	alter func(topic string, config map[string]string) error
+	n       *configNode
+	appends bool
 
 	mu      sync.Mutex
 	by      openFile
@@ -138,7 +137,10 @@ func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32,
 		err = s.RoomForConfig(len(text))
 	}
 	if err == nil && text[len(text)-1] == '\n' {
-		_, err = h.parse(text)
+		var change config.Change
+		if change, err = h.parse(text); err == nil {
+			err = h.n.m.store.CheckConfig(ctx, h.n.of.topic, change)
+		}
 	}
 	if err != nil {
 		h.refused, h.changed = true, false
@@ -148,22 +150,10 @@ func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32,
 	return uint32(len(data)), 0
 }
 
-// parseConfig parses and checks a topic's configuration.
-func parseConfig(text []byte) (map[string]string, error) {
-	all, err := parseProperties(text)
-	if err == nil {
-		err = config.ValidateTopic(all)
-	}
-	return all, err
-}
-
-// parseChanges parses and checks changes to a topic's configuration.
-func parseChanges(text []byte) (map[string]string, error) {
-	changes, err := parseProperties(text)
-	if err == nil {
-		err = config.ValidateTopicChanges(changes)
-	}
-	return changes, err
+// parse returns the change that a text asks for.
+func (h *configHandle) parse(text []byte) (config.Change, error) {
+	values, err := parseProperties(text)
+	return config.Change{Values: values, Replace: !h.appends}, err
 }
 
 func parseProperties(text []byte) (map[string]string, error) {
@@ -189,37 +179,37 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	if !h.changed || !h.by.isLastClose(callerID(ctx)) {
 		return 0
 	}
-	return h.apply()
+	return h.apply(ctx)
 }
 
 // apply changes the topic's configuration to what was written. The caller must hold mu.
-func (h *configHandle) apply() syscall.Errno {
+func (h *configHandle) apply(ctx context.Context) syscall.Errno {
 	if !h.changed {
 		return 0
 	}
 	h.changed = false
-	config, err := h.parse(h.text)
+	change, err := h.parse(h.text)
 	if err != nil {
 		return h.n.m.errno("configure topic", h.n.of.topic, err)
 	}
-	return h.n.configure(h.alter, config)
+	return h.n.configure(ctx, change)
 }
 
 // Fsync applies what was written. The result is durable.
-func (h *configHandle) Fsync(context.Context, uint32) syscall.Errno {
+func (h *configHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.apply()
+	return h.apply(ctx)
 }
 
 // Release applies what no Flush has applied. If the file was truncated and nothing was written,
 // the new configuration is empty. Flush can't decide that, because a shell closes a copy of its
 // descriptor before it writes.
-func (h *configHandle) Release(context.Context) syscall.Errno {
+func (h *configHandle) Release(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.emptied || h.tried {
-		return h.apply()
+		return h.apply(ctx)
 	}
-	return h.n.configure(h.n.m.store.AlterTopic, nil)
+	return h.n.configure(ctx, config.Change{Replace: true})
 }

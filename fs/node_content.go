@@ -84,7 +84,7 @@ func (h *readHandle) Release(context.Context) syscall.Errno {
 }
 
 // enterFile is like enterDir, for a read-only file. make returns its content.
-func (n *node) enterFile(ctx context.Context, id gofs.StableAttr, make func() (content, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *node) enterFile(ctx context.Context, id gofs.StableAttr, make func(context.Context) (content, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	return n.enterSmallFile(ctx, id, make, &contentNode{node: node{m: n.m}}, out)
 }
 
@@ -100,8 +100,8 @@ func (n *contentNode) set(c content, a *fuse.Attr) {
 }
 
 // enterSmallFile is like enterFile, for any smallFile.
-func (n *node) enterSmallFile(ctx context.Context, id gofs.StableAttr, make func() (content, error), f smallFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	c, err := make()
+func (n *node) enterSmallFile(ctx context.Context, id gofs.StableAttr, make func(context.Context) (content, error), f smallFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	c, err := make(ctx)
 	if err != nil {
 		return nil, n.m.errno("look up", n.Path(nil), err)
 	}

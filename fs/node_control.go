@@ -44,7 +44,7 @@ var passes = []struct {
 // enterControl looks up the file control. A write to it returns when the pass has ended. The
 // result is in status.json.
 func (n *rootNode) enterControl(ctx context.Context, store maintained, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	read := func() (content, error) {
+	read := func(context.Context) (content, error) {
 		var text strings.Builder
 		for _, p := range passes {
 			fmt.Fprintf(&text, "%s\t%s\n", p.name, p.about)

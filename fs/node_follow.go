@@ -29,14 +29,14 @@ func (n *followNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.Att
 
 // Open starts at the end of the log. The file is opened as a stream: the kernel then keeps no
 // position, and a waiting read doesn't block other reads.
-func (n *followNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
 	err := n.p.Refresh()
 	var f Follower
 	if err == nil {
-		f, err = n.p.Follow(n.format)
+		f, err = n.p.Follow(ctx, n.format)
 	}
 	if err != nil {
 		return nil, 0, n.m.errno("follow", n.p.Name(), err)

@@ -29,7 +29,7 @@ func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 	if errno := n.awaitGroups(ctx); errno != 0 {
 		return nil, errno
 	}
-	_, err := n.m.store.Group(group)
+	_, err := n.m.store.Group(ctx, group)
 	if errors.Is(err, logstore.ErrUnknownGroup) && n.m.store.Writable() && !strings.HasPrefix(group, ".") && !isPartitionEntry(group) {
 		err = groups.ValidateName(group)
 	}
@@ -51,7 +51,7 @@ func (n *groupsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno
 	if errno := n.awaitGroups(ctx); errno != 0 {
 		return nil, errno
 	}
-	groups, err := n.m.store.Groups()
+	groups, err := n.m.store.Groups(ctx)
 	if errno := n.m.errno("list groups", nameGroups, err); errno != 0 && len(groups) == 0 {
 		return nil, errno
 	}
@@ -65,18 +65,18 @@ func (n *groupsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno
 }
 
 // Rmdir deletes everything that a group has committed.
-func (n *groupsNode) Rmdir(_ context.Context, name string) syscall.Errno {
+func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	group, ok := unescapeName(name)
 	if !ok {
 		return syscall.ENOENT
 	}
-	return n.deleteOffsets(group)
+	return n.deleteOffsets(ctx, group)
 }
 
 // deleteOffsets deletes the offsets that a group committed for some partitions, or for all if none is
 // given. It does nothing if there are none.
-func (n *node) deleteOffsets(group string, partitions ...logstore.TopicPartition) syscall.Errno {
-	err := n.m.store.DeleteOffsets(group, partitions...)
+func (n *node) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
+	err := n.m.store.DeleteOffsets(ctx, group, partitions...)
 	if errors.Is(err, logstore.ErrUnknownGroup) {
 		return 0
 	}
@@ -104,14 +104,14 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		return nil, syscall.ENOENT
 	}
 	dir := &committedNode{dirNode{node{m: n.m}, true}, n.group, tp}
-	p, err := n.m.store.Partition(tp)
+	p, err := n.m.store.Partition(ctx, tp)
 	if err == nil {
 		if errno := n.m.await(ctx, p); errno != 0 {
 			return nil, errno
 		}
 	}
 	if err != nil || !n.m.store.Writable() {
-		_, err = dir.committed()
+		_, err = dir.committed(ctx)
 	}
 	if err != nil {
 		return nil, n.m.errno("look up partition of group", n.group+"/"+name, err)
@@ -120,8 +120,8 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 }
 
 // Readdir lists the partitions that the group has committed offsets for.
-func (n *groupNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
-	all, err := n.m.store.Group(n.group)
+func (n *groupNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
+	all, err := n.m.store.Group(ctx, n.group)
 	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
 		return nil, n.m.errno("list group", n.group, err)
 	}
@@ -134,12 +134,12 @@ func (n *groupNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
 }
 
 // Rmdir deletes the group's committed offset for a partition.
-func (n *groupNode) Rmdir(_ context.Context, name string) syscall.Errno {
+func (n *groupNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
 		return syscall.ENOENT
 	}
-	return n.deleteOffsets(n.group, tp)
+	return n.deleteOffsets(ctx, n.group, tp)
 }
 
 // GroupName returns the name of a consumer group's directory in groups/. It returns false if the

@@ -41,7 +41,7 @@ func (n *topicNode) idKeys() gofs.StableAttr {
 
 // enterKeys looks up the directory of a compacted topic's keys, and starts to read them.
 func (n *topicNode) enterKeys(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	t, err := n.m.store.TopicLog(n.topic)
+	t, err := n.m.store.TopicLog(ctx, n.topic)
 	if err != nil {
 		return nil, n.m.errno("look up topic", n.topic, err)
 	}
@@ -250,7 +250,7 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 		return errno
 	}
 	if _, ok := in.GetSize(); ok && f == nil {
-		if errno := n.m.errno("truncate", n.name, n.open().Flush()); errno != 0 {
+		if errno := n.m.errno("truncate", n.name, n.open().FlushContext(ctx)); errno != 0 {
 			return errno
 		}
 	}
@@ -265,13 +265,13 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 	if n.r == nil {
 		return nil, 0, n.lookUpAgain()
 	}
-	r, err := n.r.record()
+	r, err := n.r.record(ctx)
 	if errors.Is(err, logstore.ErrNoRecord) { // the cleaner removed it
 		return nil, 0, n.lookUpAgain()
 	}
 	var h gofs.FileHandle
 	if err == nil {
-		h, err = n.r.open(r)
+		h, err = n.r.open(ctx, r)
 	}
 	if err != nil {
 		return nil, 0, n.m.errno("open key", n.name, err)
@@ -304,7 +304,7 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	}
 	var value []byte
 	if err == nil {
-		value, err = r.r.ReadPart(record.PartValue)
+		value, err = r.r.ReadPart(ctx, record.PartValue)
 	}
 	writing := h.(*writeHandle)
 	if err != nil {

@@ -25,7 +25,7 @@ func (t damagedTopic) FindKey([]byte) (Partition, Record, error) { return t.p, d
 
 type damagedRecord struct{ fakeRecord }
 
-func (damagedRecord) ReadPart(record.Part) ([]byte, error) { return nil, syscall.EIO }
+func (damagedRecord) ReadPart(context.Context, record.Part) ([]byte, error) { return nil, syscall.EIO }
 
 type fakeValueWriter struct{ ValueWriter }
 

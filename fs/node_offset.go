@@ -53,7 +53,7 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	rec, err := n.p.Locate(offset)
+	rec, err := n.p.Locate(ctx, offset)
 	r := &recordNode{node: node{m: n.m}, p: n.p, part: part, r: rec}
 	if err == nil {
 		r.size, err = rec.PartSize(part)
@@ -67,12 +67,12 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 }
 
 // end looks up the link to the first or the last record.
-func (n *offsetsNode) end(ctx context.Context, k kind, find func() (int64, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	target := func() (string, error) {
+func (n *offsetsNode) end(ctx context.Context, k kind, find func(context.Context) (int64, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	target := func(ctx context.Context) (string, error) {
 		if err := n.p.Refresh(); err != nil {
 			return "", err
 		}
-		offset, err := find()
+		offset, err := find(ctx)
 		return strconv.FormatInt(offset, 10), err
 	}
 	return n.enterLink(ctx, inode(syscall.S_IFLNK, n.p.ID(), k, 0), target, out)
@@ -93,7 +93,7 @@ func (n *offsetsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errn
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {
 		return nil, errno
 	}
-	from, err := n.p.NewestOffsets(n.m.opts.ListLimit)
+	from, err := n.p.NewestOffsets(ctx, n.m.opts.ListLimit)
 	if err != nil {
 		return nil, n.m.errno("list", n.p.Name(), err)
 	}
@@ -192,11 +192,11 @@ func (n *recordNode) attr(a *fuse.Attr) {
 }
 
 // record returns the record, located again if its segment was replaced after the lookup.
-func (n *recordNode) record() (Record, error) {
+func (n *recordNode) record(ctx context.Context) (Record, error) {
 	if !n.r.Stale() || n.p.Deleted() {
 		return n.r, nil
 	}
-	return n.p.Locate(n.r.Offset())
+	return n.p.Locate(ctx, n.r.Offset())
 }
 
 // storedRecord is a Record in a segment on a local disk. Large ones aren't copied to memory.
@@ -217,15 +217,15 @@ const (
 )
 
 // Open opens the record. There is nothing to flush at close(2), so the kernel doesn't wait for klogfs then.
-func (n *recordNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+func (n *recordNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
-	r, err := n.record()
+	r, err := n.record(ctx)
 	if err != nil {
 		return nil, 0, n.m.errno("open record", n.p.Name(), err)
 	}
-	h, err := n.open(r)
+	h, err := n.open(ctx, r)
 	if _, ok := h.(*largeHandle); ok {
 		// Its text is generated in order, so the kernel must not read ahead.
 		return h, fuse.FOPEN_DIRECT_IO | fuse.FOPEN_NOFLUSH, 0
@@ -233,7 +233,7 @@ func (n *recordNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uin
 	return h, fuse.FOPEN_NOFLUSH, n.m.errno("open record", n.p.Name(), err)
 }
 
-func (n *recordNode) open(r Record) (gofs.FileHandle, error) {
+func (n *recordNode) open(ctx context.Context, r Record) (gofs.FileHandle, error) {
 	stored, ok := r.(storedRecord)
 	if ok && n.part == record.PartValue && n.size >= spliceFrom {
 		if v, ok, err := stored.Span(); ok || err != nil {
@@ -243,7 +243,7 @@ func (n *recordNode) open(r Record) (gofs.FileHandle, error) {
 	if ok && stored.Large() {
 		return &largeHandle{n, stored.Open(n.part)}, nil
 	}
-	b, err := r.ReadPart(n.part)
+	b, err := r.ReadPart(ctx, n.part)
 	return &recordHandle{b}, err
 }
 

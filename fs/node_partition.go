@@ -99,8 +99,6 @@ func (n *partitionNode) has(k kind) (ok bool) {
 		_, ok = n.p.(batchTarget)
 	case kindSegments:
 		_, ok = n.p.(rawPartition)
-	case kindLogStart:
-		_, ok = n.p.(recordDeleter)
 	default:
 		ok = true
 	}
@@ -170,9 +168,9 @@ func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, 
 	case kindSegments:
 		return n.enterLink(ctx, id, fixedTarget("../"+nameRaw+"/"+n.p.Name()), out)
 	case kindPartitionStatus:
-		return n.enterFile(ctx, id, func() (content, error) { return n.m.partitionStatus(n.p) }, out)
+		return n.enterFile(ctx, id, func(ctx context.Context) (content, error) { return n.m.partitionStatus(ctx, n.p) }, out)
 	case kindLogStart:
-		return n.enterLogStart(ctx, n.p.(recordDeleter), id, out)
+		return n.enterLogStart(ctx, id, out)
 	case kindValues:
 		return n.enterAll(ctx, logstore.FormatValues, id, out)
 	case kindJSONL:

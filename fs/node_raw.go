@@ -41,13 +41,13 @@ func idRawRoot(name string) gofs.StableAttr {
 // Lookup finds a partition, or a file at the root of the log directory.
 func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	if slices.Contains(logstore.RootFileNames, name) {
-		read := func() (content, error) {
+		read := func(context.Context) (content, error) {
 			f, err := n.store.RootFile(name)
 			return content{f.Content, f.ModTime}, err
 		}
 		return n.enterSmallFile(ctx, idRawRoot(name), read, &contentNode{node: node{m: n.m}, extraMode: ownerWritable}, out)
 	}
-	p, errno := n.m.partition(name)
+	p, errno := n.m.partition(ctx, name)
 	if errno != 0 {
 		return nil, errno
 	}
@@ -60,12 +60,12 @@ func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (
 }
 
 // Readdir lists the log directory.
-func (n *rawNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
+func (n *rawNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	var entries []fuse.DirEntry
 	for _, name := range n.store.RootFiles() {
 		entries = append(entries, entry(name, idRawRoot(name)))
 	}
-	for _, p := range n.m.store.Partitions() {
+	for _, p := range n.m.store.Partitions(ctx) {
 		entries = append(entries, entry(p.Name(), inode(syscall.S_IFDIR, p.ID(), kindRawPartition, 0)))
 	}
 	return listEntries(entries...)
@@ -80,15 +80,15 @@ type rawPartitionNode struct {
 func (n *rawPartitionNode) deleted() bool { return n.p.Deleted() }
 
 // Opendir fails if the partition was deleted.
-func (n *rawPartitionNode) Opendir(context.Context) syscall.Errno { return n.deletedErrno() }
+func (n *rawPartitionNode) Opendir(ctx context.Context) syscall.Errno { return n.deletedErrno(ctx) }
 
 // deletedErrno returns the errno for a directory whose partition was deleted, 0 if it wasn't. If
 // there is a new partition with the same name, ESTALE makes the kernel look it up.
-func (n *rawPartitionNode) deletedErrno() syscall.Errno {
+func (n *rawPartitionNode) deletedErrno(ctx context.Context) syscall.Errno {
 	if !n.p.Deleted() {
 		return 0
 	}
-	if _, err := n.m.store.Partition(n.p.TopicPartition()); err != nil {
+	if _, err := n.m.store.Partition(ctx, n.p.TopicPartition()); err != nil {
 		return syscall.ENOENT
 	}
 	return syscall.ESTALE
@@ -96,8 +96,8 @@ func (n *rawPartitionNode) deletedErrno() syscall.Errno {
 
 // errnoUnlessDeleted returns the errno for an error, or deletedErrno if the partition was
 // deleted.
-func (n *rawPartitionNode) errnoUnlessDeleted(operation, name string, err error) syscall.Errno {
-	if errno := n.deletedErrno(); errno != 0 {
+func (n *rawPartitionNode) errnoUnlessDeleted(ctx context.Context, operation, name string, err error) syscall.Errno {
+	if errno := n.deletedErrno(ctx); errno != 0 {
 		return errno
 	}
 	return n.m.errno(operation, name, err)
@@ -130,7 +130,7 @@ func (n *rawPartitionNode) Lookup(ctx context.Context, name string, out *fuse.En
 		f, err = n.p.RawFile(name)
 	}
 	if err != nil {
-		return nil, n.errnoUnlessDeleted("look up", n.p.Name()+"/"+name, err)
+		return nil, n.errnoUnlessDeleted(ctx, "look up", n.p.Name()+"/"+name, err)
 	}
 	n.m.rawAttr(&out.Attr, f.Size, f.ModTime)
 	if f.Sealed {
@@ -158,7 +158,7 @@ func (n *rawPartitionNode) Readdir(ctx context.Context) (gofs.DirStream, syscall
 		files, err = n.p.RawFiles()
 	}
 	if err != nil {
-		return nil, n.errnoUnlessDeleted("list", n.p.Name(), err)
+		return nil, n.errnoUnlessDeleted(ctx, "list", n.p.Name(), err)
 	}
 	entries := make([]fuse.DirEntry, 0, len(files))
 	for _, f := range files {

@@ -64,7 +64,7 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	case nameTopics:
 		return n.enterDir(ctx, &topicsNode{dirNode{node{m: n.m}, true}}, idTopics, out), 0
 	}
-	p, errno := n.m.partition(name)
+	p, errno := n.m.partition(ctx, name)
 	if errno != 0 {
 		return nil, errno
 	}
@@ -72,17 +72,17 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 }
 
 // partition returns the partition for a directory name, or ENOENT.
-func (m *Mount) partition(name string) (Partition, syscall.Errno) {
+func (m *Mount) partition(ctx context.Context, name string) (Partition, syscall.Errno) {
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
 		return nil, syscall.ENOENT
 	}
-	p, err := m.store.Partition(tp)
+	p, err := m.store.Partition(ctx, tp)
 	return p, m.errno("look up", name, err)
 }
 
 // Readdir lists the root.
-func (n *rootNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
+func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(nameStatus, idRootStatus), entry(nameMetrics, idMetrics)}
 	if _, ok := n.m.store.(maintained); ok {
 		entries = append(entries, entry(nameControl, idControl))
@@ -91,7 +91,7 @@ func (n *rootNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
 		entries = append(entries, entry(nameRaw, idRaw))
 	}
 	entries = append(entries, entry(nameTopics, idTopics), entry(nameGroups, idGroups))
-	for _, p := range n.m.store.Partitions() {
+	for _, p := range n.m.store.Partitions(ctx) {
 		entries = append(entries, entry(p.Name(), idPartition(p)))
 	}
 	return listEntries(entries...)
@@ -103,7 +103,7 @@ func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.E
 	if err != nil {
 		err = fmt.Errorf("%w; mkdir topics/%s creates a topic", err, name)
 	} else {
-		err = n.m.store.AddPartition(tp)
+		err = n.m.store.AddPartition(ctx, tp)
 	}
 	if err != nil {
 		return nil, n.m.errno("mkdir", name, err)
@@ -112,15 +112,15 @@ func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.E
 }
 
 // Rmdir deletes a partition, if the mount allows it.
-func (n *rootNode) Rmdir(_ context.Context, name string) syscall.Errno {
+func (n *rootNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
 		return n.denied() // topics, groups, raw
 	}
-	if _, errno := n.m.partition(name); errno != 0 {
+	if _, errno := n.m.partition(ctx, name); errno != 0 {
 		return errno
 	}
-	return n.m.deletion(name, func() error { return n.m.store.DeletePartition(tp) }, tp)
+	return n.m.deletion(name, func() error { return n.m.store.DeletePartition(ctx, tp) }, tp)
 }
 
 // deletion calls remove, which deletes some partitions of a topic, if the mount allows deletions.

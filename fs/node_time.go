@@ -32,7 +32,7 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {
 		return nil, errno
 	}
-	found, errno := n.find(name, ms)
+	found, errno := n.find(ctx, name, ms)
 	if errno != 0 {
 		return nil, errno
 	}
@@ -43,11 +43,11 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	return n.NewInode(ctx, l, namedInode(syscall.S_IFLNK, n.p.ID(), kindTime, name, found)), 0
 }
 
-func (n *timesNode) find(name string, ms int64) (string, syscall.Errno) {
+func (n *timesNode) find(ctx context.Context, name string, ms int64) (string, syscall.Errno) {
 	if err := n.p.Refresh(); err != nil {
 		return "", n.m.errno("look up time", name, err)
 	}
-	offset, err := n.p.OffsetForTime(ms)
+	offset, err := n.p.OffsetForTime(ctx, ms)
 	if err != nil {
 		return "", n.m.errno("look up time", n.p.Name()+"/time/"+name, err)
 	}

@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -17,7 +18,7 @@ type topicsNode struct{ dirNode }
 
 // Lookup finds a topic.
 func (n *topicsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	first, err := n.m.firstPartition(name)
+	first, err := n.m.firstPartition(ctx, name)
 	if err != nil {
 		return nil, n.m.errno("look up topic", name, err)
 	}
@@ -25,44 +26,45 @@ func (n *topicsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 }
 
 // firstPartition returns the first partition of a topic. Its ID identifies the topic.
-func (m *Mount) firstPartition(topic string) (Partition, error) {
-	p, err := m.store.Partition(logstore.TopicPartition{Topic: topic})
+func (m *Mount) firstPartition(ctx context.Context, topic string) (Partition, error) {
+	p, err := m.store.Partition(ctx, logstore.TopicPartition{Topic: topic})
 	if !errors.Is(err, logstore.ErrUnknownTopic) {
 		return p, err
 	}
-	t, err := m.store.Topic(topic) // a broker may have only other partitions of the topic
+	t, err := m.store.Topic(ctx, topic) // a broker may have only other partitions of the topic
 	if err != nil {
 		return nil, err
 	}
-	return m.store.Partition(logstore.TopicPartition{Topic: topic, Partition: t.Partitions[0]})
+	return m.store.Partition(ctx, logstore.TopicPartition{Topic: topic, Partition: t.Partitions[0]})
 }
 
 func idTopic(id uint32) gofs.StableAttr { return inode(syscall.S_IFDIR, id, kindTopic, 0) }
 
 // Readdir lists the topics.
-func (n *topicsNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
+func (n *topicsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	var entries []fuse.DirEntry
-	last := ""
-	for _, p := range n.m.store.Partitions() {
-		if topic := p.TopicPartition().Topic; topic != last {
-			last = topic
-			entries = append(entries, entry(topic, idTopic(p.ID())))
-		}
+	for _, p := range firstPartitions(n.m.store.Partitions(ctx)) {
+		entries = append(entries, entry(p.TopicPartition().Topic, idTopic(p.ID())))
 	}
 	return listEntries(entries...)
 }
 
+// firstPartitions returns the first partition of each topic in a sorted list.
+func firstPartitions(all []Partition) []Partition {
+	return slices.CompactFunc(slices.Clone(all), func(a, b Partition) bool { return a.TopicPartition().Topic == b.TopicPartition().Topic })
+}
+
 // Mkdir creates a topic with num.partitions partitions.
 func (n *topicsNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	if err := n.m.store.CreateTopic(name, 0, nil); err != nil {
+	if err := n.m.store.CreateTopic(ctx, name, 0, nil); err != nil {
 		return nil, n.m.errno("mkdir", name, err)
 	}
 	return n.Lookup(ctx, name, out)
 }
 
 // Rmdir deletes a topic, if the mount allows it.
-func (n *topicsNode) Rmdir(_ context.Context, name string) syscall.Errno {
-	t, err := n.m.store.Topic(name)
+func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
+	t, err := n.m.store.Topic(ctx, name)
 	if err != nil {
 		return n.m.errno("rmdir", name, err)
 	}
@@ -70,7 +72,7 @@ func (n *topicsNode) Rmdir(_ context.Context, name string) syscall.Errno {
 	for i, number := range t.Partitions {
 		parts[i] = logstore.TopicPartition{Topic: name, Partition: number}
 	}
-	return n.m.deletion(name, func() error { return n.m.store.DeleteTopic(name) }, parts...)
+	return n.m.deletion(name, func() error { return n.m.store.DeleteTopic(ctx, name) }, parts...)
 }
 
 // topicNode is the directory of a topic: its configuration, and links to its partitions.
@@ -122,7 +124,7 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	p, errno := n.m.partition(n.topic + "-" + strconv.FormatInt(number, 10))
+	p, errno := n.m.partition(ctx, n.topic+"-"+strconv.FormatInt(number, 10))
 	if errno != 0 {
 		return nil, errno
 	}
@@ -132,7 +134,7 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 // enterWriter looks up a file that produces to the topic. It waits until all partitions are
 // recovered.
 func (n *topicNode) enterWriter(ctx context.Context, k, like kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	t, err := n.m.store.TopicLog(n.topic)
+	t, err := n.m.store.TopicLog(ctx, n.topic)
 	if err != nil {
 		return nil, n.m.errno("look up topic", n.topic, err)
 	}
@@ -149,8 +151,8 @@ func idTopicPartition(p Partition) gofs.StableAttr {
 }
 
 // Readdir lists the directory.
-func (n *topicNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
-	t, err := n.m.store.Topic(n.topic)
+func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
+	t, err := n.m.store.Topic(ctx, n.topic)
 	if err != nil {
 		return nil, n.m.errno("list topic", n.topic, err)
 	}
@@ -158,13 +160,13 @@ func (n *topicNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
 	for _, w := range topicWriters {
 		entries = append(entries, entry(w.name, n.fileID(w.kind)))
 	}
-	if log, err := n.m.store.TopicLog(n.topic); err == nil {
+	if log, err := n.m.store.TopicLog(ctx, n.topic); err == nil {
 		if _, ok := compacted(log); ok {
 			entries = append(entries, entry(nameKeys, n.idKeys()))
 		}
 	}
 	for _, number := range t.Partitions {
-		p, err := n.m.store.Partition(logstore.TopicPartition{Topic: n.topic, Partition: number})
+		p, err := n.m.store.Partition(ctx, logstore.TopicPartition{Topic: n.topic, Partition: number})
 		if err == nil { // else it was deleted just now
 			entries = append(entries, entry(strconv.Itoa(int(number)), idTopicPartition(p)))
 		}
@@ -173,4 +175,6 @@ func (n *topicNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
 }
 
 // status returns status.json of the topic.
-func (n *topicNode) status() (content, error) { return n.m.topicStatus(n.topic) }
+func (n *topicNode) status(ctx context.Context) (content, error) {
+	return n.m.topicStatus(ctx, n.topic)
+}

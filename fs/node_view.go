@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -46,9 +47,24 @@ func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.Att
 	return errno
 }
 
-// attr fills in the attributes of a file that isn't open. exact is false if the size isn't exact.
+// attr fills in the attributes of a file that isn't open. exact is false if another lookup must not return the same node.
 func (n *viewNode) attr(ctx context.Context, a *fuse.Attr) (exact bool, errno syscall.Errno) {
-	return n.attrWith(ctx, a, n.p.Select(n.format, n.only).Announce)
+	text := n.p.Select(n.format, n.only)
+	if n.m.remote == nil {
+		return n.attrWith(ctx, a, text.Announce)
+	}
+	// While a lookup waits, other programs in the directory may wait, too, and can't be interrupted. So the next
+	// request waits instead. Each lookup gets its own node, because the cleaner changes the text without notice.
+	const patience, unknownSize = time.Second, 1 << 50
+	return n.attrWith(ctx, a, func(ctx context.Context) (int64, bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		size, _, err := text.Announce(ctx)
+		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return unknownSize, false, nil
+		}
+		return size, false, err
+	})
 }
 
 func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce func(context.Context) (int64, bool, error)) (exact bool, errno syscall.Errno) {

@@ -26,6 +26,9 @@ func newWriter(k kind, to Target) func() Writer {
 	}
 }
 
+// remoteTarget is a Target that must learn its configuration from a cluster before each write.
+type remoteTarget interface{ Prepare(ctx context.Context) }
+
 // writeNode produces what is written to it, to a partition or a topic.
 type writeNode struct {
 	node
@@ -38,8 +41,14 @@ type writeNode struct {
 // enterWriter looks up a file that produces to a partition or topic.
 func (n *node) enterWriter(ctx context.Context, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
 	n.m.writeAttr(&out.Attr, to)
+	w := &writeNode{node: node{m: n.m}, to: to, open: open, id: id}
+	if n.m.remote != nil {
+		// The kernel passes on one write to a node at a time, and the others can't be interrupted. With nodes of their
+		// own, writers wait for the cluster together, and share batches.
+		return n.NewInode(ctx, w, n.m.nodes.unique(id))
+	}
 	out.SetEntryTimeout(nameTimeout)
-	return n.NewInode(ctx, &writeNode{node: node{m: n.m}, to: to, open: open, id: id}, id)
+	return n.NewInode(ctx, w, id)
 }
 
 func (m *Mount) writeAttr(a *fuse.Attr, to Target) {
@@ -147,23 +156,26 @@ type writeHandle struct {
 // Write produces what is written. The offset only matters within a value.
 func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	if h.n.to.Deleted() {
-		return 0, syscall.ESTALE
+		return 0, h.n.m.errno("append", h.n.to.Name(), logstore.ErrDeleted)
+	}
+	if to, ok := h.n.to.(remoteTarget); ok {
+		to.Prepare(ctx)
 	}
 	h.mu.Lock()
 	h.by.user, h.wrote = callerID(ctx), true
-	n, err := h.write(data, off)
+	n, err := h.write(ctx, data, off)
 	h.mu.Unlock()
 	return uint32(n), h.n.m.errno("append", h.n.to.Name(), err)
 }
 
-func (h *writeHandle) write(data []byte, off int64) (int, error) {
+func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, error) {
 	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
 	}
 	if h.value != nil && !h.appends {
 		return h.value.WriteAt(data, off)
 	}
-	n, err := h.w.Write(data)
+	n, err := h.w.WriteContext(ctx, data)
 	if n > 0 {
 		return n, nil // write(2) returns only one of them; the program writes the rest, and gets the error then
 	}
@@ -208,11 +220,11 @@ func (h *writeHandle) Fsync(context.Context, uint32) syscall.Errno {
 // last one finishes it.
 func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 	if h.value == nil {
-		return h.closedBy(callerID(ctx))
+		return h.closedBy(ctx)
 	}
 	var failed syscall.Errno
 	for _, o := range h.n.m.writing.ofProcess(h) {
-		if errno := o.closedBy(callerID(ctx)); errno != 0 {
+		if errno := o.closedBy(ctx); errno != 0 {
 			failed = errno
 		}
 	}
@@ -221,29 +233,30 @@ func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 
 // closedBy finishes the record when a thread closes the file. If klogfs can't see the thread, it
 // does so at once: this is the last chance to return an error.
-func (h *writeHandle) closedBy(pid uint32) syscall.Errno {
-	return h.finish(func() bool { return h.w.Pending() && (pid == 0 || h.by.isLastClose(pid)) })
+func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
+	pid := callerID(ctx)
+	return h.finish(ctx, func() bool { return h.w.Pending() && (pid == 0 || h.by.isLastClose(pid)) })
 }
 
 // Release finishes the record, because nobody can write any more. If the file was truncated and
 // nothing was written, it produces an empty value. Flush can't do that, because a shell closes a
 // copy of its descriptor before it writes. There is no empty value either if the process has
 // opened the file again and written there, as some versions of cp do.
-func (h *writeHandle) Release(context.Context) syscall.Errno {
+func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
 	defer h.n.m.writing.remove(h)
-	return h.finish(func() bool {
+	return h.finish(ctx, func() bool {
 		return h.w.Pending() || h.value != nil && !h.wrote && h.emptied && !h.n.m.writing.rewritten(h)
 	})
 }
 
 // finish produces the unfinished record if due returns true.
-func (h *writeHandle) finish(due func() bool) syscall.Errno {
+func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno {
 	h.mu.Lock()
 	if !due() || h.unlinked {
 		h.mu.Unlock()
 		return 0
 	}
-	err := h.w.Flush()
+	err := h.w.FlushContext(ctx)
 	sync := h.sync
 	h.mu.Unlock() // other threads that write to the same open file must not wait for the disk
 	if err == nil && sync {

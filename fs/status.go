@@ -3,10 +3,12 @@ package fs
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"time"
 
 	"klogfs/internal/mirror/status"
+	"klogfs/internal/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
@@ -59,8 +61,8 @@ func offline(parts []Partition) []string {
 }
 
 // rootStatus returns status.json of the root.
-func (m *Mount) rootStatus() (content, error) {
-	parts := m.store.Partitions()
+func (m *Mount) rootStatus(ctx context.Context) (content, error) {
+	parts := m.store.Partitions(ctx)
 	st := struct {
 		PID        int       `json:"pid"`
 		NodeID     int       `json:"nodeId"`
@@ -86,12 +88,17 @@ func (m *Mount) rootStatus() (content, error) {
 		Compaction *clean.Summary `json:"compaction,omitempty"`
 		// Mirror tells how far a mirror is behind its cluster.
 		Mirror *status.Summary `json:"mirror,omitempty"`
+		// Cluster describes the cluster that is mounted.
+		Cluster *remote.Status `json:"cluster,omitempty"`
 	}{
 		PID: os.Getpid(), NodeID: -1, LogDirs: m.store.LogDirs(), Writable: m.store.Writable(), Started: m.started,
-		Topics: len(m.store.Topics()), Partitions: len(parts), usage: usage{Offline: offline(parts)},
+		Topics: len(firstPartitions(parts)), Partitions: len(parts), usage: usage{Offline: offline(parts)},
 	}
 	if m.mirror != nil {
 		st.Mirror = &m.mirror.Read().Summary
+	}
+	if m.remote != nil {
+		st.Cluster, st.LogDirs, st.Ignored = new(m.remote.Status()), []string{}, []logstore.Ignored{}
 	}
 	if s, ok := m.store.(storeStatus); ok {
 		for _, dir := range s.Usage() {
@@ -110,18 +117,18 @@ func (m *Mount) rootStatus() (content, error) {
 }
 
 // topicStatus returns status.json of a topic.
-func (m *Mount) topicStatus(name string) (content, error) {
-	t, err := m.store.Topic(name)
+func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
+	t, err := m.store.Topic(ctx, name)
 	if err != nil {
 		return content{}, err
 	}
-	log, err := m.store.TopicLog(name)
+	log, err := m.store.TopicLog(ctx, name)
 	if err != nil {
 		return content{}, err
 	}
 	var parts []Partition
 	for _, number := range t.Partitions {
-		if p, err := m.store.Partition(logstore.TopicPartition{Topic: name, Partition: number}); err == nil { // else it was deleted just now
+		if p, err := m.store.Partition(ctx, logstore.TopicPartition{Topic: name, Partition: number}); err == nil { // else it was deleted just now
 			_ = p.Refresh() // its status has the error
 			parts = append(parts, p)
 		}
@@ -144,10 +151,10 @@ func (m *Mount) topicStatus(name string) (content, error) {
 			st.CorruptBatches += p.CorruptBatches()
 		}
 	}
-	if st.Config, err = m.store.TopicConfig(name); err != nil {
-		return content{}, err
+	if st.Config, err = m.store.TopicConfig(ctx, name); err == nil {
+		st.Effective, err = m.store.EffectiveConfig(ctx, name)
 	}
-	if st.Effective, err = m.store.EffectiveConfig(name); err != nil {
+	if err != nil && !errors.Is(err, remote.ErrDenied) { // the rest needs no right to describe the configuration
 		return content{}, err
 	}
 	if log, ok := compacted(log); ok {
@@ -157,7 +164,7 @@ func (m *Mount) topicStatus(name string) (content, error) {
 }
 
 // partitionStatus returns status.json of a partition.
-func (m *Mount) partitionStatus(p Partition) (content, error) {
+func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, error) {
 	_ = p.Refresh() // the status has the error, too
 	st := struct {
 		partition.Status
@@ -169,7 +176,7 @@ func (m *Mount) partitionStatus(p Partition) (content, error) {
 		ResidentBytes *int64 `json:"residentBytes,omitempty"`
 		// Mirror tells how far the partition is behind its leader, if a mirror copies it.
 		Mirror *status.Partition `json:"mirror,omitempty"`
-	}{Status: p.Status(), ExactSizes: exactSizes(p)}
+	}{Status: p.Status(ctx), ExactSizes: exactSizes(ctx, p)}
 	if m.mirror != nil {
 		if copied, ok := m.mirror.Read().Partitions[p.Name()]; ok {
 			st.Mirror = &copied
@@ -185,10 +192,10 @@ func (m *Mount) partitionStatus(p Partition) (content, error) {
 }
 
 // exactSizes returns which views of a partition have an exact size, or nil if the log can't be read.
-func exactSizes(p Partition) map[string]bool {
+func exactSizes(ctx context.Context, p Partition) map[string]bool {
 	exact := map[string]bool{}
 	for name, f := range map[string]logstore.Format{nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV} {
-		is, err := p.Select(f, logstore.Everything()).IsExact(context.Background())
+		is, err := p.Select(f, logstore.Everything()).IsExact(context.WithoutCancel(ctx))
 		if err != nil {
 			return nil // the status has the reason
 		}

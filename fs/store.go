@@ -12,7 +12,8 @@ import (
 )
 
 // This file declares what a mount needs from the store behind it. local.go adapts a
-// logstore.Store. What only a store on local disks has, such as the files in raw/, is declared
+// logstore.Store, and cluster.go a remote.Store. Methods that may wait for a cluster take a context.
+// What only a store on local disks has, such as the files in raw/, is declared
 // next to the nodes that show it; without it, these nodes don't exist.
 
 // Store holds topic-partitions and consumer groups.
@@ -23,9 +24,9 @@ type Store interface {
 	LogDirs() []string
 	Writable() bool
 	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.
-	Partition(tp logstore.TopicPartition) (Partition, error)
+	Partition(ctx context.Context, tp logstore.TopicPartition) (Partition, error)
 	// Partitions returns all partitions, sorted by topic and number.
-	Partitions() []Partition
+	Partitions(ctx context.Context) []Partition
 	TopicStore
 	ConfigStore
 	GroupStore
@@ -33,45 +34,44 @@ type Store interface {
 
 // TopicStore lists, creates and deletes topics.
 type TopicStore interface {
-	Topic(name string) (logstore.Topic, error)
-	Topics() []logstore.Topic
+	Topic(ctx context.Context, name string) (logstore.Topic, error)
 	// TopicLog returns the topic to produce to.
-	TopicLog(name string) (TopicLog, error)
+	TopicLog(ctx context.Context, name string) (TopicLog, error)
 	// CreateTopic creates a topic, with num.partitions partitions if partitions is 0.
-	CreateTopic(name string, partitions int32, config map[string]string) error
-	DeleteTopic(name string) error
+	CreateTopic(ctx context.Context, name string, partitions int32, config map[string]string) error
+	DeleteTopic(ctx context.Context, name string) error
 	// AddPartition adds the next partition to a topic, or creates the topic.
-	AddPartition(tp logstore.TopicPartition) error
+	AddPartition(ctx context.Context, tp logstore.TopicPartition) error
 	// DeletePartition deletes the last partition of a topic.
-	DeletePartition(tp logstore.TopicPartition) error
+	DeletePartition(ctx context.Context, tp logstore.TopicPartition) error
 }
 
 // ConfigStore holds the configuration of topics.
 type ConfigStore interface {
 	// TopicConfig returns the keys that were set for a topic.
-	TopicConfig(topic string) (map[string]string, error)
+	TopicConfig(ctx context.Context, topic string) (map[string]string, error)
 	// EffectiveConfig returns the value that applies for each key, nil if unknown.
-	EffectiveConfig(topic string) (map[string]config.Value, error)
-	// AlterTopic replaces a topic's configuration.
-	AlterTopic(name string, config map[string]string) error
-	// AlterTopicConfig sets some keys, and removes those with an empty value.
-	AlterTopicConfig(name string, changes map[string]string) error
+	EffectiveConfig(ctx context.Context, topic string) (map[string]config.Value, error)
+	// Configure changes a topic's configuration.
+	Configure(ctx context.Context, topic string, change config.Change) error
+	// CheckConfig returns the error that Configure would return, as far as that can be known.
+	CheckConfig(ctx context.Context, topic string, change config.Change) error
 }
 
 // GroupStore holds the committed offsets of consumer groups.
 type GroupStore interface {
 	// AwaitGroups returns when the other methods can be called.
 	AwaitGroups(ctx context.Context) error
-	Groups() ([]string, error)
+	Groups(ctx context.Context) ([]string, error)
 	// Group returns the offsets that a group has committed, or logstore.ErrUnknownGroup.
-	Group(name string) (map[logstore.TopicPartition]groups.Committed, error)
-	GroupPosition(group string, tp logstore.TopicPartition) (groups.Position, error)
+	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
+	GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error)
 	// OpenGroup returns a reader of the records that a group hasn't read yet.
-	OpenGroup(group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error)
-	CommitOffsets(group string, offsets map[logstore.TopicPartition]int64) error
+	OpenGroup(ctx context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error)
+	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
 	// DeleteOffsets deletes the offsets committed for some partitions, or for all if none is
 	// given.
-	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
+	DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error
 	// SyncOffsets makes the committed offsets durable.
 	SyncOffsets(group string) error
 }
@@ -115,28 +115,30 @@ type Partition interface {
 	Refresh() error
 	// Offline returns the reason why the partition can't be read or written, or nil.
 	Offline() error
-	Status() partition.Status
-	LogStartOffset() int64
-	EndOffset() int64
+	Status(ctx context.Context) partition.Status
+	// Bounds returns the log start offset and the end of the log, after a Refresh.
+	Bounds(ctx context.Context) (start, end int64, err error)
+	// DeleteRecords deletes the records below an offset, and returns the new log start offset.
+	DeleteRecords(ctx context.Context, before int64) (int64, error)
 	// Select returns the selected records as text.
 	Select(f logstore.Format, only logstore.Selection) Text
 	// Follow returns a reader of the records that are appended from now on.
-	Follow(f logstore.Format) (Follower, error)
+	Follow(ctx context.Context, f logstore.Format) (Follower, error)
 }
 
 // RecordFinder finds the records of a partition. If there is none, its methods return
 // logstore.ErrNoRecord.
 type RecordFinder interface {
-	Locate(offset int64) (Record, error)
+	Locate(ctx context.Context, offset int64) (Record, error)
 	// Earliest and Latest return the offset of the first and of the last record.
-	Earliest() (int64, error)
-	Latest() (int64, error)
+	Earliest(ctx context.Context) (int64, error)
+	Latest(ctx context.Context) (int64, error)
 	// OffsetForTime returns the offset of the first record at or after a time in milliseconds
 	// since 1970.
-	OffsetForTime(timestamp int64) (int64, error)
+	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	// NewestOffsets returns the offset from which Offsets lists the newest n records. It returns
 	// the log start offset if n is 0.
-	NewestOffsets(n int) (int64, error)
+	NewestOffsets(ctx context.Context, n int) (int64, error)
 	Offsets(from int64) Offsets
 }
 
@@ -154,8 +156,8 @@ type Record interface {
 	// Timestamp is in milliseconds since 1970, −1 for none.
 	Timestamp() int64
 	PartSize(part record.Part) (int64, error)
-	ReadPart(part record.Part) ([]byte, error)
-	ReadRecord() (*logstore.Record, error)
+	ReadPart(ctx context.Context, part record.Part) ([]byte, error)
+	ReadRecord(ctx context.Context) (*logstore.Record, error)
 	// Stale reports whether the record must be located again before it is read.
 	Stale() bool
 }
@@ -197,21 +199,21 @@ type GroupReader interface {
 	TextReader
 	// Position returns the group's position when the reader was opened, or after its last commit.
 	Position() groups.Position
-	// Pending reports whether Commit has anything to commit.
+	// Pending reports whether CommitContext has anything to commit.
 	Pending() bool
-	Commit() error
+	CommitContext(ctx context.Context) error
 }
 
 // Writer produces records from what is written to it. It is used by one goroutine at a time.
 type Writer interface {
-	// Write takes all of b, or returns how much it has taken and an error.
-	Write(b []byte) (int, error)
-	// Pending reports whether there is an unfinished record, which Flush ends.
+	// WriteContext takes all of b, or returns how much it has taken and an error.
+	WriteContext(ctx context.Context, b []byte) (int, error)
+	// Pending reports whether there is an unfinished record, which FlushContext ends.
 	Pending() bool
-	Flush() error
+	FlushContext(ctx context.Context) error
 }
 
-// ValueWriter produces a single record. Until Flush, its value can be changed like a file.
+// ValueWriter produces a single record. Until FlushContext, its value can be changed like a file.
 type ValueWriter interface {
 	Writer
 	// Begin sets the value to start from.

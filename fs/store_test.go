@@ -21,12 +21,13 @@ type fakeStore struct {
 	p *fakePartition
 }
 
-func (s fakeStore) Name() string                                         { return "fake" }
-func (s fakeStore) LogDirs() []string                                    { return nil }
-func (s fakeStore) Writable() bool                                       { return true }
-func (s fakeStore) Topics() []logstore.Topic                             { return nil }
-func (s fakeStore) Partitions() []Partition                              { return []Partition{s.p} }
-func (s fakeStore) Partition(logstore.TopicPartition) (Partition, error) { return s.p, nil }
+func (s fakeStore) Name() string                           { return "fake" }
+func (s fakeStore) LogDirs() []string                      { return nil }
+func (s fakeStore) Writable() bool                         { return true }
+func (s fakeStore) Partitions(context.Context) []Partition { return []Partition{s.p} }
+func (s fakeStore) Partition(context.Context, logstore.TopicPartition) (Partition, error) {
+	return s.p, nil
+}
 
 // fakePartition keeps its records in memory.
 type fakePartition struct {
@@ -44,10 +45,13 @@ func (p *fakePartition) Offline() error     { return nil }
 func (p *fakePartition) Sync() error        { return nil }
 func (p *fakePartition) ModTime() time.Time { return time.Unix(1, 0) }
 
+func (p *fakePartition) TopicPartition() logstore.TopicPartition {
+	return logstore.TopicPartition{Topic: "t"}
+}
 func (p *fakePartition) AwaitReady(context.Context) error        { return nil }
 func (p *fakePartition) AwaitTransactions(context.Context) error { return nil }
 
-func (p *fakePartition) Locate(offset int64) (Record, error) {
+func (p *fakePartition) Locate(_ context.Context, offset int64) (Record, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if offset >= int64(len(p.records)) {
@@ -66,11 +70,13 @@ type fakeRecord struct {
 	offset int64
 }
 
-func (r fakeRecord) Offset() int64                        { return r.offset }
-func (r fakeRecord) Timestamp() int64                     { return 0 }
-func (r fakeRecord) Stale() bool                          { return false }
-func (r fakeRecord) PartSize(record.Part) (int64, error)  { return int64(len(r.value)), nil }
-func (r fakeRecord) ReadPart(record.Part) ([]byte, error) { return []byte(r.value), nil }
+func (r fakeRecord) Offset() int64                       { return r.offset }
+func (r fakeRecord) Timestamp() int64                    { return 0 }
+func (r fakeRecord) Stale() bool                         { return false }
+func (r fakeRecord) PartSize(record.Part) (int64, error) { return int64(len(r.value)), nil }
+func (r fakeRecord) ReadPart(context.Context, record.Part) ([]byte, error) {
+	return []byte(r.value), nil
+}
 
 // fakeText has the values of a partition, one per line.
 type fakeText struct{ p *fakePartition }
@@ -99,10 +105,10 @@ func (t fakeText) ReadText(_ context.Context, pos int64, size int) ([]byte, Buff
 // fakeWriter accepts only whole lines.
 type fakeWriter struct{ p *fakePartition }
 
-func (w fakeWriter) Pending() bool { return false }
-func (w fakeWriter) Flush() error  { return nil }
+func (w fakeWriter) Pending() bool                      { return false }
+func (w fakeWriter) FlushContext(context.Context) error { return nil }
 
-func (w fakeWriter) Write(b []byte) (int, error) {
+func (w fakeWriter) WriteContext(_ context.Context, b []byte) (int, error) {
 	w.p.mu.Lock()
 	defer w.p.mu.Unlock()
 	for line := range strings.Lines(string(b)) {
@@ -123,7 +129,7 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Detach()
 	for command, want := range map[string]string{
 		"ls":                               "README\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                           "offset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.jsonl\nwrite.tsv\n",
+		"ls t-0":                           "log-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.jsonl\nwrite.tsv\n",
 		"cat t-0/offset/1":                 "one",
 		"ls raw control":                   "",
 		"stat -f -c %l .":                  "255\n",

@@ -77,14 +77,14 @@ func nullParts(r *logstore.Record) string {
 }
 
 // xattrs returns the attributes of a record's value. The record's other files have none.
-func (n *recordNode) xattrs() ([]xattr, syscall.Errno) {
+func (n *recordNode) xattrs(ctx context.Context) ([]xattr, syscall.Errno) {
 	if n.part != record.PartValue {
 		return nil, 0
 	}
-	found, err := n.record()
+	found, err := n.record(ctx)
 	var r *logstore.Record
 	if err == nil {
-		r, err = found.ReadRecord()
+		r, err = found.ReadRecord(ctx)
 	}
 	if err != nil {
 		return nil, n.m.errno("read attributes", n.p.Name(), err)
@@ -93,11 +93,11 @@ func (n *recordNode) xattrs() ([]xattr, syscall.Errno) {
 }
 
 // Getxattr returns an attribute.
-func (n *recordNode) Getxattr(_ context.Context, name string, dest []byte) (uint32, syscall.Errno) {
+func (n *recordNode) Getxattr(ctx context.Context, name string, dest []byte) (uint32, syscall.Errno) {
 	if !strings.HasPrefix(name, xattrPrefix) {
 		return 0, syscall.ENODATA
 	}
-	all, errno := n.xattrs()
+	all, errno := n.xattrs(ctx)
 	for _, x := range all {
 		if x.name == name {
 			return copyXattr(dest, x.value)
@@ -110,8 +110,8 @@ func (n *recordNode) Getxattr(_ context.Context, name string, dest []byte) (uint
 }
 
 // Listxattr returns the names of the attributes.
-func (n *recordNode) Listxattr(_ context.Context, dest []byte) (uint32, syscall.Errno) {
-	all, errno := n.xattrs()
+func (n *recordNode) Listxattr(ctx context.Context, dest []byte) (uint32, syscall.Errno) {
+	all, errno := n.xattrs(ctx)
 	if errno != 0 {
 		return 0, errno
 	}

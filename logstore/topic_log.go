@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,9 +32,8 @@ type TopicLog struct {
 
 	mu        locks.Mutex[locks.TopicLogMu]
 	parts     []*Partition        // replaced as a whole when partitions are added or deleted
-	producers []*produce.Producer // of parts
-	keyless   int                 // the partition for records without a key
-	bytes     int                 // written since keyless was chosen
+	producers []produce.Log // of parts
+	keyless   produce.Sticky
 
 	refused atomic.Pointer[partition.RefusedLine]
 }
@@ -120,40 +118,22 @@ func (t *TopicLog) partitionsLocked() []*Partition {
 
 // Append appends a record to the partition that its key selects. It returns the errors of
 // Partition.Append.
-func (t *TopicLog) Append(r ProducerRecord) error { return produce.Produce(t, r) }
+func (t *TopicLog) Append(r ProducerRecord) error { return produce.Produce(context.Background(), t, r) }
 
 // Single returns nil, because the topic may have several partitions.
 func (t *TopicLog) Single() *produce.Producer { return nil }
 
 // Choose returns the partitions, and the number of the one for records without a key. size is the size
 // of the data to be written, in bytes.
-func (t *TopicLog) Choose(size int) ([]*produce.Producer, int, error) {
+func (t *TopicLog) Choose(size int) ([]produce.Log, int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	parts := t.partitionsLocked()
 	if t.first.Deleted() || len(parts) == 0 {
 		return nil, 0, fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
 	}
-	if t.bytes >= produce.BatchBytes || t.bytes == 0 || t.keyless >= len(parts) || parts[t.keyless].Offline() != nil {
-		t.keyless, t.bytes = chooseKeyless(parts, t.keyless), 0
-	}
-	t.bytes += size
-	return t.producers, t.keyless, nil
-}
-
-// chooseKeyless returns a random partition that isn't offline. It returns the last choice only if there
-// is no other.
-func chooseKeyless(parts []*Partition, last int) int {
-	var online []int
-	for i, p := range parts {
-		if i != last && p.Offline() == nil {
-			online = append(online, i)
-		}
-	}
-	if len(online) == 0 {
-		return min(last, len(parts)-1)
-	}
-	return online[rand.IntN(len(online))]
+	online := func(i int) bool { return parts[i].Offline() == nil }
+	return t.producers, t.keyless.Choose(size, len(parts), online), nil
 }
 
 // Refuse stores the last refused line for the status.

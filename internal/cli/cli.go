@@ -37,7 +37,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	app := &cli.App{
 		Name:      "klogfs",
 		Usage:     "store topic-partitions in Apache Kafka's on-disk format and mount them as files",
-		UsageText: "klogfs mount LOGDIR MOUNTPOINT\nklogfs COMMAND --help",
+		UsageText: "klogfs mount LOGDIR MOUNTPOINT\nklogfs mount kafka://HOST:PORT MOUNTPOINT\nklogfs COMMAND --help",
 		Version:   version(),
 		Writer:    stdout,
 		ErrWriter: stderr,

@@ -13,14 +13,17 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/fs"
 	"klogfs/logstore"
 )
 
 func deleteRecordsCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "delete-records",
-		Usage: "delete the oldest records of partitions, like kafka-delete-records.sh",
-		Description: `  klogfs delete-records --mount /mnt/log --offset-json-file offsets.json
+		Name:      "delete-records",
+		Usage:     "delete the oldest records of partitions, like kafka-delete-records.sh",
+		ArgsUsage: sourceArgument,
+		Description: `  klogfs delete-records kafka://broker:9092 --offset-json-file offsets.json
+  klogfs delete-records --mount /mnt/log --offset-json-file offsets.json
 
 This offsets.json deletes the records of orders-0 below offset 100:
 
@@ -30,7 +33,7 @@ Offset -1 deletes all records of a partition. In a mounted store,
 echo 100 > MOUNTPOINT/orders-0/log-start-offset does the same.`,
 		OnUsageError: usageError,
 		Action:       deleteRecordsAction,
-		Flags: append(storeFlags(),
+		Flags: append(sourceFlags(),
 			&cli.StringFlag{Name: "offset-json-file", Usage: "read the offset of each partition from `FILE`, or from standard input if FILE is -"}),
 	}
 }
@@ -42,7 +45,7 @@ type deletion struct {
 }
 
 func deleteRecordsAction(c *cli.Context) error {
-	mount, err := mountFlag(c)
+	from, err := parseSource(c)
 	if err != nil {
 		return err
 	}
@@ -57,16 +60,16 @@ func deleteRecordsAction(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("parse %s: %w", c.String("offset-json-file"), err)
 	}
-	if mount != "" {
-		return deleteRecords(c.App.Writer, deletions, func(d deletion) (int64, error) { return deleteMounted(mount, d) })
+	if from.mount != "" {
+		return deleteRecords(c.App.Writer, deletions, func(d deletion) (int64, error) { return deleteMounted(from.mount, d) })
 	}
-	return withStore(c, func(s *logstore.Store) error {
+	return from.open(c, logstore.Options{MustExist: true}, func(s fs.Store) error {
 		return deleteRecords(c.App.Writer, deletions, func(d deletion) (int64, error) {
-			p, err := s.Partition(d.tp)
+			p, err := s.Partition(c.Context, d.tp)
 			if err != nil {
 				return 0, err
 			}
-			return p.DeleteRecords(d.before)
+			return p.DeleteRecords(c.Context, d.before)
 		})
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/cluster"
 	"klogfs/logstore/logdir"
 )
 
@@ -42,10 +41,16 @@ func unexpectedArgument(c *cli.Context) error {
 	return usage("unexpected argument %q", c.Args().First())
 }
 
+// errCluster is returned for a cluster in place of a directory. It doesn't quote the address, which may have a password.
+var errCluster = usage("a kafka:// address is a cluster, not a directory: klogfs mirror copies a cluster to a directory")
+
 // logDirsFlag returns the directories of --log-dirs.
 func logDirsFlag(c *cli.Context) ([]string, error) {
 	dirs := splitList(c.String("log-dirs"))
 	for _, dir := range dirs {
+		if isCluster(dir) {
+			return nil, errCluster
+		}
 		if isMount(dir) {
 			return nil, usage("%s is a klogfs mount: use --mount %s", dir, dir)
 		}
@@ -65,8 +70,8 @@ func logDirArgs(c *cli.Context) ([]string, error) {
 // checkNotMounts returns an error if one of the log directories is in a klogfs mount, or is a cluster.
 func checkNotMounts(dirs []string) error {
 	for _, dir := range dirs {
-		if strings.HasPrefix(dir, cluster.Scheme) {
-			return usage("%s is a cluster, not a directory: klogfs mirror copies a cluster to a directory", dir)
+		if isCluster(dir) {
+			return errCluster
 		}
 		if !isMount(dir) {
 			continue

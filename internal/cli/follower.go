@@ -162,6 +162,8 @@ func (f *follower) isTemporary(err error) bool {
 	case errors.Is(err, syscall.ENOTCONN), errors.Is(err, syscall.ECONNABORTED):
 		f.dir = nil
 		return true
+	case errors.Is(err, syscall.ETIMEDOUT): // a cluster is away
+		return true
 	case errors.Is(err, os.ErrNotExist):
 		f.dir = nil
 		_, mounted := os.Stat(filepath.Join(f.mount, "status.json"))

@@ -17,17 +17,19 @@ import (
 
 func groupsCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "groups",
-		Usage: "list, describe, reset and delete consumer groups, like kafka-consumer-groups.sh",
+		Name:      "groups",
+		Usage:     "list, describe, reset and delete consumer groups, like kafka-consumer-groups.sh",
+		ArgsUsage: sourceArgument,
 		Description: `Choose one of --list, --describe, --reset-offsets, --delete and --delete-offsets.
 
   klogfs groups --mount /mnt/log --list
   klogfs groups --mount /mnt/log --describe --all-groups
+  klogfs groups kafka://broker:9092 --describe --group billing
   klogfs groups --mount /mnt/log --reset-offsets --group billing --topic orders --to-datetime 2026-01-01T00:00:00.000 --execute
   klogfs groups --log-dirs /var/lib/kafka/data --reset-offsets --group billing --all-topics --to-current --export > offsets.csv`,
 		OnUsageError: usageError,
 		Action:       groupsAction,
-		Flags: append(storeFlags(),
+		Flags: append(sourceFlags(),
 			boolFlag("list", "print the names of all groups"),
 			boolFlag("describe", "print the committed offsets and the lag of groups"),
 			boolFlag("reset-offsets", "print new offsets for groups; with --execute, also commit them"),

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -35,23 +37,26 @@ type groupStore interface {
 }
 
 func withGroups(c *cli.Context, writes bool, action func(groupStore) error) error {
-	mount, err := mountFlag(c)
+	from, err := parseSource(c)
 	if err != nil {
 		return err
 	}
-	if mount != "" {
-		return action(mountedGroups{mountedTopics{mount}})
+	if from.mount != "" {
+		return action(mountedGroups{mountedTopics{from.mount}})
 	}
-	return openStore(c, logstore.Options{ReadOnly: !writes, MustExist: true}, func(s *logstore.Store) error { return action(openGroups{s}) })
+	return from.open(c, logstore.Options{ReadOnly: !writes, MustExist: true}, func(s fs.Store) error { return action(openGroups{c.Context, s}) })
 }
 
-// openGroups manages the groups of a store opened by this process.
-type openGroups struct{ store *logstore.Store }
+// openGroups manages the groups of a store or a cluster that this process has opened.
+type openGroups struct {
+	ctx   context.Context
+	store fs.Store
+}
 
-func (s openGroups) groups() ([]string, error) { return s.store.Groups() }
+func (s openGroups) groups() ([]string, error) { return s.store.Groups(s.ctx) }
 
 func (s openGroups) committed(group string) (map[logstore.TopicPartition]int64, error) {
-	all, err := s.store.Group(group)
+	all, err := s.store.Group(s.ctx, group)
 	offsets := make(map[logstore.TopicPartition]int64, len(all))
 	for tp, c := range all {
 		offsets[tp] = c.Offset
@@ -60,33 +65,33 @@ func (s openGroups) committed(group string) (map[logstore.TopicPartition]int64, 
 }
 
 func (s openGroups) partitions(topic string) ([]int32, error) {
-	t, err := s.store.Topic(topic)
+	t, err := s.store.Topic(s.ctx, topic)
 	return t.Partitions, err
 }
 
 func (s openGroups) ends(tp logstore.TopicPartition) (start, end int64, err error) {
-	p, err := s.store.Partition(tp)
+	p, err := s.store.Partition(s.ctx, tp)
 	if err != nil {
 		return 0, 0, err
 	}
-	return p.LogStartOffset(), p.EndOffset(), errors.Join(p.Refresh(), p.Offline())
+	start, end, err = p.Bounds(s.ctx)
+	return start, end, cmp.Or(err, p.Offline())
 }
 
 func (s openGroups) at(tp logstore.TopicPartition, ms int64) (int64, error) {
-	p, err := s.store.Partition(tp)
+	p, err := s.store.Partition(s.ctx, tp)
 	if err != nil {
 		return 0, err
 	}
-	l, err := p.OffsetForTime(ms)
-	return l.Offset, err
+	return p.OffsetForTime(s.ctx, ms)
 }
 
 func (s openGroups) commit(group string, offsets map[logstore.TopicPartition]int64) error {
-	return s.store.CommitOffsets(group, offsets)
+	return s.store.CommitOffsets(s.ctx, group, offsets)
 }
 
 func (s openGroups) forget(group string, partitions []logstore.TopicPartition) error {
-	return s.store.DeleteOffsets(group, partitions...)
+	return s.store.DeleteOffsets(s.ctx, group, partitions...)
 }
 
 // mountedGroups manages the groups of a mounted store through the files of the mount.

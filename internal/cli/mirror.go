@@ -49,7 +49,7 @@ With --once, the exit code is 0 only if it has caught up.`,
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated (default: all, with __consumer_offsets)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
-			&cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS and SASL from `FILE`: Kafka's client.properties, or a file of kcat"},
+			commandConfigFlag(),
 			&cli.StringFlag{
 				Name: "keep", DefaultText: "as in the last run, at first cluster",
 				Usage: "keep records as long as the cluster does, forever, or at least up to an age such as 90d: `cluster|forever|DURATION`",
@@ -68,7 +68,7 @@ With --once, the exit code is 0 only if it has caught up.`,
 
 func mirrorAction(c *cli.Context) error {
 	dir := c.Args().Get(1)
-	if c.NArg() != 2 || dir == "" || strings.HasPrefix(dir, cluster.Scheme) {
+	if c.NArg() != 2 || dir == "" || isCluster(dir) {
 		return usage("mirror needs kafka://HOST:PORT and DIR")
 	}
 	opts, keep, err := mirrorOptions(c)
@@ -91,7 +91,7 @@ func mirrorAction(c *cli.Context) error {
 	// A later signal kills the process, which is safe. Some programs, such as timeout, send two at once.
 	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })
 
-	client, err := dial(ctx, c)
+	client, err := dial(ctx, c, c.Args().First())
 	if err != nil {
 		return mirrorError(err, opts.Once)
 	}
@@ -153,21 +153,6 @@ func topicSelection(c *cli.Context) (mirror.Selection, error) {
 		return topics, usage("--topic is empty")
 	}
 	return topics, nil
-}
-
-// dial connects to the cluster of the first argument, with the settings of --command-config.
-func dial(ctx context.Context, c *cli.Context) (*cluster.Client, error) {
-	brokers, err := cluster.ParseAddress(c.Args().First())
-	if err != nil {
-		return nil, usage("%v", err)
-	}
-	var config cluster.Config
-	if c.IsSet("command-config") {
-		if config, err = cluster.ReadConfig(c.String("command-config")); err != nil {
-			return nil, err
-		}
-	}
-	return cluster.Dial(ctx, brokers, config)
 }
 
 // retryIfFull calls run again as long as a full disk makes it fail.

@@ -3,12 +3,10 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -30,8 +28,8 @@ import (
 func mountCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "mount",
-		Usage:     "mount log directories as files",
-		ArgsUsage: "LOGDIR[,LOGDIR...] MOUNTPOINT",
+		Usage:     "mount log directories or a Kafka cluster as files",
+		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT[,HOST:PORT...] MOUNTPOINT",
 		Description: `Create a store and use it:
 
   klogfs mount --daemon --log-file /var/log/klogfs.log /var/lib/klogfs /mnt/log
@@ -48,13 +46,18 @@ Read the logs of a Kafka broker:
 
   klogfs mount /var/lib/kafka/data /mnt/kafka
 
+Read and write the topics of a running cluster, from any machine:
+
+  klogfs mount --command-config client.properties kafka://broker:9092 /mnt/kafka
+
 If LOGDIR is missing or empty, klogfs creates a new store there. A broker's log
 directory is mounted read-only. klogfs never changes it, and the broker may be running.
 
 Without --daemon, the command runs in the foreground until the store is unmounted or
 the process receives SIGINT, SIGTERM or SIGHUP.`,
-		Flags: append(configFlags(),
-			boolFlag("read-only", "never write to the log directories"),
+		Flags: append(append(configFlags(), clientFlags()...),
+			&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
+			boolFlag("read-only", "never write to the log directories or the cluster"),
 			boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
 			boolFlag("allow-delete", "allow rmdir to delete topics and partitions"),
 			boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
@@ -62,7 +65,7 @@ the process receives SIGINT, SIGTERM or SIGHUP.`,
 			&cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions"},
 			&cli.StringFlag{Name: "decode-memory", Value: "256MiB", Usage: "the most memory that all readers together use for decompressed data, in `BYTES`"},
 			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
-			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that"},
+			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp"},
 			boolFlag("exact-sizes", "measure a file when somebody first looks at it, however long that takes, for programs that trust the size, such as tac and rsync"),
 			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what reading a file does at a damaged record batch: stop with an error, or skip the batch"},
 			&cli.UintFlag{Name: "uid", Value: uint(os.Getuid()), Usage: "the owner of all files"},
@@ -86,13 +89,10 @@ the process receives SIGINT, SIGTERM or SIGHUP.`,
 
 func mountAction(c *cli.Context) error {
 	if c.NArg() != 2 {
-		return usage("mount needs LOGDIR[,LOGDIR...] and MOUNTPOINT")
+		return usage("mount needs LOGDIR[,LOGDIR...] or kafka://HOST:PORT, and MOUNTPOINT")
 	}
-	dirs := splitList(c.Args().Get(0))
-	if len(dirs) == 0 {
-		return usage("LOGDIR is empty")
-	}
-	if err := checkNotMounts(dirs); err != nil {
+	dirs, err := parseMountSource(c)
+	if err != nil {
 		return err
 	}
 	if c.Bool("daemon") {
@@ -121,10 +121,6 @@ func mountAction(c *cli.Context) error {
 	if cache, err := disk.Resolve(storeOpts.CacheDir); storeOpts.CacheDir != "" && err == nil && disk.Within(cache, point) {
 		return usage("--cache-dir %s is inside the mount: give a directory outside it", storeOpts.CacheDir)
 	}
-	warmth, err := warmOptions(c, "warm-")
-	if err != nil {
-		return err
-	}
 	metrics, err := listenMetrics(c.String("metrics-listen"))
 	if err != nil {
 		return err
@@ -132,33 +128,33 @@ func mountAction(c *cli.Context) error {
 	defer metrics.close()
 	// The mount outlives the reader of its output, for example in klogfs mount | head.
 	signal.Ignore(syscall.SIGPIPE)
-	// Signals that arrive while the store is being opened are handled once it is mounted.
-	signals := handleSignals(log, out)
-	defer signals.stop()
 	limitMemory(storeOpts.DecodeBudget)
 	addProcessors()
-	storeOpts.Background = true
-	if err := checkParents(dirs); err != nil {
-		return err
+	var source *mountSource
+	if dirs == nil { // before signals are handled, so that they end the wait for the cluster
+		if source, err = openClusterToMount(c, storeOpts); err != nil {
+			return err
+		}
 	}
-	store, err := logstore.Open(dirs, storeOpts)
-	if err != nil {
-		return hint(err)
+	// Signals that arrive while log directories are being opened are handled once they are mounted.
+	signals := handleSignals(log, out)
+	defer signals.stop()
+	if dirs != nil {
+		if source, err = openLogDirsToMount(c, dirs, storeOpts); err != nil {
+			return err
+		}
 	}
-	announceNew(c.App.ErrWriter, store)
 	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
 	}
-	m, err := fs.New(fs.Local(store), c.Args().Get(1), opts)
+	m, err := fs.New(source.store, c.Args().Get(1), opts)
 	if err != nil {
-		return errors.Join(err, store.Close())
+		return errors.Join(err, source.close())
 	}
 	metrics.serve(m.Metrics(), log)
-	if c.Bool("warm") {
-		go warmMounted(store, warmth, log)
-	}
-	announce(m, store, log, c.App.ErrWriter)
-	err = signals.serve(m, store.Close)
+	source.mounted()
+	announce(c, m, source, log)
+	err = signals.serve(m, source.close)
 	logEnd(log, m.Point(), err)
 	return err
 }
@@ -170,31 +166,6 @@ func logEnd(log *slog.Logger, point string, err error) {
 		return
 	}
 	log.Info("unmounted", slog.String("mountPoint", point))
-}
-
-// checkParents returns an error if the parent of a log directory is missing. Then the
-// path is probably wrong, and no store should be created there.
-func checkParents(dirs []string) error {
-	for _, dir := range dirs {
-		parent := filepath.Dir(filepath.Clean(dir))
-		if _, err := os.Stat(parent); errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("can't create log directory %s: %s does not exist: correct the path, or create it with mkdir -p", dir, parent)
-		}
-	}
-	return nil
-}
-
-// announceNew prints which log directories were created, so that users notice a wrong
-// path.
-func announceNew(stderr io.Writer, store *logstore.Store) {
-	created := strings.Join(store.Created(), ", ")
-	switch {
-	case created == "":
-	case len(store.Created()) == len(store.LogDirs()):
-		fmt.Fprintf(stderr, "klogfs: created a new store in %s\n", created)
-	default:
-		fmt.Fprintf(stderr, "klogfs: added the new log directory %s to the store\n", created)
-	}
 }
 
 // limitMemory sets the garbage collector's memory limit, so that old decompressed data is
@@ -280,19 +251,15 @@ func mountOptions(c *cli.Context, log *slog.Logger) (fs.Options, error) {
 func fuseOptions(c *cli.Context) []string { return splitList(strings.Join(c.StringSlice("o"), ",")) }
 
 // announce reports that the store is mounted: to the log, to stderr and to systemd.
-func announce(m *fs.Mount, store *logstore.Store, log *slog.Logger, stderr io.Writer) {
+func announce(c *cli.Context, m *fs.Mount, source *mountSource, log *slog.Logger) {
 	mode := "read-only"
-	if store.Writable() {
+	if source.store.Writable() {
 		mode = "writable"
 	}
-	attrs := []any{slog.String("mountPoint", m.Point()), slog.Any("logDirs", store.LogDirs()), slog.String("version", version())}
-	if store.Writable() && len(store.Created()) == 0 {
-		attrs = append(attrs, slog.Bool("afterCleanShutdown", store.AfterCleanShutdown()))
-	}
 	// Log first: a program that reads the line below may unmount at once.
-	log.Info("mounted", attrs...)
-	fmt.Fprintf(stderr, mountedPrefix+"%s (%s, %s); try cat %s/README\n",
-		m.Point(), mode, plural(len(store.Partitions()), "partition", "partitions"), m.Point())
+	log.Info("mounted", slices.Concat([]any{slog.String("mountPoint", m.Point())}, source.about, []any{slog.String("version", version())})...)
+	fmt.Fprintf(c.App.ErrWriter, mountedPrefix+"%s (%s, %s); try cat %s/README\n",
+		m.Point(), mode, plural(len(source.store.Partitions(c.Context)), "partition", "partitions"), m.Point())
 	if _, err := daemon.SdNotify(true, daemon.SdNotifyReady); err != nil {
 		log.Warn("notify systemd that the store is mounted", slog.Any("cause", err))
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/fs"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
@@ -20,12 +22,13 @@ func topicCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "topic",
 		Usage:     "create, list, describe, alter and delete topics",
-		UsageText: "klogfs topic create|list|describe|alter|delete [command options]",
+		UsageText: "klogfs topic create|list|describe|alter|delete [command options] [kafka://HOST:PORT]",
 		Description: `  klogfs topic create --mount /mnt/log --topic orders --partitions 3
   klogfs topic create --log-dirs data --topic audit --config segment.bytes=1048576
   klogfs topic alter --mount /mnt/log --topic orders --config retention.ms=3600000
   klogfs topic alter --mount /mnt/log --topic orders --partitions 6
-  klogfs topic describe --mount /mnt/log --topic orders --all`,
+  klogfs topic describe --mount /mnt/log --topic orders --all
+  klogfs topic create kafka://broker:9092 --topic orders --replication-factor 3`,
 		HideHelpCommand: true, // its text is not ours, and --help prints the same
 		OnUsageError:    usageError,
 		Action: func(c *cli.Context) error {
@@ -37,7 +40,7 @@ func topicCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			topicSub("create", "create a topic", topicCreate,
 				&cli.IntFlag{Name: "partitions", DefaultText: "the server property num.partitions", Usage: "the number of partitions"},
-				&cli.IntFlag{Name: "replication-factor", Value: 1, Usage: "accepted for compatibility with Kafka; must be 1"},
+				&cli.IntFlag{Name: "replication-factor", DefaultText: "the cluster's default", Usage: "the number of replicas in a cluster; for a store it must be 1"},
 				&cli.StringSliceFlag{Name: "config", Usage: "set a topic configuration, for example segment.bytes=1048576; may be repeated"},
 				boolFlag("if-not-exists", "do nothing if the topic exists")),
 			topicSub("list", "print the names of all topics", topicList),
@@ -53,7 +56,7 @@ func topicCommand() *cli.Command {
 }
 
 func topicSub(name, help string, action func(*cli.Context, topicStore) error, flags ...cli.Flag) *cli.Command {
-	flags = append(flags, storeFlags()...)
+	flags = append(flags, sourceFlags()...)
 	if name != "list" {
 		flags = append(flags, &cli.StringFlag{Name: "topic", Usage: "the `NAME` of the topic"})
 	}
@@ -61,7 +64,7 @@ func topicSub(name, help string, action func(*cli.Context, topicStore) error, fl
 		flags = append(flags, boolFlag("if-exists", "do nothing if the topic does not exist"))
 	}
 	return &cli.Command{
-		Name: name, Usage: help, Flags: flags, OnUsageError: usageError,
+		Name: name, Usage: help, ArgsUsage: sourceArgument, Flags: flags, OnUsageError: usageError,
 		Action: func(c *cli.Context) error {
 			if c.String("topic") == "" && (name == "create" || name == "alter" || name == "delete") {
 				return usage("topic %s needs --topic", name)
@@ -92,24 +95,29 @@ type topicStore interface {
 }
 
 func withTopics(c *cli.Context, action func(topicStore) error) error {
-	mount, err := mountFlag(c)
+	from, err := parseSource(c)
 	if err != nil {
 		return err
 	}
-	if mount != "" {
-		return action(mountedTopics{mount})
+	if copies := c.Int("replication-factor"); from.cluster == "" && c.IsSet("replication-factor") {
+		if from.mount != "" && (mountedTopics{from.mount}).isCluster() {
+			return usage("--replication-factor needs kafka://HOST:PORT: a mount creates topics with the cluster's default")
+		}
+		if copies != 1 {
+			return usage("--replication-factor %d: klogfs keeps one copy, so it must be 1", copies)
+		}
 	}
-	readOnly := c.Command.Name == "list" || c.Command.Name == "describe"
-	return openStore(c, logstore.Options{ReadOnly: readOnly, MustExist: c.Command.Name != "create"}, func(s *logstore.Store) error { return action(openTopics{s}) })
+	if from.mount != "" {
+		return action(mountedTopics{from.mount})
+	}
+	opts := logstore.Options{ReadOnly: c.Command.Name == "list" || c.Command.Name == "describe", MustExist: c.Command.Name != "create"}
+	return from.open(c, opts, func(s fs.Store) error { return action(openTopics{c.Context, s}) })
 }
 
 func topicCreate(c *cli.Context, s topicStore) error {
 	config, err := keyValues(c.StringSlice("config"), "--config")
 	if err != nil {
 		return err
-	}
-	if copies := c.Int("replication-factor"); copies != 1 {
-		return usage("--replication-factor %d: klogfs keeps one copy, so it must be 1", copies)
 	}
 	partitions, err := partitionCount(c)
 	if err != nil {
@@ -264,37 +272,42 @@ func topicDelete(c *cli.Context, s topicStore) error {
 	return nil
 }
 
-// openTopics manages the topics of a store opened by this process.
-type openTopics struct{ store *logstore.Store }
-
-func (s openTopics) create(name string, partitions int32, config map[string]string) error {
-	return s.store.CreateTopic(name, partitions, config)
+// openTopics manages the topics of a store or a cluster that this process has opened.
+type openTopics struct {
+	ctx   context.Context
+	store fs.Store
 }
 
-func (s openTopics) addPartition(tp logstore.TopicPartition) error { return s.store.AddPartition(tp) }
+func (s openTopics) create(name string, partitions int32, config map[string]string) error {
+	return s.store.CreateTopic(s.ctx, name, partitions, config)
+}
+
+func (s openTopics) addPartition(tp logstore.TopicPartition) error {
+	return s.store.AddPartition(s.ctx, tp)
+}
 
 func (s openTopics) names() ([]string, error) {
 	var names []string
-	for _, t := range s.store.Topics() {
-		names = append(names, t.Name)
+	for _, p := range s.store.Partitions(s.ctx) {
+		names = append(names, p.TopicPartition().Topic)
 	}
-	return names, nil
+	return slices.Compact(names), nil
 }
 
 func (s openTopics) topic(name string) (logstore.Topic, error) {
-	t, err := s.store.Topic(name)
+	t, err := s.store.Topic(s.ctx, name)
 	if err == nil {
-		t.Config, err = s.store.TopicConfig(name)
+		t.Config, err = s.store.TopicConfig(s.ctx, name)
 	}
 	return t, err
 }
 
 func (s openTopics) alter(name string, changes map[string]string) error {
-	return s.store.AlterTopicConfig(name, changes)
+	return s.store.Configure(s.ctx, name, config.Change{Values: changes})
 }
 
 func (s openTopics) effective(name string) (map[string]config.Value, error) {
-	return s.store.EffectiveConfig(name)
+	return s.store.EffectiveConfig(s.ctx, name)
 }
 
-func (s openTopics) remove(name string) error { return s.store.DeleteTopic(name) }
+func (s openTopics) remove(name string) error { return s.store.DeleteTopic(s.ctx, name) }

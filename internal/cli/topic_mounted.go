@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -29,12 +30,27 @@ func (s mountedTopics) check() error {
 	return nil
 }
 
+// isCluster reports whether a cluster is mounted.
+func (s mountedTopics) isCluster() bool {
+	var status struct{ Cluster *struct{} }
+	return readJSON(filepath.Join(s.mount, "status.json"), &status) == nil && status.Cluster != nil
+}
+
+// validate returns the reason if a change is invalid, because the mount would return only an errno. A cluster may know
+// more keys and values than klogfs.
+func (s mountedTopics) validate(change config.Change) error {
+	if err := change.Validate(); err != nil && !s.isCluster() {
+		return err
+	}
+	return nil
+}
+
 func (s mountedTopics) create(name string, partitions int32, settings map[string]string) error {
-	if err := errors.Join(layout.ValidateNewTopic(name), config.ValidateTopic(settings), s.check()); err != nil {
+	if err := errors.Join(layout.ValidateNewTopic(name), s.validate(config.Change{Values: settings, Replace: true}), s.check()); err != nil {
 		return err
 	}
 	err := s.createFirst(name, partitions)
-	if errors.Is(err, syscall.EINVAL) { // ValidateNewTopic has found no other reason
+	if errors.Is(err, syscall.EINVAL) && !s.isCluster() { // ValidateNewTopic has found no other reason
 		return fmt.Errorf("%w: it differs from another topic's name only in '.' and '_', which Kafka doesn't allow: choose another name", err)
 	}
 	if err != nil {
@@ -100,7 +116,7 @@ func (s mountedTopics) topic(name string) (t logstore.Topic, err error) {
 
 // alter appends lines to the topic's file config. Other keys keep their values.
 func (s mountedTopics) alter(name string, changes map[string]string) error {
-	if err := errors.Join(logstore.ValidateTopic(name), config.ValidateTopicChanges(changes), s.check()); err != nil {
+	if err := errors.Join(logstore.ValidateTopic(name), s.validate(config.Change{Values: changes}), s.check()); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(s.path(name, "config"), os.O_WRONLY|os.O_APPEND, 0)
@@ -149,6 +165,8 @@ func storeError(err error) error {
 		return fmt.Errorf("%w: %w", logstore.ErrUnknownTopic, err)
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%w: %w", logstore.ErrReadOnly, err)
+	case errors.Is(err, syscall.EBUSY):
+		return fmt.Errorf("%w: %w", remote.ErrActiveGroup, err)
 	}
 	return err
 }

@@ -1,5 +1,5 @@
-// Package cluster is a client of a Kafka cluster. It reads metadata, and fetches record batches as the brokers store
-// them. No other package speaks Kafka's protocol.
+// Package cluster is a client of a Kafka cluster. It fetches and produces record batches as the brokers store
+// them, and manages topics and consumer groups. No other package speaks Kafka's protocol.
 package cluster
 
 import (
@@ -47,6 +47,7 @@ func ParseAddress(address string) ([]string, error) {
 type Client struct {
 	kafka  *kgo.Client
 	config Config
+	pool   pool
 	seeds  []string
 	id     string
 }
@@ -55,7 +56,7 @@ type Client struct {
 func Dial(ctx context.Context, brokers []string, config Config) (*Client, error) {
 	const largestResponse = 1 << 30 // a fetch returns the first batch however large it is
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.ClientID(config.id()), kgo.DisableClientMetrics(),
+		kgo.ClientID(config.id()), kgo.DisableClientMetrics(), kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RequestTimeoutOverhead(cmp.Or(config.timeout, 30*time.Second)), kgo.RequestRetries(3), kgo.BrokerMaxReadBytes(largestResponse),
 	}
 	if config.tls != nil {
@@ -64,11 +65,11 @@ func Dial(ctx context.Context, brokers []string, config Config) (*Client, error)
 	if config.sasl != nil {
 		opts = append(opts, kgo.SASL(config.sasl))
 	}
-	kafka, err := kgo.NewClient(opts...)
+	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...)}, opts...)...)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{kafka: kafka, config: config, seeds: brokers}
+	c := &Client{kafka: kafka, config: config, seeds: brokers, pool: pool{opts: opts, idle: map[string][]*kgo.Client{}}}
 	if c.id, err = c.identify(ctx); err != nil {
 		c.Close()
 		return nil, err
@@ -135,7 +136,19 @@ func versionsRequest() *kmsg.ApiVersionsRequest {
 func (c *Client) ID() string { return c.id }
 
 // Close closes all connections.
-func (c *Client) Close() { c.kafka.Close() }
+func (c *Client) Close() {
+	c.kafka.Close()
+	c.pool.close()
+}
+
+// Seeds returns the brokers that were given to Dial. Their IDs are −1.
+func (c *Client) Seeds() []Broker {
+	seeds := make([]Broker, len(c.seeds))
+	for i, address := range c.seeds {
+		seeds[i] = Broker{-1, address}
+	}
+	return seeds
+}
 
 // text returns a string of the protocol, or "" for null.
 func text(s *string) string {

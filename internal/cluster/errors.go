@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	// ErrDenied is returned if an ACL is missing. The message names it.
+	// ErrDenied is returned if an ACL is missing, or a login is rejected. The message tells which.
 	ErrDenied = errors.New("access denied")
 	// ErrOtherCluster is returned if the ID of the cluster isn't the one that it had at Dial.
 	ErrOtherCluster = errors.New("another cluster now has this address")
@@ -37,6 +37,9 @@ func IsTemporary(err error) bool {
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) || errors.Is(err, ErrThrottled) ||
 		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
 }
+
+// IsUnanswered reports whether a request has failed without an answer.
+func IsUnanswered(err error) bool { return errors.As(err, new(*connectionError)) }
 
 // connectionError is returned if a request got no answer.
 type connectionError struct {
@@ -77,7 +80,8 @@ func (c *Client) explain(peer string, err error) error {
 	}
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Errorf("%s rejected the %s login of user %q: check the user name and password %s", peer, c.config.sasl.Name(), c.config.user, inConfigFile)
+		text := fmt.Sprintf("%s rejected the %s login of user %q: check the user name and password %s", peer, c.config.sasl.Name(), c.config.user, inConfigFile)
+		return &refusal{text, []error{ErrDenied}}
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("%s doesn't offer the SASL mechanism %s: change sasl.mechanism %s", peer, c.config.sasl.Name(), inConfigFile)
 	case errors.Is(err, kerr.IllegalSaslState):
@@ -142,7 +146,7 @@ func (c Config) alternatives() string {
 // topicError returns the error with a code, or nil. operation is what an ACL must allow on the topic.
 func (c *Client) topicError(code int16, operation, topic string) error {
 	if code != kerr.TopicAuthorizationFailed.Code {
-		return kerr.ErrorForCode(code)
+		return codeError(code)
 	}
 	return c.denied(operation, "topic "+topic)
 }
@@ -150,7 +154,7 @@ func (c *Client) topicError(code int16, operation, topic string) error {
 // clusterError is like topicError, for an operation on the cluster.
 func (c *Client) clusterError(code int16, operation string) error {
 	if code != kerr.ClusterAuthorizationFailed.Code {
-		return kerr.ErrorForCode(code)
+		return codeError(code)
 	}
 	return c.denied(operation, "cluster")
 }

@@ -131,7 +131,7 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
 	}
 	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
-		return nil, fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", s.broker, ErrThrottled, s.c.config.id())
+		return nil, s.c.throttled(s.broker)
 	}
 	answers := s.answers(resp)
 	s.findLogStarts(ctx, answers)
@@ -187,9 +187,7 @@ func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
 			if a.Asked, asked = s.positions[a.Partition]; !asked {
 				continue
 			}
-			if a.Err = s.c.topicError(p.ErrorCode, "Read", a.Asked.Topic); a.Err == nil && p.PreferredReadReplica >= 0 {
-				a.Err = fmt.Errorf("replica.selector.class of %s refers to another replica, but klogfs reads only from leaders", s.broker)
-			}
+			a.Err = s.c.fetchError(s.broker, a.Asked.Topic, p)
 			if d := p.DivergingEpoch; d.EndOffset >= 0 {
 				a.Diverging = &EpochEnd{d.Epoch, d.EndOffset}
 			}
@@ -199,9 +197,21 @@ func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
 	return answers
 }
 
+// throttled returns the error for a fetch that a broker has left empty.
+func (c *Client) throttled(b Broker) error {
+	return fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", b, ErrThrottled, c.config.id())
+}
+
+// fetchError returns the error in the answer for a partition, or nil.
+func (c *Client) fetchError(b Broker, topic string, p *kmsg.FetchResponseTopicPartition) error {
+	if p.ErrorCode == 0 && p.PreferredReadReplica >= 0 {
+		return fmt.Errorf("replica.selector.class of %s refers to another replica, but klogfs reads only from leaders", b)
+	}
+	return c.topicError(p.ErrorCode, "Read", topic)
+}
+
 // findLogStarts sets the log start offsets of the answers with ErrOutOfRange, or replaces their errors.
 func (s *session) findLogStarts(ctx context.Context, answers []Answer) {
-	const earliest = -2
 	waiting := map[string]map[int32]*Answer{}
 	for i := range answers {
 		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) {
@@ -219,7 +229,7 @@ func (s *session) findLogStarts(ctx context.Context, answers []Answer) {
 	for topic, answers := range waiting {
 		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for number, a := range answers {
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: number, CurrentLeaderEpoch: a.Asked.LeaderEpoch, Timestamp: earliest})
+			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: number, CurrentLeaderEpoch: a.Asked.LeaderEpoch, Timestamp: Earliest})
 			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException) // until it has answered
 		}
 		req.Topics = append(req.Topics, t)

@@ -29,7 +29,12 @@ type Broker struct {
 }
 
 // String describes the broker in messages.
-func (b Broker) String() string { return fmt.Sprintf("broker %d at %s", b.ID, b.Address) }
+func (b Broker) String() string {
+	if b.ID < 0 {
+		return b.Address
+	}
+	return fmt.Sprintf("broker %d at %s", b.ID, b.Address)
+}
 
 // Topic describes a topic.
 type Topic struct {
@@ -58,8 +63,13 @@ const theCluster = "the cluster"
 func (c *Client) FindTopics(ctx context.Context, b Broker, names []string) (map[string]Topic, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	m, err := c.metadata(ctx, c.kafka.Broker(int(b.ID)), b.String(), names)
+	m, err := c.MetadataOf(ctx, b, names)
 	return m.Topics, err
+}
+
+// MetadataOf is like Metadata, but asks one broker, and only for some topics unless names is nil.
+func (c *Client) MetadataOf(ctx context.Context, b Broker, names []string) (Metadata, error) {
+	return c.metadata(ctx, pooled{&c.pool, b.Address}, b.String(), names)
 }
 
 // metadataRequest asks for some topics, or for all if names is nil.
@@ -116,6 +126,8 @@ func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
 type TopicConfig struct {
 	// Own has the keys that were set for the topic, and Inherited the broker's values of the others.
 	Own, Inherited map[string]string
+	// Default is set for the inherited keys that have Kafka's default value, because the broker sets none.
+	Default map[string]bool
 	// Err is the reason if they are unknown.
 	Err error
 }
@@ -124,25 +136,36 @@ type TopicConfig struct {
 func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(name string, config TopicConfig)) error {
 	const atOnce = 500 // each has some kilobytes
 	for names := range slices.Chunk(names, atOnce) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range names {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
-		}
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := configsRequest(names).RequestWith(ctx, c.kafka)
 		if err != nil {
 			return c.explain(theCluster, err)
 		}
-		for _, r := range resp.Resources {
-			config := TopicConfig{map[string]string{}, make(map[string]string, len(r.Configs)), c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName)}
-			for _, key := range r.Configs {
-				if key.Value != nil && key.Source == kmsg.ConfigSourceDynamicTopicConfig {
-					config.Own[key.Name] = *key.Value
-				} else if key.Value != nil {
-					config.Inherited[key.Name] = *key.Value
-				}
-			}
-			found(r.ResourceName, config)
+		for i := range resp.Resources {
+			found(resp.Resources[i].ResourceName, c.newTopicConfig(&resp.Resources[i]))
 		}
 	}
 	return nil
+}
+
+func configsRequest(topics []string) *kmsg.DescribeConfigsRequest {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+	}
+	return req
+}
+
+func (c *Client) newTopicConfig(r *kmsg.DescribeConfigsResponseResource) TopicConfig {
+	config := TopicConfig{
+		Own: map[string]string{}, Inherited: make(map[string]string, len(r.Configs)), Default: map[string]bool{},
+		Err: c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName),
+	}
+	for _, key := range r.Configs {
+		if key.Value != nil && key.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			config.Own[key.Name] = *key.Value
+		} else if key.Value != nil {
+			config.Inherited[key.Name], config.Default[key.Name] = *key.Value, key.Source == kmsg.ConfigSourceDefaultConfig
+		}
+	}
+	return config
 }

@@ -74,3 +74,18 @@ func FromCluster(own, inherited map[string]string) map[string]string {
 	}
 	return settings
 }
+
+// Change is a change of the keys that are set for a topic.
+type Change struct {
+	Values map[string]string
+	// Replace removes all other keys. Without it, they stay, and an empty value removes a key.
+	Replace bool
+}
+
+// Validate returns ErrInvalidConfig for the first invalid key or value.
+func (c Change) Validate() error {
+	if c.Replace {
+		return ValidateTopic(c.Values)
+	}
+	return ValidateTopicChanges(c.Values)
+}

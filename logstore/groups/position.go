@@ -35,13 +35,23 @@ func (g *Groups) position(group string, p *partition.Log) (Position, error) {
 		return Position{}, err
 	}
 	end, err := p.ReadableEnd()
-	c, known := all[p.TopicPartition()]
-	at := Position{Committed: c, Known: known, Next: min(max(c.Offset, p.LogStartOffset()), end)}
+	return PositionIn(p.TopicPartition(), all, p.LogStartOffset(), end), err
+}
+
+// PositionIn returns the position of a group with some commits in a partition that can be read from start up to end.
+func PositionIn(tp layout.TopicPartition, commits map[layout.TopicPartition]Committed, start, end int64) Position {
+	c, known := commits[tp]
+	at := Position{Committed: c, Known: known, Next: min(max(c.Offset, start), end)}
 	at.Lag = end - at.Next
 	if known {
 		at.Lag = max(0, end-c.Offset)
 	}
-	return at, err
+	return at
+}
+
+// SameCommit reports whether two positions come from the same commit, or both from none.
+func (p Position) SameCommit(other Position) bool {
+	return p.Known == other.Known && p.Committed == other.Committed
 }
 
 // Lag is how far a group is behind.

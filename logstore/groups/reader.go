@@ -16,9 +16,7 @@ import (
 // commits the offset after them. Its methods may be called by several goroutines at once.
 type Reader struct {
 	*textfile.Reader
-	groups *Groups
-	group  string
-	log    *partition.Log
+	of Subscription
 
 	mu locks.Mutex[locks.GroupReaderMu]
 	at Position // when the reader was opened, or after its last commit
@@ -28,13 +26,29 @@ type Reader struct {
 	done int64
 }
 
+// Subscription is a consumer group in one partition, of a store or of a cluster.
+type Subscription interface {
+	// Writable reports whether offsets can be committed.
+	Writable() bool
+	// ReadableEnd returns an offset below which the next read of the partition gets all records.
+	ReadableEnd() (int64, error)
+	// Advance commits an offset, unless another commit was made since the group was at a position. It returns the
+	// position after its commit, or else the one that it was given.
+	Advance(ctx context.Context, from Position, to int64) (Position, error)
+}
+
+// NewReader returns a reader of a group that is at a position. text must begin there.
+func NewReader(of Subscription, at Position, text *textfile.Reader) *Reader {
+	return &Reader{Reader: text, of: of, at: at, done: at.Next}
+}
+
 // Open returns a reader of the records that a group hasn't read yet.
 func (g *Groups) Open(group string, p *view.Views, f format.Format) (*Reader, error) {
 	at, err := g.position(group, p.Log)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{Reader: textfile.Open(p.Select(f, view.From(at.Next))), groups: g, group: group, log: p.Log, at: at, done: at.Next}, nil
+	return NewReader(subscription{p.Log, g, group}, at, textfile.Open(p.Select(f, view.From(at.Next)))), nil
 }
 
 // Position returns the position of the group when the reader was opened, or after its last commit.
@@ -51,7 +65,7 @@ func (r *Reader) Read(pos int64, size int) (*view.Bytes, error) {
 
 // ReadContext is like Read, but returns early if the context ends.
 func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
-	end, err := r.log.ReadableEnd() // before the read, whose text has all records below this offset
+	end, err := r.of.ReadableEnd() // before the read, whose text has all records below this offset
 	if err != nil {
 		return nil, err
 	}
@@ -78,30 +92,44 @@ func (r *Reader) Pending() bool {
 	return r.pending()
 }
 
-func (r *Reader) pending() bool { return r.log.Writable() && r.done > r.at.Next }
+func (r *Reader) pending() bool { return r.of.Writable() && r.done > r.at.Next }
 
 // Commit commits the offset up to which all records were read. It is known only after the text was
 // read completely and a further read has found its end. Records that were appended after that read
 // are left to the next reader. Commit does nothing if the store is read-only, or if someone else has
 // committed an offset for the group and partition since the reader was opened.
-func (r *Reader) Commit() error {
+func (r *Reader) Commit() error { return r.CommitContext(context.Background()) }
+
+// CommitContext is like Commit. The context limits how long it waits for a cluster.
+func (r *Reader) CommitContext(ctx context.Context) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case !r.pending():
-		return nil
-	case r.log.Deleted():
-		return fmt.Errorf("%s: %w", r.log.Name(), layout.ErrDeleted)
+	if r.pending() {
+		r.at, err = r.of.Advance(ctx, r.at, r.done)
 	}
-	r.groups.committing.Lock()
-	defer r.groups.committing.Unlock()
-	now, err := r.groups.position(r.group, r.log)
-	if err != nil || now.Known != r.at.Known || now.Committed != r.at.Committed {
-		return err
-	}
-	if err := r.groups.commit(r.group, map[layout.TopicPartition]int64{r.log.TopicPartition(): r.done}); err != nil {
-		return err
-	}
-	r.at, err = r.groups.position(r.group, r.log)
 	return err
+}
+
+// subscription is the Subscription of a group in a store.
+type subscription struct {
+	*partition.Log
+	groups *Groups
+	group  string
+}
+
+// Advance implements Subscription.
+func (s subscription) Advance(_ context.Context, from Position, to int64) (Position, error) {
+	if s.Deleted() {
+		return from, fmt.Errorf("%s: %w", s.Name(), layout.ErrDeleted)
+	}
+	s.groups.committing.Lock()
+	defer s.groups.committing.Unlock()
+	now, err := s.groups.position(s.group, s.Log)
+	if err != nil || !now.SameCommit(from) {
+		return from, err
+	}
+	if err := s.groups.commit(s.group, map[layout.TopicPartition]int64{s.TopicPartition(): to}); err != nil {
+		return from, err
+	}
+	return s.groups.position(s.group, s.Log)
 }

@@ -66,6 +66,15 @@ func newEncoder(c *config.Topic, now int64) *encoder {
 	return e
 }
 
+// enlarge lets batches grow up to a size, if the topic allows it.
+func (e *encoder) enlarge(size int64) {
+	most := min(e.maxMessageBytes, e.segmentBytes, size)
+	if e.opts.Codec != batch.CodecNone {
+		most -= most/32 + codecOverhead // the overhead grows with the number of blocks
+	}
+	e.targetSize = int(most)
+}
+
 // addLines adds lines[from:to] as values, and finishes the batch.
 func (e *encoder) addLines(lines []byte, from, to int) error {
 	if err := e.rules.Check(e.now, false); err != nil && from < to {

@@ -2,5 +2,9 @@ package produce
 
 import "errors"
 
-// ErrTooLarge is returned if a record batch is over max.message.bytes or segment.bytes.
-var ErrTooLarge = errors.New("record batch is too large")
+var (
+	// ErrTooLarge is returned if a record batch is over max.message.bytes or segment.bytes.
+	ErrTooLarge = errors.New("record batch is too large")
+	// ErrUnconfirmed is returned, together with the cause, if a cluster may have stored some of the records.
+	ErrUnconfirmed = errors.New("the records may have been stored")
+)

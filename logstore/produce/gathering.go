@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"context"
 
 	"klogfs/batch"
 	"klogfs/logstore/format"
@@ -69,7 +70,7 @@ func (g *gathering) finish(p *Producer, f format.Format) {
 	go func() {
 		defer g.finish(p, f)
 		defer close(w.done)
-		_, _, err := writeLines(p, f, nil, w.text)
+		_, _, err := writeLines(context.Background(), p, f, nil, w.text)
 		w.stored = err == nil
 	}()
 }

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 
@@ -62,8 +63,14 @@ func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.
 //
 // If the disk fails, some lines may have been stored. Then Write returns their size and the error. If the
 // lines belong to several partitions, it returns 0, although some partitions may have stored theirs.
-func (w *LineWriter) Write(b []byte) (int, error) {
+func (w *LineWriter) Write(b []byte) (int, error) { return w.WriteContext(context.Background(), b) }
+
+// WriteContext is like Write. The context limits how long it waits for a cluster.
+func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if len(w.retry) > 0 && bytes.HasPrefix(b, w.retry) {
+		if errors.Is(w.retryErr, ErrUnconfirmed) {
+			w.retry = nil // now the program knows, and may decide to write the lines again
+		}
 		return 0, w.retryErr
 	}
 	w.retry = nil
@@ -77,12 +84,15 @@ func (w *LineWriter) Write(b []byte) (int, error) {
 		w.skipping, skipped = false, i+1
 		w.lines++
 	}
-	n, err := w.write(b[skipped:])
+	n, err := w.write(ctx, b[skipped:])
 	w.failed = err != nil
 	if err != nil && n == 0 {
 		w.skipping = w.skipping || skipped > 0 // the program writes the end of the long line again
 		if w.afterPiece {
 			w.refusedStart = bytes.Clone(b[:min(len(b), startBytes)])
+		}
+		if w.afterPiece && errors.Is(err, ErrUnconfirmed) { // else the program might store lines twice, unaware
+			w.retry, w.retryErr, w.afterPiece = w.refusedStart, err, false
 		}
 		return 0, err
 	}
@@ -98,7 +108,7 @@ func (w *LineWriter) countRefused(b []byte) {
 	w.refused, w.refusedStart = 0, nil
 }
 
-func (w *LineWriter) write(b []byte) (int, error) {
+func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	last := bytes.LastIndexByte(b, '\n')
 	most := w.maxLine()
 	if len(b)-1-last > most || last < 0 && len(w.pending)+len(b) > most {
@@ -115,7 +125,7 @@ func (w *LineWriter) write(b []byte) (int, error) {
 	}
 	if last >= 0 {
 		w.endsInLine = last+1 < len(b)
-		if n, err := w.append(b[:last+1]); err != nil {
+		if n, err := w.append(ctx, b[:last+1]); err != nil {
 			return n, err
 		}
 	}
@@ -137,24 +147,27 @@ func (w *LineWriter) maxLine() int {
 func (w *LineWriter) Pending() bool { return len(w.pending) > 0 }
 
 // Flush appends an unfinished line as a record.
-func (w *LineWriter) Flush() error {
+func (w *LineWriter) Flush() error { return w.FlushContext(context.Background()) }
+
+// FlushContext is like Flush. The context limits how long it waits for a cluster.
+func (w *LineWriter) FlushContext(ctx context.Context) error {
 	if len(w.pending) == 0 || w.failed {
 		w.pending, w.failed = nil, false
 		return nil
 	}
 	line := w.pending
 	w.pending, w.endsInLine = nil, false
-	_, err := w.append(append(line, '\n'))
+	_, err := w.append(ctx, append(line, '\n'))
 	return err
 }
 
 // append appends complete lines, the first of which begins with pending. It returns how many bytes of
 // lines were stored. If there are only a few lines, they may share a batch with those of other
 // writers.
-func (w *LineWriter) append(lines []byte) (int, error) {
+func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
 	p := w.to.Single()
 	if few := BatchBytes / 4; p == nil || len(w.pending)+len(lines) > few {
-		return w.appendAlone(lines)
+		return w.appendAlone(ctx, lines)
 	}
 	c, g := p.Env.Config.Load(), &p.gatherings[w.format]
 	stored, alone := g.add(w.pending, lines, int(min(BatchBytes, c.MaxMessageBytes, c.SegmentBytes)))
@@ -162,15 +175,15 @@ func (w *LineWriter) append(lines []byte) (int, error) {
 		defer g.finish(p, w.format)
 	}
 	if !stored {
-		return w.appendAlone(lines)
+		return w.appendAlone(ctx, lines)
 	}
 	w.pending = w.pending[:0]
 	w.lines += int64(bytes.Count(lines, newline))
 	return len(lines), nil
 }
 
-func (w *LineWriter) appendAlone(lines []byte) (int, error) {
-	n, records, err := writeLines(w.to, w.format, w.pending, lines)
+func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error) {
+	n, records, err := writeLines(ctx, w.to, w.format, w.pending, lines)
 	var input *inputError
 	if errors.As(err, &input) {
 		return 0, w.refuseInput(input, lines)

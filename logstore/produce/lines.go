@@ -2,21 +2,21 @@ package produce
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
 	"klogfs/batch"
-	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 )
 
 // destination describes where lines are written to.
 type destination struct {
-	config     *config.Topic
-	partitions int   // the number of partitions
-	keyless    int   // the partition for records without a key
-	now        int64 // in milliseconds since 1970
+	Encoding
+	partitions int // the number of partitions
+	keyless    int // the partition for records without a key
 }
 
 // encodedLines contains the record batches of some lines. They come from a pool.
@@ -66,7 +66,7 @@ func (e *encodedLines) release() {
 		}
 	}
 	clear(e.encoders)
-	e.to.config = nil
+	e.to.Config = nil
 	e.parser.Trim()
 	linesPool.Put(e)
 }
@@ -74,7 +74,10 @@ func (e *encodedLines) release() {
 // encoder returns the encoder of a partition.
 func (e *encodedLines) encoder(partition int) *encoder {
 	if e.encoders[partition] == nil {
-		e.encoders[partition] = newEncoder(e.to.config, e.to.now)
+		e.encoders[partition] = newEncoder(e.to.Config, e.to.Now)
+		if e.to.RequestBytes > 0 {
+			e.encoders[partition].enlarge(e.to.RequestBytes)
+		}
 	}
 	return e.encoders[partition]
 }
@@ -83,7 +86,7 @@ func (e *encodedLines) encoder(partition int) *encoder {
 // Uncompressed values are only copied, and a second goroutine wouldn't make that faster.
 func (e *encodedLines) addParallel(lines []byte, from int) error {
 	half := middle(lines, from)
-	copied := e.format == format.Values && e.to.config.Compression == batch.CodecNone
+	copied := e.format == format.Values && e.to.Config.Compression == batch.CodecNone
 	if copied || half == len(lines) {
 		return e.addLines(lines, from, len(lines))
 	}
@@ -144,7 +147,7 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if e.format == format.Values {
 		return e.encoder(e.to.keyless).addValue(line, end)
 	}
-	r := format.ProducerRecord{Timestamp: e.to.now}
+	r := format.ProducerRecord{Timestamp: e.to.Now}
 	if err := e.parser.Parse(e.format, line, &r); err != nil {
 		return &inputError{end, err}
 	}
@@ -160,16 +163,19 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 //
 // If only some of the batches for a single partition were stored, n tells which. In other cases, n
 // is 0 if there is an error: a record may not be durable, or some partitions may have stored theirs.
-func (e *encodedLines) store(partitions []*Producer, size int) (n int, records int64, err error) {
+func (e *encodedLines) store(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
+	if e.to.RequestBytes > 0 && len(partitions) > 1 {
+		return e.storeAtOnce(ctx, partitions, size)
+	}
 	for i, enc := range e.encoders {
 		if enc == nil {
 			continue
 		}
-		done, err := partitions[i].AppendBatches(enc.data, enc.batches, enc.now)
+		done, err := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
 		for _, b := range enc.batches[:done] {
 			records += b.Records
 		}
-		if err != nil && len(partitions) == 1 && done > 0 && done < len(enc.batches) {
+		if err != nil && len(partitions) == 1 && done > 0 && done < len(enc.batches) && !errors.Is(err, ErrUnconfirmed) {
 			return enc.consumed[done-1], records, err
 		}
 		if err != nil {
@@ -179,18 +185,47 @@ func (e *encodedLines) store(partitions []*Producer, size int) (n int, records i
 	return size, records, nil
 }
 
+// storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
+func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
+	var wg sync.WaitGroup
+	var mu sync.Mutex
+	for i, enc := range e.encoders {
+		if enc == nil {
+			continue
+		}
+		wg.Go(func() {
+			done, failed := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, b := range enc.batches[:done] {
+				records += b.Records
+			}
+			if err == nil || errors.Is(failed, ErrUnconfirmed) {
+				err = failed
+			}
+		})
+	}
+	wg.Wait()
+	switch {
+	case err == nil:
+		return size, records, nil
+	case records > 0 && !errors.Is(err, ErrUnconfirmed):
+		err = fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
+	}
+	return 0, records, err
+}
+
 // writeLines encodes complete lines and appends them to the partitions of a target. start is the
 // beginning of the first line, if it was written earlier. See store for the results.
-func writeLines(to Target, f format.Format, start, lines []byte) (n int, records int64, err error) {
+func writeLines(ctx context.Context, to Target, f format.Format, start, lines []byte) (n int, records int64, err error) {
 	partitions, keyless, err := to.Choose(len(lines))
 	if err != nil {
 		return 0, 0, err
 	}
-	p := partitions[keyless]
-	e, err := encodeLines(f, start, lines, destination{p.Env.Config.Load(), len(partitions), keyless, p.Shared.Now()})
+	e, err := encodeLines(f, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
 	if err != nil {
 		return 0, 0, fmt.Errorf("append to %s: %w", to.Name(), err)
 	}
 	defer e.release()
-	return e.store(partitions, len(lines))
+	return e.store(ctx, partitions, len(lines))
 }

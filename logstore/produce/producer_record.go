@@ -1,6 +1,8 @@
 package produce
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
 	"klogfs/batch"
@@ -8,7 +10,7 @@ import (
 )
 
 // Produce appends a record to the partition for its key. It returns the same errors as Append.
-func Produce(to Target, r format.ProducerRecord) error {
+func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
 	partitions, i, err := to.Choose(len(r.Value))
 	if err != nil {
 		return err
@@ -16,7 +18,13 @@ func Produce(to Target, r format.ProducerRecord) error {
 	if r.Key != nil {
 		i = PartitionForKey(r.Key, len(partitions))
 	}
-	_, err = partitions[i].Append(r)
+	encoding := partitions[i].Encoding()
+	e := newEncoder(encoding.Config, encoding.Now)
+	defer e.release()
+	if err := cmp.Or(e.addRecord(&r, 1), e.finish()); err != nil {
+		return fmt.Errorf("append to %s: %w", to.Name(), err)
+	}
+	_, err = partitions[i].StoreBatches(ctx, e.data, e.batches, e.now)
 	return err
 }
 

@@ -1,10 +1,12 @@
 package produce
 
 import (
-	"time"
+	"context"
+	"math/rand/v2"
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/segment"
 )
 
 // Target is a partition or a topic that records can be appended to. A topic chooses the partition
@@ -12,32 +14,82 @@ import (
 type Target interface {
 	// Name returns the name of the partition or topic.
 	Name() string
-	// Writable reports whether records can be appended.
-	Writable() bool
-	// Deleted reports whether the partition or topic was deleted.
-	Deleted() bool
-	// ModTime returns the time of the last change.
-	ModTime() time.Time
 	// Config returns the topic's configuration.
 	Config() config.Topic
-	// Sync syncs all records to disk that were appended before the call.
-	Sync() error
-
 	// Choose returns all partitions in order, and the number of the one for records without a key.
 	// size is the size of the data to be written, in bytes.
-	Choose(size int) (parts []*Producer, keyless int, err error)
+	Choose(size int) (parts []Log, keyless int, err error)
 	// Single returns the only partition that records can be appended to. It returns nil for a
-	// topic.
+	// topic, and for a partition of a cluster.
 	Single() *Producer
 	// Refuse stores the last refused line for the status.
 	Refuse(line partition.RefusedLine)
 }
 
+// Log is a partition that stores record batches, on a disk of this machine or in a cluster.
+type Log interface {
+	// Encoding tells how to encode the next batches.
+	Encoding() Encoding
+	// StoreBatches appends the batches in data, and returns how many of them were stored. now is the time of
+	// their Encoding. It must not keep its arguments.
+	StoreBatches(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error)
+	// CheckRoom returns an error if there is no room for size more bytes.
+	CheckRoom(size int64) error
+}
+
+// Encoding tells how to encode records for a Log.
+type Encoding struct {
+	Config *config.Topic
+	// Now is the time in milliseconds since 1970.
+	Now int64
+	// RequestBytes is 0, unless each batch takes a request to a cluster. Then batches grow up to this size if the topic
+	// allows it, and all partitions get theirs at the same time.
+	RequestBytes int64
+}
+
 // Choose implements Target.
-func (p *Producer) Choose(int) ([]*Producer, int, error) { return []*Producer{p}, 0, nil }
+func (p *Producer) Choose(int) ([]Log, int, error) { return []Log{p}, 0, nil }
 
 // Single implements Target.
 func (p *Producer) Single() *Producer { return p }
 
 // Refuse implements Target.
 func (p *Producer) Refuse(line partition.RefusedLine) { p.refused.Store(&line) }
+
+// Encoding implements Log.
+func (p *Producer) Encoding() Encoding {
+	return Encoding{Config: p.Env.Config.Load(), Now: p.Shared.Now()}
+}
+
+// StoreBatches implements Log.
+func (p *Producer) StoreBatches(_ context.Context, data []byte, batches []segment.Batch, now int64) (int, error) {
+	return p.AppendBatches(data, batches, now)
+}
+
+// CheckRoom implements Log.
+func (p *Producer) CheckRoom(size int64) error { return p.Dir.CheckRoom(size) }
+
+// Sticky chooses the partition for records without a key, like Kafka's producers: the same one until it has received
+// enough for a batch, and then another. The zero value is ready to use. It is not safe for concurrent use.
+type Sticky struct {
+	partition int
+	bytes     int // written since the partition was chosen
+}
+
+// Choose returns one of n partitions for size bytes. It avoids those that aren't online.
+func (s *Sticky) Choose(size, n int, online func(partition int) bool) int {
+	if s.bytes >= BatchBytes || s.bytes == 0 || s.partition >= n || !online(s.partition) {
+		var others []int
+		for i := range n {
+			if i != s.partition && online(i) {
+				others = append(others, i)
+			}
+		}
+		s.partition, s.bytes = min(s.partition, n-1), 0
+		if len(others) > 0 {
+			s.partition = others[rand.IntN(len(others))]
+		}
+	}
+	s.bytes += size
+	return s.partition
+}

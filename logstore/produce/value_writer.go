@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"context"
 	"fmt"
 
 	"klogfs/batch"
@@ -30,6 +31,9 @@ func (w *ValueWriter) Begin(value []byte) { w.value = value }
 
 // Write appends to the value.
 func (w *ValueWriter) Write(b []byte) (int, error) { return w.WriteAt(b, w.start+int64(len(w.value))) }
+
+// WriteContext is like Write, which never waits.
+func (w *ValueWriter) WriteContext(_ context.Context, b []byte) (int, error) { return w.Write(b) }
 
 // WriteAt writes to the value like to a file: a gap before the bytes is filled with zeros. It
 // returns ErrTooLarge if the record would be over max.message.bytes, and ENOSPC if the disk is too
@@ -88,7 +92,10 @@ func (w *ValueWriter) resize(size int64) error {
 func (w *ValueWriter) Pending() bool { return w.begun }
 
 // Flush appends the record. Later writes start a new value.
-func (w *ValueWriter) Flush() error {
+func (w *ValueWriter) Flush() error { return w.FlushContext(context.Background()) }
+
+// FlushContext is like Flush. The context limits how long it waits for a cluster.
+func (w *ValueWriter) FlushContext(ctx context.Context) error {
 	value, failed := w.value, w.failed
 	w.start += int64(len(value))
 	w.value, w.begun, w.failed = nil, false, false
@@ -98,7 +105,7 @@ func (w *ValueWriter) Flush() error {
 	if value == nil {
 		value = []byte{}
 	}
-	return Produce(w.to, format.ProducerRecord{Key: w.key, Value: value})
+	return Produce(ctx, w.to, format.ProducerRecord{Key: w.key, Value: value})
 }
 
 // checkRoom returns an error that wraps ENOSPC if the value fits on no disk that it may be written
@@ -113,7 +120,7 @@ func (w *ValueWriter) checkRoom() error {
 		parts = parts[i : i+1]
 	}
 	for _, p := range parts {
-		if err = p.Dir.CheckRoom(int64(len(w.value))); err == nil {
+		if err = p.CheckRoom(int64(len(w.value))); err == nil {
 			return nil
 		}
 	}

@@ -14,11 +14,8 @@ type kept struct {
 	text    []byte
 }
 
-// The kept text has at least leastKept bytes, and grows up to mostKept.
-const (
-	leastKept = 256 << 10
-	mostKept  = 4 << 20
-)
+// mostKept is the size up to which the kept text grows. It begins with Text.Step bytes.
+const mostKept = 4 << 20
 
 // reading is a function that reads text from a position.
 type reading func(ctx context.Context, pos int64, size int) (*view.Bytes, error)
@@ -48,7 +45,7 @@ func (r *Reader) readBack(ctx context.Context, pos int64, size int, fromEnd bool
 	}
 	end, k := pos+int64(size), &r.kept
 	if k.fromEnd != fromEnd || pos < k.pos || end > k.pos+int64(len(k.text)) {
-		n := max(size, leastKept, min(2*len(k.text), mostKept))
+		n := max(size, int(r.view.Step()), min(2*len(k.text), mostKept))
 		from := max(end-int64(n), 0)
 		block, err := read(ctx, from, int(end-from))
 		if err != nil {

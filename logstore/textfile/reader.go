@@ -10,11 +10,11 @@ import (
 	"klogfs/logstore/view"
 )
 
-// Reader is an open file with the text of a view. It is safe for concurrent use.
+// Reader is an open file with a Text. It is safe for concurrent use.
 type Reader struct {
-	view *view.View
-	// text reads the view from the start.
-	text *view.Reader
+	view Text
+	// text reads it from the start.
+	text Stream
 
 	// size is nil before the file is used.
 	size atomic.Pointer[announced]
@@ -46,14 +46,14 @@ type request struct {
 // reads, and may change the order of the parts.
 const near = 1 << 20
 
-// Open opens the text of a view as a file.
-func Open(v *view.View) *Reader {
+// OpenText opens a text as a file.
+func OpenText(v Text) *Reader {
 	return &Reader{view: v, text: v.Open(), mu: locks.NewTurn[locks.TextFileMu]()}
 }
 
 // Again opens the same file again. Positions have the same meaning for both readers.
 func (r *Reader) Again() *Reader {
-	again := Open(r.view)
+	again := OpenText(r.view)
 	if size := r.size.Load(); size != nil && !size.Exact {
 		again.size.Store(size)
 	}
@@ -81,7 +81,7 @@ func (r *Reader) lock(ctx context.Context) error {
 		return fs.ErrClosed
 	}
 	if r.size.Load() == nil {
-		truncation := r.view.Log().LastTruncation()
+		truncation := r.view.LastTruncation()
 		size, err := r.view.Announce(ctx)
 		if err != nil {
 			r.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 // tail reads text whose positions count from its end. It measures only the text after the positions that
 // are read.
 type tail struct {
-	view *view.View
+	view Text
 	// first and last are the ends of a list of sections, which follow each other. The last one grows.
 	first, last *section
 	// whole is set when first begins with the first record.
@@ -27,7 +27,7 @@ type tail struct {
 
 // A section is the text of a range of offsets.
 type section struct {
-	text  *view.Reader
+	text  Stream
 	from  int64 // the first offset
 	to    int64 // the offset after it
 	start int64 // the position in the file
@@ -40,14 +40,11 @@ type place struct {
 	pos     int64
 }
 
-// The first section before the end has firstStep bytes of the log. Each further one has twice as many, up
-// to lastStep.
-const (
-	firstStep = 256 << 10
-	lastStep  = 64 << 20
-)
+// lastStep is the most bytes of the log that a section has. The first one before the end has Text.Step bytes, and each
+// further one twice as many.
+const lastStep = 64 << 20
 
-func newTail(v *view.View, size *announced) *tail {
+func newTail(v Text, size *announced) *tail {
 	t := &tail{view: v, truncation: size.truncation, next: -1}
 	t.last = t.newSection(size.Next, math.MaxInt64, size.Bytes)
 	t.first = t.last
@@ -71,7 +68,7 @@ func (t *tail) end(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	end := t.last.start + size
-	from, truncation := t.truncation.After(t.view.Log().EndOffset())
+	from, truncation := t.truncation.After(t.view.EndOffset())
 	t.truncation = truncation
 	if from >= t.last.from {
 		return end, nil
@@ -96,8 +93,8 @@ func (t *tail) cutOff(offset int64) {
 
 // measureFrom adds sections before the first one, until they have the text at a position, or all text.
 func (t *tail) measureFrom(ctx context.Context, pos int64) error {
-	for step := int64(firstStep); t.first.start > pos && !t.whole; step = min(2*step, lastStep) {
-		from, err := t.view.Before(t.first.from, step)
+	for step := t.view.Step(); t.first.start > pos && !t.whole; step = min(2*step, lastStep) {
+		from, err := t.view.Before(ctx, t.first.from, step)
 		if err != nil {
 			return err
 		}

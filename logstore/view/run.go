@@ -120,7 +120,7 @@ func decodeSmall(d *batch.Decoding, b []byte) bool {
 
 // add adds the text of a batch. It returns false if the stream skips the batch, or if a record is damaged.
 func (r *run) add(pos int64, recs *batch.Records) bool {
-	if s := r.segment.selection; s != nil && s.excludesBatch(&recs.Header) {
+	if s := r.segment.selection; s != nil && s.ExcludesBatch(&recs.Header) {
 		return false
 	}
 	text, err := r.segment.appendBatch(r.text, recs)

@@ -62,7 +62,7 @@ func (t *segmentText) clear() {
 
 // skip reports whether the header of the walker's batch shows that none of its records is selected.
 func (t *segmentText) skip(w *segment.Walker) bool {
-	if t.selection == nil || !t.selection.excludesBatch(&w.Header) {
+	if t.selection == nil || !t.selection.ExcludesBatch(&w.Header) {
 		return false
 	}
 	w.AddTimestamps(nil)
@@ -82,11 +82,11 @@ func (t *segmentText) decode(w *segment.Walker, d *batch.Decoding) error {
 // includesBatch and includes are like the methods of Selection. Without a selection, all records are
 // included.
 func (t *segmentText) includesBatch(h *batch.Header) bool {
-	return t.selection == nil || t.selection.includesBatch(h)
+	return t.selection == nil || t.selection.IncludesBatch(h)
 }
 
 func (t *segmentText) includes(r *batch.Record) bool {
-	return t.selection == nil || t.selection.includes(r)
+	return t.selection == nil || t.selection.Includes(r)
 }
 
 // endsAt reports whether no record from an offset on is selected.
@@ -157,7 +157,7 @@ func (t *segmentText) appendBatch(dst []byte, recs *batch.Records) ([]byte, erro
 	start := len(dst)
 	var r batch.Record
 	for recs.Next(&r) {
-		if t.selection.includes(&r) {
+		if t.selection.Includes(&r) {
 			dst = t.appendRecord(dst, &recs.Header, &r)
 		}
 	}

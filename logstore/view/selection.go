@@ -34,22 +34,22 @@ func From(offset int64) Selection {
 // byTime reports whether the selection has a bound for timestamps.
 func (s *Selection) byTime() bool { return s.Since != math.MinInt64 || s.Before != math.MaxInt64 }
 
-// includes reports whether a record is selected.
-func (s *Selection) includes(r *batch.Record) bool {
+// Includes reports whether a record is selected.
+func (s *Selection) Includes(r *batch.Record) bool {
 	return r.Offset >= s.From && r.Offset < s.To &&
 		r.Timestamp >= s.Since && (r.Timestamp < s.Before || s.Before == math.MaxInt64)
 }
 
-// excludesBatch reports whether a batch's header shows that none of its records is selected.
-func (s *Selection) excludesBatch(h *batch.Header) bool {
+// ExcludesBatch reports whether a batch's header shows that none of its records is selected.
+func (s *Selection) ExcludesBatch(h *batch.Header) bool {
 	if h.LastOffset() < s.From || h.LeastOffset() >= s.To || h.MaxTimestamp < s.Since {
 		return true
 	}
 	return s.Before != math.MaxInt64 && h.TimestampType() == batch.LogAppendTime && h.MaxTimestamp >= s.Before
 }
 
-// includesBatch reports whether a batch's header shows that all of its records are selected.
-func (s *Selection) includesBatch(h *batch.Header) bool {
+// IncludesBatch reports whether a batch's header shows that all of its records are selected.
+func (s *Selection) IncludesBatch(h *batch.Header) bool {
 	if h.LeastOffset() < s.From || h.LastOffset() >= s.To || s.Before != math.MaxInt64 && h.MaxTimestamp >= s.Before {
 		return false
 	}

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/fs"
+	"klogfs/internal/cluster"
+	"klogfs/internal/remote"
+	"klogfs/logstore"
+)
+
+// isCluster reports whether a word of the command line is meant as the address of a cluster.
+func isCluster(word string) bool {
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/")
+}
+
+func commandConfigFlag() cli.Flag {
+	return &cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS and SASL from `FILE`: Kafka's client.properties, or a file of kcat"}
+}
+
+// clientFlags returns the flags that say how to talk to a cluster.
+func clientFlags() []cli.Flag {
+	return []cli.Flag{
+		commandConfigFlag(),
+		&cli.DurationFlag{Name: "timeout", Value: 30 * time.Second, Usage: "fail if the cluster hasn't completed an operation after `DURATION`"},
+	}
+}
+
+// sourceFlags returns the flags of a command that works with a store, a mount or a cluster.
+func sourceFlags() []cli.Flag {
+	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "use the cluster with the brokers `HOST:PORT[,HOST:PORT...]`, like the argument kafka://HOST:PORT"}
+	return slices.Concat(storeFlags(), []cli.Flag{server}, clientFlags())
+}
+
+// sourceArgument is the ArgsUsage of such a command.
+const sourceArgument = "[kafka://HOST:PORT]"
+
+// source is what a command works with. At most one field is set. If none is, it works with --log-dirs.
+type source struct{ mount, cluster string }
+
+// parseSource returns the source that the flags of sourceFlags or the argument name.
+func parseSource(c *cli.Context) (source, error) {
+	if c.NArg() > 1 || c.NArg() == 1 && !isCluster(c.Args().First()) {
+		return source{}, usage("unexpected argument %q", c.Args().Get(c.NArg()-1))
+	}
+	server := c.String("bootstrap-server")
+	if server != "" && !isCluster(server) {
+		server = cluster.Scheme + server
+	}
+	given := []string{c.Args().First(), server, c.String("mount"), strings.Join(splitList(c.String("log-dirs")), ",")}
+	switch given = slices.DeleteFunc(given, func(s string) bool { return s == "" }); {
+	case len(given) == 0:
+		return source{}, usage("give --log-dirs or --mount, or a cluster as kafka://HOST:PORT")
+	case len(given) > 1:
+		return source{}, usage("give only one of --log-dirs and --mount, or one cluster")
+	case isCluster(given[0]):
+		return source{cluster: given[0]}, nil
+	}
+	return source{mount: c.String("mount")}, refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")
+}
+
+// refuseFlags returns an error if one of some flags is given.
+func refuseFlags(c *cli.Context, reason string, names ...string) error {
+	for _, name := range names {
+		if c.IsSet(name) {
+			return usage("--%s %s", name, reason)
+		}
+	}
+	return nil
+}
+
+// dial connects to a cluster, with the settings of --command-config.
+func dial(ctx context.Context, c *cli.Context, address string) (*cluster.Client, error) {
+	brokers, err := cluster.ParseAddress(address)
+	if err != nil {
+		return nil, usage("%v", err)
+	}
+	var config cluster.Config
+	if c.IsSet("command-config") {
+		if config, err = cluster.ReadConfig(c.String("command-config")); err != nil {
+			return nil, err
+		}
+	}
+	return cluster.Dial(ctx, brokers, config)
+}
+
+// openCluster opens a cluster as a store, with the flags of clientFlags. The caller must call done at the end.
+func openCluster(c *cli.Context, address string, opts remote.Options) (_ fs.Store, done func() error, _ error) {
+	if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
+		return nil, nil, usage("--timeout %v is not above 0", opts.Timeout)
+	}
+	ctx, cancel := context.WithTimeout(c.Context, opts.Timeout)
+	defer cancel()
+	client, err := dial(ctx, c, address)
+	if err != nil {
+		return nil, nil, err
+	}
+	store, err := remote.Open(c.Context, client, opts)
+	if err != nil {
+		client.Close()
+		return nil, nil, hint(err)
+	}
+	return fs.Cluster(store), func() error {
+		defer client.Close()
+		return store.Close()
+	}, nil
+}
+
+// withCluster runs the action of a command with a cluster.
+func withCluster(c *cli.Context, address string, action func(fs.Store) error) error {
+	replicas := c.Int("replication-factor")
+	if c.IsSet("replication-factor") && (replicas < 1 || replicas > math.MaxInt16) {
+		return usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
+	}
+	log, err := newLogger(c.App.ErrWriter, "error", "text")
+	if err != nil {
+		return err
+	}
+	defer flushLog(log)
+	store, done, err := openCluster(c, address, remote.Options{Log: log, Replicas: int16(replicas)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(action(store), done())
+}
+
+// open runs the action of a command with a cluster, or with the store in --log-dirs.
+func (s source) open(c *cli.Context, opts logstore.Options, action func(fs.Store) error) error {
+	if s.cluster != "" {
+		return withCluster(c, s.cluster, action)
+	}
+	return openStore(c, opts, func(store *logstore.Store) error { return action(fs.Local(store)) })
+}

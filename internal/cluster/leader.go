@@ -1,0 +1,160 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Replica is the leader of a partition, according to the metadata. Requests fail if another broker leads it now.
+type Replica struct {
+	Partition
+	Topic       string
+	Broker      Broker
+	LeaderEpoch int32
+	// Committed makes reads end at the last stable offset.
+	Committed bool
+}
+
+func (r *Replica) isolation() int8 {
+	if r.Committed {
+		return 1
+	}
+	return 0
+}
+
+// incomplete returns the error for an answer without the partition that was asked for.
+func (r *Replica) incomplete() error {
+	return fmt.Errorf("%s didn't answer for %s-%d", r.Broker, r.Topic, r.Number)
+}
+
+// Fetched is a part of a log.
+type Fetched struct {
+	// End is the high watermark or, for Replica.Committed, the last stable offset.
+	LogStart, End int64
+	// Batches begins with the batch that has the offset, or the next one. It may end within a batch.
+	Batches []byte
+	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
+	Aborted []Aborted
+}
+
+// Aborted is an aborted transaction.
+type Aborted struct{ ProducerID, FirstOffset int64 }
+
+// Fetch returns about maxBytes of a log from an offset on, but at least one batch. If there is none, it waits for one
+// as long as given.
+func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = r.Number, r.LeaderEpoch, offset, int32(maxBytes)
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID, req.SessionEpoch, req.IsolationLevel = -1, -1, r.isolation()
+	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, int32(maxBytes), int32(wait.Milliseconds())
+	req.Topics = []kmsg.FetchRequestTopic{{TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	resp, err := ask[*kmsg.FetchResponse](ctx, c, r.Broker, req)
+	switch {
+	case err != nil:
+		return Fetched{}, err
+	case resp.ErrorCode != 0:
+		return Fetched{}, kerr.ErrorForCode(resp.ErrorCode)
+	case resp.ThrottleMillis > 0 && len(resp.Topics) == 0:
+		return Fetched{}, c.throttled(r.Broker)
+	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+		return Fetched{}, r.incomplete()
+	}
+	p := &resp.Topics[0].Partitions[0]
+	f := Fetched{LogStart: p.LogStartOffset, End: p.HighWatermark, Batches: p.RecordBatches}
+	if r.Committed {
+		f.End = p.LastStableOffset
+	}
+	for _, a := range p.AbortedTransactions {
+		f.Aborted = append(f.Aborted, Aborted{a.ProducerID, a.FirstOffset})
+	}
+	return f, c.fetchError(r.Broker, r.Topic, p)
+}
+
+// These stand for a time in ListOffset.
+const (
+	// Latest asks for the end of what can be read.
+	Latest = -1
+	// Earliest asks for the log start offset.
+	Earliest = -2
+	// MaxTimestamp asks for the record with the largest timestamp.
+	MaxTimestamp = -3
+)
+
+// ListOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
+func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, timestamp int64, err error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID, req.IsolationLevel = -1, r.isolation()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{
+		Topic: r.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at}},
+	}}
+	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, r.Broker, req)
+	if err != nil {
+		return 0, 0, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, 0, r.incomplete()
+	}
+	p := &resp.Topics[0].Partitions[0]
+	return p.Offset, p.Timestamp, c.topicError(p.ErrorCode, "Read", r.Topic)
+}
+
+// EpochEnd returns where a leader epoch ends in the leader's log. The end is −1 if the leader doesn't know.
+func (c *Client) EpochEnd(ctx context.Context, r Replica, epoch int32) (EpochEnd, error) {
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID = -1
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
+		Topic: r.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, LeaderEpoch: epoch}},
+	}}
+	resp, err := ask[*kmsg.OffsetForLeaderEpochResponse](ctx, c, r.Broker, req)
+	if err != nil {
+		return EpochEnd{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return EpochEnd{}, r.incomplete()
+	}
+	p := &resp.Topics[0].Partitions[0]
+	return EpochEnd{p.LeaderEpoch, p.EndOffset}, c.topicError(p.ErrorCode, "Read", r.Topic)
+}
+
+// LogSize returns the size of the log on the leader's disk in bytes. Most users aren't allowed to ask.
+func (c *Client) LogSize(ctx context.Context, r Replica) (int64, error) {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: r.Topic, Partitions: []int32{r.Number}}}
+	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, c, r.Broker, req)
+	if err != nil {
+		return 0, err
+	}
+	for _, dir := range resp.Dirs {
+		for _, t := range dir.Topics {
+			for _, p := range t.Partitions {
+				if t.Topic == r.Topic && p.Partition == r.Number && !p.IsFuture {
+					return p.Size, nil
+				}
+			}
+		}
+	}
+	if len(resp.Dirs) == 0 { // older brokers send no error code
+		return 0, c.denied("Describe", "cluster")
+	}
+	return 0, r.incomplete()
+}
+
+// DeleteRecords deletes the records below an offset, or all for −1, and returns the new log start offset.
+func (c *Client) DeleteRecords(ctx context.Context, r Replica, before int64) (int64, error) {
+	req := kmsg.NewPtrDeleteRecordsRequest()
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: r.Topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: r.Number, Offset: before}}}}
+	resp, err := ask[*kmsg.DeleteRecordsResponse](ctx, c, r.Broker, req)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, r.incomplete()
+	}
+	p := &resp.Topics[0].Partitions[0]
+	return p.LowWatermark, c.topicError(p.ErrorCode, "Delete", r.Topic)
+}

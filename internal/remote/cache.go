@@ -1,0 +1,177 @@
+package remote
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"klogfs/logstore"
+)
+
+// leastRoom is how many bytes of the cache a piece takes at least. That limits the memory for finding them.
+const leastRoom = 4 << 10
+
+// ring keeps pieces of logs in a file of a fixed size. New ones overwrite the oldest. The file has no name, so it
+// vanishes with the process, and no other user can open it.
+type ring struct {
+	file  *os.File // nil if limit is 0
+	limit int64
+
+	// writing is held while the file is written.
+	writing sync.Mutex
+
+	// mu guards the fields below, and all shelves.
+	mu sync.Mutex
+	// head is the position of the next piece. Positions grow forever, and wrap around in the file.
+	head   int64
+	pieces []*piece // oldest first
+}
+
+// shelf has the pieces of one log, sorted by offset. They may overlap, but none contains another.
+type shelf struct {
+	pieces []*piece
+	// version counts how often all pieces were dropped.
+	version int
+}
+
+// piece is a chunk in the file.
+type piece struct {
+	shelf      *shelf
+	from, next int64
+	pos, size  int64
+	fetched    time.Time
+}
+
+func newRing(dir string, limit int64) (*ring, error) {
+	if limit == 0 {
+		return &ring{}, nil
+	}
+	err := os.MkdirAll(dir, 0o700)
+	var file *os.File
+	if err == nil {
+		file, err = os.CreateTemp(dir, "klogfs-cache-")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", logstore.ErrCacheDir, err)
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &ring{file: file, limit: limit}, nil
+}
+
+func (r *ring) close() error {
+	if r.file == nil {
+		return nil
+	}
+	return r.file.Close()
+}
+
+// size returns the size of the file.
+func (r *ring) size() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return min(r.head, r.limit)
+}
+
+// version returns what put needs to know whether a shelf was dropped after this call.
+func (r *ring) version(s *shelf) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return s.version
+}
+
+// put adds a chunk to a shelf, unless it is too large, or was fetched before the shelf was last dropped.
+func (r *ring) put(s *shelf, version int, c chunk) error {
+	size := int64(len(c.batches))
+	if max(size, leastRoom) > r.limit {
+		return nil
+	}
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	p := &piece{shelf: s, from: c.from, next: c.next, pos: r.reserve(max(size, leastRoom)), size: size, fetched: c.fetched}
+	if _, err := r.file.WriteAt(c.batches, p.pos%r.limit); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s.version == version {
+		r.pieces = append(r.pieces, p)
+		s.insert(p)
+	}
+	return nil
+}
+
+// reserve returns the position for some bytes, and removes the pieces that were there.
+func (r *ring) reserve(size int64) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if left := r.limit - r.head%r.limit; size > left {
+		r.head += left
+	}
+	r.head += size
+	for len(r.pieces) > 0 && r.pieces[0].pos < r.head-r.limit {
+		r.pieces[0].shelf.remove(r.pieces[0])
+		r.pieces[0], r.pieces = nil, r.pieces[1:]
+	}
+	return r.head - size
+}
+
+// find returns the piece that has an offset, or nil.
+func (r *ring) find(s *shelf, offset int64) *piece {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if i := s.after(offset) - 1; i >= 0 && s.pieces[i].next > offset {
+		return s.pieces[i]
+	}
+	return nil
+}
+
+// get reads a piece. It returns false if that was overwritten, or can't be read.
+func (r *ring) get(p *piece) (chunk, bool) {
+	c := chunk{from: p.from, next: p.next, batches: make([]byte, p.size), size: p.size, fetched: p.fetched}
+	_, err := r.file.ReadAt(c.batches, p.pos%r.limit)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return c, err == nil && p.pos >= r.head-r.limit
+}
+
+// drop removes all pieces of a shelf.
+func (r *ring) drop(s *shelf) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s.pieces = nil
+	s.version++
+}
+
+// after returns the index of the first piece that begins after an offset.
+func (s *shelf) after(offset int64) int {
+	return sort.Search(len(s.pieces), func(i int) bool { return s.pieces[i].from > offset })
+}
+
+// insert adds a piece. It replaces those that it contains, and those that contain it.
+func (s *shelf) insert(p *piece) {
+	first := s.after(p.from)
+	last := first
+	for first > 0 && (s.pieces[first-1].next >= p.next || s.pieces[first-1].from == p.from) {
+		first--
+	}
+	for last < len(s.pieces) && s.pieces[last].next <= p.next {
+		last++
+	}
+	s.pieces = slices.Replace(s.pieces, first, last, p)
+}
+
+func (s *shelf) remove(p *piece) {
+	switch i := s.after(p.from) - 1; {
+	case i < 0 || s.pieces[i] != p:
+	case i == 0: // the usual case, which needs no copy
+		s.pieces[0], s.pieces = nil, s.pieces[1:]
+	default:
+		s.pieces = slices.Delete(s.pieces, i, i+1)
+	}
+}

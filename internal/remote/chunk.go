@@ -1,0 +1,94 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/cluster"
+)
+
+// pieceBytes is the size from which a chunk is split for the cache, so that finding a record reads little.
+const pieceBytes = 256 << 10
+
+// A chunk has all records of a log that readers see from one offset up to, but not including, another.
+type chunk struct {
+	from, next int64
+	// batches are complete batches with valid headers, without control batches and those of aborted transactions.
+	batches []byte
+	// size is how many bytes of the log it stands for.
+	size    int64
+	fetched time.Time
+}
+
+// newChunk returns the chunk in the answer to a fetch of an offset, and the leader epoch of its last batch. It
+// changes the answer's bytes.
+func newChunk(offset int64, f cluster.Fetched) (c chunk, epoch int32, err error) {
+	c = chunk{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
+	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	aborting := map[int64]bool{} // by producer ID
+	for rest := f.Batches; len(rest) > 0; {
+		h, err := batch.ParseHeader(rest)
+		if err != nil && !errors.Is(err, batch.ErrTruncated) && c.next == offset {
+			return c, 0, &batch.CorruptionError{Segment: -1, Cause: err}
+		}
+		if err != nil || h.Size() > len(rest) {
+			break
+		}
+		for ; len(f.Aborted) > 0 && f.Aborted[0].FirstOffset <= h.LastOffset(); f.Aborted = f.Aborted[1:] {
+			aborting[f.Aborted[0].ProducerID] = true
+		}
+		switch n := len(c.batches); {
+		case h.Attributes.Control():
+			delete(aborting, h.ProducerID)
+		case h.Attributes.Transactional() && aborting[h.ProducerID], h.Magic == batch.Magic && h.Count == 0:
+		case n == int(c.size): // nothing was left out, so the batch is in its place
+			c.batches = c.batches[:n+h.Size()]
+		default:
+			c.batches = append(c.batches, rest[:h.Size()]...)
+		}
+		if c.size == 0 && h.Magic == batch.Magic {
+			c.from = min(c.from, h.BaseOffset)
+		}
+		c.next, c.size, epoch, rest = max(c.next, h.NextOffset()), c.size+int64(h.Size()), h.PartitionLeaderEpoch, rest[h.Size():]
+	}
+	return c, epoch, nil
+}
+
+// all iterates over the batches.
+func (c chunk) all() iter.Seq2[*batch.Header, []byte] {
+	return func(yield func(*batch.Header, []byte) bool) {
+		var h batch.Header
+		for rest := c.batches; len(rest) > 0; rest = rest[h.Size():] {
+			var err error
+			if h, err = batch.ParseHeader(rest); err != nil || h.Size() > len(rest) || !yield(&h, rest[:h.Size()]) {
+				return
+			}
+		}
+	}
+}
+
+// isIntact reports whether all headers are valid, as they were when the chunk was fetched.
+func (c chunk) isIntact() bool {
+	size := 0
+	for _, b := range c.all() {
+		size += len(b)
+	}
+	return size == len(c.batches)
+}
+
+// pieces splits the chunk between batches.
+func (c chunk) pieces() []chunk {
+	var pieces []chunk
+	size := 0
+	for h, b := range c.all() {
+		if size += len(b); size >= pieceBytes && size < len(c.batches) && h.NextOffset() > c.from {
+			pieces = append(pieces, chunk{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
+			c.from, c.batches, size = h.NextOffset(), c.batches[size:], 0
+		}
+	}
+	return append(pieces, c)
+}

@@ -1,0 +1,14 @@
+// Package remote presents a Kafka cluster like a store in log directories: as topics, partitions, records, texts and
+// consumer groups. It fetches only what somebody reads, and returns the errors of package logstore.
+//
+//	store.go      opening a store; retry.go: waiting for the cluster
+//	catalog.go    the known brokers and topics; topics.go and config.go change them
+//	partition.go  requests to a leader, the ends of its log, and truncations
+//	fetch.go      parts of a log, which cache.go keeps on disk
+//	records.go    single records, by offset and by time
+//	text.go       records as text, with its positions (index.go), its size (size.go) and its readers (stream.go)
+//	writer.go     lines become batches, which producer.go and flight.go send exactly once
+//	groups.go     consumer groups
+//
+// Unless a type says otherwise, its methods may be called by several goroutines at once.
+package remote

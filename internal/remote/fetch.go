@@ -1,0 +1,140 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/cluster"
+)
+
+const (
+	// compactedAge is how long fetched records of a topic are used if the cleaner may have removed them.
+	compactedAge = 2 * time.Second
+	// fetchWait is how long a broker may take to find records that it has, for example in tiered storage.
+	fetchWait = 500 * time.Millisecond
+)
+
+// isCurrent reports whether the cleaner can't have removed much since something was fetched.
+func (p *Partition) isCurrent(ctx context.Context, fetched time.Time) bool {
+	return time.Since(fetched) < compactedAge || !p.topic.mayBeCompacted(ctx)
+}
+
+// read returns a chunk that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
+// its next offset is the one that was asked for.
+func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (chunk, error) {
+	if err := p.checkExists(); err != nil {
+		return chunk{}, err
+	}
+	if start := p.state().start; offset < start {
+		return chunk{from: offset, next: start}, nil
+	}
+	if found := p.s.cache.find(&p.cached, offset); found != nil && p.isCurrent(ctx, found.fetched) {
+		if c, ok := p.s.cache.get(found); ok && c.isIntact() {
+			return c, nil
+		}
+	}
+	if offset < p.state().end {
+		return p.fetch(ctx, offset, maxBytes, fetchWait)
+	}
+	return p.fetch(ctx, offset, maxBytes, 0)
+}
+
+// fetch is like read, but always asks the leader, which waits as long as given for a record.
+func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait time.Duration) (c chunk, err error) {
+	var version int
+	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
+		version = p.s.cache.version(&p.cached)
+		c, err = p.fetchOnce(ctx, r, offset, maxBytes, wait)
+		return err
+	})
+	if err != nil {
+		return chunk{}, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
+	}
+	if c.size == 0 {
+		return c, nil
+	}
+	for _, piece := range c.pieces() {
+		if err == nil {
+			err = p.s.cache.put(&p.cached, version, piece)
+		}
+	}
+	if p.s.ctx.Err() == nil {
+		p.s.conditions.Report(p.s.opts.Log, slog.LevelWarn, "fetched records are not cached", err)
+	}
+	return c, nil
+}
+
+func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (chunk, error) {
+	f, err := p.s.client.Fetch(ctx, r, offset, maxBytes, wait)
+	p.s.fetches.Add(1)
+	p.s.fetchedBytes.Add(int64(len(f.Batches)))
+	if errors.Is(err, cluster.ErrOutOfRange) {
+		return p.outOfRange(ctx, offset)
+	}
+	if err != nil {
+		return chunk{}, err
+	}
+	c, epoch, err := newChunk(offset, f)
+	if err != nil {
+		return chunk{}, err
+	}
+	if c.next == offset && offset < f.End {
+		// Older brokers keep no batch at the end of a compacted log. Otherwise the broker hasn't found the records yet.
+		if !p.topic.mayBeCompacted(ctx) || len(f.Batches) > 0 {
+			return chunk{}, fmt.Errorf("%s sent no records: %w", r.Broker, errAgain)
+		}
+		c.next = f.End
+	}
+	current := p.note(r, func(l *logState) {
+		l.start, l.asked = max(l.start, f.LogStart), time.Now()
+		l.raiseEnd(f.End)
+		if c.size == 0 {
+			return
+		}
+		l.raiseEnd(c.next)
+		l.perOffset = float64(c.size) / float64(max(c.next-c.from, 1))
+		if c.next > l.newest.EndOffset {
+			l.newest = cluster.EpochEnd{LeaderEpoch: epoch, EndOffset: c.next}
+		}
+	})
+	if !current {
+		return chunk{}, fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
+	}
+	return c, nil
+}
+
+// outOfRange returns the empty chunk at an offset that is before the start or after the end of the log.
+func (p *Partition) outOfRange(ctx context.Context, offset int64) (chunk, error) {
+	start, end, err := p.Bounds(ctx)
+	switch {
+	case errors.Is(err, ErrTimeout), err == nil && offset >= start && offset < end:
+		return chunk{}, fmt.Errorf("offset %d is out of range: %w", offset, errAgain)
+	case err != nil:
+		return chunk{}, err
+	}
+	return chunk{from: offset, next: max(offset, start)}, nil
+}
+
+// decode decodes a batch of a chunk.
+func (p *Partition) decode(d *batch.Decoding, h *batch.Header, b []byte) error {
+	return p.damaged(h, d.Decoder.Decode(b, &d.Records))
+}
+
+// damaged adds the place to the error of a batch. The damage may be in the cache, so that is dropped.
+func (p *Partition) damaged(h *batch.Header, err error) error {
+	if !batch.IsCorruption(err) {
+		return err
+	}
+	p.s.cache.drop(&p.cached)
+	return fmt.Errorf("%s: batch at offset %d: %w", p.Name(), h.BaseOffset, err)
+}
+
+// fetchSize returns how much to fetch for the offsets from one up to another, at most some bytes. done is how much of
+// the log the reader has needed so far, in case records are larger than expected.
+func (p *Partition) fetchSize(from, to, done int64, most int) int {
+	return int(min(1.1*p.state().perOffset*float64(to-from)+float64(done)+1, float64(most)))
+}

@@ -1,0 +1,177 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"klogfs/internal/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/textfile"
+	"klogfs/logstore/view"
+)
+
+// Groups returns the names of the consumer groups that have committed offsets, sorted.
+func (s *Store) Groups(ctx context.Context) ([]string, error) {
+	const atOnce = 100
+	var all, names []string
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
+		all, err = s.client.Groups(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(all)
+	for some := range slices.Chunk(slices.Compact(all), atOnce) {
+		commits, err := s.commits(ctx, some...)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, slices.Sorted(maps.Keys(commits))...)
+	}
+	return names, nil
+}
+
+func (s *Store) commits(ctx context.Context, names ...string) (all map[string]map[logstore.TopicPartition]cluster.Commit, err error) {
+	err = s.retry(ctx, func(ctx context.Context) (err error) {
+		all, err = s.client.Commits(ctx, names...)
+		return err
+	})
+	return all, err
+}
+
+// Group returns the offsets that a group has committed, or ErrUnknownGroup. A cluster doesn't tell when that was, so
+// their time is that of Open.
+func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	all := map[logstore.TopicPartition]groups.Committed{}
+	if groups.ValidateName(name) == nil {
+		commits, err := s.commits(ctx, name)
+		if err != nil {
+			return nil, fmt.Errorf("group %q: %w", name, err)
+		}
+		for tp, c := range commits[name] {
+			all[tp] = groups.Committed{Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata, Timestamp: s.started.UnixMilli()}
+		}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%q: %w", name, logstore.ErrUnknownGroup)
+	}
+	return all, nil
+}
+
+// GroupPosition returns the position of a group in the partition.
+func (p *Partition) GroupPosition(ctx context.Context, group string) (groups.Position, error) {
+	all, err := p.s.Group(ctx, group)
+	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
+		return groups.Position{}, err
+	}
+	start, end, err := p.Bounds(ctx)
+	return groups.PositionIn(p.tp, all, start, end), err
+}
+
+// OpenGroup returns a reader of the records that a group hasn't read yet.
+func (p *Partition) OpenGroup(ctx context.Context, group string, f logstore.Format) (*groups.Reader, error) {
+	at, err := p.GroupPosition(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	return groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.Select(f, view.From(at.Next)))), nil
+}
+
+// subscription implements groups.Subscription.
+type subscription struct {
+	p     *Partition
+	group string
+}
+
+// Writable implements groups.Subscription.
+func (s subscription) Writable() bool { return s.p.s.Writable() }
+
+// ReadableEnd implements groups.Subscription.
+func (s subscription) ReadableEnd() (int64, error) { return s.p.state().end, nil }
+
+// Advance implements groups.Subscription. Kafka can't compare and commit in one step, so it misses a commit that is made
+// at the same moment.
+func (s subscription) Advance(ctx context.Context, from groups.Position, to int64) (groups.Position, error) {
+	now, err := s.p.GroupPosition(ctx, s.group)
+	if err != nil || !now.SameCommit(from) {
+		return from, err
+	}
+	if err := s.p.s.commit(ctx, s.group, []cluster.GroupOffset{s.p.groupOffset(to)}); err != nil {
+		return from, err
+	}
+	return s.p.GroupPosition(ctx, s.group)
+}
+
+func (p *Partition) groupOffset(offset int64) cluster.GroupOffset {
+	return cluster.GroupOffset{Partition: cluster.Partition{TopicID: layout.ParseUUID(p.topic.id), Number: p.tp.Partition}, Topic: p.tp.Topic, Offset: offset}
+}
+
+// CommitOffsets commits the next offset that a group will read, for each of some partitions. It returns
+// ErrOffsetOutOfRange for an offset past the end of a log, and ErrActiveGroup if the group has members.
+func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	if err := cmp.Or(s.checkWritable(), groups.ValidateName(group)); err != nil || len(offsets) == 0 {
+		return err
+	}
+	var all []cluster.GroupOffset
+	for tp, offset := range offsets {
+		p, err := s.Partition(ctx, tp)
+		var end int64
+		if err == nil {
+			end, err = p.highWatermark(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		if offset < 0 || offset > end {
+			return fmt.Errorf("%d for %s, which ends at %d: %w", offset, tp, end, logstore.ErrOffsetOutOfRange)
+		}
+		all = append(all, p.groupOffset(offset))
+	}
+	slices.SortFunc(all, func(a, b cluster.GroupOffset) int { return strings.Compare(a.Topic, b.Topic) })
+	return s.commit(ctx, group, all)
+}
+
+// highWatermark returns the end of the log, with the records of open transactions.
+func (p *Partition) highWatermark(ctx context.Context) (end int64, err error) {
+	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
+		r.Committed = false
+		end, _, err = p.s.client.ListOffset(ctx, r, cluster.Latest)
+		return err
+	})
+	return end, err
+}
+
+func (s *Store) commit(ctx context.Context, group string, offsets []cluster.GroupOffset) error {
+	if err := s.retry(ctx, func(ctx context.Context) error { return s.client.CommitOffsets(ctx, group, offsets) }); err != nil {
+		return fmt.Errorf("commit for group %q: %w", group, err)
+	}
+	return nil
+}
+
+// DeleteOffsets deletes the offsets that a group has committed for some partitions, or the group if none is given. If
+// there is no offset for one of them, it returns ErrUnknownGroup and deletes nothing.
+func (s *Store) DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error {
+	all, err := s.Group(ctx, group)
+	if err = cmp.Or(s.checkWritable(), err); err != nil {
+		return err
+	}
+	for _, tp := range partitions {
+		if _, ok := all[tp]; !ok {
+			return fmt.Errorf("%s of %q: %w", tp, group, logstore.ErrUnknownGroup)
+		}
+	}
+	return s.retry(ctx, func(ctx context.Context) error {
+		if len(partitions) == 0 {
+			return s.client.DeleteGroup(ctx, group)
+		}
+		return s.client.DeleteOffsets(ctx, group, partitions)
+	})
+}

@@ -1,0 +1,212 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/cluster"
+	"klogfs/logstore/format"
+	"klogfs/logstore/view"
+)
+
+const (
+	// exactBytes is how much is fetched to know the exact size of a text.
+	exactBytes = 1 << 20
+	// sampledBytes is how much of the log is enough for an estimate.
+	sampledBytes = 48 << 10
+	// spareBytes is added to each estimate, for what the samples have missed.
+	spareBytes = 256 << 20
+)
+
+// samplePlaces tells where samples are taken, as shares of the offsets. The end comes first, because tail needs that
+// batch anyway.
+var samplePlaces = []float64{1, 0, 0.5, 0.25, 0.75}
+
+// samples is the sum of some batches of a log.
+type samples struct {
+	// count is how many were taken, when the text ended at the offset end.
+	count int
+	end   int64
+	// They have so many offsets, bytes of the log and bytes of text. perByte is the most text that one has for a byte.
+	offsets, bytes, text, perByte float64
+}
+
+// logBytes returns about how many bytes of the log some offsets have.
+func (s *samples) logBytes(offsets int64) float64 {
+	return s.bytes / max(s.offsets, 1) * float64(offsets)
+}
+
+// Announce implements textfile.Text. It measures the text if that needs about exactBytes of the log at most.
+func (t *Text) Announce(ctx context.Context) (view.Size, error) {
+	start, end, err := t.p.Bounds(ctx)
+	if err != nil {
+		return view.Size{}, err
+	}
+	x, err := t.prepare(ctx, start, end)
+	if err != nil {
+		return view.Size{}, err
+	}
+	end = min(end, x.only.To)
+	budget, err := x.budget(ctx, end)
+	if err == nil && budget > 0 {
+		err = x.measure(ctx, end, budget)
+	}
+	if err != nil {
+		return view.Size{}, err
+	}
+	known, _ := x.measured()
+	if known.offset >= end {
+		return view.Size{Bytes: known.pos, Exact: true, Next: end}, nil
+	}
+	s, err := x.sample(ctx, end, len(samplePlaces))
+	if err != nil {
+		return view.Size{}, err
+	}
+	return view.Size{Bytes: 2*(known.pos+x.estimate(ctx, s, end-known.offset)) + 1, Next: end}, nil
+}
+
+// budget returns how many bytes of the log to measure for a size. It is 0 if they probably wouldn't be enough.
+func (x *index) budget(ctx context.Context, end int64) (int64, error) {
+	const fewOffsets = 16
+	known, _ := x.measured()
+	budget, span := exactBytes+x.searched, end-known.offset
+	switch {
+	case x.p.s.opts.ExactSizes:
+		return math.MaxInt64, nil
+	case span <= fewOffsets:
+		return budget, nil
+	}
+	for _, count := range []int{1, len(samplePlaces)} {
+		if s, err := x.sample(ctx, end, count); err != nil || s.logBytes(span) <= 2*float64(budget) {
+			return budget, err
+		}
+	}
+	if bytes, ok := x.p.diskBytes(ctx); ok && bytes > 0 && bytes <= budget { // a compacted log
+		return budget, nil
+	}
+	return 0, nil
+}
+
+// IsExact reports whether Announce returns the length of the text. It fetches nothing, and goes by what was known about
+// the log when it was last asked.
+func (t *Text) IsExact(ctx context.Context) (bool, error) {
+	log, from := t.p.state(), t.key.only.From
+	if x := t.current(ctx); x != nil {
+		known, _ := x.measured()
+		from = known.offset
+	}
+	span := min(log.end, t.key.only.To) - max(from, log.start)
+	bytes := float64(log.disk.bytes) * float64(span) / float64(max(log.end-log.start, 1))
+	return t.p.s.opts.ExactSizes || span <= 0 || bytes > 0 && bytes <= exactBytes, nil
+}
+
+// sample returns at least count samples of the text that isn't measured, or fewer if they are large. It takes new ones
+// if the text has grown much.
+func (x *index) sample(ctx context.Context, end int64, count int) (samples, error) {
+	x.lock()
+	s, from := x.samples, x.end.offset
+	x.mu.Unlock()
+	if s.count == 0 || end-s.end > (end-from)/8 {
+		s = samples{end: end}
+	}
+	for ; s.count < count && s.bytes < sampledBytes; s.count++ {
+		c, err := x.p.read(ctx, from+int64(samplePlaces[s.count]*float64(max(end-1-from, 0))), 1)
+		if err != nil {
+			return s, err
+		}
+		text, err := x.textSize(ctx, c)
+		if err != nil {
+			return s, err
+		}
+		s.offsets, s.bytes, s.text = s.offsets+float64(c.next-c.from), s.bytes+float64(c.size), s.text+text
+		s.perByte = max(s.perByte, text/float64(max(len(c.batches), 1)))
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.samples = s
+	return s, nil
+}
+
+// textSize returns the length of the text of all records in a chunk. Damaged batches have none.
+func (x *index) textSize(ctx context.Context, c chunk) (float64, error) {
+	d := x.p.s.newDecoding(ctx)
+	defer d.Release()
+	var sizes format.Sizes
+	for h, b := range c.all() {
+		err := x.p.decode(d, h, b)
+		if err == nil {
+			err = sizes.AddRecords(x.p.tp, &d.Records)
+		}
+		if err != nil && !batch.IsCorruption(err) {
+			return 0, err
+		}
+	}
+	return float64(sizes[x.format]), nil
+}
+
+// leastPerByte is the text for a byte of the log that is assumed even if the samples have less.
+var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1}
+
+// estimate returns a length that the text of some offsets hardly exceeds. Records can be much larger than the few
+// samples, so it also goes by the size of the log, if the user may know it.
+func (x *index) estimate(ctx context.Context, s samples, offsets int64) int64 {
+	const margin, wideMargin, mostCompression = 1.1, 4, 64
+	text := s.text / max(s.offsets, 1) * float64(offsets)
+	most := wideMargin * text
+	if bytes, ok := x.p.diskBytes(ctx); ok && bytes > 0 {
+		log, disk, perByte := x.p.state(), float64(bytes), max(s.perByte, leastPerByte[x.format])
+		share := float64(offsets) / float64(max(log.end-log.start, 1))
+		most = margin * max(perByte*min(disk, wideMargin*(share*disk+spareBytes)), min(text, mostCompression*perByte*disk))
+	}
+	return int64(min(most+spareBytes, math.MaxInt64/8))
+}
+
+// diskSize is the size of a log on its leader's disk.
+type diskSize struct {
+	bytes int64
+	// asked is when the leader was asked. Then the log had the offsets from start up to end.
+	asked      time.Time
+	start, end int64
+	denied     bool
+}
+
+// diskBytes returns the size of the log. It returns false if the leader doesn't tell it.
+func (p *Partition) diskBytes(ctx context.Context) (int64, bool) {
+	log := p.state()
+	if d := log.disk; time.Since(d.asked) < time.Minute && (d.denied || d.start == log.start && d.end == log.end) {
+		return d.bytes, !d.denied
+	}
+	r, err := p.replica()
+	if err != nil {
+		return 0, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	bytes, err := p.s.client.LogSize(ctx, r)
+	if denied := errors.Is(err, cluster.ErrDenied); err == nil || denied {
+		p.note(r, func(l *logState) { l.disk = diskSize{bytes, time.Now(), log.start, log.end, denied} })
+	}
+	return bytes, err == nil
+}
+
+// measure measures the text up to an offset. It stops early if that needs more than about some bytes of the log, and of
+// text. Damaged batches take no room.
+func (x *index) measure(ctx context.Context, end, budget int64) error {
+	const overhead, mostText = 4, 64 // in budgets; a short line has more bytes in the log, and a compressed one fewer
+	s := stream{x: x, skipCorrupt: true}
+	defer s.free()
+	s.at, s.truncation = x.measured()
+	for start := s.at.pos; s.at.offset < end; {
+		text, between := s.at.pos-start, s.at.offset >= s.chunk.next
+		if between && (s.done > budget && text > budget || s.done/overhead > budget) || text/mostText > budget {
+			return nil
+		}
+		if more, err := s.step(ctx, scanBytes); !more {
+			return err
+		}
+	}
+	return nil
+}

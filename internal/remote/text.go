@@ -1,0 +1,160 @@
+package remote
+
+import (
+	"context"
+	"math"
+	"sync/atomic"
+
+	"klogfs/batch"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/textfile"
+)
+
+// Records can have any timestamps, and a cluster can't tell whether an early one follows. So a range of times ends
+// where quietBytes of the log have only later records. If mostSearched bytes have no such place, it has no end.
+const (
+	quietBytes   = 4 << 20
+	mostSearched = 32 << 20
+)
+
+// stepBytes is how much of the log is read for a look at the end of a text. It is the usual size of a batch.
+const stepBytes = 16 << 10
+
+// Text is the selected records of a partition as text. It implements textfile.Text. Its positions are those of the log
+// at the first call of Announce, which must come before all others except Open and IsExact.
+type Text struct {
+	p     *Partition
+	key   indexKey
+	index atomic.Pointer[index]
+}
+
+// Select returns the selected records as text.
+func (p *Partition) Select(f logstore.Format, only logstore.Selection) *Text {
+	return &Text{p: p, key: indexKey{p.id, f, only}}
+}
+
+// current returns the index of earlier readers, or nil if records have vanished from their text.
+func (t *Text) current(ctx context.Context) *index {
+	x, ok := t.p.s.indexes.Get(t.key)
+	if log := t.p.state(); !ok || x.history != log.truncation || x.first < log.start || !t.p.isCurrent(ctx, x.begun) {
+		return nil
+	}
+	return x
+}
+
+// prepare returns the index. start and end are those of the log.
+func (t *Text) prepare(ctx context.Context, start, end int64) (x *index, err error) {
+	if x := t.index.Load(); x != nil {
+		return x, nil
+	}
+	if x = t.current(ctx); x == nil {
+		if x, err = t.resolve(ctx, start, end); err != nil {
+			return nil, err
+		}
+	}
+	t.p.s.indexes.Add(t.key, x, x.memory())
+	t.index.CompareAndSwap(nil, x)
+	return t.index.Load(), nil
+}
+
+// resolve returns a new index. It finds the offsets for the times of the selection.
+func (t *Text) resolve(ctx context.Context, start, end int64) (*index, error) {
+	only := t.key.only
+	first := max(only.From, start)
+	if only.Since > 0 {
+		offset, err := t.p.offsetSince(ctx, only.Since)
+		if err != nil {
+			return nil, err
+		}
+		if offset < 0 {
+			offset = end
+		}
+		first = max(first, offset)
+	}
+	x := t.p.newIndex(t.key.format, only, first)
+	if only.Before == math.MaxInt64 {
+		return x, nil
+	}
+	later, err := t.p.offsetSince(ctx, only.Before)
+	if err != nil || later < 0 {
+		return x, err
+	}
+	return x, x.findEnd(ctx, max(first, later), end)
+}
+
+// findEnd sets only.To to the offset after which the selection has no more records. It searches from the first record
+// that is too late. If the log ends first, the text can still grow.
+func (x *index) findEnd(ctx context.Context, from, end int64) error {
+	to := from
+	for quiet := int64(0); quiet < quietBytes; {
+		if from >= end || x.searched >= mostSearched {
+			return nil
+		}
+		c, err := x.p.read(ctx, from, scanBytes)
+		if err != nil || c.next == from {
+			return err
+		}
+		quiet += c.size
+		_, err = x.p.visit(ctx, c, from, end, func(_ *batch.Header, r *batch.Record) bool {
+			if x.only.Includes(r) {
+				to, quiet = r.Offset+1, 0
+			}
+			return true
+		})
+		if batch.IsCorruption(err) { // it may have selected records, so readers must come across it
+			to, quiet = c.next, 0
+		} else if err != nil {
+			return err
+		}
+		from, x.searched = c.next, x.searched+c.size
+	}
+	x.only.To = min(x.only.To, to)
+	return nil
+}
+
+// Open implements textfile.Text.
+func (t *Text) Open() textfile.Stream { return &reader{text: t} }
+
+// Part implements textfile.Text.
+func (t *Text) Part(from, to int64) textfile.Text {
+	x, part := t.index.Load(), &Text{p: t.p}
+	only := x.only
+	only.From, only.To = max(only.From, from), min(only.To, to)
+	part.index.Store(t.p.newIndex(x.format, only, only.From))
+	return part
+}
+
+// Before implements textfile.Text. It returns the first offset of a batch, because less can't be fetched.
+func (t *Text) Before(ctx context.Context, offset, bytes int64) (int64, error) {
+	first := max(t.index.Load().first, t.p.state().start)
+	if offset <= first {
+		return first, nil
+	}
+	span := float64(offset - first)
+	if perOffset := t.p.state().perOffset; perOffset > 0 {
+		span = min(span, float64(bytes)/perOffset)
+	}
+	for {
+		from := max(offset-max(int64(span), 1), first)
+		c, err := t.p.read(ctx, from, 1)
+		if err != nil {
+			return 0, err
+		}
+		// The records there may be much larger than expected.
+		expected := float64(c.size) / float64(max(c.next-c.from, 1)) * float64(offset-c.next)
+		if expected <= 4*float64(bytes) {
+			return max(c.from, first), nil
+		}
+		span = float64(offset-from) * float64(bytes) / expected
+	}
+}
+
+// Step implements textfile.Text.
+func (t *Text) Step() int64 { return stepBytes }
+
+// LastTruncation implements textfile.Text.
+func (t *Text) LastTruncation() *partition.Truncation { return t.p.state().truncation }
+
+// EndOffset implements textfile.Text.
+func (t *Text) EndOffset() int64 { return t.p.state().end }

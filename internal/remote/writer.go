@@ -1,0 +1,90 @@
+package remote
+
+import (
+	"context"
+	"time"
+
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
+	"klogfs/logstore/segment"
+)
+
+// mostBatchBytes is the size of the largest batch of several records. Each batch takes a round trip to all replicas.
+const mostBatchBytes = 1 << 20
+
+// Prepare must be called before a writer of the topic is used. It updates the configuration and the partitions.
+func (t *Topic) Prepare(ctx context.Context) {
+	t.check(ctx, metadataAge)
+	t.updateSettings(ctx)
+}
+
+// Config implements produce.Target.
+func (t *Topic) Config() config.Topic { return t.settings().Topic }
+
+// Choose implements produce.Target.
+func (t *Topic) Choose(size int) ([]produce.Log, int, error) {
+	parts := t.Partitions()
+	logs := make([]produce.Log, len(parts))
+	for i, p := range parts {
+		logs[i] = p
+	}
+	t.choosing.Lock()
+	defer t.choosing.Unlock()
+	return logs, t.keyless.Choose(size, len(parts), func(i int) bool { return parts[i].Offline() == nil }), parts[0].checkExists()
+}
+
+// Single implements produce.Target.
+func (t *Topic) Single() *produce.Producer { return nil }
+
+// Refuse implements produce.Target.
+func (t *Topic) Refuse(line partition.RefusedLine) { t.refused.Store(&line) }
+
+// Refused returns the last line that a writer to the topic has refused, or nil.
+func (t *Topic) Refused() *partition.RefusedLine { return t.refused.Load() }
+
+// ModTime returns when the store last saw one of the logs grow.
+func (t *Topic) ModTime() (last time.Time) {
+	for _, p := range t.Partitions() {
+		if at := p.ModTime(); at.After(last) {
+			last = at
+		}
+	}
+	return last
+}
+
+// Prepare must be called before a writer of the partition is used. It updates the configuration.
+func (p *Partition) Prepare(ctx context.Context) { p.topic.updateSettings(ctx) }
+
+// Config implements produce.Target.
+func (p *Partition) Config() config.Topic { return p.topic.Config() }
+
+// Choose implements produce.Target.
+func (p *Partition) Choose(int) ([]produce.Log, int, error) { return []produce.Log{p}, 0, nil }
+
+// Single implements produce.Target.
+func (p *Partition) Single() *produce.Producer { return nil }
+
+// Refuse implements produce.Target.
+func (p *Partition) Refuse(line partition.RefusedLine) { p.refused.Store(&line) }
+
+// Encoding implements produce.Log.
+func (p *Partition) Encoding() produce.Encoding {
+	return produce.Encoding{Config: &p.topic.settings().Topic, Now: time.Now().UnixMilli(), RequestBytes: p.topic.batchBytes.Load()}
+}
+
+// CheckRoom implements produce.Log. Only the brokers know their disks.
+func (p *Partition) CheckRoom(int64) error { return nil }
+
+// StoreBatches implements produce.Log. It returns when all replicas that are in sync have the batches. An error wraps
+// produce.ErrUnconfirmed if the cluster may have more batches than were counted.
+func (p *Partition) StoreBatches(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error) {
+	if p.s.opts.ReadOnly {
+		return 0, logstore.ErrReadOnly
+	}
+	if len(batches) == 0 {
+		return 0, nil
+	}
+	return p.producer.store(ctx, newRequest(data, batches, now))
+}
