@@ -31,7 +31,7 @@ type TopicLog struct {
 	first *Partition // distinguishes the topic from later ones with the same name
 
 	mu        locks.Mutex[locks.TopicLogMu]
-	parts     []*Partition        // replaced as a whole when partitions are added or deleted
+	parts     []*Partition  // replaced as a whole when partitions are added or deleted
 	producers []produce.Log // of parts
 	keyless   produce.Sticky
 

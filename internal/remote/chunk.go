@@ -25,18 +25,18 @@ type chunk struct {
 }
 
 // newChunk returns the chunk in the answer to a fetch of an offset, and the leader epoch of its last batch. It
-// changes the answer's bytes.
+// changes the answer's bytes. If a header is invalid, it returns an error and the chunk before it.
 func newChunk(offset int64, f cluster.Fetched) (c chunk, epoch int32, err error) {
 	c = chunk{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
 	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	aborting := map[int64]bool{} // by producer ID
 	for rest := f.Batches; len(rest) > 0; {
 		h, err := batch.ParseHeader(rest)
-		if err != nil && !errors.Is(err, batch.ErrTruncated) && c.next == offset {
-			return c, 0, &batch.CorruptionError{Segment: -1, Cause: err}
-		}
-		if err != nil || h.Size() > len(rest) {
+		if errors.Is(err, batch.ErrTruncated) || h.Size() > len(rest) {
 			break
+		}
+		if err != nil {
+			return c, epoch, &batch.CorruptionError{Segment: -1, Cause: err}
 		}
 		for ; len(f.Aborted) > 0 && f.Aborted[0].FirstOffset <= h.LastOffset(); f.Aborted = f.Aborted[1:] {
 			aborting[f.Aborted[0].ProducerID] = true

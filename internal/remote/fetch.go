@@ -79,7 +79,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		return chunk{}, err
 	}
 	c, epoch, err := newChunk(offset, f)
-	if err != nil {
+	if err != nil && c.next == offset { // else the next fetch comes across the damage
 		return chunk{}, err
 	}
 	if c.next == offset && offset < f.End {
