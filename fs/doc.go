@@ -18,6 +18,7 @@
 //	node_groups.go     consumer groups, with committed offsets (node_committed.go, node_commit.go)
 //	node_content.go    small files that are generated when they are looked up
 //	node_command.go    small files that run what is written to them
+//	node_pending.go    files whose lookup waits for a cluster
 //	requests.go        metrics of requests
 //	metrics.go         metrics of the store
 package fs

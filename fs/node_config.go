@@ -25,11 +25,14 @@ type configNode struct {
 
 // enterConfig looks up the file config.
 func (n *topicNode) enterConfig(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	c := &configNode{contentNode: contentNode{node: node{m: n.m}}, of: n}
-	if n.m.store.Writable() {
-		c.extraMode = writable
-	}
-	return n.enterSmallFile(ctx, n.fileID(kindTopicConfig), n.config, c, out)
+	id := n.fileID(kindTopicConfig)
+	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		c := &configNode{contentNode: contentNode{node: node{m: n.m}}, of: n}
+		if n.m.store.Writable() {
+			c.extraMode = writable
+		}
+		return n.enterSmallFile(ctx, id, n.config, c, out)
+	})
 }
 
 // config returns the keys that were set for the topic, sorted.

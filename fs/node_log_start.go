@@ -27,7 +27,9 @@ func (n *partitionNode) enterLogStart(ctx context.Context, id gofs.StableAttr, o
 		_, err = n.p.DeleteRecords(ctx, before)
 		return err
 	}
-	return n.enterSmallFile(ctx, id, read, newCommandNode(n.m, "delete records", remove), out)
+	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		return n.enterSmallFile(ctx, id, read, newCommandNode(n.m, "delete records", remove), out)
+	})
 }
 
 // line returns the content with a newline at its end.

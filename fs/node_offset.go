@@ -53,6 +53,14 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 	if !ok {
 		return nil, syscall.ENOENT
 	}
+	id := inode(syscall.S_IFREG, n.p.ID(), k, offset)
+	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		return n.enterRecord(ctx, name, offset, part, id, out)
+	})
+}
+
+// enterRecord looks up a part of a record.
+func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64, part record.Part, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	rec, err := n.p.Locate(ctx, offset)
 	r := &recordNode{node: node{m: n.m}, p: n.p, part: part, r: rec}
 	if err == nil {
@@ -63,7 +71,10 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 	}
 	r.attr(&out.Attr)
 	out.SetAttrTimeout(recordTimeout)
-	return n.NewInode(ctx, r, inode(syscall.S_IFREG, n.p.ID(), k, offset)), 0
+	if n.m.remote != nil { // after an unclean election, the kernel may still know another record with this offset
+		id = n.m.nodes.id(ctx, id, uint64(r.size), uint64(rec.Timestamp()))
+	}
+	return n.NewInode(ctx, r, id), 0
 }
 
 // end looks up the link to the first or the last record.
@@ -75,7 +86,10 @@ func (n *offsetsNode) end(ctx context.Context, k kind, find func(context.Context
 		offset, err := find(ctx)
 		return strconv.FormatInt(offset, 10), err
 	}
-	return n.enterLink(ctx, inode(syscall.S_IFLNK, n.p.ID(), k, 0), target, out)
+	id := inode(syscall.S_IFLNK, n.p.ID(), k, 0)
+	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		return n.enterLink(ctx, id, target, out)
+	})
 }
 
 // parseOffset parses an offset. It accepts only the usual spelling, so that a record has a single

@@ -32,15 +32,17 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {
 		return nil, errno
 	}
-	found, errno := n.find(ctx, name, ms)
-	if errno != 0 {
-		return nil, errno
-	}
-	// The node keeps the result for the Readlink that follows. Its identity depends on the
-	// target, so a later lookup can find another record.
-	l := &timeLink{node{m: n.m}, found}
-	n.m.linkAttr(&out.Attr, found)
-	return n.NewInode(ctx, l, namedInode(syscall.S_IFLNK, n.p.ID(), kindTime, name, found)), 0
+	return n.lookUpSoon(ctx, namedInode(syscall.S_IFLNK, n.p.ID(), kindTime, name), out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		found, errno := n.find(ctx, name, ms)
+		if errno != 0 {
+			return nil, errno
+		}
+		// The node keeps the result for the Readlink that follows. Its identity depends on the
+		// target, so a later lookup can find another record.
+		l := &timeLink{node{m: n.m}, found}
+		n.m.linkAttr(&out.Attr, found)
+		return n.NewInode(ctx, l, namedInode(syscall.S_IFLNK, n.p.ID(), kindTime, name, found)), 0
+	})
 }
 
 func (n *timesNode) find(ctx context.Context, name string, ms int64) (string, syscall.Errno) {

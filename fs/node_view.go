@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -47,24 +46,9 @@ func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.Att
 	return errno
 }
 
-// attr fills in the attributes of a file that isn't open. exact is false if another lookup must not return the same node.
+// attr fills in the attributes of a file that isn't open. exact is false if the size isn't exact.
 func (n *viewNode) attr(ctx context.Context, a *fuse.Attr) (exact bool, errno syscall.Errno) {
-	text := n.p.Select(n.format, n.only)
-	if n.m.remote == nil {
-		return n.attrWith(ctx, a, text.Announce)
-	}
-	// While a lookup waits, other programs in the directory may wait, too, and can't be interrupted. So the next
-	// request waits instead. Each lookup gets its own node, because the cleaner changes the text without notice.
-	const patience, unknownSize = time.Second, 1 << 50
-	return n.attrWith(ctx, a, func(ctx context.Context) (int64, bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		size, _, err := text.Announce(ctx)
-		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return unknownSize, false, nil
-		}
-		return size, false, err
-	})
+	return n.attrWith(ctx, a, n.p.Select(n.format, n.only).Announce)
 }
 
 func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce func(context.Context) (int64, bool, error)) (exact bool, errno syscall.Errno) {
@@ -86,14 +70,16 @@ func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce func(con
 
 // enterView looks up a view.
 func (n *node) enterView(ctx context.Context, v viewFile, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	exact, errno := v.attr(ctx, &out.Attr)
-	if errno != 0 {
-		return nil, errno
-	}
-	if !exact {
-		id = n.m.nodes.unique(id)
-	}
-	return n.NewInode(ctx, v, id), 0
+	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+		exact, errno := v.attr(ctx, &out.Attr)
+		switch {
+		case errno != 0:
+			return nil, errno
+		case !exact || n.m.remote != nil: // a cluster's cleaner changes the text without notice
+			return n.NewInode(ctx, v, n.m.nodes.unique(id)), 0
+		}
+		return n.NewInode(ctx, v, id), 0
+	})
 }
 
 // viewFile is a node that embeds viewNode.

@@ -46,6 +46,10 @@ func (fs requestFlags) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte)
 // with RWF_DSYNC, or by the mount option sync.
 func (fs requestFlags) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	n, status := fs.RawFileSystem.Write(cancel, in, data)
+	if status == fuse.EAGAIN && in.Flags&syscall.O_NONBLOCK != 0 {
+		// The program would wait for an event that never comes. All Go programs set this flag.
+		status = fuse.Status(syscall.ETIMEDOUT)
+	}
 	return n, fs.sync(cancel, in, status)
 }
 

@@ -139,6 +139,8 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 		// Effective is the value that applies for each key, and who set it. It is unknown for
 		// a broker's topic.
 		Effective map[string]config.Value `json:"effective,omitempty"`
+		// ConfigError is the reason if a cluster hasn't told the configuration.
+		ConfigError string `json:"configError,omitempty"`
 		// Refused is the last line that a writer to the topic refused.
 		Refused *partition.RefusedLine `json:"refused,omitempty"`
 		// Keys is the progress of reading the keys of a compacted topic.
@@ -151,10 +153,15 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 			st.CorruptBatches += p.CorruptBatches()
 		}
 	}
+	const patience = 2 * time.Second // people read a status to find out what is wrong
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	if st.Config, err = m.store.TopicConfig(ctx, name); err == nil {
 		st.Effective, err = m.store.EffectiveConfig(ctx, name)
 	}
-	if err != nil && !errors.Is(err, remote.ErrDenied) { // the rest needs no right to describe the configuration
+	if errors.Is(err, remote.ErrDenied) || errors.Is(err, remote.ErrTimeout) {
+		st.ConfigError = err.Error()
+	} else if err != nil {
 		return content{}, err
 	}
 	if log, ok := compacted(log); ok {

@@ -48,7 +48,7 @@ type source struct{ mount, cluster string }
 // parseSource returns the source that the flags of sourceFlags or the argument name.
 func parseSource(c *cli.Context) (source, error) {
 	if c.NArg() > 1 || c.NArg() == 1 && !isCluster(c.Args().First()) {
-		return source{}, usage("unexpected argument %q", c.Args().Get(c.NArg()-1))
+		return source{}, unexpected(c.Args().Get(c.NArg() - 1))
 	}
 	server := c.String("bootstrap-server")
 	if server != "" && !isCluster(server) {

@@ -37,8 +37,13 @@ func mountFlag(c *cli.Context) (string, error) {
 	return mount, nil
 }
 
-func unexpectedArgument(c *cli.Context) error {
-	return usage("unexpected argument %q", c.Args().First())
+func unexpectedArgument(c *cli.Context) error { return unexpected(c.Args().First()) }
+
+func unexpected(argument string) error {
+	if strings.Contains(argument, "@") { // what comes before may be a password
+		argument = "…" + argument[strings.LastIndex(argument, "@"):]
+	}
+	return usage("unexpected argument %q", argument)
 }
 
 // errCluster is returned for a cluster in place of a directory. It doesn't quote the address, which may have a password.

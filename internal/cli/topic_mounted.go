@@ -111,7 +111,14 @@ func (s mountedTopics) topic(name string) (t logstore.Topic, err error) {
 	if err := errors.Join(logstore.ValidateTopic(name), s.check()); err != nil {
 		return t, err
 	}
-	return t, storeError(readJSON(s.path(name, "status.json"), &t))
+	var status struct {
+		logstore.Topic
+		ConfigError string
+	}
+	if err = storeError(readJSON(s.path(name, "status.json"), &status)); err == nil && status.ConfigError != "" {
+		err = errors.New(status.ConfigError)
+	}
+	return status.Topic, err
 }
 
 // alter appends lines to the topic's file config. Other keys keep their values.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,14 +20,17 @@ type pool struct {
 }
 
 // mostIdle is how many unused clients are kept for each broker.
-const mostIdle = 8
+const mostIdle = 32
+
+// idleTime is how long they stay connected. It is less than the default of connections.max.idle.ms in a broker.
+const idleTime = 2 * time.Minute
 
 func (p *pool) take(address string) (*kgo.Client, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	idle := p.idle[address]
 	if len(idle) == 0 {
-		return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address)}, p.opts...)...)
+		return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(address), kgo.ConnIdleTimeout(idleTime)}, p.opts...)...)
 	}
 	p.idle[address] = idle[:len(idle)-1]
 	return idle[len(idle)-1], nil

@@ -24,23 +24,23 @@ type ring struct {
 	// writing is held while the file is written.
 	writing sync.Mutex
 
-	// mu guards the fields below, and all shelves.
+	// mu guards the fields below, and all logs.
 	mu sync.Mutex
 	// head is the position of the next piece. Positions grow forever, and wrap around in the file.
 	head   int64
 	pieces []*piece // oldest first
 }
 
-// shelf has the pieces of one log, sorted by offset. They may overlap, but none contains another.
-type shelf struct {
+// cachedLog has the pieces of one log, sorted by offset. They may overlap, but none contains another.
+type cachedLog struct {
 	pieces []*piece
 	// version counts how often all pieces were dropped.
 	version int
 }
 
-// piece is a chunk in the file.
+// piece is an extent in the file.
 type piece struct {
-	shelf      *shelf
+	log        *cachedLog
 	from, next int64
 	pos, size  int64
 	fetched    time.Time
@@ -78,22 +78,22 @@ func (r *ring) size() int64 {
 	return min(r.head, r.limit)
 }
 
-// version returns what put needs to know whether a shelf was dropped after this call.
-func (r *ring) version(s *shelf) int {
+// version returns what put needs to know whether a log was dropped after this call.
+func (r *ring) version(s *cachedLog) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return s.version
 }
 
-// put adds a chunk to a shelf, unless it is too large, or was fetched before the shelf was last dropped.
-func (r *ring) put(s *shelf, version int, c chunk) error {
+// put adds an extent to a log, unless it is too large, or was fetched before the log was last dropped.
+func (r *ring) put(s *cachedLog, version int, c extent) error {
 	size := int64(len(c.batches))
 	if max(size, leastRoom) > r.limit {
 		return nil
 	}
 	r.writing.Lock()
 	defer r.writing.Unlock()
-	p := &piece{shelf: s, from: c.from, next: c.next, pos: r.reserve(max(size, leastRoom)), size: size, fetched: c.fetched}
+	p := &piece{log: s, from: c.from, next: c.next, pos: r.reserve(max(size, leastRoom)), size: size, fetched: c.fetched}
 	if _, err := r.file.WriteAt(c.batches, p.pos%r.limit); err != nil {
 		return err
 	}
@@ -115,14 +115,14 @@ func (r *ring) reserve(size int64) int64 {
 	}
 	r.head += size
 	for len(r.pieces) > 0 && r.pieces[0].pos < r.head-r.limit {
-		r.pieces[0].shelf.remove(r.pieces[0])
+		r.pieces[0].log.remove(r.pieces[0])
 		r.pieces[0], r.pieces = nil, r.pieces[1:]
 	}
 	return r.head - size
 }
 
 // find returns the piece that has an offset, or nil.
-func (r *ring) find(s *shelf, offset int64) *piece {
+func (r *ring) find(s *cachedLog, offset int64) *piece {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if i := s.after(offset) - 1; i >= 0 && s.pieces[i].next > offset {
@@ -132,16 +132,16 @@ func (r *ring) find(s *shelf, offset int64) *piece {
 }
 
 // get reads a piece. It returns false if that was overwritten, or can't be read.
-func (r *ring) get(p *piece) (chunk, bool) {
-	c := chunk{from: p.from, next: p.next, batches: make([]byte, p.size), size: p.size, fetched: p.fetched}
+func (r *ring) get(p *piece) (extent, bool) {
+	c := extent{from: p.from, next: p.next, batches: make([]byte, p.size), size: p.size, fetched: p.fetched}
 	_, err := r.file.ReadAt(c.batches, p.pos%r.limit)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return c, err == nil && p.pos >= r.head-r.limit
 }
 
-// drop removes all pieces of a shelf.
-func (r *ring) drop(s *shelf) {
+// drop removes all pieces of a log.
+func (r *ring) drop(s *cachedLog) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.pieces = nil
@@ -149,12 +149,12 @@ func (r *ring) drop(s *shelf) {
 }
 
 // after returns the index of the first piece that begins after an offset.
-func (s *shelf) after(offset int64) int {
+func (s *cachedLog) after(offset int64) int {
 	return sort.Search(len(s.pieces), func(i int) bool { return s.pieces[i].from > offset })
 }
 
 // insert adds a piece. It replaces those that it contains, and those that contain it.
-func (s *shelf) insert(p *piece) {
+func (s *cachedLog) insert(p *piece) {
 	first := s.after(p.from)
 	last := first
 	for first > 0 && (s.pieces[first-1].next >= p.next || s.pieces[first-1].from == p.from) {
@@ -166,7 +166,7 @@ func (s *shelf) insert(p *piece) {
 	s.pieces = slices.Replace(s.pieces, first, last, p)
 }
 
-func (s *shelf) remove(p *piece) {
+func (s *cachedLog) remove(p *piece) {
 	switch i := s.after(p.from) - 1; {
 	case i < 0 || s.pieces[i] != p:
 	case i == 0: // the usual case, which needs no copy

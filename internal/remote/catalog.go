@@ -65,6 +65,7 @@ type Topic struct {
 // returns the reason.
 func (s *Store) refresh(ctx context.Context, names []string) error {
 	var m cluster.Metadata
+	asked := time.Now()
 	err := s.askAny(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
 		if m, err = s.client.MetadataOf(ctx, b, names); err == nil {
 			s.setBrokers(m.Brokers, b)
@@ -80,7 +81,7 @@ func (s *Store) refresh(ctx context.Context, names []string) error {
 	s.confirmDeleted(ctx, s.catalog.missing(names, m))
 	for name, found := range m.Topics {
 		if found.Err == nil {
-			s.update(name, found)
+			s.update(name, found, asked)
 		}
 	}
 	if len(names) != 1 {
@@ -150,7 +151,7 @@ func (s *Store) forget(t *Topic) {
 }
 
 // update adds a topic, or updates its partitions. It ignores what is older than that which is known.
-func (s *Store) update(name string, found cluster.Topic) {
+func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 	c := &s.catalog
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -163,7 +164,7 @@ func (s *Store) update(name string, found cluster.Topic) {
 		t.batchBytes.Store(mostBatchBytes)
 		c.topics[name] = t
 	}
-	t.checked.touch()
+	t.checked.touch(asked)
 	for i, leader := range found.Leaders {
 		if i == len(t.parts) {
 			c.lastID++

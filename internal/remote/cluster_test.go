@@ -35,6 +35,8 @@ type fakeCluster struct {
 	log     [][]byte
 	aborted []cluster.Aborted
 	config  map[string]string // nil if the user may not read it, or the size of the log
+	// empty is how many fetches get no records, and lag how far their high watermark is behind.
+	empty, lag int64
 	// down makes all requests fail. before and after may return an error for a produce request, before or after its
 	// batch is stored.
 	down          bool
@@ -205,6 +207,11 @@ func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (clus
 		return cluster.Fetched{}, cluster.ErrOutOfRange
 	}
 	f := cluster.Fetched{LogStart: c.start, End: c.end()}
+	if c.empty > 0 {
+		c.empty--
+		f.End -= c.lag
+		return f, nil
+	}
 	if r.Committed {
 		f.Aborted = slices.Clone(c.aborted)
 	}

@@ -42,22 +42,17 @@ func (t *Topic) settings() *topicConfig {
 	return t.config.Load()
 }
 
-// updateSettings reads the configuration again if it is old.
-func (t *Topic) updateSettings(ctx context.Context) {
+// freshSettings is like settings, but reads the configuration again if it is old.
+func (t *Topic) freshSettings(ctx context.Context) *topicConfig {
 	t.configured.await(ctx, t.s, configAge, configPatience, func(ctx context.Context) {
 		_, _ = t.readConfig(ctx) // settings works without
 	})
-}
-
-// mayBeCompacted reports whether records may vanish from the middle of the topic's logs. Nothing tells a client when.
-func (t *Topic) mayBeCompacted(ctx context.Context) bool {
-	t.updateSettings(ctx)
-	c := t.settings()
-	return c.Compact || !c.known
+	return t.settings()
 }
 
 // readConfig asks the cluster for the configuration.
 func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err error) {
+	asked := time.Now()
 	err = t.ask(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
 		c, err = t.s.client.TopicConfig(ctx, b, t.name)
 		return err
@@ -71,7 +66,7 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 	}
 	t.config.Store(settings)
 	t.batchBytes.Store(mostBatchBytes)
-	t.configured.touch()
+	t.configured.touch(asked)
 	return c, nil
 }
 

@@ -18,19 +18,24 @@ const (
 	fetchWait = 500 * time.Millisecond
 )
 
-// isCurrent reports whether the cleaner can't have removed much since something was fetched.
+// isCurrent reports whether the cleaner can't have removed much since something was fetched. Nothing tells a
+// client when it runs.
 func (p *Partition) isCurrent(ctx context.Context, fetched time.Time) bool {
-	return time.Since(fetched) < compactedAge || !p.topic.mayBeCompacted(ctx)
+	if time.Since(fetched) < compactedAge {
+		return true
+	}
+	c := p.topic.freshSettings(ctx)
+	return c.known && !c.Compact
 }
 
-// read returns a chunk that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
+// read returns an extent that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
 // its next offset is the one that was asked for.
-func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (chunk, error) {
+func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (extent, error) {
 	if err := p.checkExists(); err != nil {
-		return chunk{}, err
+		return extent{}, err
 	}
 	if start := p.state().start; offset < start {
-		return chunk{from: offset, next: start}, nil
+		return extent{from: offset, next: start}, nil
 	}
 	if found := p.s.cache.find(&p.cached, offset); found != nil && p.isCurrent(ctx, found.fetched) {
 		if c, ok := p.s.cache.get(found); ok && c.isIntact() {
@@ -44,7 +49,7 @@ func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (chunk
 }
 
 // fetch is like read, but always asks the leader, which waits as long as given for a record.
-func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait time.Duration) (c chunk, err error) {
+func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait time.Duration) (c extent, err error) {
 	var version int
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		version = p.s.cache.version(&p.cached)
@@ -52,7 +57,7 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 		return err
 	})
 	if err != nil {
-		return chunk{}, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
+		return extent{}, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
 	}
 	if c.size == 0 {
 		return c, nil
@@ -68,7 +73,8 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 	return c, nil
 }
 
-func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (chunk, error) {
+func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (extent, error) {
+	known := p.state().end
 	f, err := p.s.client.Fetch(ctx, r, offset, maxBytes, wait)
 	p.s.fetches.Add(1)
 	p.s.fetchedBytes.Add(int64(len(f.Batches)))
@@ -76,20 +82,21 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		return p.outOfRange(ctx, offset)
 	}
 	if err != nil {
-		return chunk{}, err
+		return extent{}, err
 	}
-	c, epoch, err := newChunk(offset, f)
+	c, epoch, err := newExtent(offset, f)
 	if err != nil && c.next == offset { // else the next fetch comes across the damage
-		return chunk{}, err
+		return extent{}, err
 	}
-	if c.next == offset && offset < f.End {
-		// Older brokers keep no batch at the end of a compacted log. Otherwise the broker hasn't found the records yet.
-		if !p.topic.mayBeCompacted(ctx) || len(f.Batches) > 0 {
-			return chunk{}, fmt.Errorf("%s sent no records: %w", r.Broker, errAgain)
+	if c.next == offset && offset < max(f.End, known) {
+		// Older brokers keep no batch at the end of a compacted log. Otherwise the records are still on their way from tiered
+		// storage, or the leader is new, and its high watermark hasn't caught up.
+		if offset >= f.End || len(f.Batches) > 0 || !p.topic.freshSettings(ctx).Compact {
+			return extent{}, fmt.Errorf("%s sent no records: %w", r.Broker, errAgain)
 		}
 		c.next = f.End
 	}
-	current := p.note(r, func(l *logState) {
+	current := p.update(r, func(l *logState) {
 		l.start, l.asked = max(l.start, f.LogStart), time.Now()
 		l.raiseEnd(f.End)
 		if c.size == 0 {
@@ -102,34 +109,33 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		}
 	})
 	if !current {
-		return chunk{}, fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
+		return extent{}, fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
 	}
 	return c, nil
 }
 
-// outOfRange returns the empty chunk at an offset that is before the start or after the end of the log.
-func (p *Partition) outOfRange(ctx context.Context, offset int64) (chunk, error) {
+// outOfRange returns the empty extent at an offset that is before the start or after the end of the log.
+func (p *Partition) outOfRange(ctx context.Context, offset int64) (extent, error) {
 	start, end, err := p.Bounds(ctx)
 	switch {
 	case errors.Is(err, ErrTimeout), err == nil && offset >= start && offset < end:
-		return chunk{}, fmt.Errorf("offset %d is out of range: %w", offset, errAgain)
+		return extent{}, fmt.Errorf("offset %d is out of range: %w", offset, errAgain)
 	case err != nil:
-		return chunk{}, err
+		return extent{}, err
 	}
-	return chunk{from: offset, next: max(offset, start)}, nil
+	return extent{from: offset, next: max(offset, start)}, nil
 }
 
-// decode decodes a batch of a chunk.
+// decode decodes a batch of an extent.
 func (p *Partition) decode(d *batch.Decoding, h *batch.Header, b []byte) error {
 	return p.damaged(h, d.Decoder.Decode(b, &d.Records))
 }
 
-// damaged adds the place to the error of a batch. The damage may be in the cache, so that is dropped.
+// damaged adds the place to the error of a batch.
 func (p *Partition) damaged(h *batch.Header, err error) error {
 	if !batch.IsCorruption(err) {
 		return err
 	}
-	p.s.cache.drop(&p.cached)
 	return fmt.Errorf("%s: batch at offset %d: %w", p.Name(), h.BaseOffset, err)
 }
 

@@ -21,8 +21,8 @@ type flight struct {
 	// ctx ends when nobody waits any more.
 	ctx    context.Context
 	cancel context.CancelFunc
-	// begun is set if the cluster may have a part of the current batch.
-	begun bool
+	// mayHavePart is set if the cluster may have a part of the current batch.
+	mayHavePart bool
 }
 
 // run sends the batches, and returns how many of each request were stored.
@@ -38,9 +38,9 @@ func (f *flight) run() (stored int, err error) {
 		}
 	}
 	for i, b := range batches {
-		f.begun = false
+		f.mayHavePart = false
 		if err := f.deliver(b); err != nil {
-			if f.begun && !errors.Is(err, logstore.ErrDeleted) {
+			if f.mayHavePart && !errors.Is(err, logstore.ErrDeleted) {
 				err = unconfirmed(err)
 			}
 			return i, fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
@@ -69,7 +69,7 @@ func (f *flight) deliver(b []byte) error {
 		}
 		return err
 	})
-	f.begun = f.begun || err == nil || seq.unconfirmed
+	f.mayHavePart = f.mayHavePart || err == nil || seq.unconfirmed
 	if !errors.Is(err, logstore.ErrTooLarge) || h.Count == 1 || seq.unconfirmed {
 		return err
 	}

@@ -37,6 +37,7 @@ type index struct {
 	// These tell when the index was begun.
 	begun   time.Time
 	history *partition.Truncation
+	logEnd  int64
 
 	mu    sync.Mutex
 	marks []cursor
@@ -45,11 +46,16 @@ type index struct {
 	// truncation is the last one that was applied.
 	truncation *partition.Truncation
 	samples    samples
+	// damaged has the places of the damaged batches that were skipped, by position.
+	damaged map[int64]cursor
 }
 
 func (p *Partition) newIndex(f logstore.Format, only logstore.Selection, first int64) *index {
-	start, truncation := cursor{offset: first}, p.state().truncation
-	return &index{p: p, format: f, only: only, first: first, begun: time.Now(), history: truncation, marks: []cursor{start}, end: start, truncation: truncation}
+	start, log := cursor{offset: first}, p.state()
+	return &index{
+		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end,
+		marks: []cursor{start}, end: start, truncation: log.truncation, damaged: map[int64]cursor{},
+	}
 }
 
 // lock locks mu, and applies truncations of the log. The text that was measured keeps its positions, and the records
@@ -78,6 +84,9 @@ func (x *index) measured() (cursor, *partition.Truncation) {
 func (x *index) search(pos int64) (cursor, *partition.Truncation) {
 	x.lock()
 	defer x.mu.Unlock()
+	if at, ok := x.damaged[pos]; ok { // a later place has the same position, because damage takes no room
+		return at, x.truncation
+	}
 	if pos >= x.end.pos {
 		return x.end, x.truncation
 	}
@@ -98,6 +107,21 @@ func (x *index) extend(at cursor, truncation *partition.Truncation) {
 	if at.pos-x.marks[len(x.marks)-1].pos >= max(leastDistance, at.pos/share) {
 		x.marks = append(x.marks, at)
 	}
+}
+
+// addDamage adds the place of a damaged batch, unless one comes right before it.
+func (x *index) addDamage(at cursor) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if _, ok := x.damaged[at.pos]; !ok {
+		x.damaged[at.pos] = at
+	}
+}
+
+func (x *index) hasDamage() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return len(x.damaged) > 0
 }
 
 // memory returns about how many bytes the index takes.

@@ -30,7 +30,7 @@ type Partition struct {
 	id    uint32
 
 	leader   cluster.Leader // guarded by catalog.mu
-	cached   shelf
+	cached   cachedLog
 	producer producer
 	refused  atomic.Pointer[partition.RefusedLine]
 
@@ -45,6 +45,8 @@ type logState struct {
 	// Records can be read from start up to end. asked is when end was last confirmed, and grown when it last rose.
 	start, end   int64
 	asked, grown time.Time
+	// validated is when Bounds last succeeded.
+	validated time.Time
 	// newest is the leader epoch and the end of the last batch that was fetched.
 	newest     cluster.EpochEnd
 	truncation *partition.Truncation
@@ -87,8 +89,8 @@ func (p *Partition) state() logState {
 	return p.log
 }
 
-// note changes the state with an answer of a leader, unless there is a newer one. It reports whether it did.
-func (p *Partition) note(from cluster.Replica, change func(*logState)) bool {
+// update changes the state with an answer of a leader, unless there is a newer one. It reports whether it did.
+func (p *Partition) update(from cluster.Replica, change func(*logState)) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if from.LeaderEpoch != p.log.epoch {
@@ -168,11 +170,15 @@ func (p *Partition) followLeader(ctx context.Context, r cluster.Replica) error {
 			continue
 		}
 		now, err := p.s.client.EpochEnd(ctx, r, seen.LeaderEpoch)
+		if err == nil && now.EndOffset < 0 { // the leader knows no epochs
+			now.LeaderEpoch = seen.LeaderEpoch
+			now.EndOffset, _, err = p.s.client.ListOffset(ctx, r, cluster.Latest)
+		}
 		if err != nil {
 			return err
 		}
 		hasRecords := i > 0 // a leader knows only the epochs that have records
-		if now.EndOffset >= 0 && (now.EndOffset < seen.EndOffset || hasRecords && now.LeaderEpoch != seen.LeaderEpoch) {
+		if now.EndOffset < seen.EndOffset || hasRecords && now.LeaderEpoch != seen.LeaderEpoch {
 			end = min(end, now.EndOffset, seen.EndOffset)
 		}
 	}
@@ -206,7 +212,7 @@ func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp
 		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err != nil {
 			return err
 		}
-		p.note(r, func(l *logState) {
+		p.update(r, func(l *logState) {
 			switch at {
 			case cluster.Earliest:
 				l.start = max(l.start, offset)
@@ -234,8 +240,12 @@ func (p *Partition) Bounds(ctx context.Context) (start, end int64, err error) {
 	if err = g.Wait(); err == nil {
 		err = p.checkExists()
 	}
-	l := p.state()
-	return min(l.start, l.end), l.end, err
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err == nil {
+		p.log.validated = time.Now()
+	}
+	return min(p.log.start, p.log.end), p.log.end, err
 }
 
 // readableEnd returns the end of what can be read. It asks the cluster unless that was done within maxAge.
@@ -257,7 +267,7 @@ func (p *Partition) DeleteRecords(ctx context.Context, before int64) (start int6
 	p.topic.check(ctx, 0) // the request names the topic, and there may be a new one
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		if start, err = p.s.client.DeleteRecords(ctx, r, before); err == nil {
-			p.note(r, func(l *logState) { l.start = max(l.start, start) })
+			p.update(r, func(l *logState) { l.start = max(l.start, start) })
 		}
 		return err
 	})

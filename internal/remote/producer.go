@@ -40,9 +40,9 @@ type request struct {
 	err    error
 
 	// These are guarded by producer.mu.
-	flight *flight // nil while it is in the queue
-	alone  bool    // whether it must not share a batch
-	left   bool    // whether the writer has stopped waiting
+	flight    *flight // nil while it is in the queue
+	alone     bool    // whether it must not share a batch
+	abandoned bool    // whether the writer has stopped waiting
 }
 
 func newRequest(data []byte, batches []segment.Batch, now int64) *request {
@@ -77,9 +77,9 @@ func (w *producer) store(ctx context.Context, r *request) (int, error) {
 func (w *producer) leave(ctx context.Context, r *request) (int, error) {
 	w.mu.Lock()
 	f, err := r.flight, w.p.s.ended(ctx, w.cause)
-	r.left = true
+	r.abandoned = true
 	w.queue = slices.DeleteFunc(w.queue, func(other *request) bool { return other == r })
-	shared := f != nil && slices.ContainsFunc(f.requests, func(other *request) bool { return !other.left })
+	shared := f != nil && slices.ContainsFunc(f.requests, func(other *request) bool { return !other.abandoned })
 	w.mu.Unlock()
 	switch {
 	case f == nil:
@@ -114,6 +114,7 @@ func (w *producer) next() *flight {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.sending = len(w.queue) > 0; !w.sending {
+		w.cause = nil
 		return nil
 	}
 	n, size := 1, w.queue[0].size
@@ -136,7 +137,7 @@ func (w *producer) finish(f *flight, stored int, err error) {
 	defer w.mu.Unlock()
 	var again []*request
 	for _, r := range f.requests {
-		if errors.Is(err, errSeparate) && !r.left {
+		if errors.Is(err, errSeparate) && !r.abandoned {
 			r.flight, r.alone, again = nil, true, append(again, r)
 			continue
 		}

@@ -85,20 +85,31 @@ func TestExactlyOnce(t *testing.T) {
 	})
 }
 
-// TestWriteAgain checks what follows a write that was stored, but not acknowledged.
+// TestWriteAgain checks what follows a write of "a" that was stored, but not acknowledged.
 func TestWriteAgain(t *testing.T) {
-	for next, want := range map[string][]string{"a": {"a", "a"}, "b": {"a", "b", "b"}} {
+	tooFew := fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicasAfterAppend)
+	for name, test := range map[string]struct {
+		answer error
+		pause  time.Duration
+		next   string
+		want   []string
+	}{
+		"again after EAGAIN":    {tooFew, 0, "a", []string{"a"}},
+		"another line":          {tooFew, 0, "b", []string{"a", "b"}},
+		"the same line later":   {tooFew, time.Minute, "a", []string{"a", "a"}},
+		"again after a timeout": {kerr.NetworkException, 0, "a", []string{"a", "a"}},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newFakeCluster()
-			c.after = failWith(kerr.NetworkException)
+			c.after = failWith(test.answer)
 			p := c.open(t, Options{})
-			if err := write(t.Context(), p, "a\n"); !errors.Is(err, ErrTimeout) || !errors.Is(err, produce.ErrUnconfirmed) {
-				t.Errorf("without an answer: %v", err)
+			if err := write(t.Context(), p, "a\n"); !errors.Is(err, produce.ErrUnconfirmed) {
+				t.Errorf("%s: the first write: %v", name, err)
 			}
 			c.change(func() { c.after = nil })
-			err := errors.Join(write(t.Context(), p, next+"\n"), write(t.Context(), p, next+"\n"))
-			if got := c.values(); err != nil || !slices.Equal(got, want) {
-				t.Errorf("after writing %s twice: %q, %v, want %q", next, got, err, want)
+			sleep(t.Context(), test.pause)
+			if err := write(t.Context(), p, test.next+"\n"); err != nil || !slices.Equal(c.values(), test.want) {
+				t.Errorf("%s: %q, %v, want %q", name, c.values(), err, test.want)
 			}
 		})
 	}

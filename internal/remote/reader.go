@@ -12,7 +12,7 @@ import (
 	"klogfs/logstore/view"
 )
 
-// idleTime is how long a reader that pauses keeps its chunks.
+// idleTime is how long a reader that pauses keeps its extents.
 const idleTime = 5 * time.Second
 
 // reader reads a Text at any position. It implements textfile.Stream. Its methods must be called one after the other.
@@ -45,14 +45,14 @@ func (r *reader) ReadContext(ctx context.Context, pos int64, size int) (*view.By
 	b, err := r.read(ctx, pos, size)
 	// The kernel may take a short read for the end of the file. So only damage, which lasts, waits for the next read.
 	if err != nil && (len(b.B) == 0 || !batch.IsCorruption(err)) {
-		r.unread(b)
+		r.putBack(b)
 		return nil, err
 	}
 	return b, nil
 }
 
-// unread keeps the text of a failed read for the next attempt.
-func (r *reader) unread(b *view.Bytes) {
+// putBack keeps the text of a failed read for the next attempt.
+func (r *reader) putBack(b *view.Bytes) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stream.text = append(r.stream.text[:0], b.B...)
@@ -64,7 +64,7 @@ func (r *reader) read(ctx context.Context, pos int64, size int) (b *view.Bytes, 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, n := r.seek(pos), 0
-	b = view.NewBytes(size)
+	b, s.skipBelow = view.NewBytes(size), pos
 	for more := true; more && n < size; {
 		if unread := s.at.pos - pos - int64(n); unread > 0 {
 			n += copy(b.B[n:], s.text[int64(len(s.text))-unread:])
@@ -84,17 +84,17 @@ func (r *reader) seek(pos int64) *stream {
 		return s
 	}
 	if r.idle == nil {
-		r.idle = time.AfterFunc(idleTime, r.rest)
+		r.idle = time.AfterFunc(idleTime, r.freeIfIdle)
 	}
 	if at, truncation := x.search(pos); s.x == nil || pos < s.at.pos || at.pos > s.at.pos {
 		s.free()
-		*s = stream{x: x, skipCorrupt: x.p.s.opts.SkipCorrupt, text: s.text[:0], at: at, truncation: truncation}
+		*s = stream{x: x, text: s.text[:0], at: at, truncation: truncation}
 	}
 	return s
 }
 
-// rest frees the chunks, so that other readers can fetch ahead.
-func (r *reader) rest() {
+// freeIfIdle frees the extents, so that other readers can fetch ahead.
+func (r *reader) freeIfIdle() {
 	if r.mu.TryLock() {
 		defer r.mu.Unlock()
 		r.stream.free()
@@ -171,13 +171,13 @@ func (f *Follower) Read(ctx context.Context, size int) (*view.Bytes, error) {
 	}
 }
 
-// poll waits a while for the next chunk.
+// poll waits a while for the next extent.
 func (f *Follower) poll(ctx context.Context) error {
 	f.r.mu.Lock()
 	defer f.r.mu.Unlock()
 	s := &f.r.stream
 	s.text = nil // all of it was read, and a follower that waits should not keep memory
 	c, err := s.x.p.fetch(ctx, s.at.offset, scanBytes, min(pollTime, s.x.p.s.opts.Timeout/2))
-	s.chunk, s.done, s.chunks = c, 0, 0
+	s.extent, s.done, s.extents = c, 0, 0
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/cluster"
@@ -32,8 +33,8 @@ func (p *Partition) noRecord(offset int64) error {
 	return fmt.Errorf("offset %d of %s: %w", offset, p.Name(), logstore.ErrNoRecord)
 }
 
-// visit calls f with the records of a chunk from one offset up to another, until it returns false. Then visit does, too.
-func (p *Partition) visit(ctx context.Context, c chunk, from, to int64, f func(*batch.Header, *batch.Record) bool) (bool, error) {
+// visit calls f with the records of an extent from one offset up to another, until it returns false. Then visit does, too.
+func (p *Partition) visit(ctx context.Context, c extent, from, to int64, f func(*batch.Header, *batch.Record) bool) (bool, error) {
 	d := p.s.newDecoding(ctx)
 	defer d.Release()
 	from = max(from, p.state().start)
@@ -57,7 +58,7 @@ func (p *Partition) visit(ctx context.Context, c chunk, from, to int64, f func(*
 	return true, nil
 }
 
-// scan is like visit, but reads the chunks. It fetches one batch at first, and more as it goes on.
+// scan is like visit, but reads the extents. It fetches one batch at first, and more as it goes on.
 func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Header, *batch.Record) bool) error {
 	for done := int64(0); from < to; {
 		c, err := p.read(ctx, from, int(min(done+1, scanBytes)))
@@ -74,7 +75,9 @@ func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Head
 
 // Locate finds the record with an offset. It returns ErrNoRecord if there is none.
 func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
-	if offset < p.state().start || p.s.cache.find(&p.cached, offset) != nil { // a fetch would tell what has changed
+	// A fetch tells what has changed. Without one, the cluster must be asked, but not for each file of ls -l.
+	const validAge = 2 * time.Millisecond
+	if log := p.state(); time.Since(log.validated) >= validAge && (offset < log.start || p.s.cache.find(&p.cached, offset) != nil) {
 		if _, _, err := p.Bounds(ctx); err != nil {
 			return nil, err
 		}
@@ -96,8 +99,8 @@ func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 	return found, nil
 }
 
-// visit calls f with the record, which must be in a chunk.
-func (r *Record) visit(ctx context.Context, c chunk, f func(*batch.Header, *batch.Record)) error {
+// visit calls f with the record, which must be in an extent.
+func (r *Record) visit(ctx context.Context, c extent, f func(*batch.Header, *batch.Record)) error {
 	missing, err := r.p.visit(ctx, c, r.offset, r.offset+1, func(h *batch.Header, found *batch.Record) bool {
 		f(h, found)
 		return false

@@ -97,20 +97,27 @@ type freshness struct {
 // await calls update in the background, unless that was done within maxAge. It waits for the update, but only until
 // that has taken longer than patience.
 func (f *freshness) await(ctx context.Context, s *Store, maxAge, patience time.Duration, update func(context.Context)) {
-	f.mu.Lock()
-	if f.running == nil && time.Since(f.updated) >= maxAge {
-		f.updated, f.running = time.Now(), make(chan struct{})
-		go f.run(s, update)
-	}
-	running, left := f.running, patience-time.Since(f.updated)
-	f.mu.Unlock()
-	if running == nil || s.catalog.isUnreachable() && patience < listPatience {
-		return
-	}
-	select {
-	case <-running:
-	case <-ctx.Done():
-	case <-time.After(left):
+	for oldest := time.Now().Add(-maxAge); ; {
+		f.mu.Lock()
+		if f.running == nil && !f.updated.After(oldest) {
+			f.updated, f.running = time.Now(), make(chan struct{})
+			go f.run(s, update)
+		}
+		running, began := f.running, f.updated
+		f.mu.Unlock()
+		if running == nil || s.catalog.isUnreachable() && patience < listPatience {
+			return
+		}
+		select {
+		case <-running:
+			if !began.Before(oldest) { // else its answer may be too old
+				return
+			}
+		case <-ctx.Done():
+			return
+		case <-time.After(patience - time.Since(began)):
+			return
+		}
 	}
 }
 
@@ -124,11 +131,11 @@ func (f *freshness) run(s *Store, update func(context.Context)) {
 	f.running = nil
 }
 
-// touch notes an update that was made in another way.
-func (f *freshness) touch() {
+// touch notes an update that was made in another way, and began at a time.
+func (f *freshness) touch(began time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.running == nil {
-		f.updated = time.Now()
+	if f.running == nil && began.After(f.updated) {
+		f.updated = began
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/cluster"
@@ -22,16 +23,19 @@ type sequence struct {
 	// records are those of the current batch, and timestamp is its time unless that is just the time of the write.
 	records   []byte
 	timestamp int64
+	// tooFew is when the leader last had too few replicas for it.
+	tooFew time.Time
 }
 
-// begin makes a batch the current one. If the last one is unconfirmed and had the same records, a program tries a failed
-// write again. Then the batch keeps the number, so that it is stored only once.
+// begin makes a batch the current one. Too few replicas give EAGAIN, after which some programs write the same again
+// at once. Such a batch keeps the number, so that it is stored only once.
 func (s *sequence) begin(b []byte, h *batch.Header, now int64) {
 	records, timestamp := b[batch.HeaderSize:], h.BaseTimestamp
 	if timestamp == now {
 		timestamp = math.MinInt64
 	}
-	if s.unconfirmed && (timestamp != s.timestamp || !bytes.Equal(records, s.records)) {
+	again := time.Since(s.tooFew) < time.Second && timestamp == s.timestamp && bytes.Equal(records, s.records)
+	if s.unconfirmed && !again {
 		s.restart()
 	}
 	s.records, s.timestamp = records, timestamp
@@ -59,6 +63,9 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 		s.restart()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)
 	case err != nil:
+		if errors.Is(err, ErrTooFewReplicas) {
+			s.tooFew = time.Now()
+		}
 		s.unconfirmed = s.unconfirmed || !cluster.NotAppended(err)
 		return err
 	}
@@ -66,7 +73,7 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 	s.unconfirmed, s.records = false, nil
 	p.s.producedBatches.Add(1)
 	if offset >= 0 && !r.Committed { // files that are open see the records at once
-		p.note(r, func(l *logState) { l.raiseEnd(offset + int64(count)) })
+		p.update(r, func(l *logState) { l.raiseEnd(offset + int64(count)) })
 	}
 	return nil
 }

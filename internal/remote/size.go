@@ -130,8 +130,8 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 	return s, nil
 }
 
-// textSize returns the length of the text of all records in a chunk. Damaged batches have none.
-func (x *index) textSize(ctx context.Context, c chunk) (float64, error) {
+// textSize returns the length of the text of all records in an extent. Damaged batches have none.
+func (x *index) textSize(ctx context.Context, c extent) (float64, error) {
 	d := x.p.s.newDecoding(ctx)
 	defer d.Release()
 	var sizes format.Sizes
@@ -187,7 +187,7 @@ func (p *Partition) diskBytes(ctx context.Context) (int64, bool) {
 	defer cancel()
 	bytes, err := p.s.client.LogSize(ctx, r)
 	if denied := errors.Is(err, cluster.ErrDenied); err == nil || denied {
-		p.note(r, func(l *logState) { l.disk = diskSize{bytes, time.Now(), log.start, log.end, denied} })
+		p.update(r, func(l *logState) { l.disk = diskSize{bytes, time.Now(), log.start, log.end, denied} })
 	}
 	return bytes, err == nil
 }
@@ -196,11 +196,11 @@ func (p *Partition) diskBytes(ctx context.Context) (int64, bool) {
 // text. Damaged batches take no room.
 func (x *index) measure(ctx context.Context, end, budget int64) error {
 	const overhead, mostText = 4, 64 // in budgets; a short line has more bytes in the log, and a compressed one fewer
-	s := stream{x: x, skipCorrupt: true}
+	s := stream{x: x, skipBelow: math.MaxInt64}
 	defer s.free()
 	s.at, s.truncation = x.measured()
 	for start := s.at.pos; s.at.offset < end; {
-		text, between := s.at.pos-start, s.at.offset >= s.chunk.next
+		text, between := s.at.pos-start, s.at.offset >= s.extent.next
 		if between && (s.done > budget && text > budget || s.done/overhead > budget) || text/mostText > budget {
 			return nil
 		}

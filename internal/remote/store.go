@@ -56,7 +56,7 @@ type Store struct {
 	budget  *batch.Budget
 	indexes *cache.Cache[indexKey, *index]
 	// located has the batches of the records that were looked up last, because they are read next.
-	located *cache.Cache[recordKey, chunk]
+	located *cache.Cache[recordKey, extent]
 	// readAhead has an element for each stream that fetches ahead.
 	readAhead chan struct{}
 
@@ -78,7 +78,7 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 	s := &Store{
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
-		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[recordKey, chunk](locatedMemory),
+		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[recordKey, extent](locatedMemory),
 		readAhead: make(chan struct{}, mostReadAhead),
 	}
 	var err error

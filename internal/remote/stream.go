@@ -20,33 +20,34 @@ const (
 
 // stream generates a text step by step. It is not safe for concurrent use.
 type stream struct {
-	x           *index
-	skipCorrupt bool
+	x *index
+	// skipBelow is the position below which damaged batches are skipped.
+	skipBelow int64
 	// text is the result of the last step, and at the place after it.
 	text []byte
 	at   cursor
 	// truncation is the last one that was applied to at.
 	truncation *partition.Truncation
 
-	// chunk has the next batches. done is the size of all chunks since the last jump, and chunks their number.
-	chunk  chunk
-	done   int64
-	chunks int
-	ahead  *prefetch // nil if nothing is fetched ahead
+	// extent has the next batches. done is the size of all extents since the last jump, and extents their number.
+	extent  extent
+	done    int64
+	extents int
+	ahead   *prefetch // nil if nothing is fetched ahead
 }
 
-// prefetch is a chunk that is read in the background.
+// prefetch is an extent that is read in the background.
 type prefetch struct {
 	from   int64
 	cancel context.CancelFunc
 	done   chan struct{}
-	chunk  chunk
+	extent extent
 	err    error
 }
 
-// free frees the chunks.
+// free frees the extents.
 func (s *stream) free() {
-	s.chunk = chunk{}
+	s.extent = extent{}
 	if s.ahead != nil {
 		s.ahead.cancel()
 		s.ahead = nil
@@ -63,7 +64,7 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 	if s.at.offset >= s.x.only.To {
 		return false, nil
 	}
-	if s.at.offset < s.chunk.from || s.at.offset >= s.chunk.next {
+	if s.at.offset < s.extent.from || s.at.offset >= s.extent.next {
 		return s.load(ctx, want)
 	}
 	err := s.format(ctx)
@@ -96,7 +97,7 @@ func (s *stream) recordGone() error {
 	return fmt.Errorf("%s: record %d was removed while it was read: %w", s.x.p.Name(), s.at.offset, syscall.ESTALE)
 }
 
-// load reads the chunk with the next offset. It returns false at the end of the log.
+// load reads the extent with the next offset. It returns false at the end of the log.
 func (s *stream) load(ctx context.Context, want int) (bool, error) {
 	p := s.x.p
 	c, err := s.takeAhead(ctx)
@@ -117,17 +118,17 @@ func (s *stream) load(ctx context.Context, want int) (bool, error) {
 	case c.next <= s.at.offset:
 		return false, nil
 	}
-	s.chunk, s.done, s.chunks = c, s.done+c.size, s.chunks+1
+	s.extent, s.done, s.extents = c, s.done+c.size, s.extents+1
 	s.fetchAhead()
 	return true, nil
 }
 
-// takeAhead returns the chunk that was fetched ahead, or an empty one if that doesn't have the next offset.
-func (s *stream) takeAhead(ctx context.Context) (chunk, error) {
+// takeAhead returns the extent that was fetched ahead, or an empty one if that doesn't have the next offset.
+func (s *stream) takeAhead(ctx context.Context) (extent, error) {
 	ahead := s.ahead
 	if ahead == nil || ahead.from != s.at.offset {
 		s.free()
-		return chunk{}, nil
+		return extent{}, nil
 	}
 	select {
 	case <-ahead.done: // an error may be old, and the cluster back by now
@@ -137,16 +138,16 @@ func (s *stream) takeAhead(ctx context.Context) (chunk, error) {
 	select {
 	case <-ahead.done:
 		s.free()
-		return ahead.chunk, ahead.err
+		return ahead.extent, ahead.err
 	case <-ctx.Done():
-		return chunk{}, ctx.Err()
+		return extent{}, ctx.Err()
 	}
 }
 
-// fetchAhead begins to read the next chunk, if the reader seems to want much. It fetches at most as much as that has read.
+// fetchAhead begins to read the next extent, if the reader seems to want much. It fetches at most as much as that has read.
 func (s *stream) fetchAhead() {
-	p, from := s.x.p, s.chunk.next
-	if s.chunks < 2 || s.done < aheadFrom || from >= min(p.state().end, s.x.only.To) {
+	p, from := s.x.p, s.extent.next
+	if s.extents < 2 || s.done < aheadFrom || from >= min(p.state().end, s.x.only.To) {
 		return
 	}
 	select {
@@ -160,16 +161,16 @@ func (s *stream) fetchAhead() {
 	s.ahead = ahead
 	go func() {
 		defer close(ahead.done)
-		ahead.chunk, ahead.err = p.read(ctx, from, size)
+		ahead.extent, ahead.err = p.read(ctx, from, size)
 	}()
 }
 
-// format sets text to that of the next batches in the chunk, and moves the offset past them.
+// format sets text to that of the next batches in the extent, and moves the offset past them.
 func (s *stream) format(ctx context.Context) error {
 	d := s.x.p.s.newDecoding(ctx)
 	defer d.Release()
 	s.text = s.text[:0]
-	for h, b := range s.chunk.all() {
+	for h, b := range s.extent.all() {
 		if h.LastOffset() >= s.at.offset {
 			if whole, err := s.formatBatch(d, h, b); !whole {
 				return err
@@ -179,14 +180,14 @@ func (s *stream) format(ctx context.Context) error {
 			}
 			s.at.offset = h.NextOffset()
 		}
-		if s.chunk.batches = s.chunk.batches[len(b):]; len(s.text) >= stepText || s.at.offset >= s.x.only.To {
+		if s.extent.batches = s.extent.batches[len(b):]; len(s.text) >= stepText || s.at.offset >= s.x.only.To {
 			return nil
 		}
 	}
 	if s.at.partial > 0 {
 		return s.recordGone()
 	}
-	s.at.offset = s.chunk.next
+	s.at.offset = s.extent.next
 	return nil
 }
 
@@ -205,7 +206,8 @@ func (s *stream) formatBatch(d *batch.Decoding, h *batch.Header, b []byte) (whol
 		}
 		err = p.damaged(h, err)
 	}
-	if batch.IsCorruption(err) && s.skipCorrupt {
+	if pos := s.at.pos + int64(len(s.text)); batch.IsCorruption(err) && (pos < s.skipBelow || p.s.opts.SkipCorrupt) {
+		s.x.addDamage(cursor{pos: pos, offset: s.at.offset})
 		p.s.conditions.Report(p.s.opts.Log, slog.LevelError, "damaged batch in "+p.Name(), err)
 		return true, nil
 	}

@@ -34,10 +34,13 @@ func (p *Partition) Select(f logstore.Format, only logstore.Selection) *Text {
 	return &Text{p: p, key: indexKey{p.id, f, only}}
 }
 
-// current returns the index of earlier readers, or nil if records have vanished from their text.
+// current returns the index of earlier readers, or nil if a new one might be different.
 func (t *Text) current(ctx context.Context) *index {
 	x, ok := t.p.s.indexes.Get(t.key)
-	if log := t.p.state(); !ok || x.history != log.truncation || x.first < log.start || !t.p.isCurrent(ctx, x.begun) {
+	switch log := t.p.state(); {
+	case !ok, x.history != log.truncation, x.first < log.start, x.hasDamage(), !t.p.isCurrent(ctx, x.begun):
+		return nil
+	case x.only.Before != math.MaxInt64 && x.only.To > x.logEnd && log.end > x.logEnd: // the new records may show its end
 		return nil
 	}
 	return x

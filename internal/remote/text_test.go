@@ -167,10 +167,11 @@ func TestTimeRange(t *testing.T) {
 	c := newFakeCluster()
 	text := c.fill(20, 100)
 	late := c.add(batch.BuilderOptions{}, 550, "late")
-	c.fill(200, 1000)
 	p := c.open(t, Options{CacheBytes: 1 << 30})
 	only := logstore.Everything()
 	only.Since, only.Before = 500, 700
+	openText(t, p, only).rest(0) // while the log is too short to show where the range ends
+	c.fill(200, 1000)
 	f, want := openText(t, p, only), text[500*lineSize:700*lineSize]+late
 	checkText(t, "range", f.rest(0), want)
 	if size, fetched := f.size(), p.s.Status().FetchedBytes; size != int64(len(want)) || fetched > 2*quietBytes {
@@ -197,6 +198,7 @@ func TestHistoryChanges(t *testing.T) {
 			p := c.open(t, Options{CacheBytes: 1 << 20})
 			checkText(t, name, openAll(t, p).rest(0), old)
 			want := change(c, old)
+			sleep(t.Context(), 5*time.Millisecond)
 			if _, err := p.Locate(t.Context(), 50); errors.Is(err, logstore.ErrNoRecord) == strings.Contains(want, "0000050\n") {
 				t.Errorf("%s: offset 50: %v", name, err)
 			}
@@ -207,17 +209,20 @@ func TestHistoryChanges(t *testing.T) {
 }
 
 func TestTopicCreatedAgain(t *testing.T) {
-	c := newFakeCluster()
-	old := c.fill(1, 10)
-	p := c.open(t, Options{CacheBytes: 1 << 20})
-	checkText(t, "old topic", openAll(t, p).rest(0), old)
-	c.change(func() { c.topicID = layout.NewUUID() })
-	if _, err := p.Locate(t.Context(), 5); !errors.Is(err, logstore.ErrDeleted) {
-		t.Errorf("a cached record of the old topic: %v", err)
-	}
-	if again, err := p.s.Partition(t.Context(), p.tp); err != nil || again.ID() == p.ID() {
-		t.Errorf("the new partition is the old one: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster()
+		old := c.fill(1, 10)
+		p := c.open(t, Options{CacheBytes: 1 << 20})
+		checkText(t, "old topic", openAll(t, p).rest(0), old)
+		c.change(func() { c.topicID = layout.NewUUID() })
+		sleep(t.Context(), 5*time.Millisecond)
+		if _, err := p.Locate(t.Context(), 5); !errors.Is(err, logstore.ErrDeleted) {
+			t.Errorf("a cached record of the old topic: %v", err)
+		}
+		if again, err := p.s.Partition(t.Context(), p.tp); err != nil || again.ID() == p.ID() {
+			t.Errorf("the new partition is the old one: %v", err)
+		}
+	})
 }
 
 // TestReadersAcrossTruncation checks that open files go on with the records that replace those that they have read.
@@ -314,21 +319,47 @@ func TestDamagedBatch(t *testing.T) {
 	if _, err := f.ReadContext(t.Context(), 10*lineSize, 1<<20); !batch.IsCorruption(err) {
 		t.Errorf("at the damage: %v", err)
 	}
+	checkText(t, "after the damage", f.rest(10*lineSize+1), text[20*lineSize+1:])
+	p := c.open(t, Options{CacheBytes: 1 << 20})
+	if _, err := openText(t, p, offsets(10, 20)).ReadContext(t.Context(), 0, 1); !batch.IsCorruption(err) {
+		t.Errorf("a range with nothing but damage: %v", err)
+	}
 	checkText(t, "skipped", openAll(t, c.open(t, Options{SkipCorrupt: true})).rest(0), text[:10*lineSize]+text[20*lineSize:])
+	c.change(func() { c.log[1][100] ^= 1 }) // another replica leads
+	if size := openText(t, p, offsets(10, 20)).size(); size != 10*lineSize {
+		t.Errorf("without the damage, the size is %d", size)
+	}
 }
 
-// FuzzChunk checks that any answer to a fetch gives a chunk whose pieces have all of its batches.
-func FuzzChunk(f *testing.F) {
+// TestEmptyAnswers checks that an answer without records isn't taken for the end of the log, or for a gap.
+func TestEmptyAnswers(t *testing.T) {
+	for name, lag := range map[string]int64{"tiered storage": 0, "a new leader": 39_000} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newFakeCluster()
+			c.config = nil
+			want := c.fill(400, 100)
+			f := openAll(t, c.open(t, Options{}))
+			got := f.read(0, 150_000)
+			c.change(func() { c.empty, c.lag = 5, lag })
+			checkText(t, name, got+f.read(150_000, len(want)), want)
+		})
+	}
+}
+
+// FuzzExtent checks that any answer to a fetch gives an extent whose pieces have all of its batches.
+func FuzzExtent(f *testing.F) {
 	c := newFakeCluster()
 	c.fill(3, 2)
 	f.Add(slices.Concat(c.log...), int64(1))
 	f.Fuzz(func(t *testing.T, answer []byte, offset int64) {
-		c, _, _ := newChunk(offset, cluster.Fetched{Batches: slices.Clone(answer), Aborted: []cluster.Aborted{{ProducerID: 1}}})
+		c, _, _ := newExtent(offset, cluster.Fetched{Batches: slices.Clone(answer), Aborted: []cluster.Aborted{{ProducerID: 1}}})
 		size := 0
 		for _, piece := range c.pieces() {
-			size += len(piece.batches)
+			for _, b := range piece.all() {
+				size += len(b)
+			}
 		}
-		if !c.isIntact() || c.from > offset || c.next < offset || c.size > int64(len(answer)) || size != len(c.batches) {
+		if c.from > offset || c.next < offset || c.size > int64(len(answer)) || size != len(c.batches) {
 			t.Errorf("offsets %d to %d, %d bytes of %d, %d in pieces", c.from, c.next, len(c.batches), c.size, size)
 		}
 	})

@@ -17,7 +17,7 @@ const mostBatchBytes = 1 << 20
 // Prepare must be called before a writer of the topic is used. It updates the configuration and the partitions.
 func (t *Topic) Prepare(ctx context.Context) {
 	t.check(ctx, metadataAge)
-	t.updateSettings(ctx)
+	t.freshSettings(ctx)
 }
 
 // Config implements produce.Target.
@@ -54,8 +54,8 @@ func (t *Topic) ModTime() (last time.Time) {
 	return last
 }
 
-// Prepare must be called before a writer of the partition is used. It updates the configuration.
-func (p *Partition) Prepare(ctx context.Context) { p.topic.updateSettings(ctx) }
+// Prepare must be called before a writer of the partition is used. It updates the configuration and the leader.
+func (p *Partition) Prepare(ctx context.Context) { p.topic.Prepare(ctx) }
 
 // Config implements produce.Target.
 func (p *Partition) Config() config.Topic { return p.topic.Config() }

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
 	"klogfs/logstore/format"
@@ -185,31 +188,37 @@ func (e *encodedLines) store(ctx context.Context, partitions []Log, size int) (n
 	return size, records, nil
 }
 
+// mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
+const mostAtOnce = 32
+
 // storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
 func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
-	var wg sync.WaitGroup
-	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(mostAtOnce)
+	var stored atomic.Int64
+	var failed, unconfirmed atomic.Bool
 	for i, enc := range e.encoders {
 		if enc == nil {
 			continue
 		}
-		wg.Go(func() {
-			done, failed := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
-			mu.Lock()
-			defer mu.Unlock()
+		g.Go(func() error {
+			if failed.Load() {
+				return nil
+			}
+			done, err := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
 			for _, b := range enc.batches[:done] {
-				records += b.Records
+				stored.Add(b.Records)
 			}
-			if err == nil || errors.Is(failed, ErrUnconfirmed) {
-				err = failed
-			}
+			failed.CompareAndSwap(false, err != nil)
+			unconfirmed.CompareAndSwap(false, errors.Is(err, ErrUnconfirmed))
+			return err
 		})
 	}
-	wg.Wait()
+	err, records = g.Wait(), stored.Load()
 	switch {
 	case err == nil:
 		return size, records, nil
-	case records > 0 && !errors.Is(err, ErrUnconfirmed):
+	case (records > 0 || unconfirmed.Load()) && !errors.Is(err, ErrUnconfirmed):
 		err = fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
 	}
 	return 0, records, err

@@ -11,11 +11,11 @@ import (
 	"klogfs/internal/cluster"
 )
 
-// pieceBytes is the size from which a chunk is split for the cache, so that finding a record reads little.
+// pieceBytes is the size from which an extent is split for the cache, so that finding a record reads little.
 const pieceBytes = 256 << 10
 
-// A chunk has all records of a log that readers see from one offset up to, but not including, another.
-type chunk struct {
+// An extent has all records of a log that readers see from one offset up to, but not including, another.
+type extent struct {
 	from, next int64
 	// batches are complete batches with valid headers, without control batches and those of aborted transactions.
 	batches []byte
@@ -24,10 +24,10 @@ type chunk struct {
 	fetched time.Time
 }
 
-// newChunk returns the chunk in the answer to a fetch of an offset, and the leader epoch of its last batch. It
-// changes the answer's bytes. If a header is invalid, it returns an error and the chunk before it.
-func newChunk(offset int64, f cluster.Fetched) (c chunk, epoch int32, err error) {
-	c = chunk{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
+// newExtent returns the extent in the answer to a fetch of an offset, and the leader epoch of its last batch. It
+// changes the answer's bytes. If a header is invalid, it returns an error and the extent before it.
+func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err error) {
+	c = extent{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
 	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	aborting := map[int64]bool{} // by producer ID
 	for rest := f.Batches; len(rest) > 0; {
@@ -59,7 +59,7 @@ func newChunk(offset int64, f cluster.Fetched) (c chunk, epoch int32, err error)
 }
 
 // all iterates over the batches.
-func (c chunk) all() iter.Seq2[*batch.Header, []byte] {
+func (c extent) all() iter.Seq2[*batch.Header, []byte] {
 	return func(yield func(*batch.Header, []byte) bool) {
 		var h batch.Header
 		for rest := c.batches; len(rest) > 0; rest = rest[h.Size():] {
@@ -71,22 +71,25 @@ func (c chunk) all() iter.Seq2[*batch.Header, []byte] {
 	}
 }
 
-// isIntact reports whether all headers are valid, as they were when the chunk was fetched.
-func (c chunk) isIntact() bool {
+// isIntact reports whether all headers and checksums are valid.
+func (c extent) isIntact() bool {
 	size := 0
-	for _, b := range c.all() {
+	for h, b := range c.all() {
+		if h.Magic == batch.Magic && !batch.VerifyCRC(b, h) {
+			return false
+		}
 		size += len(b)
 	}
 	return size == len(c.batches)
 }
 
-// pieces splits the chunk between batches.
-func (c chunk) pieces() []chunk {
-	var pieces []chunk
+// pieces splits the extent between batches.
+func (c extent) pieces() []extent {
+	var pieces []extent
 	size := 0
 	for h, b := range c.all() {
 		if size += len(b); size >= pieceBytes && size < len(c.batches) && h.NextOffset() > c.from {
-			pieces = append(pieces, chunk{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
+			pieces = append(pieces, extent{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
 			c.from, c.batches, size = h.NextOffset(), c.batches[size:], 0
 		}
 	}
