@@ -4,13 +4,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"klogfs/internal/console"
 	"klogfs/internal/fixture"
 )
 
@@ -66,37 +66,19 @@ func toolPaths(t *testing.T, tools string) map[string]string {
 }
 
 // examples is the script command "examples DOCUMENT MINIMUM". It runs the commands in the console
-// blocks of a document, which start with a dollar sign, and compares their output with the
-// document. If a command prints nothing to standard output, its standard error is compared instead.
-// The document must have at least MINIMUM commands.
+// blocks of a document, and compares their output with the document. The document must have at
+// least MINIMUM commands.
 func examples(ts *testscript.TestScript, _ bool, args []string) {
 	doc, err := os.ReadFile(args[0])
 	ts.Check(err)
-	ran := 0
-	for _, block := range strings.Split(string(doc), "\n```console\n")[1:] {
-		block, _, _ = strings.Cut(block, "```\n")
-		for _, example := range strings.Split("\n"+block, "\n$ ")[1:] {
-			command, want, _ := strings.Cut(strings.TrimSuffix(example, "\n")+"\n", "\n")
-			if err := ts.Exec("bash", "-euc", command); err != nil {
-				ts.Fatalf("%s: %v", command, err)
-			}
-			got := ts.ReadFile("stdout")
-			if got == "" && want != "" {
-				got = ts.ReadFile("stderr")
-			}
-			if !pattern(want).MatchString(got) {
-				ts.Fatalf("%s\nprints\n%swant\n%s", command, got, want)
-			}
-			ran++
+	all := console.Examples(string(doc))
+	for _, example := range all {
+		if err := ts.Exec("bash", "-euc", example.Command); err != nil {
+			ts.Fatalf("%s: %v", example.Command, err)
 		}
+		ts.Check(example.Check(ts.ReadFile("stdout"), ts.ReadFile("stderr")))
 	}
-	if minimum, err := strconv.Atoi(args[1]); err != nil || ran < minimum {
-		ts.Fatalf("%s has %d examples, want at least %s", args[0], ran, args[1])
+	if minimum, err := strconv.Atoi(args[1]); err != nil || len(all) < minimum {
+		ts.Fatalf("%s has %d examples, want at least %s", args[0], len(all), args[1])
 	}
-}
-
-// pattern returns an expression that matches the output in a document. There, "…" stands for any
-// text within a line.
-func pattern(want string) *regexp.Regexp {
-	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", "[^\n]*") + "$")
 }
