@@ -1,0 +1,153 @@
+package interop
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"klogfs/internal/console"
+	"klogfs/internal/fixture"
+	"klogfs/internal/kafkatest"
+)
+
+// source is something that klogfs can mount, and its mounts.
+type source struct {
+	name string
+	// mount has the default isolation level, and other has read_committed. On a cluster, other also
+	// compresses with lz4.
+	mount, other *mount
+	// lags is true if the source shows a change only some time after the cluster has confirmed it.
+	lags bool
+}
+
+// sourceSet has a klogfs store, and a broker in three ways: its disk, a mirror, and the cluster itself.
+type sourceSet struct {
+	server  string
+	sources []*source
+}
+
+// TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
+// of a running broker, on a mirror of that broker, and on a mount of kafka://. The scripts are in
+// testdata/sources, and its README explains their format. Each script has its own topics.
+func TestFourSources(t *testing.T) {
+	fixture.Require(t, "/dev/fuse", "bash", "busybox", "cmp", "getfattr", "jq")
+	set := startSources(t)
+	scripts, err := filepath.Glob("testdata/sources/*.txt")
+	if err != nil || len(scripts) == 0 {
+		t.Fatalf("found %d scripts: %v", len(scripts), err)
+	}
+	for _, script := range scripts {
+		t.Run(strings.TrimSuffix(filepath.Base(script), ".txt"), func(t *testing.T) {
+			t.Parallel()
+			set.runScript(t, script)
+		})
+	}
+	t.Run("transactions", func(t *testing.T) {
+		t.Parallel()
+		testSourceTransactions(t, set)
+	})
+}
+
+func startSources(t *testing.T) *sourceSet {
+	t.Helper()
+	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
+		"log.cleaner.backoff.ms": "100",
+		// The broker's disk shows a new log start offset only after the broker has saved it.
+		"log.initial.task.delay.ms":                     "100",
+		"log.flush.start.offset.checkpoint.interval.ms": "100",
+	})
+	b.Start()
+	mirror := newKafkaClient(t, b.Addr()).newMirror()
+	mirror.follow()
+
+	url, store := "kafka://"+b.Addr(), filepath.Join(t.TempDir(), "store")
+	committed := func(from string, flags ...string) *mount {
+		return newMount(t, from, append(flags, "--isolation", readCommitted)...)
+	}
+	own := newMount(t, store, "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
+	return &sourceSet{b.Addr(), []*source{
+		{name: "store", mount: own, other: committed(store, "--read-only")},
+		{name: "cluster", mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
+		{name: "disk", mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
+		{name: "mirror", mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
+	}}
+}
+
+// testSourceTransactions writes transactions, which a shell can't do, and runs a script at each stage.
+func testSourceTransactions(t *testing.T, set *sourceSet) {
+	c := newKafkaClient(t, set.server)
+	c.createTopic("txn", 1, 1, map[string]string{"retention.ms": "-1"})
+	// The value of a record ends with its offset, and its timestamp is a second for each offset.
+	record := func(kind string, offset int) *kgo.Record {
+		return &kgo.Record{Topic: "txn", Value: fmt.Appendf(nil, "%s %d", kind, offset), Timestamp: time.Unix(int64(offset), 0)}
+	}
+	begin := func(id string, records ...*kgo.Record) *kgo.Client {
+		client := c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
+		if err := client.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		return client
+	}
+	// The broker writes the marker after it has answered. Waiting for it keeps the offsets the same in each run.
+	end := func(client *kgo.Client, how kgo.TransactionEndTry, marker int64) {
+		if err := client.EndTransaction(t.Context(), how); err != nil {
+			t.Fatal(err)
+		}
+		fixture.Eventually(t, func() bool { return c.endOffset("txn") == marker+1 })
+	}
+
+	c.produce([]*kgo.Record{record("plain", 0)})
+	aborted := begin("a", record("aborted", 1), record("aborted", 2))
+	committed := begin("b", record("committed", 3), record("committed", 4))
+	end(aborted, kgo.TryAbort, 5)
+	end(committed, kgo.TryCommit, 6)
+	first, second := begin("c", record("first", 7)), begin("d", record("second", 8))
+	c.produce([]*kgo.Record{record("plain", 9)})
+	set.runScript(t, "testdata/sources/transactions/open.txt")
+
+	end(first, kgo.TryAbort, 10)
+	end(second, kgo.TryCommit, 11)
+	set.runScript(t, "testdata/sources/transactions/ended.txt")
+}
+
+// sourceIsLocal matches the examples that need what a cluster's mount doesn't have: raw/ and the backup made
+// from it, segments, keys/, or the mount of a broker's disk.
+var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| kafka/`)
+
+// TestCookbookOnCluster runs the examples in docs/cookbook.md with a cluster in place of the store.
+func TestCookbookOnCluster(t *testing.T) {
+	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq", "python3")
+	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
+	b.Start()
+	work := t.TempDir()
+	if err := os.Symlink(newMount(t, "kafka://"+b.Addr()).point, filepath.Join(work, "log")); err != nil {
+		t.Fatal(err)
+	}
+	shell := newSourceShell(t, "ROOT="+fixture.Root(t))
+	run := func(e console.Example) {
+		if err := shell.run(work, "", e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run(console.Example{Command: `python3 "$ROOT/internal/bench/lines.py" 20000 > orders.jsonl`})
+
+	ran := 0
+	for _, e := range console.Examples(string(readFile(t, filepath.Join(fixture.Root(t), "docs", "cookbook.md")))) {
+		if !sourceIsLocal.MatchString(e.Command) {
+			run(e)
+			ran++
+		}
+	}
+	if want := 38; ran < want {
+		t.Errorf("%d examples ran, want at least %d", ran, want)
+	}
+}
