@@ -91,7 +91,9 @@ func (d *decompressors) appendZstd(dst, src []byte) ([]byte, error) {
 		d.zstd = z
 	}
 	out, err := d.zstd.DecodeAll(src, dst)
-	if errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+	// If the room ends within a block, the decoder may return the same error as for a damaged one. More room tells.
+	const blockRoom = 128<<10 + 64
+	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && cap(dst)-len(out) < blockRoom {
 		return dst, ErrTooLarge
 	}
 	if err != nil {
