@@ -28,7 +28,13 @@ type dirHandle struct {
 	begun   bool           // whether an entry was returned
 }
 
+// waitingStream is a stream of entries that may have to wait for the next one.
+type waitingStream interface{ setRequest(ctx context.Context) }
+
 func (h *dirHandle) open(ctx context.Context) syscall.Errno {
+	if d, ok := h.entries.(waitingStream); ok {
+		d.setRequest(ctx)
+	}
 	if h.entries != nil {
 		return 0
 	}

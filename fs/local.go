@@ -184,7 +184,11 @@ func (p localPartition) DeleteRecords(_ context.Context, before int64) (int64, e
 
 func offsetOf(l record.Location, err error) (int64, error) { return l.Offset, err }
 
-func (p localPartition) Offsets(from int64) Offsets { return p.Partition.Offsets(from) }
+func (p localPartition) Offsets(from int64) Offsets { return localOffsets{p.Partition.Offsets(from)} }
+
+type localOffsets struct{ *partition.Offsets }
+
+func (o localOffsets) Next(context.Context) bool { return o.Offsets.Next() }
 
 func (p localPartition) Select(f logstore.Format, only logstore.Selection) Text {
 	return localText{p.Partition.Select(f, only)}

@@ -111,7 +111,7 @@ func (n *offsetsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errn
 	if err != nil {
 		return nil, n.m.errno("list", n.p.Name(), err)
 	}
-	d := &offsetStream{n: n, from: from}
+	d := &offsetStream{n: n, from: from, request: ctx}
 	d.start(0, from)
 	return d, 0
 }
@@ -124,7 +124,11 @@ type offsetStream struct {
 	links   []fuse.DirEntry
 	offsets Offsets
 	more    bool
+	// request is the current one, because the methods of a gofs.DirStream get none.
+	request context.Context
 }
+
+func (d *offsetStream) setRequest(ctx context.Context) { d.request = ctx }
 
 // firstOffset is the listing position of offset 0, after the links.
 const firstOffset = 2
@@ -149,7 +153,7 @@ func (d *offsetStream) start(links int, from int64) {
 	d.links = all[links:]
 }
 
-func (d *offsetStream) advance() { d.more = d.offsets.Next() }
+func (d *offsetStream) advance() { d.more = d.offsets.Next(d.request) }
 
 // Seekdir continues after the entry that has this position.
 func (d *offsetStream) Seekdir(_ context.Context, off uint64) syscall.Errno {

@@ -54,11 +54,14 @@ func (n *viewNode) attr(ctx context.Context, a *fuse.Attr) (exact bool, errno sy
 func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce func(context.Context) (int64, bool, error)) (exact bool, errno syscall.Errno) {
 	var size int64
 	err := n.p.Refresh()
-	if err == nil {
-		err = untilTerminated(ctx, func(ctx context.Context) (err error) {
-			size, exact, err = announce(ctx)
-			return err
-		})
+	measure := func(ctx context.Context) (err error) {
+		size, exact, err = announce(ctx)
+		return err
+	}
+	if err == nil && n.m.remote != nil { // interrupts has filtered the signals, and lookUpSoon may end the context, too
+		err = measure(ctx)
+	} else if err == nil {
+		err = untilTerminated(ctx, measure)
 	}
 	if err != nil {
 		return false, n.m.errno("stat view", n.p.Name(), err)

@@ -144,7 +144,7 @@ type RecordFinder interface {
 
 // Offsets iterates over the offsets that have a record.
 type Offsets interface {
-	Next() bool
+	Next(ctx context.Context) bool
 	Offset() int64
 	Err() error
 	Close()

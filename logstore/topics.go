@@ -36,6 +36,15 @@ type Topic struct {
 	Partitions []int32 `json:"partitions"`
 	// Config has the configuration keys that were set for this topic.
 	Config map[string]string `json:"config"`
+	// Replicas tells where each partition is in a cluster. It is nil in a store.
+	Replicas []Replicas `json:"replicas,omitempty"`
+}
+
+// Replicas has the IDs of the brokers with a partition. Leader is −1 if there is none.
+type Replicas struct {
+	Leader int32   `json:"leader"`
+	All    []int32 `json:"all"`
+	InSync []int32 `json:"inSync"`
 }
 
 // Topics returns all topics, sorted by name.

@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +22,18 @@ import (
 // isCluster reports whether a word of the command line is meant as the address of a cluster.
 func isCluster(word string) bool {
 	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/")
+}
+
+// brokerAddress matches addresses as Kafka's tools take them.
+var brokerAddress = regexp.MustCompile(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]):\d+(?:,[\w.:/\[\]-]+)*)$`)
+
+// checkNotAddress returns an error if a word looks like the address of a broker, and no such file exists.
+func checkNotAddress(word string) error {
+	match := brokerAddress.FindStringSubmatch(word)
+	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || isCluster(word) {
+		return nil
+	}
+	return usage("%s looks like the address of a cluster: write it as %s%s, or as ./%s for a directory", word, cluster.Scheme, match[1], word)
 }
 
 func commandConfigFlag() cli.Flag {
@@ -48,7 +63,7 @@ type source struct{ mount, cluster string }
 // parseSource returns the source that the flags of sourceFlags or the argument name.
 func parseSource(c *cli.Context) (source, error) {
 	if c.NArg() > 1 || c.NArg() == 1 && !isCluster(c.Args().First()) {
-		return source{}, unexpected(c.Args().Get(c.NArg() - 1))
+		return source{}, cmp.Or(checkNotAddress(c.Args().First()), unexpected(c.Args().Get(c.NArg()-1)))
 	}
 	server := c.String("bootstrap-server")
 	if server != "" && !isCluster(server) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,8 +23,11 @@ func storeFlags() []cli.Flag {
 }
 
 // mountFlag returns the mount point of --mount, or "" if --log-dirs is given instead. It
-// returns an error if the command line has both flags, neither of them, or arguments.
+// returns an error if the command line has both flags, neither of them, arguments, or a cluster.
 func mountFlag(c *cli.Context) (string, error) {
+	if isCluster(c.Args().First()) || isCluster(c.String("mount")) {
+		return "", errCluster
+	}
 	if c.NArg() > 0 {
 		return "", unexpectedArgument(c)
 	}
@@ -33,6 +37,13 @@ func mountFlag(c *cli.Context) (string, error) {
 	}
 	if len(dirs) == 0 && mount == "" {
 		return "", usage("give --log-dirs or --mount")
+	}
+	if mount != "" && (mountedTopics{mount}).isCluster() {
+		advice := "the brokers manage their logs"
+		if c.Bool("sizes") {
+			advice = "mount it with --exact-sizes, or copy the file with cat"
+		}
+		return "", fmt.Errorf("%s is the mount of a cluster, but %s needs log directories: %s", mount, c.Command.Name, advice)
 	}
 	return mount, nil
 }

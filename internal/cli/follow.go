@@ -45,6 +45,9 @@ func followAction(c *cli.Context) error {
 	if c.NArg() != 1 {
 		return usage("follow needs MOUNTPOINT/TOPIC-PARTITION")
 	}
+	if isCluster(c.Args().First()) {
+		return usage("follow reads a mount: run klogfs mount kafka://HOST:PORT MOUNTPOINT first")
+	}
 	suffix, ok := followFormats[c.String("format")]
 	if !ok {
 		return usage("--format %q is not one of values, jsonl, tsv", c.String("format"))
@@ -199,8 +202,12 @@ func (f *follower) unmounted(err error) bool {
 // run prints records until the context is canceled or a permanent error occurs.
 func (f *follower) run(ctx context.Context) error {
 	newest := time.Now() // when the last record came
-	for ctx.Err() == nil {
+	for away := false; ctx.Err() == nil; {
 		printed, err := f.step()
+		if !away && errors.Is(err, syscall.ETIMEDOUT) {
+			fmt.Fprintf(f.stderr, "klogfs: the cluster doesn't answer for %s: waiting for it\n", f.tp)
+		}
+		away = errors.Is(err, syscall.ETIMEDOUT)
 		if err != nil && !f.isTemporary(err) {
 			switch {
 			case errors.Is(err, os.ErrNotExist):

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/cluster"
 	"klogfs/logstore"
 )
 
@@ -100,10 +101,13 @@ func groupsDescribe(c *cli.Context, s groupStore) error {
 	if err != nil {
 		return err
 	}
-	for _, group := range groups {
-		committed, err := s.committed(group)
-		if err == nil {
-			err = describeGroup(c.App.Writer, s, group, committed)
+	for i, group := range groups {
+		members, err := s.members(group)
+		if errors.Is(err, errMembersUnknown) && i == 0 {
+			fmt.Fprintf(c.App.ErrWriter, "klogfs: %v\n", err)
+		}
+		if err == nil || errors.Is(err, errMembersUnknown) {
+			err = describeGroup(c.App.Writer, s, group, members)
 		}
 		if err != nil {
 			return fmt.Errorf("describe group %s: %w", group, err)
@@ -113,18 +117,38 @@ func groupsDescribe(c *cli.Context, s groupStore) error {
 }
 
 // describeGroup prints the same table as Kafka's ConsumerGroupCommand.
-func describeGroup(w io.Writer, s groupStore, group string, committed map[logstore.TopicPartition]int64) error {
-	partitions := sortedPartitions(committed)
-	format := fmt.Sprintf("%%-%ds %%-%ds %%-10s %%-15s %%-15s %%-15s %%-15s %%-15s %%s\n", width(group), topicWidth(partitions))
+func describeGroup(w io.Writer, s groupStore, group string, members map[logstore.TopicPartition]cluster.Member) error {
+	committed, err := s.committed(group)
+	if err != nil && (!errors.Is(err, logstore.ErrUnknownGroup) || len(members) == 0) {
+		return err
+	}
+	all, idWidth, hostWidth := map[logstore.TopicPartition]cluster.Member{}, width(""), width("")
+	for tp := range committed {
+		all[tp] = cluster.Member{ID: "-", Host: "-", ClientID: "-"}
+	}
+	for tp, m := range members {
+		all[tp], idWidth, hostWidth = m, max(idWidth, width(m.ID)), max(hostWidth, width(m.Host))
+	}
+	partitions := sortedPartitions(all)
+	format := fmt.Sprintf("%%-%ds %%-%ds %%-10s %%-15s %%-15s %%-15s %%-%ds %%-%ds %%s\n", width(group), topicWidth(partitions), idWidth, hostWidth)
 	fmt.Fprintf(w, "\n"+format, "GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, tp := range partitions {
-		end, lag := "-", "-"
-		if _, last, err := s.ends(tp); err == nil {
-			end, lag = strconv.FormatInt(last, 10), strconv.FormatInt(last-committed[tp], 10)
-		} else if !errors.Is(err, logstore.ErrUnknownTopic) {
+		current, end, lag := "-", "-", "-"
+		_, last, err := s.ends(tp)
+		if err != nil && !errors.Is(err, logstore.ErrUnknownTopic) {
 			return err
 		}
-		fmt.Fprintf(w, format, group, tp.Topic, strconv.Itoa(int(tp.Partition)), strconv.FormatInt(committed[tp], 10), end, lag, "-", "-", "-")
+		offset, known := committed[tp]
+		if known {
+			current = strconv.FormatInt(offset, 10)
+		}
+		if err == nil {
+			end = strconv.FormatInt(last, 10)
+		}
+		if known && err == nil {
+			lag = strconv.FormatInt(last-offset, 10)
+		}
+		fmt.Fprintf(w, format, group, tp.Topic, strconv.Itoa(int(tp.Partition)), current, end, lag, all[tp].ID, all[tp].Host, all[tp].ClientID)
 	}
 	return nil
 }

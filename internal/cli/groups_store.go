@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
+	"klogfs/internal/cluster"
 	"klogfs/internal/timestamp"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -24,6 +26,8 @@ type groupStore interface {
 	groups() ([]string, error)
 	// committed returns the offsets that a group has committed, or ErrUnknownGroup.
 	committed(group string) (map[logstore.TopicPartition]int64, error)
+	// members returns which consumer of a group reads each partition. It returns errMembersUnknown if there may be some.
+	members(group string) (map[logstore.TopicPartition]cluster.Member, error)
 	// partitions returns the partitions of a topic, or ErrUnknownTopic.
 	partitions(topic string) ([]int32, error)
 	// ends returns the log start offset and the log end offset.
@@ -42,7 +46,8 @@ func withGroups(c *cli.Context, writes bool, action func(groupStore) error) erro
 		return err
 	}
 	if from.mount != "" {
-		return action(mountedGroups{mountedTopics{from.mount}})
+		mount := mountedTopics{from.mount}
+		return action(mountedGroups{mount, sync.OnceValue(mount.isCluster)})
 	}
 	return from.open(c, logstore.Options{ReadOnly: !writes, MustExist: true}, func(s fs.Store) error { return action(openGroups{c.Context, s}) })
 }
@@ -62,6 +67,18 @@ func (s openGroups) committed(group string) (map[logstore.TopicPartition]int64, 
 		offsets[tp] = c.Offset
 	}
 	return offsets, err
+}
+
+// memberLister is a store that knows running consumers: a cluster.
+type memberLister interface {
+	Members(ctx context.Context, group string) (map[logstore.TopicPartition]cluster.Member, error)
+}
+
+func (s openGroups) members(group string) (map[logstore.TopicPartition]cluster.Member, error) {
+	if store, ok := s.store.(memberLister); ok {
+		return store.Members(s.ctx, group)
+	}
+	return nil, nil
 }
 
 func (s openGroups) partitions(topic string) ([]int32, error) {
@@ -95,7 +112,10 @@ func (s openGroups) forget(group string, partitions []logstore.TopicPartition) e
 }
 
 // mountedGroups manages the groups of a mounted store through the files of the mount.
-type mountedGroups struct{ mountedTopics }
+type mountedGroups struct {
+	mountedTopics
+	cluster func() bool // like isCluster, but asks only once
+}
 
 // path returns the path of a group's directory, or of a file in it.
 func (s mountedGroups) path(group string, elem ...string) (string, error) {
@@ -149,6 +169,16 @@ func (s mountedGroups) committed(group string) (map[logstore.TopicPartition]int6
 		return nil, fmt.Errorf("%q: %w", group, logstore.ErrUnknownGroup)
 	}
 	return offsets, nil
+}
+
+// errMembersUnknown is returned for the members of a group in a mounted cluster.
+var errMembersUnknown = errors.New("a mount doesn't show a group's members: give kafka://HOST:PORT to see them")
+
+func (s mountedGroups) members(string) (map[logstore.TopicPartition]cluster.Member, error) {
+	if s.cluster() {
+		return nil, errMembersUnknown
+	}
+	return nil, nil
 }
 
 func (s mountedGroups) partitions(topic string) ([]int32, error) {

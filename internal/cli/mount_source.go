@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -41,7 +42,7 @@ func parseMountSource(c *cli.Context) ([]string, error) {
 	if len(dirs) == 0 {
 		return nil, usage("LOGDIR is empty")
 	}
-	if err := checkNotMounts(dirs); err != nil {
+	if err := cmp.Or(checkNotAddress(c.Args().First()), checkNotMounts(dirs)); err != nil {
 		return nil, err
 	}
 	return dirs, refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", "command-config", "timeout", "cache-size")

@@ -189,11 +189,31 @@ func describeTopic(w io.Writer, t logstore.Topic) {
 		configs = append(configs, key+"="+value)
 	}
 	sort.Strings(configs)
-	fmt.Fprintf(w, "Topic: %s\tTopicId: %s\tPartitionCount: %d\tConfigs: %s\n",
-		t.Name, t.ID, len(t.Partitions), strings.Join(configs, ","))
-	for _, p := range t.Partitions {
-		fmt.Fprintf(w, "\tTopic: %s\tPartition: %d\n", t.Name, p)
+	factor := ""
+	if len(t.Replicas) > 0 {
+		factor = fmt.Sprintf("\tReplicationFactor: %d", len(t.Replicas[0].All))
 	}
+	fmt.Fprintf(w, "Topic: %s\tTopicId: %s\tPartitionCount: %d%s\tConfigs: %s\n",
+		t.Name, t.ID, len(t.Partitions), factor, strings.Join(configs, ","))
+	for i, p := range t.Partitions {
+		fmt.Fprintf(w, "\tTopic: %s\tPartition: %d", t.Name, p)
+		if i < len(t.Replicas) {
+			r := t.Replicas[i]
+			fmt.Fprintf(w, "\tLeader: %s\tReplicas: %s\tIsr: %s", brokerList(r.Leader), brokerList(r.All...), brokerList(r.InSync...))
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+// brokerList returns the IDs of brokers as kafka-topics.sh prints them.
+func brokerList(ids ...int32) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		if names[i] = "none"; id >= 0 {
+			names[i] = fmt.Sprint(id)
+		}
+	}
+	return strings.Join(names, ",")
 }
 
 // describeConfig prints the value and the source of each key, like kafka-configs.sh

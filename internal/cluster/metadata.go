@@ -42,6 +42,8 @@ type Topic struct {
 	// Leaders has the leader of each partition.
 	Leaders           []Leader
 	ReplicationFactor int
+	// Replicas has the brokers with each partition, and InSync those of them that are in sync.
+	Replicas, InSync [][]int32
 	// Err is the reason if the other fields aren't set.
 	Err error
 }
@@ -111,11 +113,13 @@ func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
 		return Topic{Err: errTooOld}
 	}
 	topic := Topic{ID: layout.FormatUUID(t.TopicID), Leaders: make([]Leader, len(t.Partitions))}
+	topic.Replicas, topic.InSync = make([][]int32, len(t.Partitions)), make([][]int32, len(t.Partitions))
 	for _, p := range t.Partitions {
 		if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
 			return Topic{Err: ErrNoLeader} // the broker doesn't know all partitions yet
 		}
 		topic.Leaders[p.Partition] = Leader{p.Leader, p.LeaderEpoch}
+		topic.Replicas[p.Partition], topic.InSync[p.Partition] = p.Replicas, p.ISR
 		// While a partition is being moved, it has more replicas.
 		topic.ReplicationFactor = min(cmp.Or(topic.ReplicationFactor, len(p.Replicas)), len(p.Replicas))
 	}

@@ -24,7 +24,7 @@ var (
 	// ErrInvalidConfig is returned for an invalid configuration, or number of partitions or replicas.
 	ErrInvalidConfig = errors.New("invalid configuration")
 	// ErrPolicy is returned if the configuration of the cluster or the topic forbids an operation.
-	ErrPolicy = errors.New("forbidden by the configuration")
+	ErrPolicy = errors.New("not allowed")
 	// ErrUnknownGroup is returned for a group that doesn't exist.
 	ErrUnknownGroup = errors.New("unknown group")
 	// ErrActiveGroup is returned for a change of a group's offsets while consumers use them.

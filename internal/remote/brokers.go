@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -77,6 +78,32 @@ func (s *Store) settle(ctx context.Context, lags func(context.Context, cluster.B
 			sleep(ctx, pause)
 		}
 	})
+}
+
+// checkAdvertised returns an error if no broker answers at the address that the cluster gives for it. That is the usual
+// mistake with a broker in a container: topics could be listed, but not read.
+func (s *Store) checkAdvertised(ctx context.Context) (err error) {
+	ctx, cancel := s.limit(ctx)
+	defer cancel()
+	s.catalog.mu.Lock()
+	brokers := s.catalog.brokers
+	s.catalog.mu.Unlock()
+	results := make(chan error, len(brokers))
+	for _, b := range brokers {
+		go func() {
+			_, err := s.client.MetadataOf(ctx, b, []string{})
+			results <- err
+		}()
+	}
+	for range brokers {
+		if err = <-results; err == nil {
+			return nil
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("%w: clients must reach the brokers at the addresses in their advertised.listeners", err)
+	}
+	return err
 }
 
 // reportUnreachable notes why no broker has answered, or that one has.

@@ -171,7 +171,7 @@ func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 			t.parts = append(t.parts, newPartition(t, int32(i), c.lastID))
 		}
 		if p := t.parts[i]; leader.Epoch >= p.leader.Epoch {
-			p.leader = leader
+			p.leader, p.replicas = leader, logstore.Replicas{Leader: leader.ID, All: found.Replicas[i], InSync: found.InSync[i]}
 		}
 	}
 }
@@ -190,6 +190,19 @@ func (t *Topic) check(ctx context.Context, maxAge time.Duration) {
 		defer cancel()
 		_ = t.s.refresh(ctx, []string{t.name}) // the catalog has the result
 	})
+}
+
+// verify is like check, but waits for the cluster. It returns ErrDeleted if the topic no longer exists. Requests that
+// name the topic need that, because there may be a new one with its name.
+func (t *Topic) verify(ctx context.Context) error {
+	err := t.s.retry(ctx, func(ctx context.Context) error { return t.s.refresh(ctx, []string{t.name}) })
+	switch {
+	case t.Deleted():
+		return fmt.Errorf("%s: %w", t.name, logstore.ErrDeleted)
+	case errors.Is(err, logstore.ErrUnknownTopic): // other brokers have it
+		return nil
+	}
+	return err
 }
 
 // Topic returns a topic by name, or ErrUnknownTopic.
@@ -249,9 +262,11 @@ func (t *Topic) Partitions() []*Partition {
 
 // Describe describes the topic, without its configuration.
 func (t *Topic) Describe() logstore.Topic {
-	numbers := make([]int32, len(t.Partitions()))
-	for i := range numbers {
-		numbers[i] = int32(i)
+	t.s.catalog.mu.Lock()
+	defer t.s.catalog.mu.Unlock()
+	described := logstore.Topic{Name: t.name, ID: t.id}
+	for _, p := range t.parts {
+		described.Partitions, described.Replicas = append(described.Partitions, p.tp.Partition), append(described.Replicas, p.replicas)
 	}
-	return logstore.Topic{Name: t.name, ID: t.id, Partitions: numbers}
+	return described
 }

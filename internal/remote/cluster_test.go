@@ -173,7 +173,7 @@ func (c *fakeCluster) MetadataOf(context.Context, cluster.Broker, []string) (clu
 	}
 	return cluster.Metadata{
 		Brokers: map[int32]cluster.Broker{1: {ID: 1, Address: "fake:1"}},
-		Topics:  map[string]cluster.Topic{"t": {ID: c.topicID, Leaders: []cluster.Leader{{ID: 1, Epoch: c.epoch}}}},
+		Topics:  map[string]cluster.Topic{"t": {ID: c.topicID, Leaders: []cluster.Leader{{ID: 1, Epoch: c.epoch}}, Replicas: [][]int32{{1}}, InSync: [][]int32{{1}}}},
 	}, nil
 }
 

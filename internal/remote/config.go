@@ -135,7 +135,9 @@ func (t *Topic) alter(ctx context.Context, change config.Change, onlyCheck bool)
 	if err := t.s.checkWritable(); err != nil {
 		return nil, err
 	}
-	t.check(ctx, 0) // the request names the topic, and there may be a new one
+	if err := t.verify(ctx); err != nil {
+		return nil, err
+	}
 	values := map[string]*string{}
 	if change.Replace {
 		old, err := t.readConfig(ctx)

@@ -58,6 +58,8 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err erro
 	return c, epoch, nil
 }
 
+func (c extent) has(offset int64) bool { return offset >= c.from && offset < c.next }
+
 // all iterates over the batches.
 func (c extent) all() iter.Seq2[*batch.Header, []byte] {
 	return func(yield func(*batch.Header, []byte) bool) {

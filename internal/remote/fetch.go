@@ -63,7 +63,8 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 		return c, nil
 	}
 	for _, piece := range c.pieces() {
-		if err == nil {
+		old := p.s.cache.find(&p.cached, piece.from) // several readers may wait for the same records
+		if err == nil && (old == nil || old.next < piece.next || time.Since(old.fetched) > time.Second) {
 			err = p.s.cache.put(&p.cached, version, piece)
 		}
 	}

@@ -66,6 +66,15 @@ func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicParti
 	return all, nil
 }
 
+// Members returns which running consumer of a group reads each partition.
+func (s *Store) Members(ctx context.Context, group string) (members map[logstore.TopicPartition]cluster.Member, err error) {
+	err = s.retry(ctx, func(ctx context.Context) (err error) {
+		members, err = s.client.Members(ctx, group)
+		return err
+	})
+	return members, err
+}
+
 // GroupPosition returns the position of a group in the partition.
 func (p *Partition) GroupPosition(ctx context.Context, group string) (groups.Position, error) {
 	all, err := p.s.Group(ctx, group)

@@ -56,13 +56,13 @@ func (p *Partition) Offsets(from int64) *Offsets {
 }
 
 // Next advances to the next offset. It returns false at the end, and after an error.
-func (o *Offsets) Next() bool {
+func (o *Offsets) Next(ctx context.Context) bool {
 	const atOnce = 10_000
 	if len(o.found) > 0 {
 		o.from, o.found = o.found[0]+1, o.found[1:]
 	}
 	if len(o.found) == 0 && o.err == nil {
-		o.err = o.p.scan(o.p.s.ctx, o.from, o.to, func(_ *batch.Header, r *batch.Record) bool {
+		o.err = o.p.scan(ctx, o.from, o.to, func(_ *batch.Header, r *batch.Record) bool {
 			o.found = append(o.found, r.Offset)
 			return len(o.found) < atOnce
 		})

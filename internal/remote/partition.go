@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,10 @@ type Partition struct {
 	tp    logstore.TopicPartition
 	id    uint32
 
-	leader   cluster.Leader // guarded by catalog.mu
+	// These are guarded by catalog.mu.
+	leader   cluster.Leader
+	replicas logstore.Replicas
+
 	cached   cachedLog
 	producer producer
 	refused  atomic.Pointer[partition.RefusedLine]
@@ -236,10 +240,8 @@ func (p *Partition) Bounds(ctx context.Context) (start, end int64, err error) {
 			return err
 		})
 	}
-	p.topic.check(ctx, 0) // offsets are listed by the name of the topic, and there may be a new one
-	if err = g.Wait(); err == nil {
-		err = p.checkExists()
-	}
+	exists := p.topic.verify(ctx)
+	err = cmp.Or(g.Wait(), exists)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err == nil {
@@ -264,7 +266,9 @@ func (p *Partition) DeleteRecords(ctx context.Context, before int64) (start int6
 	if err := p.s.checkWritable(); err != nil {
 		return 0, err
 	}
-	p.topic.check(ctx, 0) // the request names the topic, and there may be a new one
+	if err := p.topic.verify(ctx); err != nil {
+		return 0, err
+	}
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		if start, err = p.s.client.DeleteRecords(ctx, r, before); err == nil {
 			p.update(r, func(l *logState) { l.start = max(l.start, start) })

@@ -23,12 +23,6 @@ type Record struct {
 	sizes             [record.PartJSON + 1]int64
 }
 
-// recordKey identifies a record.
-type recordKey struct {
-	partition uint32
-	offset    int64
-}
-
 func (p *Partition) noRecord(offset int64) error {
 	return fmt.Errorf("offset %d of %s: %w", offset, p.Name(), logstore.ErrNoRecord)
 }
@@ -82,12 +76,15 @@ func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 			return nil, err
 		}
 	}
-	c, err := p.read(ctx, offset, 1)
-	if err != nil {
-		return nil, err
+	c, ok := p.s.located.Get(p.id)
+	if cached := p.s.cache.find(&p.cached, offset); !ok || !c.has(offset) || cached == nil || cached.fetched != c.fetched || !p.isCurrent(ctx, c.fetched) {
+		var err error
+		if c, err = p.read(ctx, offset, 1); err != nil {
+			return nil, err
+		}
 	}
 	found := &Record{p: p, offset: offset}
-	err = found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
+	err := found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
 		found.timestamp = r.Timestamp
 		found.sizes[record.PartValue], found.sizes[record.PartKey] = int64(len(r.Value)), int64(len(r.Key))
 		found.sizes[record.PartJSON] = format.JSONL.Size(p.tp, h, r)
@@ -95,7 +92,7 @@ func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.s.located.Add(recordKey{p.id, offset}, c, int64(cap(c.batches)))
+	p.s.located.Add(p.id, c, int64(cap(c.batches)))
 	return found, nil
 }
 
@@ -113,8 +110,8 @@ func (r *Record) visit(ctx context.Context, c extent, f func(*batch.Header, *bat
 
 // read calls f with the record.
 func (r *Record) read(ctx context.Context, f func(*batch.Header, *batch.Record)) (err error) {
-	c, ok := r.p.s.located.Get(recordKey{r.p.id, r.offset})
-	if !ok {
+	c, ok := r.p.s.located.Get(r.p.id)
+	if !ok || !c.has(r.offset) {
 		if c, err = r.p.read(ctx, r.offset, 1); err != nil {
 			return err
 		}

@@ -15,15 +15,15 @@ import (
 const (
 	// exactBytes is how much is fetched to know the exact size of a text.
 	exactBytes = 1 << 20
-	// sampledBytes is how much of the log is enough for an estimate.
-	sampledBytes = 48 << 10
+	// sampledBytes is how much of the log is enough for an estimate. A single batch must have singleBytes for that.
+	sampledBytes, singleBytes = 48 << 10, 256 << 10
 	// spareBytes is added to each estimate, for what the samples have missed.
 	spareBytes = 256 << 20
 )
 
 // samplePlaces tells where samples are taken, as shares of the offsets. The end comes first, because tail needs that
 // batch anyway.
-var samplePlaces = []float64{1, 0, 0.5, 0.25, 0.75}
+var samplePlaces = []float64{1, 0.5, 0, 0.25, 0.75}
 
 // samples is the sum of some batches of a log.
 type samples struct {
@@ -112,7 +112,7 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 	if s.count == 0 || end-s.end > (end-from)/8 {
 		s = samples{end: end}
 	}
-	for ; s.count < count && s.bytes < sampledBytes; s.count++ {
+	for ; s.count < count && (s.bytes < sampledBytes || s.count == 1 && s.bytes < singleBytes); s.count++ {
 		c, err := x.p.read(ctx, from+int64(samplePlaces[s.count]*float64(max(end-1-from, 0))), 1)
 		if err != nil {
 			return s, err

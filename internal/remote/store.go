@@ -55,8 +55,8 @@ type Store struct {
 	cache   *ring
 	budget  *batch.Budget
 	indexes *cache.Cache[indexKey, *index]
-	// located has the batches of the records that were looked up last, because they are read next.
-	located *cache.Cache[recordKey, extent]
+	// located has the batches of the record that was looked up last in each partition, by its ID. They are read next.
+	located *cache.Cache[uint32, extent]
 	// readAhead has an element for each stream that fetches ahead.
 	readAhead chan struct{}
 
@@ -78,7 +78,7 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 	s := &Store{
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
-		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[recordKey, extent](locatedMemory),
+		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
 		readAhead: make(chan struct{}, mostReadAhead),
 	}
 	var err error
@@ -86,7 +86,10 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 		return nil, err
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
-	if err := s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err != nil {
+	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {
+		err = s.checkAdvertised(ctx)
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil

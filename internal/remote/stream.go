@@ -64,7 +64,7 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 	if s.at.offset >= s.x.only.To {
 		return false, nil
 	}
-	if s.at.offset < s.extent.from || s.at.offset >= s.extent.next {
+	if !s.extent.has(s.at.offset) {
 		return s.load(ctx, want)
 	}
 	err := s.format(ctx)

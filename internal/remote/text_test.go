@@ -214,7 +214,9 @@ func TestTopicCreatedAgain(t *testing.T) {
 		old := c.fill(1, 10)
 		p := c.open(t, Options{CacheBytes: 1 << 20})
 		checkText(t, "old topic", openAll(t, p).rest(0), old)
-		c.change(func() { c.topicID = layout.NewUUID() })
+		c.change(func() { c.down = true })
+		p.s.Topics(t.Context()) // so that the cluster counts as unreachable
+		c.change(func() { c.down, c.topicID = false, layout.NewUUID() })
 		sleep(t.Context(), 5*time.Millisecond)
 		if _, err := p.Locate(t.Context(), 5); !errors.Is(err, logstore.ErrDeleted) {
 			t.Errorf("a cached record of the old topic: %v", err)
