@@ -20,7 +20,8 @@ import (
 // secureTimeout limits the time for one run of klogfs mirror.
 const secureTimeout = 2 * time.Minute
 
-func TestMirrorSecurity(t *testing.T) {
+// TestSecureBroker runs klogfs mirror and klogfs mount with a broker that has TLS, SASL and ACLs.
+func TestSecureBroker(t *testing.T) {
 	s := secureStart(t)
 	t.Run("connects", s.connects)
 	t.Run("can't connect", s.failsToConnect)
@@ -29,6 +30,7 @@ func TestMirrorSecurity(t *testing.T) {
 	t.Run("topic rights withdrawn", s.losesTopic)
 	t.Run("DescribeConfigs withdrawn", s.losesConfig)
 	t.Run("cluster rights withdrawn", s.losesCluster)
+	t.Run("mount", s.mounts)
 }
 
 func secureTLS(truststore, keystore string) string {

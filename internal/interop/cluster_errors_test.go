@@ -1,0 +1,114 @@
+package interop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+// testClusterMissingNode stops a node. One topic then has too few replicas, and another has no leader.
+func testClusterMissingNode(t *testing.T, c *testCluster) {
+	const strict, single = "missing.strict", "missing.single"
+	c.createTopic(strict, 1, 3, map[string]string{"min.insync.replicas": "3"})
+	c.createTopic(single, 1, 1, nil)
+	before := map[string][]byte{}
+	for _, topic := range []string{strict, single} {
+		before[topic] = c.produce(randomRecords(topic, 1, 3, 10))
+	}
+	m := c.mountWithTimeout(briefTimeout)
+	c.Node(c.leaderOf(single)).Stop()
+	retry(t, func(ctx context.Context) error {
+		topics, err := c.admin.ListTopics(ctx, strict, single)
+		if err == nil && (len(topics[strict].Partitions[0].ISR) != 2 || topics[single].Partitions[0].Leader != -1) {
+			return fmt.Errorf("the node is still in use: %v", topics)
+		}
+		return err
+	})
+
+	var readErr, writeErr, replicasErr error
+	var all sync.WaitGroup
+	all.Go(func() { readErr = m.tryRead(single + "-0/values") })
+	all.Go(func() { writeErr = m.echo(single+"-0/write", "refused") })
+	retry(t, func(context.Context) error {
+		// On a busy machine, the leader may need longer than --timeout to refuse the record.
+		if replicasErr = m.echo(strict+"-0/write", "refused"); errors.Is(replicasErr, syscall.ETIMEDOUT) {
+			return replicasErr
+		}
+		return nil
+	})
+	all.Wait()
+	m.checkRefused(replicasErr, syscall.EAGAIN, strict, "replicas")
+	m.checkRefused(writeErr, syscall.ETIMEDOUT, single, "leader")
+	m.checkRefused(readErr, syscall.ETIMEDOUT, single, "leader")
+	waitForJSON(t, m.path(single+"-0", "status.json"), func(s partitionStatus) bool { return s.Offline != "" })
+	m.waitForValues(strict+"-0", before[strict]) // reading needs only the leader
+
+	c.Start()
+	for topic, want := range before {
+		retry(t, func(context.Context) error { return m.echo(topic+"-0/write", "accepted") })
+		// An attempt that timed out may have been stored, too.
+		if got := string(c.kcat(topic, 0)); !strings.HasSuffix(got, "accepted\n") || strings.ReplaceAll(got, "accepted\n", "") != string(want) {
+			t.Errorf("%s has %q, want %q and the accepted line", topic, got, want)
+		}
+	}
+}
+
+// testClusterRefusedRecords writes records that a topic's configuration forbids. The next record must be accepted.
+func testClusterRefusedRecords(t *testing.T, c *testCluster) {
+	m := c.mountWithTimeout(endlessTimeout)
+	for _, tt := range []struct {
+		topic  string
+		config map[string]string
+		line   string
+		want   syscall.Errno
+		detail string
+	}{
+		{"refused.limited", map[string]string{"max.message.bytes": "10000"}, strings.Repeat("x", 20_000), syscall.EMSGSIZE, "max.message.bytes"},
+		{"refused.default", nil, strings.Repeat("x", 2<<20), syscall.EMSGSIZE, "max.message.bytes"},
+		{"refused.compacted", map[string]string{"cleanup.policy": "compact"}, "no key", syscall.EINVAL, "key"},
+	} {
+		c.createTopic(tt.topic, 1, 3, tt.config)
+		for _, dir := range []string{tt.topic + "-0", "topics/" + tt.topic} {
+			m.checkRefused(m.echo(dir+"/write", tt.line), tt.want, tt.topic, tt.detail)
+			m.mustEcho(dir+"/write.tsv", "key\taccepted")
+		}
+		checkEqual(t, "values of "+tt.topic, c.kcat(tt.topic, 0), []byte("accepted\naccepted\n"))
+	}
+}
+
+// testClusterDeletedTopic lets another client delete a topic whose files are open.
+func testClusterDeletedTopic(t *testing.T, c *testCluster) {
+	const topic = "deleted"
+	c.createTopic(topic, 1, 3, nil)
+	c.produce(randomRecords(topic, 1, 5000, 1000), smallBatches...)
+	m := c.mountWithTimeout(endlessTimeout)
+	follower := m.startJob("export LC_ALL=C; exec 3< deleted-0/follow", "exec cat <&3")
+	values := m.openFile("deleted-0/values", os.O_RDONLY)
+	writers := []*os.File{m.openFile("deleted-0/write", os.O_WRONLY), m.openFile("topics/deleted/write", os.O_WRONLY)}
+	if _, err := writers[0].WriteString("accepted\n"); err != nil {
+		t.Fatal(err)
+	}
+	follower.checkOutput([]byte("accepted\n"))
+
+	c.deleteTopic(topic)
+	for _, w := range writers {
+		_, err := w.WriteString("refused\n")
+		m.checkRefused(err, syscall.ESTALE, topic)
+	}
+	_, err := io.Copy(io.Discard, values)
+	m.checkRefused(err, syscall.ESTALE, topic)
+	follower.wait("exit status 1")
+	checkContains(t, "the message of cat", follower.stderr.String(), "Stale file handle")
+	for _, name := range []string{"deleted-0/values", "deleted-0/offset/0", "deleted-0", "topics/deleted"} {
+		m.waitForENOENT(name)
+	}
+	if err := m.echo("deleted-0/write", "refused"); !errors.Is(err, syscall.ENOENT) {
+		t.Errorf("got %v, want ENOENT", err)
+	}
+}
