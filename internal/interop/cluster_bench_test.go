@@ -152,6 +152,7 @@ func (r *clusterBench) stream(round int) {
 		echo := "echo line >> mnt/" + topic + "-0/write"
 		r.add("one `echo`", "cold", r.run(echo))
 		r.add("one `echo`", "warm", r.run(fmt.Sprintf("for ((i = 0; i < %d; i++)); do %s; done", echoes, echo))/echoes)
+		r.add("one record by franz-go, without a mount", "warm", r.produceSingly(topic, echoes))
 	}, func() {
 		r.add(write, "kcat", r.run(kcatProducer+" -t "+topic+" -l lines"))
 		// With -e instead of -c, kcat would wait for an empty fetch.
@@ -167,6 +168,21 @@ func (r *clusterBench) stream(round int) {
 			r.b.Fatal(err)
 		}
 	}
+}
+
+// produceSingly returns how long the brokers take for a single record.
+func (r *clusterBench) produceSingly(topic string, records int) time.Duration {
+	client := r.connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	var begun time.Time
+	for i := range records + 1 {
+		if err := client.ProduceSync(r.b.Context(), kgo.StringRecord("line")).FirstErr(); err != nil {
+			r.b.Fatal(err)
+		}
+		if i == 0 { // that one has opened the connection
+			begun = time.Now()
+		}
+	}
+	return time.Since(begun) / time.Duration(records)
 }
 
 // fill returns a new topic with a record for every 100 ms. The last ones are in the future, so
@@ -226,6 +242,10 @@ func (r *clusterBench) print() {
 			}
 			cells = append(cells, cell)
 		}
-		fmt.Printf("| %s | %.1f × |\n", strings.Join(cells, " | "), medians["kcat"]/medians["cold"])
+		ratio := ""
+		if medians["kcat"] > 0 {
+			ratio = fmt.Sprintf("%.1f ×", medians["kcat"]/medians["cold"])
+		}
+		fmt.Printf("| %s | %s |\n", strings.Join(cells, " | "), ratio)
 	}
 }

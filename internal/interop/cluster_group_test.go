@@ -45,6 +45,11 @@ func testClusterActiveGroup(t *testing.T, c *testCluster) {
 
 	checkEqual(t, "offset", m.read(dir, "offset"), []byte("1\n"))
 	checkEqual(t, "lag", m.read(dir, "lag"), []byte("99\n"))
+	id, _ := member.GroupMetadata()
+	described, _ := runProgram(t, 0, klogfsBinary(t), "groups", "--describe", "--group", group, "kafka://"+c.seeds[0])
+	checkContains(t, "the group's description", described, id+" /127.0.0.1 ")
+	described, _ = runProgram(t, 0, klogfsBinary(t), "topic", "describe", "--topic", topic, "--mount", m.point)
+	checkContains(t, "the topic's description", described, "ReplicationFactor: 3")
 	m.checkRefused(m.echo(dir+"/offset", "50"), syscall.EBUSY, reason)
 	m.checkRefused(syscall.Unlink(m.path(dir, "offset")), syscall.EBUSY, reason)
 	m.checkRefused(syscall.Rmdir(m.path(dir)), syscall.EBUSY, reason)
