@@ -40,7 +40,7 @@ type Topic struct {
 	Replicas []Replicas `json:"replicas,omitempty"`
 }
 
-// Replicas has the IDs of the brokers with a partition. Leader is −1 if there is none.
+// Replicas has the IDs of the brokers with a partition. Leader is −1 if no broker leads it.
 type Replicas struct {
 	Leader int32   `json:"leader"`
 	All    []int32 `json:"all"`

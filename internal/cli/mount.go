@@ -257,7 +257,7 @@ func announce(c *cli.Context, m *fs.Mount, source *mountSource, log *slog.Logger
 		mode = "writable"
 	}
 	// Log first: a program that reads the line below may unmount at once.
-	log.Info("mounted", slices.Concat([]any{slog.String("mountPoint", m.Point())}, source.about, []any{slog.String("version", version())})...)
+	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, source.about...)...)
 	fmt.Fprintf(c.App.ErrWriter, mountedPrefix+"%s (%s, %s); try cat %s/README\n",
 		m.Point(), mode, plural(len(source.store.Partitions(c.Context)), "partition", "partitions"), m.Point())
 	if _, err := daemon.SdNotify(true, daemon.SdNotifyReady); err != nil {

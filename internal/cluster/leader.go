@@ -44,7 +44,7 @@ type Fetched struct {
 // Aborted is an aborted transaction.
 type Aborted struct{ ProducerID, FirstOffset int64 }
 
-// Fetch returns about maxBytes of a log from an offset on, but at least one batch. If there is none, it waits for one
+// Fetch returns about maxBytes of a log from an offset on, but at least one batch. At the end of the log, it waits for one
 // as long as given.
 func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
 	part := kmsg.NewFetchRequestTopicPartition()

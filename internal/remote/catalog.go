@@ -217,7 +217,7 @@ func (s *Store) Partition(ctx context.Context, tp logstore.TopicPartition) (*Par
 	return t.Partitions()[tp.Partition], nil
 }
 
-// find returns a topic that has a partition. It asks the cluster before it says that there is none.
+// find returns a topic that has a partition. It asks the cluster before it returns ErrUnknownTopic.
 func (s *Store) find(ctx context.Context, name string, number int32) (*Topic, error) {
 	unknown := fmt.Errorf("%s: %w", name, logstore.ErrUnknownTopic)
 	if layout.ValidateTopic(name) != nil || number < 0 {

@@ -67,7 +67,7 @@ func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Head
 	return nil
 }
 
-// Locate finds the record with an offset. It returns ErrNoRecord if there is none.
+// Locate finds the record with an offset. It returns ErrNoRecord if the offset has no record.
 func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 	// A fetch tells what has changed. Without one, the cluster must be asked, but not for each file of ls -l.
 	const validAge = 2 * time.Millisecond
