@@ -46,22 +46,12 @@ func (fs requestFlags) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte)
 // with RWF_DSYNC, or by the mount option sync.
 func (fs requestFlags) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	n, status := fs.RawFileSystem.Write(cancel, in, data)
-	if status == fuse.EAGAIN && in.Flags&syscall.O_NONBLOCK != 0 {
+	switch {
+	case status == fuse.OK && in.Flags&syscall.O_DSYNC != 0:
+		status = fs.Fsync(cancel, &fuse.FsyncIn{InHeader: in.InHeader, Fh: in.Fh})
+	case status == fuse.EAGAIN && in.Flags&syscall.O_NONBLOCK != 0:
 		// The program would wait for an event that never comes. All Go programs set this flag.
 		status = fuse.Status(syscall.ETIMEDOUT)
 	}
-	return n, fs.sync(cancel, in, status)
-}
-
-// Writev is like Write.
-func (fs requestFlags) Writev(cancel <-chan struct{}, in *fuse.WriteIn, data [][]byte) (uint32, fuse.Status) {
-	n, status := fs.RawFileSystem.Writev(cancel, in, data)
-	return n, fs.sync(cancel, in, status)
-}
-
-func (fs requestFlags) sync(cancel <-chan struct{}, in *fuse.WriteIn, status fuse.Status) fuse.Status {
-	if status != fuse.OK || in.Flags&syscall.O_DSYNC == 0 {
-		return status
-	}
-	return fs.Fsync(cancel, &fuse.FsyncIn{InHeader: in.InHeader, Fh: in.Fh})
+	return n, status
 }

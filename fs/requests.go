@@ -136,23 +136,14 @@ func (r *requests) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fu
 func (r *requests) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	begun := time.Now()
 	n, status := r.RawFileSystem.Write(cancel, in, data)
-	return n, r.countWrite(begun, n, status)
-}
-
-// Writev counts like Write. If it isn't supported, go-fuse calls Write next.
-func (r *requests) Writev(cancel <-chan struct{}, in *fuse.WriteIn, data [][]byte) (uint32, fuse.Status) {
-	begun := time.Now()
-	n, status := r.RawFileSystem.Writev(cancel, in, data)
-	if status == fuse.ENOSYS {
-		return n, status
-	}
-	return n, r.countWrite(begun, n, status)
-}
-
-func (r *requests) countWrite(begun time.Time, n uint32, status fuse.Status) fuse.Status {
 	r.appends.Observe(time.Since(begun).Seconds())
 	r.written.Add(int64(n))
-	return r.count(opWrite, status)
+	return n, r.count(opWrite, status)
+}
+
+// Writev makes go-fuse call Write. It tries Writev first, which would bypass the Write of all layers below this one.
+func (*requests) Writev(<-chan struct{}, *fuse.WriteIn, [][]byte) (uint32, fuse.Status) {
+	return 0, fuse.ENOSYS
 }
 
 // Flush counts.

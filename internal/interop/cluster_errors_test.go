@@ -31,10 +31,15 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 		return err
 	})
 
-	var readErr, writeErr, replicasErr error
+	var readErr, writeErr, replicasErr, nonblockingErr error
 	var all sync.WaitGroup
 	all.Go(func() { readErr = m.tryRead(single + "-0/values") })
 	all.Go(func() { writeErr = m.echo(single+"-0/write", "refused") })
+	all.Go(func() {
+		nonblockingErr = withFile(syscall.O_WRONLY|syscall.O_NONBLOCK, func(fd int) error {
+			return errorOf(syscall.Write(fd, []byte("refused\n")))
+		})(m.path(strict+"-0", "write"))
+	})
 	retry(t, func(context.Context) error {
 		// On a busy machine, the leader may need longer than --timeout to refuse the record.
 		if replicasErr = m.echo(strict+"-0/write", "refused"); errors.Is(replicasErr, syscall.ETIMEDOUT) {
@@ -44,6 +49,9 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 	})
 	all.Wait()
 	m.checkRefused(replicasErr, syscall.EAGAIN, strict, "replicas")
+	if !errors.Is(nonblockingErr, syscall.ETIMEDOUT) { // after EAGAIN, a Go program would wait forever
+		t.Errorf("a write with O_NONBLOCK: got %v, want ETIMEDOUT", nonblockingErr)
+	}
 	m.checkRefused(writeErr, syscall.ETIMEDOUT, single, "leader")
 	m.checkRefused(readErr, syscall.ETIMEDOUT, single, "leader")
 	waitForJSON(t, m.path(single+"-0", "status.json"), func(s partitionStatus) bool { return s.Offline != "" })

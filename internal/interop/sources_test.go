@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,6 +53,11 @@ func TestFourSources(t *testing.T) {
 		t.Parallel()
 		testSourceTransactions(t, set)
 	})
+	for _, s := range set.sources {
+		if slices.Contains(sourcePrompts["write"], s.name) {
+			t.Run("signals/"+s.name, func(t *testing.T) { testSourceSignals(t, s.mount.in(t)) })
+		}
+	}
 }
 
 func startSources(t *testing.T) *sourceSet {
