@@ -122,7 +122,7 @@ func (t *tail) read(ctx context.Context, pos int64, size int) (*view.Bytes, erro
 		}
 	}
 	if pos == t.next {
-		return t.readOn(ctx, pos, size, 0)
+		return t.readAt(ctx, t.at, pos, size, 0)
 	}
 	if err := t.measureFrom(ctx, pos); err != nil {
 		return nil, err
@@ -131,8 +131,7 @@ func (t *tail) read(ctx context.Context, pos int64, size int) (*view.Bytes, erro
 	if before := t.first.start - pos; before > 0 && before < page && fillsPages(ctx) {
 		return t.readWithZeros(ctx, pos, size) // the program wants only the end of the page
 	}
-	t.at = t.placeOf(pos)
-	return t.readOn(ctx, pos, size, 0)
+	return t.readAt(ctx, t.placeOf(pos), pos, size, 0)
 }
 
 // readWithZeros is like read, but before the text there are zeros, down to the position 0. There a program
@@ -141,22 +140,20 @@ func (t *tail) readWithZeros(ctx context.Context, pos int64, size int) (*view.By
 	if err := t.measureFrom(ctx, pos); err != nil {
 		return nil, err
 	}
-	t.at = t.placeOf(pos)
-	return t.readOn(ctx, pos, size, int(min(max(t.first.start-pos, 0), int64(size))))
+	return t.readAt(ctx, t.placeOf(pos), pos, size, int(min(max(t.first.start-pos, 0), int64(size))))
 }
 
-// readOn returns some zeros, and then the text at the current place.
-func (t *tail) readOn(ctx context.Context, pos int64, size, zeros int) (*view.Bytes, error) {
+// readAt returns some zeros, and then the text at a place. If it fails, a program can still read on where it was.
+func (t *tail) readAt(ctx context.Context, at place, pos int64, size, zeros int) (*view.Bytes, error) {
 	b := view.NewBytes(size)
 	clear(b.B[:zeros])
-	n, err := t.fill(ctx, b.B[zeros:])
+	n, err := at.fill(ctx, b.B[zeros:])
 	if err != nil {
-		t.next = -1
 		b.Release()
 		return nil, err
 	}
 	b.B = b.B[:zeros+n]
-	t.next = pos + int64(zeros+n)
+	t.next, t.at = pos+int64(zeros+n), at
 	return b, nil
 }
 
@@ -169,11 +166,11 @@ func (t *tail) placeOf(pos int64) place {
 	return place{s, max(pos-s.start, 0)}
 }
 
-// fill reads text at the current place and after it. If there is text before an error, the next read returns the
+// fill reads text, and moves the place to its end. If there is text before an error, the next read returns the
 // error, unless the read was canceled.
-func (t *tail) fill(ctx context.Context, b []byte) (n int, err error) {
+func (at *place) fill(ctx context.Context, b []byte) (n int, err error) {
 	for n < len(b) {
-		more, err := t.at.section.text.ReadContext(ctx, t.at.pos, len(b)-n)
+		more, err := at.section.text.ReadContext(ctx, at.pos, len(b)-n)
 		if err != nil {
 			if n == 0 || errors.Is(err, context.Canceled) {
 				return 0, err
@@ -183,12 +180,12 @@ func (t *tail) fill(ctx context.Context, b []byte) (n int, err error) {
 		got := copy(b[n:], more.B)
 		more.Release()
 		n += got
-		t.at.pos += int64(got)
+		at.pos += int64(got)
 		if got == 0 {
-			if t.at.section.next == nil {
+			if at.section.next == nil {
 				return n, nil
 			}
-			t.at = place{section: t.at.section.next}
+			*at = place{section: at.section.next}
 		}
 	}
 	return n, nil

@@ -1,0 +1,6 @@
+package textfile
+
+import "klogfs/logstore/view"
+
+// TextOf returns the Text that Open reads.
+func TextOf(v *view.View) Text { return viewText{v} }
