@@ -79,26 +79,30 @@ func untilTerminated(request context.Context, f func(context.Context) error) err
 // signalInterval is how often the signals of an interrupted caller are looked at.
 const signalInterval = 100 * time.Millisecond
 
-// awaitTermination calls cancel when a signal asks a thread to end. It returns then, or when done is closed.
+// awaitTermination calls cancel when a signal asks a thread to end. It returns then, or when done is closed. It waits
+// before the first look, so that a request that is about to succeed does so, even if klogfs can't see the thread.
 func awaitTermination(thread uint32, done <-chan struct{}, cancel func()) {
-	for id := fmt.Sprint(thread); !isTerminating(id); {
+	for id := fmt.Sprint(thread); ; {
 		select {
 		case <-done:
 			return
 		case <-time.After(signalInterval):
 		}
+		if isTerminating(id) {
+			cancel()
+			return
+		}
 	}
-	cancel()
 }
 
 // whenTerminated returns a channel that is closed if a request is interrupted by a signal that asks its caller to end.
-// A request that is about to succeed gets a moment for that. The caller must call stop when the request has ended.
+// The caller must call stop when the request has ended.
 func whenTerminated(interrupted <-chan struct{}, thread uint32) (terminated <-chan struct{}, stop func()) {
 	ended, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		select {
 		case <-interrupted:
-			time.AfterFunc(signalInterval, func() { awaitTermination(thread, done, func() { close(ended) }) })
+			awaitTermination(thread, done, func() { close(ended) })
 		case <-done:
 		}
 	}()

@@ -79,6 +79,14 @@ func (n *pendingNode) Open(ctx context.Context, flags uint32) (h gofs.FileHandle
 	return h, fuseFlags | fuse.FOPEN_DIRECT_IO, errno
 }
 
+// Fsync syncs the open file.
+func (n *pendingNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) syscall.Errno {
+	if h, ok := f.(gofs.FileFsyncer); ok {
+		return h.Fsync(ctx, flags)
+	}
+	return forward(ctx, n, syscall.ENOTSUP, func(found gofs.NodeFsyncer) syscall.Errno { return found.Fsync(ctx, f, flags) })
+}
+
 // Readlink returns the target.
 func (n *pendingNode) Readlink(ctx context.Context) (target []byte, errno syscall.Errno) {
 	errno = forward(ctx, n, syscall.EINVAL, func(found gofs.NodeReadlinker) (errno syscall.Errno) {
