@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -135,6 +136,8 @@ type writeHandle struct {
 	file    *writtenFile
 	sync    bool
 	appends bool // O_APPEND: the kernel's offsets must be ignored
+	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
+	writes atomic.Int32
 
 	mu sync.Mutex
 	by openFile
@@ -161,6 +164,8 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	if to, ok := h.n.to.(remoteTarget); ok {
 		to.Prepare(ctx)
 	}
+	h.writes.Add(1)
+	defer h.writes.Add(-1)
 	h.mu.Lock()
 	h.by.user, h.wrote = callerID(ctx), true
 	n, err := h.write(ctx, data, off)
@@ -234,6 +239,9 @@ func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 // closedBy finishes the record when a thread closes the file. If klogfs can't see the thread, it
 // does so at once: this is the last chance to return an error.
 func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
+	if h.writes.Load() > 0 { // the writer still has the file open
+		return 0
+	}
 	pid := callerID(ctx)
 	return h.finish(ctx, func() bool { return h.w.Pending() && (pid == 0 || h.by.isLastClose(pid)) })
 }

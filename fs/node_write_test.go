@@ -3,11 +3,14 @@ package fs
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
+
+	"klogfs/internal/fixture"
 )
 
 // slowDisk is a partition whose syncs wait until done is closed.
@@ -59,4 +62,31 @@ func TestWritersShareSyncs(t *testing.T) {
 	if n := len(p.records); n != writers {
 		t.Errorf("%d records are stored, want %d", n, writers)
 	}
+}
+
+// waitingWriter is a writer whose writes wait until done is closed.
+type waitingWriter struct {
+	fakeWriter
+	writing, done chan struct{}
+}
+
+func (w waitingWriter) WriteContext(_ context.Context, b []byte) (int, error) {
+	close(w.writing)
+	<-w.done
+	return len(b), nil
+}
+
+// TestCloseDuringWrite closes a copy of a descriptor while a write waits for a cluster. A program does that each time
+// it starts another one.
+func TestCloseDuringWrite(t *testing.T) {
+	p := &fakePartition{}
+	w := waitingWriter{fakeWriter{p}, make(chan struct{}), make(chan struct{})}
+	defer close(w.done)
+	n := &writeNode{node: node{m: &Mount{log: slog.New(slog.DiscardHandler)}}, to: p, open: func() Writer { return w }}
+	h := n.handle(t.Context(), syscall.O_WRONLY)
+	go h.Write(t.Context(), []byte("a line\n"), 0)
+	<-w.writing
+	var closed atomic.Bool
+	go func() { closed.Store(h.Flush(t.Context()) == 0) }()
+	fixture.Eventually(t, closed.Load)
 }
