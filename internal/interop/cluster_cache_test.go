@@ -2,6 +2,7 @@ package interop
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -49,20 +50,24 @@ func testClusterOnDemand(t *testing.T, c *testCluster) {
 	}
 	values := c.produce(records, smallBatches...)
 
-	m := c.mountWithTimeout(endlessTimeout)
 	for file, r := range map[string]*kgo.Record{
 		"offset/3000": records[3000],
 		fmt.Sprint("time/", records[7000].Timestamp.UnixMilli()): records[7000],
 	} {
-		for _, want := range []int64{1, 0} {
-			fetches, size := m.cost(func() { checkEqual(t, file, m.read("demand-0", file), r.Value) })
-			if fetches != want || size > want*fewBytes {
-				t.Errorf("%s: got %d fetches with %d bytes, want %d small ones", file, fetches, size, want)
+		retry(t, func(context.Context) error { // on a busy machine, a slow fetch is repeated
+			m := c.mountWithTimeout(endlessTimeout)
+			defer m.umount()
+			for _, want := range []int64{1, 0} {
+				fetches, size := m.cost(func() { checkEqual(t, file, m.read("demand-0", file), r.Value) })
+				if fetches != want || size > want*fewBytes {
+					return fmt.Errorf("%s: got %d fetches with %d bytes, want %d small ones", file, fetches, size, want)
+				}
 			}
-		}
+			return nil
+		})
 	}
 
-	m = c.mountWithTimeout(endlessTimeout)
+	m := c.mountWithTimeout(endlessTimeout)
 	_, size := m.cost(func() { checkEqual(t, "tail", m.output("tail -n 10", name), lastLines(values, 10)) })
 	if size == 0 || size > fewBytes {
 		t.Errorf("tail has fetched %d bytes, want at most %d", size, fewBytes)

@@ -32,9 +32,10 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 		checkInterruptible(patient, crowd)
 	}
 	reader := patient.startJob(":", "exec cat away.unread-0/values")
-	writer := patient.startJob(":", "echo waited >> away.waiting-0/write")
+	writer := patient.startJob("trap : USR1", "echo waited >> away.waiting-0/write")
 	reader.waitUntilBlocked()
 	writer.waitUntilBlocked()
+	writer.cmd.Process.Signal(syscall.SIGUSR1) // it must go on waiting
 	for _, m := range []*mount{hasty, patient} {
 		checkOfflineStatus(m, "away.unread-0")
 	}
