@@ -81,9 +81,6 @@ func (n *pendingNode) Open(ctx context.Context, flags uint32) (h gofs.FileHandle
 
 // Fsync syncs the open file.
 func (n *pendingNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) syscall.Errno {
-	if h, ok := f.(gofs.FileFsyncer); ok {
-		return h.Fsync(ctx, flags)
-	}
 	return forward(ctx, n, syscall.ENOTSUP, func(found gofs.NodeFsyncer) syscall.Errno { return found.Fsync(ctx, f, flags) })
 }
 

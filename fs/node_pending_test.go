@@ -26,8 +26,9 @@ func (c hangingCluster) Partition(context.Context, logstore.TopicPartition) (Par
 
 type hangingPartition struct {
 	*fakePartition
-	back    chan struct{}
-	waiting atomic.Int32
+	back chan struct{}
+	// waiting counts the calls that wait now, and canceled those that have given up.
+	waiting, canceled atomic.Int32
 }
 
 func (p *hangingPartition) wait(ctx context.Context) error {
@@ -37,6 +38,7 @@ func (p *hangingPartition) wait(ctx context.Context) error {
 	case <-p.back:
 		return nil
 	case <-ctx.Done():
+		p.canceled.Add(1)
 		return ctx.Err()
 	}
 }
@@ -107,5 +109,28 @@ func TestSecondReaderCanBeEnded(t *testing.T) {
 				t.Error("the second reader has succeeded")
 			}
 		})
+	}
+}
+
+// TestSyncAfterSlowLookup checks that fsync(2), and not only close(2), runs a line without a newline.
+func TestSyncAfterSlowLookup(t *testing.T) {
+	fixture.Require(t, "/dev/fuse", "dd")
+	p := &hangingPartition{fakePartition: &fakePartition{}, back: make(chan struct{})}
+	m, err := New(hangingCluster{p: p}, filepath.Join(t.TempDir(), "mnt"), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Wait()
+	defer m.Detach()
+	var out strings.Builder
+	dd := exec.Command("dd", "conv=fsync", "of="+m.Point()+"/t-0/log-start-offset")
+	dd.Stdin, dd.Stderr, dd.Env = strings.NewReader("no offset"), &out, []string{"LC_ALL=C"}
+	if err := dd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	fixture.Eventually(t, func() bool { return p.canceled.Load() > 0 })
+	close(p.back)
+	if err := dd.Wait(); err == nil || !strings.Contains(out.String(), "fsync failed") {
+		t.Errorf("dd: %v, want a failed fsync\n%s", err, &out)
 	}
 }

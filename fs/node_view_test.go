@@ -16,24 +16,24 @@ import (
 	"klogfs/internal/fixture"
 )
 
-// slowReader is a text that takes a second to read, unless the context ends first.
-type slowReader struct{}
+// slowReader is a text that takes some time to read, unless the context ends first.
+type slowReader struct{ takes time.Duration }
 
-func (slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, Buffer, error) {
-	return make([]byte, size), nil, slow(ctx)
+func (r slowReader) ReadText(ctx context.Context, _ int64, size int) ([]byte, Buffer, error) {
+	return make([]byte, size), nil, r.wait(ctx)
 }
 
-func (slowReader) SizeContext(ctx context.Context) (int64, error) { return 10, slow(ctx) }
+func (r slowReader) SizeContext(ctx context.Context) (int64, error) { return 10, r.wait(ctx) }
 
 func (r slowReader) Again() TextReader { return r }
 
 func (slowReader) Close() {}
 
-func slow(ctx context.Context) error {
+func (r slowReader) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(time.Second):
+	case <-time.After(r.takes):
 		return nil
 	}
 }
@@ -67,21 +67,22 @@ func (f oneFile) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse
 // TestSignalsToReaders checks that a read or stat of a view ends early if the process is asked to
 // terminate. Other signals and O_NONBLOCK must have no effect, as for any regular file.
 func TestSignalsToReaders(t *testing.T) {
-	n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}}
-	h := n.opened(slowReader{})
-	raw := requestFlags{oneFile{h: h}, &n.m.reads}
 	signaled := make(chan struct{})
 	close(signaled)
 	for name, test := range map[string]struct {
 		cancel <-chan struct{}
 		pid    int
+		takes  time.Duration
 		want   syscall.Errno
 	}{
-		"a child has ended":    {signaled, os.Getpid(), 0},
-		"SIGTERM":              {signaled, terminated(t), syscall.EINTR},
-		"an invisible process": {signaled, 0, syscall.EINTR},
+		"a child has ended":    {signaled, os.Getpid(), 3 * signalInterval, 0},
+		"SIGTERM":              {signaled, terminated(t), time.Minute, syscall.EINTR},
+		"an invisible process": {signaled, 0, time.Minute, syscall.EINTR},
 	} {
 		t.Run(name, func(t *testing.T) {
+			n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}}
+			h := n.opened(slowReader{test.takes})
+			raw := requestFlags{oneFile{h: h}, &n.m.reads}
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
 			b := make([]byte, 10)
 			for _, flags := range []uint32{0, syscall.O_NONBLOCK} {
