@@ -71,6 +71,21 @@ func (t hangingText) Announce(ctx context.Context) (int64, bool, error) {
 	return int64(len(t.text())), true, t.p.wait(ctx)
 }
 
+// mountHanging mounts a hangingCluster with one record until the test ends.
+func mountHanging(t *testing.T) (*Mount, *hangingPartition) {
+	t.Helper()
+	p := &hangingPartition{fakePartition: &fakePartition{records: []string{"zero"}}, back: make(chan struct{})}
+	m, err := New(hangingCluster{p: p}, filepath.Join(t.TempDir(), "mnt"), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		m.Detach()
+		m.Wait()
+	})
+	return m, p
+}
+
 // TestSecondReaderCanBeEnded lets two programs open the same file while a cluster hangs. The kernel would keep the
 // second one behind the lookup of the first, where no signal reaches it.
 func TestSecondReaderCanBeEnded(t *testing.T) {
@@ -80,13 +95,7 @@ func TestSecondReaderCanBeEnded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &hangingPartition{fakePartition: &fakePartition{records: []string{"zero"}}, back: make(chan struct{})}
-			m, err := New(hangingCluster{p: p}, filepath.Join(t.TempDir(), "mnt"), Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer m.Wait()
-			defer m.Detach()
+			m, p := mountHanging(t)
 			var out strings.Builder
 			first, second := exec.Command("cat", m.Point()+"/t-0/"+name), exec.Command("cat", m.Point()+"/t-0/"+name)
 			first.Stdout, first.Stderr, first.Env = &out, &out, []string{"LC_ALL=C"}
@@ -115,13 +124,7 @@ func TestSecondReaderCanBeEnded(t *testing.T) {
 // TestSyncAfterSlowLookup checks that fsync(2), and not only close(2), runs a line without a newline.
 func TestSyncAfterSlowLookup(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "dd")
-	p := &hangingPartition{fakePartition: &fakePartition{}, back: make(chan struct{})}
-	m, err := New(hangingCluster{p: p}, filepath.Join(t.TempDir(), "mnt"), Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer m.Wait()
-	defer m.Detach()
+	m, p := mountHanging(t)
 	var out strings.Builder
 	dd := exec.Command("dd", "conv=fsync", "of="+m.Point()+"/t-0/log-start-offset")
 	dd.Stdin, dd.Stderr, dd.Env = strings.NewReader("no offset"), &out, []string{"LC_ALL=C"}

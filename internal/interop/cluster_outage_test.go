@@ -35,7 +35,9 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 	writer := patient.startJob("trap : USR1", "echo waited >> away.waiting-0/write")
 	reader.waitUntilBlocked()
 	writer.waitUntilBlocked()
-	writer.cmd.Process.Signal(syscall.SIGUSR1) // it must go on waiting
+	if err := writer.cmd.Process.Signal(syscall.SIGUSR1); err != nil { // it must go on waiting
+		t.Fatal(err)
+	}
 	for _, m := range []*mount{hasty, patient} {
 		checkOfflineStatus(m, "away.unread-0")
 	}
