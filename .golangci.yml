@@ -347,6 +347,12 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/recording only draws text
+        match:
+          list-mode: lax
+          files: ["**/internal/match/*.go", "!$test"]
+          deny:
+            - pkg: klogfs
+              desc: internal/match only searches bytes
         remote:
           list-mode: lax
           files: ["**/internal/remote/*.go", "!$test"]

@@ -1,0 +1,88 @@
+#include "go_asm.h"
+#include "textflag.h"
+
+// PROBE sets each byte of out to the buckets that pass for one of the 32 windows at AX. Base is the start of the
+// text plus the offset of the probe.
+#define PROBE(base, low, high, out) \
+	VMOVDQU (base)(AX*1), out \
+	VPSRLW  $4, out, Y2       \
+	VPAND   Y3, out, out      \
+	VPAND   Y3, Y2, Y2        \
+	VPSHUFB out, low, out     \
+	VPSHUFB Y2, high, Y2      \
+	VPAND   Y2, out, out
+
+// LOAD loads the probe at DX for PROBE, and advances DX.
+#define LOAD(base, low, high) \
+	MOVQ           probe_offset(DX), base \
+	ADDQ           SI, base               \
+	VBROADCASTI128 probe_low(DX), low     \
+	VBROADCASTI128 probe_high(DX), high   \
+	ADDQ           $probe__size, DX
+
+// func scanAVX2(b []byte, n int, probes []probe) int
+TEXT ·scanAVX2(SB), NOSPLIT, $0-64
+	MOVQ         b_base+0(FP), SI
+	MOVQ         n+24(FP), CX
+	SUBQ         $32, CX                // the start of the last block
+	MOVQ         probes_base+32(FP), DX
+	MOVQ         probes_len+40(FP), R12
+	IMULQ        $probe__size, R12
+	ADDQ         DX, R12                // the end of the probes
+	MOVL         $15, AX
+	VMOVD        AX, X3
+	VPBROADCASTB X3, Y3                 // selects the low half of each byte
+	LOAD(R8, Y4, Y5)
+	LOAD(R9, Y6, Y7)
+	LOAD(R10, Y8, Y9)
+	MOVQ         DX, R11                // the fourth probe
+	XORL         AX, AX                 // the start of the block
+
+	PCALIGN $32
+
+block:
+	PROBE(R8, Y4, Y5, Y0)
+	PROBE(R9, Y6, Y7, Y1)
+	VPAND  Y1, Y0, Y0
+	PROBE(R10, Y8, Y9, Y1)
+	VPTEST Y1, Y0
+	JNE    candidate
+
+next:
+	ADDQ $32, AX
+	CMPQ AX, CX
+	JLE  block
+
+	// The last block overlaps the one before it, so that it ends with the last window.
+	SUBQ $32, AX
+	CMPQ AX, CX
+	MOVQ CX, AX
+	JNE  block
+	MOVQ $-1, AX
+	JMP  done
+
+candidate:
+	MOVQ R11, DX
+
+more:
+	VPAND  Y1, Y0, Y0
+	CMPQ   DX, R12
+	JEQ    found
+	LOAD(BX, Y10, Y11)
+	PROBE(BX, Y10, Y11, Y1)
+	VPTEST Y1, Y0
+	JNE    more
+	JMP    next
+
+found:
+	VPXOR     Y1, Y1, Y1
+	VPCMPEQB  Y1, Y0, Y0
+	VPMOVMSKB Y0, BX
+	NOTL      BX
+	BSFL      BX, BX
+	ADDQ      BX, AX
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+56(FP)
+	RET

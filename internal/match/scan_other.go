@@ -1,0 +1,5 @@
+//go:build !amd64
+
+package match
+
+func scan(b []byte, n int, probes []probe) int { return scanGeneric(b, n, probes) }
