@@ -12,7 +12,7 @@ import (
 // TestLikeGrep compares the matching lines and the spans with the output of grep and grep -o.
 func TestLikeGrep(t *testing.T) {
 	fixture.Require(t, "grep")
-	text := append(orders(1<<18), "\nERROR: disk full\nan error (a.b)\nerrors\ncolor colour\nÉTÉ\n"...)
+	text := append(orders(1<<18), "\nERROR: disk full\nan error (a.b)\nerrors\ncolor colored\nÉTÉ\n"...)
 	for _, tt := range []struct {
 		opts        Options
 		expressions []string
@@ -24,7 +24,7 @@ func TestLikeGrep(t *testing.T) {
 		{Options{}, list(`c04[0-9].*"qty":8`)},
 		{Options{}, list(`"order_id":1200567,`, `^ERROR`, `00}$`)},
 		{Options{}, list(`(12){2,}|9{4}`)},
-		{Options{}, list(`col|colou?r`)},
+		{Options{}, list(`col|color(ed)?`)},
 		{Options{}, list(`[[:upper:]]{5}:`)},
 		{Options{}, list(`^[^{]*$`)},
 		{Options{}, list(`^$`)},

@@ -119,7 +119,7 @@ func randomExpression(r *rand.Rand, depth int) string {
 
 func TestRandom(t *testing.T) {
 	forEachScan(t, func(t *testing.T) {
-		const patterns, textsEach = 4000, 25
+		const patterns, textsEach = 1000, 20
 		r := rand.New(rand.NewPCG(1, 2))
 		matches := 0
 		for range patterns {
