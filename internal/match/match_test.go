@@ -45,6 +45,8 @@ var matchTests = []struct {
 	{"fixed", list("a.c", "("), fixed, list("a.c", "("), list("abc")},
 	{"invalid UTF-8", list("a\xff", "\xa9"), fixed, list("a\xff", "é"), list("A\xff", "a\xfe", "a\ufffd")},
 	{"invalid UTF-8 ignoring case", list("a\xc3"), both, list("A\xc3"), list("a\xe3")},
+	{"repetition at the start of a group", list("x(a+b)"), Options{}, list("xab", "xaab"), list("xb")},
+	{"repetition at the end of a group", list("(ab+)c"), Options{}, list("abc", "abbc"), list("ac")},
 	{"long literal", list("a{150}b"), Options{}, list(strings.Repeat("a", 150) + "b"), list(strings.Repeat("a", 149) + "b")},
 	{"many combinations", list("(ab|cd){7}"), Options{}, list("abcdabcdababcd"), list("abcdabcdabab")},
 }
