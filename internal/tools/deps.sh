@@ -5,33 +5,62 @@ set -euo pipefail
 
 packages=(
 	# Programs that use a mount.
-	attr bash-completion busybox curl fish fuse3 jq kcat less rclone restic rsync rust-coreutils tmux vim zsh
+	attr bash-completion busybox curl fish fuse3 jq kcat less rclone restic ripgrep rsync rust-coreutils tmux vim zsh
 	# Kafka, other referees, and file systems.
-	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 xfsprogs
+	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs
 	# Systems and containers for the packages.
 	catatonit lintian mmdebstrap podman qemu-system-x86 qemu-user-static runc systemd-container
 )
 
+# Debian has no package of DuckDB. Its makers publish the program in the Python package duckdb-cli.
+duckdb_version=2.0.1
+duckdb_hashes=(
+	--hash=sha256:44131cf22c717febcb9bb9f1ae117690f1e2ff6947a3154150ddf2ad40d8b31b # amd64
+	--hash=sha256:0086b3175b3bb7867fcc26558729c1764b61eb86f968fb14a7a4eac66105e028 # arm64
+)
+
+root=()
+[ "$(id -u)" = 0 ] || root=(sudo)
+
+install_packages() {
+	local package status missing=()
+	for package in "${packages[@]}"; do
+		status=$(dpkg-query -W -f '${Status}' "$package" 2>/dev/null || true)
+		[ "$status" = "install ok installed" ] || missing+=("$package")
+	done
+	if [ ${#missing[@]} = 0 ]; then
+		echo "All packages are already installed."
+		return
+	fi
+	echo "Installing ${missing[*]}"
+	"${root[@]}" apt-get update -qq
+	"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}"
+	# Only promtool is needed. Stop the server that Debian starts.
+	if [[ " ${missing[*]} " = *" prometheus "* ]] && [ -d /run/systemd/system ]; then
+		"${root[@]}" systemctl disable --now prometheus
+	fi
+}
+
+# pip runs without sudo, so that it has the user's settings. The program in the package doesn't need Python.
+install_duckdb() {
+	# The user may have chosen another version, so it is not replaced.
+	if command -v duckdb >/dev/null; then
+		echo "DuckDB $(duckdb -version) is already installed. The tests are written for v$duckdb_version."
+		return
+	fi
+	echo "Installing DuckDB $duckdb_version in /usr/local/bin"
+	download=$(mktemp -d)
+	trap 'rm -r "$download"' EXIT
+	echo "duckdb-cli==$duckdb_version ${duckdb_hashes[*]}" >"$download/requirements.txt"
+	/usr/bin/python3 -m pip download --quiet --no-deps --only-binary :all: --dest "$download" -r "$download/requirements.txt"
+	/usr/bin/python3 -m zipfile --extract "$download"/*.whl "$download"
+	"${root[@]}" install -m 755 "$download/duckdb_cli/duckdb" /usr/local/bin/duckdb
+}
+
 if ! command -v apt-get >/dev/null; then
-	echo "apt-get not found. Install the equivalents of these Debian packages:"
+	echo "apt-get not found. Install DuckDB $duckdb_version and the equivalents of these Debian packages:"
 	echo "  ${packages[*]}"
 	exit 1
 fi
-missing=()
-for package in "${packages[@]}"; do
-	status=$(dpkg-query -W -f '${Status}' "$package" 2>/dev/null || true)
-	[ "$status" = "install ok installed" ] || missing+=("$package")
-done
-if [ ${#missing[@]} = 0 ]; then
-	echo "All packages are already installed."
-	exit
-fi
-echo "Installing ${missing[*]}"
-root=()
-[ "$(id -u)" = 0 ] || root=(sudo)
-"${root[@]}" apt-get update -qq
-"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends "${missing[@]}"
-# Only promtool is needed. Stop the server that Debian starts.
-if [[ " ${missing[*]} " = *" prometheus "* ]] && [ -d /run/systemd/system ]; then
-	"${root[@]}" systemctl disable --now prometheus
-fi
+install_packages
+install_duckdb
