@@ -21,7 +21,7 @@ const (
 	uutils = "/usr/lib/cargo/bin/coreutils"
 )
 
-// TestCookbook runs all examples in docs/cookbook.md in order, and compares their output with the
+// TestCookbook runs the examples in docs/cookbook.md, and compares their output with the
 // page. It does so with the commands of GNU, busybox and uutils coreutils.
 func TestCookbook(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "rsync", "busybox", "jq", "python3")
@@ -32,9 +32,9 @@ func TestCookbook(t *testing.T) {
 			}
 			broker := fixture.Unpack(t, "logs")
 			testscript.Run(t, testscript.Params{
-				Files: []string{"testdata/cookbook.txtar"},
+				Files: []string{"testdata/cookbook.txtar", "testdata/cookbook_sql.txtar"},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
-					"mounted": mounted, "bash": bash, "examples": examples,
+					"mounted": mounted, "bash": bash, "examples": examples, "require": requireInScript,
 				},
 				Setup: func(env *testscript.Env) error {
 					env.Setenv("PATH", first+env.Getenv("PATH"))

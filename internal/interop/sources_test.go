@@ -138,7 +138,7 @@ func TestCookbookOnCluster(t *testing.T) {
 
 	ran := 0
 	for _, e := range console.Examples(string(readFile(t, filepath.Join(fixture.Root(t), "docs", "cookbook.md")))) {
-		if !sourceIsLocal.MatchString(e.Command) {
+		if !sourceIsLocal.MatchString(e.Command) && !slices.Contains(sqlHeadings, e.Heading) {
 			shell.MustRun(t, e)
 			ran++
 		}
@@ -146,4 +146,24 @@ func TestCookbookOnCluster(t *testing.T) {
 	if want := 39; ran < want {
 		t.Errorf("%d examples ran, want at least %d", ran, want)
 	}
+	t.Run("SQL", func(t *testing.T) { testCookbookSQL(t, shell) })
+}
+
+// sqlHeadings are the sections of the cookbook that need DuckDB.
+var sqlHeadings = []string{"SQL and Parquet", "SQL on large topics", "SQL through a pipe", "SQL on a cluster"}
+
+// testCookbookSQL runs these sections in a shell that has a cluster mounted on log.
+func testCookbookSQL(t *testing.T, shell *console.Shell) {
+	fixture.Require(t, "duckdb")
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL on a cluster")...)
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet")...)
+
+	// Without --exact-sizes, DuckDB fails as the page says, and the pipe works.
+	shell.MustRun(t, console.Example{Command: "klogfs umount log"})
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "With a cluster")...)
+	shell.MustRun(t, console.Example{
+		Command: `! duckdb -csv sql.db "SELECT count(*) FROM records('log/topics/sales/*/records.jsonl')" 2>&1`,
+		Want:    "…\n…Could not read enough bytes from file…\n…\n",
+	})
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL through a pipe")...)
 }
