@@ -31,7 +31,8 @@ type entry struct {
 // A probe maps the byte at an offset in the window to a bit for each bucket.
 type probe struct {
 	offset    int
-	low, high [16]uint8 // by each half of the byte, for vector instructions; lets more bytes pass than buckets does
+	low, high [16]uint8  // by each half of the byte, for vector instructions; lets more bytes pass than buckets does
+	folded    [128]uint8 // by the low seven bits of the byte, for the same purpose
 	buckets   [256]uint8
 }
 
@@ -96,6 +97,7 @@ func (f *finder) newProbe(offset int) probe {
 			for c := range e.literal[e.window+offset].all {
 				p.low[c&15] |= 1 << bucket
 				p.high[c>>4] |= 1 << bucket
+				p.folded[c&127] |= 1 << bucket
 				p.buckets[c] |= 1 << bucket
 			}
 		}

@@ -86,3 +86,76 @@ done:
 	VZEROUPPER
 	MOVQ AX, ret+56(FP)
 	RET
+
+// PROBE512 and LOAD512 are like PROBE and LOAD, for 64 windows. One instruction looks up all bytes.
+#define PROBE512(base, low, high, out) \
+	VMOVDQU64 (base)(AX*1), out \
+	VPERMI2B  high, low, out
+
+#define LOAD512(base, low, high) \
+	MOVQ      probe_offset(DX), base    \
+	ADDQ      SI, base                  \
+	VMOVDQU64 probe_folded(DX), low     \
+	VMOVDQU64 probe_folded+64(DX), high \
+	ADDQ      $probe__size, DX
+
+// func scanAVX512(b []byte, n int, probes []probe) int
+TEXT ·scanAVX512(SB), NOSPLIT, $0-64
+	MOVQ  b_base+0(FP), SI
+	MOVQ  n+24(FP), CX
+	SUBQ  $64, CX
+	MOVQ  probes_base+32(FP), DX
+	MOVQ  probes_len+40(FP), R12
+	IMULQ $probe__size, R12
+	ADDQ  DX, R12
+	LOAD512(R8, Z4, Z5)
+	LOAD512(R9, Z6, Z7)
+	LOAD512(R10, Z8, Z9)
+	MOVQ  DX, R11
+	XORL  AX, AX
+
+	PCALIGN $32
+
+block:
+	PROBE512(R8, Z4, Z5, Z0)
+	PROBE512(R9, Z6, Z7, Z1)
+	VPANDQ   Z1, Z0, Z0
+	PROBE512(R10, Z8, Z9, Z1)
+	VPTESTMB Z1, Z0, K1
+	KORTESTQ K1, K1
+	JNE      candidate
+
+next:
+	ADDQ $64, AX
+	CMPQ AX, CX
+	JLE  block
+	SUBQ $64, AX
+	CMPQ AX, CX
+	MOVQ CX, AX
+	JNE  block
+	MOVQ $-1, AX
+	JMP  done
+
+candidate:
+	MOVQ R11, DX
+
+more:
+	CMPQ     DX, R12
+	JEQ      found
+	VPANDQ   Z1, Z0, Z0
+	LOAD512(BX, Z10, Z11)
+	PROBE512(BX, Z10, Z11, Z1)
+	VPTESTMB Z1, Z0, K1
+	KORTESTQ K1, K1
+	JNE      more
+	JMP      next
+
+found:
+	KMOVQ K1, BX
+	BSFQ  BX, BX
+	ADDQ  BX, AX
+
+done:
+	VZEROUPPER
+	MOVQ AX, ret+56(FP)
+	RET

@@ -6,10 +6,15 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// forEachScan runs test with the scan that suits this CPU, and with the portable one.
+// forEachScan runs test with each scan that this CPU can run.
 func forEachScan(t *testing.T, test func(*testing.T)) {
 	t.Run("native", test)
-	defer func(had bool) { cpu.X86.HasAVX2 = had }(cpu.X86.HasAVX2)
+	had := cpu.X86
+	defer func() { cpu.X86 = had }()
+	if had.HasAVX512VBMI {
+		cpu.X86.HasAVX512VBMI = false
+		t.Run("AVX2", test)
+	}
 	cpu.X86.HasAVX2 = false
 	t.Run("generic", test)
 }
