@@ -96,6 +96,28 @@ func (rs *Records) Find(offset int64, rec *Record) bool {
 	return false
 }
 
+// Unread returns the encoded records that Next hasn't returned yet.
+func (rs *Records) Unread() []byte { return rs.b[rs.at:] }
+
+// Skip advances past the records that end within the first n bytes of Unread. It reads only their lengths. If one is
+// invalid, it stops there, and Next fails.
+func (rs *Records) Skip(n int) {
+	b, at, seen := rs.b, rs.at, rs.seen
+	for until := min(at+n, len(b)); seen < rs.Header.Count; seen++ {
+		size, next := shortVarint(b, at)
+		if next > len(b) {
+			var u uint32
+			u, next = uvarint32(b, at)
+			size = int(unzigzag32(u))
+		}
+		if next <= 0 || size <= 0 || size > until-next {
+			break
+		}
+		at = next + size
+	}
+	rs.at, rs.seen = at, seen
+}
+
 // Validate checks all records and returns to the first one. It returns a *CorruptionError
 // if a record is damaged.
 func (rs *Records) Validate() error {

@@ -3,6 +3,7 @@ package batch
 import (
 	"errors"
 	"io"
+	"iter"
 )
 
 // StopReason tells why a Scanner found no further batch.
@@ -28,6 +29,8 @@ const (
 type Scanner struct {
 	r   io.ReaderAt
 	end int64
+	// wanted is the position up to which batches are read ahead.
+	wanted int64
 
 	buf   []byte
 	bufAt int64 // position of buf
@@ -60,12 +63,15 @@ func NewScanner(r io.ReaderAt, pos, end int64) *Scanner {
 
 // Reset makes the scanner scan other bytes. It keeps the scanner's buffer.
 func (s *Scanner) Reset(r io.ReaderAt, pos, end int64) {
-	*s = Scanner{r: r, pos: pos, next: pos, end: end, buf: s.buf[:0], bufAt: pos}
+	*s = Scanner{r: r, pos: pos, next: pos, end: end, wanted: end, buf: s.buf[:0], bufAt: pos}
 }
 
 // ContinueAt sets the end offset of the log before the next batch. A batch with a lower base
 // offset counts as damaged.
 func (s *Scanner) ContinueAt(next int64) { s.nextBase = next }
+
+// Expect tells the scanner that its caller will probably stop at a position. It reads little ahead of that.
+func (s *Scanner) Expect(end int64) { s.wanted = end }
 
 // Take makes the batch at pos the current one. The caller must know that its header h is
 // right.
@@ -162,7 +168,7 @@ func (s *Scanner) view(at int64, size, readSize int) ([]byte, error) {
 		return s.buf[from : from+int64(size)], nil
 	}
 	if s.wholeBatches {
-		readSize = batchRead
+		readSize = int(max(min(batchRead, s.wanted-at), headerRead))
 	}
 	want := int(min(int64(max(size, readSize)), s.end-at))
 	have := 0
@@ -199,4 +205,18 @@ func (s *Scanner) noBatch(cause error) bool {
 		return false
 	}
 	return s.fail(Damaged, corrupt(s.next, cause))
+}
+
+// All iterates over the headers and the bytes of the batches in b, up to the first one that is incomplete or has an
+// invalid header. A header is valid until the next one.
+func All(b []byte) iter.Seq2[*Header, []byte] {
+	return func(yield func(*Header, []byte) bool) {
+		var h Header
+		for rest := b; len(rest) > 0; rest = rest[h.Size():] {
+			var err error
+			if h, err = ParseHeader(rest); err != nil || h.Size() > len(rest) || !yield(&h, rest[:h.Size()]) {
+				return
+			}
+		}
+	}
 }

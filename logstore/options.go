@@ -30,6 +30,9 @@ type Options struct {
 	// MustExist makes Open return ErrNotLogDir if a directory is missing or empty. Otherwise, Open
 	// creates a log directory there.
 	MustExist bool
+	// Topics, if not nil, tells which topics a store with ReadOnly shows. It doesn't open the others, which saves
+	// time if there are thousands.
+	Topics func(name string) bool
 	// Background makes Open return before all logs are open. After a crash, it can take a while to
 	// recover them. Partition.Ready tells when a partition can be used.
 	Background bool

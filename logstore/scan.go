@@ -93,8 +93,11 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicParti
 		s.ignore(d, info.Name, slog.LevelInfo, "not a topic-partition")
 		return tp, false
 	}
+	if s.opts.ReadOnly && s.opts.Topics != nil && !s.opts.Topics(tp.Topic) {
+		return tp, false
+	}
 	if info.Kind != disk.KindDir {
-		s.ignore(d, info.Name, slog.LevelInfo, "not a directory, and links are not followed")
+		s.ignore(d, info.Name, slog.LevelWarn, "not a directory, and links are not followed")
 		return tp, false
 	}
 	record, known := s.catalog.record(tp.Topic)

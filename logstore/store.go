@@ -189,6 +189,12 @@ func (s *Store) unlock() error {
 // Writable reports whether the store can be changed.
 func (s *Store) Writable() bool { return len(s.dirs) > 0 && s.dirs[0].Own }
 
+// ReadsCommitted reports whether readers get only committed records.
+func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == ReadCommitted }
+
+// SkipsCorrupt reports whether views skip damaged batches.
+func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
+
 // Partition returns a partition, or ErrUnknownTopic. If a broker's log can't be read, each read returns
 // the reason.
 func (s *Store) Partition(tp layout.TopicPartition) (*Partition, error) {

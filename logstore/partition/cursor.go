@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"math"
 	"sort"
 
 	"klogfs/batch"
@@ -81,6 +80,13 @@ func (c *Cursor) shows(h *batch.Header) bool {
 	if c.Committed && !hidden {
 		hidden, err = c.Log.Txns.Hides(h)
 	}
+	if hidden && err == nil { // a flipped bit must not hide records
+		var valid bool
+		if valid, err = c.w.Verify(); !valid && err == nil {
+			c.reportDamage(c.w.Err)
+			return false
+		}
+	}
 	if err != nil && !batch.IsCorruption(err) {
 		c.fail(err)
 		c.Close()
@@ -100,10 +106,7 @@ func (c *Cursor) shows(h *batch.Header) bool {
 func (c *Cursor) visit(visit func(*batch.Record)) bool {
 	d := batch.NewDecoding()
 	defer d.Release()
-	if err := c.w.Decode(&d.Decoder, &d.Records); err != nil {
-		if c.w.IOErr == nil {
-			c.reportDamage(err)
-		}
+	if !c.decode(d) {
 		return false
 	}
 	var r batch.Record
@@ -116,6 +119,15 @@ func (c *Cursor) visit(visit func(*batch.Record)) bool {
 		c.reportDamage(c.w.Segment.Corruption(c.w.Pos, err))
 	}
 	return true
+}
+
+// decode decodes the current batch. It returns false if the batch can't be read.
+func (c *Cursor) decode(d *batch.Decoding) bool {
+	err := c.w.Decode(&d.Decoder, &d.Records)
+	if err != nil && c.w.IOErr == nil {
+		c.reportDamage(err)
+	}
+	return err == nil
 }
 
 // location returns the location of a record of the current batch.
@@ -136,19 +148,28 @@ func (c *Cursor) reportDamage(err error) {
 func (c *Cursor) openSegment() bool {
 	for c.Err == nil {
 		c.Offset = max(c.Offset, c.Log.LogStartOffset())
-		segments := c.Log.Segments()
-		i := sort.Search(len(segments), func(i int) bool { return segments[i].Next() > c.Offset })
-		if i == len(segments) {
+		s := c.Log.segmentFrom(c.Offset)
+		if s == nil {
 			return false
 		}
-		pos, err := segments[i].SeekOffset(c.Offset)
+		pos, err := s.SeekOffset(c.Offset)
 		if err == nil {
-			c.w = segments[i].WalkTo(pos, segments[i].Size(), math.MaxInt64)
+			c.w = s.Walk(pos)
+			c.w.Expect(s.PositionAfter(c.End - 1))
 			return true
 		}
 		c.fail(err)
 	}
 	return false
+}
+
+// segmentFrom returns the first segment that has offsets at or after one, or nil.
+func (p *Log) segmentFrom(offset int64) *segment.Segment {
+	segments := p.Segments()
+	if i := sort.Search(len(segments), func(i int) bool { return segments[i].Next() > offset }); i < len(segments) {
+		return segments[i]
+	}
+	return nil
 }
 
 // closeSegment ends the reading of a segment.

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math"
-	"sort"
 
 	"klogfs/batch"
 	"klogfs/index"
@@ -139,12 +138,12 @@ func readEntries(d disk.FS, name string, parse func([]byte) int) ([]byte, error)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	const first = 96 << 10                     // a multiple of the size of both kinds of entries
-	b := make([]byte, min(first, info.Size+1)) // the extra byte is for reaching the end of the file
-	for {
+	const first = 3 << 10 // a multiple of the size of both kinds of entries
+	for size := int64(first); ; size *= 4 {
+		b := make([]byte, min(size, info.Size+1)) // the extra byte is for reaching the end of the file
 		n, err := f.ReadAt(b, 0)
 		entries := parse(b[:n])
-		if errors.Is(err, io.EOF) || err == nil && entries < n {
+		if errors.Is(err, io.EOF) || err == nil && (entries < n || int64(n) > info.Size) {
 			return append([]byte(nil), b[:entries]...), f.Close()
 		}
 		if err != nil {
@@ -153,7 +152,6 @@ func readEntries(d disk.FS, name string, parse func([]byte) int) ([]byte, error)
 		if len(b) >= layout.MaxFileSize {
 			return nil, errors.Join(fmt.Errorf("%s: %w", name, layout.ErrNotSmallFile), f.Close())
 		}
-		b = make([]byte, 2*len(b))
 	}
 }
 
@@ -290,11 +288,40 @@ func (s *Segment) SeekPosition(pos int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	i := sort.Search(ix.offsets.Len(), func(i int) bool { return int64(ix.offsets.At(i).Position) > pos }) - 1
+	i := ix.offsets.SearchPosition(pos)
 	if i < 0 || !s.matchesLog(ix.offsets.At(i)) {
 		return 0, nil
 	}
 	return int64(ix.offsets.At(i).Position), nil
+}
+
+// PositionAfter returns about where the batch with an offset ends. It only looks at the offset index.
+func (s *Segment) PositionAfter(offset int64) int64 {
+	size := s.Size()
+	if ix, err := s.indexes(); err == nil { // else reading fails, too
+		if i := ix.offsets.Search(offset-1-s.Base) + 2; i < ix.offsets.Len() { // entries have the last offset of their batch
+			return min(int64(ix.offsets.At(i).Position), size)
+		}
+	}
+	return size
+}
+
+// Span returns the offset at which about size bytes of batches from an offset on end, and how many bytes these are.
+// It only looks at the offset index, so both are estimates. next is above from if that is below Next.
+func (s *Segment) Span(from, size int64) (next, bytes int64, err error) {
+	next = s.Next()
+	ix, err := s.indexes()
+	if err != nil {
+		return 0, 0, err
+	}
+	first, pos := ix.offsets.Search(from-1-s.Base)+1, int64(0)
+	if first > 0 {
+		pos = int64(ix.offsets.At(min(first, ix.offsets.Len()-1)).Position)
+	}
+	if last := max(first, ix.offsets.SearchPosition(pos+size)-1); last < ix.offsets.Len() && pos+size < s.Size() {
+		next = min(next, s.Base+int64(ix.offsets.At(last).RelativeOffset)+1)
+	}
+	return next, max(s.PositionAfter(next-1)-pos, 0), nil
 }
 
 // LargestTimestamp returns the largest timestamp of the segment's records. If they have none, it

@@ -71,6 +71,9 @@ func (w *Walker) ContinueAt(next int64) {
 	w.scanner.ContinueAt(next)
 }
 
+// Expect tells the Walker that its caller will probably stop at a position.
+func (w *Walker) Expect(end int64) { w.scanner.Expect(end) }
+
 // Close releases the Walker's buffers. The Walker must not be used any more.
 func (w *Walker) Close() {
 	w.scanner.Reset(nil, 0, 0)

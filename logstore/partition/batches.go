@@ -1,0 +1,71 @@
+package partition
+
+import (
+	"context"
+	"iter"
+
+	"klogfs/batch"
+)
+
+// A Span is a range of offsets within one segment.
+type Span struct {
+	// From is its first offset, and Next the one after it.
+	From, Next int64
+	// Bytes is about how large its batches are.
+	Bytes int64
+}
+
+// SpanFrom returns the first span at or after an offset that may have records at or after a time. It has about size
+// bytes, and usually ends between two batches. So several cores can each read a span of one log. If nothing is left,
+// the span is empty.
+func (p *Log) SpanFrom(offset, since, size int64) (Span, error) {
+	return Retry(p, func() (Span, error) {
+		from := max(offset, p.LogStartOffset())
+		for s := p.segmentFrom(from); s != nil; s = p.segmentFrom(from) {
+			next := s.Next() // first, so that newest is that of all these offsets
+			newest, err := s.MaxTimestamp()
+			if err != nil {
+				return Span{}, err
+			}
+			if newest >= since {
+				next, bytes, err := s.Span(from, size)
+				return Span{from, next, bytes}, err
+			}
+			from = next
+		}
+		return Span{From: from, Next: from}, nil
+	})
+}
+
+// Batches decodes the batches that have offsets from one up to another, which must not be above the readable end. It
+// leaves out those that readers don't see, and those for which skip returns true. The records are valid until the loop
+// continues. For damage, it yields an error, and the loop can continue.
+func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
+	return func(yield func(*batch.Records, error) bool) {
+		var damage []error
+		c := Cursor{Log: p, Offset: from, End: to, Damaged: func(err error) { damage = append(damage, err) }}
+		defer c.Close()
+		d := batch.NewDecodingFor(ctx)
+		defer d.Release()
+		for more := true; more; damage = damage[:0] {
+			expected := c.Offset
+			if more = c.nextBatch(); more && !c.w.Header.Wrapper() && c.w.Header.BaseOffset <= expected {
+				damage = damage[:0] // it has only offsets that nobody has asked for
+			}
+			decoded := more && !skip(&c.w.Header) && c.decode(d)
+			for _, err := range damage {
+				if !yield(nil, err) {
+					return
+				}
+			}
+			if decoded {
+				if c.passBatch(); !yield(&d.Records, nil) {
+					return
+				}
+			}
+		}
+		if c.Err != nil {
+			yield(nil, c.Err)
+		}
+	}
+}
