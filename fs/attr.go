@@ -68,6 +68,8 @@ const (
 	kindSizes
 	kindSample
 	kindNewest
+	kindEnds
+	kindFetch
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

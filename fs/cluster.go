@@ -23,6 +23,8 @@ var (
 	_ remoteStore  = clusterStore{}
 	_ remoteTarget = clusterTopic{}
 	_ remoteTarget = clusterPartition{}
+	_ endsFinder   = clusterStore{}
+	_ fetcher      = clusterPartition{}
 )
 
 type clusterStore struct{ *remote.Store }
@@ -56,6 +58,14 @@ func (s clusterStore) Topic(ctx context.Context, name string) (logstore.Topic, e
 		return logstore.Topic{}, err
 	}
 	return t.Describe(), nil
+}
+
+func (s clusterStore) TopicEnds(ctx context.Context, name string) ([]remote.End, error) {
+	t, err := s.Store.Topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return s.Ends(ctx, t.Partitions()), nil
 }
 
 func (s clusterStore) TopicConfig(ctx context.Context, name string) (map[string]string, error) {

@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/remote"
 	"klogfs/logstore"
 )
 
@@ -114,6 +115,8 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		return n.enterFile(ctx, n.fileID(kindTopicStatus), n.status, out)
 	case nameKeys:
 		return n.enterKeys(ctx, out)
+	case remote.EndsFile:
+		return n.enterEnds(ctx, out)
 	}
 	for _, w := range topicWriters {
 		if w.name == name {

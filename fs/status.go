@@ -64,13 +64,16 @@ func offline(parts []Partition) []string {
 func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	parts := m.store.Partitions(ctx)
 	st := struct {
-		PID        int       `json:"pid"`
-		NodeID     int       `json:"nodeId"`
-		LogDirs    []string  `json:"logDirs"`
-		Writable   bool      `json:"writable"`
-		Started    time.Time `json:"started"`
-		Topics     int       `json:"topics"`
-		Partitions int       `json:"partitions"`
+		PID      int       `json:"pid"`
+		NodeID   int       `json:"nodeId"`
+		LogDirs  []string  `json:"logDirs"`
+		Writable bool      `json:"writable"`
+		Started  time.Time `json:"started"`
+		// Isolation and OnCorrupt are the mount's flags with these names.
+		Isolation  string `json:"isolation"`
+		OnCorrupt  string `json:"onCorrupt"`
+		Topics     int    `json:"topics"`
+		Partitions int    `json:"partitions"`
 		usage
 		// Recovering is the number of partitions that are still being read after a start,
 		// Recovery the progress.
@@ -93,6 +96,13 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	}{
 		PID: os.Getpid(), NodeID: -1, LogDirs: m.store.LogDirs(), Writable: m.store.Writable(), Started: m.started,
 		Topics: len(firstPartitions(parts)), Partitions: len(parts), usage: usage{Offline: offline(parts)},
+	}
+	st.Isolation, st.OnCorrupt = "read_uncommitted", "stop"
+	if m.store.ReadsCommitted() {
+		st.Isolation = "read_committed"
+	}
+	if m.store.SkipsCorrupt() {
+		st.OnCorrupt = "skip"
 	}
 	if m.monitor.mirror != nil {
 		st.Mirror = &m.monitor.mirror.Read().Summary

@@ -23,6 +23,9 @@ type Store interface {
 	// LogDirs returns the store's log directories, none if it isn't on local disks.
 	LogDirs() []string
 	Writable() bool
+	// ReadsCommitted reports whether readers get only committed records, and SkipsCorrupt whether texts skip damage.
+	ReadsCommitted() bool
+	SkipsCorrupt() bool
 	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.
 	Partition(ctx context.Context, tp logstore.TopicPartition) (Partition, error)
 	// Partitions returns all partitions, sorted by topic and number.

@@ -9,8 +9,8 @@ type File struct {
 	Paths []string
 	// About is Markdown with no other markup than `code`.
 	About string
-	// NeedsLogDirs is set if the mount of a cluster doesn't have the files.
-	NeedsLogDirs bool
+	// NeedsLogDirs is set if the mount of a cluster doesn't have the files, and NeedsCluster if no other mount has them.
+	NeedsLogDirs, NeedsCluster bool
 }
 
 // Part is a group of files that belong together.
@@ -21,7 +21,9 @@ type Part struct {
 
 func file(paths, about string) File { return File{Paths: strings.Fields(paths), About: about} }
 
-func logDirFile(paths, about string) File { return File{strings.Fields(paths), about, true} }
+func logDirFile(paths, about string) File { return File{strings.Fields(paths), about, true, false} }
+
+func clusterFile(paths, about string) File { return File{strings.Fields(paths), about, false, true} }
 
 // Tree describes all files of a mount. The man page klogfs(5) and the tables in docs/files.md are made from it.
 func Tree() []Part {
@@ -61,6 +63,8 @@ func Tree() []Part {
 			file("status.json metrics", "The state of the store, as JSON and for Prometheus."),
 			file("<p>/status.json", "Offsets, sizes, and the damage that was found."),
 			file("activity.json <p>/newest.json", "What `klogfs top` shows: the state of all partitions, and the newest records. `ls` does not show these files."),
+			clusterFile("topics/<topic>/ends.json <p>/offset/<n>.fetch",
+				"What `klogfs cat` reads in the mount of a cluster: the ends of all partitions, and record batches. `ls` does not show these files."),
 			logDirFile("sizes", "Reading it measures all files, as `klogfs warm --sizes` does. `ls` does not show this file."),
 			logDirFile("<p>/segments/", "The partition's files, as they are on disk."),
 			logDirFile("raw/", "The store as one Kafka log directory, for backups."),

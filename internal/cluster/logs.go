@@ -10,16 +10,17 @@ import (
 
 // End is a leader's answer about the end of a log.
 type End struct {
-	HighWatermark int64
+	Offset int64
 	Err           error
 }
 
-// Ends asks a broker for the high watermarks of partitions that it leads, in one request. The replicas of a topic must be
-// next to each other.
+// Ends asks a broker for the Latest offsets of partitions that it leads, in one request. The replicas of a topic must be
+// next to each other, and all must have the same value of Committed.
 func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica) (map[layout.TopicPartition]End, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	for i, r := range replicas {
+		req.IsolationLevel = r.isolation()
 		if i == 0 || r.Topic != replicas[i-1].Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.Topic})
 		}

@@ -28,7 +28,12 @@ func TestTreeIsDocumented(t *testing.T) {
 		for _, file := range part.Files {
 			for _, pattern := range file.Paths {
 				path := instance.Replace(pattern)
-				if info, err := os.Stat(point + "/" + path); err != nil || info.IsDir() != strings.HasSuffix(path, "/") && pattern != "topics/<topic>/<n>" {
+				info, err := os.Stat(point + "/" + path)
+				if file.NeedsCluster {
+					if !os.IsNotExist(err) {
+						t.Errorf("only the mount of a cluster should have %s: %v", pattern, err)
+					}
+				} else if err != nil || info.IsDir() != strings.HasSuffix(path, "/") && pattern != "topics/<topic>/<n>" {
 					t.Errorf("fs.Tree has %s, but a mount doesn't: %v", pattern, err)
 				}
 				documented = append(documented, path)

@@ -6,6 +6,7 @@
 //	partition.go  requests to a leader, the ends of its log, and truncations
 //	fetch.go      parts of a log, which cache.go keeps on disk
 //	records.go    single records, by offset and by time
+//	batches.go    record batches and the ends of many logs, for searches
 //	text.go       records as text, with its positions (index.go), its size (size.go) and its readers (stream.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once
 //	groups.go     consumer groups

@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"errors"
-	"iter"
 	"slices"
 	"time"
 
@@ -60,23 +59,10 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err erro
 
 func (c extent) has(offset int64) bool { return offset >= c.from && offset < c.next }
 
-// all iterates over the batches.
-func (c extent) all() iter.Seq2[*batch.Header, []byte] {
-	return func(yield func(*batch.Header, []byte) bool) {
-		var h batch.Header
-		for rest := c.batches; len(rest) > 0; rest = rest[h.Size():] {
-			var err error
-			if h, err = batch.ParseHeader(rest); err != nil || h.Size() > len(rest) || !yield(&h, rest[:h.Size()]) {
-				return
-			}
-		}
-	}
-}
-
 // isIntact reports whether all headers and checksums are valid.
 func (c extent) isIntact() bool {
 	size := 0
-	for h, b := range c.all() {
+	for h, b := range batch.All(c.batches) {
 		if h.Magic == batch.Magic && !batch.VerifyCRC(b, h) {
 			return false
 		}
@@ -89,7 +75,7 @@ func (c extent) isIntact() bool {
 func (c extent) pieces() []extent {
 	var pieces []extent
 	size := 0
-	for h, b := range c.all() {
+	for h, b := range batch.All(c.batches) {
 		if size += len(b); size >= pieceBytes && size < len(c.batches) && h.NextOffset() > c.from {
 			pieces = append(pieces, extent{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
 			c.from, c.batches, size = h.NextOffset(), c.batches[size:], 0

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 
 // Log is what a leader says about its log.
 type Log struct {
-	// End is the high watermark, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
+	// End is the end of what can be read, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
 	End, Bytes int64
 	// Err is the reason if End is unknown.
 	Err error
@@ -21,48 +22,64 @@ type Log struct {
 // DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
+	return askLeaders(ctx, parts, func(ctx context.Context, l *led) {
+		if s.askEnds(ctx, l) != nil {
+			return
+		}
+		sizes := s.logSizes(ctx, l.broker)
+		for i, p := range l.parts {
+			if size, ok := sizes[p.tp]; ok {
+				l.logs[i].Bytes = size
+			}
+		}
+	})
+}
+
+// led has the partitions that a broker leads, and a Log to fill in for each.
+type led struct {
+	broker   cluster.Broker
+	parts    []*Partition
+	replicas []cluster.Replica
+	logs     []*Log
+}
+
+// askLeaders calls ask for all leaders of some partitions at once.
+func askLeaders(ctx context.Context, parts []*Partition, ask func(context.Context, *led)) []Log {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
-	logs := make([]Log, len(parts))
-	replicas, results := map[cluster.Broker][]cluster.Replica{}, map[cluster.Broker][]*Log{}
+	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*led{}
 	for i, p := range parts {
 		r, err := p.replica()
 		if logs[i] = (Log{-1, -1, err}); err == nil {
-			replicas[r.Broker], results[r.Broker] = append(replicas[r.Broker], r), append(results[r.Broker], &logs[i])
+			l := cmp.Or(leaders[r.Broker], &led{broker: r.Broker})
+			l.parts, l.replicas, l.logs = append(l.parts, p), append(l.replicas, r), append(l.logs, &logs[i])
+			leaders[r.Broker] = l
 		}
 	}
 	var wg sync.WaitGroup
-	for b := range replicas {
-		wg.Go(func() { s.describeLogsOf(ctx, b, replicas[b], results[b]) })
+	for _, l := range leaders {
+		wg.Go(func() { ask(ctx, l) })
 	}
 	wg.Wait()
 	return logs
 }
 
-// describeLogsOf fills in a Log for each replica of a broker.
-func (s *Store) describeLogsOf(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, logs []*Log) {
-	ends, err := s.client.Ends(ctx, b, replicas)
-	if err != nil {
-		for _, log := range logs {
-			log.Err = err
-		}
-		return
-	}
-	sizes := s.logSizes(ctx, b)
-	for i, r := range replicas {
-		tp := logstore.TopicPartition{Topic: r.Topic, Partition: r.Number}
-		switch end, ok := ends[tp]; {
+// askEnds fills in the ends of the logs. It returns an error if the broker doesn't answer.
+func (s *Store) askEnds(ctx context.Context, l *led) error {
+	ends, err := s.client.Ends(ctx, l.broker, l.replicas)
+	for i, p := range l.parts {
+		switch end, ok := ends[p.tp]; {
+		case err != nil:
+			l.logs[i].Err = err
 		case !ok:
-			logs[i].Err = fmt.Errorf("%s didn't answer for %s", b, tp)
+			l.logs[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
 		case end.Err != nil:
-			logs[i].Err = end.Err
+			l.logs[i].Err = end.Err
 		default:
-			logs[i].End = end.HighWatermark
-		}
-		if size, ok := sizes[tp]; ok {
-			logs[i].Bytes = size
+			l.logs[i].End = end.Offset
 		}
 	}
+	return err
 }
 
 // logSizes returns the sizes of a broker's logs, or nil if it doesn't tell them.

@@ -38,9 +38,9 @@ func TestDescribeLogs(t *testing.T) {
 		end, bytes   int64
 		sizeRequests int
 	}{
-		"answers":         {describing{ends: ends{tp: {HighWatermark: 7}}}, 7, 500, 2},
-		"denies sizes":    {describing{ends: ends{tp: {HighWatermark: 7}}, sizesErr: cluster.ErrDenied}, 7, -1, 1},
-		"fails for sizes": {describing{ends: ends{tp: {HighWatermark: 7}}, sizesErr: failure}, 7, -1, 2},
+		"answers":         {describing{ends: ends{tp: {Offset: 7}}}, 7, 500, 2},
+		"denies sizes":    {describing{ends: ends{tp: {Offset: 7}}, sizesErr: cluster.ErrDenied}, 7, -1, 1},
+		"fails for sizes": {describing{ends: ends{tp: {Offset: 7}}, sizesErr: failure}, 7, -1, 2},
 		"isn't leader":    {describing{ends: ends{tp: {Err: failure}}}, -1, 500, 2},
 		"leaves it out":   {describing{}, -1, 500, 2},
 		"is down":         {describing{endsErr: failure}, -1, -1, 0},

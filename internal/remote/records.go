@@ -32,7 +32,7 @@ func (p *Partition) visit(ctx context.Context, c extent, from, to int64, f func(
 	d := p.s.newDecoding(ctx)
 	defer d.Release()
 	from = max(from, p.state().start)
-	for h, b := range c.all() {
+	for h, b := range batch.All(c.batches) {
 		if h.LastOffset() < from || h.LeastOffset() >= to {
 			continue
 		}

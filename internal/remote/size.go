@@ -135,7 +135,7 @@ func (x *index) textSize(ctx context.Context, c extent) (float64, error) {
 	d := x.p.s.newDecoding(ctx)
 	defer d.Release()
 	var sizes format.Sizes
-	for h, b := range c.all() {
+	for h, b := range batch.All(c.batches) {
 		err := x.p.decode(d, h, b)
 		if err == nil {
 			err = sizes.AddRecords(x.p.tp, &d.Records)

@@ -115,6 +115,12 @@ func (s *Store) Name() string {
 // Writable reports whether changes are sent to the cluster, which may still refuse them.
 func (s *Store) Writable() bool { return !s.opts.ReadOnly }
 
+// ReadsCommitted reports whether readers get only committed records.
+func (s *Store) ReadsCommitted() bool { return s.opts.Committed }
+
+// SkipsCorrupt reports whether texts skip damaged batches.
+func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
+
 func (s *Store) checkWritable() error {
 	if s.opts.ReadOnly {
 		return logstore.ErrReadOnly

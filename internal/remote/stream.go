@@ -170,7 +170,7 @@ func (s *stream) format(ctx context.Context) error {
 	d := s.x.p.s.newDecoding(ctx)
 	defer d.Release()
 	s.text = s.text[:0]
-	for h, b := range s.extent.all() {
+	for h, b := range batch.All(s.extent.batches) {
 		if h.LastOffset() >= s.at.offset {
 			if whole, err := s.formatBatch(d, h, b); !whole {
 				return err

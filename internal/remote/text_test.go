@@ -357,7 +357,7 @@ func FuzzExtent(f *testing.F) {
 		c, _, _ := newExtent(offset, cluster.Fetched{Batches: slices.Clone(answer), Aborted: []cluster.Aborted{{ProducerID: 1}}})
 		size := 0
 		for _, piece := range c.pieces() {
-			for _, b := range piece.all() {
+			for _, b := range batch.All(piece.batches) {
 				size += len(b)
 			}
 		}
