@@ -385,6 +385,30 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/top knows samples, and nothing of stores or clusters
+        search:
+          list-mode: lax
+          files: ["**/internal/search/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/internal/match
+            - klogfs/logstore$
+            - klogfs/logstore/partition
+          deny:
+            - pkg: klogfs
+              desc: internal/search reads a Source, and knows nothing of clusters, mounts or commands
+        sources:
+          list-mode: lax
+          files: ["**/internal/search/sources/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/internal/remote
+            - klogfs/internal/search$
+            - klogfs/internal/timestamp
+            - klogfs/logstore$
+            - klogfs/logstore/partition
+          deny:
+            - pkg: klogfs
+              desc: internal/search/sources may not import it
         restore:
           list-mode: lax
           files: ["**/internal/restore/*.go", "!$test"]

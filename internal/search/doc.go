@@ -1,0 +1,14 @@
+// Package search finds records in all partitions of some topics, and prints them in the order of their timestamps.
+//
+//	search.go   a search, and its rounds if it follows the topics
+//	stream.go   divides a partition into jobs, which run on all cores ahead of the output
+//	job.go      decodes, filters and formats one range of offsets
+//	merge.go    prints the lines of all streams, the earliest first
+//	memory.go   limits the lines that wait for their turn
+//	filter.go   selects records; print.go formats them
+//
+// A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for
+// the records that have come since.
+//
+// Package sources implements Source for log directories, clusters and mounts.
+package search

@@ -1,0 +1,65 @@
+package search
+
+import (
+	"slices"
+
+	"klogfs/batch"
+	"klogfs/internal/match"
+)
+
+// A Filter selects records by their content. A record must match all of its patterns. Null is matched like an empty
+// text. The zero value selects all records.
+type Filter struct {
+	// Value and Key may be nil.
+	Value, Key *match.Pattern
+	Headers    []Header
+	// Invert selects the records that would otherwise be left out.
+	Invert bool
+}
+
+// Header matches a record that has a header with this name, whose value matches a pattern.
+type Header struct {
+	Name  string
+	Value *match.Pattern
+}
+
+func (f *Filter) selects(r *batch.Record) bool {
+	matches := (f.Value == nil || f.Value.Match(r.Value)) && (f.Key == nil || f.Key.Match(r.Key))
+	for i := 0; matches && i < len(f.Headers); i++ {
+		matches = f.Headers[i].matches(r)
+	}
+	return matches != f.Invert
+}
+
+func (h *Header) matches(r *batch.Record) bool {
+	for name, value := range r.Headers() {
+		if string(name) == h.Name && h.Value.Match(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// literals returns the patterns with a literal that the bytes of each selected record contain.
+func (f *Filter) literals() []*match.Pattern {
+	if f.Invert {
+		return nil
+	}
+	all := []*match.Pattern{f.Key, f.Value}
+	for _, h := range f.Headers {
+		all = append(all, h.Value)
+	}
+	return slices.DeleteFunc(all, func(p *match.Pattern) bool { return p == nil || !p.HasLiteral() })
+}
+
+// skipToCandidate skips records that lack one of the literals, without decoding them. It returns false if all do.
+func skipToCandidate(recs *batch.Records, literals []*match.Pattern) bool {
+	for _, p := range literals {
+		at := p.Index(recs.Unread())
+		if at < 0 {
+			return false
+		}
+		recs.Skip(at)
+	}
+	return true
+}

@@ -1,0 +1,138 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"unsafe"
+
+	"klogfs/batch"
+	"klogfs/logstore"
+)
+
+// A job finds the lines for a range of offsets of one partition.
+type job struct {
+	s *stream
+	// only has the offsets and the times to search.
+	only logstore.Selection
+	// isAlone is set if the partition has no job before this one. Then it may use the partition's share of the memory.
+	// isTurn is set if the output waits for its first line. Then it doesn't stop before that.
+	isAlone, isTurn bool
+	// done is closed when the fields below are set.
+	done chan struct{}
+
+	text []byte
+	runs []run
+	// memory is how many bytes the job has taken, and weight how many count against its stream.
+	memory, weight int64
+	// next is the offset up to which the job has searched. If it has stopped for lack of memory, the record at this
+	// offset is selected, and nextTime is its timestamp.
+	next     int64
+	stopped  bool
+	nextTime int64
+	// skipped has the damage that was skipped. err ends the partition after the lines.
+	skipped []error
+	err     error
+}
+
+// A run is one or more records that are printed without others between them, because none is later than the first.
+type run struct {
+	timestamp int64
+	// end is where their lines end in the job's text.
+	end     int
+	records int64
+}
+
+const (
+	// jobSize is about how many bytes a job without lines needs.
+	jobSize = 512
+	runSize = int(unsafe.Sizeof(run{}))
+)
+
+// read begins to read the job's offsets, or about size bytes of them. It sets next to the end of this part.
+func (j *job) read(ctx context.Context, size int64) Part {
+	part, err := j.s.Read(ctx, j.only, int(size))
+	if batch.IsCorruption(err) { // it can't be skipped, because the next offset is unknown
+		err = errors.New(err.Error())
+	}
+	if err != nil || part.Next <= j.only.From {
+		j.next, j.only.To, j.err = j.only.From, j.only.From, err
+		return Part{Batches: func(func(*batch.Records, error) bool) {}}
+	}
+	j.next = min(part.Next, j.only.To)
+	return part
+}
+
+// scan searches the part that read has returned.
+func (j *job) scan(part Part) {
+	j.text = newText()
+	for recs, err := range part.Batches {
+		if err == nil {
+			err = j.scanBatch(recs)
+		}
+		if j.s.opts.SkipCorrupt && batch.IsCorruption(err) {
+			j.skipped = append(j.skipped, err)
+		} else if j.err = err; err != nil || j.stopped {
+			break
+		}
+	}
+	j.text = shrink(j.text)
+	size := int64(jobSize + cap(j.text) + cap(j.runs)*runSize)
+	j.s.memory.used.Add(size - j.memory)
+	j.memory = size
+}
+
+// scanBatch adds the selected records of a batch, until the memory is used up.
+func (j *job) scanBatch(recs *batch.Records) error {
+	r, filter := new(batch.Record), &j.s.opts.Filter
+	for skipToCandidate(recs, j.s.literals) && recs.Next(r) {
+		if !j.only.Includes(r) || !filter.selects(r) {
+			continue
+		}
+		if j.s.opts.Printer == nil {
+			j.addToRuns(math.MinInt64, true) // the order doesn't matter
+			continue
+		}
+		if !j.makeRoom(r.Size()) {
+			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
+			return nil
+		}
+		j.text = j.s.opts.Printer.appendRecord(j.text, j.s.TopicPartition, &recs.Header, r)
+		j.addToRuns(r.Timestamp, j.s.opts.Limit == 0) // the output can only end between two runs
+	}
+	if err := recs.Err(); err != nil {
+		return fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
+	}
+	return nil
+}
+
+// addToRuns notes a record whose line ends the text.
+func (j *job) addToRuns(timestamp int64, mayJoin bool) {
+	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp {
+		j.runs[n-1].end = len(j.text)
+		j.runs[n-1].records++
+		return
+	}
+	j.runs = append(j.runs, run{timestamp, len(j.text), 1})
+}
+
+// makeRoom reports whether the job may add a record of some bytes.
+func (j *job) makeRoom(size int) bool {
+	need := int64(len(j.text) + len(j.runs)*runSize + size)
+	if need <= j.memory {
+		return true
+	}
+	if more := need + need/4 - j.memory; j.s.memory.take(more) {
+		j.memory += more
+		return true
+	}
+	return j.isAlone && need <= j.s.memory.share || j.isTurn && len(j.runs) == 0
+}
+
+// free returns the job's memory.
+func (j *job) free() {
+	j.s.memory.used.Add(-j.memory)
+	freeText(j.text)
+	j.text, j.runs, j.memory = nil, nil, 0
+}

@@ -1,0 +1,61 @@
+package search
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"klogfs/batch"
+)
+
+// DefaultMemory is the default of Options.Memory.
+const DefaultMemory = 256 << 20
+
+// memory limits the lines that were formatted but not printed yet.
+//
+// A merge needs the next timestamp of each partition, but a batch can be large, and there can be thousands of
+// partitions. So a job that finds no memory stops, and keeps only the timestamp of its next record. When it is the turn of
+// that record, the rest is read again. Half of the memory is for all jobs. Of the other half, each partition has an equal
+// share for the job whose lines come next.
+type memory struct {
+	half, share int64
+	// ahead is how far each partition is read ahead of the output, in bytes of lines. More would only cost time.
+	ahead int64
+	used  atomic.Int64
+}
+
+func newMemory(limit int64, partitions int) *memory {
+	const aheadPerCore = 8 << 20
+	half, n := limit/2, int64(partitions)
+	return &memory{half: half, share: half / n, ahead: min(aheadPerCore*int64(runtime.GOMAXPROCS(0)), half/2) / n}
+}
+
+// take reports whether n bytes are left for all jobs, and takes them if so.
+func (m *memory) take(n int64) bool {
+	if m.used.Add(n) <= m.half {
+		return true
+	}
+	m.used.Add(-n)
+	return false
+}
+
+// texts has buffers for the lines of jobs. New memory is slow, because the kernel must clear it.
+var texts = sync.Pool{New: func() any { return new([]byte) }}
+
+func newText() []byte { return (*texts.Get().(*[]byte))[:0] }
+
+func freeText(b []byte) {
+	const least = 4 << 10
+	if cap(b) >= least && cap(b) <= batch.KeptBuffer {
+		texts.Put(&b)
+	}
+}
+
+// shrink returns a text in a buffer that isn't much too large.
+func shrink(b []byte) []byte {
+	if len(b) >= cap(b)/2 {
+		return b
+	}
+	defer freeText(b)
+	return append([]byte(nil), b...)
+}

@@ -1,0 +1,132 @@
+package search
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"klogfs/batch"
+	"klogfs/internal/match"
+	"klogfs/logstore"
+)
+
+// A Printer formats records as lines. With only a Format, these are the same as in the files of a mount.
+type Printer struct {
+	Format logstore.Format
+	// Prefix begins each line with the record's time, partition and offset.
+	Prefix bool
+	// Color highlights the prefix, and the matches of Value and Key, which may be nil.
+	Color      bool
+	Value, Key *match.Pattern
+	// Escape replaces control characters and invalid UTF-8, so that a record can't send commands to a terminal.
+	Escape bool
+}
+
+// The colors are those of grep.
+const (
+	colorMatch     = "\x1b[01;31m"
+	colorTime      = "\x1b[36m"
+	colorPartition = "\x1b[35m"
+	colorOffset    = "\x1b[32m"
+	colorNone      = "\x1b[m"
+)
+
+// Marks are put around the matches before a record is formatted, because a format escapes characters. They are code
+// points that Unicode reserves for such uses.
+const (
+	markBegin = '\uFDD0'
+	markEnd   = '\uFDD1'
+)
+
+func (p *Printer) appendRecord(dst []byte, tp logstore.TopicPartition, h *batch.Header, r *batch.Record) []byte {
+	switch {
+	case p.Prefix || p.Color || p.Escape:
+		return p.appendForPeople(dst, tp, h, r)
+	case p.Format == logstore.FormatValues: // the usual case, which a call would slow down
+		return append(append(dst, r.Value...), '\n')
+	}
+	return p.Format.AppendRecord(dst, tp, h, r)
+}
+
+func (p *Printer) appendForPeople(dst []byte, tp logstore.TopicPartition, h *batch.Header, r *batch.Record) []byte {
+	shown, marked := *r, false
+	// The records of internal topics are decoded for JSON, which marks would prevent.
+	if p.Color && (p.Format != logstore.FormatJSONL || !strings.HasPrefix(tp.Topic, "__")) {
+		shown.Key, shown.Value = p.mark(r.Key, p.Key), p.mark(r.Value, p.Value)
+		marked = shown.Size() > r.Size()
+	}
+	inMatch := false
+	for line := range bytes.Lines(p.Format.AppendRecord(nil, tp, h, &shown)) {
+		if p.Prefix {
+			dst = p.appendPrefix(dst, tp, r)
+		}
+		dst, inMatch = p.appendLine(dst, line[:len(line)-1], marked, inMatch)
+	}
+	return dst
+}
+
+// mark returns a key or value with marks around its matches, if the format can show them.
+func (p *Printer) mark(text []byte, pattern *match.Pattern) []byte {
+	if pattern == nil || text == nil || bytes.ContainsRune(text, markBegin) || bytes.ContainsRune(text, markEnd) {
+		return text
+	}
+	marked, done := []byte{}, 0
+	for _, span := range pattern.Spans(text) {
+		marked = utf8.AppendRune(append(marked, text[done:span[0]]...), markBegin)
+		marked = utf8.AppendRune(append(marked, text[span[0]:span[1]]...), markEnd)
+		done = span[1]
+	}
+	if marked = append(marked, text[done:]...); p.Format == logstore.FormatJSONL && !utf8.Valid(marked) {
+		return text // it is shown as base64
+	}
+	return marked
+}
+
+func (p *Printer) appendPrefix(dst []byte, tp logstore.TopicPartition, r *batch.Record) []byte {
+	const layout = "2006-01-02T15:04:05.000"
+	when := "-"
+	if r.Timestamp >= 0 {
+		when = time.UnixMilli(r.Timestamp).Format(layout)
+	}
+	for _, field := range [][2]string{{colorTime, when}, {colorPartition, tp.String()}, {colorOffset, strconv.FormatInt(r.Offset, 10)}} {
+		if p.Color {
+			dst = append(append(append(dst, field[0]...), field[1]...), colorNone...)
+		} else {
+			dst = append(dst, field[1]...)
+		}
+		dst = append(dst, ' ')
+	}
+	return dst
+}
+
+// appendLine appends a line and a newline, with colors in place of marks. inMatch tells whether the line begins within a
+// match, and the result whether the next one does.
+func (p *Printer) appendLine(dst, line []byte, marked, inMatch bool) ([]byte, bool) {
+	if inMatch {
+		dst = append(dst, colorMatch...)
+	}
+	for len(line) > 0 {
+		c, n := utf8.DecodeRune(line)
+		switch {
+		case marked && c == markBegin:
+			dst, inMatch = append(dst, colorMatch...), true
+		case marked && c == markEnd:
+			dst, inMatch = append(dst, colorNone...), false
+		case p.Escape && (unicode.IsControl(c) && c != '\t' || c == utf8.RuneError && n == 1):
+			for _, b := range line[:n] {
+				dst = fmt.Appendf(dst, `\x%02X`, b)
+			}
+		default:
+			dst = append(dst, line[:n]...)
+		}
+		line = line[n:]
+	}
+	if inMatch {
+		dst = append(dst, colorNone...)
+	}
+	return append(dst, '\n'), inMatch
+}

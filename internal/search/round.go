@@ -1,0 +1,205 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/batch"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// A position is what a search remembers about a partition between two rounds.
+type position struct {
+	// next is the first offset that wasn't searched, or unknown.
+	next int64
+	// truncation is the last one of the log that was applied to next.
+	log        Log
+	truncation *partition.Truncation
+	// reported is the last message. awaySince is when the partition became unavailable, or zero.
+	reported  string
+	awaySince time.Time
+}
+
+const unknown = -1
+
+type positionKey struct {
+	logstore.TopicPartition
+	topicID string
+}
+
+// A span is what a round searches of a partition: from a position, which the merge moves on, up to End.
+type span struct {
+	Partition
+	at *position
+}
+
+// round searches the partitions from their positions up to their ends.
+func (s *Search) round(ctx context.Context, parts []Partition) error {
+	var spans []span
+	for _, p := range parts {
+		r := span{p, s.positionOf(p)}
+		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, ErrUnavailable) {
+			spans = append(spans, r)
+		}
+	}
+	if err := s.narrow(ctx, spans); err != nil {
+		return err
+	}
+	if spans = slices.DeleteFunc(spans, func(r span) bool { return r.at.next >= r.End }); len(spans) == 0 {
+		return nil
+	}
+	for _, r := range spans {
+		s.progress.total.Add(r.End - r.at.next)
+	}
+	return s.merge(ctx, spans)
+}
+
+// positionOf returns the position of a partition. If the log was truncated, it moves the position back, because other
+// records get those offsets.
+func (s *Search) positionOf(p Partition) *position {
+	key := positionKey{p.TopicPartition, p.TopicID}
+	at := s.positions[key]
+	if at == nil {
+		at = &position{next: unknown}
+		s.positions[key] = at
+	}
+	if at.log != p.Log { // it is new, or a broker has moved it to another directory
+		at.log, at.truncation = p.Log, p.Truncation
+	}
+	next := at.next
+	if at.truncation != nil {
+		next, at.truncation = at.truncation.After(next)
+	}
+	if p.Err == nil {
+		next = min(next, p.End)
+	}
+	if next < at.next {
+		s.report(at, fmt.Errorf("%s has lost offsets %d to %d: continuing with the records that replace them", p.TopicPartition, next, at.next-1))
+		at.next = next
+	}
+	return at
+}
+
+// checkPartition reports the error of a partition. A follower doesn't report a short absence, such as an election.
+func (s *Search) checkPartition(r span) {
+	const patience = 5 * time.Second
+	away := s.opts.Follow && errors.Is(r.Err, ErrUnavailable)
+	switch {
+	case !away && !r.at.awaySince.IsZero():
+		r.at.awaySince, r.at.reported = time.Time{}, ""
+	case away && r.at.awaySince.IsZero():
+		r.at.awaySince = time.Now()
+	}
+	if r.Err != nil && (!away || time.Since(r.at.awaySince) > patience && r.at.reported == "") {
+		s.reportFailure(r.at, r.Err)
+	}
+}
+
+// narrow lets the spans begin and end where the times of the search say. If that fails for one, it becomes empty.
+func (s *Search) narrow(ctx context.Context, spans []span) error {
+	errs := make([]error, len(spans))
+	g, finding := errgroup.WithContext(ctx)
+	g.SetLimit(s.source.Readers())
+	for i := range spans {
+		g.Go(func() error {
+			if errs[i] = s.narrowSpan(finding, &spans[i]); errors.Is(errs[i], ErrUnavailable) {
+				return errs[i] // each of the others would wait as long
+			}
+			return nil
+		})
+	}
+	away := g.Wait()
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		spans[i].End = unknown
+		if away != nil && !errors.Is(err, away) {
+			continue
+		}
+		if err := s.fail(ctx, spans[i].at, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Search) narrowSpan(ctx context.Context, r *span) error {
+	if r.at.next == unknown {
+		start, err := r.offsetForTime(ctx, s.opts.Since, unknown)
+		if err == nil && start == unknown {
+			start, err = r.LogStartOffset(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		r.at.next = min(start, r.End)
+	}
+	end, err := r.offsetForTime(ctx, s.horizon, r.End)
+	r.End = min(r.End, end)
+	return err
+}
+
+// offsetForTime returns the first offset at or after a time, or End if no record is so late. It returns fallback if the
+// time is no bound, or if damage hides the answer: the search will come across that.
+func (r *span) offsetForTime(ctx context.Context, timestamp, fallback int64) (int64, error) {
+	if timestamp < 0 || timestamp == math.MaxInt64 {
+		return fallback, nil
+	}
+	offset, err := r.OffsetForTime(ctx, timestamp)
+	switch {
+	case errors.Is(err, logstore.ErrNoRecord):
+		return r.End, nil
+	case batch.IsCorruption(err):
+		return fallback, nil
+	}
+	return offset, err
+}
+
+// fail handles the error at which a partition ends in this round. It returns an error if the whole search ends.
+func (s *Search) fail(ctx context.Context, at *position, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, ErrUnavailable) && !s.opts.Follow: // each partition might wait as long
+		return err
+	}
+	s.reportFailure(at, err)
+	return nil
+}
+
+// reportFailure reports why records can't be read, and what follows from that.
+func (s *Search) reportFailure(at *position, err error) {
+	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
+	case damaged && s.opts.SkipCorrupt:
+		s.reportSkipped(at, err)
+	case s.opts.Follow && errors.Is(err, ErrUnavailable):
+		s.report(at, fmt.Errorf("%w: waiting for it", err))
+	case s.opts.Follow && errors.Is(err, logstore.ErrDeleted):
+		s.report(at, err)
+	case damaged:
+		s.incomplete = true
+		s.report(at, fmt.Errorf("%w: the rest of this partition is not searched, unless you use --on-corrupt=skip", err))
+	default:
+		s.incomplete = true
+		s.report(at, err)
+	}
+}
+
+func (s *Search) reportSkipped(at *position, err error) { s.report(at, fmt.Errorf("%w: skipped", err)) }
+
+// report reports a problem of a partition, unless it was the last one. Several jobs may come across the same damage.
+func (s *Search) report(at *position, err error) {
+	if err.Error() != at.reported {
+		at.reported = err.Error()
+		_ = s.out.flush() // keeps the order on a terminal; Run returns the error
+		s.opts.Report(err)
+	}
+}

@@ -1,0 +1,142 @@
+package search
+
+import (
+	"context"
+	"sync"
+)
+
+// The sizes of parts of a log, in bytes. The first one is small, so that the first lines come soon.
+const (
+	leastPart = 16 << 10
+	firstPart = 64 << 10
+	mostPart  = 4 << 20
+	// mostText is how many bytes of lines a job should have at most, so that they stay in the processor's cache.
+	mostText = 1 << 20
+)
+
+// A stream searches a span. Its goroutine starts jobs in the order of their offsets, and the
+// merge takes them in that order.
+type stream struct {
+	*Search
+	span
+	memory *memory
+
+	mu      sync.Mutex
+	changed sync.Cond
+	// queue has the jobs that the merge hasn't taken yet. ended is set when no more will come.
+	queue []*job
+	ended bool
+	// jobs is how many the merge hasn't finished. running of them haven't ended, and the others hold memory.
+	jobs, running int
+	held          int64
+	// partSize is the size of the next part, and expected the memory that a job needs for it.
+	partSize, expected int64
+}
+
+func (s *Search) newStream(r span, m *memory) *stream {
+	st := &stream{Search: s, span: r, memory: m, partSize: firstPart, expected: m.half}
+	st.changed.L = &st.mu
+	return st
+}
+
+// update calls a function that changes the state of the stream.
+func (s *stream) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+	s.changed.Broadcast()
+}
+
+// run starts the jobs for the offsets from one on, and returns when they have ended.
+func (s *stream) run(ctx context.Context, from int64) {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	defer s.update(func() { s.ended = true })
+	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
+	for from < s.End {
+		size, isAlone := s.awaitRoom(ctx)
+		if s.readers.Acquire(ctx, 1) != nil {
+			return
+		}
+		j := s.newJob(from, s.End, isAlone)
+		part := j.read(ctx, size)
+		next := j.next
+		j.only.To = next
+		s.update(func() { s.queue, s.jobs, s.running = append(s.queue, j), s.jobs+1, s.running+1 })
+		jobs.Go(func() {
+			defer close(j.done)
+			defer s.readers.Release(1)
+			j.scan(part)
+			s.progress.add(j, part)
+			s.update(func() { s.noteResult(j, part.Bytes) })
+		})
+		if next == from {
+			return
+		}
+		from = next
+	}
+}
+
+func (s *stream) newJob(from, to int64, isAlone bool) *job {
+	j := &job{s: s, only: s.times, isAlone: isAlone, done: make(chan struct{})}
+	j.only.From, j.only.To = from, to
+	return j
+}
+
+// awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
+// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions.
+func (s *stream) awaitRoom(ctx context.Context) (partSize int64, isAlone bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for ctx.Err() == nil && s.jobs > 0 {
+		need := s.held + int64(s.running+1)*s.expected
+		if need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share {
+			break
+		}
+		s.changed.Wait()
+	}
+	return s.partSize, s.jobs == 0
+}
+
+// noteResult chooses the size of the next parts by what a job has found in some bytes. The caller must hold mu.
+func (s *stream) noteResult(j *job, bytes int64) {
+	j.weight = j.memory
+	if j.stopped { // so would the next one
+		j.weight += s.memory.half
+	}
+	s.running--
+	s.held += j.weight
+	want := min(s.memory.share/4, mostText)
+	s.partSize = max(min(bytes*want/j.weight, mostPart), leastPart)
+	s.expected = j.weight * max(s.partSize, bytes) / max(bytes, leastPart)
+}
+
+// take returns the next job when it has ended, or nil after the last one.
+func (s *stream) take() *job {
+	var j *job
+	s.update(func() {
+		for len(s.queue) == 0 && !s.ended {
+			s.changed.Wait()
+		}
+		if len(s.queue) > 0 {
+			j, s.queue[0], s.queue = s.queue[0], nil, s.queue[1:]
+		}
+	})
+	if j != nil {
+		<-j.done
+	}
+	return j
+}
+
+// finish tells the stream that the merge has printed all lines for the offsets of a job that it has taken.
+func (s *stream) finish(j *job) {
+	s.update(func() { s.jobs, s.held = s.jobs-1, s.held-j.weight })
+}
+
+// searchRest continues a job that hasn't searched all of its offsets.
+func (s *stream) searchRest(ctx context.Context, j *job) *job {
+	rest := s.newJob(j.next, j.only.To, true)
+	rest.isTurn, rest.weight = j.stopped, j.weight
+	rest.scan(rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
+	return rest
+}
