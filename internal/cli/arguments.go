@@ -84,6 +84,9 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 		case word == "--":
 			line.flagsEnded = true
 		default:
+			for ; isJoined(known, word); word = "-" + word[2:] {
+				line.flags = append(line.flags, parseFlag(known, word[:2]))
+			}
 			given := parseFlag(known, word)
 			lacksValue := given.lacksValue() || given.flag == nil && parseFlag(flagsOf(root), word).lacksValue()
 			if lacksValue && i+1 < len(words) {
@@ -99,6 +102,16 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 // isFlag reports whether a word has the form of a flag. A negative number doesn't.
 func isFlag(word string) bool {
 	return len(word) > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9')
+}
+
+// isJoined reports whether a word consists of several flags with one letter, as in -iv and -ie PATTERN.
+func isJoined(known []cli.Flag, word string) bool {
+	first := findFlag(known, word[1:2])
+	if len(word) < 3 || first == nil || takesValue(first) || parseFlag(known, word).flag != nil {
+		return false
+	}
+	rest := "-" + word[2:]
+	return findFlag(known, rest[1:2]) != nil && (parseFlag(known, rest).flag != nil || isJoined(known, rest))
 }
 
 // parseFlag parses -name, --name, --name=value, and -ovalue for a flag with one letter.

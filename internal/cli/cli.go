@@ -43,7 +43,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Writer:    stdout,
 		ErrWriter: stderr,
 		Commands: []*cli.Command{
-			mountCommand(), umountCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
+			mountCommand(), umountCommand(), catCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
 			dumpLogCommand(), checkCommand(), recoverCommand(), followCommand(), topCommand(), warmCommand(), logDirsCommand(),
 			completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand(),
 		},
@@ -51,7 +51,8 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 A store is one or more log directories that klogfs can write to.
 
 Results are printed to standard output, messages and errors to standard error.
-Exit codes: 0 success, 1 failure, 2 wrong command line, 3 damaged data found.`,
+Exit codes: 0 success, 1 failure, 2 wrong command line, 3 damaged data found.
+The exit codes of cat are those of grep.`,
 		Flags:                     []cli.Flag{cli.HelpFlag}, // the library adds it only with its own help command
 		DisableSliceFlagSeparator: true,                     // cleanup.policy=compact,delete is one setting
 
@@ -149,8 +150,8 @@ func exitCode(err error, command string, stderr io.Writer) int {
 	return exitFailed
 }
 
-// reportedError is returned when another run of klogfs, in this or another process, has
-// failed and printed its error already.
+// reportedError is returned for an exit code that needs no message, for example because another
+// run of klogfs has printed its error already.
 type reportedError struct{ code int }
 
 func (e *reportedError) Error() string { return fmt.Sprintf("exit code %d", e.code) }
@@ -189,6 +190,6 @@ func plural(n int, one, many string) string {
 }
 
 // boolFlag returns a flag that is off by default. The help text doesn't repeat that.
-func boolFlag(name, usage string) cli.Flag {
-	return &cli.BoolFlag{Name: name, Usage: usage, DisableDefaultText: true}
+func boolFlag(name, usage string, aliases ...string) cli.Flag {
+	return &cli.BoolFlag{Name: name, Aliases: aliases, Usage: usage, DisableDefaultText: true}
 }

@@ -117,6 +117,12 @@ func dialWith(ctx context.Context, address, configFile string) (*cluster.Client,
 
 // openCluster opens a cluster as a store, with the flags of clientFlags. The caller must call done at the end.
 func openCluster(c *cli.Context, address string, opts remote.Options) (_ fs.Store, done func() error, _ error) {
+	store, done, err := openRemote(c, address, opts)
+	return fs.Cluster(store), done, err
+}
+
+// openRemote is like openCluster, but returns the store itself.
+func openRemote(c *cli.Context, address string, opts remote.Options) (_ *remote.Store, done func() error, _ error) {
 	if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
 		return nil, nil, usage("--timeout %v is not above 0", opts.Timeout)
 	}
@@ -131,7 +137,7 @@ func openCluster(c *cli.Context, address string, opts remote.Options) (_ fs.Stor
 		client.Close()
 		return nil, nil, hint(err)
 	}
-	return fs.Cluster(store), func() error {
+	return store, func() error {
 		defer client.Close()
 		return store.Close()
 	}, nil

@@ -13,7 +13,6 @@ import (
 	"klogfs/internal/cluster"
 	"klogfs/internal/complete"
 	"klogfs/logstore"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -113,25 +112,13 @@ func groupNames(l completion, _ string) []complete.Candidate {
 	case isMount(dirs[0]):
 		names, _ = mountedGroups{mountedTopics: mountedTopics{dirs[0]}}.groups()
 	default:
-		if store, err := logstore.Open(dirs, logstore.Options{Disk: groupsOnly{}, ReadOnly: true, MustExist: true, ByHand: true}); err == nil {
+		hasGroups := func(topic string) bool { return topic == layout.GroupsTopic }
+		if store, err := logstore.Open(dirs, logstore.Options{Topics: hasGroups, ReadOnly: true, MustExist: true, ByHand: true}); err == nil {
 			names, _ = store.Groups()
 			_ = store.Close()
 		}
 	}
 	return words("", names...)
-}
-
-// groupsOnly is a disk that hides all partitions except those with committed offsets. Opening
-// thousands of others would take seconds.
-type groupsOnly struct{ disk.OS }
-
-// ListDirs lists the directories that aren't hidden.
-func (d groupsOnly) ListDirs(name string) ([]disk.Info, error) {
-	entries, err := d.OS.ListDirs(name)
-	return slices.DeleteFunc(entries, func(e disk.Info) bool {
-		tp, err := logstore.ParseTopicPartition(e.Name)
-		return err == nil && tp.Topic != layout.GroupsTopic
-	}), err
 }
 
 // mounted returns the klogfs mounts whose path begins with word. They are relative to the working

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -108,6 +109,28 @@ func isMount(dir string) bool {
 	}
 	_, err := os.Stat(filepath.Join(dir, "status.json"))
 	return err == nil && !logdir.IsLogDir(dir) // a mirror has such a file, too
+}
+
+// isOrWasMount is like isMount, but also true if the process of the mount has ended.
+func isOrWasMount(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "status.json"))
+	return errors.Is(err, unix.ENOTCONN) || isMount(dir)
+}
+
+// mountRoot returns the absolute path of a mount point, which stays valid when the mount is restarted. If name is the
+// directory of a partition or a topic, below is its last element.
+func mountRoot(name string) (point, below string, err error) {
+	if point, err = filepath.Abs(name); err != nil {
+		return "", "", err
+	}
+	parent := filepath.Dir(point)
+	if filepath.Base(parent) == "topics" {
+		parent = filepath.Dir(parent)
+	}
+	if isMount(parent) {
+		return parent, filepath.Base(point), nil
+	}
+	return point, "", nil
 }
 
 // splitList splits a list at its commas. It omits empty elements.

@@ -171,7 +171,7 @@ func (f *follower) begin(ctx context.Context, seek func() error) error {
 	if f.unmounted(err) {
 		fmt.Fprintf(f.stderr, "klogfs: no store is mounted on %s: waiting for it\n", f.mount)
 	}
-	for f.unmounted(err) && ctx.Err() == nil && !f.readerGone() {
+	for f.unmounted(err) && ctx.Err() == nil && !isReaderGone(f.out) {
 		pause(ctx, followPoll)
 		err = f.locate(seek)
 	}
@@ -217,7 +217,7 @@ func (f *follower) run(ctx context.Context) error {
 			}
 			return fmt.Errorf("follow %s at offset %d: %w", f.tp, f.next, err)
 		}
-		if f.readerGone() {
+		if isReaderGone(f.out) {
 			return nil
 		}
 		if printed {

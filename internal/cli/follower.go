@@ -256,10 +256,10 @@ func (f *follower) logStart() (int64, error) {
 	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 }
 
-// readerGone reports whether out is a pipe without a reader. While there are no new records,
+// isReaderGone reports whether out is a pipe without a reader. While there are no new records,
 // no write would fail, and follow | head would never exit.
-func (f *follower) readerGone() bool {
-	out, ok := f.out.(*os.File)
+func isReaderGone(w io.Writer) bool {
+	out, ok := w.(*os.File)
 	if !ok {
 		return false
 	}

@@ -32,9 +32,10 @@ func (m manual) command(command *cli.Command) *manpage.Page {
 	examples, description, damage := splitDescription(command.Description)
 	p.Section("DESCRIPTION")
 	p.Text(sentence(command.Usage))
+	description, ownCodes, _ := strings.Cut(description, "\n\nExit codes: ")
 	p.Text(description)
 	writeOptions(p, command)
-	writeExitStatus(p, damage)
+	writeExitStatus(p, cmp.Or(ownCodes, usualCodes), damage)
 	if name == mountPage {
 		p.Text("As a helper of mount(8), klogfs exits with 1 if the command line is wrong, and with 32 if it fails.")
 	}
@@ -133,12 +134,16 @@ func sentence(phrase string) string {
 
 var startsWithValue = regexp.MustCompile(`^(\w+(, \w+)*,? or \w+$|\w+_\w+,)`)
 
+// usualCodes are the exit codes of a command whose description doesn't list others.
+const usualCodes = "0 success, 1 the command failed, 2 the command line is wrong."
+
 // writeExitStatus lists the exit codes. damage says when the code is exitDamaged, or is "".
-func writeExitStatus(p *manpage.Page, damage string) {
+func writeExitStatus(p *manpage.Page, codes, damage string) {
 	p.Section("EXIT STATUS")
-	p.Item("0", "Success.")
-	p.Item("1", "The command failed.")
-	p.Item("2", "The command line is wrong.")
+	for item := range strings.SplitSeq(strings.TrimSuffix(codes, "."), ", ") {
+		code, meaning, _ := strings.Cut(item, " ")
+		p.Item(code, sentence(meaning))
+	}
 	if damage != "" {
 		p.Item("3", sentence(damage))
 	}
@@ -148,9 +153,10 @@ func writeExitStatus(p *manpage.Page, damage string) {
 type used struct{ commands, name, about string }
 
 var environment = []used{
-	{"mount follow restore", "TZ", "The time zone of times that are given without one."},
+	{"mount cat follow restore", "TZ", "The time zone of times that are given without one."},
 	{"mount", "TMPDIR", "The directory for the cache of a cluster and for large indexes of keys, unless --cache-dir is given."},
 	{"mount", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
+	{"cat", "NO_COLOR", "If it is not empty, matches are not highlighted, unless --color=always is given."},
 	{"mount mirror", "NOTIFY_SOCKET", "The socket on which klogfs tells systemd that it is ready. See sd_notify(3)."},
 	{"man", "SOURCE_DATE_EPOCH", "The date of the pages, in seconds since 1970. The default is today."},
 }

@@ -28,7 +28,8 @@ func (m manual) main() *manpage.Page {
 	p.Section("OPTIONS")
 	p.Text("Flags may come before or after the arguments. A value follows its flag as the next word or after =. Words after `--` are never flags.")
 	writeFlags(p, m.app.VisibleFlags())
-	writeExitStatus(p, "damaged data was found")
+	writeExitStatus(p, usualCodes, "damaged data was found")
+	p.Text("The exit codes of klogfs cat are those of grep(1).")
 	p.Section("SEE ALSO")
 	p.Text(treePage.String() + ", " + mountPage.String())
 	return p

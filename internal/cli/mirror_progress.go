@@ -2,57 +2,13 @@ package cli
 
 import (
 	"fmt"
-	"io"
-	"os"
-	"sync"
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"golang.org/x/term"
 
 	"klogfs/internal/mirror"
 	"klogfs/internal/mirror/status"
 )
-
-// progressLine is the last line of a terminal. What is written to it appears above that line.
-type progressLine struct {
-	out      io.Writer
-	terminal *os.File // nil if out is none
-
-	mu    sync.Mutex
-	shown bool
-}
-
-func newProgressLine(out io.Writer) *progressLine {
-	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return &progressLine{out: out, terminal: f}
-	}
-	return &progressLine{out: out}
-}
-
-const eraseLine = "\r\x1b[K"
-
-// Write erases the line, and writes a message.
-func (l *progressLine) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.shown {
-		fmt.Fprint(l.out, eraseLine)
-		l.shown = false
-	}
-	return l.out.Write(b)
-}
-
-// show replaces the line of a terminal.
-func (l *progressLine) show(text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
-		text = text[:min(len(text), width-1)]
-	}
-	fmt.Fprint(l.out, eraseLine, text)
-	l.shown = true
-}
 
 // showMirror calls run, and shows the progress of a mirror until it has caught up. A single run has done that only
 // when it has ended, with everything on disk.

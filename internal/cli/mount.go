@@ -13,14 +13,12 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
 	"klogfs/fs"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/txn"
 )
 
 func mountCommand() *cli.Command {
@@ -73,12 +71,12 @@ A line for /etc/fstab:
 			boolFlag("allow-delete", "allow rmdir to delete topics and partitions"),
 			boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
 			&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list only the newest `N` offsets in offset/, or all if N is 0"},
-			&cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions"},
-			&cli.StringFlag{Name: "decode-memory", Value: "256MiB", Usage: "the most memory that all readers together use for decompressed data, in `BYTES`"},
+			isolationFlag(),
+			decodeMemoryFlag(),
 			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
 			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp"},
 			boolFlag("exact-sizes", "measure a file when somebody first looks at it, however long that takes, for programs that trust the size, such as tac and rsync"),
-			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what reading a file does at a damaged record batch: stop with an error, or skip the batch"},
+			onCorruptFlag(),
 			&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
 			&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "the group of that user", Usage: "the `GROUP` of all files, by name or number"},
 			&cli.StringFlag{Name: "umask", Value: "022", Usage: "the permission bits to remove from all files, in octal; with 0, all users who can access the mount can also write"},
@@ -226,44 +224,31 @@ func addProcessors() {
 }
 
 func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
-	config, err := serverConfig(c)
+	opts, err := readOptions(c)
 	if err != nil {
-		return logstore.Options{}, err
+		return opts, err
 	}
-	isolation, err := txn.ParseIsolation(c.String("isolation"))
-	if err != nil {
-		return logstore.Options{}, usage("--isolation: %v", err)
+	if opts.Config, err = serverConfig(c); err != nil {
+		return opts, err
 	}
-	codec, err := batch.ParseCodec(c.String("compression"))
-	if err != nil {
-		return logstore.Options{}, usage("--compression %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
+	if opts.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
+		return opts, usage("--compression %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
 	}
-	const least = 1 << 20
-	decodeMemory, err := humanize.ParseBytes(c.String("decode-memory"))
-	if err != nil || decodeMemory < least {
-		return logstore.Options{}, usage("--decode-memory %q must be a size of at least 1MiB, such as 256MiB", c.String("decode-memory"))
+	opts.Log, opts.CacheDir, opts.ReadOnly, opts.Adopt = log, c.String("cache-dir"), c.Bool("read-only"), c.Bool("adopt")
+	if opts.ReadOnly && opts.Adopt {
+		return opts, usage("--adopt changes the log directory: don't use it with --read-only")
 	}
-	readOnly := c.Bool("read-only")
-	if readOnly && c.Bool("adopt") {
-		return logstore.Options{}, usage("--adopt changes the log directory: don't use it with --read-only")
-	}
-	measure := int64(0) // the default
+	opts.MustExist = opts.ReadOnly || opts.Adopt
 	if c.Bool("exact-sizes") {
-		measure = math.MaxInt64
+		opts.MeasureAtOnce = math.MaxInt64
 	}
-	return logstore.Options{
-		Log: log, Config: config, ReadOnly: readOnly, Adopt: c.Bool("adopt"), MustExist: readOnly || c.Bool("adopt"), SkipCorrupt: c.String("on-corrupt") == "skip",
-		CacheDir: c.String("cache-dir"), MeasureAtOnce: measure, Isolation: isolation, Compression: codec, DecodeBudget: int64(decodeMemory),
-	}, nil
+	return opts, nil
 }
 
 func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.Options, error) {
 	umask, err := strconv.ParseUint(c.String("umask"), 8, 12)
 	if err != nil {
 		return fs.Options{}, usage("--umask %q is not an octal mode", c.String("umask"))
-	}
-	if v := c.String("on-corrupt"); v != "stop" && v != "skip" {
-		return fs.Options{}, usage("--on-corrupt %q is not one of stop, skip", v)
 	}
 	if c.Int("list-limit") < 0 {
 		return fs.Options{}, usage("--list-limit %d is less than 0", c.Int("list-limit"))

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"klogfs/fs"
 	"klogfs/internal/remote"
@@ -55,14 +52,13 @@ func topAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	out, ok := c.App.Writer.(*os.File)
-	display := ok && term.IsTerminal(int(out.Fd())) && os.Getenv("TERM") != "dumb" && !c.Bool("plain") && !c.IsSet("count")
+	display := isTerminal(c.App.Writer) && os.Getenv("TERM") != "dumb" && !c.Bool("plain") && !c.IsSet("count")
 	source, closeSource, err := openTopSource(c, display)
 	if err != nil {
 		return err
 	}
 	if display {
-		err = top.Show(c.Context, source, opts, out)
+		err = top.Show(c.Context, source, opts, c.App.Writer.(*os.File))
 	} else {
 		err = top.Print(c.Context, source, opts, c.Int("count"), c.App.Writer, c.App.ErrWriter)
 	}
@@ -105,8 +101,11 @@ func openTopSource(c *cli.Context, background bool) (_ top.Source, done func() e
 	if err := cmp.Or(checkNotAddress(name), refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")); err != nil {
 		return nil, nil, err
 	}
-	if _, err := os.Stat(filepath.Join(name, "status.json")); errors.Is(err, syscall.ENOTCONN) || isMount(name) {
-		point, err := mountRoot(name)
+	if isOrWasMount(name) {
+		point, below, err := mountRoot(name)
+		if below != "" {
+			err = usage("%s is not the root of its mount: try klogfs top --partitions --filter %s %s", name, below, point)
+		}
 		return top.Mount(point), func() error { return nil }, err
 	}
 	store, err := logstore.Open(splitList(name), logstore.Options{ReadOnly: true, MustExist: true, ByHand: true, Background: background})
@@ -114,23 +113,6 @@ func openTopSource(c *cli.Context, background bool) (_ top.Source, done func() e
 		return nil, nil, fmt.Errorf("%w; top needs a mount point, a log directory or kafka://HOST:PORT", err)
 	}
 	return fs.NewMonitor(fs.Local(store)), store.Close, nil
-}
-
-// mountRoot returns the absolute path of a mount point, which stays valid when the mount is restarted. It returns an
-// error for the directory of a partition or a topic.
-func mountRoot(name string) (string, error) {
-	point, err := filepath.Abs(name)
-	if err != nil {
-		return "", err
-	}
-	parent := filepath.Dir(point)
-	if filepath.Base(parent) == "topics" {
-		parent = filepath.Dir(parent)
-	}
-	if isMount(parent) {
-		return "", usage("%s is not the root of its mount: try klogfs top --partitions --filter %s %s", name, filepath.Base(point), parent)
-	}
-	return point, nil
 }
 
 // closeSoon closes a store that was only read. It doesn't wait for one that hangs.

@@ -11,13 +11,13 @@ import (
 )
 
 // Examples lists texts that Parse accepts, for error messages.
-const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, -15m, -1d, seconds or milliseconds since 1970, or what date -Is prints"
+const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, -15m, -1d, now, seconds or milliseconds since 1970, or what date -Is prints"
 
 // Parse parses a point in time and returns it in milliseconds since 1970:
 //
 //   - 20261217 is a date; other numbers are seconds since 1970 if they have ten digits,
 //     else milliseconds
-//   - -15m, -1h30m, -1d and -2w are relative to now; a day has 24 hours
+//   - now, -15m, -1h30m, -1d and -2w are relative to now; a day has 24 hours
 //   - 2026-12-17T14:00:30+01:00 is RFC 3339; the seconds are optional
 //   - 2026-12-17T14:00, 2026-12-17 and 14:00, which means today, are in the time zone of now
 //
@@ -31,6 +31,9 @@ func Parse(text string, now time.Time) (int64, error) {
 	}
 	if isDigits(text) && len(text) != len(dateDigits) {
 		return parseNumber(text)
+	}
+	if text == "now" {
+		return now.UnixMilli(), nil
 	}
 	if ago, ok := strings.CutPrefix(text, "-"); ok {
 		d, err := ParseDuration(ago)

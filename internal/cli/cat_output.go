@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/search"
+)
+
+// catOutput writes the lines of a search to standard output, and its messages and progress to standard error.
+type catOutput struct {
+	stdout   io.Writer
+	stderr   *progressLine
+	terminal bool
+	// piped is set if another program gets the lines.
+	piped bool
+
+	// mu keeps the progress from appearing while lines are written.
+	mu      sync.Mutex
+	written time.Time
+}
+
+func newCatOutput(c *cli.Context) *catOutput {
+	o := &catOutput{stdout: c.App.Writer, stderr: newProgressLine(c.App.ErrWriter), terminal: isTerminal(c.App.Writer)}
+	if f, ok := o.stdout.(*os.File); ok {
+		info, err := f.Stat()
+		o.piped = err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0
+	}
+	return o
+}
+
+// Write writes whole lines.
+func (o *catOutput) Write(lines []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.terminal || o.piped {
+		o.stderr.erase()
+		o.written = time.Now()
+	}
+	return o.stdout.Write(lines)
+}
+
+func (o *catOutput) report(err error) { fmt.Fprintf(o.stderr, "klogfs: %v\n", err) }
+
+// errReaderGone ends a search whose lines nobody reads any more.
+var errReaderGone = errors.New("standard output was closed")
+
+// watch runs a search, and shows its progress if it takes long.
+func (o *catOutput) watch(ctx context.Context, s *search.Search, follows bool) (int64, error) {
+	const delay, interval = time.Second, 200 * time.Millisecond
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		defer o.stderr.erase()
+		for begun := time.Now(); ctx.Err() == nil; pause(ctx, interval) {
+			if follows && isReaderGone(o.stdout) { // as with klogfs cat --follow | head
+				cancel(errReaderGone)
+			}
+			if o.stderr.terminal != nil && time.Since(begun) >= delay {
+				o.showProgress(s.Progress())
+			}
+		}
+	})
+	found, err := s.Run(ctx)
+	cancel(nil)
+	watcher.Wait()
+	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), errReaderGone) {
+		err = nil
+	}
+	return found, err
+}
+
+// showProgress shows the progress, unless lines are scrolling by, or a program in the pipe may be printing them.
+func (o *catOutput) showProgress(p search.Progress) {
+	const quiet = 200 * time.Millisecond
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case p.Following || time.Since(o.written) < quiet || o.piped && !o.written.IsZero():
+		o.stderr.erase()
+	case p.Total == 0:
+		o.stderr.show("preparing the partitions")
+	default:
+		o.stderr.show(fmt.Sprintf("%3.0f%%  %s searched  %s found", 100*float64(p.Done)/float64(p.Total), humanize.Bytes(uint64(p.Bytes)), humanize.Comma(p.Found)))
+	}
+}

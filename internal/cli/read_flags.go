@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
+
+	"klogfs/logstore"
+	"klogfs/logstore/txn"
+)
+
+// These flags say how mount and cat read records.
+
+func isolationFlag() cli.Flag {
+	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions"}
+}
+
+func onCorruptFlag() cli.Flag {
+	return &cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what to do at a damaged record batch: stop with an error, or skip the batch"}
+}
+
+func decodeMemoryFlag() cli.Flag {
+	return &cli.StringFlag{Name: "decode-memory", Value: "256MiB", Usage: "the most memory that all readers together use for decompressed data, in `BYTES`"}
+}
+
+// readOptions returns the options of a store for these flags.
+func readOptions(c *cli.Context) (logstore.Options, error) {
+	isolation, err := txn.ParseIsolation(c.String("isolation"))
+	if err != nil {
+		return logstore.Options{}, usage("--isolation: %v", err)
+	}
+	if v := c.String("on-corrupt"); v != "stop" && v != "skip" {
+		return logstore.Options{}, usage("--on-corrupt %q is not one of stop, skip", v)
+	}
+	const least = 1 << 20
+	decodeMemory, err := humanize.ParseBytes(c.String("decode-memory"))
+	if err != nil || decodeMemory < least {
+		return logstore.Options{}, usage("--decode-memory %q must be a size of at least 1MiB, such as 256MiB", c.String("decode-memory"))
+	}
+	return logstore.Options{Isolation: isolation, SkipCorrupt: c.String("on-corrupt") == "skip", DecodeBudget: int64(decodeMemory)}, nil
+}

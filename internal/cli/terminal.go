@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"sync"
+
+	"golang.org/x/term"
+)
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// progressLine is the last line of a terminal. What is written to it appears above that line.
+type progressLine struct {
+	out      io.Writer
+	terminal *os.File // nil if out is none
+
+	mu    sync.Mutex
+	shown bool
+}
+
+func newProgressLine(out io.Writer) *progressLine {
+	if isTerminal(out) {
+		return &progressLine{out: out, terminal: out.(*os.File)}
+	}
+	return &progressLine{out: out}
+}
+
+const eraseLine = "\r\x1b[K"
+
+// Write erases the line, and writes a message.
+func (l *progressLine) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.eraseLocked()
+	return l.out.Write(b)
+}
+
+func (l *progressLine) erase() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.eraseLocked()
+}
+
+func (l *progressLine) eraseLocked() {
+	if l.shown {
+		fmt.Fprint(l.out, eraseLine)
+		l.shown = false
+	}
+}
+
+// show replaces the line of a terminal.
+func (l *progressLine) show(text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
+		text = text[:min(len(text), width-1)]
+	}
+	fmt.Fprint(l.out, eraseLine, text)
+	l.shown = true
+}
