@@ -34,6 +34,7 @@ var readmeExamples = []struct {
 	{reads, `cat orders-0/time/-15m..                read all records of the last 15 minutes`},
 	{reads, `cat orders-0/follow                     wait for new records and print only these`},
 	{reads, `head -1 orders-0/records.jsonl          read the first record as JSON; the file has all records`},
+	{reads, `klogfs cat --grep tea . orders          search all partitions of a topic, in the order of time`},
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
 	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
 	{reads, `cat groups/<group>/orders-0/values      read what a consumer group has not read yet`},

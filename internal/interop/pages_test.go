@@ -78,12 +78,29 @@ func TestPages(t *testing.T) {
 			page.run(t, c)
 		})
 	}
+	t.Run("dead broker", func(t *testing.T) { testDeadBrokerRecipe(t, b) })
+}
+
+// testDeadBrokerRecipe kills the broker.
+func testDeadBrokerRecipe(t *testing.T, b *kafkatest.Broker) {
+	c := newKafkaClient(t, b.Addr())
+	c.createTopic("app-logs", 2, 1, nil)
+	line := func(partition int32, age time.Duration, text string) *kgo.Record {
+		return &kgo.Record{Topic: "app-logs", Partition: partition, Timestamp: time.Now().Add(-age), Key: []byte("billing"), Value: []byte(text)}
+	}
+	c.produce([]*kgo.Record{
+		line(1, 2*time.Hour, "ERROR payment 3 timed out"), line(1, 30*time.Minute, "ERROR payment 17 timed out"),
+		line(0, 20*time.Minute, "INFO payment 18 done"), line(0, time.Minute, "java.io.IOException: No space left on device"),
+	})
+	b.Kill()
+	shell := c.newPageShell(t.TempDir(), "/var/lib/kafka/data", b.LogDir())
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "The last hour of a dead broker")...)
 }
 
 func testREADME(t *testing.T, c *kafkaClient, logDir string) {
 	c.createOrders()
 	shell := c.newPageShell(t.TempDir(), "/var/lib/kafka/data", logDir)
-	shell.MustRun(t, console.Load(t, "README.md", "Mount a cluster", "Read a broker's disk", "Mirror a cluster")...)
+	shell.MustRun(t, console.Load(t, "README.md", "Mount a cluster", "Search topics", "Read a broker's disk", "Mirror a cluster")...)
 }
 
 func testMirrorPage(t *testing.T, c *kafkaClient) {

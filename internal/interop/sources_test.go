@@ -126,7 +126,7 @@ func testSourceTransactions(t *testing.T, set *sourceSet) {
 
 // sourceIsLocal matches the examples that need what a cluster's mount doesn't have: raw/ and the backup made
 // from it, segments, keys/, or the mount of a broker's disk. It also matches the commands that mount.
-var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| kafka/|^klogfs mount`)
+var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| kafka/|/var/lib/kafka/|^klogfs mount`)
 
 // TestCookbookOnCluster runs the examples in docs/cookbook.md with a cluster in place of the store.
 func TestCookbookOnCluster(t *testing.T) {
