@@ -43,10 +43,11 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	memory, all := newMemory(s.opts.Memory, len(spans)), make(heads, len(spans))
+	s.memory = newMemory(s.opts.Memory, len(spans))
+	all := make(heads, len(spans))
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
-		stream, from := s.newStream(r, memory), r.at.next
+		stream, from := s.newStream(r), r.at.next
 		all[i] = &head{order: i, s: stream, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}

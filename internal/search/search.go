@@ -55,6 +55,8 @@ type Search struct {
 	literals []*match.Pattern
 	readers  *semaphore.Weighted
 	progress progress
+	// memory is that of the current round.
+	memory *memory
 
 	// These belong to the goroutine of Run.
 	out        *output

@@ -19,7 +19,6 @@ const (
 type stream struct {
 	*Search
 	span
-	memory *memory
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -33,8 +32,8 @@ type stream struct {
 	partSize, expected int64
 }
 
-func (s *Search) newStream(r span, m *memory) *stream {
-	st := &stream{Search: s, span: r, memory: m, partSize: firstPart, expected: m.half}
+func (s *Search) newStream(r span) *stream {
+	st := &stream{Search: s, span: r, partSize: firstPart, expected: s.memory.half}
 	st.changed.L = &st.mu
 	return st
 }

@@ -1,0 +1,9 @@
+package search
+
+// MemoryInUse returns how many bytes the jobs of the last round have not given back.
+func (s *Search) MemoryInUse() int64 {
+	if s.memory == nil {
+		return 0
+	}
+	return s.memory.used.Load()
+}
