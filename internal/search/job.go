@@ -14,8 +14,9 @@ import (
 // A job finds the lines for a range of offsets of one partition.
 type job struct {
 	s *stream
-	// only has the offsets and the times to search.
+	// only has the offsets and the times to search. If the job doesn't get to the offset end, another one continues it.
 	only logstore.Selection
+	end  int64
 	// isAlone is set if the partition has no job before this one. Then it may use the partition's share of the memory.
 	// isTurn is set if the output waits for its first line. Then it doesn't stop before that.
 	isAlone, isTurn bool
@@ -50,17 +51,17 @@ const (
 	runSize = int(unsafe.Sizeof(run{}))
 )
 
-// read begins to read the job's offsets, or about size bytes of them. It sets next to the end of this part.
+// read begins to read the job's offsets, or about size bytes of them. It narrows the job to this part.
 func (j *job) read(ctx context.Context, size int64) Part {
 	part, err := j.s.Read(ctx, j.only, int(size))
 	if batch.IsCorruption(err) { // it can't be skipped, because the next offset is unknown
 		err = errors.New(err.Error())
 	}
 	if err != nil || part.Next <= j.only.From {
-		j.next, j.only.To, j.err = j.only.From, j.only.From, err
+		j.only.To, j.end, j.err = j.only.From, j.only.From, err
 		return Part{Batches: func(func(*batch.Records, error) bool) {}}
 	}
-	j.next = min(part.Next, j.only.To)
+	j.only.To = min(part.Next, j.only.To)
 	return part
 }
 
@@ -73,10 +74,15 @@ func (j *job) scan(part Part) {
 		}
 		if j.s.opts.SkipCorrupt && batch.IsCorruption(err) {
 			j.skipped = append(j.skipped, err)
-		} else if j.err = err; err != nil || j.stopped {
+		} else if err != nil || j.stopped {
+			j.err = err
 			break
 		}
 	}
+	if j.err == nil && !j.stopped {
+		j.next = j.only.To
+	}
+	j.s.progress.add(j, part)
 	j.text = shrink(j.text)
 	size := int64(jobSize + cap(j.text) + cap(j.runs)*runSize)
 	j.s.memory.used.Add(size - j.memory)
@@ -90,15 +96,17 @@ func (j *job) scanBatch(recs *batch.Records) error {
 		if !j.only.Includes(r) || !filter.selects(r) {
 			continue
 		}
+		j.next = r.Offset + 1
 		if j.s.opts.Printer == nil {
 			j.addToRuns(math.MinInt64, true) // the order doesn't matter
 			continue
 		}
-		if !j.makeRoom(r.Size()) {
-			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
+		start := len(j.text)
+		j.text = j.s.opts.Printer.appendRecord(j.text, j.s.TopicPartition, &recs.Header, r)
+		if !j.makeRoom() { // only now, because a line can be several times as large as its record
+			j.text, j.next, j.nextTime, j.stopped = j.text[:start], r.Offset, r.Timestamp, true
 			return nil
 		}
-		j.text = j.s.opts.Printer.appendRecord(j.text, j.s.TopicPartition, &recs.Header, r)
 		j.addToRuns(r.Timestamp, j.s.opts.Limit == 0) // the output can only end between two runs
 	}
 	if err := recs.Err(); err != nil {
@@ -117,9 +125,9 @@ func (j *job) addToRuns(timestamp int64, mayJoin bool) {
 	j.runs = append(j.runs, run{timestamp, len(j.text), 1})
 }
 
-// makeRoom reports whether the job may add a record of some bytes.
-func (j *job) makeRoom(size int) bool {
-	need := int64(len(j.text) + len(j.runs)*runSize + size)
+// makeRoom reports whether the job may keep the line that ends its text.
+func (j *job) makeRoom() bool {
+	need := int64(len(j.text) + len(j.runs)*runSize)
 	if need <= j.memory {
 		return true
 	}
@@ -128,6 +136,14 @@ func (j *job) makeRoom(size int) bool {
 		return true
 	}
 	return j.isAlone && need <= j.s.memory.share || j.isTurn && len(j.runs) == 0
+}
+
+// found returns the number of records that the job has selected.
+func (j *job) found() (n int64) {
+	for _, r := range j.runs {
+		n += r.records
+	}
+	return n
 }
 
 // free returns the job's memory.

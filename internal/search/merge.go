@@ -114,11 +114,12 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 		switch {
 		case j.err != nil:
 			h.cancel()
+			h.s.discard()
 			return false, h.s.fail(ctx, h.s.at, j.err)
 		case j.stopped:
 			h.timestamp = j.nextTime
 			return true, nil
-		case j.next < j.only.To:
+		case j.next < j.end:
 			h.job = h.s.searchRest(ctx, j)
 		default:
 			h.s.finish(j)

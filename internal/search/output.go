@@ -59,11 +59,7 @@ type progress struct {
 
 // add counts a job that has ended.
 func (p *progress) add(j *job, part Part) {
-	found := int64(0)
-	for _, r := range j.runs {
-		found += r.records
-	}
-	p.found.Add(found)
+	p.found.Add(j.found())
 	p.done.Add(j.next - j.only.From)
 	if !j.stopped { // else the part is read again
 		p.bytes.Add(part.Bytes)

@@ -90,12 +90,12 @@ func (s *Search) positionOf(p Partition) *position {
 // checkPartition reports the error of a partition. A follower doesn't report a short absence, such as an election.
 func (s *Search) checkPartition(r span) {
 	const patience = 5 * time.Second
-	away := s.opts.Follow && errors.Is(r.Err, ErrUnavailable)
+	away := s.follows && errors.Is(r.Err, ErrUnavailable)
 	switch {
 	case !away && !r.at.awaySince.IsZero():
 		r.at.awaySince, r.at.reported = time.Time{}, ""
 	case away && r.at.awaySince.IsZero():
-		r.at.awaySince = time.Now()
+		r.at.awaySince, r.at.reported = time.Now(), ""
 	}
 	if r.Err != nil && (!away || time.Since(r.at.awaySince) > patience && r.at.reported == "") {
 		s.reportFailure(r.at, r.Err)
@@ -168,7 +168,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, ErrUnavailable) && !s.opts.Follow: // each partition might wait as long
+	case errors.Is(err, ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err
 	}
 	s.reportFailure(at, err)
@@ -180,9 +180,9 @@ func (s *Search) reportFailure(at *position, err error) {
 	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
 	case damaged && s.opts.SkipCorrupt:
 		s.reportSkipped(at, err)
-	case s.opts.Follow && errors.Is(err, ErrUnavailable):
+	case s.follows && errors.Is(err, ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
-	case s.opts.Follow && errors.Is(err, logstore.ErrDeleted):
+	case s.follows && errors.Is(err, logstore.ErrDeleted):
 		s.report(at, err)
 	case damaged:
 		s.incomplete = true

@@ -63,6 +63,9 @@ type Search struct {
 	positions  map[positionKey]*position
 	found      int64
 	incomplete bool
+	// follows is set if another round will come. listing has the last report about all partitions.
+	follows bool
+	listing position
 }
 
 // New returns a search that prints to out.
@@ -91,25 +94,24 @@ func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	return s.found, err
 }
 
-func (s *Search) isComplete() bool { return s.opts.Limit > 0 && s.found >= s.opts.Limit }
+func (s *Search) isComplete() bool { return s.reachesLimit(s.found) }
+
+func (s *Search) reachesLimit(records int64) bool { return s.opts.Limit > 0 && records >= s.opts.Limit }
 
 func (s *Search) run(ctx context.Context) error {
-	begun := time.Now()
+	s.checkClock()
 	parts, err := s.awaitPartitions(ctx)
 	if err == nil {
 		err = s.opts.Topics.checkFound(parts)
 	}
-	var listing position
 	for pause := leastPause; err == nil; {
-		if err = s.round(ctx, parts); err != nil || !s.followsAfter(begun) {
+		if err = s.round(ctx, parts); err != nil || !s.follows || s.incomplete || s.isComplete() {
 			break
 		}
 		s.progress.following.Store(true)
 		if err = cmp.Or(s.out.flush(), sleep(ctx, pause)); err == nil {
-			begun = time.Now()
-			if parts, err = s.source.Partitions(ctx); errors.Is(err, ErrUnavailable) {
-				err = s.fail(ctx, &listing, err)
-			}
+			begun := time.Now()
+			parts, err = s.lookAgain(ctx)
 			pause = min(max(pausePerLook*time.Since(begun), leastPause), mostPause)
 		}
 	}
@@ -122,13 +124,27 @@ const (
 	pausePerLook          = 20
 )
 
-// followsAfter reports whether another round comes after one that began at a time.
-func (s *Search) followsAfter(begun time.Time) bool {
+// checkClock decides whether the next round is the last one. That one is like a search without Follow, so it doesn't
+// leave out an unavailable partition without an error.
+func (s *Search) checkClock() {
 	end := s.opts.Until
 	if s.opts.Grace != nil {
 		end = s.horizon
 	}
-	return s.opts.Follow && !s.incomplete && !s.isComplete() && begun.UnixMilli() < end
+	s.follows = s.opts.Follow && time.Now().UnixMilli() < end
+}
+
+// lookAgain returns the partitions for a later round.
+func (s *Search) lookAgain(ctx context.Context) ([]Partition, error) {
+	if s.checkClock(); !s.follows {
+		return s.awaitPartitions(ctx)
+	}
+	parts, err := s.source.Partitions(ctx)
+	if errors.Is(err, ErrUnavailable) {
+		return nil, s.fail(ctx, &s.listing, err)
+	}
+	s.listing.reported = ""
+	return parts, err
 }
 
 // awaitPartitions returns the partitions when all are available, or after the timeout.

@@ -28,6 +28,8 @@ type stream struct {
 	// jobs is how many the merge hasn't finished. running of them haven't ended, and the others hold memory.
 	jobs, running int
 	held          int64
+	// selected is how many records the jobs have found.
+	selected int64
 	// partSize is the size of the next part, and expected the memory that a job needs for it.
 	partSize, expected int64
 }
@@ -59,14 +61,13 @@ func (s *stream) run(ctx context.Context, from int64) {
 		}
 		j := s.newJob(from, s.End, isAlone)
 		part := j.read(ctx, size)
-		next := j.next
-		j.only.To = next
+		next := j.only.To
+		j.end = next // the next job has the rest
 		s.update(func() { s.queue, s.jobs, s.running = append(s.queue, j), s.jobs+1, s.running+1 })
 		jobs.Go(func() {
 			defer close(j.done)
 			defer s.readers.Release(1)
 			j.scan(part)
-			s.progress.add(j, part)
 			s.update(func() { s.noteResult(j, part.Bytes) })
 		})
 		if next == from {
@@ -77,19 +78,20 @@ func (s *stream) run(ctx context.Context, from int64) {
 }
 
 func (s *stream) newJob(from, to int64, isAlone bool) *job {
-	j := &job{s: s, only: s.times, isAlone: isAlone, done: make(chan struct{})}
+	j := &job{s: s, only: s.times, end: to, next: from, isAlone: isAlone, done: make(chan struct{})}
 	j.only.From, j.only.To = from, to
 	return j
 }
 
 // awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
-// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions.
+// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions. But
+// none runs ahead if the partition alone has enough records for the limit.
 func (s *stream) awaitRoom(ctx context.Context) (partSize int64, isAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ctx.Err() == nil && s.jobs > 0 {
 		need := s.held + int64(s.running+1)*s.expected
-		if need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share {
+		if !s.reachesLimit(s.selected) && (need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share) {
 			break
 		}
 		s.changed.Wait()
@@ -105,6 +107,7 @@ func (s *stream) noteResult(j *job, bytes int64) {
 	}
 	s.running--
 	s.held += j.weight
+	s.selected += j.found()
 	want := min(s.memory.share/4, mostText)
 	s.partSize = max(min(bytes*want/j.weight, mostPart), leastPart)
 	s.expected = j.weight * max(s.partSize, bytes) / max(bytes, leastPart)
@@ -132,9 +135,16 @@ func (s *stream) finish(j *job) {
 	s.update(func() { s.jobs, s.held = s.jobs-1, s.held-j.weight })
 }
 
+// discard frees the jobs that the merge hasn't taken. The stream's context must be canceled.
+func (s *stream) discard() {
+	for j := s.take(); j != nil; j = s.take() {
+		j.free()
+	}
+}
+
 // searchRest continues a job that hasn't searched all of its offsets.
 func (s *stream) searchRest(ctx context.Context, j *job) *job {
-	rest := s.newJob(j.next, j.only.To, true)
+	rest := s.newJob(j.next, j.end, true)
 	rest.isTurn, rest.weight = j.stopped, j.weight
 	rest.scan(rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
 	return rest

@@ -52,7 +52,12 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 			if more = c.nextBatch(); more && !c.w.Header.Wrapper() && c.w.Header.BaseOffset <= expected {
 				damage = damage[:0] // it has only offsets that nobody has asked for
 			}
-			decoded := more && !skip(&c.w.Header) && c.decode(d)
+			decoded := false
+			if more && skip(&c.w.Header) {
+				c.skipBatch()
+			} else if more {
+				decoded = c.decode(d)
+			}
 			for _, err := range damage {
 				if !yield(nil, err) {
 					return

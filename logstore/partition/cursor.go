@@ -74,18 +74,28 @@ func (c *Cursor) nextBatch() bool {
 // passBatch marks the current batch as read.
 func (c *Cursor) passBatch() { c.Offset, c.retries = max(c.Offset, c.w.Header.NextOffset()), 0 }
 
+// skipBatch passes the current batch because of its header. It verifies the batch, so that a flipped bit can't hide records.
+func (c *Cursor) skipBatch() {
+	switch valid, err := c.w.Verify(); {
+	case err != nil:
+		c.fail(err)
+		c.Close()
+	case valid:
+		c.passBatch()
+	default:
+		c.reportDamage(c.w.Err)
+	}
+}
+
 // shows reports whether the current batch has records for readers. If not, it passes the batch.
 func (c *Cursor) shows(h *batch.Header) bool {
 	hidden, err := c.Log.Hidden(h)
 	if c.Committed && !hidden {
 		hidden, err = c.Log.Txns.Hides(h)
 	}
-	if hidden && err == nil { // a flipped bit must not hide records
-		var valid bool
-		if valid, err = c.w.Verify(); !valid && err == nil {
-			c.reportDamage(c.w.Err)
-			return false
-		}
+	if hidden && err == nil {
+		c.skipBatch()
+		return false
 	}
 	if err != nil && !batch.IsCorruption(err) {
 		c.fail(err)

@@ -70,6 +70,11 @@ func (p *Log) scanForTime(s *segment.Segment, pos, timestamp, start int64) (reco
 	w := s.Walk(pos)
 	defer w.Close()
 	for w.Next() {
+		if w.Err == nil && w.Header.MaxTimestamp < timestamp { // a flipped bit must not hide records
+			if _, err := w.Verify(); err != nil {
+				return record.Location{}, false, err
+			}
+		}
 		if w.Err != nil {
 			p.CountCorruption(w.Err)
 			return record.Location{}, false, w.Err
