@@ -81,7 +81,32 @@ func FuzzDecode(f *testing.F) {
 		if size, _, err := rs.ValuesSize(0); (err == nil) != valid || valid && size != int64(len(text)) {
 			t.Fatalf("size %d, want %d, %v", size, len(text), err)
 		}
+		checkSkip(t, &rs)
 	})
+}
+
+// checkSkip skips to the places around the end of each record that Next can read.
+func checkSkip(t *testing.T, rs *Records) {
+	t.Helper()
+	var r, got Record
+	rs.Reset()
+	for first, before := *rs, *rs; rs.Next(&r); before = *rs {
+		for _, from := range []Records{first, before} {
+			size := len(from.Unread()) - len(rs.Unread())
+			short, exact := from, from
+			if short.Skip(size - 1); !short.Next(&got) || got.Offset != r.Offset {
+				t.Fatalf("offset %d was skipped, although it ends later", r.Offset)
+			}
+			if exact.Skip(size); exact.at != rs.at || exact.seen != rs.seen {
+				t.Fatalf("offset %d wasn't skipped", r.Offset)
+			}
+		}
+	}
+	valid := rs.Err() == nil
+	rs.Reset()
+	if rs.Skip(rs.Size() + 1); rs.Next(&r) || valid && rs.Err() != nil {
+		t.Fatalf("after skipping everything: offset %d, %v", r.Offset, rs.Err())
+	}
 }
 
 // FuzzScanner scans any bytes. The batches must lie within them, and the scanner must find
@@ -90,6 +115,7 @@ func FuzzScanner(f *testing.F) {
 	all := seeds(f)
 	for i, b := range all {
 		f.Add(b)
+		f.Add(b[:len(b)-1])
 		f.Add(append(append([]byte{}, b...), all[(i+1)%len(all)]...))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -99,6 +125,15 @@ func FuzzScanner(f *testing.F) {
 		}
 		if again, m := scan(b[:s.End()]); m != n || again.Stop() != EndOfData || again.Err() != nil {
 			t.Fatalf("%d batches, then %d: %v", n, m, again.Err())
+		}
+		var all []byte
+		for h, raw := range All(b) {
+			if all = append(all, raw...); len(raw) != h.Size() {
+				t.Fatalf("%d bytes for %+v", len(raw), h)
+			}
+		}
+		if !bytes.HasPrefix(b, all) || int64(len(all)) < s.End() { // All doesn't check the order of offsets
+			t.Fatalf("All has %d bytes, and the scanner %d", len(all), s.End())
 		}
 	})
 }

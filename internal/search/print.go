@@ -53,14 +53,17 @@ func (p *Printer) appendRecord(dst []byte, tp logstore.TopicPartition, h *batch.
 }
 
 func (p *Printer) appendForPeople(dst []byte, tp logstore.TopicPartition, h *batch.Header, r *batch.Record) []byte {
-	shown, marked := *r, false
+	text := p.Format.AppendRecord(nil, tp, h, r)
 	// The records of internal topics are decoded for JSON, which marks would prevent.
-	if p.Color && (p.Format != logstore.FormatJSONL || !strings.HasPrefix(tp.Topic, "__")) {
+	decoded := p.Format == logstore.FormatJSONL && strings.HasPrefix(tp.Topic, "__")
+	marked := p.Color && (p.Key != nil || p.Value != nil) && !decoded && !bytes.ContainsRune(text, markBegin) && !bytes.ContainsRune(text, markEnd)
+	if marked {
+		shown := *r
 		shown.Key, shown.Value = p.mark(r.Key, p.Key), p.mark(r.Value, p.Value)
-		marked = shown.Size() > r.Size()
+		text = p.Format.AppendRecord(text[:0], tp, h, &shown)
 	}
 	inMatch := false
-	for line := range bytes.Lines(p.Format.AppendRecord(nil, tp, h, &shown)) {
+	for line := range bytes.Lines(text) {
 		if p.Prefix {
 			dst = p.appendPrefix(dst, tp, r)
 		}
@@ -71,7 +74,7 @@ func (p *Printer) appendForPeople(dst []byte, tp logstore.TopicPartition, h *bat
 
 // mark returns a key or value with marks around its matches, if the format can show them.
 func (p *Printer) mark(text []byte, pattern *match.Pattern) []byte {
-	if pattern == nil || text == nil || bytes.ContainsRune(text, markBegin) || bytes.ContainsRune(text, markEnd) {
+	if pattern == nil || text == nil {
 		return text
 	}
 	marked, done := []byte{}, 0

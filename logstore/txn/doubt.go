@@ -103,9 +103,9 @@ func (st *State) addDoubt(d *damagedPart, whole bool, later map[int64]bool) {
 	_, open := st.Open[h.ProducerID]
 	marker := d.single && open && !later[h.ProducerID] && h.Attributes.Transactional() && h.Attributes.Control()
 	switch {
-	case d.single && h.Magic == batch.Magic && !h.Attributes.Control() && (h.BaseSequence >= 0 || h.ProducerID == -1):
+	case d.single && h.Magic == batch.Magic && !h.Attributes.Control() && h.MaxTimestamp != 0 && (h.BaseSequence >= 0 || h.ProducerID == -1):
 		// Data. One wrong bit can't make a marker look like that: it has a producer ID, but no
-		// sequence number.
+		// sequence number. Zeros from the attributes to the sequence number would also cover the timestamp.
 	case marker && whole:
 		st.commit(h.ProducerID) // an aborted one would be in the index
 	case marker:
