@@ -109,6 +109,17 @@ func checkDamage(t *testing.T, dir string, isolation txn.Isolation, skip bool) {
 	}
 }
 
+// Zeros in the middle of a marker make it look like data. Its transaction must not stay open for ever.
+func TestZeroedMarker(t *testing.T) {
+	l, opts := txnLog(t), allValues()
+	clear(l.segments[1][2][20 : batch.HeaderSize-1])
+	opts.SkipCorrupt = true
+	r := run(t, openDirs(t, writeDir(t, l), logstore.Options{Isolation: logstore.ReadCommitted}), opts)
+	if !strings.HasSuffix(r.text, lines("v10 v14 v15 v16 v17 v18 v19 v20 v21")) || r.reports == nil || r.err != nil {
+		t.Errorf("%+v", r)
+	}
+}
+
 // isSubsequence reports whether a text has only lines of another one, in the same order.
 func isSubsequence(text, all string) bool {
 	rest := strings.Fields(all)

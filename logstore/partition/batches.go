@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"klogfs/batch"
+	"klogfs/logstore/segment"
 )
 
 // A Span is a range of offsets within one segment.
@@ -49,8 +50,8 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 		defer d.Release()
 		for more := true; more; damage = damage[:0] {
 			expected := c.Offset
-			if more = c.nextBatch(); more && !c.w.Header.Wrapper() && c.w.Header.BaseOffset <= expected {
-				damage = damage[:0] // it has only offsets that nobody has asked for
+			if more = c.nextBatch(); more && damageIsBelow(c.w, expected) {
+				damage = damage[:0] // nobody has asked for those offsets
 			}
 			decoded := false
 			if more && skip(&c.w.Header) {
@@ -73,4 +74,10 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 			yield(nil, c.Err)
 		}
 	}
+}
+
+// damageIsBelow reports whether damage before the current batch of a walk has only offsets below one. If it leaves the
+// damage no offset at all, the batch's base offset is damaged too: no checksum covers it.
+func damageIsBelow(w *segment.Walker, offset int64) bool {
+	return !w.Header.Wrapper() && w.Before < w.Header.BaseOffset && w.Header.BaseOffset <= offset
 }

@@ -162,3 +162,28 @@ func TestBatchesWithDamage(t *testing.T) {
 		})
 	}
 }
+
+// Zeros at the end of a sealed segment are preallocated space, unless offsets are missing.
+func TestZerosBeforeNextSegment(t *testing.T) {
+	for _, c := range []struct {
+		zeros int
+		next  int64
+		want  string
+	}{{100, 2, "v0\nv1\nv2\n"}, {0, 5, "v0\nv1\nv5\n"}, {100, 5, "v0\nv1\nerror\nv5\n"}} {
+		first := append(testbatch.Log(t, 0, 2, "v"), make([]byte, c.zeros)...)
+		dir := testbatch.Broker(t, map[int64][]byte{0: first, c.next: testbatch.Log(t, c.next, c.next+1, "v")})
+		if got := batchesText(t, openStore(t, dir, options{}).log(t, "p-0"), 0, c.next+1, skipNothing); got != c.want {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
+// The zeros also cover the base offset of the second batch, which then seems to begin the log.
+func TestZerosBeforeFirstBatch(t *testing.T) {
+	log := testbatch.Log(t, 0, 3, "v")
+	clear(log[:len(log)/3+8])
+	p := openStore(t, testbatch.Broker(t, map[int64][]byte{0: log}), options{}).log(t, "p-0")
+	if got := batchesText(t, p, 0, 3, skipNothing); !strings.HasPrefix(got, "error\n") {
+		t.Errorf("%q", got)
+	}
+}

@@ -133,11 +133,11 @@ func (p *Log) locateAt(s *segment.Segment, pos int64, h *batch.Header, offset in
 
 // Missing returns an error if offsets are missing between the last batch of a finished walk and the
 // next segment: the end of the file or a whole segment was lost. In a cleaned log, such gaps are
-// normal.
+// normal, but not after zeros: the cleaner leaves none in its files.
 func (p *Log) Missing(w *segment.Walker) error {
 	s, next := w.Segment, w.Segment.Next()
 	from := max(w.NextOffset, p.LogStartOffset())
-	if w.Complete() && from < next && p.gapless() == 0 {
+	if complete, zeros := w.Complete(); complete && from < next && (zeros || p.gapless() == 0) {
 		return s.Corruption(w.Stop, fmt.Errorf("offsets %d to %d are missing after it", from, next-1))
 	}
 	return nil

@@ -123,8 +123,11 @@ func (w *Walker) step() {
 }
 
 // Complete reports whether the walk has ended after the last batch of a sealed segment.
-func (w *Walker) Complete() bool {
-	return w.Err == nil && (w.Pos >= 0 || !w.offsetUnknown) && w.Segment.Sealed() && w.Stop >= w.Segment.Size()
+// zeros is true if the file goes on with zeros.
+func (w *Walker) Complete() (complete, zeros bool) {
+	size := w.Segment.Size()
+	zeros = w.scanner.Stop() == batch.ZeroTail && w.End >= size
+	return w.Err == nil && (w.Pos >= 0 || !w.offsetUnknown) && w.Segment.Sealed() && (w.Stop >= size || zeros), zeros
 }
 
 // pastPublished reports whether the walk goes beyond the published end of the log.
