@@ -142,7 +142,7 @@ func TestBatchesWithDamage(t *testing.T) {
 		{"looks like a marker", 1, attributes, control, 0, 6, "v0 error v4 v5"},
 		{"looks old", 1, maxTimestamp, 2, 0, 6, "v0 error v4 v5"},
 		{"aborted", 2, batch.HeaderSize + 6, 1, 0, 6, "v0 v1 error v4 v5"},
-		{"before the range", 4, 8, 0x40, 5, 6, "v5"},
+		{"before the range", 4, batch.HeaderSize - 4, 0x80, 5, 6, "v5"},
 		{"after the range", 1, batch.HeaderSize + 6, 1, 0, 1, "v0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
