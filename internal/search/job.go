@@ -32,6 +32,8 @@ type job struct {
 	next     int64
 	stopped  bool
 	nextTime int64
+	// newest is the largest timestamp in the batches that it has searched.
+	newest int64
 	// skipped has the damage that was skipped. err ends the partition after the lines.
 	skipped []error
 	err     error
@@ -108,6 +110,9 @@ func (j *job) scanBatch(recs *batch.Records) error {
 			return nil
 		}
 		j.addToRuns(r.Timestamp, j.s.opts.Limit == 0) // the output can only end between two runs
+	}
+	if recs.Header.LastOffset() < j.only.To {
+		j.newest = max(j.newest, recs.Header.MaxTimestamp)
 	}
 	if err := recs.Err(); err != nil {
 		return fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)

@@ -2,6 +2,7 @@ package search_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -92,6 +93,29 @@ func TestLimitEndsReading(t *testing.T) {
 			t.Errorf("%d records, %d bytes read, %v", found, read, err)
 		}
 	})
+}
+
+// With Grace, a line doesn't wait for partitions that have no match.
+func TestGraceEndsWaiting(t *testing.T) {
+	const size = 20_000_000
+	logs := []testLog{evenLog(t, 0, 1, 1, 1000, "match"), evenLog(t, 1, 2000, 10, 1000, strings.Repeat("x", 1000))}
+	for _, c := range []struct {
+		grace       *time.Duration
+		least, most int64
+	}{{nil, size, 2 * size}, {new(100 * time.Millisecond), 1, size / 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			fake, opts := newFake(logs...), allValues()
+			opts.Limit, opts.Grace, opts.Filter.Value = 1, c.grace, compile(t, "match")
+			slow := &wrapper{Source: fake, read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+				<-time.After(time.Millisecond) // the clock moves only when the merge has nothing to do
+				return log.Read(ctx, only, size)
+			}}
+			run(t, slow, opts).check(t, "match\n", nil)
+			if read := fake.bytes.Load(); read < c.least || read > c.most {
+				t.Errorf("grace %v: %d bytes read", c.grace, read)
+			}
+		})
+	}
 }
 
 // countingDisk counts the bytes that are read.

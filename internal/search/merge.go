@@ -12,7 +12,8 @@ type head struct {
 	// order decides between equal timestamps.
 	order int
 	s     *stream
-	// job has the record in the run with the index run. If it has no more runs, it has stopped at the record.
+	// job has the record in the run with the index run. If it has no more runs, it has stopped at the record, or the
+	// record is in a later job and timestamp is only a lower bound.
 	job *job
 	run int
 	// cancel ends the stream.
@@ -87,7 +88,7 @@ func (s *Search) printRuns(ctx context.Context, waiting heads) error {
 	h := waiting[0]
 	j, start := h.job, 0
 	if h.run == len(j.runs) {
-		h.job = h.s.searchRest(ctx, j)
+		h.nextJob(ctx)
 		return nil
 	}
 	if h.run > 0 {
@@ -122,14 +123,23 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 		case j.stopped:
 			h.timestamp = j.nextTime
 			return true, nil
-		case j.next < j.end:
-			h.job = h.s.searchRest(ctx, j)
-		default:
-			h.s.finish(j)
-			h.job = h.s.take()
+		case h.s.opts.Grace != nil && j.newest >= 0: // earlier lines of other partitions needn't wait for the next match
+			h.timestamp = j.newest - h.s.opts.Grace.Milliseconds()
+			return true, nil
 		}
+		h.nextJob(ctx)
 	}
 	return false, ctx.Err()
+}
+
+// nextJob replaces a job whose lines are printed.
+func (h *head) nextJob(ctx context.Context) {
+	if j := h.job; j.next < j.end {
+		h.job = h.s.searchRest(ctx, j)
+	} else {
+		h.s.finish(j)
+		h.job = h.s.take()
+	}
 }
 
 // endLines is called when all lines of the job are printed.

@@ -128,8 +128,8 @@ func randomQuery(rng *rand.Rand) query {
 	q.Since = pick(rng, math.MinInt64, math.MinInt64, rng.Int64N(400), pick[int64](rng, -1, 0, 120))
 	if rng.IntN(3) == 0 {
 		q.Until = max(q.Since, 80) + rng.Int64N(200)
-		q.Grace = pick(rng, nil, new(time.Duration(0)), new(20*time.Millisecond))
 	}
+	q.Grace = pick(rng, nil, nil, nil, new(time.Duration(0)), new(20*time.Millisecond), new(time.Second))
 	q.Limit = pick(rng, 0, 0, 0, 1, 1+rng.Int64N(100))
 	q.Memory = pick(rng, 0, 1, 1+rng.Int64N(1000), 1+rng.Int64N(50_000))
 	q.Printer = pick(rng, nil, q.Printer, &search.Printer{Format: logstore.FormatJSONL}, &search.Printer{Format: logstore.FormatTSV})
@@ -143,8 +143,15 @@ func (q query) check(t *testing.T, source search.Source, logs []testLog) {
 	if q.header != "" {
 		q.Filter.Headers = []search.Header{{Name: "h", Value: compile(t, q.header)}}
 	}
+	inOrder := q.Grace == nil || !slices.ContainsFunc(logs, func(l testLog) bool { return disorder(l) > q.Grace.Milliseconds() })
+	if !inOrder { // then only the records are certain
+		q.Limit = 0
+	}
 	text, found := q.merge(logs)
 	got := run(t, source, q.Options)
+	if !inOrder {
+		text, got.text = sortLines(text), sortLines(got.text)
+	}
 	got.check(t, text, nil)
 	if p := got.progress; got.found != found || q.Limit == 0 && (p.Found != found || p.Done != p.Total) {
 		t.Errorf("found %d, want %d; %+v", got.found, found, p)
@@ -153,6 +160,18 @@ func (q query) check(t *testing.T, source search.Source, logs []testLog) {
 		t.Fatalf("%+v, printer %+v", q, q.Printer)
 	}
 }
+
+// disorder returns how much older a record of a log is than one before it, at most.
+func disorder(l testLog) (most int64) {
+	newest := int64(-1)
+	for _, r := range decode(slices.Concat(l.segments...)) {
+		newest = max(newest, r.Timestamp)
+		most = max(most, newest-r.Timestamp)
+	}
+	return most
+}
+
+func sortLines(text string) string { return strings.Join(slices.Sorted(strings.Lines(text)), "") }
 
 // merge is the naive search. The logs are sorted by topic and partition.
 func (q query) merge(logs []testLog) (string, int64) {
@@ -185,7 +204,7 @@ func (q query) filter(l testLog) (selected []record) {
 		if r.Offset < l.start {
 			continue
 		}
-		if q.Grace != nil && r.Timestamp >= q.Until+q.Grace.Milliseconds() {
+		if q.Grace != nil && r.Timestamp-q.Grace.Milliseconds() >= q.Until {
 			break
 		}
 		matches := value.Match(r.Value) && key.Match(r.Key) && (q.header == "" || slices.ContainsFunc(r.AppendHeaders(nil), isHeader))

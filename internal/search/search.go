@@ -23,7 +23,8 @@ type Options struct {
 	// bounds, these are math.MinInt64 and math.MaxInt64.
 	Since, Until int64
 	// Grace, if not nil, is how much the timestamps of a partition may be out of order. Then a partition ends at its first
-	// record that is so long after Until. Otherwise all later records must be read.
+	// record that is so long after Until, and a line is printed once all partitions are searched so far beyond it. Otherwise
+	// each partition is searched up to its end, and each line waits for the next selected record of all partitions.
 	Grace  *time.Duration
 	Filter Filter
 	// Printer formats the records. If it is nil, they are only counted.

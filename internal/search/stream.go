@@ -78,7 +78,7 @@ func (s *stream) run(ctx context.Context, from int64) {
 }
 
 func (s *stream) newJob(from, to int64, isAlone bool) *job {
-	j := &job{s: s, only: s.times, end: to, next: from, isAlone: isAlone, done: make(chan struct{})}
+	j := &job{s: s, only: s.times, end: to, next: from, newest: -1, isAlone: isAlone, done: make(chan struct{})}
 	j.only.From, j.only.To = from, to
 	return j
 }
