@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"runtime"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,11 +30,6 @@ func (*Dirs) Readers() int { return runtime.GOMAXPROCS(0) + 1 }
 
 // Partitions implements search.Source.
 func (d *Dirs) Partitions(context.Context) ([]search.Partition, error) {
-	for _, dir := range d.store.LogDirs() {
-		if _, err := os.Stat(dir); err != nil { // the store would go on showing what it had
-			return nil, err
-		}
-	}
 	parts := d.store.Partitions()
 	all := make([]search.Partition, len(parts))
 	var g errgroup.Group
@@ -52,12 +47,25 @@ func (d *Dirs) Partitions(context.Context) ([]search.Partition, error) {
 			return nil
 		})
 	}
-	return all, g.Wait()
+	return all, cmp.Or(g.Wait(), d.checkPresent())
 }
 
-// readableEnd returns the end of a log. A log that was just opened needs no refresh.
+// checkPresent returns an error if a log directory is gone. The store would continue to show what it had, or
+// return an error for each partition.
+func (d *Dirs) checkPresent() error {
+	for _, dir := range d.store.LogDirs() {
+		// The kernel answers stat(2) from its cache, even if the process of a mount has ended.
+		if err := syscall.Statfs(dir, new(syscall.Statfs_t)); err != nil {
+			return fmt.Errorf("%s was unmounted or removed: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+// readableEnd returns the end of a log. A log that was just opened needs no refresh, unless that has failed: its
+// writer may have deleted or replaced a segment at that moment.
 func readableEnd(log *partition.Log, refresh bool) (end int64, err error) {
-	if refresh {
+	if refresh || log.Offline() != nil {
 		err = log.Poll()
 	}
 	if err = cmp.Or(err, log.Offline()); err == nil {
