@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/urfave/cli/v2"
 )
@@ -111,6 +112,9 @@ func isJoined(known []cli.Flag, word string) bool {
 		return false
 	}
 	rest := "-" + word[2:]
+	if len(rest) == 2 && unicode.IsLetter(rune(rest[1])) { // an error should name the letter
+		return true
+	}
 	return findFlag(known, rest[1:2]) != nil && (parseFlag(known, rest).flag != nil || isJoined(known, rest))
 }
 

@@ -43,6 +43,8 @@ func TestFlagsFirst(t *testing.T) {
 		"groups --shift-by -5 --group --":   "groups --shift-by=-5 --group=-- --",
 		"topic --mount list list":           "topic list --mount=list --",
 		"--topic check topic describe":      "topic describe --topic=check --",
+		"cat a -iv -ie -x -n5 -cFe y t":     "cat -i -v -i -e=-x -n=5 -c -F -e=y -- a t",
+		"-fin05 cat -iea=b -follow":         "cat -f -i -n=5 -i -e=a=b --follow --",
 		"topic kafka://b:1 list":            "topic list -- kafka://b:1",
 		"--describe log-dirs":               "log-dirs --describe --",
 		"topic create --topic t --help":     "topic create --help",
@@ -148,6 +150,9 @@ func TestWrongCommandLines(t *testing.T) {
 		"topic create --partitions x":      `--partitions "x" is not a whole number (see klogfs topic create --help)`,
 		"topic delete --topic a --topic b": "--topic is given more than once, but takes only one value (see klogfs topic delete --help)",
 		"topic -topic=a delete --topic=b":  "--topic is given more than once, but takes only one value (see klogfs topic delete --help)",
+		"cat -in":                          "-n needs a value (see klogfs cat --help)",
+		"cat -in5 -n6":                     "-n is given more than once, but takes only one value (see klogfs cat --help)",
+		"cat -iE":                          "unknown flag -E (see klogfs cat --help)",
 		"completion csh":                   "completion needs one of bash, zsh and fish (see klogfs completion --help)",
 		"man":                              "man needs DIR; to read a page, use man klogfs (see klogfs man --help)",
 	} {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -96,6 +97,18 @@ func cat(c *cli.Context) (found int64, err error) {
 	// A search has little live data, so the garbage collector would run all the time. These pages are never touched.
 	defer runtime.KeepAlive(make([]byte, 24<<20))
 	out := newCatOutput(c)
+	err = out.watch(c.Context, opts.Follow, func(ctx context.Context) (err error) {
+		found, err = runSearch(ctx, c, opts, out)
+		return err
+	})
+	if c.Bool("count") && (err == nil || errors.Is(err, search.ErrIncomplete)) {
+		_, printErr := fmt.Fprintln(out, found)
+		err = cmp.Or(printErr, err)
+	}
+	return found, err
+}
+
+func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *catOutput) (found int64, err error) {
 	source, err := openCatSource(c, opts.Topics, out.report)
 	if err != nil {
 		return 0, err
@@ -105,43 +118,48 @@ func cat(c *cli.Context) (found int64, err error) {
 		return 0, nil
 	}
 	opts.SkipCorrupt, opts.Report = source.skipCorrupt, out.report
-	found, err = out.watch(c.Context, search.New(source, opts, out), opts.Follow)
-	if unknown := (*search.UnknownTopicError)(nil); errors.As(err, &unknown) {
-		return 0, source.explain(unknown)
-	}
-	if c.Bool("count") && (err == nil || errors.Is(err, search.ErrIncomplete)) {
-		_, printErr := fmt.Fprintln(out, found)
-		err = cmp.Or(printErr, err)
-	}
-	return found, err
+	s := search.New(source, opts, out)
+	out.search.Store(s)
+	found, err = s.Run(ctx)
+	return found, source.explain(err)
 }
 
 func catOptions(c *cli.Context) (opts search.Options, err error) {
 	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow"), Timeout: c.Duration("timeout")}
-	switch {
-	case len(splitList(c.Args().First())) == 0:
-		return opts, usage("cat needs a log directory, a mount point or kafka://HOST:PORT, and a topic")
-	case slices.ContainsFunc(opts.Topics, isCluster):
-		return opts, usage("the cluster must come first: klogfs cat kafka://HOST:PORT TOPIC")
-	case len(opts.Topics) == 0:
-		return opts, usage("TOPIC is missing: give a name, or '*' for all topics")
-	case opts.Topics.Validate() != nil:
-		return opts, usage("%v", opts.Topics.Validate())
-	case opts.Limit < 0:
-		return opts, usage("-n %d is less than 0", opts.Limit)
-	case opts.Follow && c.Bool("count") && !c.IsSet("until") && opts.Limit == 0:
-		return opts, usage("--count with --follow would never print anything: add --until or -n")
-	}
+	// The flags come first: if one lacks its value, as in grep --color, it has taken an argument.
 	if err := parseCatTimes(c, &opts); err != nil {
 		return opts, err
 	}
 	if opts.Filter, err = parseFilter(c); err != nil {
 		return opts, err
 	}
-	if opts.Printer, err = newPrinter(c, &opts.Filter); c.Bool("count") {
+	if opts.Printer, err = newPrinter(c, &opts.Filter); err != nil {
+		return opts, err
+	}
+	if c.Bool("count") {
 		opts.Printer = nil
 	}
-	return opts, err
+	switch {
+	case opts.Limit < 0:
+		return opts, usage("-n %d is less than 0", opts.Limit)
+	case opts.Follow && c.Bool("count") && !c.IsSet("until") && !c.IsSet("max-messages"):
+		return opts, usage("--count with --follow would never print anything: add --until or -n")
+	}
+	return opts, checkCatArguments(c.Args().First(), opts.Topics)
+}
+
+func checkCatArguments(source string, topics search.Topics) error {
+	switch {
+	case len(splitList(source)) == 0:
+		return usage("cat needs a log directory, a mount point or kafka://HOST:PORT, and a topic")
+	case slices.ContainsFunc(topics, isCluster):
+		return usage("the cluster must come first: klogfs cat kafka://HOST:PORT TOPIC")
+	case len(topics) == 0:
+		return cmp.Or(checkMountRoot(source), usage("TOPIC is missing: give a name, or '*' for all topics"))
+	case topics.Validate() != nil:
+		return usage("%v", topics.Validate())
+	}
+	return nil
 }
 
 func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {

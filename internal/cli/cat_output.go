@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -22,6 +23,8 @@ type catOutput struct {
 	terminal bool
 	// piped is set if another program gets the lines.
 	piped bool
+	// search is nil until the source is open.
+	search atomic.Pointer[search.Search]
 
 	// mu keeps the progress from appearing while lines are written.
 	mu      sync.Mutex
@@ -39,9 +42,9 @@ func newCatOutput(c *cli.Context) *catOutput {
 
 // Write writes whole lines.
 func (o *catOutput) Write(lines []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	if o.terminal || o.piped {
+		o.mu.Lock()
+		defer o.mu.Unlock()
 		o.stderr.erase()
 		o.written = time.Now()
 	}
@@ -53,8 +56,8 @@ func (o *catOutput) report(err error) { fmt.Fprintf(o.stderr, "klogfs: %v\n", er
 // errReaderGone ends a search whose lines nobody reads any more.
 var errReaderGone = errors.New("standard output was closed")
 
-// watch runs a search, and shows its progress if it takes long.
-func (o *catOutput) watch(ctx context.Context, s *search.Search, follows bool) (int64, error) {
+// watch calls run, and shows the progress if it takes long.
+func (o *catOutput) watch(ctx context.Context, follows bool, run func(context.Context) error) error {
 	const delay, interval = time.Second, 200 * time.Millisecond
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
@@ -65,30 +68,34 @@ func (o *catOutput) watch(ctx context.Context, s *search.Search, follows bool) (
 				cancel(errReaderGone)
 			}
 			if o.stderr.terminal != nil && time.Since(begun) >= delay {
-				o.showProgress(s.Progress())
+				o.showProgress()
 			}
 		}
 	})
-	found, err := s.Run(ctx)
+	err := run(ctx)
 	cancel(nil)
 	watcher.Wait()
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), errReaderGone) {
 		err = nil
 	}
-	return found, err
+	return err
 }
 
 // showProgress shows the progress, unless lines are scrolling by, or a program in the pipe may be printing them.
-func (o *catOutput) showProgress(p search.Progress) {
+func (o *catOutput) showProgress() {
 	const quiet = 200 * time.Millisecond
+	var p search.Progress
+	if s := o.search.Load(); s != nil {
+		p = s.Progress()
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
 	case p.Following || time.Since(o.written) < quiet || o.piped && !o.written.IsZero():
 		o.stderr.erase()
 	case p.Total == 0:
-		o.stderr.show("preparing the partitions")
+		o.stderr.show("opening the partitions")
 	default:
-		o.stderr.show(fmt.Sprintf("%3.0f%%  %s searched  %s found", 100*float64(p.Done)/float64(p.Total), humanize.Bytes(uint64(p.Bytes)), humanize.Comma(p.Found)))
+		o.stderr.show(fmt.Sprintf("%3d%%  %s searched  %s found", 100*p.Done/p.Total, humanize.Bytes(uint64(p.Bytes)), humanize.Comma(p.Found)))
 	}
 }

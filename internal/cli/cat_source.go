@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/urfave/cli/v2"
 
@@ -46,16 +49,26 @@ func openCatSource(c *cli.Context, topics search.Topics, report func(error)) (*c
 	if err := cmp.Or(checkNotAddress(name), refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")); err != nil {
 		return nil, err
 	}
-	if isOrWasMount(name) {
+	dirs := splitList(name)
+	switch {
+	case isOrWasMount(name) || isForbiddenMount(name):
 		return openMountForCat(c, name, topics, opts)
+	case slices.ContainsFunc(dirs, isCluster) || slices.ContainsFunc(dirs, isOrWasMount):
+		return nil, usage("only log directories can be joined with commas, not mounts or clusters")
 	}
-	return openDirsForCat(splitList(name), topics, opts, "klogfs topic list --log-dirs "+name)
+	return openDirsForCat(dirs, topics, opts, "klogfs topic list --log-dirs "+name)
+}
+
+// isForbiddenMount reports whether dir is in a FUSE mount that this user can't access.
+func isForbiddenMount(dir string) bool {
+	_, err := os.Stat(dir)
+	return errors.Is(err, os.ErrPermission) && isFUSE(dir)
 }
 
 func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, listCommand string) (*catSource, error) {
 	opts.ReadOnly, opts.MustExist, opts.Topics = true, true, topics.Has
 	store, err := logstore.Open(dirs, opts)
-	if errors.Is(err, logstore.ErrNotLogDir) {
+	if errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("%w; the first argument of cat is a log directory, a mount point or kafka://HOST:PORT", err)
 	}
 	if err != nil {
@@ -64,21 +77,35 @@ func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, 
 	return &catSource{sources.NewDirs(store), store.Close, opts.SkipCorrupt, listCommand}, nil
 }
 
+// checkMountRoot returns an error if name is the directory of a partition or a topic in a mount.
+func checkMountRoot(name string) error {
+	if isCluster(name) || !isMount(name) {
+		return nil
+	}
+	point, topic, err := mountRoot(name)
+	if err != nil || topic == "" {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(point, "topics", topic)); err != nil { // it is a partition
+		topic = topic[:max(strings.LastIndex(topic, "-"), 0)]
+	}
+	return usage("%s is not the root of its mount: try klogfs cat %s %s", name, point, topic)
+}
+
 // openMountForCat opens a mount. It reads only its files, because the user may have no access to what is mounted. The flags of
 // the mount are the defaults.
 func openMountForCat(c *cli.Context, name string, topics search.Topics, opts logstore.Options) (*catSource, error) {
-	point, below, err := mountRoot(name)
-	if err != nil {
+	point, err := filepath.Abs(name)
+	if err = cmp.Or(err, checkMountRoot(name)); err != nil {
 		return nil, err
-	}
-	if below != "" {
-		return nil, usage("%s is not the root of its mount: try klogfs cat %s TOPIC", name, point)
 	}
 	var mount struct {
 		Isolation, OnCorrupt string
 		Cluster              *remote.Status
 	}
-	if err := readJSON(filepath.Join(point, "status.json"), &mount); err != nil {
+	if err := readJSON(filepath.Join(point, "status.json"), &mount); errors.Is(err, syscall.ENOTCONN) {
+		return nil, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", name)
+	} else if err != nil {
 		return nil, hintNoMount(name, err)
 	}
 	if !c.IsSet("on-corrupt") {
@@ -90,6 +117,7 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 	listCommand := "ls " + filepath.Join(name, "topics")
 	switch {
 	case mount.Cluster == nil:
+		opts.Disk = rawDisk{}
 		return openDirsForCat([]string{filepath.Join(point, "raw")}, topics, opts, listCommand)
 	case mount.Isolation == "":
 		return nil, fmt.Errorf("%s was mounted by an older klogfs: mount it again, or use %s", name, mount.Cluster.Address)
@@ -99,12 +127,19 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 	return &catSource{sources.NewMount(point, topics, batch.NewBudget(opts.DecodeBudget)), func() error { return nil }, opts.SkipCorrupt, listCommand}, nil
 }
 
-// explain adds advice to the error for an unknown topic.
-func (s *catSource) explain(unknown *search.UnknownTopicError) error {
-	if tp, err := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/")); err == nil {
-		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; %s shows the topics", unknown, tp.Topic, s.listCommand)
+// explain adds advice to the error of a search, if that is about an unknown topic.
+func (s *catSource) explain(err error) error {
+	var unknown *search.UnknownTopicError
+	if !errors.As(err, &unknown) {
+		return err
 	}
-	return fmt.Errorf("%w: %s shows the topics", unknown, s.listCommand)
+	if strings.Contains(unknown.Name, ",") {
+		return fmt.Errorf("%w: separate topics with spaces, not commas", err)
+	}
+	if tp, bad := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/")); bad == nil {
+		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; %s shows the topics", err, tp.Topic, s.listCommand)
+	}
+	return fmt.Errorf("%w: %s shows the topics", err, s.listCommand)
 }
 
 // warnings is a slog.Handler that reports the warnings of a store, such as a partition that it leaves out. Its errors
@@ -127,8 +162,12 @@ func (w warnings) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// WithAttrs implements slog.Handler.
+// WithAttrs implements slog.Handler. It discards the messages of a single partition. A search reports the records that it
+// can't read, and an incomplete last batch is normal while a log is being written.
 func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler {
+	if slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "partition" }) {
+		return slog.DiscardHandler
+	}
 	for _, a := range attrs {
 		w.attrs += " " + a.String()
 	}

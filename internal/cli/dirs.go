@@ -103,12 +103,16 @@ func checkNotMounts(dirs []string) error {
 
 // isMount reports whether dir is the root of a klogfs mount, or a partition there.
 func isMount(dir string) bool {
-	var info unix.Statfs_t
-	if unix.Statfs(dir, &info) != nil || info.Type != unix.FUSE_SUPER_MAGIC {
+	if !isFUSE(dir) {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(dir, "status.json"))
 	return err == nil && !logdir.IsLogDir(dir) // a mirror has such a file, too
+}
+
+func isFUSE(dir string) bool {
+	var info unix.Statfs_t
+	return unix.Statfs(dir, &info) == nil && info.Type == unix.FUSE_SUPER_MAGIC
 }
 
 // isOrWasMount is like isMount, but also true if the process of the mount has ended.

@@ -117,12 +117,15 @@ func TestManPagesAsRendered(t *testing.T) {
 		page := filepath.Base(pageOf(&cli.Command{Name: path[0]}).path())
 		contains("klogfs.1", "See klogfs-"+path[0]+"(")
 		contains(page, "NAME klogfs-"+path[0], "SYNOPSIS klogfs "+path[0], "DESCRIPTION", command.Usage, "OPTIONS", "EXIT STATUS 0", "SEE ALSO")
-		contains(page, strings.Fields(damageSentence.ReplaceAllString(strings.TrimPrefix(command.Description, "Examples:"), "$1"))...)
+		description, _, _ := strings.Cut(strings.TrimPrefix(command.Description, "Examples:"), "Exit codes:")
+		contains(page, strings.Fields(damageSentence.ReplaceAllString(description, "$1"))...)
 		for _, flag := range command.Flags {
 			contains(page, dashed(longName(flag)), flagUsage(flag))
 		}
 	})
 	contains("klogfs-mount.8", "NAME klogfs-mount, mount.klogfs, mount.fuse.klogfs - ", "--isolation VALUE Either read_uncommitted,", "Default: 1GB.")
 	contains("klogfs-check.1", "3 There is damage.", "EXAMPLES klogfs check")
+	contains("klogfs-cat.1", "EXIT STATUS 0 A record was found. 1 No record was found. 2 An error occurred. ", "NO_COLOR", "EXAMPLES klogfs cat")
+	contains("klogfs.1", "EXIT STATUS 0 Success. 1 The command failed. 2 The command line is wrong. 3 Damaged data was found. The exit codes of klogfs cat")
 	contains("klogfs.5", "<p>/offset/<n>.json", "echo hello >> orders-0/write")
 }

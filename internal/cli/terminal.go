@@ -9,23 +9,26 @@ import (
 	"golang.org/x/term"
 )
 
+// descriptor is an *os.File, or a writer that wraps one.
+type descriptor interface{ Fd() uintptr }
+
 func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
+	f, ok := w.(descriptor)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // progressLine is the last line of a terminal. What is written to it appears above that line.
 type progressLine struct {
 	out      io.Writer
-	terminal *os.File // nil if out is none
+	terminal descriptor // nil if out is no terminal, or can't erase a line
 
 	mu    sync.Mutex
 	shown bool
 }
 
 func newProgressLine(out io.Writer) *progressLine {
-	if isTerminal(out) {
-		return &progressLine{out: out, terminal: out.(*os.File)}
+	if isTerminal(out) && os.Getenv("TERM") != "dumb" {
+		return &progressLine{out: out, terminal: out.(descriptor)}
 	}
 	return &progressLine{out: out}
 }

@@ -57,6 +57,7 @@ func TestParse(t *testing.T) {
 		{"2026-10-25T03:00", berlin, "2026-10-25T02:00:00Z"},
 		{"2026-11-01T01:30", newYork, "2026-11-01T05:30:00Z"},
 
+		{"now", berlin, ago(0)},
 		{"-15m", berlin, ago(15 * time.Minute)},
 		{"-1h30m", berlin, ago(90 * time.Minute)},
 		{"-500ms", berlin, ago(500 * time.Millisecond)},
