@@ -62,6 +62,9 @@ func (f *bugDetector) Write(b []byte) (int, error) {
 	return os.Stderr.Write(b)
 }
 
+// Fd lets klogfs find out whether standard error is a terminal.
+func (*bugDetector) Fd() uintptr { return uintptr(syscall.Stderr) }
+
 func TestScripts(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	testscript.Run(t, testscript.Params{

@@ -28,11 +28,17 @@ type terminal struct {
 // code, and whether the terminal has its former settings.
 func startTop(t *testing.T, env, args string) *terminal {
 	t.Helper()
-	require(t, "tmux", "bash", "stty")
+	require(t, "stty")
+	return startTerminal(t, fmt.Sprintf(`before=$(stty -g); %s bash -c 'echo $$ > pid; exec klogfs top --interval 100ms %s'
+		code=$?; test "$before" = "$(stty -g)" && echo "exit $code, restored"`, env, args))
+}
+
+// startTerminal runs a bash script in a terminal, which stays open after it.
+func startTerminal(t *testing.T, script string) *terminal {
+	t.Helper()
+	require(t, "tmux", "bash")
 	term := &terminal{t, t.TempDir()}
-	script := fmt.Sprintf(`before=$(stty -g); %s bash -c 'echo $$ > pid; exec klogfs top --interval 100ms %s'
-		code=$?; test "$before" = "$(stty -g)" && echo "exit $code, restored"; read`, env, args)
-	term.tmux("-f", "/dev/null", "new-session", "-d", "-x", "80", "-y", "24", "bash", "-c", script)
+	term.tmux("-f", "/dev/null", "new-session", "-d", "-x", "80", "-y", "24", "bash", "-c", script+"; read")
 	t.Cleanup(func() { term.tmux("kill-server") })
 	return term
 }
