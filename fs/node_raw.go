@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -105,18 +106,12 @@ func (n *rawPartitionNode) errnoUnlessDeleted(ctx context.Context, operation, na
 
 // rawID returns the identity of a file. A growing file gets a new one when it is sealed, because
 // the kernel reads sealed files from the disk. A file that a broker's cleaner has replaced gets a
-// new one, too.
+// new one, too. That includes the inode number, by which klogfs cat notices the replacement.
 func (n *rawPartitionNode) rawID(f raw.File) gofs.StableAttr {
-	k := kindRawGrowing
 	if f.Sealed {
-		k = kindRawSealed
+		return namedInode(syscall.S_IFREG, n.p.ID(), kindRawSealed, f.Name, strconv.FormatUint(f.Inode, 10))
 	}
-	id := inode(syscall.S_IFREG, n.p.ID(), k, f.Number())
-	if f.Sealed {
-		const free = 40 // bits of a generation that inode doesn't use
-		id.Gen ^= f.Inode << free
-	}
-	return id
+	return inode(syscall.S_IFREG, n.p.ID(), kindRawGrowing, f.Number())
 }
 
 // Lookup finds a file.
