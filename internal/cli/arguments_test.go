@@ -152,7 +152,7 @@ func TestWrongCommandLines(t *testing.T) {
 		"topic -topic=a delete --topic=b":  "--topic is given more than once, but takes only one value (see klogfs topic delete --help)",
 		"cat -in":                          "-n needs a value (see klogfs cat --help)",
 		"cat -in5 -n6":                     "-n is given more than once, but takes only one value (see klogfs cat --help)",
-		"cat -iE":                          "unknown flag -E (see klogfs cat --help)",
+		"cat -iP":                          "unknown flag -P (see klogfs cat --help)",
 		"completion csh":                   "completion needs one of bash, zsh and fish (see klogfs completion --help)",
 		"man":                              "man needs DIR; to read a page, use man klogfs (see klogfs man --help)",
 	} {

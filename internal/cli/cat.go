@@ -55,11 +55,12 @@ Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "select records with a timestamp at or after `TIME`"},
 			&cli.StringFlag{Name: "until", Usage: "select records with a timestamp before `TIME`"},
-			&cli.DurationFlag{Name: "grace", DefaultText: "read all later records, which may be out of order", Usage: "stop reading a partition at its first record that is `DURATION` after --until"},
+			&cli.DurationFlag{Name: "grace", DefaultText: "no limit", Usage: "assume that timestamps in a partition are out of order by at most `DURATION`, to stop reading soon after --until and to print rare matches sooner"},
 			&cli.StringSliceFlag{Name: "grep", Aliases: []string{"e"}, KeepSpace: true, Usage: "select records whose value matches `REGEXP`, or one of several"},
 			&cli.StringSliceFlag{Name: "key", KeepSpace: true, Usage: "select records whose key matches `REGEXP`, or one of several"},
 			&cli.StringSliceFlag{Name: "header", KeepSpace: true, Usage: "select records with a header that matches `NAME=REGEXP`"},
 			boolFlag("ignore-case", "ignore the case of letters in patterns", "i"),
+			boolFlag("extended-regexp", "take patterns as regular expressions, which is the default", "E"),
 			boolFlag("fixed-strings", "take patterns as plain text, not as regular expressions", "F"),
 			boolFlag("invert-match", "select the records that don't match", "v"),
 			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to print records: values, jsonl or tsv"},
@@ -183,8 +184,6 @@ func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {
 		return err
 	case opts.Until < opts.Since:
 		return usage("--until %s is before --since %s", c.String("until"), c.String("since"))
-	case c.IsSet("grace") && !c.IsSet("until"):
-		return usage("--grace needs --until")
 	case c.Duration("grace") < 0:
 		return usage("--grace %v is less than 0", *opts.Grace)
 	}
@@ -201,6 +200,9 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 			err = usage("--%s: %v", flag, cause)
 		}
 		return p
+	}
+	if c.Bool("extended-regexp") && c.Bool("fixed-strings") {
+		return f, usage("give only one of -E and -F")
 	}
 	f = search.Filter{Value: compile("grep", c.StringSlice("grep")...), Key: compile("key", c.StringSlice("key")...), Invert: c.Bool("invert-match")}
 	for _, header := range c.StringSlice("header") {

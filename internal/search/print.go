@@ -24,6 +24,14 @@ type Printer struct {
 	Value, Key *match.Pattern
 	// Escape replaces control characters and invalid UTF-8, so that a record can't send commands to a terminal.
 	Escape bool
+
+	// These are the widths of the columns of the prefix.
+	nameWidth, offsetWidth int
+}
+
+// fit widens the columns for the records of a span.
+func (p *Printer) fit(r span) {
+	p.nameWidth, p.offsetWidth = max(p.nameWidth, len(r.String())), max(p.offsetWidth, len(strconv.FormatInt(r.End-1, 10)))
 }
 
 // The colors are those of grep.
@@ -95,15 +103,20 @@ func (p *Printer) appendPrefix(dst []byte, tp logstore.TopicPartition, r *batch.
 	if r.Timestamp >= 0 {
 		when = time.UnixMilli(r.Timestamp).Format(layout)
 	}
-	for _, field := range [][2]string{{colorTime, when}, {colorPartition, tp.String()}, {colorOffset, strconv.FormatInt(r.Offset, 10)}} {
-		if p.Color {
-			dst = append(append(append(dst, field[0]...), field[1]...), colorNone...)
-		} else {
-			dst = append(dst, field[1]...)
-		}
+	name, offset := tp.String(), strconv.FormatInt(r.Offset, 10)
+	dst = p.appendField(dst, colorTime, when)
+	dst = p.appendField(dst, colorPartition, name)
+	for range max(p.nameWidth-len(name), 0) + max(p.offsetWidth-len(offset), 0) {
 		dst = append(dst, ' ')
 	}
-	return dst
+	return p.appendField(dst, colorOffset, offset)
+}
+
+func (p *Printer) appendField(dst []byte, color, text string) []byte {
+	if p.Color {
+		return append(append(append(dst, color...), text...), colorNone+" "...)
+	}
+	return append(append(dst, text...), ' ')
 }
 
 // appendLine appends a line and a newline, with colors in place of marks. inMatch tells whether the line begins within a

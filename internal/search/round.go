@@ -57,6 +57,9 @@ func (s *Search) round(ctx context.Context, parts []Partition) error {
 	}
 	for _, r := range spans {
 		s.progress.total.Add(r.End - r.at.next)
+		if s.opts.Printer != nil {
+			s.opts.Printer.fit(r)
+		}
 	}
 	return s.merge(ctx, spans)
 }
