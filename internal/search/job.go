@@ -32,8 +32,10 @@ type job struct {
 	next     int64
 	stopped  bool
 	nextTime int64
-	// newest is the largest timestamp in the batches that it has searched.
+	// newest is the largest timestamp in the batches that it has searched. If one is beyond the search's horizon, the
+	// partition ends at end, and isLast is set.
 	newest int64
+	isLast bool
 	// skipped has the damage that was skipped. err ends the partition after the lines.
 	skipped []error
 	err     error
@@ -55,7 +57,11 @@ const (
 
 // read begins to read the job's offsets, or about size bytes of them. It narrows the job to this part.
 func (j *job) read(ctx context.Context, size int64) Part {
-	part, err := j.s.Read(ctx, j.only, int(size))
+	only := j.only
+	if j.s.opts.Grace != nil {
+		only.Before = math.MaxInt64 // the job must see the batch at the horizon
+	}
+	part, err := j.s.Read(ctx, only, int(size))
 	if batch.IsCorruption(err) { // it can't be skipped, because the next offset is unknown
 		err = errors.New(err.Error())
 	}
@@ -76,7 +82,7 @@ func (j *job) scan(part Part) {
 		}
 		if j.s.opts.SkipCorrupt && batch.IsCorruption(err) {
 			j.skipped = append(j.skipped, err)
-		} else if err != nil || j.stopped {
+		} else if err != nil || j.stopped || recs.Header.NextOffset() >= j.only.To && j.isLast {
 			j.err = err
 			break
 		}
@@ -94,6 +100,9 @@ func (j *job) scan(part Part) {
 // scanBatch adds the selected records of a batch, until the memory is used up.
 func (j *job) scanBatch(recs *batch.Records) error {
 	r, filter := new(batch.Record), &j.s.opts.Filter
+	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
+		j.findHorizon(recs)
+	}
 	for skipToCandidate(recs, j.s.literals) && recs.Next(r) {
 		if !j.only.Includes(r) || !filter.selects(r) {
 			continue
@@ -118,6 +127,18 @@ func (j *job) scanBatch(recs *batch.Records) error {
 		return fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
 	}
 	return nil
+}
+
+// findHorizon ends the partition at its first record beyond the horizon. A lookup by time can't tell that: it also finds
+// the markers of transactions, which have the broker's time.
+func (j *job) findHorizon(recs *batch.Records) {
+	defer recs.Reset()
+	var r batch.Record
+	for more := recs.Find(j.only.From, &r); more && r.Offset < j.only.To; more = recs.Next(&r) {
+		if r.Timestamp >= j.s.horizon {
+			j.only.To, j.end, j.isLast = r.Offset, r.Offset, true
+		}
+	}
 }
 
 // addToRuns notes a record whose line ends the text.

@@ -118,6 +118,16 @@ func TestGraceEndsWaiting(t *testing.T) {
 	}
 }
 
+// A marker has the broker's time, although the records may have old timestamps.
+func TestGraceIgnoresMarkers(t *testing.T) {
+	marker := testbatch.Ended(t, batch.ControlCommit, 1, 0, 0, 1e12)
+	batch.SetBaseOffset(marker, 1)
+	dir := writeDir(t, newLog(0, testbatch.Values(t, 0, 100, "a"), marker, testbatch.Values(t, 2, 101, "b")))
+	opts := allValues()
+	opts.Until, opts.Grace = 200, new(time.Second)
+	run(t, openDirs(t, dir, logstore.Options{}), opts).check(t, "a\nb\n", nil)
+}
+
 // countingDisk counts the bytes that are read.
 type countingDisk struct {
 	disk.OS

@@ -117,12 +117,15 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 		h.endLines()
 		switch {
 		case j.err != nil:
-			h.cancel()
-			h.s.discard()
+			h.stop()
 			return false, h.s.fail(ctx, h.s.at, j.err)
 		case j.stopped:
 			h.timestamp = j.nextTime
 			return true, nil
+		case j.isLast && j.next == j.end:
+			h.stop()
+			h.s.at.hasEnded = true
+			return false, nil
 		case h.s.opts.Grace != nil && j.newest >= 0: // earlier lines of other partitions needn't wait for the next match
 			h.timestamp = j.newest - h.s.opts.Grace.Milliseconds()
 			return true, nil
@@ -130,6 +133,14 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 		h.nextJob(ctx)
 	}
 	return false, ctx.Err()
+}
+
+// stop ends the stream, and frees the jobs that the merge hasn't taken.
+func (h *head) stop() {
+	h.cancel()
+	for j := h.s.take(); j != nil; j = h.s.take() {
+		j.free()
+	}
 }
 
 // nextJob replaces a job whose lines are printed.

@@ -153,7 +153,7 @@ func (q query) check(t *testing.T, source search.Source, logs []testLog) {
 		text, got.text = sortLines(text), sortLines(got.text)
 	}
 	got.check(t, text, nil)
-	if p := got.progress; got.found != found || q.Limit == 0 && (p.Found != found || p.Done != p.Total) {
+	if p := got.progress; got.found != found || q.Limit == 0 && q.Grace == nil && (p.Found != found || p.Done != p.Total) {
 		t.Errorf("found %d, want %d; %+v", got.found, found, p)
 	}
 	if t.Failed() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -19,6 +18,8 @@ import (
 type position struct {
 	// next is the first offset that wasn't searched, or unknown.
 	next int64
+	// hasEnded is set if the record there is beyond the horizon.
+	hasEnded bool
 	// truncation is the last one of the log that was applied to next.
 	log        Log
 	truncation *partition.Truncation
@@ -45,11 +46,14 @@ func (s *Search) round(ctx context.Context, parts []Partition) error {
 	var spans []span
 	for _, p := range parts {
 		r := span{p, s.positionOf(p)}
+		if r.at.hasEnded {
+			continue
+		}
 		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, ErrUnavailable) {
 			spans = append(spans, r)
 		}
 	}
-	if err := s.narrow(ctx, spans); err != nil {
+	if err := s.findStarts(ctx, spans); err != nil {
 		return err
 	}
 	if spans = slices.DeleteFunc(spans, func(r span) bool { return r.at.next >= r.End }); len(spans) == 0 {
@@ -105,14 +109,17 @@ func (s *Search) checkPartition(r span) {
 	}
 }
 
-// narrow lets the spans begin and end where the times of the search say. If that fails for one, it becomes empty.
-func (s *Search) narrow(ctx context.Context, spans []span) error {
+// findStarts finds the positions that are unknown. If that fails for a span, it becomes empty.
+func (s *Search) findStarts(ctx context.Context, spans []span) error {
 	errs := make([]error, len(spans))
 	g, finding := errgroup.WithContext(ctx)
 	g.SetLimit(s.source.Readers())
-	for i := range spans {
+	for i, r := range spans {
+		if r.at.next != unknown {
+			continue
+		}
 		g.Go(func() error {
-			if errs[i] = s.narrowSpan(finding, &spans[i]); errors.Is(errs[i], ErrUnavailable) {
+			if errs[i] = r.findStart(finding, s.opts.Since); errors.Is(errs[i], ErrUnavailable) {
 				return errs[i] // each of the others would wait as long
 			}
 			return nil
@@ -134,36 +141,23 @@ func (s *Search) narrow(ctx context.Context, spans []span) error {
 	return nil
 }
 
-func (s *Search) narrowSpan(ctx context.Context, r *span) error {
-	if r.at.next == unknown {
-		start, err := r.offsetForTime(ctx, s.opts.Since, unknown)
-		if err == nil && start == unknown {
-			start, err = r.LogStartOffset(ctx)
-		}
-		if err != nil {
-			return err
-		}
+// findStart sets the position to the first record at or after a time. If damage hides that, the search begins at the
+// start of the log, and will come across the damage.
+func (r span) findStart(ctx context.Context, since int64) (err error) {
+	var start int64
+	if since >= 0 {
+		start, err = r.OffsetForTime(ctx, since)
+	}
+	switch {
+	case since < 0 || batch.IsCorruption(err):
+		start, err = r.LogStartOffset(ctx)
+	case errors.Is(err, logstore.ErrNoRecord):
+		start, err = r.End, nil
+	}
+	if err == nil {
 		r.at.next = min(start, r.End)
 	}
-	end, err := r.offsetForTime(ctx, s.horizon, r.End)
-	r.End = min(r.End, end)
 	return err
-}
-
-// offsetForTime returns the first offset at or after a time, or End if no record is so late. It returns fallback if the
-// time is no bound, or if damage hides the answer: the search will come across that.
-func (r *span) offsetForTime(ctx context.Context, timestamp, fallback int64) (int64, error) {
-	if timestamp < 0 || timestamp == math.MaxInt64 {
-		return fallback, nil
-	}
-	offset, err := r.OffsetForTime(ctx, timestamp)
-	switch {
-	case errors.Is(err, logstore.ErrNoRecord):
-		return r.End, nil
-	case batch.IsCorruption(err):
-		return fallback, nil
-	}
-	return offset, err
 }
 
 // fail handles the error at which a partition ends in this round. It returns an error if the whole search ends.

@@ -28,8 +28,9 @@ type stream struct {
 	// jobs is how many the merge hasn't finished. running of them haven't ended, and the others hold memory.
 	jobs, running int
 	held          int64
-	// selected is how many records the jobs have found.
+	// selected is how many records the jobs have found. isEnough is set if the merge will probably need no more.
 	selected int64
+	isEnough bool
 	// partSize is the size of the next part, and expected the memory that a job needs for it.
 	partSize, expected int64
 }
@@ -84,14 +85,13 @@ func (s *stream) newJob(from, to int64, isAlone bool) *job {
 }
 
 // awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
-// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions. But
-// none runs ahead if the partition alone has enough records for the limit.
+// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions.
 func (s *stream) awaitRoom(ctx context.Context) (partSize int64, isAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ctx.Err() == nil && s.jobs > 0 {
 		need := s.held + int64(s.running+1)*s.expected
-		if !s.reachesLimit(s.selected) && (need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share) {
+		if !s.isEnough && (need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share) {
 			break
 		}
 		s.changed.Wait()
@@ -108,6 +108,7 @@ func (s *stream) noteResult(j *job, bytes int64) {
 	s.running--
 	s.held += j.weight
 	s.selected += j.found()
+	s.isEnough = s.isEnough || j.isLast || s.reachesLimit(s.selected)
 	want := min(s.memory.share/4, mostText)
 	s.partSize = max(min(bytes*want/j.weight, mostPart), leastPart)
 	s.expected = j.weight * max(s.partSize, bytes) / max(bytes, leastPart)
@@ -135,17 +136,10 @@ func (s *stream) finish(j *job) {
 	s.update(func() { s.jobs, s.held = s.jobs-1, s.held-j.weight })
 }
 
-// discard frees the jobs that the merge hasn't taken. The stream's context must be canceled.
-func (s *stream) discard() {
-	for j := s.take(); j != nil; j = s.take() {
-		j.free()
-	}
-}
-
 // searchRest continues a job that hasn't searched all of its offsets.
 func (s *stream) searchRest(ctx context.Context, j *job) *job {
 	rest := s.newJob(j.next, j.end, true)
-	rest.isTurn, rest.weight = j.stopped, j.weight
+	rest.isTurn, rest.isLast, rest.weight = j.stopped, j.isLast, j.weight
 	rest.scan(rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
 	return rest
 }
