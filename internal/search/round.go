@@ -91,6 +91,7 @@ func (s *Search) positionOf(p Partition) *position {
 func (s *Search) checkPartition(r span) {
 	const patience = 5 * time.Second
 	away := s.opts.Follow && errors.Is(r.Err, ErrUnavailable)
+	s.waiting = s.waiting || away
 	switch {
 	case !away && !r.at.awaySince.IsZero():
 		r.at.awaySince, r.at.reported = time.Time{}, ""
@@ -181,6 +182,7 @@ func (s *Search) reportFailure(at *position, err error) {
 	case damaged && s.opts.SkipCorrupt:
 		s.reportSkipped(at, err)
 	case s.opts.Follow && errors.Is(err, ErrUnavailable):
+		s.waiting = true
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.opts.Follow && errors.Is(err, logstore.ErrDeleted):
 		s.report(at, err)

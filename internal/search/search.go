@@ -61,6 +61,8 @@ type Search struct {
 	positions  map[positionKey]*position
 	found      int64
 	incomplete bool
+	// waiting is set if a partition was unavailable in this round.
+	waiting bool
 }
 
 // New returns a search that prints to out.
@@ -102,6 +104,7 @@ func (s *Search) run(ctx context.Context) error {
 		if err = s.round(ctx, parts); err != nil || !s.followsAfter(begun) {
 			break
 		}
+		s.waiting = false
 		s.progress.following.Store(true)
 		if err = cmp.Or(s.out.flush(), sleep(ctx, pause)); err == nil {
 			begun = time.Now()
@@ -126,16 +129,16 @@ func (s *Search) followsAfter(begun time.Time) bool {
 	if s.opts.Grace != nil {
 		end = s.horizon
 	}
-	return s.opts.Follow && !s.incomplete && !s.isComplete() && begun.UnixMilli() < end
+	return s.opts.Follow && !s.incomplete && !s.isComplete() && (s.waiting || begun.UnixMilli() < end)
 }
 
-// awaitPartitions returns the partitions when all are available, or after the timeout.
+// awaitPartitions returns the partitions when all are available, or after the timeout. A follower waits for them later.
 func (s *Search) awaitPartitions(ctx context.Context) ([]Partition, error) {
 	const pause = 250 * time.Millisecond
 	unavailable := func(p Partition) bool { return errors.Is(p.Err, ErrUnavailable) }
 	for begun := time.Now(); ; {
 		parts, err := s.source.Partitions(ctx)
-		if err != nil || !slices.ContainsFunc(parts, unavailable) || time.Since(begun) >= s.opts.Timeout {
+		if err != nil || s.opts.Follow || !slices.ContainsFunc(parts, unavailable) || time.Since(begun) >= s.opts.Timeout {
 			return parts, err
 		}
 		if err := sleep(ctx, pause); err != nil {
