@@ -405,6 +405,7 @@ linters:
             - klogfs/internal/search$
             - klogfs/internal/timestamp
             - klogfs/logstore$
+            - klogfs/logstore/layout
             - klogfs/logstore/partition
           deny:
             - pkg: klogfs

@@ -60,14 +60,6 @@ func (s clusterStore) Topic(ctx context.Context, name string) (logstore.Topic, e
 	return t.Describe(), nil
 }
 
-func (s clusterStore) TopicEnds(ctx context.Context, name string) ([]remote.End, error) {
-	t, err := s.Store.Topic(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return s.Ends(ctx, t.Partitions()), nil
-}
-
 func (s clusterStore) TopicConfig(ctx context.Context, name string) (map[string]string, error) {
 	t, err := s.Store.Topic(ctx, name)
 	if err != nil {

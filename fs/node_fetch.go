@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"encoding/binary"
+	"sync"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -13,68 +14,98 @@ import (
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.
 
+// queryNode is a file that asks the cluster each time it is used. Its lookup doesn't, because the kernel holds a lock then.
+type queryNode struct {
+	node
+	open func(context.Context) (gofs.FileHandle, syscall.Errno)
+}
+
+func (n *node) enterQuery(ctx context.Context, id gofs.StableAttr, open func(context.Context) (gofs.FileHandle, syscall.Errno), out *fuse.EntryOut) *gofs.Inode {
+	n.m.fileAttr(&out.Attr, 0, n.m.started)
+	return n.NewInode(ctx, &queryNode{node{m: n.m}, open}, id)
+}
+
+// Getattr returns the attributes. The size is 0, because it is unknown.
+func (n *queryNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	n.m.fileAttr(&out.Attr, 0, n.m.started)
+	return 0
+}
+
+// Open opens the file for reading.
+func (n *queryNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		return nil, 0, n.denied()
+	}
+	h, errno := n.open(ctx)
+	return h, fuse.FOPEN_DIRECT_IO, errno
+}
+
 // endsFinder is the Store of a cluster.
 type endsFinder interface {
-	// TopicEnds returns the ends of all partitions of a topic.
 	TopicEnds(ctx context.Context, topic string) ([]remote.End, error)
 }
 
-// enterEnds looks up the file with the ends of a topic's partitions.
+// enterEnds looks up remote.EndsFile.
 func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	store, ok := n.m.store.(endsFinder)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	return n.enterFile(ctx, n.fileID(kindEnds), func(ctx context.Context) (content, error) {
+	return n.enterQuery(ctx, n.fileID(kindEnds), func(ctx context.Context) (gofs.FileHandle, syscall.Errno) {
+		var c content
 		ends, err := store.TopicEnds(ctx, n.topic)
-		if err != nil {
-			return content{}, err
+		if err == nil {
+			c, err = n.m.json(ends, n.m.started)
 		}
-		return n.m.json(ends, n.m.started)
-	}, out)
+		return &contentHandle{c}, n.m.errno("find the ends", n.topic, err)
+	}, out), 0
 }
 
 // fetcher is a Partition of a cluster.
 type fetcher interface {
 	Partition
-	Fetch(ctx context.Context, offset int64, maxBytes int) (batches []byte, next int64, err error)
+	Fetch(ctx context.Context, offset int64, maxBytes int) (remote.FetchHeader, []byte, error)
 }
 
-// fetchNode has the batches from an offset on. It fetches them when it is opened, because the kernel remembers nodes
-// for long.
-type fetchNode struct {
-	node
-	p      fetcher
-	offset int64
-}
-
-// enterFetch looks up the fetchNode for an offset.
-func (n *offsetsNode) enterFetch(ctx context.Context, number string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	p, canFetch := n.p.(fetcher)
-	offset, ok := parseOffset(number)
-	if !canFetch || !ok {
+// enterFetch looks up remote.FetchFile.
+func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	p, ok := n.p.(fetcher)
+	if !ok {
 		return nil, syscall.ENOENT
 	}
-	n.m.fileAttr(&out.Attr, 0, p.ModTime())
-	return n.NewInode(ctx, &fetchNode{node{m: n.m}, p, offset}, inode(syscall.S_IFREG, p.ID(), kindFetch, offset)), 0
+	return n.enterQuery(ctx, n.id(syscall.S_IFREG, kindFetch), func(context.Context) (gofs.FileHandle, syscall.Errno) {
+		return &fetchHandle{m: n.m, p: p}, 0
+	}, out), 0
 }
 
-// Getattr returns the attributes. The size is 0, because it is unknown.
-func (n *fetchNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	n.m.fileAttr(&out.Attr, 0, n.p.ModTime())
-	return 0
+// fetchHandle is a remote.FetchFile that is open.
+type fetchHandle struct {
+	m *Mount
+	p fetcher
+
+	mu sync.Mutex
+	// data is the content from the position start on, or nil before the first read.
+	start int64
+	data  []byte
 }
 
-// Open fetches the batches.
-func (n *fetchNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+// Read reads the content. The first call fetches it.
+func (h *fetchHandle) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	const maxBytes = 1 << 20
-	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
-		return nil, 0, n.denied()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.data == nil {
+		header, batches, err := h.p.Fetch(ctx, off, maxBytes)
+		if err == nil {
+			h.data, err = binary.Append(nil, binary.BigEndian, header)
+		}
+		if err != nil {
+			return nil, h.m.errno("fetch", h.p.Name(), err)
+		}
+		h.start, h.data = off, append(h.data, batches...)
 	}
-	batches, next, err := n.p.Fetch(ctx, n.offset, maxBytes)
-	if err != nil {
-		return nil, 0, n.m.errno("fetch", n.p.Name(), err)
+	if off < h.start {
+		return nil, syscall.ESPIPE
 	}
-	head := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(next)), uint64(len(batches)))
-	return &contentHandle{content{data: append(head, batches...)}}, fuse.FOPEN_DIRECT_IO, 0
+	return slice(h.data, b, off-h.start), 0
 }

@@ -10,7 +10,6 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/remote"
 	"klogfs/logstore/record"
 )
 
@@ -34,9 +33,6 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 	}
 	if strings.Contains(name, rangeSign) {
 		return n.lookupRange(ctx, name, out)
-	}
-	if number, ok := strings.CutSuffix(name, remote.FetchSuffix); ok {
-		return n.enterFetch(ctx, number, out)
 	}
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {
 		return nil, errno

@@ -7,6 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/remote"
 	"klogfs/internal/top/activity"
 	"klogfs/logstore"
 )
@@ -147,6 +148,9 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	}
 	if name == activity.NewestFile {
 		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), func(ctx context.Context) (any, error) { return newest(ctx, n.p) }, out)
+	}
+	if name == remote.FetchFile {
+		return n.enterFetch(ctx, out)
 	}
 	if f, ok := followFormats[name]; ok {
 		if errno := n.m.await(ctx, n.p); errno != 0 {

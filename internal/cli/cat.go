@@ -104,7 +104,7 @@ func cat(c *cli.Context) (found int64, err error) {
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}
-	opts.SkipCorrupt, opts.Report = source.skipCorrupt, out.report
+	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, c.Duration("timeout") // a mount sets it
 	found, err = out.watch(c.Context, search.New(source, opts, out), opts.Follow)
 	if unknown := (*search.UnknownTopicError)(nil); errors.As(err, &unknown) {
 		return 0, source.explain(unknown)
@@ -117,7 +117,7 @@ func cat(c *cli.Context) (found int64, err error) {
 }
 
 func catOptions(c *cli.Context) (opts search.Options, err error) {
-	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow"), Timeout: c.Duration("timeout")}
+	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow")}
 	switch {
 	case len(splitList(c.Args().First())) == 0:
 		return opts, usage("cat needs a log directory, a mount point or kafka://HOST:PORT, and a topic")

@@ -96,6 +96,9 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 	case mount.Isolation != opts.Isolation.String():
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, mount.Isolation, opts.Isolation, mount.Cluster.Address)
 	}
+	if err := c.Set("timeout", fmt.Sprint(mount.Cluster.TimeoutMs, "ms")); err != nil {
+		return nil, err
+	}
 	return &catSource{sources.NewMount(point, topics, batch.NewBudget(opts.DecodeBudget)), func() error { return nil }, opts.SkipCorrupt, listCommand}, nil
 }
 

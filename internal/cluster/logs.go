@@ -11,7 +11,7 @@ import (
 // End is a leader's answer about the end of a log.
 type End struct {
 	Offset int64
-	Err           error
+	Err    error
 }
 
 // Ends asks a broker for the Latest offsets of partitions that it leads, in one request. The replicas of a topic must be

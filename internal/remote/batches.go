@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/logstore/partition"
+	"klogfs/logstore/layout"
 )
 
 // A search reads many partitions as record batches. If its source is the mount of a cluster, it does that through
@@ -15,9 +15,10 @@ import (
 const (
 	// EndsFile is in the directory of a topic, and has a list of Ends as JSON.
 	EndsFile = "ends.json"
-	// FetchSuffix follows the name of a file in offset/. The file has the results of Fetch for that offset: the next
-	// offset and the size of the batches, each as 8 bytes in big-endian order, and the batches.
-	FetchSuffix = ".fetch"
+	// FetchFile is in the directory of a partition. The position of the first read is the offset to fetch. From there on,
+	// the open file has a FetchHeader in big-endian order, and the batches. A file for each offset would be simpler, but
+	// the kernel would remember millions of them.
+	FetchFile = "fetch"
 )
 
 // End is the end of what can be read of a partition.
@@ -25,6 +26,8 @@ type End struct {
 	TopicID   string `json:"topicId"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+	// Truncations has the new end of the log for each truncation that the store has seen, oldest first.
+	Truncations []int64 `json:"truncations,omitempty"`
 	// Error is the reason if Offset is unknown. If Temporary is set, another attempt may succeed.
 	Error     string `json:"error,omitzero"`
 	Temporary bool   `json:"temporary,omitzero"`
@@ -33,14 +36,15 @@ type End struct {
 // Ends returns an End for each of some partitions, which must be sorted by topic. It asks each leader once, however many
 // partitions that has.
 func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
-	logs := askLeaders(ctx, parts, func(ctx context.Context, l *led) {
+	logs := askLeaders(ctx, parts, s.opts.Committed, func(ctx context.Context, l *led) {
 		if s.askEnds(ctx, l) == nil {
 			l.noteEnds(ctx)
 		}
 	})
 	ends, failed := make([]End, len(parts)), map[string]bool{}
 	for i, p := range parts {
-		ends[i] = End{TopicID: p.topic.id, Partition: p.tp.Partition, Offset: p.state().end}
+		state := p.state()
+		ends[i] = End{TopicID: p.topic.id, Partition: p.tp.Partition, Offset: state.end, Truncations: state.truncations}
 		if err := logs[i].Err; err != nil {
 			ends[i].Error, ends[i].Temporary, failed[p.tp.Topic] = err.Error(), isTemporary(err), true
 		}
@@ -53,34 +57,53 @@ func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
 	return ends
 }
 
-// noteEnds tells the partitions where their logs end. If the leader is new, they first ask it what it has lost.
+// TopicEnds is like Ends, for the partitions that a topic has now.
+func (s *Store) TopicEnds(ctx context.Context, name string) ([]End, error) {
+	if t := s.catalog.topic(name); t != nil {
+		t.check(ctx, 0) // it may just have got more partitions, or have been created again
+	}
+	t, err := s.Topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return s.Ends(ctx, t.Partitions()), ctx.Err()
+}
+
+// noteEnds tells the partitions where their logs end.
 func (l *led) noteEnds(ctx context.Context) {
 	var g errgroup.Group
 	g.SetLimit(mostReadAhead)
 	for i, p := range l.parts {
-		r, log := l.replicas[i], l.logs[i]
-		g.Go(func() error {
-			if log.Err == nil {
-				log.Err = p.followLeader(ctx, r)
-			}
-			if log.Err == nil {
-				p.update(r, func(state *logState) { state.raiseEnd(log.End) })
-			}
-			return nil
-		})
+		switch r, log := l.replicas[i], l.logs[i]; {
+		case log.Err != nil:
+		case p.update(r, func(state *logState) { state.raiseEnd(log.End) }):
+		default:
+			g.Go(func() error { // the leader is new, so it must first tell what it has lost
+				if log.Err = p.followLeader(ctx, r); log.Err == nil && !p.update(r, func(state *logState) { state.raiseEnd(log.End) }) {
+					log.Err = errReplaced(r)
+				}
+				return nil
+			})
+		}
 	}
 	_ = g.Wait() // the logs have the errors
 }
 
-// Fetch returns about maxBytes of the batches that readers see from an offset on, and the offset after them. There may
-// be none, although next is above offset. At the end of the log, next is offset.
-func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (batches []byte, next int64, err error) {
+// FetchHeader describes the batches that Fetch returns.
+type FetchHeader struct {
+	// TopicID and the number of Truncations tell whether the batches are from the log that an End has described.
+	TopicID     [16]byte
+	Truncations int64
+	// Next is the offset after the batches, and Size their size in bytes.
+	Next, Size int64
+}
+
+// Fetch returns about maxBytes of the batches that readers see from an offset on. There may be none, although the next
+// offset is higher. At the end of the log, it is the same.
+func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (FetchHeader, []byte, error) {
 	c, err := p.read(ctx, offset, maxBytes)
-	return c.batches, c.next, err
+	return FetchHeader{layout.ParseUUID(p.topic.id), int64(len(p.state().truncations)), c.next, int64(len(c.batches))}, c.batches, err
 }
 
 // LogStartOffset asks the leader for the first offset of the log.
 func (p *Partition) LogStartOffset(ctx context.Context) (int64, error) { return p.offsetSince(ctx, -1) }
-
-// LastTruncation returns the last truncation of the log, or an empty one if it was never truncated.
-func (p *Partition) LastTruncation() *partition.Truncation { return p.state().truncation }

@@ -110,9 +110,14 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		}
 	})
 	if !current {
-		return extent{}, fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
+		return extent{}, errReplaced(r)
 	}
 	return c, nil
+}
+
+// errReplaced returns the error for an answer that has come after that of a newer leader.
+func errReplaced(r cluster.Replica) error {
+	return fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
 }
 
 // outOfRange returns the empty extent at an offset that is before the start or after the end of the log.

@@ -13,7 +13,7 @@ import (
 
 // Log is what a leader says about its log.
 type Log struct {
-	// End is the end of what can be read, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
+	// End is the high watermark, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
 	End, Bytes int64
 	// Err is the reason if End is unknown.
 	Err error
@@ -22,7 +22,7 @@ type Log struct {
 // DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
-	return askLeaders(ctx, parts, func(ctx context.Context, l *led) {
+	return askLeaders(ctx, parts, false, func(ctx context.Context, l *led) {
 		if s.askEnds(ctx, l) != nil {
 			return
 		}
@@ -43,14 +43,16 @@ type led struct {
 	logs     []*Log
 }
 
-// askLeaders calls ask for all leaders of some partitions at once.
-func askLeaders(ctx context.Context, parts []*Partition, ask func(context.Context, *led)) []Log {
+// askLeaders calls ask for all leaders of some partitions at once. If committed is set, the logs end at their last stable
+// offsets instead.
+func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *led)) []Log {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
 	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*led{}
 	for i, p := range parts {
 		r, err := p.replica()
 		if logs[i] = (Log{-1, -1, err}); err == nil {
+			r.Committed = committed
 			l := cmp.Or(leaders[r.Broker], &led{broker: r.Broker})
 			l.parts, l.replicas, l.logs = append(l.parts, p), append(l.replicas, r), append(l.logs, &logs[i])
 			leaders[r.Broker] = l

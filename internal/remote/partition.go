@@ -54,6 +54,8 @@ type logState struct {
 	// newest is the leader epoch and the end of the last batch that was fetched.
 	newest     cluster.EpochEnd
 	truncation *partition.Truncation
+	// truncations has the End of each truncation so far.
+	truncations []int64
 	// perOffset is how many bytes of the log the last fetch has returned for each offset, 0 before the first.
 	perOffset float64
 	disk      diskSize
@@ -207,7 +209,8 @@ func (p *Partition) truncate(end int64) {
 	p.s.cache.drop(&p.cached)
 	cut := &partition.Truncation{End: end}
 	p.log.truncation.Next.Store(cut)
-	p.log = logState{epoch: p.log.epoch, end: end, grown: time.Now(), truncation: cut} // the log start may have moved back, too
+	// The log start may have moved back, too.
+	p.log = logState{epoch: p.log.epoch, end: end, grown: time.Now(), truncation: cut, truncations: append(p.log.truncations, end)}
 }
 
 // listOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.

@@ -133,6 +133,8 @@ type Status struct {
 	Address string `json:"address"`
 	ID      string `json:"id"`
 	Brokers int    `json:"brokers"`
+	// TimeoutMs is how long an operation waits for the cluster.
+	TimeoutMs int64 `json:"timeoutMs"`
 	// These count since the store was opened.
 	Fetches         int64 `json:"fetches"`
 	FetchedBytes    int64 `json:"fetchedBytes"`
@@ -147,7 +149,7 @@ type Status struct {
 // Status describes the store. It doesn't ask the cluster.
 func (s *Store) Status() Status {
 	st := Status{
-		Address: s.Name(), ID: s.client.ID(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
+		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
 		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
 	}
 	s.catalog.mu.Lock()

@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
 	"klogfs/internal/remote"
@@ -25,12 +28,11 @@ import (
 type Mount struct {
 	point   string
 	catalog catalog
-	budget  *batch.Budget
 }
 
 // NewMount is like NewCluster, for a mount point.
 func NewMount(point string, topics search.Topics, budget *batch.Budget) *Mount {
-	return &Mount{point, catalog{topics: topics}, budget}
+	return &Mount{point, newCatalog(topics, budget)}
 }
 
 // Readers implements search.Source.
@@ -52,56 +54,70 @@ func (m *Mount) Partitions(context.Context) (all []search.Partition, _ error) {
 	if err != nil {
 		return nil, mountError(err)
 	}
-	for _, name := range names {
-		ends, err := readEnds(filepath.Join(dir, name, remote.EndsFile))
-		if err != nil && !errors.Is(err, syscall.ENOENT) && !errors.Is(err, syscall.ESTALE) {
-			return nil, mountError(err)
-		}
-		for _, end := range ends {
+	ends := make([][]remote.End, len(names))
+	var g errgroup.Group
+	g.SetLimit(fetchers()) // each topic may wait for a broker that hangs
+	for i, name := range names {
+		g.Go(func() error { return readEnds(filepath.Join(dir, name, remote.EndsFile), &ends[i]) })
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	for i, name := range names {
+		for _, end := range ends[i] {
 			tp := logstore.TopicPartition{Topic: name, Partition: end.Partition}
-			all = append(all, newPartition(mountLog{m, tp}, tp, end))
+			all = append(all, m.catalog.partition(name, end, mountFetcher(filepath.Join(m.point, tp.String()))))
 		}
 	}
 	return all, nil
 }
 
-func readEnds(path string) (ends []remote.End, err error) {
-	b, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(b, &ends)
+// readEnds reads a remote.EndsFile, if its topic exists.
+func readEnds(path string, ends *[]remote.End) error {
+	switch b, err := os.ReadFile(path); {
+	case isGone(err):
+		return nil
+	case err != nil:
+		return mountError(err)
+	default:
+		return json.Unmarshal(b, ends)
 	}
-	return ends, err
 }
+
+func isGone(err error) bool { return errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) }
 
 // mountError returns the error of a search for that of a file.
 func mountError(err error) error {
-	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) {
+	switch {
+	case isGone(err):
 		return fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
+	case errors.Is(err, syscall.EACCES):
+		return fmt.Errorf("%w: the mount's Kafka user needs an ACL to read this topic; see the mount's log", err)
+	case errors.Is(err, syscall.EIO):
+		return fmt.Errorf("%w: see the mount's log", err)
 	}
 	return unavailableIf(err, syscall.ETIMEDOUT)
 }
 
-type mountLog struct {
-	m  *Mount
-	tp logstore.TopicPartition
-}
+// mountFetcher is the directory of a partition.
+type mountFetcher string
 
-func (l mountLog) path(name string) string { return filepath.Join(l.m.point, l.tp.String(), name) }
+func (f mountFetcher) path(name string) string { return filepath.Join(string(f), name) }
 
-// LogStartOffset implements search.Log.
-func (l mountLog) LogStartOffset(context.Context) (int64, error) {
-	b, err := os.ReadFile(l.path("log-start-offset"))
+// LogStartOffset implements fetcher.
+func (f mountFetcher) LogStartOffset(context.Context) (int64, error) {
+	b, err := os.ReadFile(f.path("log-start-offset"))
 	if err != nil {
 		return 0, mountError(err)
 	}
 	return strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
 }
 
-// OffsetForTime implements search.Log.
-func (l mountLog) OffsetForTime(_ context.Context, ms int64) (int64, error) {
-	target, err := os.Readlink(l.path("time/" + timestamp.Format(ms)))
+// OffsetForTime implements fetcher.
+func (f mountFetcher) OffsetForTime(_ context.Context, ms int64) (int64, error) {
+	target, err := os.Readlink(f.path("time/" + timestamp.Format(ms)))
 	if errors.Is(err, syscall.ENOENT) {
-		if _, err = os.Stat(l.path("time")); err == nil {
+		if _, err = os.Stat(f.path("time")); err == nil {
 			return 0, logstore.ErrNoRecord
 		}
 	}
@@ -111,17 +127,16 @@ func (l mountLog) OffsetForTime(_ context.Context, ms int64) (int64, error) {
 	return strconv.ParseInt(filepath.Base(target), 10, 64)
 }
 
-// Read implements search.Log. The mount chooses the size.
-func (l mountLog) Read(ctx context.Context, only logstore.Selection, _ int) (search.Part, error) {
-	f, err := os.Open(l.path("offset/" + strconv.FormatInt(only.From, 10) + remote.FetchSuffix))
+// Fetch implements fetcher. The mount chooses the size.
+func (f mountFetcher) Fetch(_ context.Context, offset int64, _ int) (header remote.FetchHeader, batches []byte, _ error) {
+	file, err := os.Open(f.path(remote.FetchFile))
 	if err != nil {
-		return search.Part{}, mountError(err)
+		return header, nil, mountError(err)
 	}
-	var head struct{ Next, Size int64 }
-	var batches []byte
-	if err = binary.Read(f, binary.BigEndian, &head); err == nil {
-		batches = make([]byte, head.Size)
-		_, err = io.ReadFull(f, batches)
+	r := io.NewSectionReader(file, offset, math.MaxInt64-offset)
+	if err = binary.Read(r, binary.BigEndian, &header); err == nil {
+		batches = make([]byte, header.Size)
+		_, err = io.ReadFull(r, batches)
 	}
-	return fetchedPart(ctx, l.tp, only, batches, head.Next, l.m.budget), errors.Join(err, f.Close())
+	return header, batches, mountError(errors.Join(err, file.Close()))
 }
