@@ -43,12 +43,17 @@ func testClusterCompletion(t *testing.T, c *testCluster) {
 	check("klogfs topic describe --topic comple", withConfig, "")
 }
 
-// checkTreeOfCluster checks what klogfs(5) says about the files that the mount of a cluster lacks. It
-// leaves out the paths of records.
+// checkTreeOfCluster checks what klogfs(5) says about the files that the mount of a cluster lacks, and
+// those that only it has. It leaves out the paths of records.
 func checkTreeOfCluster(t *testing.T, m *mount, names *strings.Replacer) {
 	for _, part := range fs.Tree() {
 		for _, file := range part.Files {
 			path := names.Replace(file.Paths[0])
+			if file.NeedsCluster {
+				for _, path := range file.Paths {
+					m.read(names.Replace(path))
+				}
+			}
 			if strings.Contains(path, "<") || strings.Contains(path, "offset/") {
 				continue
 			}

@@ -44,6 +44,7 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 		return err
 	})
 
+	cats := c.startCats(m, briefTimeout, "missing.*", "--prefix", "always")
 	var readErr, writeErr, replicasErr, nonblockingErr error
 	var all sync.WaitGroup
 	all.Go(func() { readErr = m.tryRead(single + "-0/values") })
@@ -70,11 +71,20 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 	waitForJSON(t, m.path(single+"-0", "status.json"), func(s partitionStatus) bool { return s.Offline != "" })
 	m.waitForValues(strict+"-0", before[strict]) // reading needs only the leader
 
+	const noLeader = single + "-0 is not available: the partition has no leader"
+	checkIncomplete(t, before[strict], noLeader, "--timeout", briefTimeout, c.sourceURL(), "missing.*")
+	checkIncomplete(t, before[strict], noLeader, m.point, "missing.*")
+	cats.checkPartitions(strict, [][]byte{before[strict]})
+	cats.waitForMessage(noLeader + ": waiting for it")
+
 	hidden := c.electWithHiddenRecords(strict, follower, leader, missing)
 	c.checkUnknownEnd(m, strict, before[strict])
 	before[strict] = append(before[strict], hidden...)
 
 	c.Start()
+	for topic, want := range before {
+		cats.checkPartitions(topic, [][]byte{want})
+	}
 	for topic, want := range before {
 		retry(t, func(context.Context) error { return m.echo(topic+"-0/write", "accepted") })
 		// An attempt that timed out may have been stored, too.

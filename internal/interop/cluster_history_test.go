@@ -82,7 +82,8 @@ func testClusterCompaction(t *testing.T, c *testCluster) {
 
 // testClusterUncleanElection makes the cluster lose records that are in the caches of three mounts.
 // One of them wrote these records, and sees the log get shorter. The others are idle until the new
-// log is longer, so only the leader epochs show that the logs differ.
+// log is longer, so only the leader epochs show that the logs differ. The same holds for the
+// processes of klogfs cat that run, and those that are paused.
 func testClusterUncleanElection(t *testing.T, c *testCluster) {
 	const topic, partition = "unclean", "unclean-0"
 	c.createTopic(topic, 1, 2, nil)
@@ -100,6 +101,10 @@ func testClusterUncleanElection(t *testing.T, c *testCluster) {
 	all := slices.Concat(kept, lost)
 	checkEqual(t, "values before the election", writer.read(partition, "values"), all)
 	byView, byOffset := c.mountAndCache(partition, all), c.mountAndCache(partition, all)
+	running, paused := c.startCats(writer, endlessTimeout, topic), c.startCats(c.mountWithTimeout(endlessTimeout), endlessTimeout, topic)
+	cats := slices.Concat(running, paused)
+	cats.checkOutput(all)
+	paused.signal(syscall.SIGSTOP)
 
 	c.Node(oldLeader).Kill()
 	c.StartNode(newLeader)
@@ -116,4 +121,7 @@ func testClusterUncleanElection(t *testing.T, c *testCluster) {
 	checkEqual(t, "values of the mount that wrote", writer.read(partition, "values"), all)
 	checkEqual(t, "values of an idle mount", byView.read(partition, "values"), all)
 	byOffset.waitForContent(fmt.Sprint(partition, "/offset/", records[500].Offset), records[500].Value)
+	paused.signal(syscall.SIGCONT)
+	cats.checkOutput(slices.Concat(kept, lost, all[len(kept):]))
+	cats.waitForMessage("has lost offsets 1201 to 3200")
 }

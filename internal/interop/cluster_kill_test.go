@@ -38,6 +38,7 @@ func testClusterKills(t *testing.T, c *testCluster) {
 		m.startJob("exec 3< kills-0/follow", "exec cat <&3"),
 		m.startJob(":", "exec tail -n +1 -f kills-0/values"),
 	}
+	cats := c.startCats(m, endlessTimeout, topic, "--prefix", "always")
 	dir := t.TempDir()
 	stop, slow, tails := filepath.Join(dir, "stop"), filepath.Join(dir, "slow"), filepath.Join(dir, "tails")
 	var writers []*shellJob
@@ -74,6 +75,7 @@ func testClusterKills(t *testing.T, c *testCluster) {
 	for _, follower := range followers {
 		follower.checkOutput(logs[0])
 	}
+	cats.checkPartitions(topic, logs)
 	for i := range writers {
 		checkTails(t, readFile(t, fmt.Sprint(tails, i)), logs[0])
 	}

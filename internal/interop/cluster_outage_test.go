@@ -23,6 +23,8 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 	follow := hasty.startJob(":", `exec "$1" follow --from earliest away.followed-0`, klogfsBinary(t))
 	patient.mustEcho("away.followed-0/write", "before")
 	follow.checkOutput([]byte("before\n"))
+	cats := c.startCats(hasty, briefTimeout, "away.followed")
+	cats.checkOutput([]byte("before\n"))
 	catFollow := patient.startJob("exec 3< away.followed-0/follow", "exec cat <&3")
 	crowds := prepareCrowds(patient)
 
@@ -41,6 +43,7 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 	for _, m := range []*mount{hasty, patient} {
 		checkOfflineStatus(m, "away.unread-0")
 	}
+	cats.waitForMessage("waiting for it")
 
 	c.Start()
 	reader.wait("exit status 0")
@@ -49,6 +52,7 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 	checkEqual(t, "records of the writer that waited", c.kcat("away.waiting", 0), []byte("waited\n"))
 	patient.mustEcho("away.followed-0/write", "after")
 	follow.checkOutput([]byte("before\nafter\n")) // without the line that timed out
+	cats.checkOutput([]byte("before\nafter\n"))
 	catFollow.checkOutput([]byte("after\n"))
 	patient.mustEcho("away.interrupted-0/write", "after")
 	hasty.waitForValues("away.unread-0", unread)

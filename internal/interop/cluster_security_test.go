@@ -23,6 +23,7 @@ func (s *secureBroker) mounts(t *testing.T) {
 	t.Run("wrong password", s.mountsWithWrongPassword)
 	t.Run("missing rights", s.mountsWithoutRights)
 	t.Run("least rights", s.mountsWithLeastRights)
+	t.Run("cat", s.searches)
 }
 
 // configFile writes a file for --command-config, which works in any directory.

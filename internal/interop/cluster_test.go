@@ -48,6 +48,7 @@ func TestMountOfCluster(t *testing.T) {
 		{"SmallCache", testClusterSmallCache},
 		{"DeletedRecords", testClusterDeletedRecords},
 		{"RecreatedTopic", testClusterRecreatedTopic},
+		{"CatFollow", testClusterCatFollow},
 		{"Compaction", testClusterCompaction},
 		{"AnnouncedSizes", testClusterAnnouncedSizes},
 		{"Page", testClusterPage},

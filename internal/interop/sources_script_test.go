@@ -33,6 +33,8 @@ var sourceCommand = regexp.MustCompile(`^([a-z]*)(~?)\$ (.*\n)$`)
 // sourcePrelude comes before each command of a script.
 const sourcePrelude = `set -o pipefail
 fails() { local out; if out=$(eval "$1" 2>&1); then echo "no error: $1"; else echo "${out##*: }"; fi; }
+cat_of() { klogfs cat "$@" 2>&1 || echo "exit code $?"; }
+cats() { cat_of "${@:1:$#-1}" . "${@: -1}" > $TMP/cat; cat_of "${@:1:$#-1}" $SOURCE "${@: -1}" | cmp - $TMP/cat && cat $TMP/cat; }
 `
 
 // sourceStep is a command of a script.
@@ -78,7 +80,7 @@ func (set *sourceSet) runScript(t *testing.T, name string) {
 				continue
 			}
 			attempt := func(context.Context) error {
-				if err := shell.run(s.mount.point, sourcePrelude, step.Example, "TMP="+temp[s], "OTHER="+s.other.point); err != nil {
+				if err := shell.run(s.mount.point, sourcePrelude, step.Example, "TMP="+temp[s], "OTHER="+s.other.point, "SOURCE="+s.from); err != nil {
 					return fmt.Errorf("%s:%d: on the %s: %w", name, step.line, s.name, err)
 				}
 				return nil

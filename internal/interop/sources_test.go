@@ -19,6 +19,8 @@ import (
 // source is something that klogfs can mount, and its mounts.
 type source struct {
 	name string
+	// from is the directory or the address that is mounted.
+	from string
 	// mount has the default isolation level, and other has read_committed. On a cluster, other also
 	// compresses with lz4.
 	mount, other *mount
@@ -28,8 +30,8 @@ type source struct {
 
 // sourceSet has a klogfs store, and a broker in three ways: its disk, a mirror, and the cluster itself.
 type sourceSet struct {
-	server  string
-	sources []*source
+	server, logDir string
+	sources        []*source
 }
 
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
@@ -48,10 +50,14 @@ func TestFourSources(t *testing.T) {
 			set.runScript(t, script)
 		})
 	}
-	t.Run("transactions", func(t *testing.T) {
-		t.Parallel()
-		testSourceTransactions(t, set)
-	})
+	for name, test := range map[string]func(*testing.T, *sourceSet){
+		"transactions": testSourceTransactions, "cat_orders": testCatOfOrders, "cat_times": testCatOfTimes,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, set)
+		})
+	}
 	for _, s := range set.sources {
 		if slices.Contains(sourcePrompts["write"], s.name) {
 			t.Run("signals/"+s.name, func(t *testing.T) { testSourceSignals(t, s.mount.in(t)) })
@@ -76,11 +82,11 @@ func startSources(t *testing.T) *sourceSet {
 		return newMount(t, from, append(flags, "--isolation", readCommitted)...)
 	}
 	own := newMount(t, store, "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
-	return &sourceSet{b.Addr(), []*source{
-		{name: "store", mount: own, other: committed(store, "--read-only")},
-		{name: "cluster", mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
-		{name: "disk", mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
-		{name: "mirror", mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
+	return &sourceSet{b.Addr(), b.LogDir(), []*source{
+		{name: "store", from: store, mount: own, other: committed(store, "--read-only")},
+		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
+		{name: "disk", from: b.LogDir(), mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
+		{name: "mirror", from: mirror.dir, mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
 	}}
 }
 

@@ -37,6 +37,9 @@ type fakeCluster struct {
 	config  map[string]string // nil if the user may not read it, or the size of the log
 	// empty is how many fetches get no records, and lag how far their high watermark is behind.
 	empty, lag int64
+	// unstable is how many offsets are above the last stable offset, and endErr the error of a request for the ends.
+	unstable int64
+	endErr   error
 	// down makes all requests fail. before and after may return an error for a produce request, before or after its
 	// batch is stored.
 	down          bool
