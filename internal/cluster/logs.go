@@ -8,15 +8,15 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// End is a leader's answer about the end of a log.
+// End is a leader's answer about one end of a log.
 type End struct {
 	Offset int64
 	Err    error
 }
 
-// Ends asks a broker for the Latest offsets of partitions that it leads, in one request. The replicas of a topic must be
-// next to each other, and all must have the same value of Committed.
-func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica) (map[layout.TopicPartition]End, error) {
+// Ends asks a broker for the Earliest or the Latest offsets of partitions that it leads, in one request. The replicas of
+// a topic must be next to each other, and all must have the same value of Committed.
+func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[layout.TopicPartition]End, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	for i, r := range replicas {
@@ -25,7 +25,7 @@ func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica) (map[la
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.Topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: Latest})
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at})
 	}
 	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, b, req)
 	if err != nil {

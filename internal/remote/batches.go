@@ -1,12 +1,14 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/cluster"
 	"klogfs/logstore/layout"
 )
 
@@ -25,7 +27,9 @@ const (
 type End struct {
 	TopicID   string `json:"topicId"`
 	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	// Start is the log start offset, and Offset the end.
+	Start  int64 `json:"start"`
+	Offset int64 `json:"offset"`
 	// Truncations has the new end of the log for each truncation that the store has seen, oldest first.
 	Truncations []int64 `json:"truncations,omitempty"`
 	// Error is the reason if Offset is unknown. If Temporary is set, another attempt may succeed.
@@ -33,18 +37,22 @@ type End struct {
 	Temporary bool   `json:"temporary,omitzero"`
 }
 
-// Ends returns an End for each of some partitions, which must be sorted by topic. It asks each leader once, however many
-// partitions that has.
+// Ends returns an End for each of some partitions, which must be sorted by topic. It sends two requests to each leader,
+// however many partitions that has.
 func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
 	logs := askLeaders(ctx, parts, s.opts.Committed, func(ctx context.Context, l *led) {
-		if s.askEnds(ctx, l) == nil {
-			l.noteEnds(ctx)
-		}
+		starts := make(chan []cluster.End)
+		go func() {
+			answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
+			starts <- answers
+		}()
+		ends, _ := s.askEnds(ctx, l, cluster.Latest)
+		l.noteEnds(ctx, <-starts, ends)
 	})
 	ends, failed := make([]End, len(parts)), map[string]bool{}
 	for i, p := range parts {
 		state := p.state()
-		ends[i] = End{TopicID: p.topic.id, Partition: p.tp.Partition, Offset: state.end, Truncations: state.truncations}
+		ends[i] = End{TopicID: p.topic.id, Partition: p.tp.Partition, Start: state.start, Offset: state.end, Truncations: state.truncations}
 		if err := logs[i].Err; err != nil {
 			ends[i].Error, ends[i].Temporary, failed[p.tp.Topic] = err.Error(), isTemporary(err), true
 		}
@@ -69,22 +77,25 @@ func (s *Store) TopicEnds(ctx context.Context, name string) ([]End, error) {
 	return s.Ends(ctx, t.Partitions()), ctx.Err()
 }
 
-// noteEnds tells the partitions where their logs end.
-func (l *led) noteEnds(ctx context.Context) {
+// noteEnds tells the partitions where their logs start and end.
+func (l *led) noteEnds(ctx context.Context, starts, ends []cluster.End) {
 	var g errgroup.Group
 	g.SetLimit(mostReadAhead)
 	for i, p := range l.parts {
-		switch r, log := l.replicas[i], l.logs[i]; {
-		case log.Err != nil:
-		case p.update(r, func(state *logState) { state.raiseEnd(log.End) }):
-		default:
-			g.Go(func() error { // the leader is new, so it must first tell what it has lost
-				if log.Err = p.followLeader(ctx, r); log.Err == nil && !p.update(r, func(state *logState) { state.raiseEnd(log.End) }) {
-					log.Err = errReplaced(r)
-				}
-				return nil
-			})
+		r, log := l.replicas[i], l.logs[i]
+		note := func(state *logState) {
+			state.start = max(state.start, starts[i].Offset)
+			state.raiseEnd(ends[i].Offset)
 		}
+		if log.Err = cmp.Or(ends[i].Err, starts[i].Err); log.Err != nil || p.update(r, note) {
+			continue
+		}
+		g.Go(func() error { // the leader is new, so it must first tell what it has lost
+			if log.Err = p.followLeader(ctx, r); log.Err == nil && !p.update(r, note) {
+				log.Err = errReplaced(r)
+			}
+			return nil
+		})
 	}
 	_ = g.Wait() // the logs have the errors
 }
@@ -104,6 +115,3 @@ func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (Fetc
 	c, err := p.read(ctx, offset, maxBytes)
 	return FetchHeader{layout.ParseUUID(p.topic.id), int64(len(p.state().truncations)), c.next, int64(len(c.batches))}, c.batches, err
 }
-
-// LogStartOffset asks the leader for the first offset of the log.
-func (p *Partition) LogStartOffset(ctx context.Context) (int64, error) { return p.offsetSince(ctx, -1) }

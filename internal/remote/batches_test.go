@@ -13,11 +13,14 @@ import (
 	"klogfs/logstore/layout"
 )
 
-func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica) (map[logstore.TopicPartition]cluster.End, error) {
+func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error) {
 	end := cluster.End{Err: c.lock(replicas[0])}
 	defer c.mu.Unlock()
 	if end.Offset = c.end() - c.lag; replicas[0].Committed {
 		end.Offset -= c.unstable
+	}
+	if at == cluster.Earliest {
+		end.Offset = c.start
 	}
 	if end.Err == nil {
 		end.Err = c.endErr
@@ -79,8 +82,10 @@ func TestEndsWithErrors(t *testing.T) {
 			t.Errorf("got %+v, want the error %q, and Temporary %v", got, err, temporary)
 		}
 	}
-	c.endErr = nil
-	checkEnd(t, p, 10)
+	c.endErr, c.start = nil, 4
+	if got := endOf(t, p); got.Error != "" || got.Start != 4 || got.Offset != 10 {
+		t.Errorf("got %+v, want the offsets from 4 to 10", got)
+	}
 }
 
 // A search ends at the last stable offset, but klogfs top shows the high watermark.

@@ -18,7 +18,7 @@ type Client interface {
 	ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error)
 	EpochEnd(ctx context.Context, r cluster.Replica, epoch int32) (cluster.EpochEnd, error)
 	LogSize(ctx context.Context, r cluster.Replica) (int64, error)
-	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica) (map[logstore.TopicPartition]cluster.End, error)
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error)
 	LogSizes(ctx context.Context, b cluster.Broker) (map[logstore.TopicPartition]int64, error)
 	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
 	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)

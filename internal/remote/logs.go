@@ -23,7 +23,13 @@ type Log struct {
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
 	return askLeaders(ctx, parts, false, func(ctx context.Context, l *led) {
-		if s.askEnds(ctx, l) != nil {
+		ends, err := s.askEnds(ctx, l, cluster.Latest)
+		for i, end := range ends {
+			if l.logs[i].Err = end.Err; end.Err == nil {
+				l.logs[i].End = end.Offset
+			}
+		}
+		if err != nil {
 			return
 		}
 		sizes := s.logSizes(ctx, l.broker)
@@ -66,22 +72,22 @@ func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask fun
 	return logs
 }
 
-// askEnds fills in the ends of the logs. It returns an error if the broker doesn't answer.
-func (s *Store) askEnds(ctx context.Context, l *led) error {
-	ends, err := s.client.Ends(ctx, l.broker, l.replicas)
+// askEnds returns the Earliest or the Latest offset of each log, also if it returns an error because the broker doesn't
+// answer.
+func (s *Store) askEnds(ctx context.Context, l *led, at int64) ([]cluster.End, error) {
+	answers, err := s.client.Ends(ctx, l.broker, l.replicas, at)
+	ends := make([]cluster.End, len(l.parts))
 	for i, p := range l.parts {
-		switch end, ok := ends[p.tp]; {
+		switch end, ok := answers[p.tp]; {
 		case err != nil:
-			l.logs[i].Err = err
+			ends[i].Err = err
 		case !ok:
-			l.logs[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
-		case end.Err != nil:
-			l.logs[i].Err = end.Err
+			ends[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
 		default:
-			l.logs[i].End = end.Offset
+			ends[i] = end
 		}
 	}
-	return err
+	return ends, err
 }
 
 // logSizes returns the sizes of a broker's logs, or nil if it doesn't tell them.

@@ -19,7 +19,7 @@ type describing struct {
 	sizeRequests      int
 }
 
-func (c *describing) Ends(context.Context, cluster.Broker, []cluster.Replica) (map[logstore.TopicPartition]cluster.End, error) {
+func (c *describing) Ends(context.Context, cluster.Broker, []cluster.Replica, int64) (map[logstore.TopicPartition]cluster.End, error) {
 	return c.ends, c.endsErr
 }
 

@@ -66,28 +66,17 @@ func (c *Cluster) topic(ctx context.Context, name string) (*remote.Topic, error)
 
 type clusterFetcher struct{ p *remote.Partition }
 
-// LogStartOffset implements fetcher.
-func (f clusterFetcher) LogStartOffset(ctx context.Context) (int64, error) {
-	offset, err := f.p.LogStartOffset(ctx)
-	return offset, f.explain(err)
-}
-
 // OffsetForTime implements fetcher.
 func (f clusterFetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
 	offset, err := f.p.OffsetForTime(ctx, timestamp)
-	return offset, f.explain(err)
+	if errors.Is(err, remote.ErrTimeout) || errors.Is(err, remote.ErrDenied) { // these lack the partition's name
+		err = fmt.Errorf("%s: %w", f.p.Name(), err)
+	}
+	return offset, unavailableIf(err, remote.ErrTimeout)
 }
 
 // Fetch implements fetcher.
 func (f clusterFetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (remote.FetchHeader, []byte, error) {
 	header, batches, err := f.p.Fetch(ctx, offset, maxBytes)
 	return header, batches, unavailableIf(err, remote.ErrTimeout)
-}
-
-// explain returns the error of a search for that of a request for an offset, which may lack the partition's name.
-func (f clusterFetcher) explain(err error) error {
-	if err == nil || errors.Is(err, logstore.ErrDeleted) {
-		return err
-	}
-	return unavailableIf(fmt.Errorf("%s: %w", f.p.Name(), err), remote.ErrTimeout)
 }

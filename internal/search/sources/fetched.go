@@ -62,7 +62,7 @@ func (c *catalog) partition(topic string, end remote.End, f fetcher) search.Part
 		log = &fetchedLog{logKey: key, budget: c.budget, truncation: &partition.Truncation{}}
 		c.logs[key] = log
 	}
-	log.fetcher = f
+	log.fetcher, log.start = f, end.Start
 	log.noteTruncations(end.Truncations)
 	p := search.Partition{Log: log, TopicPartition: key.TopicPartition, TopicID: end.TopicID, End: end.Offset, Truncation: log.truncation}
 	if end.Temporary {
@@ -83,7 +83,6 @@ func unavailableIf(err, cause error) error {
 
 // A fetcher has some methods of remote.Partition, with the errors of a search.
 type fetcher interface {
-	LogStartOffset(ctx context.Context) (int64, error)
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
 	Fetch(ctx context.Context, offset int64, maxBytes int) (remote.FetchHeader, []byte, error)
 }
@@ -93,6 +92,7 @@ type fetchedLog struct {
 	fetcher
 	logKey
 	budget *batch.Budget
+	start  int64
 	// truncation is the last of the truncations that the search knows of.
 	truncation  *partition.Truncation
 	truncations int
@@ -107,6 +107,9 @@ func (l *fetchedLog) noteTruncations(all []int64) {
 	}
 	l.truncations = len(all)
 }
+
+// LogStartOffset implements search.Log. The answer has come with the end, which saves a request for each partition.
+func (l *fetchedLog) LogStartOffset(context.Context) (int64, error) { return l.start, nil }
 
 // Read implements search.Log. It refuses batches of another log than the search knows, which would be printed twice.
 func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int) (search.Part, error) {

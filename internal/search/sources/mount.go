@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
@@ -42,7 +41,7 @@ func (*Mount) Readers() int { return fetchers() }
 func (m *Mount) Partitions(context.Context) (all []search.Partition, _ error) {
 	dir := filepath.Join(m.point, "topics")
 	if _, err := os.Stat(dir); err != nil { // it was unmounted, which must not look as if all topics were deleted
-		return nil, err
+		return nil, fmt.Errorf("%s is no longer mounted: %w", m.point, err)
 	}
 	names, err := m.catalog.names(func() (names []string, _ error) {
 		entries, err := os.ReadDir(dir)
@@ -103,15 +102,6 @@ func mountError(err error) error {
 type mountFetcher string
 
 func (f mountFetcher) path(name string) string { return filepath.Join(string(f), name) }
-
-// LogStartOffset implements fetcher.
-func (f mountFetcher) LogStartOffset(context.Context) (int64, error) {
-	b, err := os.ReadFile(f.path("log-start-offset"))
-	if err != nil {
-		return 0, mountError(err)
-	}
-	return strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64)
-}
 
 // OffsetForTime implements fetcher.
 func (f mountFetcher) OffsetForTime(_ context.Context, ms int64) (int64, error) {
