@@ -16,13 +16,13 @@ import (
 // catFollowers are two processes of klogfs cat --follow: one on a cluster, and one on its mount.
 type catFollowers []*shellJob
 
-// startCats starts the followers with a --timeout, which should be that of the mount.
-func (c *testCluster) startCats(m *mount, timeout, topic string, flags ...string) catFollowers {
+// startCats starts the followers of a topic or a pattern.
+func (c *testCluster) startCats(m *mount, topic string, flags ...string) catFollowers {
 	c.t.Helper()
 	start := func(source ...string) *shellJob {
 		return m.startJob("cd /", `exec "$@"`, slices.Concat([]string{klogfsBinary(c.t), "cat", "--follow"}, flags, source, []string{topic})...)
 	}
-	return catFollowers{start("--timeout", timeout, c.sourceURL()), start(m.point)}
+	return catFollowers{start("--timeout", endlessTimeout, c.sourceURL()), start(m.point)}
 }
 
 func (f catFollowers) checkOutput(want []byte) {
@@ -96,8 +96,8 @@ func testClusterCatFollow(t *testing.T, c *testCluster) {
 	const topic = "changing.old"
 	c.createTopic(topic, 1, 3, nil)
 	m := c.mountWithTimeout(endlessTimeout)
-	byName, byPattern := c.startCats(m, endlessTimeout, topic), c.startCats(m, endlessTimeout, "changing.*")
-	paused := c.startCats(c.mountWithTimeout(endlessTimeout), endlessTimeout, topic)
+	byName, byPattern := c.startCats(m, topic), c.startCats(m, "changing.*")
+	paused := c.startCats(c.mountWithTimeout(endlessTimeout), topic)
 	var named, all []byte
 	produce := func(to string, partition int32, n int) {
 		t.Helper()

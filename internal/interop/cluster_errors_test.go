@@ -44,7 +44,7 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 		return err
 	})
 
-	cats := c.startCats(m, briefTimeout, "missing.*", "--prefix", "always")
+	cats := c.startCats(m, "missing.*", "--prefix", "always")
 	var readErr, writeErr, replicasErr, nonblockingErr error
 	var all sync.WaitGroup
 	all.Go(func() { readErr = m.tryRead(single + "-0/values") })

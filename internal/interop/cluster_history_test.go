@@ -101,7 +101,7 @@ func testClusterUncleanElection(t *testing.T, c *testCluster) {
 	all := slices.Concat(kept, lost)
 	checkEqual(t, "values before the election", writer.read(partition, "values"), all)
 	byView, byOffset := c.mountAndCache(partition, all), c.mountAndCache(partition, all)
-	running, paused := c.startCats(writer, endlessTimeout, topic), c.startCats(c.mountWithTimeout(endlessTimeout), endlessTimeout, topic)
+	running, paused := c.startCats(writer, topic), c.startCats(c.mountWithTimeout(endlessTimeout), topic)
 	cats := slices.Concat(running, paused)
 	cats.checkOutput(all)
 	paused.signal(syscall.SIGSTOP)

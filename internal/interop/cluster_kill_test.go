@@ -38,7 +38,7 @@ func testClusterKills(t *testing.T, c *testCluster) {
 		m.startJob("exec 3< kills-0/follow", "exec cat <&3"),
 		m.startJob(":", "exec tail -n +1 -f kills-0/values"),
 	}
-	cats := c.startCats(m, endlessTimeout, topic, "--prefix", "always")
+	cats := c.startCats(m, topic, "--prefix", "always")
 	dir := t.TempDir()
 	stop, slow, tails := filepath.Join(dir, "stop"), filepath.Join(dir, "slow"), filepath.Join(dir, "tails")
 	var writers []*shellJob

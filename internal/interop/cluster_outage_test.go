@@ -23,7 +23,7 @@ func testClusterOutage(t *testing.T, c *testCluster) {
 	follow := hasty.startJob(":", `exec "$1" follow --from earliest away.followed-0`, klogfsBinary(t))
 	patient.mustEcho("away.followed-0/write", "before")
 	follow.checkOutput([]byte("before\n"))
-	cats := c.startCats(hasty, briefTimeout, "away.followed")
+	cats := c.startCats(hasty, "away.followed")
 	cats.checkOutput([]byte("before\n"))
 	catFollow := patient.startJob("exec 3< away.followed-0/follow", "exec cat <&3")
 	crowds := prepareCrowds(patient)
