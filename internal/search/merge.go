@@ -12,7 +12,8 @@ type head struct {
 	// order decides between equal timestamps.
 	order int
 	s     *stream
-	// job has the record in the run with the index run. If it has no more runs, it has stopped at the record.
+	// job has the record in the run with the index run. If it has no more runs, it has stopped at the record, or the
+	// record is in a later job and timestamp is only a lower bound.
 	job *job
 	run int
 	// cancel ends the stream.
@@ -29,8 +30,11 @@ type heads []*head
 func (h heads) Len() int           { return len(h) }
 func (h heads) Less(i, j int) bool { return h[i].before(h[j]) }
 func (h heads) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *heads) Push(x any)        { *h = append(*h, x.(*head)) }
 
+// Push implements heap.Interface.
+func (h *heads) Push(x any) { *h = append(*h, x.(*head)) }
+
+// Pop implements heap.Interface.
 func (h *heads) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
@@ -43,10 +47,11 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	memory, all := newMemory(s.opts.Memory, len(spans)), make(heads, len(spans))
+	s.memory = newMemory(s.opts.Memory, len(spans))
+	all := make(heads, len(spans))
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
-		stream, from := s.newStream(r, memory), r.at.next
+		stream, from := s.newStream(r), r.at.next
 		all[i] = &head{order: i, s: stream, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}
@@ -83,7 +88,7 @@ func (s *Search) printRuns(ctx context.Context, waiting heads) error {
 	h := waiting[0]
 	j, start := h.job, 0
 	if h.run == len(j.runs) {
-		h.job = h.s.searchRest(ctx, j)
+		h.nextJob(ctx)
 		return nil
 	}
 	if h.run > 0 {
@@ -113,18 +118,28 @@ func (h *head) advance(ctx context.Context) (bool, error) {
 		switch {
 		case j.err != nil:
 			h.cancel()
+			h.s.discard()
 			return false, h.s.fail(ctx, h.s.at, j.err)
 		case j.stopped:
 			h.timestamp = j.nextTime
 			return true, nil
-		case j.next < j.only.To:
-			h.job = h.s.searchRest(ctx, j)
-		default:
-			h.s.finish(j)
-			h.job = h.s.take()
+		case h.s.opts.Grace != nil && j.newest >= 0: // earlier lines of other partitions needn't wait for the next match
+			h.timestamp = j.newest - h.s.opts.Grace.Milliseconds()
+			return true, nil
 		}
+		h.nextJob(ctx)
 	}
 	return false, ctx.Err()
+}
+
+// nextJob replaces a job whose lines are printed.
+func (h *head) nextJob(ctx context.Context) {
+	if j := h.job; j.next < j.end {
+		h.job = h.s.searchRest(ctx, j)
+	} else {
+		h.s.finish(j)
+		h.job = h.s.take()
+	}
 }
 
 // endLines is called when all lines of the job are printed.
