@@ -24,6 +24,8 @@ type fakeStore struct {
 func (s fakeStore) Name() string                           { return "fake" }
 func (s fakeStore) LogDirs() []string                      { return nil }
 func (s fakeStore) Writable() bool                         { return true }
+func (s fakeStore) ReadsCommitted() bool                   { return false }
+func (s fakeStore) SkipsCorrupt() bool                     { return false }
 func (s fakeStore) Partitions(context.Context) []Partition { return []Partition{s.p} }
 func (s fakeStore) Partition(context.Context, logstore.TopicPartition) (Partition, error) {
 	return s.p, nil
