@@ -118,7 +118,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}
-	opts.SkipCorrupt, opts.Report = source.skipCorrupt, out.report
+	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, c.Duration("timeout") // a mount sets it
 	s := search.New(source, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)
@@ -126,7 +126,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 }
 
 func catOptions(c *cli.Context) (opts search.Options, err error) {
-	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow"), Timeout: c.Duration("timeout")}
+	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow")}
 	// The flags come first: if one lacks its value, as in grep --color, it has taken an argument.
 	if err := parseCatTimes(c, &opts); err != nil {
 		return opts, err

@@ -13,7 +13,7 @@ import (
 
 // Log is what a leader says about its log.
 type Log struct {
-	// End is the end of what can be read, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
+	// End is the high watermark, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
 	End, Bytes int64
 	// Err is the reason if End is unknown.
 	Err error
@@ -22,8 +22,14 @@ type Log struct {
 // DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
-	return askLeaders(ctx, parts, func(ctx context.Context, l *led) {
-		if s.askEnds(ctx, l) != nil {
+	return askLeaders(ctx, parts, false, func(ctx context.Context, l *led) {
+		ends, err := s.askEnds(ctx, l, cluster.Latest)
+		for i, end := range ends {
+			if l.logs[i].Err = end.Err; end.Err == nil {
+				l.logs[i].End = end.Offset
+			}
+		}
+		if err != nil {
 			return
 		}
 		sizes := s.logSizes(ctx, l.broker)
@@ -43,14 +49,16 @@ type led struct {
 	logs     []*Log
 }
 
-// askLeaders calls ask for all leaders of some partitions at once.
-func askLeaders(ctx context.Context, parts []*Partition, ask func(context.Context, *led)) []Log {
+// askLeaders calls ask for all leaders of some partitions at once. If committed is set, the logs end at their last stable
+// offsets instead.
+func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *led)) []Log {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
 	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*led{}
 	for i, p := range parts {
 		r, err := p.replica()
 		if logs[i] = (Log{-1, -1, err}); err == nil {
+			r.Committed = committed
 			l := cmp.Or(leaders[r.Broker], &led{broker: r.Broker})
 			l.parts, l.replicas, l.logs = append(l.parts, p), append(l.replicas, r), append(l.logs, &logs[i])
 			leaders[r.Broker] = l
@@ -64,22 +72,22 @@ func askLeaders(ctx context.Context, parts []*Partition, ask func(context.Contex
 	return logs
 }
 
-// askEnds fills in the ends of the logs. It returns an error if the broker doesn't answer.
-func (s *Store) askEnds(ctx context.Context, l *led) error {
-	ends, err := s.client.Ends(ctx, l.broker, l.replicas)
+// askEnds returns the Earliest or the Latest offset of each log, also if it returns an error because the broker doesn't
+// answer.
+func (s *Store) askEnds(ctx context.Context, l *led, at int64) ([]cluster.End, error) {
+	answers, err := s.client.Ends(ctx, l.broker, l.replicas, at)
+	ends := make([]cluster.End, len(l.parts))
 	for i, p := range l.parts {
-		switch end, ok := ends[p.tp]; {
+		switch end, ok := answers[p.tp]; {
 		case err != nil:
-			l.logs[i].Err = err
+			ends[i].Err = err
 		case !ok:
-			l.logs[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
-		case end.Err != nil:
-			l.logs[i].Err = end.Err
+			ends[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
 		default:
-			l.logs[i].End = end.Offset
+			ends[i] = end
 		}
 	}
-	return err
+	return ends, err
 }
 
 // logSizes returns the sizes of a broker's logs, or nil if it doesn't tell them.

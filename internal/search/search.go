@@ -148,13 +148,13 @@ func (s *Search) lookAgain(ctx context.Context) ([]Partition, error) {
 	return parts, err
 }
 
-// awaitPartitions returns the partitions when all are available, or after the timeout.
+// awaitPartitions returns the partitions when all are available, or after the timeout. A follower waits for them later.
 func (s *Search) awaitPartitions(ctx context.Context) ([]Partition, error) {
 	const pause = 250 * time.Millisecond
 	unavailable := func(p Partition) bool { return errors.Is(p.Err, ErrUnavailable) }
 	for begun := time.Now(); ; {
 		parts, err := s.source.Partitions(ctx)
-		if err != nil || !slices.ContainsFunc(parts, unavailable) || time.Since(begun) >= s.opts.Timeout {
+		if err != nil || s.follows || !slices.ContainsFunc(parts, unavailable) || time.Since(begun) >= s.opts.Timeout {
 			return parts, err
 		}
 		if err := sleep(ctx, pause); err != nil {
