@@ -1,10 +1,32 @@
 package cli
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"syscall"
 	"time"
 
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 )
+
+// canBypass reports whether the log directories of a mount can be read in place of its raw/, which is several times as
+// fast. They must be the user's. In another container, their paths may also lead to something else.
+func canBypass(raw string, dirs []string) bool {
+	for _, dir := range dirs {
+		var info syscall.Stat_t
+		if user := os.Geteuid(); syscall.Stat(dir, &info) != nil || user != 0 && user != int(info.Uid) {
+			return false
+		}
+	}
+	shown, err := os.ReadFile(filepath.Join(raw, layout.MetaPropertiesFile))
+	if err != nil || len(dirs) == 0 {
+		return false
+	}
+	own, err := os.ReadFile(filepath.Join(dirs[0], layout.MetaPropertiesFile))
+	return err == nil && bytes.Equal(own, shown)
+}
 
 // rawDisk is the disk for a store in raw/ of a mount. A store lists a directory again when its time has changed, but
 // the directories of a mount always have the same time. So a follower would miss new partitions and segments.

@@ -67,6 +67,9 @@ func isForbiddenMount(dir string) bool {
 
 func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, listCommand string) (*catSource, error) {
 	opts.ReadOnly, opts.MustExist, opts.Topics = true, true, topics.Has
+	if slices.ContainsFunc(dirs, isFUSE) {
+		opts.Disk = rawDisk{}
+	}
 	store, err := logstore.Open(dirs, opts)
 	if errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("%w; the first argument of cat is a log directory, a mount point or kafka://HOST:PORT", err)
@@ -92,14 +95,14 @@ func checkMountRoot(name string) error {
 	return usage("%s is not the root of its mount: try klogfs cat %s %s", name, point, topic)
 }
 
-// openMountForCat opens a mount. It reads only its files, because the user may have no access to what is mounted. The flags of
-// the mount are the defaults.
+// openMountForCat opens a mount. The user needs no access to what is mounted. The flags of the mount are the defaults.
 func openMountForCat(c *cli.Context, name string, topics search.Topics, opts logstore.Options) (*catSource, error) {
 	point, err := filepath.Abs(name)
 	if err = cmp.Or(err, checkMountRoot(name)); err != nil {
 		return nil, err
 	}
 	var mount struct {
+		LogDirs              []string
 		Isolation, OnCorrupt string
 		Cluster              *remote.Status
 	}
@@ -117,8 +120,11 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 	listCommand := "ls " + filepath.Join(name, "topics")
 	switch {
 	case mount.Cluster == nil:
-		opts.Disk = rawDisk{}
-		return openDirsForCat([]string{filepath.Join(point, "raw")}, topics, opts, listCommand)
+		dirs := []string{filepath.Join(point, "raw")}
+		if !c.Bool("follow") && canBypass(dirs[0], mount.LogDirs) { // a follower ends with the mount
+			dirs = mount.LogDirs
+		}
+		return openDirsForCat(dirs, topics, opts, listCommand)
 	case mount.Isolation == "":
 		return nil, fmt.Errorf("%s was mounted by an older klogfs: mount it again, or use %s", name, mount.Cluster.Address)
 	case mount.Isolation != opts.Isolation.String():
