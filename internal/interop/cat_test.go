@@ -24,7 +24,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// catRecord is a record as kcat -J and klogfs cat --format jsonl both tell it.
+// catRecord is a record with the fields that both kcat -J and klogfs cat --format jsonl print.
 type catRecord struct {
 	Partition         int32
 	Offset, Timestamp int64
@@ -81,7 +81,7 @@ func withGrace(since, until int64, grace time.Duration) catCase {
 	return c
 }
 
-// kcatLogs returns the records of each partition of a topic, of which there must be so many in all.
+// kcatLogs returns the records of each partition of a topic. Their total number must be count.
 func (c *kafkaClient) kcatLogs(topic string, count int) [][]catRecord {
 	c.t.Helper()
 	logs := make([][]catRecord, len(c.describe(topic).Partitions))
@@ -116,8 +116,8 @@ func tryCat(ctx context.Context, t *testing.T, code int, args ...string) (stdout
 	return out.String(), messages.String(), nil
 }
 
-// brokerSources returns the cluster, the broker's disk and the mirror, and a mount of each. It waits until they have
-// so many records of a topic.
+// brokerSources returns the cluster, the broker's disk and the mirror, and a mount of each. It waits until each has
+// count records of a topic.
 func (set *sourceSet) brokerSources(t *testing.T, topic string, count int) (names []string) {
 	t.Helper()
 	for _, s := range set.sources {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -67,11 +68,14 @@ func (f catFollowers) checkPartitions(topic string, logs [][]byte) {
 	}
 }
 
+// prefixed matches the time, the partition and the offset of a line. The number of spaces before the offset varies.
+var prefixed = regexp.MustCompile(`^\S+ (\S+) +\d+ `)
+
 func valuesByPartition(output string) map[string][]byte {
 	values := map[string][]byte{}
 	for line := range strings.Lines(output) {
-		if fields := strings.SplitN(line, " ", 4); len(fields) == 4 { // time, partition, offset, value
-			values[fields[1]] = append(values[fields[1]], fields[3]...)
+		if match := prefixed.FindStringSubmatch(line); match != nil {
+			values[match[1]] = append(values[match[1]], line[len(match[0]):]...)
 		}
 	}
 	return values
@@ -90,8 +94,8 @@ func checkIncomplete(t *testing.T, want []byte, message string, args ...string) 
 	})
 }
 
-// testClusterCatFollow changes the topics while klogfs cat follows a name and a pattern. The followers that are paused
-// only see that the topic has another ID, because its new log is longer than the old one.
+// testClusterCatFollow changes the topics while klogfs cat follows a name and a pattern. The paused followers can
+// notice the new topic only by its ID, because its log is longer than the old one.
 func testClusterCatFollow(t *testing.T, c *testCluster) {
 	const topic = "changing.old"
 	c.createTopic(topic, 1, 3, nil)

@@ -75,7 +75,8 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 	checkIncomplete(t, before[strict], noLeader, "--timeout", briefTimeout, c.sourceURL(), "missing.*")
 	checkIncomplete(t, before[strict], noLeader, m.point, "missing.*")
 	cats.checkPartitions(strict, [][]byte{before[strict]})
-	cats.waitForMessage(noLeader + ": waiting for it")
+	cats.waitForMessage(single + "-0 is not available") // a follower reports only one reason, which may be an earlier one
+	cats.waitForMessage("waiting for it")
 
 	hidden := c.electWithHiddenRecords(strict, follower, leader, missing)
 	c.checkUnknownEnd(m, strict, before[strict])
