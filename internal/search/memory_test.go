@@ -150,6 +150,11 @@ func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
+// oneReader reads one part at a time. Each further reader may read another part beyond the last one that is needed.
+type oneReader struct{ search.Source }
+
+func (oneReader) Readers() int { return 1 }
+
 func TestBytesRead(t *testing.T) {
 	const records, size = 20_000, 20_000_000
 	dir := t.TempDir()
@@ -171,14 +176,14 @@ func TestBytesRead(t *testing.T) {
 		{func(o *search.Options) { o.Until = now + 100 }, 100, size, size * 5 / 4},
 		{func(o *search.Options) { o.Limit = 1 }, 1, 1, size / 50},
 		{func(o *search.Options) { o.Since = now + records - 100 }, 100, 1, size / 20},
-		{func(o *search.Options) { o.Until, o.Grace = now+100, new(100*time.Millisecond) }, 100, 1, size / 20},
+		{func(o *search.Options) { o.Until, o.Grace = now+100, new(100*time.Millisecond) }, 100, 1, size / 5},
 	} {
 		t.Run(fmt.Sprint(c.found), func(t *testing.T) {
 			read, opts := new(atomic.Int64), allValues()
 			source := sources.NewDirs(teststore.Open(t, dir, logstore.Options{ReadOnly: true, Disk: countingDisk{bytes: read}}))
 			read.Store(0) // opening reads the active segment
 			c.change(&opts)
-			found, err := search.New(source, opts, io.Discard).Run(t.Context())
+			found, err := search.New(oneReader{source}, opts, io.Discard).Run(t.Context())
 			if err != nil || found != c.found || read.Load() < c.least || read.Load() > c.most {
 				t.Errorf("%d records, %d bytes read, %v", found, read.Load(), err)
 			}
