@@ -22,7 +22,7 @@ func startCat(t *testing.T, env, args string) *terminal {
 func TestCatInTerminal(t *testing.T) {
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()
-	point := mount(t, t.TempDir())
+	point := mount(t, "-c", "log.retention.ms=-1", t.TempDir())
 	mustRun(t, point, "mkdir t-0")
 	fixture.WriteFile(t, filepath.Join(point, "t-0/write.jsonl"), []byte(`{"timestamp":1750000000000,"value":"an Error\r\u001b[2J\u009b é"}`+"\n"))
 	const prefix, value = "2025-06-15T15:06:40.000 t-0 0 ", `an Error\x0D\x1B[2J\xC2\x9B é`
