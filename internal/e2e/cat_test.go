@@ -174,9 +174,13 @@ func TestCatChangesNothing(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "find", "sha256sum")
 	t.Parallel()
 	dir := t.TempDir()
-	point := mount(t, "-c", "log.segment.bytes=100000", filepath.Join(dir, "live"))
+	point := filepath.Join(dir, "mnt")
+	daemon := startMount(t, filepath.Join(dir, "live"), point)
 	mustRun(t, point, "mkdir t-0; for i in 1 2 3; do seq 20000 > t-0/write; done")
+	resume := stopProcess(t, daemon.Process.Pid) // cp fails if a temporary file vanishes
 	mustRun(t, dir, "cp -r live data && rm data/t-0/00000000000000000000.*index")
+	resume()
+	unmount(t, daemon, point)
 	const sums, times = "find data -type f | sort | xargs sha256sum", "xargs stat -c '%n %x %y %z' < names"
 	content := mustRun(t, dir, sums)
 	before := mustRun(t, dir, "find data > names && xargs touch -a -d 2020-01-01 < names && "+times)

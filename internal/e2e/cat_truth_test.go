@@ -156,7 +156,8 @@ func TestCatSinceIsBrokers(t *testing.T) {
 	}
 }
 
-// TestCatOfBrokersMount reads a broker's directory through a mount, whose isolation level is the default.
+// TestCatOfBrokersMount searches the mount of a broker's directory. The mount's isolation level is the default. A user
+// who doesn't own the directory would read raw/.
 func TestCatOfBrokersMount(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	t.Parallel()
@@ -165,6 +166,7 @@ func TestCatOfBrokersMount(t *testing.T) {
 	keep := func(r consumed) bool { return r.Topic == "txn" || r.Topic == "trimmed" }
 	checkCat(t, readTruth(t, truth, "read_committed"), keep, point, "txn", "trimmed")
 	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, point, "txn", "trimmed", "--isolation", "read_uncommitted")
+	checkCat(t, readTruth(t, truth, "read_committed"), keep, filepath.Join(point, "raw"), "txn", "trimmed", "--isolation", "read_committed")
 	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv"} {
 		for _, topic := range []string{"edge", "txn", "legacy-v0-gzip"} {
 			want, err := os.ReadFile(filepath.Join(point, topic+"-0", file))
@@ -174,7 +176,7 @@ func TestCatOfBrokersMount(t *testing.T) {
 		}
 	}
 
-	// A follower finds a topic that the broker creates. Only the time of the log directory tells that.
+	// A follower finds a topic that the broker creates. Only the modification time of the log directory shows that.
 	var out fixture.Buffer
 	follower := exec.Command("klogfs", "cat", "--follow", "--prefix=always", point, "tr*")
 	follower.Stdout, follower.Stderr = &out, &out
