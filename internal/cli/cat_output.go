@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +23,7 @@ type catOutput struct {
 	stdout   io.Writer
 	stderr   *progressLine
 	terminal bool
-	// piped is set if another program gets the lines.
+	// piped is set if another program reads the lines.
 	piped bool
 	// search is nil until the source is open.
 	search atomic.Pointer[search.Search]
@@ -99,3 +101,38 @@ func (o *catOutput) showProgress() {
 		o.stderr.show(fmt.Sprintf("%3d%%  %s searched  %s found", 100*p.Done/p.Total, humanize.Bytes(uint64(p.Bytes)), humanize.Comma(p.Found)))
 	}
 }
+
+// warnings is a slog.Handler that reports the warnings of a store, such as a partition that it leaves out. Its errors
+// reach a search anyway.
+type warnings struct {
+	report func(error)
+	attrs  string
+}
+
+// Enabled implements slog.Handler.
+func (warnings) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelWarn }
+
+// Handle implements slog.Handler.
+func (w warnings) Handle(_ context.Context, r slog.Record) error {
+	r.Attrs(func(a slog.Attr) bool {
+		w.attrs += " " + a.String()
+		return true
+	})
+	w.report(errors.New(r.Message + w.attrs))
+	return nil
+}
+
+// WithAttrs implements slog.Handler. It discards the messages of a single partition. A search reports the records that it
+// can't read, and an incomplete last batch is normal while a log is being written.
+func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler {
+	if slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "partition" }) {
+		return slog.DiscardHandler
+	}
+	for _, a := range attrs {
+		w.attrs += " " + a.String()
+	}
+	return w
+}
+
+// WithGroup implements slog.Handler.
+func (w warnings) WithGroup(string) slog.Handler { return w }

@@ -11,8 +11,9 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// canBypass reports whether the log directories of a mount can be read in place of its raw/, which is several times as
-// fast. They must be the user's. In another container, their paths may also lead to something else.
+// canBypass reports whether the log directories of a mount can be read directly, which is several times as fast as
+// reading raw/. The user must own them or be root. They must also have the mount's meta.properties, because in another
+// container their paths may lead to another store.
 func canBypass(raw string, dirs []string) bool {
 	for _, dir := range dirs {
 		var info syscall.Stat_t
@@ -28,8 +29,8 @@ func canBypass(raw string, dirs []string) bool {
 	return err == nil && bytes.Equal(own, shown)
 }
 
-// rawDisk is the disk for a store in raw/ of a mount. A store lists a directory again when its time has changed, but
-// the directories of a mount always have the same time. So a follower would miss new partitions and segments.
+// rawDisk is the disk for a store in raw/ of a mount. A store lists a directory again when its modification time changes,
+// but that of a mount's directories never does. So a follower would miss new partitions and segments.
 type rawDisk struct{ disk.OS }
 
 // Stat gives directories a time that changes every few seconds. Most changes are noticed sooner: a new topic of a

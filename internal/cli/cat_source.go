@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -21,16 +21,18 @@ import (
 	"klogfs/logstore"
 )
 
-// catSource is the first argument of cat, when it is open.
+// catSource is the opened first argument of cat.
 type catSource struct {
 	search.Source
 	close       func() error
 	skipCorrupt bool
+	// timeout is how long to wait for the partitions of a cluster.
+	timeout time.Duration
 	// listCommand is a command that lists its topics.
 	listCommand string
 }
 
-// openCatSource opens some topics of the first argument. It reports what the user should know about it.
+// openCatSource opens some topics of the first argument. It calls report with the warnings of a store.
 func openCatSource(c *cli.Context, topics search.Topics, report func(error)) (*catSource, error) {
 	opts, err := readOptions(c)
 	if err != nil {
@@ -44,7 +46,10 @@ func openCatSource(c *cli.Context, topics search.Topics, report func(error)) (*c
 		if err != nil {
 			return nil, err
 		}
-		return &catSource{sources.NewCluster(store, topics, batch.NewBudget(opts.DecodeBudget)), done, opts.SkipCorrupt, "klogfs topic list " + store.Name()}, nil
+		return &catSource{
+			Source: sources.NewCluster(store, topics, batch.NewBudget(opts.DecodeBudget)), close: done,
+			skipCorrupt: opts.SkipCorrupt, timeout: c.Duration("timeout"), listCommand: "klogfs topic list " + store.Name(),
+		}, nil
 	}
 	if err := cmp.Or(checkNotAddress(name), refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")); err != nil {
 		return nil, err
@@ -77,7 +82,7 @@ func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, 
 	if err != nil {
 		return nil, hint(err)
 	}
-	return &catSource{sources.NewDirs(store), store.Close, opts.SkipCorrupt, listCommand}, nil
+	return &catSource{Source: sources.NewDirs(store), close: store.Close, skipCorrupt: opts.SkipCorrupt, listCommand: listCommand}, nil
 }
 
 // checkMountRoot returns an error if name is the directory of a partition or a topic in a mount.
@@ -95,7 +100,8 @@ func checkMountRoot(name string) error {
 	return usage("%s is not the root of its mount: try klogfs cat %s %s", name, point, topic)
 }
 
-// openMountForCat opens a mount. The user needs no access to what is mounted. The flags of the mount are the defaults.
+// openMountForCat opens a mount. The user needs no access to its log directories or its cluster.
+// The flags of the mount are the defaults.
 func openMountForCat(c *cli.Context, name string, topics search.Topics, opts logstore.Options) (*catSource, error) {
 	point, err := filepath.Abs(name)
 	if err = cmp.Or(err, checkMountRoot(name)); err != nil {
@@ -125,18 +131,16 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 			dirs = mount.LogDirs
 		}
 		return openDirsForCat(dirs, topics, opts, listCommand)
-	case mount.Isolation == "":
-		return nil, fmt.Errorf("%s was mounted by an older klogfs: mount it again, or use %s", name, mount.Cluster.Address)
 	case mount.Isolation != opts.Isolation.String():
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, mount.Isolation, opts.Isolation, mount.Cluster.Address)
 	}
-	if err := c.Set("timeout", fmt.Sprint(mount.Cluster.TimeoutMs, "ms")); err != nil {
-		return nil, err
-	}
-	return &catSource{sources.NewMount(point, topics, batch.NewBudget(opts.DecodeBudget)), func() error { return nil }, opts.SkipCorrupt, listCommand}, nil
+	return &catSource{
+		Source: sources.NewMount(point, topics, batch.NewBudget(opts.DecodeBudget)), close: func() error { return nil },
+		skipCorrupt: opts.SkipCorrupt, timeout: time.Duration(mount.Cluster.TimeoutMs) * time.Millisecond, listCommand: listCommand,
+	}, nil
 }
 
-// explain adds advice to the error of a search, if that is about an unknown topic.
+// explain adds advice to the error for an unknown topic.
 func (s *catSource) explain(err error) error {
 	var unknown *search.UnknownTopicError
 	if !errors.As(err, &unknown) {
@@ -150,38 +154,3 @@ func (s *catSource) explain(err error) error {
 	}
 	return fmt.Errorf("%w: %s shows the topics", err, s.listCommand)
 }
-
-// warnings is a slog.Handler that reports the warnings of a store, such as a partition that it leaves out. Its errors
-// reach a search anyway.
-type warnings struct {
-	report func(error)
-	attrs  string
-}
-
-// Enabled implements slog.Handler.
-func (warnings) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelWarn }
-
-// Handle implements slog.Handler.
-func (w warnings) Handle(_ context.Context, r slog.Record) error {
-	r.Attrs(func(a slog.Attr) bool {
-		w.attrs += " " + a.String()
-		return true
-	})
-	w.report(errors.New(r.Message + w.attrs))
-	return nil
-}
-
-// WithAttrs implements slog.Handler. It discards the messages of a single partition. A search reports the records that it
-// can't read, and an incomplete last batch is normal while a log is being written.
-func (w warnings) WithAttrs(attrs []slog.Attr) slog.Handler {
-	if slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "partition" }) {
-		return slog.DiscardHandler
-	}
-	for _, a := range attrs {
-		w.attrs += " " + a.String()
-	}
-	return w
-}
-
-// WithGroup implements slog.Handler.
-func (w warnings) WithGroup(string) slog.Handler { return w }

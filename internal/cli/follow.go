@@ -17,9 +17,6 @@ import (
 	"klogfs/logstore"
 )
 
-// followFormats has the extension of range files for each --format.
-var followFormats = map[string]string{"values": "", "jsonl": ".jsonl", "tsv": ".tsv"}
-
 func followCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "follow",
@@ -48,9 +45,9 @@ func followAction(c *cli.Context) error {
 	if isCluster(c.Args().First()) {
 		return usage("follow reads a mount: run klogfs mount kafka://HOST:PORT MOUNTPOINT first")
 	}
-	suffix, ok := followFormats[c.String("format")]
-	if !ok {
-		return usage("--format %q is not one of values, jsonl, tsv", c.String("format"))
+	format, err := parseFormat(c)
+	if err != nil {
+		return err
 	}
 	dir, err := filepath.Abs(c.Args().First())
 	if err != nil {
@@ -63,7 +60,10 @@ func followAction(c *cli.Context) error {
 	if err != nil {
 		return usage("%s is not MOUNTPOINT/TOPIC-PARTITION: %v", dir, err)
 	}
-	f := &follower{mount: filepath.Dir(dir), tp: tp, suffix: suffix, out: c.App.Writer, stderr: c.App.ErrWriter, span: followSpan}
+	f := &follower{mount: filepath.Dir(dir), tp: tp, out: c.App.Writer, stderr: c.App.ErrWriter, span: followSpan}
+	if format != logstore.FormatValues {
+		f.suffix = "." + format.String()
+	}
 	seek, err := f.parseFrom(c.String("from"), time.Now())
 	if err != nil {
 		return err

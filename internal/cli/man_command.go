@@ -155,7 +155,7 @@ type used struct{ commands, name, about string }
 var environment = []used{
 	{"mount cat follow restore", "TZ", "The time zone of times that are given without one."},
 	{"mount", "TMPDIR", "The directory for the cache of a cluster and for large indexes of keys, unless --cache-dir is given."},
-	{"mount", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
+	{"mount cat", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
 	{"cat", "NO_COLOR", "If it is not empty, matches are not highlighted, unless --color=always is given."},
 	{"mount mirror", "NOTIFY_SOCKET", "The socket on which klogfs tells systemd that it is ready. See sd_notify(3)."},
 	{"man", "SOURCE_DATE_EPOCH", "The date of the pages, in seconds since 1970. The default is today."},

@@ -8,7 +8,7 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// These flags say how mount and cat read records.
+// These flags say how mount, cat and follow read records.
 
 func isolationFlag() cli.Flag {
 	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions"}
@@ -37,4 +37,14 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 		return logstore.Options{}, usage("--decode-memory %q must be a size of at least 1MiB, such as 256MiB", c.String("decode-memory"))
 	}
 	return logstore.Options{Isolation: isolation, SkipCorrupt: c.String("on-corrupt") == "skip", DecodeBudget: int64(decodeMemory)}, nil
+}
+
+// parseFormat returns the format that --format names.
+func parseFormat(c *cli.Context) (logstore.Format, error) {
+	for _, f := range []logstore.Format{logstore.FormatValues, logstore.FormatJSONL, logstore.FormatTSV} {
+		if f.String() == c.String("format") {
+			return f, nil
+		}
+	}
+	return 0, usage("--format %q is not one of values, jsonl, tsv", c.String("format"))
 }
