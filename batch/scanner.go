@@ -70,7 +70,7 @@ func (s *Scanner) Reset(r io.ReaderAt, pos, end int64) {
 // offset counts as damaged.
 func (s *Scanner) ContinueAt(next int64) { s.nextBase = next }
 
-// Expect tells the scanner that its caller will probably stop at a position. It reads little ahead of that.
+// Expect tells the scanner that its caller will probably stop at a position. The scanner then reads little beyond it.
 func (s *Scanner) Expect(end int64) { s.wanted = end }
 
 // Take makes the batch at pos the current one. The caller must know that its header h is
