@@ -409,7 +409,7 @@ linters:
             - klogfs/logstore/partition
           deny:
             - pkg: klogfs
-              desc: internal/search/sources may not import it
+              desc: internal/search/sources adapts stores, clusters and mounts, and knows nothing of commands
         restore:
           list-mode: lax
           files: ["**/internal/restore/*.go", "!$test"]

@@ -23,7 +23,7 @@ type Store interface {
 	// LogDirs returns the store's log directories, none if it isn't on local disks.
 	LogDirs() []string
 	Writable() bool
-	// ReadsCommitted reports whether readers get only committed records, and SkipsCorrupt whether texts skip damage.
+	// ReadsCommitted reports whether readers get only committed records, and SkipsCorrupt whether views skip damage.
 	ReadsCommitted() bool
 	SkipsCorrupt() bool
 	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.

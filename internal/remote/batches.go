@@ -40,7 +40,7 @@ type End struct {
 // Ends returns an End for each of some partitions, which must be sorted by topic. It sends two requests to each leader,
 // however many partitions that has.
 func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
-	logs := askLeaders(ctx, parts, s.opts.Committed, func(ctx context.Context, l *led) {
+	logs := askLeaders(ctx, parts, s.opts.Committed, func(ctx context.Context, l *leaderLogs) {
 		starts := make(chan []cluster.End)
 		go func() {
 			answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
@@ -68,7 +68,7 @@ func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
 // TopicEnds is like Ends, for the partitions that a topic has now.
 func (s *Store) TopicEnds(ctx context.Context, name string) ([]End, error) {
 	if t := s.catalog.topic(name); t != nil {
-		t.check(ctx, 0) // it may just have got more partitions, or have been created again
+		t.check(ctx, 0) // it may have new partitions, or may have been created again
 	}
 	t, err := s.Topic(ctx, name)
 	if err != nil {
@@ -78,7 +78,7 @@ func (s *Store) TopicEnds(ctx context.Context, name string) ([]End, error) {
 }
 
 // noteEnds tells the partitions where their logs start and end.
-func (l *led) noteEnds(ctx context.Context, starts, ends []cluster.End) {
+func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End) {
 	var g errgroup.Group
 	g.SetLimit(mostReadAhead)
 	for i, p := range l.parts {
@@ -90,7 +90,7 @@ func (l *led) noteEnds(ctx context.Context, starts, ends []cluster.End) {
 		if log.Err = cmp.Or(ends[i].Err, starts[i].Err); log.Err != nil || p.update(r, note) {
 			continue
 		}
-		g.Go(func() error { // the leader is new, so it must first tell what it has lost
+		g.Go(func() error { // the leader is new, so first check whether its log was truncated
 			if log.Err = p.followLeader(ctx, r); log.Err == nil && !p.update(r, note) {
 				log.Err = errReplaced(r)
 			}
@@ -109,8 +109,8 @@ type FetchHeader struct {
 	Next, Size int64
 }
 
-// Fetch returns about maxBytes of the batches that readers see from an offset on. There may be none, although the next
-// offset is higher. At the end of the log, it is the same.
+// Fetch returns about maxBytes of the batches that readers see from an offset on. If all are hidden, it returns no
+// batches, but Next is above offset. At the end of the log, Next equals offset.
 func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (FetchHeader, []byte, error) {
 	c, err := p.read(ctx, offset, maxBytes)
 	return FetchHeader{layout.ParseUUID(p.topic.id), int64(len(p.state().truncations)), c.next, int64(len(c.batches))}, c.batches, err

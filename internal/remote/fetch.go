@@ -115,7 +115,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 	return c, nil
 }
 
-// errReplaced returns the error for an answer that has come after that of a newer leader.
+// errReplaced returns the error for an answer that arrives after a newer leader has answered.
 func errReplaced(r cluster.Replica) error {
 	return fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
 }

@@ -22,7 +22,7 @@ type Log struct {
 // DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
 // leader, however many partitions that has, and doesn't repeat them.
 func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
-	return askLeaders(ctx, parts, false, func(ctx context.Context, l *led) {
+	return askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) {
 		ends, err := s.askEnds(ctx, l, cluster.Latest)
 		for i, end := range ends {
 			if l.logs[i].Err = end.Err; end.Err == nil {
@@ -41,8 +41,8 @@ func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
 	})
 }
 
-// led has the partitions that a broker leads, and a Log to fill in for each.
-type led struct {
+// leaderLogs has the partitions that a broker leads, and a Log to fill in for each.
+type leaderLogs struct {
 	broker   cluster.Broker
 	parts    []*Partition
 	replicas []cluster.Replica
@@ -51,15 +51,15 @@ type led struct {
 
 // askLeaders calls ask for all leaders of some partitions at once. If committed is set, the logs end at their last stable
 // offsets instead.
-func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *led)) []Log {
+func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *leaderLogs)) []Log {
 	ctx, cancel := context.WithTimeout(ctx, firstPatience)
 	defer cancel()
-	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*led{}
+	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*leaderLogs{}
 	for i, p := range parts {
 		r, err := p.replica()
 		if logs[i] = (Log{-1, -1, err}); err == nil {
 			r.Committed = committed
-			l := cmp.Or(leaders[r.Broker], &led{broker: r.Broker})
+			l := cmp.Or(leaders[r.Broker], &leaderLogs{broker: r.Broker})
 			l.parts, l.replicas, l.logs = append(l.parts, p), append(l.replicas, r), append(l.logs, &logs[i])
 			leaders[r.Broker] = l
 		}
@@ -72,9 +72,8 @@ func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask fun
 	return logs
 }
 
-// askEnds returns the Earliest or the Latest offset of each log, also if it returns an error because the broker doesn't
-// answer.
-func (s *Store) askEnds(ctx context.Context, l *led, at int64) ([]cluster.End, error) {
+// askEnds returns the Earliest or the Latest offset of each log. If the request fails, each End has that error, too.
+func (s *Store) askEnds(ctx context.Context, l *leaderLogs, at int64) ([]cluster.End, error) {
 	answers, err := s.client.Ends(ctx, l.broker, l.replicas, at)
 	ends := make([]cluster.End, len(l.parts))
 	for i, p := range l.parts {

@@ -118,7 +118,7 @@ func (s *Store) Writable() bool { return !s.opts.ReadOnly }
 // ReadsCommitted reports whether readers get only committed records.
 func (s *Store) ReadsCommitted() bool { return s.opts.Committed }
 
-// SkipsCorrupt reports whether texts skip damaged batches.
+// SkipsCorrupt reports whether views skip damaged batches.
 func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
 
 func (s *Store) checkWritable() error {
