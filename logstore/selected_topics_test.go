@@ -31,9 +31,6 @@ func TestOnlySomeTopics(t *testing.T) {
 	if got := names(reader); !slices.Equal(got, []string{"a1-0"}) {
 		t.Errorf("a store that reads has %v", got)
 	}
-	if id := reader.TopicID("a1"); id == "" || id != writer.TopicID("a1") || reader.TopicID("c") != "" {
-		t.Errorf("the topic ID is %q, want %q", id, writer.TopicID("a1"))
-	}
 	teststore.NewTopic(t, writer, "b2", nil)
 	teststore.NewTopic(t, writer, "a2", nil)
 	fixture.Eventually(t, func() bool { return slices.Equal(names(reader), []string{"a1-0", "a2-0"}) })

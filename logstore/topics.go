@@ -70,12 +70,6 @@ func (s *Store) Topic(name string) (Topic, error) {
 	return t, nil
 }
 
-// TopicID returns the ID of a topic as it was last seen, or "" if it is unknown.
-func (s *Store) TopicID(name string) string {
-	record, _ := s.catalog.record(name)
-	return record.ID
-}
-
 // CreateTopic creates a topic and makes it durable. If partitions is 0, the number of partitions is
 // num.partitions of Options.Config, or offsets.topic.num.partitions. settings is the topic's own configuration;
 // __consumer_offsets gets Kafka's unless settings has another. CreateTopic returns

@@ -18,12 +18,12 @@ import (
 // Dirs is the source for a read-only store, which shows only the selected topics.
 type Dirs struct {
 	store *logstore.Store
-	// topicIDs has the topic ID that each partition had at first, by its ID. A broker may write it later.
-	topicIDs map[uint32]string
+	// logs has the logs of the last call of Partitions, by the ID of their partition.
+	logs map[uint32]*seenLog
 }
 
 // NewDirs returns the source for a store.
-func NewDirs(store *logstore.Store) *Dirs { return &Dirs{store, map[uint32]string{}} }
+func NewDirs(store *logstore.Store) *Dirs { return &Dirs{store: store} }
 
 // Readers implements search.Source. It has one more than there are cores, in case one waits for the disk.
 func (*Dirs) Readers() int { return runtime.GOMAXPROCS(0) + 1 }
@@ -34,20 +34,40 @@ func (d *Dirs) Partitions(context.Context) ([]search.Partition, error) {
 	all := make([]search.Partition, len(parts))
 	var g errgroup.Group
 	g.SetLimit(d.Readers()) // finding the last stable offset reads a log
+	logs := make(map[uint32]*seenLog, len(parts))
 	for i, p := range parts {
-		log := p.Files()
-		_, known := d.topicIDs[p.ID()]
-		if !known {
-			d.topicIDs[p.ID()] = d.store.TopicID(p.TopicPartition().Topic)
-		}
-		all[i] = search.Partition{Log: dirLog{log}, TopicPartition: p.TopicPartition(), TopicID: d.topicIDs[p.ID()]}
+		log, known := p.Files(), d.logs[p.ID()]
+		seen := cmp.Or(known, new(seenLog))
+		logs[p.ID()] = seen
 		g.Go(func() error {
-			all[i].End, all[i].Err = readableEnd(log, known)
-			all[i].Truncation = log.LastTruncation()
+			end, err := readableEnd(log, known != nil)
+			seen.update(log, end)
+			all[i] = search.Partition{
+				Log: dirLog{log}, TopicPartition: p.TopicPartition(), TopicID: seen.topicID, End: end, Err: err, Truncation: log.LastTruncation(),
+			}
 			return nil
 		})
 	}
+	d.logs = logs
 	return all, cmp.Or(g.Wait(), d.checkPresent())
+}
+
+// seenLog is the last end of a log that wasn't 0, and the topic ID of its records.
+type seenLog struct {
+	end     int64
+	topicID string
+}
+
+// update reads the topic ID if a log has new records. An empty log may not have one yet: a broker writes it before the
+// first record. And if the topic was created again, the log can show the new records before the store notices that.
+func (s *seenLog) update(log *partition.Log, end int64) {
+	if end == 0 || end == s.end {
+		return
+	}
+	if s.end == 0 || s.topicID != "" { // records without an ID stay the same when an upgraded broker gives them one
+		s.topicID = cmp.Or(log.TopicID(), s.topicID)
+	}
+	s.end = end
 }
 
 // checkPresent returns an error if a log directory is gone. The store would continue to show what it had, or
@@ -70,6 +90,9 @@ func readableEnd(log *partition.Log, refresh bool) (end int64, err error) {
 	}
 	if err = cmp.Or(err, log.Offline()); err == nil {
 		end, err = log.ReadableEnd()
+	}
+	if isGone(err) { // the store hasn't noticed yet
+		err = fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", log.Name(), err)
