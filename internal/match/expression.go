@@ -46,12 +46,31 @@ func parse(source string, opts Options) (*regexp.Regexp, *syntax.Regexp, error) 
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkLikeGrep(source); err != nil {
+		return nil, nil, err
+	}
 	re, err := regexp.Compile(prefix + source)
 	if err != nil {
 		return nil, nil, err
 	}
 	re.Longest()
 	return re, tree, nil
+}
+
+// tokens finds the quoted texts, character classes and escapes of an expression, and repetitions without a minimum.
+var tokens = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\\.|\{,\d+\}`)
+
+// checkLikeGrep refuses the operators of grep that package regexp takes as plain text. They would find nothing.
+func checkLikeGrep(source string) error {
+	for _, token := range tokens.FindAllString(source, -1) {
+		switch {
+		case token == `\<` || token == `\>`:
+			return fmt.Errorf(`%s is not supported: write \b for the edge of a word, or %s for the character`, token, token[1:])
+		case token[0] == '{':
+			return fmt.Errorf(`%s is not supported: write {0%s for a repetition, or \%[1]s for the text`, token, token[1:])
+		}
+	}
+	return nil
 }
 
 func explain(source string, opts Options, err error) error {

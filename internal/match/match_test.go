@@ -41,6 +41,8 @@ var matchTests = []struct {
 	{"Kelvin sign and long s", list("sku"), ignoreCase, list("SKU", "ſ\u212au"), list("sk", "\x13ku")},
 	{"letters outside ASCII", list("привет мир"), both, list("ПРИвет Мир"), list("привет мор")},
 	{"only letters fold", list("[@"), both, list("[@"), list("{`")},
+	{"not operators of grep", list(`a\\<`, `[]\<]b`, `[[:digit:]\>]c`, `\Q\>\E`, `d\{,2}`), Options{}, list(`a\<`, "<b", ">c", `\>`, "d{,2}"), list("d")},
+	{"fixed operators of grep", list(`\<a{,2}`), fixed, list(`\<a{,2}`), list("a")},
 	{"U+FFFD", list("a\ufffdb"), Options{}, list("a\xffb", "a\ufffdb"), list("ab", "aéb")},
 	{"fixed", list("a.c", "("), fixed, list("a.c", "("), list("abc")},
 	{"invalid UTF-8", list("a\xff", "\xa9"), fixed, list("a\xff", "é"), list("A\xff", "a\xfe", "a\ufffd")},
@@ -131,6 +133,14 @@ func TestErrors(t *testing.T) {
 		want = "invalid regular expression " + want + "; use -F to search for a fixed string"
 		if _, err := Compile(list("valid", expression), ignoreCase); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestOperatorsOfGrep(t *testing.T) {
+	for expression, want := range map[string]string{`\<error`: `write \b`, `[a-z]\>`: `write \b`, "ab{,2}": "write {0,2}"} {
+		if _, err := Compile(list(expression), Options{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", expression, err, want)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func reference(expressions []string, opts Options) func(text []byte) bool {
 		if opts.Fixed {
 			source = regexp.QuoteMeta(source)
 		}
-		if _, err := regexp.Compile(source); err != nil {
+		if _, err := regexp.Compile(source); err != nil || checkLikeGrep(source) != nil {
 			return nil
 		}
 		if opts.IgnoreCase {
