@@ -87,6 +87,7 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 		if len(expressions) == 0 {
 			return nil
 		}
+		expressions = strings.Split(strings.Join(expressions, "\n"), "\n") // as for grep, each line is a pattern
 		p, cause := match.Compile(expressions, match.Options{IgnoreCase: c.Bool("ignore-case"), Fixed: c.Bool("fixed-strings")})
 		if cause != nil {
 			err = usage("--%s: %v", flag, cause)
