@@ -167,6 +167,7 @@ func (l commandLine) flagsFirst() ([]string, error) {
 		if err := l.check(i); err != nil {
 			return nil, err
 		}
+		given.name = l.find(given.name).name // the library refuses two names of one flag
 		words = append(words, given.String())
 	}
 	return slices.Concat(words, []string{"--"}, l.arguments), nil

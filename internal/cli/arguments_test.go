@@ -45,6 +45,7 @@ func TestFlagsFirst(t *testing.T) {
 		"--topic check topic describe":      "topic describe --topic=check --",
 		"cat a -iv -ie -x -n5 -cFe y t":     "cat -i -v -i -e=-x -n=5 -c -F -e=y -- a t",
 		"-fin05 cat -iea=b -follow":         "cat -f -i -n=5 -i -e=a=b --follow --",
+		"cat -e a --grep b":                 "cat -e=a -e=b --",
 		"topic kafka://b:1 list":            "topic list -- kafka://b:1",
 		"--describe log-dirs":               "log-dirs --describe --",
 		"topic create --topic t --help":     "topic create --help",
