@@ -97,7 +97,7 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicParti
 		return tp, false
 	}
 	if info.Kind != disk.KindDir {
-		s.ignore(d, info.Name, slog.LevelWarn, "not a directory, and links are not followed")
+		s.ignore(d, info.Name, slog.LevelInfo, "not a directory, and links are not followed")
 		return tp, false
 	}
 	record, known := s.catalog.record(tp.Topic)

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
@@ -49,7 +51,23 @@ func (d *Dirs) Partitions(context.Context) ([]search.Partition, error) {
 		})
 	}
 	d.logs = logs
-	return all, cmp.Or(g.Wait(), d.checkPresent())
+	err := cmp.Or(g.Wait(), d.checkPresent())
+	return d.addIgnored(all), err
+}
+
+// addIgnored adds the partitions that the store doesn't show, such as symbolic links, with the reason as their error.
+func (d *Dirs) addIgnored(all []search.Partition) []search.Partition {
+	for _, entry := range d.store.Ignored() {
+		tp, err := logstore.ParseTopicPartition(entry.Name)
+		i, shown := slices.BinarySearchFunc(all, tp, func(p search.Partition, tp logstore.TopicPartition) int {
+			return cmp.Or(cmp.Compare(p.Topic, tp.Topic), cmp.Compare(p.Partition, tp.Partition))
+		})
+		if err == nil && !shown {
+			err = fmt.Errorf("%s is not searched: %s", filepath.Join(entry.LogDir, entry.Name), entry.Reason)
+			all = slices.Insert(all, i, search.Partition{TopicPartition: tp, Err: err})
+		}
+	}
+	return all
 }
 
 // seenLog is the last end of a log that wasn't 0, and the topic ID of its records.
