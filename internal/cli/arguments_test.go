@@ -44,7 +44,7 @@ func TestFlagsFirst(t *testing.T) {
 		"topic --mount list list":           "topic list --mount=list --",
 		"--topic check topic describe":      "topic describe --topic=check --",
 		"cat a -iv -ie -x -n5 -cFe y t":     "cat -i -v -i -e=-x -n=5 -c -F -e=y -- a t",
-		"-fin05 cat -iea=b -follow":         "cat -f -i -n=5 -i -e=a=b --follow --",
+		"-fin05 cat -iea=b -follow":         "cat -f -i -n=5 -i -e=a=b -f --",
 		"cat -e a --grep b":                 "cat -e=a -e=b --",
 		"topic kafka://b:1 list":            "topic list -- kafka://b:1",
 		"--describe log-dirs":               "log-dirs --describe --",
@@ -79,8 +79,13 @@ func TestFlagsAnywhere(t *testing.T) {
 				var stderr strings.Builder
 				app := newApp(io.Discard, &stderr)
 				parseLine(app.Commands, path).command.Action = func(c *cli.Context) error {
-					if got = []string{c.String(name)}; isRepeatable(flag) {
+					switch flag.(type) {
+					case *cli.StringSliceFlag:
 						got = c.StringSlice(name)
+					case *cli.GenericFlag:
+						got = verbatimValues(c, name)
+					default:
+						got = []string{c.String(name)}
 					}
 					got = append(got, c.Args().Slice()...)
 					return nil

@@ -69,15 +69,17 @@ func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {
 	}
 	opts.Since, opts.Until = parse("since", math.MinInt64), parse("until", math.MaxInt64)
 	if c.IsSet("grace") {
-		opts.Grace = new(c.Duration("grace"))
+		grace, cause := timestamp.ParseDuration(c.String("grace"))
+		if cause != nil {
+			return usage("--grace %q is %v", c.String("grace"), cause)
+		}
+		opts.Grace = &grace
 	}
 	switch {
 	case err != nil:
 		return err
 	case opts.Until < opts.Since:
 		return usage("--until %s is before --since %s", c.String("until"), c.String("since"))
-	case c.Duration("grace") < 0:
-		return usage("--grace %v is less than 0", *opts.Grace)
 	}
 	return nil
 }
@@ -88,7 +90,7 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 			return nil
 		}
 		expressions = strings.Split(strings.Join(expressions, "\n"), "\n") // as for grep, each line is a pattern
-		p, cause := match.Compile(expressions, match.Options{IgnoreCase: c.Bool("ignore-case"), Fixed: c.Bool("fixed-strings")})
+		p, cause := match.Compile(expressions, match.Options{IgnoreCase: c.Bool("ignore-case"), Fixed: c.Bool("fixed-strings"), WholeLine: c.Bool("line-regexp")})
 		if cause != nil {
 			err = usage("--%s: %v", flag, cause)
 		}
@@ -97,16 +99,16 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 	if c.Bool("extended-regexp") && c.Bool("fixed-strings") {
 		return f, usage("give only one of -E and -F")
 	}
-	f = search.Filter{Value: compile("grep", c.StringSlice("grep")...), Key: compile("key", c.StringSlice("key")...), Invert: c.Bool("invert-match")}
-	for _, header := range c.StringSlice("header") {
+	f = search.Filter{Value: compile("grep", verbatimValues(c, "grep")...), Key: compile("key", verbatimValues(c, "key")...), Invert: c.Bool("invert-match")}
+	for _, header := range verbatimValues(c, "header") {
 		name, expression, ok := strings.Cut(header, "=")
 		if !ok {
-			return f, usage("--header %q is not NAME=REGEXP; write %[1]s= for any value", header)
+			return f, usage("--header %q is not NAME=REGEXP, such as trace=7f3a, or trace= for any value", header)
 		}
 		f.Headers = append(f.Headers, search.Header{Name: name, Value: compile("header", expression)})
 	}
 	if err == nil && f.Value == nil && f.Key == nil && f.Headers == nil {
-		err = refuseFlags(c, "needs --grep, --key or --header", "invert-match", "ignore-case", "fixed-strings")
+		err = refuseFlags(c, "needs --grep, --key or --header", "invert-match", "ignore-case", "fixed-strings", "line-regexp")
 	}
 	return f, err
 }
@@ -125,9 +127,10 @@ func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error)
 	}
 	terminal := isTerminal(c.App.Writer)
 	p := &search.Printer{
-		Format: format, Escape: terminal, Prefix: when("prefix", terminal),
+		Format: format, Prefix: when("prefix", terminal),
 		Color: when("color", terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"),
 	}
+	p.Escape = terminal || p.Color // as with less -R, colors are for a terminal
 	if !f.Invert {
 		p.Value, p.Key = f.Value, f.Key
 	}

@@ -146,11 +146,16 @@ func (s *catSource) explain(err error) error {
 	if !errors.As(err, &unknown) {
 		return err
 	}
-	if strings.Contains(unknown.Name, ",") {
+	tp, notPartition := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/"))
+	switch {
+	case strings.Contains(unknown.Name, ","):
 		return fmt.Errorf("%w: separate topics with spaces, not commas", err)
-	}
-	if tp, bad := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/")); bad == nil {
+	case strings.Contains(unknown.Name, "%"): // as with kcat -f
+		return fmt.Errorf("%w: -f is short for --follow; for other fields than the value, use --format", err)
+	case wholeNumber.MatchString(unknown.Name): // as with kcat -c
+		return fmt.Errorf("%w: to limit the number of records, use -n %s", err, unknown.Name)
+	case notPartition == nil:
 		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; %s shows the topics", err, tp.Topic, s.listCommand)
 	}
-	return fmt.Errorf("%w: %s shows the topics", err, s.listCommand)
+	return fmt.Errorf("%w: %s shows the topics; to search for a text, use --grep", err, s.listCommand)
 }

@@ -47,9 +47,35 @@ func takesValue(flag cli.Flag) bool {
 }
 
 func isRepeatable(flag cli.Flag) bool {
-	_, ok := flag.(*cli.StringSliceFlag)
-	return ok
+	switch flag.(type) {
+	case *cli.StringSliceFlag, *cli.GenericFlag:
+		return true
+	}
+	return false
 }
+
+// verbatim has the values of a repeatable flag, byte for byte. A cli.StringSliceFlag would change invalid UTF-8.
+type verbatim []string
+
+// unchanged can't be on a command line. The library sets it to copy a flag to its other names, which share the list.
+const unchanged = "\x00"
+
+// Set implements flag.Value.
+func (v *verbatim) Set(value string) error {
+	if value != unchanged {
+		*v = append(*v, value)
+	}
+	return nil
+}
+
+// String implements flag.Value.
+func (*verbatim) String() string { return "" }
+
+// Serialize implements cli.Serializer.
+func (*verbatim) Serialize() string { return unchanged }
+
+// verbatimValues returns the values of a flag with a verbatim list.
+func verbatimValues(c *cli.Context, name string) []string { return *c.Generic(name).(*verbatim) }
 
 func isNumber(flag cli.Flag) bool {
 	switch flag.(type) {

@@ -28,8 +28,11 @@ var (
 	unknown = facts{empty, empty, empty, false} // true of every expression
 )
 
+// An analyzer returns the facts about a character class. It is runeClass or byteClass.
+type analyzer func(ranges []rune) facts
+
 // analyze returns the facts about a simplified expression.
-func analyze(re *syntax.Regexp) facts {
+func (class analyzer) analyze(re *syntax.Regexp) facts {
 	switch re.Op {
 	case syntax.OpEmptyMatch:
 		return exactly(empty)
@@ -44,15 +47,15 @@ func analyze(re *syntax.Regexp) facts {
 	case syntax.OpCapture, syntax.OpConcat:
 		f := exactly(empty)
 		for _, sub := range re.Sub {
-			f = concat(f, analyze(sub))
+			f = concat(f, class.analyze(sub))
 		}
 		return f
 	case syntax.OpAlternate:
-		return alternate(re.Sub...)
+		return class.alternate(re.Sub...)
 	case syntax.OpQuest:
-		return alternate(re.Sub[0], &syntax.Regexp{Op: syntax.OpEmptyMatch})
+		return class.alternate(re.Sub[0], &syntax.Regexp{Op: syntax.OpEmptyMatch})
 	case syntax.OpPlus:
-		f := analyze(re.Sub[0])
+		f := class.analyze(re.Sub[0])
 		f.exact = false
 		return f
 	default:
@@ -69,9 +72,9 @@ func runeRanges(r rune, fold bool) []rune {
 	return ranges
 }
 
-// class returns the facts about a character class, given as pairs of first and last rune. All ASCII characters share
+// runeClass returns the facts about a character class, given as pairs of first and last rune. All ASCII characters share
 // one literal, and each other rune gets its own.
-func class(ranges []rune) facts {
+func runeClass(ranges []rune) facts {
 	var ascii byteSet
 	var ls literals
 	for bounds := range slices.Chunk(ranges, 2) {
@@ -82,7 +85,7 @@ func class(ranges []rune) facts {
 			case r == utf8.RuneError || !utf8.ValidRune(r) || len(ls) == maxWideRunes:
 				return unknown // RuneError matches any invalid byte
 			default:
-				ls = append(ls, byteLiteral(string(r), false))
+				ls = append(ls, literalOf(string(r)))
 			}
 		}
 	}
@@ -95,10 +98,10 @@ func class(ranges []rune) facts {
 	return exactly(ls)
 }
 
-func alternate(subs ...*syntax.Regexp) facts {
+func (class analyzer) alternate(subs ...*syntax.Regexp) facts {
 	all := facts{exact: true}
 	for _, sub := range subs {
-		f := analyze(sub)
+		f := class.analyze(sub)
 		all.prefix = append(all.prefix, f.prefix...)
 		all.suffix = append(all.suffix, f.suffix...)
 		all.inner = append(all.inner, f.inner...)

@@ -7,36 +7,42 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
 // An expression is one regular expression or fixed string.
 type expression struct {
-	re      *regexp.Regexp // nil for a fixed string that is not UTF-8
-	length  int            // of that string
-	finder  *finder        // nil if the expression has no literal
-	exact   bool           // each occurrence of a literal is a match
-	oneLine bool           // each line can be matched separately
+	re      *regexp.Regexp
+	binary  bool    // re is for widened text
+	finder  *finder // nil if the expression has no literal
+	exact   bool    // each occurrence of a literal is a match
+	oneLine bool    // each line can be matched separately
 }
 
 // compileExpression also returns the literals of which a match must contain one.
 func compileExpression(source string, opts Options) (*expression, literals, error) {
-	if opts.Fixed && !utf8.ValidString(source) {
-		required := literals{byteLiteral(source, opts.IgnoreCase)}
-		return &expression{length: len(source), finder: newFinder(required), exact: true}, required, nil
+	quoted := source
+	if opts.Fixed {
+		quoted = regexp.QuoteMeta(source)
 	}
-	re, tree, err := parse(source, opts)
+	if err := checkLikeGrep(quoted); err != nil {
+		return nil, nil, err
+	}
+	quoted, binary := widenExpression(quoted)
+	re, tree, err := parse(quoted, opts)
 	if err != nil {
 		return nil, nil, explain(source, opts, err)
 	}
-	f := analyze(tree.Simplify())
-	return &expression{re: re, finder: newFinder(f.inner), exact: f.exact, oneLine: !crossesLines(tree)}, f.inner, nil
+	a := analyzer(runeClass)
+	if binary {
+		a = byteClass
+	}
+	f := a.analyze(tree.Simplify())
+	return &expression{re: re, binary: binary, finder: newFinder(f.inner), exact: f.exact, oneLine: !crossesLines(tree)}, f.inner, nil
 }
 
 func parse(source string, opts Options) (*regexp.Regexp, *syntax.Regexp, error) {
-	if opts.Fixed {
-		source = regexp.QuoteMeta(source)
-	}
 	flags, prefix := syntax.Perl&^syntax.OneLine, "(?m)"
 	if opts.IgnoreCase {
 		flags, prefix = flags|syntax.FoldCase, "(?mi)"
@@ -48,6 +54,10 @@ func parse(source string, opts Options) (*regexp.Regexp, *syntax.Regexp, error) 
 	}
 	if err := checkLikeGrep(source); err != nil {
 		return nil, nil, err
+	}
+	if opts.WholeLine {
+		opts.WholeLine = false
+		return parse("^(?:"+source+")$", opts)
 	}
 	re, err := regexp.Compile(prefix + source)
 	if err != nil {
@@ -73,13 +83,17 @@ func checkLikeGrep(source string) error {
 	return nil
 }
 
+var lookaround = regexp.MustCompile(`^\(\?<?[=!]`)
+
 func explain(source string, opts Options, err error) error {
 	var bad *syntax.Error
 	if opts.Fixed || !errors.As(err, &bad) {
 		return fmt.Errorf("search for %#q: %w", source, err)
 	}
 	reason := bad.Code.String()
-	if bad.Expr != "" && bad.Expr != source {
+	if lookaround.MatchString(bad.Expr) {
+		reason = "lookahead and lookbehind are not supported"
+	} else if bad.Expr != "" && bad.Expr != source && strings.Contains(source, bad.Expr) {
 		reason += fmt.Sprintf(" at %#q", bad.Expr)
 	}
 	return fmt.Errorf("invalid regular expression %#q: %s; use -F to search for a fixed string", source, reason)
@@ -106,7 +120,7 @@ func crossesLines(re *syntax.Regexp) bool {
 
 func (e *expression) match(text []byte) bool {
 	if e.finder == nil {
-		return e.re.Match(text)
+		return e.run(text)
 	}
 	for {
 		i := e.finder.index(text)
@@ -114,38 +128,42 @@ func (e *expression) match(text []byte) bool {
 			return i >= 0
 		}
 		if !e.oneLine {
-			return e.re.Match(text)
+			return e.run(text)
 		}
 		// Run the regular expression only on the line that has the literal.
 		start := bytes.LastIndexByte(text[:i], '\n') + 1
 		length := bytes.IndexByte(text[i:], '\n')
 		if length < 0 {
-			return e.re.Match(text[start:])
+			return e.run(text[start:])
 		}
-		if e.re.Match(text[start : i+length]) {
+		if e.run(text[start : i+length]) {
 			return true
 		}
 		text = text[i+length+1:]
 	}
 }
 
-func (e *expression) appendSpans(spans [][2]int, text []byte) [][2]int {
-	if e.re == nil {
-		for end := 0; ; {
-			i := e.finder.index(text[end:])
-			if i < 0 {
-				return spans
-			}
-			end += i + e.length
-			spans = append(spans, [2]int{end - e.length, end})
-		}
+// run runs the regular expression.
+func (e *expression) run(text []byte) bool {
+	if e.binary {
+		text = widen(text)
 	}
+	return e.re.Match(text)
+}
+
+func (e *expression) appendSpans(spans [][2]int, text []byte) [][2]int {
 	if !e.match(text) {
 		return spans
 	}
+	length := func(b []byte) int { return len(b) }
+	if e.binary {
+		text, length = widen(text), utf8.RuneCount
+	}
+	done, at := 0, 0 // the same position in text and in the original
 	for _, span := range e.re.FindAllIndex(text, -1) {
-		if span[0] < span[1] {
-			spans = append(spans, [2]int(span))
+		start := at + length(text[done:span[0]])
+		if done, at = span[1], start+length(text[span[0]:span[1]]); start < at {
+			spans = append(spans, [2]int{start, at})
 		}
 	}
 	return spans

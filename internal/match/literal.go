@@ -31,14 +31,11 @@ func (s *byteSet) all(yield func(byte) bool) {
 // A literal is a string with a choice of bytes at each position, such as [Ii][Dd]-[0-9].
 type literal []byteSet
 
-// byteLiteral returns the literal for the bytes of s. If fold is set, ASCII letters match in both cases.
-func byteLiteral(s string, fold bool) literal {
+// literalOf returns the literal for the bytes of s.
+func literalOf(s string) literal {
 	l := make(literal, len(s))
 	for i, c := range []byte(s) {
 		l[i].add(c)
-		if lower := c | 0x20; fold && 'a' <= lower && lower <= 'z' {
-			l[i].add(c ^ 0x20)
-		}
 	}
 	return l
 }

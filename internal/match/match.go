@@ -13,9 +13,10 @@ import (
 type Options struct {
 	// IgnoreCase is grep's -i. It uses Unicode's simple case folding.
 	IgnoreCase bool
-	// Fixed is grep's -F: each expression is a plain string. A string that is not valid UTF-8 matches byte for
-	// byte, and IgnoreCase then applies only to ASCII letters.
+	// Fixed is grep's -F: each expression is a plain string.
 	Fixed bool
+	// WholeLine is grep's -x: a match must be the whole text, or a whole line of it.
+	WholeLine bool
 }
 
 // A Pattern is a compiled list of expressions. It is safe for concurrent use.
@@ -27,6 +28,9 @@ type Pattern struct {
 
 // Compile returns a pattern that matches where any of the expressions does. They have the syntax of package regexp,
 // and ^ and $ also match at line breaks. The empty expression matches everything.
+//
+// An expression with invalid UTF-8, or with an escape from \x80 to \xFF, is binary: each byte is a character, and only
+// ASCII letters have a case.
 func Compile(expressions []string, opts Options) (*Pattern, error) {
 	p := &Pattern{exact: true}
 	var all literals
@@ -43,7 +47,7 @@ func Compile(expressions []string, opts Options) (*Pattern, error) {
 	return p, nil
 }
 
-// Match reports whether text has a match. It doesn't allocate.
+// Match reports whether text has a match. It allocates only for binary expressions.
 func (p *Pattern) Match(text []byte) bool {
 	// One pass over the text rules out all expressions.
 	if p.finder != nil && len(p.expressions) > 1 {

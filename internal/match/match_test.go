@@ -42,6 +42,12 @@ var matchTests = []struct {
 	{"letters outside ASCII", list("привет мир"), both, list("ПРИвет Мир"), list("привет мор")},
 	{"only letters fold", list("[@"), both, list("[@"), list("{`")},
 	{"not operators of grep", list(`a\\<`, `[]\<]b`, `[[:digit:]\>]c`, `\Q\>\E`, `d\{,2}`), Options{}, list(`a\<`, "<b", ">c", `\>`, "d{,2}"), list("d")},
+	{"byte", list(`\xff`), Options{}, list("a\xff"), list("\x9b", "ÿ", `\xff`)},
+	{"schema ID", list(`\A\x00{4}\xC8.é`), Options{}, list("\x00\x00\x00\x00\xc8\x80é"), list("\x00\x00\x00\x00\xc8éé", "\x00\x00\x00\x00\xc9\x80é")},
+	{"range of bytes", list(`a[\x70-\x90]+b`, "c\xe9+"), Options{IgnoreCase: true}, list("Az\x80B", "C\xe9"), list("a\x91b", "c\xc9")},
+	{"escaped backslash", list(`\\xff.$`), Options{}, list(`\xffé`), list("\xffa")},
+	{"whole line", list("c42|c7", "a.c"), Options{WholeLine: true}, list("c42", "x\nc7", "abc"), list("c421", "xc7", "abcd")},
+	{"whole fixed line", list("a.c"), Options{WholeLine: true, Fixed: true}, list("a.c"), list("abc", "a.cd")},
 	{"fixed operators of grep", list(`\<a{,2}`), fixed, list(`\<a{,2}`), list("a")},
 	{"U+FFFD", list("a\ufffdb"), Options{}, list("a\xffb", "a\ufffdb"), list("ab", "aéb")},
 	{"fixed", list("a.c", "("), fixed, list("a.c", "("), list("abc")},
@@ -138,7 +144,7 @@ func TestErrors(t *testing.T) {
 }
 
 func TestOperatorsOfGrep(t *testing.T) {
-	for expression, want := range map[string]string{`\<error`: `write \b`, `[a-z]\>`: `write \b`, "ab{,2}": "write {0,2}"} {
+	for expression, want := range map[string]string{`\<error`: `write \b`, `[a-z]\>`: `write \b`, "ab{,2}": "write {0,2}", "(?<=x)a": "lookbehind", "a(?!b)": "lookahead"} {
 		if _, err := Compile(list(expression), Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", expression, err, want)
 		}

@@ -26,7 +26,11 @@ func reference(expressions []string, opts Options) func(text []byte) bool {
 		if opts.Fixed {
 			source = regexp.QuoteMeta(source)
 		}
-		if _, err := regexp.Compile(source); err != nil || checkLikeGrep(source) != nil {
+		if checkLikeGrep(source) != nil {
+			return nil
+		}
+		source, binary := widenExpression(source)
+		if _, err := regexp.Compile(source); err != nil {
 			return nil
 		}
 		if opts.IgnoreCase {
@@ -36,7 +40,11 @@ func reference(expressions []string, opts Options) func(text []byte) bool {
 		if err != nil {
 			return nil
 		}
-		matchers = append(matchers, re.Match)
+		if binary {
+			matchers = append(matchers, func(text []byte) bool { return re.Match(widen(text)) })
+		} else {
+			matchers = append(matchers, re.Match)
+		}
 	}
 	return func(text []byte) bool {
 		return slices.ContainsFunc(matchers, func(match func([]byte) bool) bool { return match(text) })
@@ -151,6 +159,6 @@ func FuzzMatch(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, expressions string, ignoreCase, fixed bool, framing, text []byte) {
 		padded := slices.Concat(text, bytes.Repeat([]byte{0}, 64)) // long enough for vector instructions
-		check(t, strings.Split(expressions, "\x00"), Options{ignoreCase, fixed}, framing, text, padded)
+		check(t, strings.Split(expressions, "\x00"), Options{IgnoreCase: ignoreCase, Fixed: fixed}, framing, text, padded)
 	})
 }

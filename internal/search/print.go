@@ -31,7 +31,11 @@ type Printer struct {
 
 // fit widens the columns for the records of a span.
 func (p *Printer) fit(r span) {
-	p.nameWidth, p.offsetWidth = max(p.nameWidth, len(r.String())), max(p.offsetWidth, len(strconv.FormatInt(r.End-1, 10)))
+	const longest = 32 // a longer name would waste too much of the other lines
+	if n := len(r.String()); n <= longest {
+		p.nameWidth = max(p.nameWidth, n)
+	}
+	p.offsetWidth = max(p.offsetWidth, len(strconv.FormatInt(r.End-1, 10)))
 }
 
 // The colors are those of grep.
