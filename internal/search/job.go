@@ -65,6 +65,9 @@ func (j *job) read(ctx context.Context, size int64) Part {
 	if batch.IsCorruption(err) { // it can't be skipped, because the next offset is unknown
 		err = errors.New(err.Error())
 	}
+	if err == nil && part.Next <= j.only.From && !j.s.follows { // a follower notices that in its next round
+		err = fmt.Errorf("%s was truncated during the search: it has lost offsets up to %d", j.s.TopicPartition, j.s.End-1)
+	}
 	if err != nil || part.Next <= j.only.From {
 		j.only.To, j.end, j.err = j.only.From, j.only.From, err
 		return Part{Batches: func(func(*batch.Records, error) bool) {}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/fixture"
+	"klogfs/internal/search"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -94,4 +95,14 @@ func TestFollowBrokersDir(t *testing.T) {
 			runSteps(t, source, following(), steps...).check(t, lines(c.want), context.Canceled, c.reports...)
 		})
 	}
+}
+
+func TestTruncationDuringSearch(t *testing.T) {
+	d := brokerDir{t, writeDir(t, evenLog(t, 0, 3, 1, 0, "a"))}
+	source := openDirs(t, d.path, logstore.Options{})
+	run(t, &wrapper{Source: source, read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+		d.write(1, "a")
+		_, _ = source.Partitions(ctx) // makes the store notice, as a failed read does
+		return log.Read(ctx, only, size)
+	}}, allValues()).check(t, "a\n", search.ErrIncomplete, "t-0 was truncated during the search")
 }
