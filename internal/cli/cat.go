@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/search"
@@ -62,6 +63,7 @@ Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 			boolFlag("follow", "wait for new records, partitions and topics", "f"),
 			&cli.StringFlag{Name: "color", Value: "auto", Usage: "when to highlight matches: auto, always or never"},
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
+			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
 		}, clientFlags()...),
 	}
@@ -104,7 +106,7 @@ func cat(c *cli.Context) (found int64, err error) {
 }
 
 func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *catOutput) (found int64, err error) {
-	source, err := openCatSource(c, opts.Topics, out.report)
+	source, err := openCatSource(c, opts.Topics, opts.Memory, out.report)
 	if err != nil {
 		return 0, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/match"
@@ -31,7 +32,11 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 	if c.Bool("count") {
 		opts.Printer = nil
 	}
-	switch {
+	const leastBuffer, mostBuffer = 1 << 20, 1 << 40
+	buffer, err := humanize.ParseBytes(c.String("buffer-size"))
+	switch opts.Memory = int64(min(buffer, mostBuffer)); {
+	case err != nil || buffer < leastBuffer:
+		return opts, usage("--buffer-size %q must be a size of at least 1MiB, such as 2GiB", c.String("buffer-size"))
 	case opts.Limit < 0:
 		return opts, usage("-n %d is less than 0", opts.Limit)
 	case opts.Follow && c.Bool("count") && !c.IsSet("until") && !c.IsSet("max-messages"):

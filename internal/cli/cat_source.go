@@ -33,12 +33,12 @@ type catSource struct {
 }
 
 // openCatSource opens some topics of the first argument. It calls report with the warnings of a store.
-func openCatSource(c *cli.Context, topics search.Topics, report func(error)) (*catSource, error) {
+func openCatSource(c *cli.Context, topics search.Topics, buffer int64, report func(error)) (*catSource, error) {
 	opts, err := readOptions(c)
 	if err != nil {
 		return nil, err
 	}
-	limitMemory(opts.DecodeBudget + search.DefaultMemory)
+	limitMemory(opts.DecodeBudget + buffer)
 	opts.Log = slog.New(warnings{report: report})
 	name := c.Args().First()
 	if isCluster(name) {

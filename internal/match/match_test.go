@@ -134,7 +134,7 @@ func TestErrors(t *testing.T) {
 		"*.json":   "`*.json`: missing argument to repetition operator at `*`",
 		`C:\dir\x`: "`C:\\dir\\x`: invalid escape sequence at `\\x`",
 		`a\`:       "`a\\`: trailing backslash at end of expression",
-		"\xff":     `"\xff": invalid UTF-8`,
+		"\xff(":    `"\xff(": missing closing )`,
 	} {
 		want = "invalid regular expression " + want + "; use -F to search for a fixed string"
 		if _, err := Compile(list("valid", expression), ignoreCase); err == nil || err.Error() != want {

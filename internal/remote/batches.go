@@ -107,11 +107,13 @@ type FetchHeader struct {
 	Truncations int64
 	// Next is the offset after the batches, and Size their size in bytes.
 	Next, Size int64
+	LogStart   int64
 }
 
 // Fetch returns about maxBytes of the batches that readers see from an offset on. If all are hidden, it returns no
 // batches, but Next is above offset. At the end of the log, Next equals offset.
 func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (FetchHeader, []byte, error) {
 	c, err := p.read(ctx, offset, maxBytes)
-	return FetchHeader{layout.ParseUUID(p.topic.id), int64(len(p.state().truncations)), c.next, int64(len(c.batches))}, c.batches, err
+	log := p.state()
+	return FetchHeader{layout.ParseUUID(p.topic.id), int64(len(log.truncations)), c.next, int64(len(c.batches)), log.start}, c.batches, err
 }

@@ -67,7 +67,7 @@ func TestEndsAfterElections(t *testing.T) {
 	c.fill(9, 10) // now only the leader epoch shows the loss
 	checkEnd(t, p, 100, 30, 10)
 	header, batches, err := p.Fetch(t.Context(), 15, 1)
-	if want := (FetchHeader{layout.ParseUUID(c.topicID), 2, 20, int64(len(c.log[1]))}); err != nil || header != want || !slices.Equal(batches, c.log[1]) {
+	if want := (FetchHeader{layout.ParseUUID(c.topicID), 2, 20, int64(len(c.log[1])), 0}); err != nil || header != want || !slices.Equal(batches, c.log[1]) {
 		t.Errorf("Fetch = %+v, %d bytes, %v; want %+v", header, len(batches), err, want)
 	}
 }

@@ -205,10 +205,21 @@ func TestSegmentsChange(t *testing.T) {
 				}}
 				r := run(t, source, allValues())
 				all, kept := testbatch.Lines(0, records, "v"), teststore.Text(t, p, logstore.FormatValues)
-				if r.err != nil || r.reports != nil || kept == all || !isSubsequence(r.text, all) || !isSubsequence(kept, r.text) {
+				others := slices.DeleteFunc(r.reports, func(report string) bool { return strings.Contains(report, "were deleted") })
+				if r.err != nil || len(others) > 0 || kept == all || !isSubsequence(r.text, all) || !isSubsequence(kept, r.text) {
 					t.Errorf("%+v, and the log has kept %q", r, kept)
 				}
 			})
 		}
 	}
+}
+
+// The first batch of a segment has no batch before it in the same file that would contradict its base offset.
+func TestLoweredBaseOffset(t *testing.T) {
+	l := newLog(0)
+	l.segments = [][][]byte{{testbatch.Values(t, 0, 1, "a", "b")}, {testbatch.Values(t, 2, 1, "c", "d"), testbatch.Values(t, 4, 1, "e")}, {testbatch.Values(t, 5, 1, "f")}}
+	dir := writeDir(t, l)
+	batch.SetBaseOffset(l.segments[1][0], 1)
+	fixture.WriteFile(t, segmentPath(dir, l, 2), slices.Concat(l.segments[1]...))
+	run(t, openDirs(t, dir, logstore.Options{}), allValues()).check(t, lines("a b"), search.ErrIncomplete, "offsets do not increase")
 }

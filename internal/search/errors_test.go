@@ -12,7 +12,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
+	"klogfs/internal/search/sources"
 	"klogfs/internal/testbatch"
+	"klogfs/internal/teststore"
 	"klogfs/logstore"
 )
 
@@ -163,4 +165,20 @@ func TestTopics(t *testing.T) {
 			t.Errorf("%+v, want %s", r, want)
 		}
 	}
+}
+
+func TestDeletedDuringSearch(t *testing.T) {
+	store := teststore.Open(t, t.TempDir(), logstore.Options{})
+	p := teststore.NewTopic(t, store, "t", nil)
+	for _, value := range strings.Fields("a b c") {
+		_, err := p.Append(logstore.ProducerRecord{Value: []byte(value)})
+		must(t, errors.Join(err, p.Roll()))
+	}
+	source := &wrapper{Source: sources.NewDirs(store), read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+		if _, err := p.DeleteRecords(2); err != nil {
+			return search.Part{}, err
+		}
+		return log.Read(ctx, only, size)
+	}}
+	run(t, source, allValues()).check(t, "c\n", nil, "t-0: offsets 0 to 1 were deleted")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"unsafe"
 
 	"klogfs/batch"
@@ -36,9 +37,9 @@ type job struct {
 	// partition ends at end, and isLast is set.
 	newest int64
 	isLast bool
-	// skipped has the damage that was skipped. err ends the partition after the lines.
-	skipped []error
-	err     error
+	// notes says what was skipped. err ends the partition after the lines.
+	notes []error
+	err   error
 }
 
 // A run is one or more records that are printed without others between them, because none is later than the first.
@@ -73,6 +74,9 @@ func (j *job) read(ctx context.Context, size int64) Part {
 		return Part{Batches: func(func(*batch.Records, error) bool) {}}
 	}
 	j.only.To = min(part.Next, j.only.To)
+	if last := min(part.LogStart, j.only.To) - 1; last >= j.only.From {
+		j.notes = append(j.notes, fmt.Errorf("%s: offsets %d to %d were deleted before the search got there", j.s.TopicPartition, j.only.From, last))
+	}
 	return part
 }
 
@@ -84,7 +88,7 @@ func (j *job) scan(part Part) {
 			err = j.scanBatch(recs)
 		}
 		if j.s.opts.SkipCorrupt && batch.IsCorruption(err) {
-			j.skipped = append(j.skipped, err)
+			j.notes = append(j.notes, skipped(err))
 		} else if err != nil || j.stopped || recs.Header.NextOffset() >= j.only.To && j.isLast {
 			j.err = err
 			break
@@ -115,10 +119,8 @@ func (j *job) scanBatch(recs *batch.Records) error {
 			j.addToRuns(math.MinInt64, true) // the order doesn't matter
 			continue
 		}
-		start := len(j.text)
-		j.text = j.s.opts.Printer.appendRecord(j.text, j.s.TopicPartition, &recs.Header, r)
-		if !j.makeRoom() { // only now, because a line can be several times as large as its record
-			j.text, j.next, j.nextTime, j.stopped = j.text[:start], r.Offset, r.Timestamp, true
+		if !j.addLine(&recs.Header, r) {
+			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
 			return nil
 		}
 		j.addToRuns(r.Timestamp, j.s.opts.Limit == 0) // the output can only end between two runs
@@ -144,6 +146,25 @@ func (j *job) findHorizon(recs *batch.Records) {
 	}
 }
 
+// addLine adds the line of a record to the text, and reports whether there was memory for it. A line can be several times
+// as large as its record, so that of a large record is measured first.
+func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
+	const large = 256 << 10
+	printer, start := j.s.opts.Printer, len(j.text)
+	if r.Size() > large {
+		size := int(printer.Format.Size(j.s.TopicPartition, h, r))
+		if !j.makeRoom(size) {
+			return false
+		}
+		j.text = slices.Grow(j.text, size+large) // formatting needs some room beyond the line
+	}
+	if j.text = printer.appendRecord(j.text, j.s.TopicPartition, h, r); j.makeRoom(0) {
+		return true
+	}
+	j.text = j.text[:start]
+	return false
+}
+
 // addToRuns notes a record whose line ends the text.
 func (j *job) addToRuns(timestamp int64, mayJoin bool) {
 	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp {
@@ -154,14 +175,14 @@ func (j *job) addToRuns(timestamp int64, mayJoin bool) {
 	j.runs = append(j.runs, run{timestamp, len(j.text), 1})
 }
 
-// makeRoom reports whether the job may keep the line that ends its text.
-func (j *job) makeRoom() bool {
-	need := int64(len(j.text) + len(j.runs)*runSize)
+// makeRoom reports whether the job may have a new line, if its text grows by some more bytes.
+func (j *job) makeRoom(more int) bool {
+	need := int64(len(j.text) + more + len(j.runs)*runSize)
 	if need <= j.memory {
 		return true
 	}
-	if more := need + need/4 - j.memory; j.s.memory.take(more) {
-		j.memory += more
+	if extra := need + need/4 - j.memory; j.s.memory.take(extra) {
+		j.memory += extra
 		return true
 	}
 	return j.isAlone && need <= j.s.memory.share || j.isTurn && len(j.runs) == 0

@@ -155,8 +155,8 @@ func (h *head) nextJob(ctx context.Context) {
 
 // endLines is called when all lines of the job are printed.
 func (h *head) endLines() {
-	for _, err := range h.job.skipped {
-		h.s.reportSkipped(h.s.at, err)
+	for _, err := range h.job.notes {
+		h.s.report(h.s.at, err)
 	}
 	h.s.at.next, h.run = h.job.next, 0
 	h.job.free()

@@ -176,7 +176,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 func (s *Search) reportFailure(at *position, err error) {
 	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
 	case damaged && s.opts.SkipCorrupt:
-		s.reportSkipped(at, err)
+		s.report(at, skipped(err))
 	case s.follows && errors.Is(err, ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.follows && errors.Is(err, logstore.ErrDeleted):
@@ -190,7 +190,7 @@ func (s *Search) reportFailure(at *position, err error) {
 	}
 }
 
-func (s *Search) reportSkipped(at *position, err error) { s.report(at, fmt.Errorf("%w: skipped", err)) }
+func skipped(damage error) error { return fmt.Errorf("%w: skipped", damage) }
 
 // report reports a problem of a partition, unless it was the last one. Several jobs may come across the same damage.
 func (s *Search) report(at *position, err error) {

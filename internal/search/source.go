@@ -49,6 +49,8 @@ type Log interface {
 type Part struct {
 	// Next is the offset at which the next part begins. If it isn't above the offset that was asked for, the log ends there.
 	Next int64
+	// LogStart is the log start offset, as far as the source knows it.
+	LogStart int64
 	// Bytes is about how large the batches are in the log.
 	Bytes int64
 	// Batches decodes the batches. It yields an error for each one that it can't decode, and the loop can continue.

@@ -53,6 +53,9 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 			if more = c.nextBatch(); more && damageIsBelow(c.w, expected) {
 				damage = damage[:0] // nobody has asked for those offsets
 			}
+			if more && p.beginsTooEarly(c.w) {
+				damage = append(damage, c.w.Segment.Corruption(c.w.Pos, batch.ErrOffsetOrder))
+			}
 			decoded := false
 			if more && skip(&c.w.Header) {
 				c.skipBatch()
@@ -80,4 +83,10 @@ func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Head
 // damage no offset at all, the batch's base offset is damaged too: no checksum covers it.
 func damageIsBelow(w *segment.Walker, offset int64) bool {
 	return !w.Header.Wrapper() && w.Before < w.Header.BaseOffset && w.Header.BaseOffset <= offset
+}
+
+// beginsTooEarly reports whether the current batch has offsets of the segment before its own. Then its base offset is
+// damaged, and a reader of this segment's offsets would miss some of its records.
+func (p *Log) beginsTooEarly(w *segment.Walker) bool {
+	return !w.Header.Wrapper() && w.Header.BaseOffset < w.Segment.Base && w.Segment.Base > p.LogStartOffset()
 }

@@ -134,5 +134,5 @@ func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error)
 func (l dirLog) Read(ctx context.Context, only logstore.Selection, size int) (search.Part, error) {
 	span, err := l.log.SpanFrom(only.From, only.Since, int64(size))
 	batches := l.log.Batches(ctx, span.From, min(span.Next, only.To), only.ExcludesBatch)
-	return search.Part{Next: span.Next, Bytes: span.Bytes, Batches: batches}, err
+	return search.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
 }

@@ -139,5 +139,5 @@ func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int
 			}
 		}
 	}
-	return search.Part{Next: header.Next, Bytes: header.Size, Batches: decode}, nil
+	return search.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode}, nil
 }
