@@ -50,7 +50,8 @@ func TestShell(t *testing.T) {
 		{"failure beside a job", "$ (sleep 1000; true) &\n$ false", "has failed"},
 		{"job ends", "$ echo a &\nb", "prints"},
 		{"nothing before Ctrl-C", "$ sleep 1000\n…\n^C", "some output"},
-		{"failure after Ctrl-C", "$ trap 'exit 3' INT; echo a; while :; do sleep 0.01; done\na\n^C", "has failed"},
+		// A subshell of bash with this trap can hang if the signal comes just as a command begins or ends.
+		{"failure after Ctrl-C", "$ exec sh -c \"trap 'exit 3' INT; echo a; while :; do sleep 0.01; done\"\na\n^C", "has failed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			shell := NewShell(t, t.TempDir(), os.Environ(), "OLD", "new")

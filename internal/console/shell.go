@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -36,6 +37,10 @@ type Shell struct {
 // strings.NewReplacer. Jobs that still run at the end of the test are killed, but mounts of daemons stay.
 func NewShell(tb testing.TB, dir string, env []string, oldnew ...string) *Shell {
 	tb.Helper()
+	// Tests that run in the background of a script ignore SIGINT. The commands would inherit that, but not a handler.
+	if signal.Ignored(syscall.SIGINT) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
+	}
 	s := &Shell{bash: exec.Command("bash", "-eu"), replace: strings.NewReplacer(oldnew...), files: tb.TempDir()}
 	s.bash.Dir, s.bash.Env = dir, env
 	s.bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
