@@ -1,0 +1,68 @@
+// Package schema defines schemas as a schema registry keeps them, and the IDs by which records refer to them.
+//
+// The packages below it decode Avro and Protobuf, and find schemas in a topic or over HTTP. Package registry joins
+// them.
+package schema
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+)
+
+// Type is the language of a schema, by its name in a registry.
+type Type string
+
+// The types that can be decoded.
+const (
+	Avro     Type = "AVRO"
+	Protobuf Type = "PROTOBUF"
+	JSON     Type = "JSON"
+)
+
+// Schema is a registered schema with all that it depends on. It doesn't change.
+type Schema struct {
+	Type Type   `json:"schemaType"`
+	Text string `json:"schema"`
+	// References has each schema that this one refers to, directly or not. Each comes after those that it refers to.
+	References []Reference `json:"references,omitempty"`
+}
+
+// Reference is a schema that another one uses.
+type Reference struct {
+	// Name is the name of an Avro type, or the path of a Protobuf import.
+	Name string `json:"name"`
+	Text string `json:"schema"`
+}
+
+// Limits of a schema.
+const (
+	// MaxSize is the most bytes that the texts of a schema and its references have together.
+	MaxSize = 4 << 20
+	// MaxReferences is the most references of a schema, direct or not.
+	MaxReferences = 500
+)
+
+// ErrNotFound is returned if a source doesn't have a schema, or one that it refers to.
+var ErrNotFound = errors.New("not found")
+
+// Size returns the length of all texts in bytes.
+func (s *Schema) Size() int {
+	size := len(s.Text)
+	for _, r := range s.References {
+		size += len(r.Name) + len(r.Text)
+	}
+	return size
+}
+
+// Sum returns a checksum of the schema.
+func (s *Schema) Sum() [sha256.Size]byte {
+	return sha256.Sum256(fmt.Appendf(nil, "%q", *s))
+}
+
+// A Decoder turns what a serializer has written with one schema into JSON. It is safe for concurrent use.
+type Decoder interface {
+	// Decode writes one JSON value. The result and the text of an error depend only on the schema and the payload, because
+	// positions in files depend on them.
+	Decode(w *Writer, p Payload) error
+}

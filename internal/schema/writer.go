@@ -1,0 +1,91 @@
+package schema
+
+import (
+	"encoding/base64"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"klogfs/logstore/format"
+)
+
+// Limits of one key or value.
+const (
+	// MaxPayload is the size in bytes of the largest one that is decoded.
+	MaxPayload = 16 << 20
+	// MaxValues is the most fields and elements that it may have in all, because each takes memory while it is decoded.
+	MaxValues = 1 << 19
+	// MaxDepth is how deep objects and arrays may be nested. jq can read a line of records.jsonl with that many objects.
+	MaxDepth = 100
+
+	// Its JSON may have leastText bytes, and textPerByte more for each byte, up to mostText.
+	leastText, textPerByte, mostText = 64 << 10, 256, 32 << 20
+)
+
+// Errors for payloads that exceed a limit.
+var (
+	ErrTooManyValues = fmt.Errorf("it has more than %d fields and elements", MaxValues)
+	ErrTooDeep       = fmt.Errorf("it is nested more than %d levels deep", MaxDepth)
+)
+
+// Writer appends compact JSON to B, up to a limit.
+type Writer struct {
+	B            []byte
+	start, limit int
+}
+
+// NewWriter returns a writer that appends the JSON for a payload to dst.
+func NewWriter(dst []byte, p Payload) Writer {
+	return Writer{dst, len(dst), min(leastText+textPerByte*len(p.Data), mostText)}
+}
+
+// Err returns an error if the text is too long. A schema can make a long text of a few bytes, so call it for each field
+// and element.
+func (w *Writer) Err() error {
+	if len(w.B)-w.start > w.limit {
+		return fmt.Errorf("its JSON is longer than %d bytes", w.limit)
+	}
+	return nil
+}
+
+// Raw writes text that is JSON already.
+func (w *Writer) Raw(s string) { w.B = append(w.B, s...) }
+
+// String writes a string. If it isn't valid UTF-8, it writes {"base64":"…"} as records.jsonl does.
+func (w *Writer) String(s string) { w.B = format.AppendJSONBytes(w.B, []byte(s)) }
+
+// Bytes writes binary data as a string in base64.
+func (w *Writer) Bytes(b []byte) {
+	w.B = append(base64.StdEncoding.AppendEncode(append(w.B, '"'), b), '"')
+}
+
+// Int writes an integer with all of its digits.
+func (w *Writer) Int(v int64) { w.B = strconv.AppendInt(w.B, v, 10) }
+
+// Float writes a number of 32 or 64 bits with the fewest digits that identify it. JSON has no numbers for NaN and the
+// infinities, so these are strings.
+func (w *Writer) Float(v float64, bits int) {
+	switch abs := math.Abs(v); {
+	case math.IsNaN(v):
+		w.Raw(`"NaN"`)
+	case math.IsInf(v, 1):
+		w.Raw(`"Infinity"`)
+	case math.IsInf(v, -1):
+		w.Raw(`"-Infinity"`)
+	case abs != 0 && (abs < 1e-6 || abs >= 1e21):
+		w.B = strconv.AppendFloat(w.B, v, 'e', -1, bits)
+	default:
+		w.B = strconv.AppendFloat(w.B, v, 'f', -1, bits)
+	}
+}
+
+// Time writes a time in UTC, in a layout of package time. RFC 3339 has only the years 0 to 9999. For others it writes
+// nothing, and returns false.
+func (w *Writer) Time(t time.Time, layout string) bool {
+	if t = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
+		return false
+	}
+	w.B = append(t.AppendFormat(append(w.B, '"'), layout), '"')
+	return true
+}
