@@ -70,6 +70,11 @@ const (
 	kindNewest
 	kindEnds
 	kindFetch
+	kindDecoded
+	kindUnreadDecoded
+	kindFollowDecoded
+	kindSchemas
+	kindSchema
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

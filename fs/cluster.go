@@ -7,6 +7,7 @@ import (
 	"klogfs/internal/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/textfile"
@@ -176,6 +177,11 @@ func (p clusterPartition) Follow(ctx context.Context, f logstore.Format) (Follow
 type clusterRecord struct{ *remote.Record }
 
 func (clusterRecord) Stale() bool { return false }
+
+func (r clusterRecord) WithSchemas(ctx context.Context, schemas format.Schemas) (Record, error) {
+	with, err := r.Record.WithSchemas(ctx, schemas)
+	return clusterRecord{with}, err
+}
 
 func (r clusterRecord) locateNear(ctx context.Context, offset int64) (Record, error) {
 	near, err := r.LocateNear(ctx, offset)

@@ -7,6 +7,7 @@ import (
 
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -218,6 +219,10 @@ func (r localRecord) ReadPart(_ context.Context, part record.Part) ([]byte, erro
 
 func (r localRecord) ReadRecord(context.Context) (*logstore.Record, error) {
 	return r.Location.ReadRecord()
+}
+
+func (r localRecord) WithSchemas(_ context.Context, schemas format.Schemas) (Record, error) {
+	return localRecord{r.Location.WithSchemas(schemas)}, nil
 }
 
 type batchWriter struct{ *produce.BatchWriter }

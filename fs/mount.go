@@ -35,6 +35,8 @@ type Options struct {
 	UID, GID uint32
 	// Umask is removed from all modes.
 	Umask uint32
+	// Schemas, if not nil, are shown in the directory schema of each partition.
+	Schemas SchemaFinder
 	// Extra are options for the kernel, from KernelOptions.
 	Extra []string
 	// Debug logs every request.

@@ -63,6 +63,8 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 		return n.enterUnread(ctx, logstore.FormatValues, kindUnreadValues, out)
 	case nameJSONL:
 		return n.enterUnread(ctx, logstore.FormatJSONL, kindUnreadJSONL, out)
+	case nameDecoded:
+		return n.enterUnread(ctx, logstore.FormatDecoded, kindUnreadDecoded, out)
 	}
 	return nil, syscall.ENOENT
 }

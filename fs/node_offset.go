@@ -10,6 +10,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/record"
 )
 
@@ -61,10 +63,13 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 
 // enterRecord looks up a part of a record.
 func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64, part record.Part, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	rec, err := n.p.Locate(ctx, offset)
-	r := &recordNode{node: node{m: n.m}, p: n.p, part: part, r: rec}
-	if err == nil {
-		r.size, err = rec.PartSize(part)
+	r := &recordNode{node: node{m: n.m}, p: n.p, part: part}
+	if part == record.PartJSON {
+		r.json = n.p.Formatter(logstore.FormatJSONL)
+	}
+	var err error
+	if r.r, err = r.locate(ctx, offset); err == nil {
+		r.size, err = r.r.PartSize(part)
 	}
 	if err != nil {
 		return nil, n.m.errno("look up record", n.p.Name()+"/offset/"+name, err)
@@ -72,9 +77,9 @@ func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64
 	r.attr(&out.Attr)
 	out.SetAttrTimeout(recordTimeout)
 	if n.m.remote != nil { // after an unclean election, the kernel may still know another record with this offset
-		id = n.m.nodes.id(ctx, id, uint64(r.size), uint64(rec.Timestamp()))
+		id = n.m.nodes.id(ctx, id, uint64(r.size), uint64(r.r.Timestamp()))
 	}
-	return n.NewInode(ctx, r, id), 0
+	return n.NewInode(ctx, r, withEdition(id, r.json.Edition())), 0
 }
 
 // end looks up the link to the first or the last record.
@@ -196,6 +201,16 @@ type recordNode struct {
 	part record.Part
 	r    Record
 	size int64
+	// json has the schemas if the part is the JSON.
+	json format.Formatter
+}
+
+func (n *recordNode) locate(ctx context.Context, offset int64) (Record, error) {
+	r, err := n.p.Locate(ctx, offset)
+	if err != nil || n.json.Schemas == nil {
+		return r, err
+	}
+	return r.WithSchemas(ctx, n.json.Schemas)
 }
 
 // Getattr returns the attributes.
@@ -214,7 +229,7 @@ func (n *recordNode) record(ctx context.Context) (Record, error) {
 	if !n.r.Stale() || n.p.Deleted() {
 		return n.r, nil
 	}
-	return n.p.Locate(ctx, n.r.Offset())
+	return n.locate(ctx, n.r.Offset())
 }
 
 // storedRecord is a Record in a segment on a local disk. Large ones aren't copied to memory.

@@ -8,6 +8,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/remote"
+	"klogfs/internal/schema"
 	"klogfs/internal/top/activity"
 	"klogfs/logstore"
 )
@@ -55,9 +56,10 @@ func (n *partitionNode) id(mode uint32, k kind) gofs.StableAttr { return inode(m
 
 // Names of the views of all records.
 const (
-	nameValues = "values"
-	nameJSONL  = "records.jsonl"
-	nameTSV    = "records.tsv"
+	nameValues  = "values"
+	nameJSONL   = "records.jsonl"
+	nameTSV     = "records.tsv"
+	nameDecoded = "decoded.jsonl"
 )
 
 // partitionEntries are the entries of a partition's directory.
@@ -74,6 +76,7 @@ var partitionEntries = []struct {
 	{nameValues, syscall.S_IFREG, kindValues},
 	{nameJSONL, syscall.S_IFREG, kindJSONL},
 	{nameTSV, syscall.S_IFREG, kindTSV},
+	{nameDecoded, syscall.S_IFREG, kindDecoded},
 	{"offset", syscall.S_IFDIR, kindOffsets},
 	{"time", syscall.S_IFDIR, kindTimes},
 	{"segments", syscall.S_IFLNK, kindSegments},
@@ -87,8 +90,9 @@ var followFormats = map[string]struct {
 	kind   kind
 	format logstore.Format
 }{
-	"follow":       {kindFollow, logstore.FormatValues},
-	"follow.jsonl": {kindFollowJSONL, logstore.FormatJSONL},
+	"follow":               {kindFollow, logstore.FormatValues},
+	"follow.jsonl":         {kindFollowJSONL, logstore.FormatJSONL},
+	"follow.decoded.jsonl": {kindFollowDecoded, logstore.FormatDecoded},
 }
 
 // batchTarget is a Partition that takes record batches.
@@ -109,7 +113,7 @@ func (n *partitionNode) has(k kind) (ok bool) {
 
 // isPartitionEntry reports whether partition directories have an entry with this name.
 func isPartitionEntry(name string) bool {
-	if _, ok := followFormats[name]; ok || name == activity.NewestFile {
+	if _, ok := followFormats[name]; ok || name == activity.NewestFile || name == schema.Dir {
 		return true
 	}
 	for _, e := range partitionEntries {
@@ -152,6 +156,9 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	if name == remote.FetchFile {
 		return n.enterFetch(ctx, out)
 	}
+	if name == schema.Dir && n.m.opts.Schemas != nil {
+		return n.enterDir(ctx, &schemasNode{dirNode{node{m: n.m}, false}, n.p}, n.id(syscall.S_IFDIR, kindSchemas), out), 0
+	}
 	if f, ok := followFormats[name]; ok {
 		if errno := n.m.await(ctx, n.p); errno != 0 {
 			return nil, errno
@@ -183,6 +190,8 @@ func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, 
 		return n.enterAll(ctx, logstore.FormatValues, id, out)
 	case kindJSONL:
 		return n.enterAll(ctx, logstore.FormatJSONL, id, out)
+	case kindDecoded:
+		return n.enterAll(ctx, logstore.FormatDecoded, id, out)
 	default:
 		return n.enterAll(ctx, logstore.FormatTSV, id, out)
 	}

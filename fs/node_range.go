@@ -17,21 +17,14 @@ import (
 // rangeSign separates the ends of a range. One of them can be omitted.
 const rangeSign = ".."
 
-// rangeFormats maps the suffix of a range's name to its format.
-var rangeFormats = []struct {
-	suffix string
-	format logstore.Format
-}{
-	{".jsonl", logstore.FormatJSONL},
-	{".tsv", logstore.FormatTSV},
-	{"", logstore.FormatValues},
-}
+// rangeFormats are in the order in which their suffixes are tried.
+var rangeFormats = []logstore.Format{logstore.FormatDecoded, logstore.FormatJSONL, logstore.FormatTSV, logstore.FormatValues}
 
 // parseRange parses <a>..<b> with the suffix of a format. If an end is omitted, from or to isn't
 // changed. It returns false if the end is before the start.
 func parseRange(name string, from, to *int64, parse func(string) (int64, bool)) (logstore.Format, bool) {
 	for _, f := range rangeFormats {
-		ends, ok := strings.CutSuffix(name, f.suffix)
+		ends, ok := strings.CutSuffix(name, f.Suffix())
 		if !ok {
 			continue
 		}
@@ -45,7 +38,7 @@ func parseRange(name string, from, to *int64, parse func(string) (int64, bool)) 
 		if ok && b != "" {
 			*to, ok = parse(b)
 		}
-		return f.format, ok && *from <= *to
+		return f, ok && *from <= *to
 	}
 	return 0, false
 }

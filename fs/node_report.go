@@ -9,7 +9,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// reportNode is a JSON file for klogfs top. Unlike a contentNode, it gets its content when it is opened: that may take
+// reportNode is a JSON file for klogfs top or cat. Unlike a contentNode, it gets its content when it is opened: that may take
 // long, and during a lookup the kernel makes other programs wait. So it has no size, and it isn't listed.
 type reportNode struct {
 	sizelessNode

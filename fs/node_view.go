@@ -81,7 +81,7 @@ func (n *node) enterView(ctx context.Context, v viewFile, id gofs.StableAttr, ou
 		case !exact || n.m.remote != nil: // a cluster's cleaner changes the text without notice
 			return n.NewInode(ctx, v, n.m.nodes.unique(id)), 0
 		}
-		return n.NewInode(ctx, v, id), 0
+		return n.NewInode(ctx, v, withEdition(id, v.edition())), 0
 	})
 }
 
@@ -89,7 +89,11 @@ func (n *node) enterView(ctx context.Context, v viewFile, id gofs.StableAttr, ou
 type viewFile interface {
 	gofs.InodeEmbedder
 	attr(ctx context.Context, a *fuse.Attr) (exact bool, errno syscall.Errno)
+	edition() uint64
 }
+
+// edition returns that of the current schemas. Files that were opened with others keep their node.
+func (n *viewNode) edition() uint64 { return n.p.Formatter(n.format).Edition() }
 
 // Open opens the view.
 func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {

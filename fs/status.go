@@ -211,7 +211,9 @@ func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, erro
 // exactSizes returns which views of a partition have an exact size, or nil if the log can't be read.
 func exactSizes(ctx context.Context, p Partition) map[string]bool {
 	exact := map[string]bool{}
-	for name, f := range map[string]logstore.Format{nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV} {
+	for name, f := range map[string]logstore.Format{
+		nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV, nameDecoded: logstore.FormatDecoded,
+	} {
 		is, err := p.Select(f, logstore.Everything()).IsExact(context.WithoutCancel(ctx))
 		if err != nil {
 			return nil // the status has the reason

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/record"
@@ -124,6 +125,8 @@ type Partition interface {
 	Bounds(ctx context.Context) (start, end int64, err error)
 	// DeleteRecords deletes the records below an offset, and returns the new log start offset.
 	DeleteRecords(ctx context.Context, before int64) (int64, error)
+	// Formatter returns the formatter for a format, with the current schemas.
+	Formatter(f logstore.Format) format.Formatter
 	// Select returns the selected records as text.
 	Select(f logstore.Format, only logstore.Selection) Text
 	// Follow returns a reader of the records that are appended from now on.
@@ -162,6 +165,8 @@ type Record interface {
 	PartSize(part record.Part) (int64, error)
 	ReadPart(ctx context.Context, part record.Part) ([]byte, error)
 	ReadRecord(ctx context.Context) (*logstore.Record, error)
+	// WithSchemas returns the same record, whose JSON is decoded with schemas.
+	WithSchemas(ctx context.Context, schemas format.Schemas) (Record, error)
 	// Stale reports whether the record must be located again before it is read.
 	Stale() bool
 }

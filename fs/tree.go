@@ -30,12 +30,14 @@ func Tree() []Part {
 	return []Part{
 		{"Reading", []File{
 			file("<p>/values <p>/records.jsonl <p>/records.tsv", "All records, one per line: only their values, as JSON, or with tabs between the fields. `tail -f` works."),
-			file("<p>/follow <p>/follow.jsonl", "New records only. A read waits for the next one. `ls` does not show these files."),
+			file("<p>/decoded.jsonl", "All values, one JSON document per line. Avro, Protobuf and JSON Schema are decoded, and `records.jsonl` has them in the field `decoded`."),
+			file("<p>/follow <p>/follow.jsonl <p>/follow.decoded.jsonl", "New records only. A read waits for the next one. `ls` does not show these files."),
 			file("<p>/offset/<n> <p>/offset/<n>.json <p>/offset/<n>.key",
 				"One record: its value, all of it, or its key. The first file also has the key, the headers and the timestamp as attributes: `getfattr -d`."),
 			file("<p>/offset/earliest <p>/offset/latest", "Links to the first and the last record."),
 			file("<p>/time/<t>", "A link to the first record at or after a time: `2026-12-17T14:00`, `14:00`, `-15m`, or what `date -Is` prints."),
-			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>", "The records of a range, without its end. You can leave out either end, and add `.jsonl` or `.tsv`."),
+			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>", "The records of a range, without its end. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`."),
+			file("<p>/schema/<id>", "The schema with an ID or a GUID, and its references, as JSON. `ls` does not show these files."),
 		}},
 		{"Writing", []File{
 			file("<p>/write", "Produce: each line becomes the value of a record."),
@@ -51,7 +53,7 @@ func Tree() []Part {
 			file("topics/<topic>/config", "The topic's configuration. Append a line such as `retention.ms=3600000` to change it."),
 			file("topics/<topic>/status.json", "The topic's ID, partitions and effective configuration."),
 			logDirFile("topics/<topic>/keys/<key>", "The newest value of a key in a compacted topic. Read, write or remove it."),
-			file("groups/<group>/<p>/values groups/<group>/<p>/records.jsonl",
+			file("groups/<group>/<p>/values groups/<group>/<p>/records.jsonl groups/<group>/<p>/decoded.jsonl",
 				"The records that a consumer group has not read yet. Reading them to the end commits. `ls` does not show these files."),
 			file("groups/<group>/<p>/offset", "The committed offset. Read, write or remove it."),
 			file("groups/<group>/<p>/lag", "How many records the group is behind."),

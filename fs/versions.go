@@ -52,6 +52,13 @@ func (v *versions) unique(file gofs.StableAttr) gofs.StableAttr {
 	return file
 }
 
+// withEdition returns the identity of the node that shows a file with an edition of schemas.
+func withEdition(file gofs.StableAttr, edition uint64) gofs.StableAttr {
+	const spread = 0x9e3779b97f4a7c15 // over all bits, so that it differs from the identities of unique
+	file.Gen ^= edition * spread
+	return file
+}
+
 // read counts a node that is open for reading. The caller must call done when it is closed.
 func (v *versions) read(id gofs.StableAttr) (done func()) {
 	v.mu.Lock()

@@ -21,11 +21,15 @@ import (
 //	| last batch    | position int64, CRC int64       |
 //	| text size     | int64, bytes                    |
 //	| first batch   | position int64, see From        |
+//	| schemas       | length uint32, see TextLog      |
 //	| entries       | text int64, position int64 each |
 //	| CRC-32C       | uint32, of all bytes before it  |
 //	+---------------+---------------------------------+
+//
+// Only a file that begins with "klogtxt4" has the field schemas.
 const (
 	textMagic     = "klogtxt3"
+	schemasMagic  = "klogtxt4"
 	textHeader    = len(textMagic) + 8*8
 	textEntrySize = 16
 )
@@ -42,6 +46,8 @@ type TextLog struct {
 	Next int64 // offset
 	// Format is a checksum of what the text depends on besides the log.
 	Format uint64
+	// Schemas tells with which schemas the text was decoded. It is empty if the text doesn't depend on any.
+	Schemas string
 }
 
 // TextBatch is the last batch of a text index. If it is still in the log, the index is of that log.
@@ -135,6 +141,10 @@ func (t *Text) Append(dst []byte, log TextLog) []byte {
 	for _, field := range []int64{log.Size, log.Time, log.Next, int64(log.Format), t.Last.Position, t.Last.CRC, t.size, t.from} {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(field))
 	}
+	if log.Schemas != "" {
+		copy(dst[start:], schemasMagic)
+		dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(log.Schemas))), log.Schemas...)
+	}
 	for _, e := range t.entries {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(e.Text))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(e.Position))
@@ -146,18 +156,35 @@ func (t *Text) Append(dst []byte, log TextLog) []byte {
 // whether it has the log.
 func ParseText(file []byte, interval int64) (t *Text, log TextLog, err error) {
 	body := len(file) - 4
-	if body < textHeader || (body-textHeader)%textEntrySize != 0 || string(file[:len(textMagic)]) != textMagic {
+	schemas, entries, ok := textSchemas(file[:max(body, 0)])
+	if !ok || (body-entries)%textEntrySize != 0 {
 		return nil, log, ErrText
 	}
 	if crc32.Checksum(file[:body], castagnoli) != binary.BigEndian.Uint32(file[body:]) {
 		return nil, log, fmt.Errorf("checksum: %w", ErrText)
 	}
 	int64At := func(at int) int64 { return int64(binary.BigEndian.Uint64(file[at:])) }
-	log = TextLog{int64At(8), int64At(16), int64At(24), uint64(int64At(32))}
+	log = TextLog{int64At(8), int64At(16), int64At(24), uint64(int64At(32)), schemas}
 	t = &Text{Interval: interval, size: int64At(56), from: int64At(64), covered: log.Size, Last: TextBatch{int64At(40), int64At(48)}}
-	t.entries = make([]TextEntry, 0, (body-textHeader)/textEntrySize)
-	for at := textHeader; at < body; at += textEntrySize {
+	t.entries = make([]TextEntry, 0, (body-entries)/textEntrySize)
+	for at := entries; at < body; at += textEntrySize {
 		t.entries = append(t.entries, TextEntry{Text: int64At(at), Position: int64At(at + 8)})
 	}
 	return t, log, nil
+}
+
+// textSchemas returns the field schemas of a file without its checksum, and the position of the entries.
+func textSchemas(body []byte) (schemas string, entries int, ok bool) {
+	if len(body) < textHeader {
+		return "", 0, false
+	}
+	magic, rest := string(body[:len(textMagic)]), body[textHeader:]
+	if magic != schemasMagic || len(rest) < 4 {
+		return "", textHeader, magic == textMagic
+	}
+	n := int64(binary.BigEndian.Uint32(rest))
+	if n == 0 || n > int64(len(rest)-4) {
+		return "", 0, false
+	}
+	return string(rest[4 : 4+n]), textHeader + 4 + int(n), true
 }

@@ -49,9 +49,10 @@ type (
 
 // The formats of records as text.
 const (
-	FormatValues = format.Values
-	FormatJSONL  = format.JSONL
-	FormatTSV    = format.TSV
+	FormatValues  = format.Values
+	FormatJSONL   = format.JSONL
+	FormatTSV     = format.TSV
+	FormatDecoded = format.Decoded
 )
 
 // TimestampAt returns the Timestamp of a ProducerRecord for a time in milliseconds since 1970. Here 0

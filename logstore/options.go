@@ -7,6 +7,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
 )
 
@@ -49,7 +50,10 @@ type Options struct {
 	Isolation txn.Isolation
 	// MeasureAtOnce is how many bytes of a log Announce of a view measures to return an exact size. If more
 	// must be measured, it estimates the length of the text. 0 means 64 MiB, which takes less than 100 ms.
+	// If values must be decoded, a sixteenth of that is measured.
 	MeasureAtOnce int64
+	// Schemas, if not nil, decode keys and values with a schema ID for FormatJSONL and FormatDecoded.
+	Schemas format.Registry
 	// SkipCorrupt makes views skip damaged batches. Otherwise, reading stops there with an error.
 	SkipCorrupt bool
 

@@ -137,7 +137,7 @@ func newStore(opts Options) *Store {
 		Topic: s.catalog.record, FlushLater: s.rolled.add, WriteCheckpoints: s.writeCheckpoints, AllowGaps: s.beginCleaning,
 		Removed: &s.retention.Removed, Done: make(chan struct{}),
 	}
-	s.views.SkipCorrupt = opts.SkipCorrupt
+	s.views.SkipCorrupt, s.views.Schemas = opts.SkipCorrupt, opts.Schemas
 	if opts.MeasureAtOnce > 0 {
 		s.views.MeasureAtOnce = opts.MeasureAtOnce
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -29,6 +30,7 @@ func catCommand() *cli.Command {
   klogfs cat --since 14:00 --until 14:05 --key '^c42$' /mnt/log 'order*'
   klogfs cat --since -1h -i --grep error /var/lib/kafka/data logs
   klogfs cat --follow --since now --header trace=7f3a --format jsonl /mnt/log '*'
+  klogfs cat --format decoded --grep '"status":"FAILED"' /var/lib/kafka/data payments
 
 Reads all partitions of the topics, and prints the record with the earliest timestamp first.
 The records of a partition keep their order. The command changes nothing and needs no
@@ -40,12 +42,14 @@ record must match --grep, --key and each --header. A TIME looks like 14:00,
 2026-12-17T14:00, -15m or now.
 
 On a terminal, each line begins with the time, the partition and the offset. In a pipe, the
-lines are the same as in the files values, records.jsonl and records.tsv of a mount.
+lines are the same as in the files values, records.jsonl, records.tsv and decoded.jsonl
+of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema, and then
+--grep and --key match the decoded JSON.
 
 Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 		OnUsageError: usageError,
 		Action:       catAction,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "select records with a timestamp at or after `TIME`"},
 			&cli.StringFlag{Name: "until", Usage: "select records with a timestamp before `TIME`"},
 			&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "assume that timestamps in a partition are out of order by at most `DURATION`, to stop reading soon after --until and to print rare matches sooner"},
@@ -57,7 +61,7 @@ Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 			boolFlag("fixed-strings", "take patterns as plain text, not as regular expressions", "F"),
 			boolFlag("line-regexp", "a pattern must match a whole key, value or header, or a whole line of it", "x"),
 			boolFlag("invert-match", "select the records that don't match", "v"),
-			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to print records: values, jsonl or tsv"},
+			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to print records: values, jsonl, tsv or decoded"},
 			boolFlag("count", "print only the number of selected records", "c"),
 			&cli.Int64Flag{Name: "max-messages", Aliases: []string{"n", "m"}, DefaultText: "all", Usage: "exit after the first `N` selected records"},
 			boolFlag("follow", "wait for new records, partitions and topics", "f"),
@@ -65,7 +69,7 @@ Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
 			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
-		}, clientFlags()...),
+		}, clientFlags(), schemaFlags()),
 	}
 }
 
@@ -115,6 +119,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, nil
 	}
 	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, source.timeout
+	opts.Schemas = source.schemas
 	s := search.New(source, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)

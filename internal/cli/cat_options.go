@@ -26,6 +26,9 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 	if opts.Filter, err = parseFilter(c); err != nil {
 		return opts, err
 	}
+	if opts.Format, err = parseFormat(c); err != nil {
+		return opts, err
+	}
 	if opts.Printer, err = newPrinter(c, &opts.Filter); err != nil {
 		return opts, err
 	}
@@ -119,10 +122,6 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 }
 
 func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error) {
-	format, err := parseFormat(c)
-	if err != nil {
-		return nil, err
-	}
 	when := func(flag string, auto bool) bool {
 		value := c.String(flag)
 		if value != "auto" && value != "always" && value != "never" {
@@ -132,8 +131,8 @@ func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error)
 	}
 	terminal := isTerminal(c.App.Writer)
 	p := &search.Printer{
-		Format: format, Prefix: when("prefix", terminal),
-		Color: when("color", terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"),
+		Prefix: when("prefix", terminal),
+		Color:  when("color", terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"),
 	}
 	p.Escape = terminal || p.Color // as with less -R, colors are for a terminal
 	if !f.Invert {

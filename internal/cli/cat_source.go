@@ -16,6 +16,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/remote"
+	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
 	"klogfs/logstore"
@@ -24,7 +25,10 @@ import (
 // catSource is the opened first argument of cat.
 type catSource struct {
 	search.Source
-	close       func() error
+	close   func() error
+	schemas *registry.Registry
+	// schemaLogs reads the topic with the schemas. It is nil for a mount, which finds them itself.
+	schemaLogs  registry.Logs
 	skipCorrupt bool
 	// timeout is how long to wait for the partitions of a cluster.
 	timeout time.Duration
@@ -40,6 +44,28 @@ func openCatSource(c *cli.Context, topics search.Topics, buffer int64, report fu
 	}
 	limitMemory(opts.DecodeBudget + buffer)
 	opts.Log = slog.New(warnings{report: report})
+	name, from := c.Args().First(), registry.Options{Log: opts.Log}
+	inMount := !isCluster(name) && (isOrWasMount(name) || isForbiddenMount(name))
+	if inMount {
+		if err := refuseFlags(c, "is that of the mount: give it to klogfs mount", "schemas-topic"); err != nil {
+			return nil, err
+		}
+		from.Finders = []registry.Finder{registry.InMount(name)}
+	}
+	schemas, err := newRegistry(c, from)
+	if err != nil {
+		return nil, err
+	}
+	source, err := openCatLogs(c, topics, opts, inMount)
+	if err != nil {
+		return nil, err
+	}
+	schemas.ReadFrom(source.schemaLogs)
+	source.schemas = schemas
+	return source, nil
+}
+
+func openCatLogs(c *cli.Context, topics search.Topics, opts logstore.Options, inMount bool) (*catSource, error) {
 	name := c.Args().First()
 	if isCluster(name) {
 		store, done, err := openRemote(c, name, remote.Options{Log: slog.New(slog.DiscardHandler), ReadOnly: true, Committed: opts.Isolation == logstore.ReadCommitted})
@@ -47,7 +73,7 @@ func openCatSource(c *cli.Context, topics search.Topics, buffer int64, report fu
 			return nil, err
 		}
 		return &catSource{
-			Source: sources.NewCluster(store, topics, batch.NewBudget(opts.DecodeBudget)), close: done,
+			Source: sources.NewCluster(store, topics, batch.NewBudget(opts.DecodeBudget)), close: done, schemaLogs: registry.InCluster(store),
 			skipCorrupt: opts.SkipCorrupt, timeout: c.Duration("timeout"), listCommand: "klogfs topic list " + store.Name(),
 		}, nil
 	}
@@ -56,12 +82,12 @@ func openCatSource(c *cli.Context, topics search.Topics, buffer int64, report fu
 	}
 	dirs := splitList(name)
 	switch {
-	case isOrWasMount(name) || isForbiddenMount(name):
+	case inMount:
 		return openMountForCat(c, name, topics, opts)
 	case slices.ContainsFunc(dirs, isCluster) || slices.ContainsFunc(dirs, isOrWasMount):
 		return nil, usage("only log directories can be joined with commas, not mounts or clusters")
 	}
-	return openDirsForCat(dirs, topics, opts, "klogfs topic list --log-dirs "+name)
+	return openDirsForCat(dirs, topics, c.String("schemas-topic"), opts, "klogfs topic list --log-dirs "+name)
 }
 
 // isForbiddenMount reports whether dir is in a FUSE mount that this user can't access.
@@ -70,8 +96,10 @@ func isForbiddenMount(dir string) bool {
 	return errors.Is(err, os.ErrPermission) && isFUSE(dir)
 }
 
-func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, listCommand string) (*catSource, error) {
-	opts.ReadOnly, opts.MustExist, opts.Topics = true, true, topics.Has
+// openDirsForCat opens some topics, and that with the schemas unless its name is "".
+func openDirsForCat(dirs []string, topics search.Topics, schemasTopic string, opts logstore.Options, listCommand string) (*catSource, error) {
+	opts.ReadOnly, opts.MustExist = true, true
+	opts.Topics = func(name string) bool { return name == schemasTopic || topics.Has(name) }
 	if slices.ContainsFunc(dirs, isFUSE) {
 		opts.Disk = rawDisk{}
 	}
@@ -82,7 +110,11 @@ func openDirsForCat(dirs []string, topics search.Topics, opts logstore.Options, 
 	if err != nil {
 		return nil, hint(err)
 	}
-	return &catSource{Source: sources.NewDirs(store), close: store.Close, skipCorrupt: opts.SkipCorrupt, listCommand: listCommand}, nil
+	source := &catSource{Source: sources.NewDirs(store, topics), close: store.Close, skipCorrupt: opts.SkipCorrupt, listCommand: listCommand}
+	if schemasTopic != "" {
+		source.schemaLogs = registry.InStore(store)
+	}
+	return source, nil
 }
 
 // checkMountRoot returns an error if name is the directory of a partition or a topic in a mount.
@@ -130,7 +162,7 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 		if !c.Bool("follow") && canBypass(dirs[0], mount.LogDirs) { // a follower ends with the mount
 			dirs = mount.LogDirs
 		}
-		return openDirsForCat(dirs, topics, opts, listCommand)
+		return openDirsForCat(dirs, topics, "", opts, listCommand)
 	case mount.Isolation != opts.Isolation.String():
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, mount.Isolation, opts.Isolation, mount.Cluster.Address)
 	}

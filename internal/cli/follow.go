@@ -33,7 +33,7 @@ records that were already printed.`,
 		Action:       followAction,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "from", Value: "latest", Usage: "start at `earliest|latest|OFFSET|TIME`; latest prints only new records, and a time looks like 14:00 or -15m"},
-			&cli.StringFlag{Name: "format", Value: "values", Usage: "print records as in the files values, records.jsonl and records.tsv: values, jsonl or tsv"},
+			&cli.StringFlag{Name: "format", Value: "values", Usage: "print records as in the files values, records.jsonl, records.tsv and decoded.jsonl: values, jsonl, tsv or decoded"},
 		},
 	}
 }
@@ -60,10 +60,7 @@ func followAction(c *cli.Context) error {
 	if err != nil {
 		return usage("%s is not MOUNTPOINT/TOPIC-PARTITION: %v", dir, err)
 	}
-	f := &follower{mount: filepath.Dir(dir), tp: tp, out: c.App.Writer, stderr: c.App.ErrWriter, span: followSpan}
-	if format != logstore.FormatValues {
-		f.suffix = "." + format.String()
-	}
+	f := &follower{mount: filepath.Dir(dir), tp: tp, out: c.App.Writer, stderr: c.App.ErrWriter, span: followSpan, suffix: format.Suffix()}
 	seek, err := f.parseFrom(c.String("from"), time.Now())
 	if err != nil {
 		return err

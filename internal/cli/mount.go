@@ -10,13 +10,16 @@ import (
 	"os/signal"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
 	"klogfs/fs"
+	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -63,7 +66,7 @@ background, and logs to syslog unless it has the option log_file:
 A line for /etc/fstab:
 
   kafka://broker:9092 /mnt/kafka fuse.klogfs ro,_netdev,nofail 0 0`,
-		Flags: append(append(configFlags(), clientFlags()...),
+		Flags: append(slices.Concat(configFlags(), clientFlags(), schemaFlags()),
 			&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
 			boolFlag("read-only", "never write to the log directories or the cluster"),
 			boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
@@ -74,7 +77,7 @@ A line for /etc/fstab:
 			isolationFlag(),
 			decodeMemoryFlag(),
 			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
-			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp"},
+			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
 			boolFlag("exact-sizes", "measure a file when somebody first looks at it, however long that takes, for programs that trust the size, such as tac and rsync"),
 			onCorruptFlag(),
 			&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
@@ -115,6 +118,9 @@ func mountAction(c *cli.Context) error {
 	return mount(c, dirs, kernelOptions)
 }
 
+// schemaPatience is how long a read waits for the topic with the schemas. No signal ends that wait.
+const schemaPatience = 10 * time.Second
+
 // mount serves log directories, or the cluster if dirs is nil, until they are unmounted.
 func mount(c *cli.Context, dirs, kernelOptions []string) error {
 	log, out, err := mountLogger(c)
@@ -140,6 +146,12 @@ func mount(c *cli.Context, dirs, kernelOptions []string) error {
 	if err := checkOutside(c, point, "cache-dir", "log-file"); err != nil {
 		return err
 	}
+	schemas, err := newRegistry(c, registry.Options{Log: log, Patience: schemaPatience})
+	if err != nil {
+		return err
+	}
+	defer schemas.Close()
+	opts.Schemas, storeOpts.Schemas = schemas, schemas
 	metrics, err := listenMetrics(c.String("metrics-listen"))
 	if err != nil {
 		return err
@@ -163,6 +175,7 @@ func mount(c *cli.Context, dirs, kernelOptions []string) error {
 			return err
 		}
 	}
+	schemas.ReadFrom(source.schemaLogs)
 	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
 	}

@@ -18,13 +18,15 @@ import (
 
 	"klogfs/fs"
 	"klogfs/internal/remote"
+	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
 )
 
 // mountSource is an open store that is about to be mounted.
 type mountSource struct {
-	store fs.Store
-	close func() error
+	store      fs.Store
+	close      func() error
+	schemaLogs registry.Logs
 	// about describes it in the log.
 	about []any
 	// mounted is called once it is mounted.
@@ -64,7 +66,7 @@ func openLogDirsToMount(c *cli.Context, dirs []string, opts logstore.Options) (*
 		return nil, hint(err)
 	}
 	announceNew(c.App.ErrWriter, store)
-	s := &mountSource{store: fs.Local(store), close: store.Close, about: []any{slog.Any("logDirs", store.LogDirs())}, mounted: func() {}}
+	s := &mountSource{store: fs.Local(store), close: store.Close, schemaLogs: registry.InStore(store), about: []any{slog.Any("logDirs", store.LogDirs())}, mounted: func() {}}
 	if store.Writable() && len(store.Created()) == 0 {
 		s.about = append(s.about, slog.Bool("afterCleanShutdown", store.AfterCleanShutdown()))
 	}
@@ -91,15 +93,15 @@ func openClusterToMount(c *cli.Context, opts logstore.Options) (*mountSource, er
 	if err != nil {
 		return nil, usage("--cache-size %q is not a size such as 1GB, or 0", c.String("cache-size"))
 	}
-	store, done, err := openCluster(c, c.Args().First(), remote.Options{
+	store, done, err := openRemote(c, c.Args().First(), remote.Options{
 		Log: opts.Log, ReadOnly: opts.ReadOnly, Committed: opts.Isolation == logstore.ReadCommitted, SkipCorrupt: opts.SkipCorrupt,
 		ExactSizes: c.Bool("exact-sizes"), Compression: opts.Compression, DecodeBudget: opts.DecodeBudget,
-		CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), CacheDir: cacheDir(opts.CacheDir),
+		CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), CacheDir: cacheDir(opts.CacheDir), Schemas: opts.Schemas,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &mountSource{store: store, close: done, about: []any{slog.String("cluster", store.Name())}, mounted: func() {}}, nil
+	return &mountSource{store: fs.Cluster(store), close: done, schemaLogs: registry.InCluster(store), about: []any{slog.String("cluster", store.Name())}, mounted: func() {}}, nil
 }
 
 // cacheDir returns the directory for the cache of a cluster. /tmp is the last choice, because it is often in memory.

@@ -5,6 +5,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/txn"
 )
 
@@ -41,10 +42,10 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 
 // parseFormat returns the format that --format names.
 func parseFormat(c *cli.Context) (logstore.Format, error) {
-	for _, f := range []logstore.Format{logstore.FormatValues, logstore.FormatJSONL, logstore.FormatTSV} {
+	for f := range format.Count {
 		if f.String() == c.String("format") {
 			return f, nil
 		}
 	}
-	return 0, usage("--format %q is not one of values, jsonl, tsv", c.String("format"))
+	return 0, usage("--format %q is not one of values, jsonl, tsv, decoded", c.String("format"))
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -35,15 +36,15 @@ After a restart of the machine the page cache is empty, and the first reads are 
 This command reads the newest data of all partitions, so that it is in memory when
 somebody needs it.
 
-With --sizes, it measures values, records.jsonl and records.tsv of all partitions instead.
+With --sizes, it measures values, records.jsonl, records.tsv and decoded.jsonl instead.
 A large file that was not measured shows a size that is too large, which programs such as
 tac, rsync, tar and DuckDB can't read. A klogfs store keeps the sizes with its logs. For a
 broker's logs, and with --isolation read_committed, klogfs mount keeps them in --cache-dir.
 With --log-dirs, the command also measures them for a later mount with the same
---cache-dir and --isolation.`,
+--cache-dir, --isolation and schemas.`,
 		OnUsageError: usageError,
 		Action:       warmAction,
-		Flags: append(storeFlags(),
+		Flags: append(slices.Concat(storeFlags(), schemaFlags()),
 			&cli.StringFlag{Name: "recent", Value: warmRecent, Usage: "load the newest `BYTES|DURATION`, for example 10GB or 12h"},
 			&cli.StringFlag{Name: "rate", Value: warmRate, Usage: "read at most `BYTES` per second"},
 			boolFlag("sizes", "measure all files, so that their sizes are exact"),

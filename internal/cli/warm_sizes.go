@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
@@ -24,8 +26,9 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 		return usage("--sizes can't be combined with --rate and --recent")
 	}
 	if mount != "" {
-		if c.IsSet("cache-dir") || c.IsSet("isolation") {
-			return usage("--cache-dir and --isolation can't be combined with --mount: the store uses those that it was mounted with")
+		reason := "can't be combined with --mount: the store uses the flags that it was mounted with"
+		if err := refuseFlags(c, reason, "cache-dir", "isolation", "schemas-topic", "schema-registry", "schema-registry-config"); err != nil {
+			return err
 		}
 		return sizeMounted(ctx, c, mount)
 	}
@@ -37,10 +40,17 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 	if cache == "" && isolation == txn.ReadCommitted {
 		return usage("--cache-dir is missing: with --isolation read_committed, klogfs keeps the sizes only there, for a mount with the same flags")
 	}
-	store, err := logstore.Open(dirs, logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation})
+	report := func(err error) { fmt.Fprintf(c.App.ErrWriter, "klogfs: %v\n", err) }
+	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: report})})
+	if err != nil {
+		return err
+	}
+	defer schemas.Close()
+	store, err := logstore.Open(dirs, logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation, Schemas: schemas})
 	if err != nil {
 		return hintUseMount(err)
 	}
+	schemas.ReadFrom(registry.InStore(store))
 	if !store.Writable() && cache == "" {
 		return errors.Join(usage("--cache-dir is missing: klogfs can't keep the sizes in a directory that it only reads"), store.Close())
 	}
@@ -107,7 +117,7 @@ func measure(ctx context.Context, c *cli.Context, progress func() *partition.Pro
 		return err
 	}
 	took := time.Since(start)
-	fmt.Fprintf(c.App.ErrWriter, "klogfs: measured %s in %s (%s/s); values, records.jsonl and records.tsv have exact sizes in %s\n",
+	fmt.Fprintf(c.App.ErrWriter, "klogfs: measured %s in %s (%s/s); all files have exact sizes in %s\n",
 		humanize.Bytes(uint64(bytes)), took.Round(time.Millisecond), humanize.Bytes(uint64(float64(bytes)/took.Seconds())), where)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
 
@@ -20,14 +21,14 @@ type cursor struct {
 // indexKey identifies the index of a text.
 type indexKey struct {
 	partition uint32
-	format    logstore.Format
+	format    format.Formatter
 	only      logstore.Selection
 }
 
 // index knows the offsets at some positions of a text. It grows while the text is read or measured.
 type index struct {
 	p      *Partition
-	format logstore.Format
+	format format.Formatter
 	// only selects the records. If a time ends the selection, To is the offset where it does.
 	only logstore.Selection
 	// first is the offset where the text begins.
@@ -50,7 +51,7 @@ type index struct {
 	damaged map[int64]cursor
 }
 
-func (p *Partition) newIndex(f logstore.Format, only logstore.Selection, first int64) *index {
+func (p *Partition) newIndex(f format.Formatter, only logstore.Selection, first int64) *index {
 	start, log := cursor{offset: first}, p.state()
 	return &index{
 		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end,

@@ -15,6 +15,7 @@ import (
 
 	"klogfs/internal/cluster"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -25,6 +26,8 @@ const endAge = 100 * time.Millisecond
 
 // Partition is a partition of the cluster.
 type Partition struct {
+	format.Formatters
+
 	s     *Store
 	topic *Topic
 	tp    logstore.TopicPartition
@@ -64,7 +67,7 @@ type logState struct {
 func newPartition(t *Topic, number int32, id uint32) *Partition {
 	p := &Partition{s: t.s, topic: t, tp: logstore.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
 	p.log = logState{epoch: -1, grown: t.s.started, truncation: &partition.Truncation{}}
-	p.producer.p = p
+	p.producer.p, p.Formatters = p, format.NewFormatters(p.tp, t.s.opts.Schemas)
 	return p
 }
 
@@ -88,6 +91,9 @@ func (p *Partition) Offline() error {
 	_, err := p.replica()
 	return err
 }
+
+// LastTruncation returns the last truncation of the log.
+func (p *Partition) LastTruncation() *partition.Truncation { return p.state().truncation }
 
 func (p *Partition) state() logState {
 	p.mu.Lock()

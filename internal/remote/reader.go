@@ -130,7 +130,7 @@ func (p *Partition) Follow(ctx context.Context, f logstore.Format) (*Follower, e
 		return nil, err
 	}
 	text := &Text{p: p}
-	text.index.Store(p.newIndex(f, logstore.Everything(), end))
+	text.index.Store(p.newIndex(p.Formatter(f), logstore.Everything(), end))
 	return &Follower{turn: make(chan struct{}, 1), r: reader{text: text}}, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"iter"
 	"time"
 
 	"klogfs/batch"
@@ -21,6 +22,7 @@ type Record struct {
 	p                 *Partition
 	offset, timestamp int64
 	sizes             [record.PartJSON + 1]int64
+	json              format.Formatter
 }
 
 func (p *Partition) noRecord(offset int64) error {
@@ -67,6 +69,33 @@ func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Head
 	return nil
 }
 
+// Records returns the records from one offset up to another. Instead of the records of a damaged batch, the loop gets an
+// error, and can go on.
+func (p *Partition) Records(ctx context.Context, from, to int64) iter.Seq2[record.Record, error] {
+	return func(yield func(record.Record, error) bool) {
+		for from < to {
+			c, err := p.read(ctx, from, scanBytes)
+			if err != nil {
+				yield(record.Record{}, err)
+			}
+			if err != nil || c.next == from {
+				return
+			}
+			for _, b := range batch.All(c.batches) {
+				more := true
+				_, err := p.visit(ctx, extent{batches: b}, from, to, func(h *batch.Header, r *batch.Record) bool {
+					more = yield(record.Copy(h, r), nil)
+					return more
+				})
+				if !more || err != nil && !yield(record.Record{}, err) {
+					return
+				}
+			}
+			from = c.next
+		}
+	}
+}
+
 // Locate finds the record with an offset. It returns ErrNoRecord if the offset has no record.
 func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 	// A fetch tells what has changed. Without one, the cluster must be asked, but not for each file of ls -l.
@@ -95,11 +124,11 @@ func (r *Record) LocateNear(ctx context.Context, offset int64) (*Record, error) 
 }
 
 func (p *Partition) locateIn(ctx context.Context, c extent, offset int64) (*Record, error) {
-	found := &Record{p: p, offset: offset}
+	found := &Record{p: p, offset: offset, json: format.Formatter{Format: format.JSONL, TopicPartition: p.tp}}
 	err := found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
 		found.timestamp = r.Timestamp
 		found.sizes[record.PartValue], found.sizes[record.PartKey] = int64(len(r.Value)), int64(len(r.Key))
-		found.sizes[record.PartJSON] = format.JSONL.Size(p.tp, h, r)
+		found.sizes[record.PartJSON] = found.json.Size(h, r)
 	})
 	if err != nil {
 		return nil, err
@@ -131,6 +160,14 @@ func (r *Record) read(ctx context.Context, f func(*batch.Header, *batch.Record))
 	return r.visit(ctx, c, f)
 }
 
+// WithSchemas returns the same record, whose JSON is decoded with schemas.
+func (r *Record) WithSchemas(ctx context.Context, schemas format.Schemas) (*Record, error) {
+	with := *r
+	with.json.Schemas = schemas
+	err := r.read(ctx, func(h *batch.Header, found *batch.Record) { with.sizes[record.PartJSON] = with.json.Size(h, found) })
+	return &with, err
+}
+
 // Offset returns the record's offset.
 func (r *Record) Offset() int64 { return r.offset }
 
@@ -149,7 +186,7 @@ func (r *Record) ReadPart(ctx context.Context, part record.Part) (b []byte, err 
 		case record.PartKey:
 			b = bytes.Clone(found.Key)
 		case record.PartJSON:
-			b = format.JSONL.AppendRecord(nil, r.p.tp, h, found)
+			b = r.json.AppendRecord(nil, h, found)
 		}
 	})
 	return b, err

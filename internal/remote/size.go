@@ -138,17 +138,17 @@ func (x *index) textSize(ctx context.Context, c extent) (float64, error) {
 	for h, b := range batch.All(c.batches) {
 		err := x.p.decode(d, h, b)
 		if err == nil {
-			err = sizes.AddRecords(x.p.tp, &d.Records)
+			err = sizes.AddRecords(x.format, &d.Records)
 		}
 		if err != nil && !batch.IsCorruption(err) {
 			return 0, err
 		}
 	}
-	return float64(sizes[x.format]), nil
+	return float64(sizes[x.format.Format]), nil
 }
 
 // leastPerByte is the text for a byte of the log that is assumed even if the samples have less.
-var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1}
+var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1, format.Decoded: 1}
 
 // estimate returns a length that the text of some offsets hardly exceeds. Records can be much larger than the few
 // samples, so it also goes by the size of the log, if the user may know it.
@@ -157,7 +157,7 @@ func (x *index) estimate(ctx context.Context, s samples, offsets int64) int64 {
 	text := s.text / max(s.offsets, 1) * float64(offsets)
 	most := wideMargin * text
 	if bytes, ok := x.p.diskBytes(ctx); ok && bytes > 0 {
-		log, disk, perByte := x.p.state(), float64(bytes), max(s.perByte, leastPerByte[x.format])
+		log, disk, perByte := x.p.state(), float64(bytes), max(s.perByte, leastPerByte[x.format.Format])
 		share := float64(offsets) / float64(max(log.end-log.start, 1))
 		most = margin * max(perByte*min(disk, wideMargin*(share*disk+spareBytes)), min(text, mostCompression*perByte*disk))
 	}

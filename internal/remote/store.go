@@ -13,6 +13,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/cache"
 	"klogfs/logstore/condition"
+	"klogfs/logstore/format"
 )
 
 // Options configure a Store.
@@ -27,6 +28,8 @@ type Options struct {
 	Committed bool
 	// SkipCorrupt makes texts skip damaged batches. Otherwise, reading stops there with an error.
 	SkipCorrupt bool
+	// Schemas, if not nil, decode keys and values with a schema ID.
+	Schemas format.Registry
 	// ExactSizes makes Announce measure each text, however much it must fetch.
 	ExactSizes bool
 	// Compression compresses new batches in topics whose compression.type is producer.

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"syscall"
@@ -198,11 +199,14 @@ func (s *stream) formatBatch(d *batch.Decoding, h *batch.Header, b []byte) (whol
 		return true, nil
 	}
 	if err = p.decode(d, h, b); err == nil {
-		if recs := &d.Records; s.at.partial == 0 && only.IncludesBatch(&recs.Header) && recs.Size() <= 2*format.MaxUnsplit {
-			s.text, err = s.x.format.AppendRecords(s.text, p.tp, recs)
-			whole = true
-		} else if err = recs.Validate(); err == nil {
-			return s.formatRecords(recs)
+		recs := &d.Records
+		if whole = s.at.partial == 0 && only.IncludesBatch(&recs.Header) && recs.Size() <= 2*format.MaxUnsplit; whole {
+			s.text, err = s.x.format.AppendRecords(s.text, recs)
+		}
+		if !whole || errors.Is(err, format.ErrLongText) {
+			if err = recs.Validate(); err == nil {
+				return s.formatRecords(recs)
+			}
 		}
 		err = p.damaged(h, err)
 	}
@@ -226,7 +230,7 @@ func (s *stream) formatRecords(recs *batch.Records) (whole bool, err error) {
 			return false, nil
 		case !s.x.only.Includes(&r):
 		case r.Size() <= format.MaxUnsplit:
-			s.text = s.x.format.AppendRecord(s.text, s.x.p.tp, &recs.Header, &r)
+			s.text = s.x.format.AppendRecord(s.text, &recs.Header, &r)
 		case !s.formatLarge(&recs.Header, &r):
 			return false, nil
 		}
@@ -238,7 +242,7 @@ func (s *stream) formatRecords(recs *batch.Records) (whole bool, err error) {
 // formatLarge appends the rest of a large record's line. It returns false if only a part of it fits.
 func (s *stream) formatLarge(h *batch.Header, r *batch.Record) bool {
 	size := int64(0)
-	for piece := range s.x.format.Pieces(s.x.p.tp, h, r) {
+	for piece := range s.x.format.Pieces(h, r) {
 		if len(s.text) >= mostStepText {
 			s.at.offset, s.at.partial = r.Offset, size
 			return false

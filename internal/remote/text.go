@@ -31,7 +31,7 @@ type Text struct {
 
 // Select returns the selected records as text.
 func (p *Partition) Select(f logstore.Format, only logstore.Selection) *Text {
-	return &Text{p: p, key: indexKey{p.id, f, only}}
+	return &Text{p: p, key: indexKey{p.id, p.Formatter(f), only}}
 }
 
 // current returns the index of earlier readers, or nil if a new one might be different.
@@ -157,7 +157,7 @@ func (t *Text) Before(ctx context.Context, offset, bytes int64) (int64, error) {
 func (t *Text) Step() int64 { return stepBytes }
 
 // LastTruncation implements textfile.Text.
-func (t *Text) LastTruncation() *partition.Truncation { return t.p.state().truncation }
+func (t *Text) LastTruncation() *partition.Truncation { return t.p.LastTruncation() }
 
 // EndOffset implements textfile.Text.
 func (t *Text) EndOffset() int64 { return t.p.state().end }

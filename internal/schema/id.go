@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"klogfs/batch"
 )
 
 // ID identifies a schema by a number or by a GUID. The other field is zero.
@@ -44,9 +46,9 @@ const (
 	magicGUID   = 1
 )
 
-// CutID returns the ID at the start of b, and what follows it. It returns false if b doesn't begin with an ID that a
+// cutID returns the ID at the start of b, and what follows it. It returns false if b doesn't begin with an ID that a
 // registry can assign. So a small integer of eight bytes, which is a common key, has none.
-func CutID(b []byte) (id ID, rest []byte, ok bool) {
+func cutID(b []byte) (id ID, rest []byte, ok bool) {
 	switch {
 	case len(b) > 4 && b[0] == magicNumber:
 		id.Number = int32(binary.BigEndian.Uint32(b[1:]))
@@ -64,4 +66,38 @@ type Payload struct {
 	// Header is what follows the ID if that is in a record header, else nil. Protobuf's message indexes follow the ID, so they
 	// are either here or at the start of Data.
 	Header []byte
+}
+
+// Split returns the ID and the payload of a record's key or value. header is the name of the header that may have the ID.
+// As for Confluent's deserializers, the last such header counts, and comes before an ID in the data.
+func Split(r *batch.Record, data []byte, header string) (id ID, p Payload, ok bool) {
+	if data == nil {
+		return id, p, false
+	}
+	var inHeader []byte
+	for name, value := range r.Headers() {
+		if string(name) == header {
+			inHeader = value
+		}
+	}
+	if id, p.Header, ok = cutID(inHeader); ok {
+		p.Data = data
+		return id, p, true
+	}
+	id, rest, ok := cutID(data)
+	return id, Payload{Data: rest}, ok
+}
+
+// HasID reports whether Split finds an ID for the key or the value of a record. It is fast for records that have none.
+func HasID(r *batch.Record) bool {
+	maybe := len(r.Key) > 0 && r.Key[0] <= magicGUID || len(r.Value) > 0 && r.Value[0] <= magicGUID
+	for name := range r.Headers() {
+		maybe = maybe || string(name) == KeyHeader || string(name) == ValueHeader
+	}
+	if !maybe {
+		return false
+	}
+	_, _, inKey := Split(r, r.Key, KeyHeader)
+	_, _, inValue := Split(r, r.Value, ValueHeader)
+	return inKey || inValue
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Type is the language of a schema, by its name in a registry.
@@ -53,6 +54,11 @@ func (s *Schema) Size() int {
 		size += len(r.Name) + len(r.Text)
 	}
 	return size
+}
+
+// Equal reports whether two schemas are the same.
+func (s *Schema) Equal(other *Schema) bool {
+	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References)
 }
 
 // Sum returns a checksum of the schema.

@@ -5,6 +5,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/match"
+	"klogfs/logstore/format"
 )
 
 // A Filter selects records by their content. A record must match all of its patterns. Null is matched like an empty
@@ -29,6 +30,37 @@ func (f *Filter) selects(r *batch.Record) bool {
 		matches = f.Headers[i].matches(r)
 	}
 	return matches != f.Invert
+}
+
+// needsDecoding reports whether a batch has a record whose key or value must be matched in decoded form.
+func (f *Filter) needsDecoding(lines *format.Formatter, recs *batch.Records) bool {
+	if !lines.Format.Decodes() || f.Key == nil && f.Value == nil {
+		return false
+	}
+	defer recs.Reset()
+	for r := new(batch.Record); recs.Next(r); {
+		if lines.Encoded(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// selectsDecoded is like selects, but matches the JSON of a key or value that can be decoded.
+func (f *Filter) selectsDecoded(lines *format.Formatter, r *batch.Record) bool {
+	d := lines.Decode(r, f.Key != nil)
+	if d == nil {
+		return f.selects(r)
+	}
+	defer d.Release()
+	decoded := *r
+	if len(d.Key) > 0 {
+		decoded.Key = d.Key
+	}
+	if len(d.Value) > 0 {
+		decoded.Value = d.Value
+	}
+	return f.selects(&decoded)
 }
 
 func (h *Header) matches(r *batch.Record) bool {

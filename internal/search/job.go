@@ -110,8 +110,12 @@ func (j *job) scanBatch(recs *batch.Records) error {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
-	for skipToCandidate(recs, j.s.literals) && recs.Next(r) {
-		if !j.only.Includes(r) || !filter.selects(r) {
+	literals, decodes := j.s.literals, filter.needsDecoding(&j.s.format, recs)
+	if decodes {
+		literals = nil // the bytes of the batch don't have the decoded text
+	}
+	for skipToCandidate(recs, literals) && recs.Next(r) {
+		if !j.only.Includes(r) || decodes && !filter.selectsDecoded(&j.s.format, r) || !decodes && !filter.selects(r) {
 			continue
 		}
 		j.next = r.Offset + 1
@@ -152,13 +156,13 @@ func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 	const large = 256 << 10
 	printer, start := j.s.opts.Printer, len(j.text)
 	if r.Size() > large {
-		size := int(printer.Format.Size(j.s.TopicPartition, h, r))
+		size := int(j.s.format.Size(h, r))
 		if !j.makeRoom(size) {
 			return false
 		}
 		j.text = slices.Grow(j.text, size+large) // formatting needs some room beyond the line
 	}
-	if j.text = printer.appendRecord(j.text, j.s.TopicPartition, h, r); j.makeRoom(0) {
+	if j.text = printer.appendRecord(j.text, &j.s.format, h, r); j.makeRoom(0) {
 		return true
 	}
 	j.text = j.text[:start]

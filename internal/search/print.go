@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -12,11 +11,11 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/match"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
-// A Printer formats records as lines. With only a Format, these are the same as in the files of a mount.
+// A Printer formats records as lines. With the zero value, these are the same as in the files of a mount.
 type Printer struct {
-	Format logstore.Format
 	// Prefix begins each line with the record's time, partition and offset.
 	Prefix bool
 	// Color highlights the prefix, and the matches of Value and Key, which may be nil.
@@ -54,30 +53,32 @@ const (
 	markEnd   = '\uFDD1'
 )
 
-func (p *Printer) appendRecord(dst []byte, tp logstore.TopicPartition, h *batch.Header, r *batch.Record) []byte {
+func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
 	switch {
 	case p.Prefix || p.Color || p.Escape:
-		return p.appendForPeople(dst, tp, h, r)
-	case p.Format == logstore.FormatValues: // the usual case, which a call would slow down
+		return p.appendForPeople(dst, f, h, r)
+	case f.Format == format.Values: // the usual case, which a call would slow down
 		return append(append(dst, r.Value...), '\n')
 	}
-	return p.Format.AppendRecord(dst, tp, h, r)
+	return f.AppendRecord(dst, h, r)
 }
 
-func (p *Printer) appendForPeople(dst []byte, tp logstore.TopicPartition, h *batch.Header, r *batch.Record) []byte {
-	text := p.Format.AppendRecord(nil, tp, h, r)
-	// The records of internal topics are decoded for JSON, which marks would prevent.
-	decoded := p.Format == logstore.FormatJSONL && strings.HasPrefix(tp.Topic, "__")
-	marked := p.Color && (p.Key != nil || p.Value != nil) && !decoded && !bytes.ContainsRune(text, markBegin) && !bytes.ContainsRune(text, markEnd)
-	if marked {
+func (p *Printer) appendForPeople(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
+	text := f.AppendRecord(nil, h, r)
+	marked := p.Color && (p.Key != nil || p.Value != nil) && !bytes.ContainsRune(text, markBegin) && !bytes.ContainsRune(text, markEnd)
+	switch {
+	case !marked:
+	case f.Format == format.Decoded:
+		text = append(mark(f, text[:len(text)-1], p.Value), '\n')
+	case f.Format != format.JSONL || !f.Encoded(r): // marks would keep it from being decoded
 		shown := *r
-		shown.Key, shown.Value = p.mark(r.Key, p.Key), p.mark(r.Value, p.Value)
-		text = p.Format.AppendRecord(text[:0], tp, h, &shown)
+		shown.Key, shown.Value = mark(f, r.Key, p.Key), mark(f, r.Value, p.Value)
+		text = f.AppendRecord(text[:0], h, &shown)
 	}
 	inMatch := false
 	for line := range bytes.Lines(text) {
 		if p.Prefix {
-			dst = p.appendPrefix(dst, tp, r)
+			dst = p.appendPrefix(dst, f.TopicPartition, r)
 		}
 		dst, inMatch = p.appendLine(dst, line[:len(line)-1], marked, inMatch)
 	}
@@ -85,7 +86,7 @@ func (p *Printer) appendForPeople(dst []byte, tp logstore.TopicPartition, h *bat
 }
 
 // mark returns a key or value with marks around its matches, if the format can show them.
-func (p *Printer) mark(text []byte, pattern *match.Pattern) []byte {
+func mark(f *format.Formatter, text []byte, pattern *match.Pattern) []byte {
 	if pattern == nil || text == nil {
 		return text
 	}
@@ -95,7 +96,7 @@ func (p *Printer) mark(text []byte, pattern *match.Pattern) []byte {
 		marked = utf8.AppendRune(append(marked, text[span[0]:span[1]]...), markEnd)
 		done = span[1]
 	}
-	if marked = append(marked, text[done:]...); p.Format == logstore.FormatJSONL && !utf8.Valid(marked) {
+	if marked = append(marked, text[done:]...); f.Format == format.JSONL && !utf8.Valid(marked) {
 		return text // it is shown as base64
 	}
 	return marked

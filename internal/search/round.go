@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
 
@@ -24,8 +25,9 @@ type position struct {
 	log        Log
 	truncation *partition.Truncation
 	// reported is the last message. awaySince is when the partition became unavailable, or zero.
-	reported  string
-	awaySince time.Time
+	reported   string
+	awaySince  time.Time
+	formatters format.Formatters
 }
 
 const unknown = -1
@@ -39,17 +41,20 @@ type positionKey struct {
 type span struct {
 	Partition
 	at *position
+	// format has the schemas that are current when the round begins.
+	format format.Formatter
 }
 
 // round searches the partitions from their positions up to their ends.
 func (s *Search) round(ctx context.Context, parts []Partition) error {
 	var spans []span
 	for _, p := range parts {
-		r := span{p, s.positionOf(p)}
+		r := span{Partition: p, at: s.positionOf(p)}
 		if r.at.hasEnded {
 			continue
 		}
 		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, ErrUnavailable) {
+			r.format = r.at.formatters.Formatter(s.opts.Format)
 			spans = append(spans, r)
 		}
 	}
@@ -74,7 +79,7 @@ func (s *Search) positionOf(p Partition) *position {
 	key := positionKey{p.TopicPartition, p.TopicID}
 	at := s.positions[key]
 	if at == nil {
-		at = &position{next: unknown}
+		at = &position{next: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
 		s.positions[key] = at
 	}
 	if at.log != p.Log { // it is new, or a broker has moved it to another directory

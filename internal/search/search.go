@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/match"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // Options say what a search finds, and how it prints that.
@@ -27,6 +28,10 @@ type Options struct {
 	// each partition is searched up to its end, and each line waits for the next selected record of all partitions.
 	Grace  *time.Duration
 	Filter Filter
+	// Format is that of the lines. If it decodes records, the filter gets their keys and values in decoded form.
+	Format logstore.Format
+	// Schemas may be nil.
+	Schemas format.Registry
 	// Printer formats the records. If it is nil, they are only counted.
 	Printer *Printer
 	// Limit is the number of records after which the search ends, or 0 for all.

@@ -1,12 +1,5 @@
 package format
 
-import (
-	"iter"
-
-	"klogfs/batch"
-	"klogfs/logstore/layout"
-)
-
 // Format is a text format for records, with one line for each record.
 type Format int8
 
@@ -18,6 +11,9 @@ const (
 	JSONL
 	// TSV has each record's key and value in the text format of PostgreSQL's COPY.
 	TSV
+	// Decoded has each record's value as a JSON document: decoded with its schema, as it is if it is JSON, or else as a
+	// string. It can't be parsed.
+	Decoded
 
 	// Count is the number of formats.
 	Count
@@ -31,63 +27,14 @@ const Version = 1
 // formatted in pieces, as they are read.
 const MaxUnsplit = 1 << 20
 
-// String returns the extension of file names in the format, without the dot.
-func (f Format) String() string { return [...]string{"values", "jsonl", "tsv"}[f] }
+// String returns the name of the format.
+func (f Format) String() string { return [...]string{"values", "jsonl", "tsv", "decoded"}[f] }
 
-// AppendRecords appends the text of a decoded batch's records to dst. If it fails, it returns dst
-// without changes.
-func (f Format) AppendRecords(dst []byte, tp layout.TopicPartition, recs *batch.Records) ([]byte, error) {
-	if f == Values {
-		return recs.AppendValues(dst, 0)
-	}
-	w := textWriter{b: dst}
-	var r batch.Record
-	for recs.Next(&r) {
-		f.write(&w, tp, &recs.Header, &r)
-	}
-	if err := recs.Err(); err != nil {
-		return dst, err
-	}
-	return w.b, nil
-}
+// Suffix returns the end of the names of files in the format.
+func (f Format) Suffix() string { return [...]string{"", ".jsonl", ".tsv", ".decoded.jsonl"}[f] }
 
-// AppendRecord appends the line of one record, with its newline, to dst.
-func (f Format) AppendRecord(dst []byte, tp layout.TopicPartition, h *batch.Header, r *batch.Record) []byte {
-	w := textWriter{b: dst}
-	f.write(&w, tp, h, r)
-	return w.b
-}
-
-// Pieces returns the text that AppendRecord appends, in pieces of limited size. Use it for large
-// records, whose text can be several times as long. A piece is valid until the next one.
-func (f Format) Pieces(tp layout.TopicPartition, h *batch.Header, r *batch.Record) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		w := textWriter{b: make([]byte, 0, 2*pieceSize), emit: yield}
-		f.write(&w, tp, h, r)
-		w.flush()
-	}
-}
-
-// Size returns the length of the text that AppendRecord appends.
-func (f Format) Size(tp layout.TopicPartition, h *batch.Header, r *batch.Record) int64 {
-	var s Sizes
-	s.AddRecord(tp, h, r)
-	return s[f]
-}
-
-func (f Format) write(w *textWriter, tp layout.TopicPartition, h *batch.Header, r *batch.Record) {
-	switch f {
-	case JSONL:
-		w.writeJSON(tp, h, r)
-	case TSV:
-		w.tsvField(r.Key)
-		w.writeByte('\t')
-		w.tsvField(r.Value)
-	case Values, Count:
-		w.writeBytes(r.Value)
-	}
-	w.writeByte('\n')
-}
+// Decodes reports whether the text depends on schemas.
+func (f Format) Decodes() bool { return f == JSONL || f == Decoded }
 
 // AppendJSONBytes appends b as a JSON value to dst: a string if b is valid UTF-8, null if b is nil,
 // else {"base64":"…"}.

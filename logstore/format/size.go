@@ -13,14 +13,19 @@ import (
 // Sizes has a length of text in bytes for each format.
 type Sizes [Count]int64
 
-// AddRecords adds the lengths of the texts that AppendRecords makes of a decoded batch. If it fails,
+// Measures reports whether the length of text in another format comes with that in this one, because it costs little more.
+func (f Format) Measures(other Format) bool {
+	return f == Decoded || f == other || !other.Decodes()
+}
+
+// AddRecords adds the lengths of a decoded batch's text in the formats that f.Format measures. If it fails,
 // it changes nothing. It starts at the first record, whatever Next has returned.
-func (s *Sizes) AddRecords(tp layout.TopicPartition, recs *batch.Records) error {
-	sum, line := *s, emptyLineSize(tp, &recs.Header)
+func (s *Sizes) AddRecords(f Formatter, recs *batch.Records) error {
+	sum, line := *s, emptyLineSize(f.TopicPartition, &recs.Header)
 	recs.Reset()
 	var r batch.Record
 	for recs.Next(&r) {
-		sum.add(line, tp.Topic, &r)
+		sum.add(&f, line, &r)
 	}
 	err := recs.Err()
 	recs.Reset()
@@ -30,19 +35,24 @@ func (s *Sizes) AddRecords(tp layout.TopicPartition, recs *batch.Records) error 
 	return err
 }
 
-// AddRecord adds the lengths of the lines that AppendRecord makes of one record.
-func (s *Sizes) AddRecord(tp layout.TopicPartition, h *batch.Header, r *batch.Record) {
-	s.add(emptyLineSize(tp, h), tp.Topic, r)
-}
-
 // add adds a record. line is the result of emptyLineSize.
-func (s *Sizes) add(line int, topic string, r *batch.Record) {
+func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
 	keyJSON, keyTSV := fieldSizes(r.Key)
 	valueJSON, valueTSV := fieldSizes(r.Value)
 	s[Values] += int64(len(r.Value) + len("\n"))
 	s[TSV] += int64(keyTSV + len("\t") + valueTSV + len("\n"))
-	s[JSONL] += int64(line + intSize(r.Offset) + intSize(r.Timestamp) + keyJSON + valueJSON +
-		headersSize(r) + decodedSize(topic, r))
+	if !f.Format.Decodes() {
+		return
+	}
+	s[JSONL] += int64(line + intSize(r.Offset) + intSize(r.Timestamp) + keyJSON + valueJSON + headersSize(r))
+	d := f.Decode(r, true)
+	if f.Format == Decoded {
+		s[Decoded] += int64(decodedValueSize(d, r) + len("\n"))
+	}
+	if d != nil {
+		s[JSONL] += int64(decodedSize(d, r))
+		d.Release()
+	}
 }
 
 // emptyLineSize returns the length of a line in the format JSONL without the parts that differ
@@ -59,20 +69,15 @@ func emptyLineSize(tp layout.TopicPartition, h *batch.Header) int {
 func headersSize(r *batch.Record) int {
 	size := 0
 	for name, value := range r.Headers() {
-		nameSize, _ := fieldSizes(name)
-		valueSize, _ := fieldSizes(value)
-		size += len(`[,],`) + nameSize + valueSize
+		size += len(`[,],`) + jsonSize(name) + jsonSize(value)
 	}
 	return max(size-len(","), 0) // no comma after the last one
 }
 
-// decodedSize returns the length of the text that writeDecoded writes.
-func decodedSize(topic string, r *batch.Record) int {
-	key, value, ok := decode(topic, r)
-	if !ok {
-		return 0
-	}
-	return len(`,"decoded":{"key":,"value":}`) + len(key) + len(value)
+// jsonSize returns the length of the text that jsonBytes writes.
+func jsonSize(b []byte) int {
+	size, _ := fieldSizes(b)
+	return size
 }
 
 // fieldSizes returns the lengths of a key or value as jsonBytes and tsvField write it.

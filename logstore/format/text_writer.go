@@ -7,7 +7,6 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
 	"klogfs/logstore/layout"
 )
 
@@ -66,10 +65,10 @@ func (w *textWriter) unlessStopped(n int) int {
 
 // writeJSON writes a record as a JSON object, without a newline. Keys and values are written like
 // AppendJSONBytes does. Headers are an array of [name, value], in their order and with duplicates.
-// Records of internal topics, such as __consumer_offsets, also have their content in readable form
-// in the field "decoded".
-func (w *textWriter) writeJSON(tp layout.TopicPartition, h *batch.Header, r *batch.Record) {
-	w.writeStart(tp, h, r)
+// Records with a schema ID, and those of internal topics such as __consumer_offsets, also have their
+// content in readable form in the field "decoded".
+func (w *textWriter) writeJSON(f *Formatter, h *batch.Header, r *batch.Record) {
+	w.writeStart(f.TopicPartition, h, r)
 	w.jsonBytes(r.Key)
 	w.b = append(w.b, `,"value":`...)
 	w.jsonBytes(r.Value)
@@ -91,7 +90,7 @@ func (w *textWriter) writeJSON(tp layout.TopicPartition, h *batch.Header, r *bat
 		w.flushPiece()
 	}
 	w.writeByte(']')
-	w.writeDecoded(tp.Topic, r)
+	w.writeDecoded(f, r)
 	w.writeByte('}')
 }
 
@@ -127,11 +126,16 @@ func (w *textWriter) jsonBytes(b []byte) {
 	switch {
 	case b == nil:
 		w.b = append(w.b, "null"...)
-		return
 	case utf8.Valid(b):
 		w.writeJSONString(b)
-		return
+	default:
+		w.writeBase64(b)
+		w.writeByte('}')
 	}
+}
+
+// writeBase64 writes the start of an object, with the field "base64".
+func (w *textWriter) writeBase64(b []byte) {
 	w.b = append(w.b, `{"base64":"`...)
 	const step = pieceSize / 3 * 3
 	for len(b) > step && !w.stopped {
@@ -140,7 +144,7 @@ func (w *textWriter) jsonBytes(b []byte) {
 		w.flushPiece()
 	}
 	w.b = base64.StdEncoding.AppendEncode(w.b, b[:w.unlessStopped(len(b))])
-	w.b = append(w.b, `"}`...)
+	w.writeByte('"')
 }
 
 // writeJSONString writes valid UTF-8 as a JSON string.
@@ -165,40 +169,6 @@ func cutBetweenRunes(b []byte) int {
 		}
 	}
 	return pieceSize // not within a rune, because there are too many continuation bytes
-}
-
-// writeDecoded writes the field "decoded" if the record belongs to an internal topic and can be
-// decoded.
-func (w *textWriter) writeDecoded(topic string, r *batch.Record) {
-	if key, value, ok := decode(topic, r); ok {
-		w.b = append(append(w.b, `,"decoded":{"key":`...), key...)
-		w.b = append(append(append(w.b, `,"value":`...), value...), '}')
-	}
-}
-
-// decode returns the key and value of an internal topic's record as JSON. ok is false for a record that
-// can't be decoded, or of another topic.
-func decode(topic string, r *batch.Record) (key, value string, ok bool) {
-	keyOf, valueOf := coordinator.OffsetsKey, coordinator.OffsetsValue
-	switch topic {
-	case layout.GroupsTopic:
-	case layout.TransactionsTopic:
-		keyOf, valueOf = coordinator.TransactionKey, coordinator.TransactionValue
-	case layout.SharesTopic:
-		keyOf, valueOf = coordinator.ShareKey, coordinator.ShareValue
-	case layout.MetadataTopic:
-		keyOf, valueOf = func([]byte) (string, bool) { return "null", true }, coordinator.ClusterValue
-	default:
-		return "", "", false
-	}
-	if len(r.Key)+len(r.Value) > MaxUnsplit {
-		return "", "", false // coordinators don't write records of this size
-	}
-	if key, ok = keyOf(r.Key); !ok || r.Value == nil {
-		return key, "null", ok
-	}
-	value, ok = valueOf(r.Key, r.Value)
-	return key, value, ok
 }
 
 // tsvField writes a key or value in the text format of PostgreSQL's COPY.

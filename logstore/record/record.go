@@ -36,6 +36,18 @@ type Location struct {
 	size  int   // of the batch
 	value int64 // position of the value in the segment, or -1 in a compressed batch
 	large bool
+	// schemas decode the record's JSON. They may be nil.
+	schemas format.Schemas
+}
+
+// WithSchemas returns the location of the same record, whose JSON is decoded with schemas.
+func (l Location) WithSchemas(schemas format.Schemas) Location {
+	l.schemas = schemas
+	return l
+}
+
+func (l Location) formatter() format.Formatter {
+	return format.Formatter{Format: format.JSONL, TopicPartition: l.seg.Env.TopicPartition, Schemas: l.schemas}
 }
 
 // Stale reports whether the record's segment was deleted or replaced.
@@ -105,7 +117,7 @@ func (l Location) AppendKey(dst []byte) ([]byte, error) {
 // AppendJSON appends the complete record to dst as a line of JSONL.
 func (l Location) AppendJSON(dst []byte) ([]byte, error) {
 	err := l.visit(func(h *batch.Header, r *batch.Record) {
-		dst = format.JSONL.AppendRecord(dst, l.seg.Env.TopicPartition, h, r)
+		dst = l.formatter().AppendRecord(dst, h, r)
 	})
 	return dst, err
 }

@@ -5,7 +5,6 @@ import (
 	"iter"
 
 	"klogfs/batch"
-	"klogfs/logstore/format"
 	"klogfs/logstore/locks"
 )
 
@@ -35,7 +34,7 @@ func (l Location) PartSize(part Part) (int64, error) {
 	err := l.visit(func(h *batch.Header, r *batch.Record) {
 		size = int64(len(r.Key))
 		if part == PartJSON {
-			size = format.JSONL.Size(l.seg.Env.TopicPartition, h, r)
+			size = l.formatter().Size(h, r)
 		}
 	})
 	return size, err
@@ -141,7 +140,7 @@ func (r *Reader) decode(ctx context.Context) error {
 func (r *Reader) readJSON(b []byte, off int64) int {
 	if r.next == nil || off != r.pos-int64(len(r.unread)) {
 		r.rewind()
-		pieces := format.JSONL.Pieces(r.loc.seg.Env.TopicPartition, &r.d.Records.Header, &r.rec)
+		pieces := r.loc.formatter().Pieces(&r.d.Records.Header, &r.rec)
 		r.next, r.stop = iter.Pull(pieces)
 	}
 	for r.pos <= off && r.more() {

@@ -31,7 +31,7 @@ func (v *View) AnnounceAtOnce(ctx context.Context) (Size, error) {
 		wait, cancel := context.WithTimeout(ctx, lookTime)
 		defer cancel()
 		if err := v.views.Log.AwaitTransactions(wait); errors.Is(err, context.DeadlineExceeded) {
-			return Size{Bytes: v.views.announced(v.format, remaining{bytes: v.views.Log.Bytes()})}, nil
+			return Size{Bytes: v.announced(remaining{bytes: v.views.Log.Bytes()})}, nil
 		}
 	}
 	return v.Announce(ctx)
@@ -42,8 +42,7 @@ func (v *View) isBehind() bool {
 	return v.views.Log.ReadsCommitted() && v.views.Log.Txns.IsBehind(v.views.opts.MeasureAtOnce)
 }
 
-// Announce returns a size for a text. It measures the text if at most Options.MeasureAtOnce bytes of the log
-// are left to measure.
+// Announce returns a size for a text. It measures the text if at most atOnce bytes of the log are left to measure.
 func (v *View) Announce(ctx context.Context) (Size, error) {
 	if err := v.views.Log.AwaitTransactions(ctx); err != nil {
 		return Size{}, err
@@ -59,14 +58,67 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 	if err != nil {
 		return Size{}, err
 	}
-	if v.format != format.Values || rest.bytes > v.views.opts.MeasureAtOnce { // appends measure values
-		v.views.keepMeasured(rest.bytes)
+	size, err := v.measureAtOnce(ctx, rest.bytes)
+	exact := !errors.Is(err, errTooLong)
+	if v.format.Format != format.Values || !exact { // appends measure values
+		v.views.keepMeasured(!exact)
 	}
-	if rest.bytes <= v.views.opts.MeasureAtOnce {
-		size, err := v.SizeContext(ctx)
+	if exact {
 		return Size{size, true, next}, err
 	}
-	return Size{v.views.announced(v.format, rest), false, next}, nil
+	return Size{v.announced(rest), false, next}, nil
+}
+
+// decodingCost is about how many times as long measuring takes if values must be parsed.
+const decodingCost = 16
+
+// atOnce returns how many bytes of the log can be measured while somebody waits.
+func (v *View) atOnce() int64 {
+	if v.format.Format == format.Decoded {
+		return v.views.opts.MeasureAtOnce / decodingCost
+	}
+	select {
+	case <-v.schemasInUse():
+		return v.views.opts.MeasureAtOnce / decodingCost
+	default:
+		return v.views.opts.MeasureAtOnce
+	}
+}
+
+// schemasInUse returns a channel that is closed when a record has a schema.
+func (v *View) schemasInUse() <-chan struct{} {
+	if v.format.Schemas == nil {
+		return nil
+	}
+	return v.format.Schemas.InUse()
+}
+
+// errTooLong is returned if a text would take too long to measure.
+var errTooLong = errors.New("too long to measure")
+
+// measureAtOnce returns the length of the text, or errTooLong. left is how many bytes of the log aren't measured. Only
+// measuring shows whether they have schemas.
+func (v *View) measureAtOnce(ctx context.Context, left int64) (int64, error) {
+	if left > v.atOnce() {
+		return 0, errTooLong
+	}
+	if left <= v.views.opts.MeasureAtOnce/decodingCost {
+		return v.SizeContext(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-v.schemasInUse():
+			cancel(errTooLong)
+		case <-ctx.Done():
+		}
+	}()
+	size, err := v.SizeContext(ctx)
+	if errors.Is(err, context.Canceled) {
+		err = context.Cause(ctx)
+	}
+	return size, err
 }
 
 // IsExact reports whether AnnounceAtOnce returns the length of the text: no estimate, and no size with gaps. It
@@ -76,7 +128,7 @@ func (v *View) IsExact(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	rest, err := v.remaining(ctx)
-	if err != nil || rest.bytes > v.views.opts.MeasureAtOnce {
+	if err != nil || rest.bytes > v.atOnce() {
 		return false, err
 	}
 	if err := v.mu.Lock(ctx); err != nil {
@@ -180,21 +232,21 @@ func (t *segmentText) behind(readable int64) (text, bytes int64, err error) {
 	return end.Text, max(readable-end.Position, 0), nil
 }
 
-// expansion is how many bytes of text a decompressed byte can have at most.
+// expansion is how many bytes of text a decompressed byte can have at most, unless a schema adds names.
 var expansion = [format.Count]int64{
-	format.Values: 1,
-	format.JSONL:  int64(len(`\u0000`)),
-	format.TSV:    int64(len(`\x00`)),
+	format.Values:  1,
+	format.JSONL:   int64(len(`\u0000`)),
+	format.TSV:     int64(len(`\x00`)),
+	format.Decoded: int64(len(`\u0000`)),
 }
 
 // announced returns a size for a text that isn't measured.
-func (v *Views) announced(f format.Format, rest remaining) int64 {
-	return 2*(rest.known+v.estimate(f, rest.bytes)) + 1
-}
+func (v *View) announced(rest remaining) int64 { return 2*(rest.known+v.estimate(rest.bytes)) + 1 }
 
 // estimate returns a length that the text of a part of the log hardly exceeds. The samples may have missed
 // a batch that expands a lot, so there is always room for one.
-func (v *Views) estimate(f format.Format, bytes int64) int64 {
-	most := v.samples.perByte(v.Log, f)*float64(bytes) + float64(v.Log.Shared.Segments.Budget.Size()*expansion[f])
+func (v *View) estimate(bytes int64) int64 {
+	log, f := v.views.Log, v.format.Format
+	most := v.samples.perByte(log, f)*float64(bytes) + float64(log.Shared.Segments.Budget.Size()*expansion[f])
 	return int64(min(most, math.MaxInt64/4))
 }

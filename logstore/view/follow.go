@@ -13,8 +13,8 @@ import (
 // Follower waits for new records of a log and returns them as text. It is safe for concurrent use:
 // each byte is returned to one caller.
 type Follower struct {
-	views  *Views
-	format format.Format
+	views *Views
+	all   *View
 
 	mu locks.Turn[locks.FollowerMu]
 	// r reads the records from the offset start on. pos is the position of the next read.
@@ -30,14 +30,14 @@ func (v *Views) Follow(f format.Format) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	follower := &Follower{views: v, format: f, mu: locks.NewTurn[locks.FollowerMu](), truncation: truncation}
+	follower := &Follower{views: v, all: v.View(f), mu: locks.NewTurn[locks.FollowerMu](), truncation: truncation}
 	follower.startAt(end)
 	return follower, nil
 }
 
 // startAt lets the next read begin at an offset.
 func (f *Follower) startAt(offset int64) {
-	f.r, f.start, f.pos = f.views.newView(f.format, From(offset)).Open(), offset, 0
+	f.r, f.start, f.pos = f.all.with(From(offset)).Open(), offset, 0
 }
 
 // Close closes the follower. No Read may be in progress.

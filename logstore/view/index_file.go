@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"log/slog"
 	"path/filepath"
 
@@ -27,11 +28,11 @@ func (t *segmentText) fileName() string {
 	case t.selection != nil:
 		return ""
 	case t.isBesideLog():
-		return t.seg.Path(layout.TextIndexes[t.format])
+		return t.seg.Path(layout.TextIndexes[t.format.Format])
 	case t.views.opts.CacheDir == "":
 		return ""
 	}
-	suffix := layout.TextIndexes[t.format]
+	suffix := layout.TextIndexes[t.format.Format]
 	if t.views.Log.ReadsCommitted() {
 		suffix = committedSuffix + suffix
 	}
@@ -102,7 +103,7 @@ func (t *segmentText) readFile() *index.Text {
 		return nil
 	}
 	if !t.views.Log.ReadsCommitted() && !t.views.Log.Dir.Foreign {
-		if saved := t.readFrom(t.seg.Path(layout.TextIndexes[t.format])); saved != nil || t.seg.Env.Own {
+		if saved := t.readFrom(t.seg.Path(layout.TextIndexes[t.format.Format])); saved != nil || t.seg.Env.Own {
 			return saved
 		}
 	}
@@ -150,13 +151,19 @@ func (t *segmentText) isCurrent(saved *index.Text, log index.TextLog) bool {
 		return false // it may have damage now, or offsets may be missing at its end
 	}
 	current, err := t.formatSum(saved.Last)
-	return err == nil && current == log.Format
+	if err != nil || current != log.Format {
+		return false
+	}
+	if t.format.Schemas == nil {
+		return log.Schemas == ""
+	}
+	return t.format.Schemas.Confirm(log.Schemas)
 }
 
 // formatSum returns a checksum of what the text up to a batch depends on besides the log: the format and, for
 // readers of committed records, the aborted transactions.
 func (t *segmentText) formatSum(last index.TextBatch) (uint64, error) {
-	b := t.appendRecord([]byte{format.Version}, &batch.Header{}, &batch.Record{}) // it may have the topic's name
+	b := t.format.AppendRecord([]byte{format.Version}, &batch.Header{}, &batch.Record{}) // it may have the topic's name
 	if t.views.Log.ReadsCommitted() {
 		h, err := t.seg.Header(last.Position)
 		if err != nil {
@@ -185,8 +192,8 @@ func (t *segmentText) save() error {
 		return nil
 	}
 	content, err := t.encode()
-	if layout.IsGone(err) || batch.IsCorruption(err) {
-		return nil // a broker has just deleted the segment, or damage hides how a transaction ended
+	if layout.IsGone(err) || batch.IsCorruption(err) || errors.Is(err, errUnconfirmable) {
+		return nil // a broker has just deleted the segment, or the next start couldn't check the file
 	}
 	if err == nil && !t.isBesideLog() {
 		err = t.seg.Env.Disk.Mkdir(filepath.Dir(name))
@@ -199,6 +206,9 @@ func (t *segmentText) save() error {
 	}
 	return err
 }
+
+// errUnconfirmable is returned for a text whose schemas can't be saved.
+var errUnconfirmable = errors.New("too many schemas are missing")
 
 // encode returns the content of the text index's file.
 func (t *segmentText) encode() ([]byte, error) {
@@ -220,6 +230,11 @@ func (t *segmentText) encode() ([]byte, error) {
 	t.clearTruncated(readable) // else the checksum may have other transactions than the text
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if schemas, ok := t.format.Schemas, false; schemas != nil { // with mu, so that the index needs no later answers
+		if log.Schemas, ok = schemas.Save(); !ok {
+			return nil, errUnconfirmable
+		}
+	}
 	t.unsaved = false
 	log.Size = t.index.Covered()
 	return t.index.Append(nil, log), nil

@@ -58,7 +58,7 @@ func (a *lookahead) decodeAhead(w *segment.Walker, text *segmentText, size, maxT
 	if maxText < format.MaxUnsplit || text.selection != nil && text.selection.byTime() {
 		return
 	}
-	if text.format == format.Values && w.Header.Attributes.Codec() == batch.CodecNone {
+	if text.format.Format == format.Values && w.Header.Attributes.Codec() == batch.CodecNone {
 		return // the stream can copy these values as fast as their text
 	}
 	if a.scanner.End() < w.Stop {

@@ -27,8 +27,7 @@ type measureTask struct {
 	most  int64
 }
 
-// measure measures the texts. With all, it measures them in all formats, which takes little longer than
-// one.
+// measure measures the texts. With all, it also measures them in the formats that take little longer.
 func (m *measureTask) measure(ctx context.Context, all bool) error {
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
@@ -128,7 +127,7 @@ func (t *segmentText) split(readable, end int64) []span {
 	return spans
 }
 
-// measure measures the texts of a span in all formats, or only in that of t.
+// measure measures the texts of a span in all formats that the one of t measures, or only in that.
 func (s *span) measure(ctx context.Context, t *segmentText, all bool) error {
 	w := t.seg.WalkTo(s.from, s.readable, math.MaxInt64)
 	defer w.Close()
@@ -210,7 +209,7 @@ func (t *segmentText) add(s *step) bool {
 	if s.err != nil {
 		t.damaged = append(t.damaged, damage{t.index.Size(), s.pos, s.err})
 	}
-	t.index.Add(s.to-s.from, s.text[t.format])
+	t.index.Add(s.to-s.from, s.text[t.format.Format])
 	if s.crc != 0 {
 		t.index.Last = index.TextBatch{Position: s.pos, CRC: int64(s.crc)}
 	}
@@ -250,11 +249,11 @@ func (t *segmentText) batchSizes(w *segment.Walker, d *batch.Decoding, all bool)
 	}
 	switch {
 	case all:
-		err = sizes.AddRecords(t.seg.Env.TopicPartition, &d.Records)
-	case t.format == format.Values && t.includesBatch(&d.Records.Header):
-		sizes[t.format], _, err = d.Records.ValuesSize(0)
+		err = sizes.AddRecords(t.format, &d.Records)
+	case t.format.Format == format.Values && t.includesBatch(&d.Records.Header):
+		sizes[t.format.Format], _, err = d.Records.ValuesSize(0)
 	default:
-		sizes[t.format], err = t.recordsSize(d)
+		sizes[t.format.Format], err = t.recordsSize(d)
 	}
 	d.Decoder.Trim(batch.KeptDecoded)
 	if err != nil {
@@ -280,5 +279,5 @@ func (t *segmentText) recordSize(d *batch.Decoding, r *batch.Record) int64 {
 	if !t.includes(r) {
 		return 0
 	}
-	return t.format.Size(t.seg.Env.TopicPartition, &d.Records.Header, r)
+	return t.format.Size(&d.Records.Header, r)
 }

@@ -13,7 +13,7 @@ func (v *View) Part(from, to int64) *View {
 		s = *v.selection
 	}
 	s.From, s.To = max(s.From, from), min(s.To, to)
-	return v.views.newView(v.format, s)
+	return v.with(s)
 }
 
 // Before returns the first offset of a batch that is at least some bytes of the log before an offset. At the

@@ -27,10 +27,15 @@ const (
 	leastBatches = 24
 	// fallbackPerByte is assumed if no sample could be read.
 	fallbackPerByte = 10
+	// decodedPerByte is how much longer a value is assumed to get with the names from its schema.
+	decodedPerByte = 10
 )
 
 // samples estimates the ratio of text to log from a few batches.
 type samples struct {
+	// format measures the samples.
+	format format.Formatter
+
 	// taking is held by those who wait for new samples.
 	taking locks.Mutex[locks.TextSampling]
 
@@ -95,16 +100,19 @@ func (s *samples) perByte(log *partition.Log, f format.Format) float64 {
 		s.mu.Lock()
 		s.log, s.found, s.plain, s.decoded, s.bytes = now, nil, sample{}, 0, 0
 		s.mu.Unlock()
-		s.take(log, segments, now.size)
+		s.take(segments, now.size)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.found) == 0 && s.format.Schemas != nil { // the samples may still wait for a schema
+		return fallbackPerByte * decodedPerByte
+	}
 	return upperRatio(s.found, f)
 }
 
 // take takes samples that are spread evenly over the log. After lookTime it returns, and later samples only
 // count for the next estimate.
-func (s *samples) take(log *partition.Log, segments []*segment.Segment, size int64) {
+func (s *samples) take(segments []*segment.Segment, size int64) {
 	disk.WaitAtMost(lookTime, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), lookTime)
 		defer cancel()
@@ -115,7 +123,7 @@ func (s *samples) take(log *partition.Log, segments []*segment.Segment, size int
 			seg, at := positionIn(segments, int64(float64(bits.Reverse32(i))/(1<<32)*float64(size)))
 			g.Go(func() error {
 				if ctx.Err() == nil {
-					s.takeAt(ctx, log, seg, at)
+					s.takeAt(ctx, seg, at)
 				}
 				return nil // a damaged batch doesn't matter, because there are enough others
 			})
@@ -138,12 +146,12 @@ func positionIn(segments []*segment.Segment, at int64) (*segment.Segment, int64)
 // takeAt takes the batches near a position of a segment as a sample: those from one entry of the offset
 // index to the next. The first one alone would be a bad sample, because it often follows a large batch, and
 // is small.
-func (s *samples) takeAt(ctx context.Context, log *partition.Log, seg *segment.Segment, at int64) {
+func (s *samples) takeAt(ctx context.Context, seg *segment.Segment, at int64) {
 	const indexInterval = 4096 // Kafka's default
 	pos, h, err := seg.Near(at)
 	var taken sample
 	for err == nil && taken.size <= indexInterval {
-		if err = s.addBatch(ctx, log, seg, pos, &h, &taken); err != nil {
+		if err = s.addBatch(ctx, seg, pos, &h, &taken); err != nil {
 			return
 		}
 		pos += int64(h.Size())
@@ -181,7 +189,7 @@ func (s *samples) next(size int64, plain bool) (sample, error) {
 }
 
 // addBatch adds a batch to a sample.
-func (s *samples) addBatch(ctx context.Context, log *partition.Log, seg *segment.Segment, pos int64, h *batch.Header, to *sample) error {
+func (s *samples) addBatch(ctx context.Context, seg *segment.Segment, pos int64, h *batch.Header, to *sample) error {
 	size := float64(h.Size())
 	plain := h.Attributes.Codec() == batch.CodecNone
 	if h.Attributes.Control() {
@@ -197,7 +205,7 @@ func (s *samples) addBatch(ctx context.Context, log *partition.Log, seg *segment
 		return nil
 	}
 	decoded := sample{size: size}
-	if err := decoded.decode(ctx, log, seg, pos, h.Size()); err != nil {
+	if err := decoded.decode(ctx, s.format, seg, pos, h.Size()); err != nil {
 		return err
 	}
 	to.add(&decoded, 1)
@@ -210,14 +218,14 @@ func (s *samples) addBatch(ctx context.Context, log *partition.Log, seg *segment
 }
 
 // decode sets the lengths of the text of a batch.
-func (s *sample) decode(ctx context.Context, log *partition.Log, seg *segment.Segment, pos int64, size int) error {
+func (s *sample) decode(ctx context.Context, f format.Formatter, seg *segment.Segment, pos int64, size int) error {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
 	if err := seg.DecodeBatch(d, pos, size); err != nil {
 		return err
 	}
 	var sizes format.Sizes
-	if err := sizes.AddRecords(log.TopicPartition(), &d.Records); err != nil {
+	if err := sizes.AddRecords(f, &d.Records); err != nil {
 		return err
 	}
 	for f, text := range sizes {

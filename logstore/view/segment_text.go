@@ -25,7 +25,7 @@ const (
 type segmentText struct {
 	views     *Views
 	seg       *segment.Segment
-	format    format.Format
+	format    format.Formatter
 	selection *Selection // nil for all records
 
 	// mu guards the fields below. Appends lock it, so it is never held while something is read or
@@ -144,21 +144,20 @@ func (t *segmentText) clearTruncated(readable int64) {
 	t.shortened = shortened
 }
 
-// appendRecord appends the text of a record.
-func (t *segmentText) appendRecord(dst []byte, h *batch.Header, r *batch.Record) []byte {
-	return t.format.AppendRecord(dst, t.seg.Env.TopicPartition, h, r)
-}
-
 // appendBatch appends the text of a decoded batch. If it fails, it returns dst without changes.
 func (t *segmentText) appendBatch(dst []byte, recs *batch.Records) ([]byte, error) {
 	if t.includesBatch(&recs.Header) {
-		return t.format.AppendRecords(dst, t.seg.Env.TopicPartition, recs)
+		return t.format.AppendRecords(dst, recs)
 	}
 	start := len(dst)
 	var r batch.Record
 	for recs.Next(&r) {
+		if len(dst)-start > format.MaxBatchText {
+			recs.Reset()
+			return dst[:start], format.ErrLongText
+		}
 		if t.selection.Includes(&r) {
-			dst = t.appendRecord(dst, &recs.Header, &r)
+			dst = t.format.AppendRecord(dst, &recs.Header, &r)
 		}
 	}
 	if err := recs.Err(); err != nil {
@@ -191,7 +190,7 @@ func (t *segmentText) chunks(recs *batch.Records) iter.Seq[chunk] {
 				continue
 			}
 			if r.Size() <= format.MaxUnsplit {
-				buf = t.appendRecord(buf, &recs.Header, &r)
+				buf = t.format.AppendRecord(buf, &recs.Header, &r)
 				if len(buf) >= chunkSize && !flush(r.Offset+1) {
 					return
 				}
@@ -208,10 +207,11 @@ func (t *segmentText) chunks(recs *batch.Records) iter.Seq[chunk] {
 // recordChunks calls yield with the chunks of a large record. It returns false if yield does.
 func (t *segmentText) recordChunks(h *batch.Header, r *batch.Record, yield func(chunk) bool) bool {
 	size := 0
-	for text := range t.format.Pieces(t.seg.Env.TopicPartition, h, r) {
+	for text := range t.format.Pieces(h, r) {
 		size += len(text)
 		c := chunk{text: text, offset: r.Offset, partial: int64(size)}
-		if size > len(r.Value) && text[len(text)-1] == '\n' { // an earlier newline is the value's
+		inValue := t.format.Format == format.Values && size <= len(r.Value)
+		if !inValue && text[len(text)-1] == '\n' {
 			c.offset, c.partial = r.Offset+1, 0
 		}
 		if !yield(c) {
@@ -272,7 +272,7 @@ func (t *segmentText) sizeBelow(ctx context.Context, offset int64) (size, pos in
 			return size, w.Pos, nil
 		}
 		sizes, err := t.batchSizes(w, d, false)
-		n := sizes[t.format]
+		n := sizes[t.format.Format]
 		if w.IOErr != nil {
 			return 0, 0, w.IOErr
 		}

@@ -11,29 +11,30 @@ const selectionsMemory = 32 << 20
 
 // selectionKey identifies the view of a selection in the cache.
 type selectionKey struct {
-	views     *Views
-	format    format.Format
+	all       *View
 	selection Selection
 }
 
 // Select returns the view of the selected records in a format. Views that were used recently are
 // cached, so that their text needn't be measured again.
 func (v *Views) Select(f format.Format, s Selection) *View {
+	all := v.View(f)
 	if s == Everything() {
-		return v.View(f)
+		return all
 	}
-	key := selectionKey{v, f, s}
+	key := selectionKey{all, s}
 	if cached, ok := v.opts.selections.Get(key); ok {
 		return cached
 	}
-	selected := v.newView(f, s)
+	selected := all.with(s)
 	selected.cacheKey, selected.cachedSize = &key, viewSize
 	v.opts.selections.Add(key, selected, viewSize)
 	return selected
 }
 
-func (v *Views) newView(f format.Format, s Selection) *View {
-	return &View{views: v, format: f, selection: &s, mu: locks.NewTurn[locks.ViewMu]()}
+// with returns a new view like v, with another selection.
+func (v *View) with(s Selection) *View {
+	return &View{views: v.views, format: v.format, samples: v.samples, selection: &s, mu: locks.NewTurn[locks.ViewMu]()}
 }
 
 // The memory in bytes that a view takes: for itself, for each piece, and for each entry of a text

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"errors"
 	"iter"
 
 	"klogfs/batch"
@@ -45,19 +46,21 @@ func (s *stream) decodeBatch(b []byte) (int, error) {
 	case hidden:
 		return 0, s.decoding.Decoder.Context.Err()
 	case recs.Size() > format.MaxUnsplit:
-		s.large.next, s.large.end = iter.Pull(s.piece.text.chunks(recs))
-		return 0, nil
+		return 0, s.beginLarge()
 	case ahead != nil:
 		s.decodeAhead(len(ahead))
 		s.setPending(ahead)
 		return 0, nil
 	}
-	direct := s.piece.textPos(s.pos) == s.textPos && s.view.format == format.Values && recs.Size() <= len(b)
+	direct := s.piece.textPos(s.pos) == s.textPos && s.view.format.Format == format.Values && recs.Size() <= len(b)
 	dst := s.buf[:0]
 	if direct {
 		dst = b[:0:len(b)]
 	}
 	text, err := s.piece.text.appendBatch(dst, recs)
+	if errors.Is(err, format.ErrLongText) {
+		return 0, s.beginLarge()
+	}
 	if err != nil {
 		return 0, s.damaged(w.Segment.Corruption(w.Pos, err))
 	}
@@ -87,8 +90,7 @@ func (s *stream) notRead(err error) error {
 }
 
 // decodeRecords decodes the walker's batch. If that was done ahead, it returns the text, and only sets the
-// header of the records. It checks all of a large batch, because its first records are returned before the last
-// ones are read.
+// header of the records.
 func (s *stream) decodeRecords() (ahead []byte, err error) {
 	w, recs := s.walker, &s.decoding.Records
 	if w.Err != nil {
@@ -98,13 +100,18 @@ func (s *stream) decodeRecords() (ahead []byte, err error) {
 		*recs = batch.Records{Header: w.Header}
 		return ahead, nil
 	}
-	if err := s.piece.text.decode(w, s.decoding); err != nil || recs.Size() <= format.MaxUnsplit {
-		return nil, err
-	}
+	return nil, s.piece.text.decode(w, s.decoding)
+}
+
+// beginLarge lets the decoded batch be read in chunks. It checks all of the batch, because the first records are returned
+// before the last ones are read.
+func (s *stream) beginLarge() error {
+	w, recs := s.walker, &s.decoding.Records
 	if err := recs.Validate(); err != nil {
-		return nil, w.Segment.Corruption(w.Pos, err)
+		return s.damaged(w.Segment.Corruption(w.Pos, err))
 	}
-	return nil, nil
+	s.large.next, s.large.end = iter.Pull(s.piece.text.chunks(recs))
+	return nil
 }
 
 // readLarge sets pending to the next chunk of a large batch.

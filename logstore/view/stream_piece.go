@@ -112,7 +112,7 @@ func (s *stream) addStep(err error) {
 	w := s.walker
 	if w.Stop > s.from && w.Pos >= s.from {
 		done := step{from: s.from, pos: w.Pos, to: w.Stop, crc: w.Header.CRC, err: err}
-		done.text[s.view.format] = s.textPos - s.stepText
+		done.text[s.view.format.Format] = s.textPos - s.stepText
 		s.piece.text.add(&done)
 	}
 	s.from = w.Stop

@@ -15,36 +15,41 @@ import (
 type texts struct {
 	views     *Views
 	mu        locks.Mutex[locks.TextsMu]
-	bySegment map[*segment.Segment]*[format.Count]segmentText
+	bySegment map[*segment.Segment]*[format.Count]*segmentText // nil for a format that wasn't used
 }
 
-// get returns the text of all records of a segment.
-func (t *texts) get(s *segment.Segment, f format.Format) *segmentText {
+// get returns the text of all records of a segment. A text with outdated schemas isn't shared.
+func (t *texts) get(s *segment.Segment, f format.Formatter) *segmentText {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	formats := t.bySegment[s]
 	if formats == nil {
-		formats = new([format.Count]segmentText)
-		for f := range formats {
-			text := &formats[f]
-			text.views, text.seg, text.format, text.index.Interval = t.views, s, format.Format(f), textInterval
-		}
+		formats = new([format.Count]*segmentText)
 		if t.bySegment == nil {
-			t.bySegment = map[*segment.Segment]*[format.Count]segmentText{}
+			t.bySegment = map[*segment.Segment]*[format.Count]*segmentText{}
 		}
 		if !s.Gone() { // Retired is not called again to remove it
 			t.bySegment[s] = formats
 		}
 	}
-	return &formats[f]
+	if text := formats[f.Format]; text != nil && text.format == f {
+		return text
+	}
+	text := &segmentText{views: t.views, seg: s, format: f}
+	text.index.Interval = textInterval
+	if !t.views.isOutdated(f) {
+		formats[f.Format] = text
+	}
+	return text
 }
 
-// sameEnd returns the texts of the same segment, in all formats, that are measured up to the same
-// position. The first one is t.
+// sameEnd returns the texts of the same segment that can be measured with the first one, and are measured up to the
+// same position.
 func (t *texts) sameEnd(first *segmentText) []*segmentText {
 	same, covered := []*segmentText{first}, first.covered()
 	for f := range format.Count {
-		if text := t.get(first.seg, f); text != first {
+		if f != first.format.Format && first.format.Format.Measures(f) {
+			text := t.get(first.seg, first.format.In(f))
 			text.load()
 			if text.covered() == covered {
 				same = append(same, text)
@@ -55,7 +60,7 @@ func (t *texts) sameEnd(first *segmentText) []*segmentText {
 }
 
 // selected returns the text of the selected records of a segment. s is nil for all records.
-func (t *texts) selected(ctx context.Context, seg *segment.Segment, f format.Format, s *Selection) (*segmentText, error) {
+func (t *texts) selected(ctx context.Context, seg *segment.Segment, f format.Formatter, s *Selection) (*segmentText, error) {
 	if s == nil {
 		return t.get(seg, f), nil
 	}
@@ -84,8 +89,22 @@ func (t *texts) all() []*segmentText {
 	defer t.mu.Unlock()
 	all := make([]*segmentText, 0, len(t.bySegment)*int(format.Count))
 	for _, formats := range t.bySegment {
-		for f := range formats {
-			all = append(all, &formats[f])
+		all = appendUsed(all, formats)
+	}
+	return all
+}
+
+// of returns the texts of a segment in all formats that get has returned.
+func (t *texts) of(s *segment.Segment) []*segmentText {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return appendUsed(nil, t.bySegment[s])
+}
+
+func appendUsed(all []*segmentText, formats *[format.Count]*segmentText) []*segmentText {
+	for i := 0; formats != nil && i < len(formats); i++ {
+		if formats[i] != nil {
+			all = append(all, formats[i])
 		}
 	}
 	return all
@@ -108,7 +127,7 @@ func (t *texts) awaitReaders(ctx context.Context) {
 // measured returns how many bytes of segments are measured, in all formats but values, which appends measure.
 func (t *texts) measured() (bytes int64) {
 	for _, text := range t.all() {
-		if text.format != format.Values {
+		if text.format.Format != format.Values {
 			bytes += text.covered()
 		}
 	}
@@ -122,7 +141,7 @@ func (t *texts) Appended(s *segment.Segment, pos int64, batches []segment.Batch)
 	if t.views.Log.ReadsCommitted() {
 		return
 	}
-	text := t.get(s, format.Values)
+	text := t.get(s, t.views.Formatter(format.Values))
 	text.mu.Lock()
 	defer text.mu.Unlock()
 	if text.index.Covered() != pos {
@@ -141,20 +160,18 @@ func (t *texts) Sealed(s *segment.Segment) {
 	if t.views.Log.ReadsCommitted() {
 		return
 	}
-	for f := range format.Count {
-		t.get(s, f).saveSealed()
+	for _, text := range t.of(s) {
+		text.saveSealed()
 	}
 }
 
 // Retired removes the texts of a segment that was deleted or replaced.
 func (t *texts) Retired(s *segment.Segment) {
 	t.mu.Lock()
-	formats := t.bySegment[s]
+	used := appendUsed(nil, t.bySegment[s])
 	delete(t.bySegment, s)
 	t.mu.Unlock()
-	if formats != nil {
-		for f := range formats {
-			formats[f].clear() // unused views still refer to it
-		}
+	for _, text := range used {
+		text.clear() // unused views still refer to it
 	}
 }

@@ -15,7 +15,8 @@ import (
 // describes its positions. It is safe for concurrent use.
 type View struct {
 	views     *Views
-	format    format.Format
+	format    format.Formatter
+	samples   *samples
 	selection *Selection // nil for all records
 
 	// cacheKey is the view's key in the cache of selections, or nil if it isn't there.
@@ -87,7 +88,7 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 		}
 		v.mu.Unlock()
 		if err == nil {
-			err = todo.measure(ctx, g.to == wholeText && v.format != format.Values)
+			err = todo.measure(ctx, g.to == wholeText && v.format.Format != format.Values)
 		}
 		if err != nil && !retries.Again(v.views.Log, err) {
 			return err

@@ -21,6 +21,8 @@ type Options struct {
 	// CacheDir is the directory for the text indexes of a broker's logs, and for those of committed records.
 	// If it is empty, these indexes are not saved.
 	CacheDir string
+	// Schemas may be nil.
+	Schemas format.Registry
 	// MeasureAtOnce is how many bytes of a log Announce measures.
 	MeasureAtOnce int64
 	// Refresh finds out whether a broker has deleted a partition.
@@ -58,15 +60,39 @@ type Views struct {
 	// Log is the log.
 	Log *partition.Log
 
-	opts    *Options
-	texts   texts
-	samples samples
+	opts       *Options
+	formatters format.Formatters
+	texts      texts
+	// plain has the formats that don't depend on schemas, and decoding the others. That is replaced when a schema
+	// appears that was missing. Open readers keep the old one.
+	plain    viewSet
+	decoding atomic.Pointer[viewSet]
 	// wanted is set when somebody has looked at a view of our own log that appends don't measure. Then all
 	// views are measured in the background. measuring is set meanwhile, and grown is how many bytes were
 	// appended since.
 	wanted, measuring atomic.Bool
 	grown             atomic.Int64
-	byFormat          [format.Count]View
+}
+
+// viewSet has the views of all records in two formats, which are estimated from the same samples. The second format
+// measures the first one.
+type viewSet struct {
+	views   [2]View
+	samples samples
+}
+
+func (s *viewSet) init(v *Views, first, second format.Formatter) {
+	s.samples.format = second
+	for i, f := range []format.Formatter{first, second} {
+		s.views[i] = View{views: v, format: f, samples: &s.samples, mu: locks.NewTurn[locks.ViewMu]()}
+	}
+}
+
+func (s *viewSet) view(f format.Format) *View {
+	if s.views[0].format.Format == f {
+		return &s.views[0]
+	}
+	return &s.views[1]
 }
 
 // New returns the views of the log that newLog returns.
@@ -74,19 +100,41 @@ func New(opts *Options, newLog func(partition.Observer) *partition.Log) *Views {
 	v := &Views{opts: opts}
 	v.texts.views = v
 	v.Log = newLog(&v.texts)
-	for f := range v.byFormat {
-		v.byFormat[f].views, v.byFormat[f].format, v.byFormat[f].mu = v, format.Format(f), locks.NewTurn[locks.ViewMu]()
-	}
+	v.formatters = format.NewFormatters(v.Log.TopicPartition(), opts.Schemas)
+	v.plain.init(v, v.Formatter(format.Values), v.Formatter(format.TSV))
 	return v
 }
 
-// View returns the view of all records in a format.
-func (v *Views) View(f format.Format) *View { return &v.byFormat[f] }
+// Formatter returns the formatter for a format, with the current schemas.
+func (v *Views) Formatter(f format.Format) format.Formatter { return v.formatters.Formatter(f) }
+
+// View returns the view of all records in a format, with the current schemas.
+func (v *Views) View(f format.Format) *View {
+	if !f.Decodes() {
+		return v.plain.view(f)
+	}
+	for {
+		old, current := v.decoding.Load(), v.Formatter(format.Decoded)
+		if old != nil && old.samples.format == current {
+			return old.view(f)
+		}
+		set := new(viewSet)
+		set.init(v, current.In(format.JSONL), current)
+		if v.decoding.CompareAndSwap(old, set) {
+			return set.view(f)
+		}
+	}
+}
+
+// isOutdated reports whether new readers get other schemas than a formatter has.
+func (v *Views) isOutdated(f format.Formatter) bool {
+	return f.Schemas != nil && f.Schemas != v.decoding.Load().samples.format.Schemas
+}
 
 // Remaining returns how many bytes of the log are not measured in all formats.
 func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
-	for f := range v.byFormat {
-		rest, err := v.byFormat[f].remaining(ctx)
+	for f := range format.Count {
+		rest, err := v.View(f).remaining(ctx)
 		if err != nil {
 			return 0, err
 		}
@@ -97,8 +145,8 @@ func (v *Views) Remaining(ctx context.Context) (most int64, err error) {
 
 // Measure measures the text of the log in all formats.
 func (v *Views) Measure(ctx context.Context) error {
-	for _, f := range []format.Format{format.JSONL, format.TSV, format.Values} { // JSONL measures the others, too
-		if _, err := v.byFormat[f].SizeContext(ctx); err != nil {
+	for _, f := range []format.Format{format.Decoded, format.JSONL, format.TSV, format.Values} { // each measures the later ones, too
+		if _, err := v.View(f).SizeContext(ctx); err != nil {
 			return err
 		}
 	}
@@ -109,10 +157,10 @@ func (v *Views) Measure(ctx context.Context) error {
 const grownBytes = 32 << 20
 
 // keepMeasured lets the text of our own log be measured in the background whenever the log has grown, so
-// that the views keep exact sizes. It begins now if more bytes than Announce measures are left.
-func (v *Views) keepMeasured(left int64) {
+// that the views keep exact sizes. With now, it begins at once.
+func (v *Views) keepMeasured(now bool) {
 	v.wanted.Store(v.Log.Env.Own)
-	if left > v.opts.MeasureAtOnce {
+	if now {
 		v.measureGrown(grownBytes)
 	}
 }

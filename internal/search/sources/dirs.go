@@ -17,22 +17,25 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// Dirs is the source for a read-only store, which shows only the selected topics.
+// Dirs is the source for a read-only store.
 type Dirs struct {
-	store *logstore.Store
+	store  *logstore.Store
+	topics search.Topics
 	// logs has the logs of the last call of Partitions, by the ID of their partition.
 	logs map[uint32]*seenLog
 }
 
-// NewDirs returns the source for a store.
-func NewDirs(store *logstore.Store) *Dirs { return &Dirs{store: store} }
+// NewDirs returns the source for some topics of a store.
+func NewDirs(store *logstore.Store, topics search.Topics) *Dirs {
+	return &Dirs{store: store, topics: topics}
+}
 
 // Readers implements search.Source. It has one more than there are cores, in case one waits for the disk.
 func (*Dirs) Readers() int { return runtime.GOMAXPROCS(0) + 1 }
 
 // Partitions implements search.Source.
 func (d *Dirs) Partitions(context.Context) ([]search.Partition, error) {
-	parts := d.store.Partitions()
+	parts := slices.DeleteFunc(d.store.Partitions(), func(p *logstore.Partition) bool { return !d.topics.Has(p.TopicPartition().Topic) })
 	all := make([]search.Partition, len(parts))
 	var g errgroup.Group
 	g.SetLimit(d.Readers()) // finding the last stable offset reads a log
@@ -62,7 +65,7 @@ func (d *Dirs) addIgnored(all []search.Partition) []search.Partition {
 		i, shown := slices.BinarySearchFunc(all, tp, func(p search.Partition, tp logstore.TopicPartition) int {
 			return cmp.Or(cmp.Compare(p.Topic, tp.Topic), cmp.Compare(p.Partition, tp.Partition))
 		})
-		if err == nil && !shown {
+		if err == nil && !shown && d.topics.Has(tp.Topic) {
 			err = fmt.Errorf("%s is not searched: %s", filepath.Join(entry.LogDir, entry.Name), entry.Reason)
 			all = slices.Insert(all, i, search.Partition{TopicPartition: tp, Err: err})
 		}

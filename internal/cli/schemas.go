@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/client"
+	"klogfs/internal/schema/registry"
+	"klogfs/logstore"
+)
+
+// schemaFlags returns the flags that say where schemas are.
+func schemaFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas for Avro, Protobuf and JSON Schema from the topic `NAME`, which is the registry's kafkastore.topic"},
+		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`, such as https://user:password@host:8081"},
+		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the settings for the schema registry from `FILE`, such as schema.registry.url, basic.auth.user.info and schema.registry.ssl.*"},
+	}
+}
+
+// newRegistry returns the registry for these flags. It asks the finders of opts after a schema registry.
+func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, error) {
+	opts.Topic = c.String("schemas-topic")
+	if err := logstore.ValidateTopic(opts.Topic); err != nil {
+		return nil, usage("--schemas-topic: %v", err)
+	}
+	if c.IsSet("schema-registry") || c.IsSet("schema-registry-config") {
+		server, err := client.New(client.Config{
+			URLs: c.String("schema-registry"), File: c.String("schema-registry-config"), CacheDir: schemaCacheDir(c), Log: opts.Log,
+		})
+		if err != nil {
+			return nil, usage("%v", err)
+		}
+		opts.Finders = append([]registry.Finder{askServer(server)}, opts.Finders...)
+	}
+	return registry.New(opts), nil
+}
+
+func askServer(server *client.Client) registry.Finder {
+	return func(ctx context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+		s, err := server.Find(ctx, id)
+		if errors.Is(err, schema.ErrNotFound) {
+			err = fmt.Errorf("%w at %s", err, server)
+		}
+		return s, err
+	}
+}
+
+// schemaCacheDir returns the directory for the schemas of registries, or "" if the user has none.
+func schemaCacheDir(c *cli.Context) string {
+	if dir := c.String("cache-dir"); dir != "" {
+		return filepath.Join(dir, "schemas")
+	}
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "klogfs", "schemas")
+}

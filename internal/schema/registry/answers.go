@@ -1,0 +1,128 @@
+package registry
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"weak"
+
+	"klogfs/internal/schema"
+)
+
+// mostMissing is how many missing schemas are remembered for the keys of a partition, and for its values. Binary data can
+// look like millions of IDs, and each would take a request.
+const mostMissing = 64
+
+// An answer is a schema, or the reason why it is missing.
+type answer struct {
+	id     schema.ID
+	schema *schema.Schema
+	err    error
+	// sum is a checksum of the schema or the error.
+	sum string
+
+	compiled atomic.Pointer[weak.Pointer[compiled]]
+	logged   atomic.Bool
+}
+
+func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {
+	a := &answer{id: id, schema: s}
+	if err != nil {
+		a.err = fmt.Errorf("schema %s: %w", id, err)
+		a.sum = shortSum(sha256.Sum256([]byte(err.Error())))
+	} else {
+		a.sum = shortSum(s.Sum())
+	}
+	return a
+}
+
+func shortSum(sum [sha256.Size]byte) string { return hex.EncodeToString(sum[:16]) }
+
+// answers are those of an edition for keys or for values.
+type answers struct {
+	e    *edition
+	last atomic.Pointer[answer]
+	// missing is how many of them are errors.
+	missing atomic.Int32
+
+	mu   sync.RWMutex
+	byID map[schema.ID]*answer
+	// frozen is nil until too many schemas are missing. Then it has the contents of the topic at that time, which give the
+	// same answers for all other IDs without remembering them.
+	frozen *contents
+}
+
+// get returns the answer for an ID, which is always the same.
+func (all *answers) get(id schema.ID) *answer {
+	if a := all.last.Load(); a != nil && a.id == id {
+		return a
+	}
+	all.mu.RLock()
+	a, frozen := all.byID[id], all.frozen != nil
+	all.mu.RUnlock()
+	switch {
+	case a != nil:
+	case frozen:
+		a = all.add(id, nil)
+	default:
+		s, err := all.e.r.Find(id, all.e.tp)
+		a = all.add(id, newAnswer(id, s, err))
+	}
+	all.last.Store(a)
+	return a
+}
+
+// add returns the answer for an ID. That is the given one, unless another goroutine was faster, or the answers are frozen.
+func (all *answers) add(id schema.ID, a *answer) *answer {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	switch {
+	case all.byID[id] != nil:
+		return all.byID[id]
+	case all.frozen != nil:
+		if a = all.frozenAnswer(id); a.err != nil {
+			return a
+		}
+	case all.byID == nil:
+		all.byID = map[schema.ID]*answer{}
+	}
+	if all.byID[id] = a; a.err == nil {
+		all.e.setInUse()
+	} else if all.missing.Add(1) == mostMissing {
+		all.frozen = all.e.r.topic.known.Load()
+	}
+	return a
+}
+
+var errNotAsked = errors.New("not looked up, because too many others are missing")
+
+// frozenAnswer returns the answer of the frozen contents. The caller must hold mu.
+func (all *answers) frozenAnswer(id schema.ID) *answer {
+	s, err := all.frozen.find(id, all.e.tp)
+	if err != nil && len(all.e.r.opts.Finders) > 0 {
+		err = errNotAsked
+	}
+	return newAnswer(id, s, err)
+}
+
+// hold reports whether a new edition would give the same answers. A schema that has disappeared doesn't count.
+func (all *answers) hold(known func() contents) bool {
+	all.mu.RLock()
+	given, frozen := slices.Collect(maps.Values(all.byID)), all.frozen
+	all.mu.RUnlock()
+	if frozen != nil && *frozen != known() {
+		return false
+	}
+	return !slices.ContainsFunc(given, func(a *answer) bool {
+		s, err := all.e.r.find(a.id, all.e.tp, known)
+		if a.err == nil {
+			return err == nil && !s.Equal(a.schema)
+		}
+		return err == nil || newAnswer(a.id, nil, err).sum != a.sum
+	})
+}

@@ -1,0 +1,105 @@
+package registry
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/schema"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// checkPatience is how long a look at a file waits to learn whether a missing schema has appeared. If that takes longer,
+// a later look gets the result.
+const checkPatience = 250 * time.Millisecond
+
+// editions has the current edition of a partition.
+type editions struct {
+	r        *Registry
+	tp       logstore.TopicPartition
+	last     atomic.Pointer[edition] // nil before the first use
+	checking task
+}
+
+// current returns the last edition, or a new one if that is outdated.
+func (all *editions) current() format.Schemas {
+	e := all.last.Load()
+	if e == nil {
+		all.last.CompareAndSwap(nil, all.newEdition(1))
+		return all.last.Load()
+	}
+	switch {
+	case e.keys.missing.Load()+e.values.missing.Load() > 0:
+		all.checking.await(0, checkPatience, all.renew)
+	case e.isInUse.Load():
+		all.checking.await(maxAge, checkPatience, all.renew)
+	}
+	return all.last.Load()
+}
+
+// renew begins a new edition if an answer of the last one no longer holds.
+func (all *editions) renew() {
+	e := all.last.Load()
+	known := sync.OnceValue(func() contents { return all.r.topic.catchUp(all.r.ctx, 0, 0) })
+	if !e.keys.hold(known) || !e.values.hold(known) {
+		all.last.Store(all.newEdition(e.number + 1))
+	}
+}
+
+func (all *editions) newEdition(number uint64) *edition {
+	e := &edition{r: all.r, tp: all.tp, number: number, inUse: make(chan struct{})}
+	e.keys.e, e.values.e = e, e
+	return e
+}
+
+// edition implements format.Schemas.
+type edition struct {
+	r      *Registry
+	tp     logstore.TopicPartition
+	number uint64
+	// Keys that only look as if they had IDs are common. They must not keep the schemas of values from being looked up.
+	keys, values answers
+
+	isInUse atomic.Bool
+	inUse   chan struct{}
+}
+
+// Edition implements format.Schemas.
+func (e *edition) Edition() uint64 { return e.number }
+
+// InUse implements format.Schemas.
+func (e *edition) InUse() <-chan struct{} { return e.inUse }
+
+func (e *edition) setInUse() {
+	if !e.isInUse.Swap(true) {
+		close(e.inUse)
+	}
+}
+
+// HasID implements format.Schemas.
+func (e *edition) HasID(r *batch.Record) bool { return schema.HasID(r) }
+
+// AppendKey implements format.Schemas.
+func (e *edition) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
+	return e.appendField(dst, r, &e.keys, r.Key, schema.KeyHeader)
+}
+
+// AppendValue implements format.Schemas.
+func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
+	return e.appendField(dst, r, &e.values, r.Value, schema.ValueHeader)
+}
+
+func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data []byte, header string) ([]byte, error) {
+	id, payload, ok := schema.Split(r, data, header)
+	if !ok {
+		return dst, nil
+	}
+	a := from.get(id)
+	dst, err := e.r.decoders.decode(dst, a, payload)
+	if err != nil {
+		e.r.warn(a, e.tp, r.Offset, err)
+	}
+	return dst, err
+}

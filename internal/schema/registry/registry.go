@@ -1,0 +1,118 @@
+// Package registry decodes the keys and values of records with the schemas that they refer to.
+//
+// A Registry finds schemas in the topic where a schema registry stores them, or asks others for them. Schemas appear
+// while files are open, but the text of an open file must not change. So each partition has an edition, which remembers
+// every answer that it has given. It still looks up an ID that it hasn't seen, so tail -f decodes records with a new
+// schema. When one of its answers no longer holds, files that are opened later get a new edition.
+package registry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"klogfs/internal/schema"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// DefaultTopic is the topic in which registries store their schemas, unless kafkastore.topic names another one.
+const DefaultTopic = "_schemas"
+
+// Options configure a Registry.
+type Options struct {
+	// Log receives a warning for each schema that is missing, or doesn't fit a record.
+	Log *slog.Logger
+	// Topic is the name of the topic with the schemas.
+	Topic string
+	// Finders are asked in their order, before the topic is read.
+	Finders []Finder
+	// Patience is how long a reader waits for the topic. 0 means no limit.
+	Patience time.Duration
+}
+
+// A Finder asks another process for the schema of a record in a partition.
+type Finder func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+
+// Registry implements format.Registry. It is safe for concurrent use.
+type Registry struct {
+	opts Options
+	// ctx ends when the registry is closed.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	topic    topic
+	asked    *asked
+	decoders *decoders
+
+	mu sync.Mutex
+	// logged has the schemas that were logged as missing, and those that didn't fit.
+	logged map[bool]map[schema.ID]bool
+}
+
+// New returns a registry. It reads nothing before a record needs a schema.
+func New(opts Options) *Registry {
+	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders(), logged: map[bool]map[schema.ID]bool{false: {}, true: {}}}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.topic.init(opts.Topic, opts.Log)
+	return r
+}
+
+// ReadFrom sets where the topic is. Call it before any record is formatted. A store is opened with its registry, so this
+// can't be an option.
+func (r *Registry) ReadFrom(logs Logs) { r.topic.logs = logs }
+
+// Close ends all lookups.
+func (r *Registry) Close() { r.cancel() }
+
+// For implements format.Registry.
+func (r *Registry) For(tp logstore.TopicPartition) func() format.Schemas {
+	return (&editions{r: r, tp: tp}).current
+}
+
+// Find returns the schema for a record of a partition. An error says why it is missing.
+func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+	return r.find(id, tp, func() contents {
+		known := r.topic.catchUp(r.ctx, maxAge, r.opts.Patience)
+		if _, err := known.find(id, tp); err != nil { // the schema may be as new as the record
+			known = r.topic.catchUp(r.ctx, 0, r.opts.Patience)
+		}
+		return known
+	})
+}
+
+// find asks the finders, and then looks at the contents of the topic. The first of them has the error that matters.
+func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, known func() contents) (*schema.Schema, error) {
+	s, first := r.asked.find(r.ctx, id, tp)
+	if s != nil {
+		return s, nil
+	}
+	s, err := known().find(id, tp)
+	if err != nil {
+		return nil, cmp.Or(first, err)
+	}
+	return s, nil
+}
+
+// mostLogged limits the warnings of each kind, because binary data can look like millions of IDs.
+const mostLogged = 100
+
+// warn logs that a record can't be decoded, unless that was done for its schema.
+func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cause error) {
+	if a.logged.Swap(true) || r.ctx.Err() != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	logged := r.logged[a.schema != nil]
+	if logged[a.id] || len(logged) == mostLogged {
+		return
+	}
+	if logged[a.id] = true; len(logged) == mostLogged {
+		cause = fmt.Errorf("%w; further schemas are not logged", cause)
+	}
+	r.opts.Log.Warn("records not decoded", slog.String("partition", tp.String()), slog.Int64("offset", offset), slog.Any("cause", cause))
+}

@@ -1,0 +1,92 @@
+package format
+
+import (
+	"sync"
+
+	"klogfs/batch"
+	"klogfs/internal/coordinator"
+	"klogfs/logstore/layout"
+)
+
+// Decoding is the key and the value of a record as JSON.
+type Decoding struct {
+	// Key and Value are empty if they have no schema ID, or can't be decoded.
+	Key, Value       []byte
+	keyErr, valueErr error
+}
+
+var decodings = sync.Pool{New: func() any { return new(Decoding) }}
+
+// Release lets others use the memory.
+func (d *Decoding) Release() {
+	if cap(d.Key)+cap(d.Value) <= MaxUnsplit {
+		*d = Decoding{Key: d.Key[:0], Value: d.Value[:0]}
+		decodings.Put(d)
+	}
+}
+
+// Encoded reports whether a record has a schema ID, or belongs to one of Kafka's internal topics, whose formats are fixed.
+func (f *Formatter) Encoded(r *batch.Record) bool {
+	return isInternal(f.Topic) || f.Schemas != nil && f.Schemas.HasID(r)
+}
+
+// Decode decodes the value of a record, and with withKey also its key. It returns nil if the record isn't Encoded, or if
+// an internal topic has a record that is unknown. The caller should release the result.
+func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
+	if !f.Encoded(r) {
+		return nil
+	}
+	if isInternal(f.Topic) {
+		return decodeInternal(f.Topic, r)
+	}
+	d := decodings.Get().(*Decoding)
+	if withKey {
+		d.Key, d.keyErr = f.Schemas.AppendKey(d.Key, r)
+	}
+	d.Value, d.valueErr = f.Schemas.AppendValue(d.Value, r)
+	return d
+}
+
+// reason returns why the key or the value can't be decoded, or "".
+func (d *Decoding) reason() string {
+	switch {
+	case d.keyErr != nil && d.valueErr != nil:
+		return "key: " + d.keyErr.Error() + "; value: " + d.valueErr.Error()
+	case d.keyErr != nil:
+		return "key: " + d.keyErr.Error()
+	case d.valueErr != nil:
+		return "value: " + d.valueErr.Error()
+	}
+	return ""
+}
+
+func isInternal(topic string) bool {
+	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic || topic == layout.MetadataTopic
+}
+
+// decodeInternal decodes a record of an internal topic, or returns nil.
+func decodeInternal(topic string, r *batch.Record) *Decoding {
+	keyOf, valueOf := coordinator.OffsetsKey, coordinator.OffsetsValue
+	switch topic {
+	case layout.TransactionsTopic:
+		keyOf, valueOf = coordinator.TransactionKey, coordinator.TransactionValue
+	case layout.SharesTopic:
+		keyOf, valueOf = coordinator.ShareKey, coordinator.ShareValue
+	case layout.MetadataTopic:
+		keyOf, valueOf = func([]byte) (string, bool) { return "null", true }, coordinator.ClusterValue
+	}
+	if len(r.Key)+len(r.Value) > MaxUnsplit {
+		return nil // coordinators don't write records of this size
+	}
+	key, ok := keyOf(r.Key)
+	value := "null"
+	if ok && r.Value != nil {
+		value, ok = valueOf(r.Key, r.Value)
+	}
+	if !ok {
+		return nil
+	}
+	d := decodings.Get().(*Decoding)
+	d.Key, d.Value = append(d.Key, key...), append(d.Value, value...)
+	return d
+}

@@ -1,0 +1,124 @@
+package format
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"unicode/utf8"
+
+	"klogfs/batch"
+)
+
+// Each function in this file that writes text is followed by one that returns its length.
+
+// writeDecoded writes the field "decoded" of the format JSONL, if the record has one. In place of a key or value that
+// can't be decoded, it has the reason in "error".
+func (w *textWriter) writeDecoded(f *Formatter, r *batch.Record) {
+	d := f.Decode(r, true)
+	if d == nil {
+		return
+	}
+	defer d.Release()
+	w.b = append(w.b, `,"decoded":{`...)
+	if d.keyErr == nil {
+		w.b = append(w.b, `"key":`...)
+		w.writeDocument(d.Key, r.Key)
+		w.writeByte(',')
+	}
+	if d.valueErr == nil {
+		w.b = append(w.b, `"value":`...)
+		w.writeDocument(d.Value, r.Value)
+	}
+	if reason := d.reason(); reason != "" {
+		if d.valueErr == nil {
+			w.writeByte(',')
+		}
+		w.b = append(w.b, `"error":`...)
+		w.jsonBytes([]byte(reason))
+	}
+	w.writeByte('}')
+}
+
+func decodedSize(d *Decoding, r *batch.Record) int {
+	size := len(`,"decoded":{}`) - len(",")
+	if d.keyErr == nil {
+		size += len(`"key":,`) + documentSize(d.Key, r.Key)
+	}
+	if d.valueErr == nil {
+		size += len(`"value":,`) + documentSize(d.Value, r.Value)
+	}
+	if reason := d.reason(); reason != "" {
+		size += len(`"error":,`) + jsonSize([]byte(reason))
+	}
+	return size
+}
+
+// writeDecodedValue writes a record in the format Decoded. A value that can't be decoded is an object, as most others
+// are, so that a query for a field doesn't fail.
+func (w *textWriter) writeDecodedValue(f *Formatter, r *batch.Record) {
+	d := f.Decode(r, false)
+	if d == nil {
+		w.writeDocument(nil, r.Value)
+		return
+	}
+	defer d.Release()
+	if d.valueErr == nil {
+		w.writeDocument(d.Value, r.Value)
+		return
+	}
+	w.writeBase64(r.Value)
+	w.b = append(w.b, `,"error":`...)
+	w.jsonBytes([]byte(d.valueErr.Error()))
+	w.writeByte('}')
+}
+
+func decodedValueSize(d *Decoding, r *batch.Record) int {
+	switch {
+	case d == nil:
+		return documentSize(nil, r.Value)
+	case d.valueErr == nil:
+		return documentSize(d.Value, r.Value)
+	}
+	return len(`{"base64":"","error":}`) + base64.StdEncoding.EncodedLen(len(r.Value)) + jsonSize([]byte(d.valueErr.Error()))
+}
+
+// writeDocument writes a key or value as one line of JSON. If it wasn't decoded, it is written as it is if it is JSON, or
+// else like jsonBytes does.
+func (w *textWriter) writeDocument(decoded, raw []byte) {
+	switch {
+	case len(decoded) > 0:
+		w.writeBytes(decoded)
+	case isJSON(raw):
+		for raw = bytes.TrimSpace(raw); len(raw) > 0 && !w.stopped; w.flushPiece() {
+			start, n := len(w.b), min(len(raw), pieceSize)
+			w.b, raw = append(w.b, raw[:n]...), raw[n:]
+			joinLines(w.b[start:])
+		}
+	default:
+		w.jsonBytes(raw)
+	}
+}
+
+func documentSize(decoded, raw []byte) int {
+	switch {
+	case len(decoded) > 0:
+		return len(decoded)
+	case isJSON(raw):
+		return len(bytes.TrimSpace(raw))
+	}
+	return jsonSize(raw)
+}
+
+func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
+
+// joinLines replaces line breaks by spaces. In JSON, they can only be between tokens.
+func joinLines(b []byte) {
+	if control, _ := scan(b); !control {
+		return
+	}
+	for i, c := range b {
+		if c == '\n' || c == '\r' {
+			b[i] = ' '
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package format
+
+import (
+	"klogfs/batch"
+	"klogfs/logstore/layout"
+)
+
+// A Registry has the schemas that records refer to.
+type Registry interface {
+	// For returns a function that returns the current schemas of a partition. That returns the same ones as long as all of
+	// their answers still hold. It may wait a moment to find out.
+	For(tp layout.TopicPartition) func() Schemas
+}
+
+// Schemas decode the records of one partition. They look up a schema when a record first needs it, and keep the answer,
+// also if it is an error. So the text of a record never changes, nor does its position in a file. Schemas are comparable,
+// and safe for concurrent use.
+type Schemas interface {
+	// HasID reports whether the key or the value of a record has a schema ID.
+	HasID(r *batch.Record) bool
+	// AppendKey and AppendValue append one line of JSON to dst. They append nothing if they fail, or if there is no ID.
+	AppendKey(dst []byte, r *batch.Record) ([]byte, error)
+	AppendValue(dst []byte, r *batch.Record) ([]byte, error)
+
+	// Edition is different for all Schemas of a partition.
+	Edition() uint64
+	// InUse is closed when the first schema was found. From then on, formatting is much slower.
+	InUse() <-chan struct{}
+	// Save returns the answers so far, to be saved with lengths of text. It returns false if they can't be checked later.
+	Save() (answers string, ok bool)
+	// Confirm reports whether these schemas give the answers that Save has returned, in this process or another one.
+	Confirm(answers string) bool
+}
+
+// Formatters has the formatters of one partition.
+type Formatters struct {
+	tp      layout.TopicPartition
+	current func() Schemas
+}
+
+// NewFormatters returns the formatters of a partition. The registry may be nil.
+func NewFormatters(tp layout.TopicPartition, r Registry) Formatters {
+	if r == nil {
+		return Formatters{tp, func() Schemas { return nil }}
+	}
+	return Formatters{tp, r.For(tp)}
+}
+
+// Formatter returns the formatter for a format, with the current schemas.
+func (f Formatters) Formatter(format Format) Formatter {
+	if !format.Decodes() {
+		return Formatter{format, f.tp, nil}
+	}
+	return Formatter{format, f.tp, f.current()}
+}
+
+// Edition returns that of the schemas, or 0.
+func (f Formatter) Edition() uint64 {
+	if f.Schemas == nil {
+		return 0
+	}
+	return f.Schemas.Edition()
+}
