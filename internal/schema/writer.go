@@ -42,8 +42,11 @@ func NewWriter(dst []byte, p Payload) Writer {
 
 // Err returns an error if the text is too long. A schema can make a long text of a few bytes, so call it for each field
 // and element.
-func (w *Writer) Err() error {
-	if len(w.B)-w.start > w.limit {
+func (w *Writer) Err() error { return w.ErrAfter(0) }
+
+// ErrAfter returns what Err would return after n more bytes.
+func (w *Writer) ErrAfter(n int) error {
+	if len(w.B)-w.start+n > w.limit {
 		return fmt.Errorf("its JSON is longer than %d bytes", w.limit)
 	}
 	return nil
