@@ -1,0 +1,127 @@
+package avro
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/twmb/avro"
+
+	"klogfs/internal/schema"
+)
+
+// form says how the values of a logical type are written.
+type form uint8
+
+const (
+	formNone form = iota
+	formDate
+	formTimeOfDay
+	formTimestamp
+	formDecimal
+	formBigDecimal
+	formUUID
+	formDuration
+)
+
+// logical is a logical type.
+type logical struct {
+	form      form
+	base      kind   // the type that it applies to, for dates and times
+	perSecond int64  // the unit of a time
+	layout    string // of a date or time
+	scale     int    // of a decimal
+}
+
+var timeTypes = map[string]logical{
+	"date":                   {form: formDate, base: kindInt, layout: time.DateOnly},
+	"time-millis":            {form: formTimeOfDay, base: kindInt, perSecond: 1e3, layout: "15:04:05.000"},
+	"time-micros":            {form: formTimeOfDay, base: kindLong, perSecond: 1e6, layout: "15:04:05.000000"},
+	"timestamp-millis":       {form: formTimestamp, base: kindLong, perSecond: 1e3, layout: "2006-01-02T15:04:05.000Z"},
+	"timestamp-micros":       {form: formTimestamp, base: kindLong, perSecond: 1e6, layout: "2006-01-02T15:04:05.000000Z"},
+	"timestamp-nanos":        {form: formTimestamp, base: kindLong, perSecond: 1e9, layout: "2006-01-02T15:04:05.000000000Z"},
+	"local-timestamp-millis": {form: formTimestamp, base: kindLong, perSecond: 1e3, layout: "2006-01-02T15:04:05.000"},
+	"local-timestamp-micros": {form: formTimestamp, base: kindLong, perSecond: 1e6, layout: "2006-01-02T15:04:05.000000"},
+	"local-timestamp-nanos":  {form: formTimestamp, base: kindLong, perSecond: 1e9, layout: "2006-01-02T15:04:05.000000000"},
+}
+
+// parseLogical returns the logical type of n. As the specification demands, it ignores one that is unknown or invalid.
+func parseLogical(n *node, object map[string]any) logical {
+	name, _ := object["logicalType"].(string)
+	switch t, isTime := timeTypes[name]; {
+	case isTime && t.base == n.kind:
+		return t
+	case name == "decimal" && (n.kind == kindBytes || n.kind == kindFixed):
+		return parseDecimal(n, object)
+	case name == "big-decimal" && n.kind == kindBytes:
+		return logical{form: formBigDecimal}
+	case name == "uuid" && n.kind == kindFixed && n.size == 16:
+		return logical{form: formUUID}
+	case name == "duration" && n.kind == kindFixed && n.size == 12:
+		return logical{form: formDuration}
+	}
+	return logical{}
+}
+
+func parseDecimal(n *node, object map[string]any) logical {
+	precision, ok := integer(object["precision"])
+	scale, hasScale := integer(object["scale"])
+	fits := n.kind == kindBytes || float64(precision) <= math.Log10(2)*(8*float64(n.size)-1)
+	if !ok || !fits || precision < 1 || !hasScale && object["scale"] != nil || scale < 0 || scale > precision {
+		return logical{}
+	}
+	return logical{form: formDecimal, scale: scale}
+}
+
+// writeInt writes an int or a long. A date or time that can't be written as one stays a number.
+func writeInt(w *schema.Writer, n *node, v int64) {
+	if t, ok := n.logical.time(v); !ok || !w.Time(t, n.logical.layout) {
+		w.Int(v)
+	}
+}
+
+func (l *logical) time(v int64) (time.Time, bool) {
+	const day = 24 * 60 * 60
+	switch {
+	case l.form == formDate:
+		return time.Unix(v*day, 0), true
+	case l.form == formTimestamp, l.form == formTimeOfDay && v >= 0 && v < day*l.perSecond:
+		return time.Unix(v/l.perSecond, v%l.perSecond*(1e9/l.perSecond)), true
+	}
+	return time.Time{}, false
+}
+
+// writeBytes writes a value of the type bytes or fixed.
+func writeBytes(w *schema.Writer, n *node, b []byte) error {
+	switch n.logical.form {
+	case formDecimal:
+		return w.Decimal(b, n.logical.scale)
+	case formBigDecimal:
+		return writeBigDecimal(w, b)
+	case formUUID:
+		w.Raw(`"`)
+		for i, group := range [...][]byte{b[:4], b[4:6], b[6:8], b[8:10], b[10:]} {
+			w.Raw("-"[:min(i, 1)])
+			w.B = hex.AppendEncode(w.B, group)
+		}
+		w.Raw(`"`)
+	case formDuration:
+		w.String(avro.DurationFromBytes(b).String())
+	default:
+		w.Bytes(b)
+	}
+	return nil
+}
+
+// writeBigDecimal writes a decimal that has its own scale. b has the digits as bytes, and then the scale as an int.
+func writeBigDecimal(w *schema.Writer, b []byte) error {
+	if size, n := binary.Varint(b); n > 0 && size >= 0 && size < int64(len(b)-n) {
+		unscaled, rest := b[n:][:size], b[n:][size:]
+		if scale, n := binary.Varint(rest); n == len(rest) && scale == int64(int32(scale)) {
+			return w.Decimal(unscaled, int(scale))
+		}
+	}
+	return errors.New("invalid big-decimal")
+}

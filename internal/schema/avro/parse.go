@@ -1,0 +1,214 @@
+package avro
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"klogfs/internal/schema"
+)
+
+// Limits of a schema with its references. They bound the time and memory for compiling it.
+const (
+	maxTypes     = 100_000
+	maxNamespace = 1000
+)
+
+type fullName struct{ space, name string }
+
+// qualify returns what a name means in a namespace.
+func qualify(space, name string) fullName {
+	if i := strings.LastIndexByte(name, '.'); i >= 0 {
+		return fullName{name[:i], name[i+1:]}
+	}
+	return fullName{space, name}
+}
+
+// parser turns schemas into nodes. It ignores all that doesn't matter for reading, such as defaults and the spelling of
+// names.
+type parser struct {
+	named map[fullName]*node // the last definition of each name
+	types int
+}
+
+// parse returns the type that s defines, with all names resolved.
+func parse(s *schema.Schema) (*node, error) {
+	p := parser{named: map[fullName]*node{}}
+	for _, r := range s.References {
+		if _, err := p.parseText(r.Text); err != nil {
+			return nil, fmt.Errorf("reference %s: %w", quote(r.Name), err)
+		}
+	}
+	root, err := p.parseText(s.Text)
+	if err != nil {
+		return nil, err
+	}
+	return p.resolve(root)
+}
+
+// resolve replaces names by their definitions, in n and in all types that it uses.
+func (p *parser) resolve(n *node) (*node, error) {
+	top := &node{children: []*node{n}}
+	seen := map[*node]bool{}
+	for queue := []*node{top}; len(queue) > 0; queue = queue[1:] {
+		for i, child := range queue[0].children {
+			if name := child.name; child.kind == kindName {
+				// Like Java, fall back to a type that has no namespace.
+				if child = cmp.Or(p.named[qualify(name.space, name.name)], p.named[qualify("", name.name)]); child == nil {
+					return nil, fmt.Errorf("unknown type %s", quote(name.name))
+				}
+				queue[0].children[i] = child
+			}
+			if !seen[child] {
+				seen[child], queue = true, append(queue, child)
+			}
+		}
+	}
+	return top.children[0], nil
+}
+
+func (p *parser) parseText(text string) (*node, error) {
+	var v any
+	if err := json.Unmarshal([]byte(text), &v); err != nil {
+		return nil, fmt.Errorf("invalid JSON: %.100s", err.Error())
+	}
+	return p.parseType(v, "")
+}
+
+// parseType parses a type in a namespace. Package json has limited its depth.
+func (p *parser) parseType(v any, space string) (*node, error) {
+	if p.types++; p.types > maxTypes {
+		return nil, fmt.Errorf("the schema has more than %d types and fields", maxTypes)
+	}
+	switch v := v.(type) {
+	case string:
+		if k, ok := primitive(v); ok {
+			return &node{kind: k}, nil
+		}
+		return &node{kind: kindName, name: fullName{space, v}}, nil
+	case []any:
+		return p.parseUnion(v, space)
+	case map[string]any:
+		n, err := p.parseObject(v, space)
+		if err == nil && n.logical.form == formNone {
+			n.logical = parseLogical(n, v)
+		}
+		return n, err
+	}
+	return nil, errors.New("a type is missing, or is not a string, an object or an array")
+}
+
+func (p *parser) parseUnion(branches []any, space string) (*node, error) {
+	n := &node{kind: kindUnion}
+	for _, v := range branches {
+		branch, err := p.parseType(v, space)
+		if err != nil {
+			return nil, err
+		}
+		if branch.kind == kindUnion {
+			return nil, errors.New("a union contains a union")
+		}
+		n.children = append(n.children, branch)
+	}
+	return n, nil
+}
+
+func (p *parser) parseObject(object map[string]any, space string) (*node, error) {
+	switch object["type"] {
+	case "array":
+		items, err := p.parseType(object["items"], space)
+		return &node{kind: kindArray, children: []*node{items}}, err
+	case "map":
+		values, err := p.parseType(object["values"], space)
+		return &node{kind: kindMap, children: []*node{values}}, err
+	case "record", "error", "enum", "fixed":
+		return p.parseNamed(object, space)
+	}
+	return p.parseType(object["type"], space)
+}
+
+func (p *parser) parseNamed(object map[string]any, space string) (*node, error) {
+	if s, ok := object["namespace"].(string); ok {
+		space = s
+	}
+	name, _ := object["name"].(string)
+	full, n := qualify(space, name), &node{}
+	if name == "" {
+		return nil, fmt.Errorf("a type %q has no name", object["type"])
+	} else if len(full.space) > maxNamespace {
+		return nil, fmt.Errorf("a namespace is longer than %d bytes", maxNamespace)
+	}
+	p.named[full] = n
+	switch object["type"] {
+	case "enum":
+		return n, n.parseEnum(name, object["symbols"])
+	case "fixed":
+		size, ok := integer(object["size"])
+		if n.kind, n.size = kindFixed, size; !ok || size < 0 {
+			return nil, fmt.Errorf("fixed %s has no valid size", quote(name))
+		}
+		return n, nil
+	}
+	return n, p.parseRecord(n, full, object["fields"])
+}
+
+func (n *node) parseEnum(name string, v any) error {
+	n.kind = kindEnum
+	symbols, ok := v.([]any)
+	if !ok {
+		return fmt.Errorf("enum %s has no symbols", quote(name))
+	}
+	for _, v := range symbols {
+		symbol, ok := v.(string)
+		if !ok {
+			return fmt.Errorf("enum %s has a symbol that is not a string", quote(name))
+		}
+		n.addName(symbol)
+	}
+	return nil
+}
+
+func (p *parser) parseRecord(n *node, record fullName, v any) error {
+	n.kind = kindRecord
+	fields, ok := v.([]any)
+	if !ok {
+		return fmt.Errorf("record %s has no fields", quote(record.name))
+	}
+	seen := map[string]bool{}
+	for _, v := range fields {
+		field, _ := v.(map[string]any)
+		name, ok := field["name"].(string)
+		if !ok {
+			return fmt.Errorf("record %s has a field without a name", quote(record.name))
+		} else if seen[name] {
+			return fmt.Errorf("record %s has two fields named %s", quote(record.name), quote(name))
+		}
+		child, err := p.parseType(field["type"], record.space)
+		if err != nil {
+			return inField(name, err)
+		}
+		seen[name], n.children = true, append(n.children, child)
+		n.addName(name)
+	}
+	return nil
+}
+
+func (n *node) addName(name string) {
+	var w schema.Writer
+	w.String(name)
+	n.names, n.texts = append(n.names, name), append(n.texts, string(w.B))
+}
+
+// integer returns the value of an attribute that is a 32-bit integer. Some programs write it as a string.
+func integer(v any) (int, bool) {
+	if s, ok := v.(string); ok {
+		n, err := strconv.ParseInt(s, 10, 32)
+		return int(n), err == nil
+	}
+	f, ok := v.(float64)
+	return int(f), ok && f == math.Trunc(f) && math.Abs(f) <= math.MaxInt32
+}
