@@ -6,6 +6,7 @@
 package avro
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 
@@ -30,9 +31,9 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	}
 	reduced, err := avro.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("the schema is not supported: %.150s", err.Error())
+		return nil, fromLibrary("the schema is not supported", err)
 	}
-	return &decoder{root: root, reduced: reduced}, nil
+	return &decoder{root: root, reduced: reduced, rows: sync.Pool{New: func() any { return new(avro.ArrayRecord) }}}, nil
 }
 
 // rawDecoder decodes the schema "bytes", for which Confluent's serializers write the bytes without a length.
@@ -48,7 +49,7 @@ func (d rawDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 type decoder struct {
 	root    *node
 	reduced *avro.Schema
-	targets sync.Pool // of *avro.ArrayRecord
+	rows    sync.Pool // of *avro.ArrayRecord, which costs far less than a map
 }
 
 var aliasInput = []avro.Opt{avro.AliasInput()}
@@ -58,16 +59,23 @@ func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	if err := measure(w, d.root, p.Data); err != nil {
 		return err
 	}
-	var v any
-	if _, err := d.reduced.Decode(p.Data, &v, aliasInput...); err != nil {
-		return fmt.Errorf("it can't be decoded: %.150s", err.Error())
+	row := d.rows.Get().(*avro.ArrayRecord)
+	defer func() {
+		clear(*row) // else it keeps the payload alive, and the library adds to its maps
+		d.rows.Put(row)
+	}()
+	if _, err := d.reduced.Decode(p.Data, row, aliasInput...); err != nil {
+		return fromLibrary("it can't be decoded", err)
 	}
-	return write(w, d.root, v)
+	if d.root.kind != kindRecord {
+		return write(w, d.root, (*row)[0])
+	}
+	return writeRecord(w, d.root, func(i int) any { return (*row)[i] })
 }
 
 // recoverTo turns a panic into an error, so that one record can't end the process.
 func recoverTo(err *error) {
 	if r := recover(); r != nil {
-		*err = fmt.Errorf("bug in the Avro decoder: %.150s", fmt.Sprint(r))
+		*err = errors.New("bug in the Avro decoder: " + shorten(fmt.Sprint(r), maxCause))
 	}
 }

@@ -6,16 +6,28 @@ import (
 	"strings"
 )
 
-// The most bytes of a name and of a path in the text of an error.
-const maxName, maxPath = 30, 70
+// The most bytes that a name, a path and the text of a library's error have in an error.
+const maxName, maxPath, maxCause = 30, 60, 120
+
+func shorten(s string, size int) string {
+	if len(s) > size {
+		return strings.ToValidUTF8(s[:size], "") + "…"
+	}
+	return s
+}
+
+// fromLibrary returns an error with only the innermost cause of err, because the rest has names of the reduced schema.
+func fromLibrary(what string, err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return errors.New(what + ": " + shorten(err.Error(), maxCause))
+}
 
 // quote returns a name for the text of an error.
 func quote(name string) string {
-	quoted := strconv.Quote(name)
-	if len(quoted) > maxName+2 {
-		return strings.ToValidUTF8(quoted[:maxName], "") + `…"`
-	}
-	return quoted
+	quoted := strconv.Quote(shorten(name, maxName))
+	return `"` + shorten(quoted[1:len(quoted)-1], maxName) + `"`
 }
 
 // fieldError is an error in a field. It keeps only the end of a long path.

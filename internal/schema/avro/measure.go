@@ -9,13 +9,21 @@ import (
 	"klogfs/internal/schema"
 )
 
-var errShort = errors.New("the data ends too early")
+// maxObjects is the most records, maps and tagged values in a payload. The library makes a Go map of about 350 bytes
+// for each. An array of records exceeds schema.MaxValues first.
+const maxObjects = schema.MaxValues / 2
+
+var (
+	errShort          = errors.New("the data ends too early")
+	errTooManyObjects = fmt.Errorf("it has more than %d records, maps and unions", maxObjects)
+)
 
 // meter skips over a payload and counts its values. The library has no limit for their number.
 type meter struct {
-	w      *schema.Writer
-	rest   []byte
-	values int
+	w       *schema.Writer
+	rest    []byte
+	values  int
+	objects int
 }
 
 // measure returns an error unless data is exactly one value of type n, and is within the limits.
@@ -32,6 +40,11 @@ func measure(w *schema.Writer, n *node, data []byte) error {
 
 // skip skips a value that is inside of depth objects and arrays.
 func (m *meter) skip(n *node, depth int) error {
+	if n.kind == kindRecord || n.kind == kindMap || n.kind == kindUnion && n.isTagged() {
+		if m.objects++; m.objects > maxObjects {
+			return errTooManyObjects
+		}
+	}
 	switch n.kind {
 	case kindBoolean:
 		if len(m.rest) > 0 && m.rest[0] > 1 {

@@ -74,7 +74,7 @@ func (p *parser) resolve(n *node) (*node, error) {
 func (p *parser) parseText(text string) (*node, error) {
 	var v any
 	if err := json.Unmarshal([]byte(text), &v); err != nil {
-		return nil, fmt.Errorf("invalid JSON: %.100s", err.Error())
+		return nil, fromLibrary("invalid JSON", err)
 	}
 	return p.parseType(v, "")
 }

@@ -17,7 +17,11 @@ type reducer struct {
 	names   int
 }
 
+// reduce returns the reduced schema. It is always a record: any other type becomes the only field of one.
 func reduce(root *node) (string, error) {
+	if root.kind != kindRecord {
+		root = &node{kind: kindRecord, children: []*node{root}}
+	}
 	r := reducer{defined: map[*node]int{}}
 	err := r.add(root, 0)
 	return string(r.text), err

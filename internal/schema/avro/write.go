@@ -29,7 +29,8 @@ func write(w *schema.Writer, n *node, v any) (err error) {
 	case kindEnum:
 		w.Raw(n.texts[v.(int32)])
 	case kindRecord:
-		err = writeRecord(w, n, v.(map[string]any))
+		fields := v.(map[string]any)
+		err = writeRecord(w, n, func(i int) any { return fields[fieldName(i)] })
 	case kindArray:
 		err = writeArray(w, n.children[0], v.([]any))
 	case kindMap:
@@ -45,18 +46,18 @@ func write(w *schema.Writer, n *node, v any) (err error) {
 	return w.Err()
 }
 
-func writeRecord(w *schema.Writer, n *node, fields map[string]any) error {
+func writeRecord(w *schema.Writer, n *node, value func(field int) any) error {
 	w.Raw("{")
 	for i, field := range n.children {
 		w.Raw(comma(i))
 		w.Raw(n.texts[i])
 		w.Raw(":")
-		if err := write(w, field, fields[fieldName(i)]); err != nil {
+		if err := write(w, field, value(i)); err != nil {
 			return inField(n.names[i], err)
 		}
 	}
 	w.Raw("}")
-	return nil
+	return w.Err()
 }
 
 func writeArray(w *schema.Writer, n *node, elements []any) error {
