@@ -1,8 +1,10 @@
 package schema
 
 import (
+	"bytes"
 	"fmt"
 	"math/big"
+	"strconv"
 	"strings"
 )
 
@@ -15,22 +17,38 @@ func (w *Writer) Decimal(unscaled []byte, scale int) error {
 	if len(unscaled) > maxDigits/2 || scale > maxDigits || scale < -maxDigits {
 		return fmt.Errorf("a decimal number has more than %d digits", maxDigits)
 	}
-	var n big.Int
-	n.SetBytes(unscaled)
-	w.Raw(`"`)
-	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
-		n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))), &n)
+	var space [24]byte
+	digits, negative := bytes.CutPrefix(appendInteger(space[:0], unscaled), []byte("-"))
+	if w.Raw(`"`); negative {
 		w.Raw("-")
 	}
-	switch digits := n.String(); {
+	switch point := len(digits) - scale; {
+	case scale > 0 && point > 0:
+		w.B = append(append(append(w.B, digits[:point]...), '.'), digits[point:]...)
 	case scale > 0:
-		digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
-		w.Raw(digits[:len(digits)-scale] + "." + digits[len(digits)-scale:])
-	case n.Sign() == 0:
-		w.Raw(digits)
+		w.B = append(append(append(w.B, "0."...), strings.Repeat("0", -point)...), digits...)
+	case digits[0] == '0':
+		w.Raw("0")
 	default:
-		w.Raw(digits + strings.Repeat("0", -scale))
+		w.B = append(append(w.B, digits...), strings.Repeat("0", -scale)...)
 	}
 	w.Raw(`"`)
 	return nil
+}
+
+// appendInteger appends the digits of a big-endian integer in two's complement. Most are small, and package big is slow.
+func appendInteger(dst, b []byte) []byte {
+	if len(b) <= 8 {
+		var v int64
+		for _, c := range b {
+			v = v<<8 | int64(c)
+		}
+		unused := 64 - 8*len(b)
+		return strconv.AppendInt(dst, v<<unused>>unused, 10)
+	}
+	n := new(big.Int).SetBytes(b)
+	if b[0] >= 0x80 {
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
+	}
+	return n.Append(dst, 10)
 }
