@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/twmb/avro"
 
@@ -31,20 +30,8 @@ type logical struct {
 	form      form
 	base      kind   // the type that it applies to, for dates and times
 	perSecond int64  // the unit of a time
-	layout    string // of a date or time
+	zone      string // "Z" for a timestamp in UTC
 	scale     int    // of a decimal
-}
-
-var timeTypes = map[string]logical{
-	"date":                   {form: formDate, base: kindInt, layout: time.DateOnly},
-	"time-millis":            {form: formTimeOfDay, base: kindInt, perSecond: 1e3, layout: "15:04:05.000"},
-	"time-micros":            {form: formTimeOfDay, base: kindLong, perSecond: 1e6, layout: "15:04:05.000000"},
-	"timestamp-millis":       {form: formTimestamp, base: kindLong, perSecond: 1e3, layout: "2006-01-02T15:04:05.000Z"},
-	"timestamp-micros":       {form: formTimestamp, base: kindLong, perSecond: 1e6, layout: "2006-01-02T15:04:05.000000Z"},
-	"timestamp-nanos":        {form: formTimestamp, base: kindLong, perSecond: 1e9, layout: "2006-01-02T15:04:05.000000000Z"},
-	"local-timestamp-millis": {form: formTimestamp, base: kindLong, perSecond: 1e3, layout: "2006-01-02T15:04:05.000"},
-	"local-timestamp-micros": {form: formTimestamp, base: kindLong, perSecond: 1e6, layout: "2006-01-02T15:04:05.000000"},
-	"local-timestamp-nanos":  {form: formTimestamp, base: kindLong, perSecond: 1e9, layout: "2006-01-02T15:04:05.000000000"},
 }
 
 // parseLogical returns the logical type of n. As the specification demands, it ignores one that is unknown or invalid.
@@ -73,24 +60,6 @@ func parseDecimal(n *node, object map[string]any) logical {
 		return logical{}
 	}
 	return logical{form: formDecimal, scale: scale}
-}
-
-// writeInt writes an int or a long. A date or time that can't be written as one stays a number.
-func writeInt(w *schema.Writer, n *node, v int64) {
-	if t, ok := n.logical.time(v); !ok || !w.Time(t, n.logical.layout) {
-		w.Int(v)
-	}
-}
-
-func (l *logical) time(v int64) (time.Time, bool) {
-	const day = 24 * 60 * 60
-	switch {
-	case l.form == formDate:
-		return time.Unix(v*day, 0), true
-	case l.form == formTimestamp, l.form == formTimeOfDay && v >= 0 && v < day*l.perSecond:
-		return time.Unix(v/l.perSecond, v%l.perSecond*(1e9/l.perSecond)), true
-	}
-	return time.Time{}, false
 }
 
 // writeBytes writes a value of the type bytes or fixed.
