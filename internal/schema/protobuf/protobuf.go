@@ -1,0 +1,107 @@
+// Package protobuf decodes Protobuf messages, as Confluent's serializers write them, to JSON.
+//
+// Fields have the names and the order that they have in the schema. A field without presence is always shown, and a field
+// with presence only if it is set. Extensions follow as "[full.name]", and then the fields that the schema doesn't have,
+// in base64 as "@unknown". Times, decimal numbers and other well-known types are shown as people write them.
+package protobuf
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"klogfs/internal/schema"
+)
+
+// Compile returns a decoder for the messages of a schema. The schema and each reference is either the text of a .proto
+// file, or a FileDescriptorProto in base64.
+func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
+	defer finish(&err)
+	l := newLoader(s.References)
+	file, err := l.load(rootPath, s.Text)
+	if err != nil {
+		return nil, err
+	}
+	if file.Messages().Len() == 0 {
+		return nil, errors.New("it defines no message")
+	}
+	return newDecoder(file, l.loaded), nil
+}
+
+// Decode implements schema.Decoder.
+func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
+	defer finish(&err)
+	var root *plan
+	data := p.Data
+	if p.Header != nil {
+		root, _, err = d.cutIndexes(p.Header)
+	} else {
+		root, data, err = d.cutIndexes(data)
+	}
+	if err != nil {
+		return err
+	}
+	r := renderer{w: w, decoder: d, anyBytes: anyCopies*len(data) + anySlack}
+	m, err := r.unmarshal(root, data)
+	if err != nil {
+		return err
+	}
+	if err := r.message(root, m); err != nil {
+		return err
+	}
+	return w.Err()
+}
+
+var errIndexes = errors.New("its message indexes are not valid")
+
+// cutIndexes returns the message type that the indexes at the start of b select, and what follows them.
+func (d *decoder) cutIndexes(b []byte) (*plan, []byte, error) {
+	count, n := protowire.ConsumeVarint(b)
+	if n < 0 {
+		return nil, nil, errIndexes
+	}
+	if b = b[n:]; count == 0 {
+		return d.top[0], b, nil
+	}
+	// Zigzag encoding doubles a number. Old Python clients didn't use it, which shows if their count is odd.
+	factor := 2 - count%2
+	var p *plan
+	choices := d.top
+	for range count / factor {
+		index, n := protowire.ConsumeVarint(b)
+		if n < 0 || index%factor != 0 {
+			return nil, nil, errIndexes
+		}
+		if index /= factor; index >= uint64(len(choices)) || choices[index].desc.IsMapEntry() {
+			return nil, nil, fmt.Errorf("the schema has no message with index %d", index)
+		}
+		p, b = choices[index], b[n:]
+		choices = p.nested
+	}
+	return p, b, nil
+}
+
+// maxError is the most bytes of an error's text. A schema can have long names.
+const maxError = 200
+
+// finish turns a panic of a library into an error, and makes the text of an error short and the same in all builds. The
+// protobuf module chooses the space after its prefix by a hash of the program.
+func finish(err *error) {
+	if recover() != nil {
+		*err = errPanic // the value may contain addresses
+	}
+	if *err == nil {
+		return
+	}
+	text := strings.NewReplacer("proto: ", "", "proto:\u00a0", "", "\n", " ").Replace((*err).Error())
+	if len(text) > maxError {
+		text = text[:maxError-len("…")] + "…"
+	}
+	if text = strings.ToValidUTF8(text, "?"); text != (*err).Error() {
+		*err = errors.New(text)
+	}
+}
+
+var errPanic = errors.New("the Protobuf library can't read it")

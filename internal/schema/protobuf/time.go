@@ -1,0 +1,76 @@
+package protobuf
+
+import (
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// The ranges of Timestamp, which has the years 1 to 9999, and of Duration, in seconds.
+const (
+	firstSecond, lastSecond = -62135596800, 253402300799
+	longestDuration         = 315576000000
+)
+
+func timestamp(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
+	seconds, nanos := p.get(m, 1).Int(), p.get(m, 2).Int()
+	if !within(seconds, firstSecond, lastSecond) || !within(nanos, 0, 1e9-1) {
+		return false, nil
+	}
+	// RFC3339 is much faster than other layouts, so replace its Z.
+	b := time.Unix(seconds, 0).UTC().AppendFormat(append(r.w.B, '"'), time.RFC3339)
+	r.w.B = append(appendFraction(b[:len(b)-1], nanos, 1000), `Z"`...)
+	return true, nil
+}
+
+func duration(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
+	seconds, nanos, sign := p.get(m, 1).Int(), p.get(m, 2).Int(), ""
+	if seconds < 0 || nanos < 0 {
+		seconds, nanos, sign = -seconds, -nanos, "-"
+	}
+	if !within(seconds, 0, longestDuration) || !within(nanos, 0, 1e9-1) {
+		return false, nil
+	}
+	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%s%d`, sign, seconds), nanos, 10), `s"`...)
+	return true, nil
+}
+
+func date(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
+	year, month, day := p.get(m, 1).Int(), p.get(m, 2).Int(), p.get(m, 3).Int()
+	if !within(year, 1, 9999) || !within(month, 1, 12) || !within(day, 1, 31) {
+		return false, nil
+	}
+	t := time.Date(int(year), time.Month(month), int(day), 0, 0, 0, 0, time.UTC)
+	return t.Day() == int(day) && r.w.Time(t, time.DateOnly), nil
+}
+
+// timeOfDay allows 24:00:00 and leap seconds, as the type does.
+func timeOfDay(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
+	hours, minutes, seconds, nanos := p.get(m, 1).Int(), p.get(m, 2).Int(), p.get(m, 3).Int(), p.get(m, 4).Int()
+	if !within(hours, 0, 24) || !within(minutes, 0, 59) || !within(seconds, 0, 60) || !within(nanos, 0, 1e9-1) ||
+		hours == 24 && minutes+seconds+nanos > 0 {
+		return false, nil
+	}
+	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds), nanos, 1000), '"')
+	return true, nil
+}
+
+func within(v, least, most int64) bool { return least <= v && v <= most }
+
+// appendFraction appends a fraction of a second unless it is 0. A step of 1000 drops trailing zeros in threes, and a step
+// of 10 drops them all.
+func appendFraction(b []byte, nanos, step int64) []byte {
+	if nanos == 0 {
+		return b
+	}
+	unit := int64(1e9)
+	for nanos%step == 0 {
+		nanos, unit = nanos/step, unit/step
+	}
+	b = append(b, '.')
+	for unit /= 10; unit > 0; unit /= 10 {
+		b = append(b, byte('0'+nanos/unit%10))
+	}
+	return b
+}
