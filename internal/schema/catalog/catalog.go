@@ -1,0 +1,189 @@
+// Package catalog finds schemas in the records of a schema registry's topic, which is usually named _schemas.
+//
+// It reads what Confluent's registry, Karapace and Redpanda write. Unlike a registry, it never forgets a schema,
+// because records that were written with a deleted schema can still exist.
+package catalog
+
+import (
+	"fmt"
+	"sync"
+
+	"klogfs/internal/schema"
+)
+
+const (
+	// maxMemory is the most bytes that a catalog uses.
+	maxMemory = 256 << 20
+	// entrySize and linkSize estimate the memory of an entry and of a reference, without their strings.
+	entrySize, linkSize = 1000, 100
+)
+
+// Catalog is an append-only list of the versions of subjects. It is safe for concurrent use.
+type Catalog struct {
+	mu      sync.RWMutex
+	entries []entry
+	sum     uint64 // of entries
+	// byID and byVersion have positions in entries, in ascending order. Under schema.Latest, byVersion has all versions
+	// of a subject.
+	byID      map[schema.ID][]int
+	byVersion map[schema.Version][]int
+
+	// Only Add uses the other fields, so they can change without a new snapshot.
+	definitions map[contextID]*definition
+	texts       map[string]string
+	live        liveVersions
+	sequence    int64 // the highest one of all keys
+	free        int   // bytes
+}
+
+// An entry says that a version of a subject has a schema.
+type entry struct {
+	version schema.Version
+	guid    schema.ID
+	*definition
+}
+
+// A definition is what an ID means in a context. All subjects that have the ID share it.
+type definition struct {
+	schema.Registered[target]
+	id     int32
+	digest digest
+}
+
+type contextID struct {
+	context string
+	id      int32
+}
+
+// A target is a version of a subject, as it was when the entry at a position was added.
+type target struct {
+	version  schema.Version
+	position int
+}
+
+// New returns an empty catalog.
+func New() *Catalog {
+	return &Catalog{
+		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{},
+		definitions: map[contextID]*definition{}, texts: map[string]string{},
+		live: liveVersions{}, sequence: -1, free: maxMemory,
+	}
+}
+
+// Add adds the next record of the topic, and copies what it keeps. It ignores records that aren't about a schema. It
+// returns an error if it skips a schema because the record is malformed or the catalog is full.
+func (c *Catalog) Add(key, value []byte) error {
+	k, ok, err := parseKey(key)
+	if !ok {
+		return err
+	}
+	if len(value) == 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.live.remove(k.version())
+		return nil
+	}
+	r, err := parseRecord(k, value)
+	if err == nil {
+		err = c.add(r)
+	}
+	if err != nil {
+		return fmt.Errorf("version %d of subject %.100q: %w", k.Version, k.Subject, err)
+	}
+	return nil
+}
+
+func (c *Catalog) add(r *record) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	current := c.definitions[contextID{r.version.Context, r.ID}]
+	if r.sequence != nil {
+		// Two Redpanda brokers can assign an ID at the same time. The first record wins, and the other broker tries again.
+		if *r.sequence <= c.sequence && current != nil && current.digest != r.digest {
+			return nil
+		}
+		c.sequence = max(c.sequence, *r.sequence)
+	}
+	if !c.repeats(r, current) {
+		if err := c.append(r, current); err != nil {
+			return err
+		}
+	}
+	if r.Deleted {
+		c.live.remove(r.version)
+	} else {
+		c.live.add(r.version)
+	}
+	return nil
+}
+
+// repeats reports whether the catalog knows all that r says. A registry writes a record again to mark it as deleted,
+// which must not take the ID back from a schema that was imported since.
+func (c *Catalog) repeats(r *record, current *definition) bool {
+	positions := c.byVersion[r.version]
+	if len(positions) == 0 {
+		return false
+	}
+	e := c.entries[positions[len(positions)-1]]
+	return e.id == r.ID && e.digest == r.digest && (r.Deleted || e.definition == current && e.guid == r.guid)
+}
+
+// append adds an entry. d is what the ID has meant so far, or nil.
+func (c *Catalog) append(r *record, d *definition) error {
+	if d != nil && d.digest != r.digest {
+		d = nil
+	}
+	size := entrySize + len(r.version.Context) + len(r.version.Subject)
+	if d == nil {
+		size += c.definitionSize(r)
+	}
+	if size > c.free {
+		return fmt.Errorf("the schemas need more than %d MiB of memory; use --schema-registry for the others", maxMemory>>20)
+	}
+	c.free -= size
+	if d == nil {
+		d = c.define(r)
+	}
+	e, position := entry{r.version, r.guid, d}, len(c.entries)
+	c.entries, c.sum = append(c.entries, e), e.addTo(c.sum)
+	for _, id := range []schema.ID{{Number: r.ID}, r.guid} {
+		if id != (schema.ID{}) {
+			c.byID[id] = append(c.byID[id], position)
+		}
+	}
+	for _, v := range []schema.Version{r.version, latestOf(r.version)} {
+		c.byVersion[v] = append(c.byVersion[v], position)
+	}
+	return nil
+}
+
+// definitionSize returns how much memory define takes.
+func (c *Catalog) definitionSize(r *record) int {
+	size := len(r.Type)
+	if _, ok := c.texts[r.Text]; !ok {
+		size += len(r.Text)
+	}
+	for _, ref := range r.References {
+		size += linkSize + len(ref.Name) + len(ref.Subject)
+	}
+	return size
+}
+
+// define makes the schema of r the meaning of its ID.
+func (c *Catalog) define(r *record) *definition {
+	if _, ok := c.texts[r.Text]; !ok {
+		c.texts[r.Text] = r.Text
+	}
+	d := &definition{id: r.ID, digest: r.digest}
+	d.Type, d.Text = r.Type, c.texts[r.Text]
+	d.Links = make([]schema.Link[target], len(r.References))
+	for i, ref := range r.References {
+		v := schema.NewVersion(r.version.Context, ref.Subject, int(ref.Version))
+		if v.Number == schema.Latest {
+			v.Number = c.live.latest(v)
+		}
+		d.Links[i] = schema.Link[target]{Name: ref.Name, To: target{v, len(c.entries)}}
+	}
+	c.definitions[contextID{r.version.Context, r.ID}] = d
+	return d
+}

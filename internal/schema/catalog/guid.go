@@ -1,0 +1,112 @@
+package catalog
+
+import (
+	"crypto/md5"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"klogfs/internal/schema"
+)
+
+// maxContract is the most bytes of metadata and rules from which a GUID is computed. Parsing takes many times as much memory.
+const maxContract = 256 << 10
+
+// guidFields are the fields of a record that matter only for its GUID. A mistake in them doesn't invalidate the schema.
+type guidFields struct {
+	GUID string `json:"guid"`
+	// MD5 is the GUID in base64. Confluent's registry writes it if the metadata is encrypted.
+	MD5      string          `json:"md5"`
+	Metadata json.RawMessage `json:"metadata"`
+	RuleSet  json.RawMessage `json:"ruleSet"`
+}
+
+// findGUID returns the GUID of the schema, or zero. Most records don't have one. Confluent's registry then uses the MD5
+// sum of the text, the references, the metadata and the rules.
+func (r *record) findGUID() schema.ID {
+	if id, ok := schema.ParseID(strings.ToLower(r.GUID)); ok && id.Number == 0 {
+		return id
+	}
+	if sum, err := base64.StdEncoding.DecodeString(r.MD5); err == nil && len(sum) == md5.Size {
+		return schema.ID{GUID: [md5.Size]byte(sum)}
+	}
+	var m *metadata
+	var rules *ruleSet
+	if !parseContract(r.Metadata, &m) || !parseContract(r.RuleSet, &rules) {
+		return schema.ID{}
+	}
+	b := []byte(r.Text)
+	for _, ref := range r.References {
+		b = binary.BigEndian.AppendUint32(concat(b, ref.Name, ref.Subject), uint32(ref.Version))
+	}
+	return schema.ID{GUID: md5.Sum(rules.appendTo(m.appendTo(b)))}
+}
+
+func parseContract(data json.RawMessage, into any) bool {
+	return data == nil || len(data) <= maxContract && json.Unmarshal(data, into) == nil
+}
+
+type metadata struct {
+	Tags       map[string][]string `json:"tags"`
+	Properties map[string]string   `json:"properties"`
+	Sensitive  []string            `json:"sensitive"`
+}
+
+func (m *metadata) appendTo(b []byte) []byte {
+	if m == nil {
+		return b
+	}
+	b = append(b, 1)
+	for _, path := range slices.Sorted(maps.Keys(m.Tags)) {
+		b = concatSet(concat(b, path), m.Tags[path])
+	}
+	return concatSet(concatMap(b, m.Properties), m.Sensitive)
+}
+
+type ruleSet struct {
+	Migration []rule `json:"migrationRules"`
+	Domain    []rule `json:"domainRules"`
+	Encoding  []rule `json:"encodingRules"`
+}
+
+type rule struct {
+	Name, Doc, Kind, Mode, Type, Expr, OnSuccess, OnFailure string
+
+	Tags     []string
+	Params   map[string]string
+	Disabled bool
+}
+
+func (s *ruleSet) appendTo(b []byte) []byte {
+	if s == nil {
+		return b
+	}
+	b = append(b, 1)
+	for _, r := range slices.Concat(s.Migration, s.Domain, s.Encoding) {
+		b = concatSet(concat(b, r.Name, r.Doc, r.Kind, r.Mode, r.Type), r.Tags)
+		b = concat(concatMap(b, r.Params), r.Expr, r.OnSuccess, r.OnFailure)
+		if r.Disabled {
+			b = append(b, 1)
+		}
+	}
+	return b
+}
+
+func concat(b []byte, list ...string) []byte {
+	for _, s := range list {
+		b = append(b, s...)
+	}
+	return b
+}
+
+func concatSet(b []byte, set []string) []byte { return concat(b, slices.Sorted(slices.Values(set))...) }
+
+func concatMap(b []byte, m map[string]string) []byte {
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		b = concat(b, key, m[key])
+	}
+	return b
+}

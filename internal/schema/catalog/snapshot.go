@@ -1,0 +1,98 @@
+package catalog
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"klogfs/internal/schema"
+)
+
+// Snapshot is a catalog as it was at one time. Its answers never change. Two snapshots of a catalog are equal if no
+// record between them has added a schema or a version of a subject. The zero value has no schemas.
+type Snapshot struct {
+	catalog *Catalog
+	length  int // of catalog.entries
+	sum     uint64
+}
+
+// Snapshot returns the current state. It takes constant time.
+func (c *Catalog) Snapshot() Snapshot {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return Snapshot{c, len(c.entries), c.sum}
+}
+
+// Sum returns a checksum of all that Find can return. It depends only on the records, and is 0 without schemas.
+func (s Snapshot) Sum() uint64 { return s.sum }
+
+// addTo returns the checksum of the entries up to e, given that of the entries before it.
+func (e entry) addTo(sum uint64) uint64 {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, 256), sum)
+	b = appendStrings(b, e.version.Context, e.version.Subject, string(e.guid.GUID[:]), string(e.digest[:]))
+	b = binary.AppendVarint(binary.AppendVarint(b, int64(e.version.Number)), int64(e.id))
+	for _, link := range e.Links {
+		b = binary.AppendVarint(b, int64(link.To.version.Number)) // the digest doesn't say which one was the latest
+	}
+	next := sha256.Sum256(b)
+	return binary.BigEndian.Uint64(next[:])
+}
+
+// Find returns a schema with its references. If several contexts have the ID, it prefers the one with a subject that is
+// named after the topic. It returns schema.ErrNotFound for an unknown ID, and wraps that error for a missing reference.
+func (s Snapshot) Find(id schema.ID, topic string) (*schema.Schema, error) {
+	if s.length == 0 {
+		return nil, schema.ErrNotFound
+	}
+	c := s.catalog
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	positions := s.visible(c.byID[id])
+	if len(positions) == 0 {
+		return nil, schema.ErrNotFound
+	}
+	best := slices.MinFunc(positions, func(a, b int) int {
+		v, w := c.entries[a].version, c.entries[b].version
+		// The default context has the empty name, so it comes first.
+		return cmp.Or(distance(v.Subject, topic)-distance(w.Subject, topic), strings.Compare(v.Context, w.Context))
+	})
+	// An import can give a number to another schema. A GUID is derived from the schema, so it keeps its meaning.
+	if id.Number != 0 {
+		for _, position := range positions {
+			if c.entries[position].version.Context == c.entries[best].version.Context {
+				best = position
+			}
+		}
+	}
+	return c.entries[best].Resolve(s.follow)
+}
+
+// distance says how far a subject is from the names that serializers derive from a topic.
+func distance(subject, topic string) int {
+	switch suffix, ok := strings.CutPrefix(subject, topic); {
+	case ok && (suffix == "-value" || suffix == "-key"):
+		return 0
+	case ok && strings.HasPrefix(suffix, "-"):
+		return 1
+	}
+	return 2
+}
+
+// follow returns the schema that a reference means: the last one of that version before the reference. Compaction can
+// leave only a later copy of the record, so the next choice is the first one after it. The caller must hold mu.
+func (s Snapshot) follow(t target) (schema.Registered[target], error) {
+	positions := s.visible(s.catalog.byVersion[t.version])
+	if len(positions) == 0 {
+		return schema.Registered[target]{}, t.version.NotFound()
+	}
+	before, _ := slices.BinarySearch(positions, t.position)
+	return s.catalog.entries[positions[max(before-1, 0)]].Registered, nil
+}
+
+// visible returns the positions that the snapshot includes.
+func (s Snapshot) visible(positions []int) []int {
+	n, _ := slices.BinarySearch(positions, s.length)
+	return positions[:n]
+}
