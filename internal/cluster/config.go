@@ -4,12 +4,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"klogfs/internal/clientconfig"
 )
 
 // Config says how a client connects to a cluster. The zero value means PLAINTEXT: no
@@ -31,37 +32,33 @@ type Config struct {
 // and the certificates and keys that the file refers to. It ignores properties that it doesn't
 // know. Its errors never contain a password.
 func ReadConfig(path string) (Config, error) {
-	text, err := os.ReadFile(path)
+	p, err := clientconfig.Read(path)
 	if err != nil {
-		return Config{}, fmt.Errorf("read client configuration: %w", err)
+		return Config{}, err
 	}
-	c, err := parseConfig(string(text))
+	c, err := newConfig(p)
 	if err != nil {
 		return Config{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return c, nil
 }
 
-func parseConfig(text string) (Config, error) {
-	p, err := parseClientProperties(text)
-	if err != nil {
-		return Config{}, err
-	}
-	useTLS, useSASL, err := p.securityProtocol()
+func newConfig(p clientconfig.Properties) (Config, error) {
+	useTLS, useSASL, err := securityProtocol(p)
 	if err != nil {
 		return Config{}, err
 	}
 	c := Config{clientID: p["client.id"]}
-	if c.timeout, err = p.requestTimeout(); err != nil {
+	if c.timeout, err = requestTimeout(p); err != nil {
 		return Config{}, err
 	}
 	if useTLS {
-		if c.tls, c.user, err = p.tlsConfig(); err != nil {
+		if c.tls, c.user, err = p.TLS(); err != nil {
 			return Config{}, err
 		}
 	}
 	if useSASL {
-		if c.sasl, c.user, err = p.saslMechanism(); err != nil {
+		if c.sasl, c.user, err = saslMechanism(p); err != nil {
 			return Config{}, err
 		}
 	}
@@ -70,7 +67,7 @@ func parseConfig(text string) (Config, error) {
 
 // securityProtocol reports which layers security.protocol selects. Credentials for another
 // layer are an error, because the connection would be less secure than the user expects.
-func (p clientProperties) securityProtocol() (useTLS, useSASL bool, err error) {
+func securityProtocol(p clientconfig.Properties) (useTLS, useSASL bool, err error) {
 	switch strings.ToUpper(p["security.protocol"]) {
 	case "", "PLAINTEXT":
 	case "SSL":
@@ -82,16 +79,16 @@ func (p clientProperties) securityProtocol() (useTLS, useSASL bool, err error) {
 	default:
 		return false, false, errors.New("security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
 	}
-	if key := p.first("sasl.jaas.config", "sasl.username", "sasl.password"); key != "" && !useSASL {
+	if key := p.First("sasl.jaas.config", "sasl.username", "sasl.password"); key != "" && !useSASL {
 		return false, false, fmt.Errorf("%s: has no effect; remove it, or set security.protocol to SASL_SSL or SASL_PLAINTEXT", key)
 	}
-	if key := p.first(tlsProperties...); key != "" && !useTLS {
+	if key := p.FirstTLSKey(); key != "" && !useTLS {
 		return false, false, fmt.Errorf("%s: has no effect; remove it, or set security.protocol to SSL or SASL_SSL", key)
 	}
 	return useTLS, useSASL, nil
 }
 
-func (p clientProperties) requestTimeout() (time.Duration, error) {
+func requestTimeout(p clientconfig.Properties) (time.Duration, error) {
 	value := p["request.timeout.ms"]
 	if value == "" {
 		return 0, nil

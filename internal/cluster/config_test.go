@@ -64,6 +64,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"stray backslash": {"security.protocol=SSL\\\nssl.key.password=secret", "security.protocol: must be"},
 		"timeout":         {"request.timeout.ms=0", "request.timeout.ms: must be"},
 		"unused password": {"security.protocol=SSL\nsasl.password=secret", "sasl.password: has no effect"},
+		"missing CA":      {"security.protocol=SSL\nssl.ca.location=missing", "ssl.ca.location: no such file"},
 		"unused CA":       {"ssl.ca.location=ca.pem", "ssl.ca.location: has no effect"},
 	} {
 		t.Run(name, func(t *testing.T) { checkConfigError(t, tt.text, tt.want) })

@@ -3,6 +3,7 @@ package cluster
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -10,13 +11,13 @@ import (
 
 // The mirror logs a problem again whenever its message changes.
 func TestExpiredCertificateKeepsItsMessage(t *testing.T) {
-	id := newTestIdentity(t)
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
 	explainAfter := func(d time.Duration) error {
-		config := &tls.Config{
-			RootCAs: newCertPool([]*x509.Certificate{id.Leaf}),
-			Time:    func() time.Time { return id.Leaf.NotAfter.Add(d) },
-		}
-		return new(Client).explain("broker", id.handshake(t, config, "broker"))
+		config := &tls.Config{RootCAs: x509.NewCertPool(), Time: func() time.Time { return server.Certificate().NotAfter.Add(d) }}
+		config.RootCAs.AddCert(server.Certificate())
+		_, err := tls.Dial("tcp", server.Listener.Addr().String(), config)
+		return new(Client).explain("broker", err)
 	}
 	first, second := explainAfter(time.Minute), explainAfter(time.Hour)
 	if first.Error() != second.Error() || !strings.Contains(first.Error(), "renew it") || IsTemporary(first) {

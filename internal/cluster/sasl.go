@@ -8,14 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"klogfs/internal/clientconfig"
 )
 
 const supportedMechanisms = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
 
 // saslMechanism returns the SASL mechanism with its credentials, and the name of the user.
-func (p clientProperties) saslMechanism() (sasl.Mechanism, string, error) {
+func saslMechanism(p clientconfig.Properties) (sasl.Mechanism, string, error) {
 	var newMechanism func(scram.Auth) sasl.Mechanism
-	key := p.first("sasl.mechanism", "sasl.mechanisms")
+	key := p.First("sasl.mechanism", "sasl.mechanisms")
 	switch name := strings.ToUpper(p[key]); name {
 	case "PLAIN":
 		newMechanism = func(a scram.Auth) sasl.Mechanism { return plain.Auth{User: a.User, Pass: a.Pass}.AsMechanism() }
@@ -30,15 +32,15 @@ func (p clientProperties) saslMechanism() (sasl.Mechanism, string, error) {
 	default:
 		return nil, "", fmt.Errorf("%s: must be %s", key, supportedMechanisms)
 	}
-	auth, err := p.saslCredentials()
+	auth, err := saslCredentials(p)
 	if err != nil {
 		return nil, "", err
 	}
 	return newMechanism(auth), auth.User, nil
 }
 
-func (p clientProperties) saslCredentials() (scram.Auth, error) {
-	jaas, key := p["sasl.jaas.config"], p.first("sasl.username", "sasl.password")
+func saslCredentials(p clientconfig.Properties) (scram.Auth, error) {
+	jaas, key := p["sasl.jaas.config"], p.First("sasl.username", "sasl.password")
 	switch {
 	case jaas != "" && key != "":
 		return scram.Auth{}, fmt.Errorf("%s: conflicts with sasl.jaas.config; remove one of them", key)

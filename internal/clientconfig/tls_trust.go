@@ -1,4 +1,4 @@
-package cluster
+package clientconfig
 
 import (
 	"crypto/x509"
@@ -12,8 +12,8 @@ import (
 
 // trustedCertificates returns the certificates that the client trusts, or nil if it trusts
 // those of the system.
-func (p clientProperties) trustedCertificates() (*x509.CertPool, error) {
-	key := p.first(trustProperties...)
+func (p Properties) trustedCertificates() (*x509.CertPool, error) {
+	key := p.First(trustProperties...)
 	if key == "" || p["ssl.ca.location"] == "probe" {
 		return nil, nil
 	}
@@ -27,7 +27,7 @@ func (p clientProperties) trustedCertificates() (*x509.CertPool, error) {
 	return newCertPool(certificates), nil
 }
 
-func (p clientProperties) readTruststore(key string) ([]*x509.Certificate, error) {
+func (p Properties) readTruststore(key string) ([]*x509.Certificate, error) {
 	if info, err := os.Stat(p["ssl.ca.location"]); err == nil && info.IsDir() {
 		return readCertificateDir(p[key])
 	}

@@ -1,16 +1,18 @@
-package cluster
+// Package clientconfig reads the configuration files of Kafka's clients, and the certificates and keys that they refer to.
+package clientconfig
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
 	"github.com/magiconair/properties"
 )
 
-// clientProperties is the content of a client's configuration file. Errors must not quote
+// Properties is the content of a client's configuration file. Errors must not quote
 // its values: after a stray backslash, any value can contain the password from the next line.
-type clientProperties map[string]string
+type Properties map[string]string
 
 // These properties show which program a file was written for.
 var (
@@ -25,12 +27,25 @@ var (
 	}
 )
 
-// parseClientProperties parses a file as the program does that it was written for. Java has
+// Read reads a client.properties file of Kafka's tools or a configuration file of kcat.
+func Read(path string) (Properties, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read client configuration: %w", err)
+	}
+	p, err := parse(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return p, nil
+}
+
+// parse parses a file as the program does that it was written for. Java has
 // escape sequences and continuation lines, but for kcat a backslash is an ordinary character.
 // Both ignore the spaces around a value.
-func parseClientProperties(text string) (clientProperties, error) {
+func parse(text string) (Properties, error) {
 	text = strings.TrimPrefix(text, "\ufeff")
-	if p := parseKcatProperties(text); p.first(kcatProperties...) != "" && p.first(javaProperties...) == "" {
+	if p := parseKcat(text); p.First(kcatProperties...) != "" && p.First(javaProperties...) == "" {
 		return p, nil
 	}
 	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
@@ -39,16 +54,16 @@ func parseClientProperties(text string) (clientProperties, error) {
 	if err != nil {
 		return nil, errors.New(`not a valid properties file: use key=value lines, and write a backslash as \\`)
 	}
-	p := clientProperties{}
+	p := Properties{}
 	for key, value := range loaded.Map() {
 		p[key] = strings.TrimSpace(value)
 	}
 	return p, nil
 }
 
-// parseKcatProperties parses key=value lines. A comment yields at most an unknown key.
-func parseKcatProperties(text string) clientProperties {
-	p := clientProperties{}
+// parseKcat parses key=value lines. A comment yields at most an unknown key.
+func parseKcat(text string) Properties {
+	p := Properties{}
 	for line := range strings.Lines(text) {
 		if key, value, ok := strings.Cut(line, "="); ok {
 			p[strings.TrimSpace(key)] = strings.TrimSpace(value)
@@ -57,8 +72,8 @@ func parseKcatProperties(text string) clientProperties {
 	return p
 }
 
-// first returns the first key that is set. It returns "" if no key is set.
-func (p clientProperties) first(keys ...string) string {
+// First returns the first key that is set. It returns "" if no key is set.
+func (p Properties) First(keys ...string) string {
 	for _, key := range keys {
 		if p[key] != "" {
 			return key
@@ -69,7 +84,7 @@ func (p clientProperties) first(keys ...string) string {
 
 // content returns the content of the file that a *.location property names, or the value of
 // any other property.
-func (p clientProperties) content(key string) ([]byte, error) {
+func (p Properties) content(key string) ([]byte, error) {
 	if !strings.HasSuffix(key, ".location") {
 		return []byte(p[key]), nil
 	}

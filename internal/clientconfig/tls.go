@@ -1,4 +1,4 @@
-package cluster
+package clientconfig
 
 import (
 	"cmp"
@@ -20,9 +20,12 @@ var (
 	tlsProperties   = slices.Concat(trustProperties, keyProperties, chainProperties)
 )
 
-// tlsConfig returns the TLS configuration, and the subject of the client certificate if there
+// FirstTLSKey returns a key that provides a certificate or a private key. It returns "" if no such key is set.
+func (p Properties) FirstTLSKey() string { return p.First(tlsProperties...) }
+
+// TLS returns the TLS configuration, and the subject of the client certificate if there
 // is one.
-func (p clientProperties) tlsConfig() (*tls.Config, string, error) {
+func (p Properties) TLS() (*tls.Config, string, error) {
 	if err := p.checkTLSProperties(); err != nil {
 		return nil, "", err
 	}
@@ -34,7 +37,7 @@ func (p clientProperties) tlsConfig() (*tls.Config, string, error) {
 	if err := p.setVerification(config); err != nil {
 		return nil, "", err
 	}
-	if p.first(keyProperties...) == "" && p.first(chainProperties...) == "" {
+	if p.First(keyProperties...) == "" && p.First(chainProperties...) == "" {
 		return config, "", nil
 	}
 	certificate, err := p.clientCertificate()
@@ -46,10 +49,10 @@ func (p clientProperties) tlsConfig() (*tls.Config, string, error) {
 }
 
 // checkTLSProperties rejects conflicting and unsupported properties.
-func (p clientProperties) checkTLSProperties() error {
+func (p Properties) checkTLSProperties() error {
 	for _, keys := range [][]string{trustProperties, keyProperties, chainProperties} {
 		for i, key := range keys {
-			if other := p.first(keys[:i]...); p[key] != "" && other != "" {
+			if other := p.First(keys[:i]...); p[key] != "" && other != "" {
 				return fmt.Errorf("%s: conflicts with %s; remove one of them", key, other)
 			}
 		}
@@ -65,8 +68,8 @@ func (p clientProperties) checkTLSProperties() error {
 	return nil
 }
 
-// setVerification sets how the certificates of brokers are verified.
-func (p clientProperties) setVerification(config *tls.Config) error {
+// setVerification sets how the certificates of servers are verified.
+func (p Properties) setVerification(config *tls.Config) error {
 	verify, err := strconv.ParseBool(cmp.Or(p["enable.ssl.certificate.verification"], "true"))
 	if err != nil {
 		return errors.New("enable.ssl.certificate.verification: must be true or false")
@@ -85,7 +88,7 @@ func (p clientProperties) setVerification(config *tls.Config) error {
 	return nil
 }
 
-// verifyChain verifies the certificates of a broker as crypto/tls does, but for any host name.
+// verifyChain verifies the certificates of a server as crypto/tls does, but for any host name.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: newCertPool(chain[1:])}); err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}

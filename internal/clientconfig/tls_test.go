@@ -1,4 +1,4 @@
-package cluster
+package clientconfig
 
 import (
 	"bytes"
@@ -94,6 +94,36 @@ func (id testIdentity) handshake(t *testing.T, config *tls.Config, host string) 
 	return err
 }
 
+func readTLS(t *testing.T, text string) (*tls.Config, string, error) {
+	t.Helper()
+	p, err := parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.TLS()
+}
+
+func mustReadTLS(t *testing.T, text string) (*tls.Config, string) {
+	t.Helper()
+	config, subject, err := readTLS(t, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return config, subject
+}
+
+// checkTLSError checks the start of an error. All passwords in the tests contain "secret".
+func checkTLSError(t *testing.T, text, want string) {
+	t.Helper()
+	_, _, err := readTLS(t, text)
+	if err == nil || !strings.HasPrefix(err.Error(), want) {
+		t.Fatalf("got %v, want %q", err, want)
+	}
+	if strings.Contains(strings.ToLower(err.Error()), "secret") || strings.Contains(err.Error(), "\n") {
+		t.Errorf("%q contains a password or a line break", err)
+	}
+}
+
 func TestTLSStores(t *testing.T) {
 	id := newTestIdentity(t)
 	id.writeStores(t)
@@ -118,11 +148,11 @@ func TestTLSStores(t *testing.T) {
 			"\nssl.certificate.pem=" + escaped(id.certPEM) + "\nssl.key.pem=" + escaped(id.keyPEM),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := mustReadConfig(t, "security.protocol=SSL\n"+text)
-			if c.user != "O=shop,CN=ann" || !c.tls.Certificates[0].Leaf.Equal(id.Leaf) {
-				t.Errorf("got the wrong certificate or user: %q", c.user)
+			config, subject := mustReadTLS(t, text)
+			if subject != "O=shop,CN=ann" || !config.Certificates[0].Leaf.Equal(id.Leaf) {
+				t.Errorf("got the wrong certificate or user: %q", subject)
 			}
-			if err := id.handshake(t, c.tls, "broker"); err != nil {
+			if err := id.handshake(t, config, "broker"); err != nil {
 				t.Error(err)
 			}
 		})
@@ -139,11 +169,11 @@ func TestTLSVerification(t *testing.T) {
 		"ssl.endpoint.identification.algorithm=":      {true, false},
 		"ssl.endpoint.identification.algorithm=none":  {true, false},
 	} {
-		c := mustReadConfig(t, "security.protocol=SSL\nssl.truststore.location=cert.pem\n"+text)
-		if err := trusted.handshake(t, c.tls, "other"); (err == nil) != want.otherHost {
+		config, _ := mustReadTLS(t, "ssl.truststore.location=cert.pem\n"+text)
+		if err := trusted.handshake(t, config, "other"); (err == nil) != want.otherHost {
 			t.Errorf("%s: got %v for another host name", text, err)
 		}
-		if err := unknown.handshake(t, c.tls, "broker"); (err == nil) != want.unknownCA {
+		if err := unknown.handshake(t, config, "broker"); (err == nil) != want.unknownCA {
 			t.Errorf("%s: got %v for an unknown CA", text, err)
 		}
 	}
@@ -171,8 +201,8 @@ func TestTLSErrors(t *testing.T) {
 		"encrypted key":     {"ssl.key.pem=-----BEGIN ENCRYPTED PRIVATE KEY-----\nssl.certificate.location=cert.pem", "encrypted PEM"},
 	} {
 		key, _, _ := strings.Cut(tt.text, "=")
-		t.Run(name, func(t *testing.T) { checkConfigError(t, "security.protocol=SSL\n"+tt.text, key+": "+tt.want) })
+		t.Run(name, func(t *testing.T) { checkTLSError(t, tt.text, key+": "+tt.want) })
 	}
-	checkConfigError(t, "security.protocol=SSL\nssl.key.location=other.pem\nssl.certificate.location=cert.pem",
+	checkTLSError(t, "ssl.key.location=other.pem\nssl.certificate.location=cert.pem",
 		"ssl.key.location and ssl.certificate.location: tls: private key does not match")
 }

@@ -1,4 +1,4 @@
-package cluster
+package clientconfig
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 )
 
 // clientCertificate returns the client's certificate chain and private key.
-func (p clientProperties) clientCertificate() (tls.Certificate, error) {
-	keyProperty, chainProperty := p.first(keyProperties...), p.first(chainProperties...)
+func (p Properties) clientCertificate() (tls.Certificate, error) {
+	keyProperty, chainProperty := p.First(keyProperties...), p.First(chainProperties...)
 	if keyProperty == "" {
 		return tls.Certificate{}, fmt.Errorf("%s: needs a private key; set ssl.keystore.key or ssl.key.location", chainProperty)
 	}
@@ -41,7 +41,7 @@ func (p clientProperties) clientCertificate() (tls.Certificate, error) {
 }
 
 // readKeystore returns the private key and the certificates that a property provides, as PEM.
-func (p clientProperties) readKeystore(property string) ([]byte, error) {
+func (p Properties) readKeystore(property string) ([]byte, error) {
 	password := p["ssl.keystore.password"]
 	data, err := p.content(property)
 	switch {
