@@ -337,10 +337,37 @@ linters:
           list-mode: lax
           files: ["**/internal/cluster/*.go", "!$test"]
           allow:
+            - klogfs/internal/clientconfig
             - klogfs/logstore/layout
           deny:
             - pkg: klogfs
               desc: internal/cluster knows nothing of stores
+        clientconfig:
+          list-mode: lax
+          files: ["**/internal/clientconfig/*.go", "!$test"]
+          deny:
+            - pkg: klogfs
+              desc: internal/clientconfig only reads properties, certificates and keys
+        schema-catalog:
+          list-mode: lax
+          files: ["**/internal/schema/catalog/*.go", "!$test"]
+          allow:
+            - klogfs/internal/schema$
+          deny:
+            - pkg: klogfs
+              desc: internal/schema/catalog is given records, and knows nothing of logs
+        schema-client:
+          list-mode: lax
+          files: ["**/internal/schema/client/*.go", "!$test"]
+          allow:
+            - github.com/twmb/franz-go/pkg/sr$
+            - klogfs/internal/clientconfig
+            - klogfs/internal/schema$
+          deny:
+            - pkg: klogfs
+              desc: internal/schema/client knows nothing of logs or brokers
+            - pkg: github.com/twmb/franz-go
+              desc: internal/schema/client speaks only HTTP
         recording:
           list-mode: lax
           files: ["**/internal/recording/*.go", "!$test"]
@@ -437,7 +464,7 @@ linters:
               desc: internal/restore/logcopy knows one log, and nothing of stores or clusters
         protocol:
           list-mode: lax
-          files: ["**/*.go", "!**/internal/cluster/*.go", "!**/internal/kafkatest/*.go", "!$test"]
+          files: ["**/*.go", "!**/internal/cluster/*.go", "!**/internal/kafkatest/*.go", "!**/internal/schema/client/*.go", "!$test"]
           deny:
             - pkg: github.com/twmb/franz-go
               desc: only internal/cluster and tests speak Kafka's protocol

@@ -1,0 +1,105 @@
+// Package client finds schemas by asking a schema registry over HTTP, and keeps copies on disk.
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+
+	"klogfs/internal/schema"
+)
+
+// Config says where the registry is.
+type Config struct {
+	// URLs are the addresses of one registry, separated by commas. Each can have a user and password, and a path. The
+	// default is schema.registry.url in File.
+	URLs string
+	// File is the path of a properties file with the keys of Confluent's clients, or empty.
+	File string
+	// CacheDir is the directory for copies of schemas. If it is empty, there is no cache.
+	CacheDir string
+	// Log gets warnings. The default discards them.
+	Log *slog.Logger
+}
+
+// Client asks a registry for schemas. It is safe for concurrent use.
+type Client struct {
+	servers []*server
+	first   atomic.Int32 // the index of the server that answered last
+	cache   *cache       // nil without a cache
+}
+
+// New checks the configuration and reads its files. It doesn't connect. Its errors never contain a password.
+func New(cfg Config) (*Client, error) {
+	s, err := readSettings(cfg)
+	if err != nil {
+		return nil, err
+	}
+	c, identity := &Client{}, []string{s.subject, s.header.Get(clusterHeader), s.header.Get(poolHeader)}
+	for _, u := range s.urls {
+		server, err := newServer(u, s)
+		if err != nil {
+			return nil, err
+		}
+		c.servers, identity = append(c.servers, server), append(identity, server.url, u.User.Username())
+	}
+	if cfg.CacheDir != "" {
+		c.cache = newCache(cfg.CacheDir, identity, cfg.Log)
+	}
+	return c, nil
+}
+
+// String returns the URLs without users and passwords.
+func (c *Client) String() string {
+	urls := make([]string, len(c.servers))
+	for i, s := range c.servers {
+		urls[i] = s.url
+	}
+	return strings.Join(urls, ",")
+}
+
+// Find returns a schema with its references, even if they are soft-deleted. It returns schema.ErrNotFound for an unknown
+// ID, and wraps that error for a missing reference. A lasting problem always gives the same error text.
+//
+// It uses the cache only if the registry doesn't provide the schema, because a registry that was reset assigns the same
+// IDs again.
+func (c *Client) Find(ctx context.Context, id schema.ID) (*schema.Schema, error) {
+	found, text, err := c.ask(ctx, id)
+	switch {
+	case c.cache == nil:
+	case err == nil:
+		c.cache.put(id, found)
+	case ctx.Err() == nil:
+		if cached := c.cache.get(id); cached != nil && (text == "" || text == cached.Text) {
+			return cached, nil
+		}
+	}
+	return found, err
+}
+
+// ask tries each server until one answers. If only a reference is unavailable, it still returns the text of the schema.
+func (c *Client) ask(ctx context.Context, id schema.ID) (found *schema.Schema, text string, err error) {
+	failures, first := make([]string, len(c.servers)), int(c.first.Load())
+	for n := range c.servers {
+		i := (first + n) % len(c.servers)
+		s := c.servers[i]
+		root, err := s.byID(ctx, id)
+		if err == nil {
+			text = root.Text
+			found, err = root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
+		}
+		if err != nil && ctx.Err() != nil {
+			return nil, "", ctx.Err()
+		}
+		f, failed := errors.AsType[*failure](err)
+		if !failed {
+			c.first.Store(int32(i))
+			return found, text, err
+		}
+		failures[i] = fmt.Sprintf("registry %s %s", s.url, f)
+	}
+	return nil, text, errors.New(strings.Join(failures, "; "))
+}

@@ -1,0 +1,60 @@
+package client
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"klogfs/internal/clientconfig"
+)
+
+// prefix marks the keys for the registry in a file that also has keys for the brokers.
+const prefix = "schema.registry."
+
+// knownKeys are the keys of Confluent's clients that are used or safe to ignore, except those for TLS.
+var knownKeys = []string{
+	"url", "basic.auth.credentials.source", "basic.auth.user.info",
+	"bearer.auth.credentials.source", "bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
+	// These only tune a client.
+	"url.randomize", "http.connect.timeout.ms", "http.read.timeout.ms", "max.retries", "retries.wait.ms", "retries.max.wait.ms",
+}
+
+// registryProperties returns the properties for the registry, without their prefix.
+//
+// A file with security.protocol is also for the brokers, so its ssl.* keys apply only with the prefix, as in Confluent's
+// Java client. The brokers' private CA would otherwise replace the public one that a hosted registry needs.
+func registryProperties(file clientconfig.Properties) (clientconfig.Properties, error) {
+	p := clientconfig.Properties{}
+	plainTLS := file["security.protocol"] == "" && !hasRegistryTLS(file)
+	for _, key := range slices.Sorted(maps.Keys(file)) {
+		name, prefixed := strings.CutPrefix(key, prefix)
+		switch other, isSet := p[name]; {
+		case isTLSKey(name):
+			if prefixed || plainTLS {
+				p[name] = file[key]
+			}
+		case isSet && other != file[key]:
+			return nil, fmt.Errorf("%s: conflicts with %s; remove one of them", prefix+name, name)
+		case slices.Contains(knownKeys, name):
+			p[name] = file[key]
+		case prefixed || strings.HasPrefix(name, "basic.auth.") || strings.HasPrefix(name, "bearer.auth."):
+			return nil, fmt.Errorf("%.100q is unknown or not supported; use basic.auth.user.info, bearer.auth.token or %sssl.*", key, prefix)
+		}
+	}
+	return p, nil
+}
+
+func isTLSKey(name string) bool {
+	return strings.HasPrefix(name, "ssl.") || name == "enable.ssl.certificate.verification"
+}
+
+// hasRegistryTLS reports whether a file has a key for TLS with the prefix.
+func hasRegistryTLS(file clientconfig.Properties) bool {
+	for key := range file {
+		if name, prefixed := strings.CutPrefix(key, prefix); prefixed && isTLSKey(name) {
+			return true
+		}
+	}
+	return false
+}

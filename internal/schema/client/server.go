@@ -1,0 +1,186 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"klogfs/internal/schema"
+)
+
+const (
+	// requestTimeout limits one request, including its connection.
+	requestTimeout = 3 * time.Second
+	// retryDelay is how long a server isn't asked after it was unavailable.
+	retryDelay = 5 * time.Second
+	// maxResponse is the most bytes of a response. JSON needs more bytes than the schema in it.
+	maxResponse = 2 * schema.MaxSize
+	// maxRedirects is the most redirects of one request.
+	maxRedirects = 5
+)
+
+// A server is one address of a registry.
+type server struct {
+	url            string // without user and password
+	api            *sr.Client
+	timeout, delay time.Duration
+
+	mu      sync.Mutex
+	outage  *failure // the answer to all requests until retryAt
+	retryAt time.Time
+}
+
+func newServer(u *url.URL, s *settings) (*server, error) {
+	public := *u
+	public.User = nil
+	options := []sr.ClientOpt{
+		sr.URLs(public.String()), sr.UserAgent("klogfs"), sr.HTTPClient(newHTTPClient(s.tls)),
+		sr.PreReq(func(r *http.Request) error { maps.Copy(r.Header, s.header); return nil }),
+	}
+	if u.User != nil {
+		password, _ := u.User.Password()
+		options = append(options, sr.BasicAuth(u.User.Username(), password))
+	}
+	api, err := sr.NewClient(options...)
+	return &server{url: public.String(), api: api, timeout: requestTimeout, delay: retryDelay}, err
+}
+
+func newHTTPClient(config *tls.Config) *http.Client {
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxResponseHeaderBytes: 1 << 20,
+		IdleConnTimeout: 30 * time.Second,
+		// The transport keeps connecting after a request has timed out.
+		DialContext: (&net.Dialer{Timeout: 2 * requestTimeout}).DialContext, TLSHandshakeTimeout: 2 * requestTimeout,
+	}
+	return &http.Client{Transport: limitedTransport{transport}, CheckRedirect: checkRedirect}
+}
+
+// checkRedirect keeps passwords, tokens and client certificates from other servers.
+func checkRedirect(r *http.Request, via []*http.Request) error {
+	if first := via[0].URL; r.URL.Scheme != first.Scheme || r.URL.Host != first.Host {
+		return failf("redirects to %.100q: use that address if it is the registry", r.URL.Scheme+"://"+r.URL.Host)
+	}
+	if len(via) > maxRedirects {
+		return failf("redirects too often: check the URL")
+	}
+	return nil
+}
+
+// limitedTransport limits the size of responses.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(r)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
+	}
+	return response, err
+}
+
+type registered = schema.Registered[schema.Version]
+
+func (s *server) byID(ctx context.Context, id schema.ID) (registered, error) {
+	if id.Number == 0 {
+		return s.byGUID(ctx, id.String())
+	}
+	found, err := request(ctx, s, func(ctx context.Context) (sr.Schema, error) { return s.api.SchemaByID(ctx, int(id.Number)) })
+	if err != nil {
+		return registered{}, err
+	}
+	return convert(found, "")
+}
+
+func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
+	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
+		found, err := s.api.SchemaByGUID(ctx, guid)
+		if isUnknownPath(err) { // The registry is older than GUIDs.
+			err = schema.ErrNotFound
+		}
+		return found, err
+	})
+	if err != nil {
+		return registered{}, err
+	}
+	if len(found.References) == 0 {
+		return convert(found.Schema, "")
+	}
+	// A GUID is valid in all contexts, but references are relative to the one that has the schema.
+	ids, err := request(ctx, s, func(ctx context.Context) ([]sr.ContextID, error) { return s.api.SchemaIDsByGUID(ctx, guid) })
+	if err != nil && !errors.Is(err, schema.ErrNotFound) {
+		return registered{}, err
+	}
+	if len(ids) == 0 {
+		return convert(found.Schema, "")
+	}
+	first := slices.MinFunc(ids, func(a, b sr.ContextID) int { return strings.Compare(a.Context, b.Context) })
+	return convert(found.Schema, strings.TrimPrefix(first.Context, "."))
+}
+
+func (s *server) byVersion(ctx context.Context, v schema.Version) (registered, error) {
+	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
+		return s.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), v.QualifiedSubject(), v.Number)
+	})
+	switch {
+	case errors.Is(err, schema.ErrNotFound):
+		return registered{}, v.NotFound()
+	case err != nil:
+		return registered{}, err
+	}
+	return convert(found.Schema, v.Context)
+}
+
+// convert returns a schema whose references are relative to a context.
+func convert(s sr.Schema, context string) (registered, error) {
+	if s.Schema == "" {
+		return registered{}, errNoRegistry
+	}
+	r := registered{Type: schema.Type(s.Type.String()), Text: s.Schema}
+	for _, ref := range s.References {
+		r.Links = append(r.Links, schema.Link[schema.Version]{Name: ref.Name, To: schema.NewVersion(context, ref.Subject, ref.Version)})
+	}
+	return r, nil
+}
+
+// request calls send, unless the server was unavailable a moment ago. It returns schema.ErrNotFound, a *failure, or the
+// error of ctx.
+func request[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (result T, err error) {
+	if err := s.currentOutage(); err != nil {
+		return result, err
+	}
+	limited, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	switch result, err = send(limited); {
+	case err == nil:
+		return result, nil
+	case ctx.Err() != nil:
+		return result, ctx.Err()
+	case isNotFound(err):
+		return result, schema.ErrNotFound
+	}
+	f := explain(err)
+	if f.outage {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.outage, s.retryAt = f, time.Now().Add(s.delay)
+	}
+	return result, f
+}
+
+func (s *server) currentOutage() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Now().Before(s.retryAt) {
+		return s.outage
+	}
+	return nil
+}
