@@ -48,8 +48,8 @@ def stored_text(subject, encoded):
     return "\n".join(lines + type_lines(file, file.message_type, file.enum_type)) + "\n"
 
 
-# The functions below print a descriptor as Confluent's registry does: types have their full names, and a map is a
-# repeated message with the option map_entry.
+# The functions below print a descriptor as Confluent's registry does: types have their full names. As in its releases
+# until 2024, a map is a repeated message with the option map_entry.
 
 
 def block(head, lines):

@@ -16,6 +16,10 @@ import protos
 
 USER_INFO = "ana:s3cret/+"
 
+# The fields of a record's value, in their order.
+CONFLUENT_FIELDS = "subject", "version", "id", "schemaType", "references", "schema", "deleted"
+KARAPACE_FIELDS = "subject", "version", "id", "schema", "deleted", "references", "schemaType"
+
 
 class NotFound(Exception):
     """Has the registry's error code and message."""
@@ -46,28 +50,22 @@ class Registry:
 
     def store(self, subject, version, entry):
         """Stores a version, or deletes it permanently if entry is None."""
-        self.versions[subject, version] = entry
         if entry is None:
             del self.versions[subject, version]
-        elif "karapace" in subject:
-            entry = {k: entry[k] for k in ("subject", "version", "id", "schema", "deleted", "references", "schemaType") if k in entry}
+        else:
+            self.versions[subject, version] = entry
+            fields = KARAPACE_FIELDS if "karapace" in subject else CONFLUENT_FIELDS
+            entry = {name: entry[name] for name in fields if name in entry}
         self.append({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1}, entry)
 
     def register(self, query, body, subject):
-        guid = guid_of(body)
-        if not any(e["subject"] == subject and e["guid"] == guid for e in self.versions.values()):
+        entry = parse(subject, body)
+        if not any(entry.items() <= known.items() for known in self.versions.values()):
             version = 1 + max((v for s, v in self.versions if s == subject), default=0)
-            entry = {"subject": subject, "version": version, "id": self.ids.setdefault(guid, len(self.ids) + 1), "guid": guid}
-            if body.get("schemaType", "AVRO") != "AVRO":
-                entry["schemaType"] = body["schemaType"]
-            if body.get("references"):
-                entry["references"] = [{k: r[k] for k in ("name", "subject", "version")} for r in body["references"]]
-            if body.get("schemaType") == "PROTOBUF":
-                self.descriptors[entry["id"]] = body["schema"]
-                entry["schema"] = protos.stored_text(subject, body["schema"])
-            else:
-                entry["schema"] = compact(json.loads(body["schema"]))
-            self.store(subject, version, entry | {"ts": 1797500000000 + entry["id"], "deleted": False})
+            number = self.ids.setdefault(entry["guid"], len(self.ids) + 1)
+            if entry.get("schemaType") == "PROTOBUF":
+                self.descriptors[number] = body["schema"]
+            self.store(subject, version, entry | {"version": version, "id": number, "deleted": False})
         return self.look_up({"format": "serialized"}, body, subject)
 
     def find(self, query, error, **fields):
@@ -79,7 +77,7 @@ class Registry:
         raise NotFound(*error)
 
     def look_up(self, query, body, subject):
-        return self.find(query, (40403, "Schema not found"), subject=subject, guid=guid_of(body))
+        return self.find(query, (40403, "Schema not found"), **parse(subject, body))
 
     def by_id(self, query, _, number):
         return self.find(query, (40403, f"Schema {number} not found"), id=int(number))
@@ -134,8 +132,20 @@ class Registry:
         return f"http://127.0.0.1:{server.server_port}"
 
 
-def guid_of(body):
-    return str(uuid.UUID(bytes=hashlib.md5(compact([body["schema"], body.get("references") or []]).encode()).digest()))
+def parse(subject, body):
+    """Returns what the registry stores of a request."""
+    kind, references = body.get("schemaType", "AVRO"), body.get("references") or []
+    text = protos.stored_text(subject, body["schema"]) if kind == "PROTOBUF" else compact(json.loads(body["schema"]))
+    # The GUID is a checksum, so the topic doesn't need to have it.
+    digest = hashlib.md5(text.encode())
+    for r in references:
+        digest.update(r["name"].encode() + r["subject"].encode() + r["version"].to_bytes(4, "big"))
+    entry = {"subject": subject, "guid": str(uuid.UUID(bytes=digest.digest())), "schema": text}
+    if kind != "AVRO":
+        entry["schemaType"] = kind
+    if references:
+        entry["references"] = [{name: r[name] for name in ("name", "subject", "version")} for r in references]
+    return entry
 
 
 class Handler(BaseHTTPRequestHandler):
