@@ -423,6 +423,14 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/search reads a Source, and knows nothing of clusters, mounts or commands
+        avro:
+          list-mode: lax
+          files: ["**/internal/schema/avro/*.go", "!$test"]
+          allow:
+            - klogfs/internal/schema$
+          deny:
+            - pkg: klogfs
+              desc: internal/schema/avro decodes one payload, and knows nothing of registries or logs
         sources:
           list-mode: lax
           files: ["**/internal/search/sources/*.go", "!$test"]

@@ -1,8 +1,9 @@
 // Package avro decodes Avro's binary encoding to JSON.
 //
 // The library github.com/twmb/avro decodes the values, and this package writes them. Neither a schema nor a payload
-// reaches the library as it is. A schema is reduced to what determines the encoding, because registries accept schemas
-// that the library rejects. A payload is measured first, because a few bytes can stand for billions of values.
+// reaches the library unchecked. A schema is reduced to what determines the encoding, because registries accept schemas
+// that the library rejects, and because its SchemaCache parses a reference again for each schema that uses it. A
+// payload is measured first, because a few bytes can stand for billions of values.
 package avro
 
 import (

@@ -18,19 +18,24 @@ const orderSchema = `{"type":"record","name":"Order","namespace":"shop","fields"
 
 const order = "\x80\x89\x0f\x16customer-42\x0cLisbon\x02\x04\x30\x39\xf6\xa1\xab\xfe\xf9\x62\x02\x14ring twice\x04\x08gift\x0eexpress\x00"
 
+const orderJSON = `{"id":123456,"customer":"customer-42","city":"Lisbon","status":"PAID","total":"123.45",` +
+	`"at":"2023-11-14T22:13:20.123Z","note":"ring twice","tags":["gift","express"]}`
+
 func BenchmarkDecode(b *testing.B) {
-	d, err := Compile(&schema.Schema{Text: orderSchema})
-	if err != nil {
-		b.Fatal(err)
+	for _, test := range []struct{ name, schema, data string }{
+		{"order", orderSchema, order},
+		{"order in an envelope", record("Envelope", `["null",`+orderSchema+`]`), "\x02" + order},
+	} {
+		b.Run(test.name, func(b *testing.B) {
+			d, p := compile(b, test.schema), schema.Payload{Data: []byte(test.data)}
+			var w schema.Writer
+			b.ReportAllocs()
+			for b.Loop() {
+				w = schema.NewWriter(w.B[:0], p)
+				if err := d.Decode(&w, p); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
-	p := schema.Payload{Data: []byte(order)}
-	var w schema.Writer
-	b.ReportAllocs()
-	for b.Loop() {
-		w = schema.NewWriter(w.B[:0], p)
-		if err := d.Decode(&w, p); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.Log(string(w.B))
 }

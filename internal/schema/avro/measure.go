@@ -87,7 +87,7 @@ func (m *meter) skip(n *node, depth int) error {
 }
 
 func (m *meter) skipFields(n *node, depth int) error {
-	if err := m.count(len(n.children)); err != nil {
+	if err := m.count(int64(len(n.children))); err != nil {
 		return err
 	}
 	for i, field := range n.children {
@@ -111,7 +111,11 @@ func (m *meter) skipBlocks(n *node, depth int) error {
 			}
 			count = -count
 		}
-		if err := m.count(int(count)); err != nil {
+		values := count
+		if n.kind == kindMap {
+			values *= 2 // with the keys
+		}
+		if err := m.count(values); err != nil {
 			return err
 		}
 		for range count {
@@ -128,11 +132,11 @@ func (m *meter) skipBlocks(n *node, depth int) error {
 }
 
 // count counts n fields or elements. Each takes at least two bytes of JSON.
-func (m *meter) count(n int) error {
-	if n > schema.MaxValues-m.values {
+func (m *meter) count(n int64) error {
+	if n > int64(schema.MaxValues-m.values) {
 		return schema.ErrTooManyValues
 	}
-	m.values += n
+	m.values += int(n)
 	return m.w.ErrAfter(2 * m.values)
 }
 

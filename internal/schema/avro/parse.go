@@ -14,9 +14,11 @@ import (
 
 // Limits of a schema with its references. They bound the time and memory for compiling it.
 const (
-	maxTypes     = 100_000
+	maxTypes     = 50_000
 	maxNamespace = 1000
 )
+
+var errTooManyTypes = fmt.Errorf("the schema has more than %d types, fields and symbols", maxTypes)
 
 type fullName struct{ space, name string }
 
@@ -82,7 +84,7 @@ func (p *parser) parseText(text string) (*node, error) {
 // parseType parses a type in a namespace. Package json has limited its depth.
 func (p *parser) parseType(v any, space string) (*node, error) {
 	if p.types++; p.types > maxTypes {
-		return nil, fmt.Errorf("the schema has more than %d types and fields", maxTypes)
+		return nil, errTooManyTypes
 	}
 	switch v := v.(type) {
 	case string:
@@ -145,7 +147,7 @@ func (p *parser) parseNamed(object map[string]any, space string) (*node, error) 
 	p.named[full] = n
 	switch object["type"] {
 	case "enum":
-		return n, n.parseEnum(name, object["symbols"])
+		return n, p.parseEnum(n, name, object["symbols"])
 	case "fixed":
 		size, ok := integer(object["size"])
 		if n.kind, n.size = kindFixed, size; !ok || size < 0 {
@@ -156,11 +158,13 @@ func (p *parser) parseNamed(object map[string]any, space string) (*node, error) 
 	return n, p.parseRecord(n, full, object["fields"])
 }
 
-func (n *node) parseEnum(name string, v any) error {
+func (p *parser) parseEnum(n *node, name string, v any) error {
 	n.kind = kindEnum
 	symbols, ok := v.([]any)
 	if !ok {
 		return fmt.Errorf("enum %s has no symbols", quote(name))
+	} else if p.types += len(symbols); p.types > maxTypes {
+		return errTooManyTypes
 	}
 	for _, v := range symbols {
 		symbol, ok := v.(string)

@@ -5,9 +5,9 @@ import (
 	"strconv"
 )
 
-// maxNesting is how deep the types of a reduced schema may be nested. The library allows 1000 levels, and a union can
-// take two.
-const maxNesting = 480
+// maxNesting is how deep the types of a reduced schema may be nested. The library allows 1000 levels, and every other
+// type can be a union, which takes two with its tag.
+const maxNesting = 600
 
 // reducer writes a schema for the library that has the same encoding as a node. It has no logical types, and its
 // enums are integers. Its names are numbers: those of fields are their indexes.
