@@ -40,6 +40,7 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 // rawDecoder decodes the schema "bytes", for which Confluent's serializers write the bytes without a length.
 type rawDecoder struct{ root *node }
 
+// Decode implements schema.Decoder.
 func (d rawDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 	if err := writeBytes(w, d.root, p.Data); err != nil {
 		return err
@@ -55,6 +56,7 @@ type decoder struct {
 
 var aliasInput = []avro.Opt{avro.AliasInput()}
 
+// Decode implements schema.Decoder.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer recoverTo(&err)
 	if err := measure(w, d.root, p.Data); err != nil {
