@@ -34,8 +34,6 @@ func outagef(format string, args ...any) *failure {
 	return &failure{fmt.Sprintf(format, args...), true}
 }
 
-const inFile = "in the file of --schema-registry-config"
-
 var errNoRegistry = failf("doesn't answer like a schema registry: check the port and the path")
 
 // isNotFound reports whether a registry has said that it lacks a schema, a subject or a version. Any web server can
@@ -73,12 +71,11 @@ func explain(err error) *failure {
 		return outagef("didn't answer in time")
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
 		return outagef("doesn't use TLS: check the port, or use http://")
-	case isOp && op.Op == "remote error": // a TLS alert
-		return outagef("rejected the TLS connection: check schema.registry.ssl.keystore.location %s", inFile)
 	case isOp && op.Op != "read" && op.Op != "write" && isErrno:
 		return outagef("is unreachable: %v", errno)
 	case isOp, errors.As(err, new(*url.Error)), errors.Is(err, io.ErrUnexpectedEOF):
-		return outagef("broke the connection: check the port, and whether it needs https:// or a client certificate")
+		// A server that rejects the client's certificate sends an alert, but a reset can arrive first.
+		return outagef("closed the connection: check the port, and whether it needs a client certificate (%sssl.keystore.location)", prefix)
 	}
 	return errNoRegistry
 }
@@ -103,7 +100,7 @@ func explainStatus(status int) *failure {
 func explainCertificate(err error) *failure {
 	switch invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err); {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return outagef("has a certificate from an unknown CA: set schema.registry.ssl.truststore.location %s", inFile)
+		return outagef("has a certificate from an unknown CA: set schema.registry.ssl.truststore.location in the file of --schema-registry-config")
 	case errors.As(err, new(x509.HostnameError)):
 		return outagef("has a certificate for another host: use a name that the certificate lists")
 	case isInvalid && invalid.Reason == x509.Expired:
