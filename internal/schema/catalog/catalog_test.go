@@ -148,17 +148,17 @@ func heapSize() int {
 }
 
 func TestMemoryLimit(t *testing.T) {
-	const limit = 4 << 20
+	const limit = 1 << 20
 	large := strings.Repeat("x", 20_000)
 	for name, tt := range map[string]struct {
 		next  func(n int) change
 		least int // schemas
 	}{
-		"small":      {func(n int) change { return register(fmt.Sprint("s", n), 1, n, fmt.Sprint(n)) }, 3000},
-		"texts":      {func(n int) change { return register("s", n, n, fmt.Sprint(large, n)) }, 150},
-		"same text":  {func(n int) change { return register("s", n, n, large[:4000]) }, 3000},
-		"subjects":   {func(n int) change { return register(fmt.Sprint(large, n), 1, n, "x") }, 90},
-		"references": {func(n int) change { return register("s", n, n, "x", strings.Fields(strings.Repeat("abc@1 ", 100))...) }, 300},
+		"small":      {func(n int) change { return register(fmt.Sprint("s", n), 1, n, fmt.Sprint(n)) }, 750},
+		"texts":      {func(n int) change { return register("s", n, n, fmt.Sprint(large, n)) }, 40},
+		"same text":  {func(n int) change { return register("s", n, n, large[:4000]) }, 750},
+		"subjects":   {func(n int) change { return register(fmt.Sprint(large, n), 1, n, "x") }, 22},
+		"references": {func(n int) change { return register("s", n, n, "x", strings.Fields(strings.Repeat("abc@1 ", 100))...) }, 75},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, c, n := heapSize(), New(), 0

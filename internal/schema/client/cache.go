@@ -62,7 +62,7 @@ func (c *cache) get(id schema.ID) *schema.Schema {
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	var content cacheFile
 	err = json.NewDecoder(io.LimitReader(f, c.limit)).Decode(&content)
 	if err != nil || content.Schema == nil || content.Sum != checksum(id, content.Schema) {
@@ -77,7 +77,8 @@ func (c *cache) put(id schema.ID, s *schema.Schema) {
 	defer c.mu.Unlock()
 	if err := c.save(id, s); err != nil && !c.warned {
 		c.warned = true
-		c.log.Warn("schemas can't be cached, so they are available only while the registry answers", "dir", c.root, "error", err)
+		c.log.Warn("schemas can't be cached, so they are available only while the registry answers",
+			slog.String("dir", c.root), slog.Any("error", err))
 	}
 }
 

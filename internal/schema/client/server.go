@@ -79,6 +79,7 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 // limitedTransport limits the size of responses.
 type limitedTransport struct{ http.RoundTripper }
 
+// RoundTrip implements http.RoundTripper.
 func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(r)
 	if err == nil {
