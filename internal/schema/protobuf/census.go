@@ -82,33 +82,30 @@ func (c *census) field(p *plan, number protowire.Number, wire protowire.Type, b 
 		return c.message(f.message, b, number, level+1)
 	}
 	n := protowire.ConsumeFieldValue(number, wire, b)
-	if n < 0 {
+	var content []byte
+	if wire == protowire.BytesType {
+		content, _ = protowire.ConsumeBytes(b)
+	}
+	if n < 0 || packed && !c.packed(wireTypes[f.kind], content) {
 		return nil, fmt.Errorf("field %d of %s is truncated or damaged", number, p)
 	}
-	var err error
-	if packed {
-		content, _ := protowire.ConsumeBytes(b)
-		c.values += countPacked(wireTypes[f.kind], content)
-	} else if f.kind == protoreflect.MessageKind {
-		content, _ := protowire.ConsumeBytes(b)
-		_, err = c.message(f.message, content, 0, level+1)
+	if f.kind == protoreflect.MessageKind {
+		_, err := c.message(f.message, content, 0, level+1)
+		return b[n:], err
 	}
-	return b[n:], err
+	return b[n:], nil
 }
 
-func countPacked(wire protowire.Type, b []byte) (count int) {
-	if wire == protowire.Fixed32Type {
-		return len(b) / 4
-	}
-	if wire == protowire.Fixed64Type {
-		return len(b) / 8
-	}
-	for _, c := range b {
-		if c < 0x80 {
-			count++
+// packed counts numbers up to the limit, and reports whether they are intact.
+func (c *census) packed(wire protowire.Type, b []byte) bool {
+	for ; len(b) > 0 && c.values <= schema.MaxValues; c.values++ {
+		n := protowire.ConsumeFieldValue(0, wire, b)
+		if n < 0 {
+			return false
 		}
+		b = b[n:]
 	}
-	return count
+	return true
 }
 
 // wireTypes leaves out the varints, whose type is 0.

@@ -1,10 +1,12 @@
 package protobuf
 
 import (
+	"cmp"
 	"embed"
-	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -32,38 +34,81 @@ var standard = protocompile.WithStandardImports(protocompile.ResolverFunc(func(s
 type loader struct {
 	parser
 	references map[string]string
-	started    map[string]bool
-	files      protoregistry.Files
-	loaded     []protoreflect.FileDescriptor // each after its imports
+	symbols    map[string]symbol
+	// exports has the paths that become visible by importing a path. They are nil while the file is being loaded.
+	exports map[string]map[string]bool
+	files   protoregistry.Files
+	loaded  []protoreflect.FileDescriptor // each after its imports
 }
 
 func newLoader(references []schema.Reference) *loader {
-	l := &loader{references: map[string]string{}, started: map[string]bool{}}
+	l := &loader{references: map[string]string{}, symbols: map[string]symbol{}, exports: map[string]map[string]bool{}}
 	for _, r := range references {
 		l.references[r.Name] = r.Text
 	}
 	return l
 }
 
-func (l *loader) load(path, text string) (protoreflect.FileDescriptor, error) {
-	l.started[path] = true
-	source, err := l.parse(text)
+func (l *loader) load(path, text string) error {
+	file, err := l.parse(text)
 	if err != nil {
-		return nil, inFile(path, err)
+		return inFile(path, err)
 	}
-	source.Name = &path
-	missing, err := l.loadImports(source)
+	return l.link(path, file)
+}
+
+// loadImport loads a file unless that was done before. It returns false if no file has the path.
+func (l *loader) loadImport(path string) (bool, error) {
+	if exports, ok := l.exports[path]; ok && exports == nil {
+		return false, fmt.Errorf("%.60q imports itself, directly or through other files", path)
+	} else if ok {
+		return true, nil
+	}
+	if found, err := standard.FindFileByPath(path); err == nil {
+		return true, l.link(path, protodesc.ToFileDescriptorProto(found.Desc))
+	}
+	if text, ok := l.references[path]; ok {
+		return true, l.load(path, text)
+	}
+	if text, err := builtin.ReadFile("builtin/" + path); err == nil {
+		return true, l.load(path, string(text))
+	}
+	return false, nil
+}
+
+// link loads the imports of a file and adds it. A missing import is no error, because often only options need it.
+func (l *loader) link(path string, file *descriptorpb.FileDescriptorProto) error {
+	l.exports[path] = nil
+	visible, exports, missing := map[string]bool{}, map[string]bool{path: true}, ""
+	for _, dependency := range slices.Compact(slices.Sorted(slices.Values(file.Dependency))) {
+		if found, err := l.loadImport(dependency); err != nil {
+			return err
+		} else if !found {
+			missing = cmp.Or(missing, dependency)
+		}
+		maps.Copy(visible, l.exports[dependency])
+	}
+	for _, i := range file.PublicDependency {
+		if i >= 0 && int(i) < len(file.Dependency) && !exports[file.Dependency[i]] {
+			maps.Copy(exports, l.exports[file.Dependency[i]])
+		}
+	}
+	l.exports[path] = exports
+	// Package protodesc would take exponential time to follow public imports.
+	file.Name, file.Dependency, file.PublicDependency = &path, slices.Sorted(maps.Keys(visible)), nil
+	simplifyFile(file)
+	if err := (names{l.symbols, path, visible}).resolveFile(file); err != nil {
+		if missing != "" {
+			err = fmt.Errorf("import %.60q has no reference, and %w", missing, err)
+		}
+		return inFile(path, err)
+	}
+	linked, err := protodesc.NewFile(file, &l.files)
 	if err != nil {
-		return nil, err
+		return inFile(path, err)
 	}
-	file, err := protodesc.NewFile(source, &l.files)
-	if err != nil && missing != "" {
-		err = fmt.Errorf("import %.60q has no reference, and %w", missing, err)
-	}
-	if err == nil {
-		err = l.add(file)
-	}
-	return file, inFile(path, err)
+	l.loaded = append(l.loaded, linked)
+	return inFile(path, l.files.RegisterFile(linked))
 }
 
 func inFile(path string, err error) error {
@@ -71,67 +116,4 @@ func inFile(path string, err error) error {
 		return err
 	}
 	return fmt.Errorf("reference %.60q: %w", path, err)
-}
-
-func (l *loader) add(file protoreflect.FileDescriptor) error {
-	l.loaded = append(l.loaded, file)
-	return l.files.RegisterFile(file)
-}
-
-// loadImports loads the imports of a file. It removes those that are repeated or missing, because often only options need
-// them, and returns the first missing one.
-func (l *loader) loadImports(file *descriptorpb.FileDescriptorProto) (missing string, err error) {
-	public, seen := map[int]bool{}, map[string]bool{}
-	for _, i := range file.PublicDependency {
-		public[int(i)] = true
-	}
-	paths := file.Dependency
-	file.Dependency, file.PublicDependency = nil, nil
-	for i, path := range paths {
-		if seen[path] {
-			continue
-		}
-		seen[path] = true
-		switch err := l.loadImport(path); {
-		case errors.Is(err, fs.ErrNotExist):
-			if missing == "" {
-				missing = path
-			}
-			continue
-		case err != nil:
-			return "", err
-		case public[i]:
-			file.PublicDependency = append(file.PublicDependency, int32(len(file.Dependency)))
-		}
-		file.Dependency = append(file.Dependency, path)
-	}
-	return missing, nil
-}
-
-// loadImport returns fs.ErrNotExist if nothing has the path.
-func (l *loader) loadImport(path string) error {
-	if _, err := l.files.FindFileByPath(path); err == nil {
-		return nil
-	}
-	if l.started[path] {
-		return fmt.Errorf("%.60q imports itself, directly or through other files", path)
-	}
-	if found, err := standard.FindFileByPath(path); err == nil {
-		for i := range found.Desc.Imports().Len() {
-			if err := l.loadImport(found.Desc.Imports().Get(i).Path()); err != nil {
-				return err
-			}
-		}
-		return l.add(found.Desc)
-	}
-	text, ok := l.references[path]
-	if !ok {
-		b, err := builtin.ReadFile("builtin/" + path)
-		if err != nil {
-			return fs.ErrNotExist
-		}
-		text = string(b)
-	}
-	_, err := l.load(path, text)
-	return err
 }

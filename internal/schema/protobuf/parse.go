@@ -4,9 +4,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"text/scanner"
 
+	"github.com/bufbuild/protocompile/ast"
 	protoparser "github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
@@ -22,24 +24,21 @@ const (
 
 var errSchemaSize = errors.New("it has too many declarations")
 
+// noExtensions keeps the extensions that the program happens to contain from having an effect.
+var noExtensions = new(protoregistry.Types)
+
 // A parser parses the files of one schema.
 type parser struct {
 	tokens int
 	census census // of the files in base64
 }
 
-// parse returns what a file declares, without what doesn't matter for reading.
-func (p *parser) parse(text string) (file *descriptorpb.FileDescriptorProto, err error) {
+func (p *parser) parse(text string) (*descriptorpb.FileDescriptorProto, error) {
 	// A text that declares something has a semicolon or a brace, so it isn't base64.
-	if b, notBase64 := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); notBase64 == nil {
-		file, err = p.parseDescriptor(b)
-	} else {
-		file, err = p.parseText(text)
+	if b, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
+		return p.parseDescriptor(b)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return file, simplifyFile(file)
+	return p.parseText(text)
 }
 
 func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, error) {
@@ -48,8 +47,7 @@ func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, e
 	if errors.As(err, new(limitError)) {
 		return nil, errSchemaSize
 	}
-	// The empty resolver keeps the extensions that the program happens to contain from having an effect.
-	options := proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true, Resolver: new(protoregistry.Types)}
+	options := proto.UnmarshalOptions{AllowPartial: true, DiscardUnknown: true, Resolver: noExtensions}
 	if err != nil || options.Unmarshal(b, file) != nil {
 		return nil, errors.New("it is neither a .proto file nor a file descriptor in base64")
 	}
@@ -65,11 +63,51 @@ func (p *parser) parseText(text string) (*descriptorpb.FileDescriptorProto, erro
 	if err != nil {
 		return nil, withLine(err)
 	}
+	if err := checkFieldNames(tree); err != nil {
+		return nil, err
+	}
 	result, err := protoparser.ResultFromAST(tree, false, handler)
 	if err != nil {
 		return nil, withLine(err)
 	}
-	return result.FileDescriptorProto(), nil
+	file := result.FileDescriptorProto()
+	moveMapEntries(file.MessageType)
+	return file, nil
+}
+
+// checkFieldNames finds optional fields with the same name, for which ResultFromAST would take cubic time.
+func checkFieldNames(tree *ast.FileNode) error {
+	type name struct {
+		parent ast.Node
+		field  string
+	}
+	seen := map[name]bool{}
+	var ancestors ast.AncestorTracker
+	return ast.Walk(tree, &ast.SimpleVisitor{DoVisitFieldNode: func(f *ast.FieldNode) error {
+		n := name{ancestors.Parent(), f.Name.Val}
+		if seen[n] {
+			return fmt.Errorf("line %d: field %.60q is declared twice", tree.NodeInfo(f).Start().Line, n.field)
+		}
+		seen[n] = true
+		return nil
+	}}, ancestors.AsWalkOptions()...)
+}
+
+// moveMapEntries moves the messages that the parser made for map fields behind the others. A registry's message indexes
+// count only the messages that are written in the text, which may include map entries.
+func moveMapEntries(messages []*descriptorpb.DescriptorProto) {
+	for _, m := range messages {
+		var written, made []*descriptorpb.DescriptorProto
+		for _, nested := range m.NestedType {
+			if nested.GetOptions().GetMapEntry() { // a written option is still uninterpreted
+				made = append(made, nested)
+			} else {
+				written = append(written, nested)
+			}
+		}
+		moveMapEntries(written)
+		m.NestedType = slices.Concat(written, made)
+	}
 }
 
 func withLine(err error) error {

@@ -40,11 +40,11 @@ type field struct {
 
 // descriptorPlan returns the plan of FileDescriptorProto.
 var descriptorPlan = sync.OnceValue(func() *plan {
-	file := descriptorpb.File_google_protobuf_descriptor_proto
-	return newDecoder(file, []protoreflect.FileDescriptor{file}).plans["google.protobuf.FileDescriptorProto"]
+	return newDecoder(descriptorpb.File_google_protobuf_descriptor_proto).plans["google.protobuf.FileDescriptorProto"]
 })
 
-func newDecoder(root protoreflect.FileDescriptor, files []protoreflect.FileDescriptor) *decoder {
+// newDecoder makes the plans for files. The last one is the schema's own.
+func newDecoder(files ...protoreflect.FileDescriptor) *decoder {
 	d := &decoder{plans: map[protoreflect.FullName]*plan{}}
 	var extensions []protoreflect.ExtensionDescriptors
 	var declare func(protoreflect.MessageDescriptors) []*plan
@@ -59,9 +59,7 @@ func newDecoder(root protoreflect.FileDescriptor, files []protoreflect.FileDescr
 	}
 	for _, file := range files {
 		extensions = append(extensions, file.Extensions())
-		if plans := declare(file.Messages()); file == root {
-			d.top = plans
-		}
+		d.top = declare(file.Messages())
 	}
 	for _, p := range d.plans {
 		for i := range p.desc.Fields().Len() {

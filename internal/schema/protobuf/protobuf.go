@@ -20,14 +20,14 @@ import (
 func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	defer finish(&err)
 	l := newLoader(s.References)
-	file, err := l.load(rootPath, s.Text)
-	if err != nil {
+	if err := l.load(rootPath, s.Text); err != nil {
 		return nil, err
 	}
-	if file.Messages().Len() == 0 {
+	d := newDecoder(l.loaded...)
+	if len(d.top) == 0 {
 		return nil, errors.New("it defines no message")
 	}
-	return newDecoder(file, l.loaded), nil
+	return d, nil
 }
 
 // Decode implements schema.Decoder.

@@ -2,8 +2,10 @@ package protobuf
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -130,22 +132,22 @@ func (r *renderer) list(f *field, list protoreflect.List) error {
 
 // entries writes a map, sorted by key.
 func (r *renderer) entries(entry *plan, m protoreflect.Map) error {
+	keys := sortedKeys(m)
+	if slices.ContainsFunc(keys, func(key protoreflect.MapKey) bool { return !utf8.ValidString(key.String()) }) {
+		return fmt.Errorf("a key in %s is not valid UTF-8", entry)
+	}
 	if err := r.open("{"); err != nil {
 		return err
 	}
-	for _, key := range sortedKeys(m) {
+	for _, key := range keys {
 		r.comma()
-		r.key(key.String())
-		if err := r.value(entry.byNumber[2], m.Get(key)); err != nil {
+		r.w.String(key.String())
+		r.w.Raw(":")
+		if err := r.value(entry.fields[1], m.Get(key)); err != nil {
 			return err
 		}
 	}
 	return r.close("}")
-}
-
-func (r *renderer) key(s string) {
-	r.w.String(s)
-	r.w.Raw(":")
 }
 
 func sortedKeys(m protoreflect.Map) []protoreflect.MapKey {

@@ -1,43 +1,35 @@
 package protobuf
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 	pb "google.golang.org/protobuf/types/descriptorpb"
 )
 
-// maxName is the most bytes of a full name. Each declaration has a copy of its parent's name.
-const maxName = 400
-
 // simplifyFile removes what doesn't matter for reading, so that a mistake in it is no error: services, reserved names,
 // defaults and most options. A registry checks less than protoc does.
-func simplifyFile(f *pb.FileDescriptorProto) error {
+func simplifyFile(f *pb.FileDescriptorProto) {
 	f.Service, f.SourceCodeInfo, f.WeakDependency, f.OptionDependency = nil, nil, nil, nil
 	f.Options = &pb.FileOptions{Features: features(f.GetOptions())}
 	f.Extension = simplifyExtensions(f.Extension)
-	return simplifyTypes(f.GetPackage(), f.MessageType, f.EnumType)
+	simplifyTypes(f.MessageType, f.EnumType)
 }
 
-func simplifyTypes(scope string, messages []*pb.DescriptorProto, enums []*pb.EnumDescriptorProto) error {
-	if len(scope) > maxName {
-		return fmt.Errorf("the name %.60q… is longer than %d bytes", scope, maxName)
-	}
+func simplifyTypes(messages []*pb.DescriptorProto, enums []*pb.EnumDescriptorProto) {
 	for _, e := range enums {
 		simplifyEnum(e)
 	}
 	for _, m := range messages {
-		if err := simplifyMessage(scope+"."+m.GetName(), m); err != nil {
-			return err
-		}
+		simplifyMessage(m)
 	}
-	return nil
 }
 
-func simplifyMessage(name string, m *pb.DescriptorProto) error {
-	entry := m.GetOptions().GetMapEntry() || option(m.GetOptions(), "map_entry") == "true"
+func simplifyMessage(m *pb.DescriptorProto) {
+	entry := m.GetOptions().GetMapEntry() || slices.ContainsFunc(m.GetOptions().GetUninterpretedOption(), setsMapEntry)
 	m.Options = &pb.MessageOptions{MapEntry: &entry, Features: features(m.GetOptions())}
 	m.ReservedName, m.ReservedRange = nil, nil
 	m.Extension = simplifyExtensions(m.Extension)
@@ -50,7 +42,7 @@ func simplifyMessage(name string, m *pb.DescriptorProto) error {
 	for _, r := range m.ExtensionRange {
 		r.Options, r.End = nil, new(min(r.GetEnd(), int32(protowire.MaxValidNumber)+1))
 	}
-	return simplifyTypes(name, m.NestedType, m.EnumType)
+	simplifyTypes(m.NestedType, m.EnumType)
 }
 
 func simplifyField(f *pb.FieldDescriptorProto) {
@@ -82,29 +74,46 @@ func simplifyEnum(e *pb.EnumDescriptorProto) {
 	})
 }
 
+// optionName returns the name of a standard option, and "" for a custom one.
+func optionName(o *pb.UninterpretedOption) string {
+	var parts []string
+	for _, part := range o.Name {
+		if part.GetIsExtension() {
+			return ""
+		}
+		parts = append(parts, part.GetNamePart())
+	}
+	return strings.Join(parts, ".")
+}
+
+func setsMapEntry(o *pb.UninterpretedOption) bool {
+	return optionName(o) == "map_entry" && o.GetIdentifierValue() == "true"
+}
+
 // options are those of any declaration. They are interpreted in a descriptor, but not in a text.
 type options interface {
 	GetFeatures() *pb.FeatureSet
 	GetUninterpretedOption() []*pb.UninterpretedOption
 }
 
-// option returns the identifier that a text assigns to a standard option, or "".
-func option(o options, name ...string) string {
+// maxFeatures is the most bytes of an option that sets features. It bounds the stack that parsing them needs.
+const maxFeatures = 2000
+
+// features returns the features of an edition that options set. It ignores those that it can't read.
+func features(o options) *pb.FeatureSet {
+	all := o.GetFeatures()
 	for _, u := range o.GetUninterpretedOption() {
-		if slices.EqualFunc(u.Name, name, func(part *pb.UninterpretedOption_NamePart, name string) bool {
-			return !part.GetIsExtension() && part.GetNamePart() == name
-		}) {
-			return u.GetIdentifierValue()
+		name, text := optionName(u), u.GetAggregateValue()
+		if feature, ok := strings.CutPrefix(name, "features."); ok {
+			text = feature + ":" + u.GetIdentifierValue()
+		} else if name != "features" {
+			continue
+		}
+		set, lenient := new(pb.FeatureSet), prototext.UnmarshalOptions{DiscardUnknown: true, Resolver: noExtensions}
+		if len(text) <= maxFeatures && lenient.Unmarshal([]byte(text), set) == nil {
+			proto.Merge(set, all)
+			all = set
 		}
 	}
-	return ""
-}
-
-// features returns the features of an edition that matter for reading.
-func features(o options) *pb.FeatureSet {
-	if len(o.GetUninterpretedOption()) == 0 {
-		return o.GetFeatures()
-	}
-	set := new(pb.FeatureSet)
-	return set
+	return all
 }

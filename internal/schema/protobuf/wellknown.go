@@ -18,29 +18,32 @@ type special func(r *renderer, p *plan, m protoreflect.Message) (bool, error)
 func wellKnown(name protoreflect.FullName) (_ special, fields string) {
 	switch name {
 	case "google.protobuf.Timestamp":
-		return timestamp, "int64 int32"
+		return timestamp, "int64 seconds, int32 nanos"
 	case "google.protobuf.Duration":
-		return duration, "int64 int32"
+		return duration, "int64 seconds, int32 nanos"
 	case "google.protobuf.DoubleValue", "google.protobuf.FloatValue", "google.protobuf.Int64Value",
 		"google.protobuf.UInt64Value", "google.protobuf.Int32Value", "google.protobuf.UInt32Value",
 		"google.protobuf.BoolValue", "google.protobuf.StringValue", "google.protobuf.BytesValue":
-		return bare, strings.ToLower(strings.TrimSuffix(string(name.Name()), "Value"))
-	case "google.protobuf.Struct", "google.protobuf.ListValue":
-		return bare, "[]message"
+		return bare, strings.ToLower(strings.TrimSuffix(string(name.Name()), "Value")) + " value"
+	case "google.protobuf.Struct":
+		return bare, "[]message fields"
+	case "google.protobuf.ListValue":
+		return bare, "[]message values"
 	case "google.protobuf.Value":
-		return jsonValue, "enum double string bool message message"
+		return jsonValue, "enum null_value, double number_value, string string_value, bool bool_value, " +
+			"message struct_value, message list_value"
 	case "google.protobuf.FieldMask":
-		return fieldMask, "[]string"
+		return fieldMask, "[]string paths"
 	case "google.protobuf.Any":
-		return anyMessage, "string bytes"
+		return anyMessage, "string type_url, bytes value"
 	case "confluent.type.Decimal":
-		return confluentDecimal, "bytes uint32 int32"
+		return confluentDecimal, "bytes value, uint32 precision, int32 scale"
 	case "google.type.Decimal":
-		return googleDecimal, "string"
+		return googleDecimal, "string value"
 	case "google.type.Date":
-		return date, "int32 int32 int32"
+		return date, "int32 year, int32 month, int32 day"
 	case "google.type.TimeOfDay":
-		return timeOfDay, "int32 int32 int32 int32"
+		return timeOfDay, "int32 hours, int32 minutes, int32 seconds, int32 nanos"
 	}
 	return nil, ""
 }
@@ -48,7 +51,7 @@ func wellKnown(name protoreflect.FullName) (_ special, fields string) {
 // findSpecial returns nil unless a message has both the name and the fields of a well-known type.
 func findSpecial(p *plan) special {
 	write, want := wellKnown(p.desc.FullName())
-	var kinds []string
+	var fields []string
 	for i, f := range p.fields {
 		if write == nil || int(f.desc.Number()) != i+1 {
 			return nil
@@ -57,9 +60,9 @@ func findSpecial(p *plan) special {
 		if f.repeated {
 			kind = "[]" + kind
 		}
-		kinds = append(kinds, kind)
+		fields = append(fields, kind+" "+string(f.desc.Name()))
 	}
-	if strings.Join(kinds, " ") != want {
+	if strings.Join(fields, ", ") != want {
 		return nil
 	}
 	return write
