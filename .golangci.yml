@@ -445,6 +445,14 @@ linters:
           deny:
             - pkg: klogfs
               desc: internal/search/sources adapts stores, clusters and mounts, and knows nothing of commands
+        protobuf:
+          list-mode: lax
+          files: ["**/internal/schema/protobuf/*.go", "!$test"]
+          allow:
+            - klogfs/internal/schema$
+          deny:
+            - pkg: klogfs
+              desc: internal/schema/protobuf decodes payloads, and knows nothing of logs or registries
         restore:
           list-mode: lax
           files: ["**/internal/restore/*.go", "!$test"]
