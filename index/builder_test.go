@@ -196,7 +196,7 @@ func TestDocumentedExamples(t *testing.T) {
 	text.Add(300, 200)
 	text.Add(300, 200)
 	text.Last = index.TextBatch{70378, 0x8d41c6f2}
-	file := text.Append(nil, index.TextLog{70678, 1796108196321000000, 1000, 0x5e0c2f7a91d3b846})
+	file := text.Append(nil, index.TextLog{70678, 1796108196321000000, 1000, 0x5e0c2f7a91d3b846, ""})
 	for at := 0; at < len(file)-4; at += 8 {
 		documented(t, "checkpoints.md", file[at:at+8])
 	}

@@ -215,7 +215,7 @@ func TestTextRoundTrip(t *testing.T) {
 	}
 	text.Add(61, 0)
 	text.Last = index.TextBatch{15000, 1 << 31}
-	log := index.TextLog{15061, 99, 101, 1 << 63}
+	log := index.TextLog{15061, 99, 101, 1 << 63, ""}
 	file := text.Append(nil, log)
 	got, of, err := index.ParseText(file, 1000)
 	if err != nil || of != log || got.Size() != 10000 || got.Covered() != 15061 || got.Last != text.Last {

@@ -13,9 +13,9 @@ import (
 func TestTextOfNothing(t *testing.T) {
 	text := index.Text{Interval: 1000}
 	text.Add(78, 0)
-	file := text.Append([]byte("before"), index.TextLog{78, 5, 9, 7})
+	file := text.Append([]byte("before"), index.TextLog{78, 5, 9, 7, ""})
 	got, log, err := index.ParseText(file[6:], 1000)
-	if err != nil || log != (index.TextLog{78, 5, 9, 7}) || got.Size() != 0 || got.Covered() != 78 || got.Search(0) != (index.TextEntry{}) || got.SearchPosition(78) != (index.TextEntry{}) {
+	if err != nil || log != (index.TextLog{78, 5, 9, 7, ""}) || got.Size() != 0 || got.Covered() != 78 || got.Search(0) != (index.TextEntry{}) || got.SearchPosition(78) != (index.TextEntry{}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -85,7 +85,7 @@ func FuzzParseText(f *testing.F) {
 	for range 20 {
 		text.Add(150, 80)
 	}
-	f.Add(text.Append(nil, index.TextLog{3000, 99, 20, 7}), int64(500))
+	f.Add(text.Append(nil, index.TextLog{3000, 99, 20, 7, ""}), int64(500))
 	f.Add((&index.Text{}).Append(nil, index.TextLog{}), int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, at int64) {
 		const magic, checksum = 8, 4

@@ -48,7 +48,7 @@ func BenchmarkSearch(b *testing.B) {
 		} {
 			b.Run(fmt.Sprintf("%s/partitions=%d", c.name, partitions), func(b *testing.B) {
 				opts := allValues()
-				opts.Filter.Value, opts.Printer.Format = compile(b, c.grep), c.format
+				opts.Filter.Value, opts.Format = compile(b, c.grep), c.format
 				b.SetBytes(size)
 				b.ReportAllocs()
 				for b.Loop() {

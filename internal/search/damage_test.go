@@ -89,7 +89,7 @@ func checkDamage(t *testing.T, dir string, isolation txn.Isolation, skip bool) {
 	for _, c := range []struct{ part, memory int }{{1 << 20, 0}, {1, 0}, {200, 0}, {1 << 20, 1}} {
 		opts := allValues()
 		opts.SkipCorrupt, opts.Memory = skip, int64(c.memory)
-		r := run(t, withParts(sources.NewDirs(store), c.part), opts)
+		r := run(t, withParts(sources.NewDirs(store, search.Topics{"*"}), c.part), opts)
 		problem := ""
 		switch {
 		case r.text != all && len(r.reports) == 0:
@@ -188,7 +188,7 @@ func TestSegmentsChange(t *testing.T) {
 					}
 				}
 				var once sync.Once
-				source := &wrapper{Source: sources.NewDirs(store), read: func(ctx context.Context, log search.Log, only logstore.Selection, _ int) (search.Part, error) {
+				source := &wrapper{Source: sources.NewDirs(store, search.Topics{"*"}), read: func(ctx context.Context, log search.Log, only logstore.Selection, _ int) (search.Part, error) {
 					part, err := log.Read(ctx, only, 500)
 					batches := part.Batches
 					part.Batches = func(yield func(*batch.Records, error) bool) {

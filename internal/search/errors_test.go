@@ -174,7 +174,7 @@ func TestDeletedDuringSearch(t *testing.T) {
 		_, err := p.Append(logstore.ProducerRecord{Value: []byte(value)})
 		must(t, errors.Join(err, p.Roll()))
 	}
-	source := &wrapper{Source: sources.NewDirs(store), read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+	source := &wrapper{Source: sources.NewDirs(store, search.Topics{"*"}), read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
 		if _, err := p.DeleteRecords(2); err != nil {
 			return search.Part{}, err
 		}

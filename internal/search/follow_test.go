@@ -45,7 +45,7 @@ func TestFollowStore(t *testing.T) {
 	store := teststore.Open(t, t.TempDir(), logstore.Options{})
 	put := func(partition, value string) { teststore.Put(t, teststore.Partition(t, store, partition), "", value) }
 	must(t, store.CreateTopic("t", 1, nil))
-	runSteps(t, sources.NewDirs(store), following(),
+	runSteps(t, sources.NewDirs(store, search.Topics{"*"}), following(),
 		func() { put("t-0", "old") },
 		func() {
 			teststore.Roll(t, teststore.Partition(t, store, "t-0"))

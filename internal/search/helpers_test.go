@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 // allValues returns the options that print all values of all topics.
 func allValues() search.Options {
 	return search.Options{
-		Topics: search.Topics{"*"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{Format: logstore.FormatValues},
+		Topics: search.Topics{"*"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{},
 	}
 }
 
@@ -144,7 +144,7 @@ func denseIndexes() config.Server { return config.Server{"log.index.interval.byt
 func openDirs(tb testing.TB, dir string, opts logstore.Options) search.Source {
 	tb.Helper()
 	opts.ReadOnly = true
-	return sources.NewDirs(teststore.Open(tb, dir, opts))
+	return sources.NewDirs(teststore.Open(tb, dir, opts), search.Topics{"*"})
 }
 
 // A wrapper changes what a source does. Its functions may be nil.

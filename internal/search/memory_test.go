@@ -180,7 +180,7 @@ func TestBytesRead(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.found), func(t *testing.T) {
 			read, opts := new(atomic.Int64), allValues()
-			source := sources.NewDirs(teststore.Open(t, dir, logstore.Options{ReadOnly: true, Disk: countingDisk{bytes: read}}))
+			source := sources.NewDirs(teststore.Open(t, dir, logstore.Options{ReadOnly: true, Disk: countingDisk{bytes: read}}), search.Topics{"*"})
 			read.Store(0) // opening reads the active segment
 			c.change(&opts)
 			found, err := search.New(oneReader{source}, opts, io.Discard).Run(t.Context())

@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/search"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // TestModel compares searches of log directories with a naive one.
@@ -132,7 +133,8 @@ func randomQuery(rng *rand.Rand) query {
 	q.Grace = pick(rng, nil, nil, nil, new(time.Duration(0)), new(20*time.Millisecond), new(time.Second))
 	q.Limit = pick(rng, 0, 0, 0, 1, 1+rng.Int64N(100))
 	q.Memory = pick(rng, 0, 1, 1+rng.Int64N(1000), 1+rng.Int64N(50_000))
-	q.Printer = pick(rng, nil, q.Printer, &search.Printer{Format: logstore.FormatJSONL}, &search.Printer{Format: logstore.FormatTSV})
+	q.Printer = pick(rng, nil, q.Printer, q.Printer, q.Printer)
+	q.Format = pick(rng, format.Values, format.JSONL, format.TSV, format.Decoded)
 	return q
 }
 
@@ -191,7 +193,7 @@ func (q query) merge(logs []testLog) (string, int64) {
 			return string(text), found
 		}
 		if r := selected[first][0]; q.Printer != nil {
-			text = q.Printer.Format.AppendRecord(text, logs[first].TopicPartition, r.header, &r.Record)
+			text = format.Formatter{Format: q.Format, TopicPartition: logs[first].TopicPartition}.AppendRecord(text, r.header, &r.Record)
 		}
 		selected[first] = selected[first][1:]
 	}

@@ -40,18 +40,19 @@ func TestPieces(t *testing.T) {
 		"control": bytes.Repeat([]byte{1}, 3*pieceSize),
 	} {
 		h, r := decoded(t, ProducerRecord{Timestamp: 1, Key: value, Value: value, Headers: []batch.RecordHeader{{Key: []byte("h"), Value: value}}})
-		for f := range Count {
-			want, got := f.AppendRecord(nil, tp, h, r), []byte{}
-			for piece := range f.Pieces(tp, h, r) {
+		for format := range Count {
+			f := Formatter{format, tp, nil}
+			want, got := f.AppendRecord(nil, h, r), []byte{}
+			for piece := range f.Pieces(h, r) {
 				if len(piece) > 16*pieceSize {
-					t.Errorf("%s, %s: a piece has %d bytes", f, name, len(piece))
+					t.Errorf("%s, %s: a piece has %d bytes", format, name, len(piece))
 				}
 				got = append(got, piece...)
 			}
-			if !bytes.Equal(got, want) || f.Size(tp, h, r) != int64(len(want)) {
-				t.Errorf("%s, %s: pieces of %d bytes, size %d, want %d", f, name, len(got), f.Size(tp, h, r), len(want))
+			if !bytes.Equal(got, want) || f.Size(h, r) != int64(len(want)) {
+				t.Errorf("%s, %s: pieces of %d bytes, size %d, want %d", format, name, len(got), f.Size(h, r), len(want))
 			}
-			for range f.Pieces(tp, h, r) {
+			for range f.Pieces(h, r) {
 				break // a reader may stop early
 			}
 		}
@@ -78,19 +79,20 @@ func TestRecordsOfBatch(t *testing.T) {
 	}
 	for _, offset := range []int64{0, 7, 99, 999_900, 1 << 60} {
 		recs := decodedBatch(t, offset, records...)
-		for f := range Count {
+		for format := range Count {
+			f := Formatter{format, tp, nil}
 			recs.Reset()
-			got, err := f.AppendRecords([]byte("before\n"), tp, recs)
+			got, err := f.AppendRecords([]byte("before\n"), recs)
 			if err != nil {
 				t.Fatal(err)
 			}
 			want := []byte("before\n")
 			recs.Reset()
 			for r := (batch.Record{}); recs.Next(&r); {
-				want = f.AppendRecord(want, tp, &recs.Header, &r)
+				want = f.AppendRecord(want, &recs.Header, &r)
 			}
 			if !bytes.Equal(got, want) {
-				t.Errorf("%s from offset %d: %q, want %q", f, offset, got, want)
+				t.Errorf("%s from offset %d: %q, want %q", format, offset, got, want)
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func roundTrip(t *testing.T, r ProducerRecord) {
 	t.Helper()
 	h, rec := decoded(t, r)
 	for _, f := range []Format{JSONL, TSV} {
-		line := f.AppendRecord(nil, layout.TopicPartition{Topic: "t"}, h, rec)
+		line := Formatter{f, layout.TopicPartition{Topic: "t"}, nil}.AppendRecord(nil, h, rec)
 		want := r
 		if f == TSV {
 			want.Timestamp, want.Headers = noTime, nil

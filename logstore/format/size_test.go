@@ -24,18 +24,20 @@ func checkSizes(t rapid.TB, tp layout.TopicPartition, recs *batch.Records) {
 	var want, got, each Sizes
 	for f := range Count {
 		recs.Reset()
-		text, err := f.AppendRecords(nil, tp, recs)
+		text, err := Formatter{f, tp, nil}.AppendRecords(nil, recs)
 		if err != nil {
 			t.Fatal(err)
 		}
 		want[f] = int64(len(text))
 	}
-	if err := got.AddRecords(tp, recs); err != nil || got != want {
+	if err := got.AddRecords(Formatter{Decoded, tp, nil}, recs); err != nil || got != want {
 		t.Fatalf("%s: sizes %d, %v, want %d", tp, got, err, want)
 	}
 	var r batch.Record
 	for recs.Next(&r) {
-		each.AddRecord(tp, &recs.Header, &r)
+		for f := range Count {
+			each[f] += Formatter{f, tp, nil}.Size(&recs.Header, &r)
+		}
 	}
 	if each != want {
 		t.Fatalf("%s: sizes of the records %d, want %d", tp, each, want)
@@ -136,8 +138,8 @@ func TestSizesAllocations(t *testing.T) {
 	tp := layout.TopicPartition{Topic: strings.Repeat("t", 249)}
 	var r batch.Record
 	recs.Next(&r)
-	var s Sizes
-	if n := testing.AllocsPerRun(10, func() { s.AddRecord(tp, &recs.Header, &r) }); n > 0 {
+	f := Formatter{JSONL, tp, nil}
+	if n := testing.AllocsPerRun(10, func() { f.Size(&recs.Header, &r) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -212,7 +214,7 @@ func BenchmarkSizes(b *testing.B) {
 	benchBatches(b, func(b *testing.B, recs *batch.Records) {
 		var s Sizes
 		for b.Loop() {
-			if err := s.AddRecords(layout.TopicPartition{Topic: "orders"}, recs); err != nil {
+			if err := s.AddRecords(Formatter{JSONL, layout.TopicPartition{Topic: "orders"}, nil}, recs); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -228,7 +230,7 @@ func BenchmarkAppendRecords(b *testing.B) {
 				for b.Loop() {
 					recs.Reset()
 					var err error
-					if dst, err = f.AppendRecords(dst[:0], layout.TopicPartition{Topic: "orders"}, recs); err != nil {
+					if dst, err = (Formatter{f, layout.TopicPartition{Topic: "orders"}, nil}).AppendRecords(dst[:0], recs); err != nil {
 						b.Fatal(err)
 					}
 				}

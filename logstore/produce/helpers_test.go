@@ -61,7 +61,7 @@ func text(t testing.TB, p *Producer, f format.Format) string {
 			}
 			var r batch.Record
 			for d.Records.Next(&r) {
-				out = f.AppendRecord(out, p.TopicPartition(), &w.Header, &r)
+				out = format.Formatter{Format: f, TopicPartition: p.TopicPartition()}.AppendRecord(out, &w.Header, &r)
 			}
 		}
 		if w.IOErr != nil {

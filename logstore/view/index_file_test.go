@@ -51,7 +51,7 @@ func checkCacheDir(t *testing.T, isolation txn.Isolation) {
 	}
 
 	l := open()
-	text := l.texts.get(l.Log.Segments()[0], format.Values)
+	text := l.texts.get(l.Log.Segments()[0], l.Formatter(format.Values))
 	if text.load(); text.index.Covered() != text.seg.Size() {
 		t.Errorf("the saved index covers %d bytes of %d", text.index.Covered(), text.seg.Size())
 	}

@@ -129,7 +129,7 @@ func TestDeleteWhileLoading(t *testing.T) {
 		}
 		deleteBelow(2)
 	}
-	l.texts.get(l.Log.Segments()[0], format.TSV).load()
+	l.texts.get(l.Log.Segments()[0], l.Formatter(format.TSV)).load()
 	if got, want := readFrom(t, r, 0, 1000), `\N`+"\ta longer line\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
