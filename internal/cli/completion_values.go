@@ -29,7 +29,7 @@ var completers = map[string]completer{
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
-	"USER": nothing, "--gid": nothing, "--umask": nothing,
+	"URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition
