@@ -311,11 +311,13 @@ linters:
             - klogfs/logstore/disk
             - klogfs/internal/mirror/status
             - klogfs/internal/remote
+            - klogfs/internal/schema$
             - klogfs/internal/timestamp
             - klogfs/internal/top/activity
             - klogfs/logstore$
             - klogfs/logstore/clean
             - klogfs/logstore/config
+            - klogfs/logstore/format
             - klogfs/logstore/groups
             - klogfs/logstore/keys
             - klogfs/logstore/partition
@@ -419,10 +421,34 @@ linters:
             - klogfs/batch
             - klogfs/internal/match
             - klogfs/logstore$
+            - klogfs/logstore/format
             - klogfs/logstore/partition
           deny:
             - pkg: klogfs
               desc: internal/search reads a Source, and knows nothing of clusters, mounts or commands
+        schema:
+          list-mode: lax
+          files: ["**/internal/schema/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/logstore/format
+          deny:
+            - pkg: klogfs
+              desc: internal/schema has what the packages below it share
+        registry:
+          list-mode: lax
+          files: ["**/internal/schema/registry/*.go", "!$test"]
+          allow:
+            - klogfs/batch
+            - klogfs/internal/remote
+            - klogfs/internal/schema
+            - klogfs/logstore$
+            - klogfs/logstore/cache
+            - klogfs/logstore/format
+            - klogfs/logstore/partition
+          deny:
+            - pkg: klogfs
+              desc: internal/schema/registry knows nothing of FUSE or commands
         avro:
           list-mode: lax
           files: ["**/internal/schema/avro/*.go", "!$test"]

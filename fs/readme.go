@@ -34,6 +34,7 @@ var readmeExamples = []struct {
 	{reads, `cat orders-0/time/-15m..                read all records of the last 15 minutes`},
 	{reads, `cat orders-0/follow                     wait for new records and print only these`},
 	{reads, `head -1 orders-0/records.jsonl          read the first record as JSON; the file has all records`},
+	{reads, `cat orders-0/decoded.jsonl              read all values as JSON, also Avro and Protobuf`},
 	{reads, `klogfs cat --grep tea . orders          search all partitions of a topic, in the order of time`},
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
 	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
@@ -54,7 +55,7 @@ A record has three files: offset/<n>, offset/<n>.json and offset/<n>.key have it
 value, the whole record and its key. offset/earliest and offset/latest are the
 first and the last record. Times look like time/2026-12-17T14:00, time/14:00 or
 time/-15m, or as date -Is prints them. You can leave out either end of a range,
-and add .jsonl or .tsv to get whole records.
+and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded values.
 `
 
 const readmeCluster = `

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -117,9 +116,6 @@ func mountAction(c *cli.Context) error {
 	}
 	return mount(c, dirs, kernelOptions)
 }
-
-// schemaPatience is how long a read waits for the topic with the schemas. No signal ends that wait.
-const schemaPatience = 10 * time.Second
 
 // mount serves log directories, or the cluster if dirs is nil, until they are unmounted.
 func mount(c *cli.Context, dirs, kernelOptions []string) error {

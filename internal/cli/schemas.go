@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -14,6 +15,9 @@ import (
 	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
 )
+
+// schemaPatience is how long a read of a mount waits for a source of schemas. No signal ends that wait.
+const schemaPatience = 10 * time.Second
 
 // schemaFlags returns the flags that say where schemas are.
 func schemaFlags() []cli.Flag {
@@ -44,6 +48,8 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 
 func askServer(server *client.Client) registry.Finder {
 	return func(ctx context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+		ctx, cancel := context.WithTimeout(ctx, schemaPatience) // for all references together
+		defer cancel()
 		s, err := server.Find(ctx, id)
 		if errors.Is(err, schema.ErrNotFound) {
 			err = fmt.Errorf("%w at %s", err, server)
