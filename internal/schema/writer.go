@@ -4,8 +4,11 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"klogfs/logstore/format"
 )
@@ -57,6 +60,24 @@ func (w *Writer) Raw(s string) { w.B = append(w.B, s...) }
 
 // String writes a string. If it isn't valid UTF-8, it writes {"base64":"…"} as records.jsonl does.
 func (w *Writer) String(s string) { w.B = format.AppendJSONBytes(w.B, []byte(s)) }
+
+// CheckedString is like String, but it first checks that a long string can fit. Escapes make it up to six times as long.
+func (w *Writer) CheckedString(s string) error {
+	if len(s) > leastText && utf8.ValidString(s) {
+		size := len(s)
+		for _, c := range []byte(s) {
+			if c < ' ' && !strings.ContainsRune("\b\f\n\r\t", rune(c)) {
+				size += len(`\u0000`) - 1
+			}
+		}
+		if err := w.ErrAfter(size); err != nil {
+			return err
+		}
+		w.B = slices.Grow(w.B, size+len(s)/8)
+	}
+	w.String(s)
+	return w.Err()
+}
 
 // Bytes writes binary data as a string in base64.
 func (w *Writer) Bytes(b []byte) {
