@@ -80,7 +80,7 @@ func TestHostilePayloads(t *testing.T) {
 		message M { optional M m = 1; repeated M list = 2; repeated int32 numbers = 3; repeated fixed32 fixed = 4;
 			optional google.protobuf.Value value = 5; repeated google.protobuf.Any any = 6; repeated Sparse sparse = 7;
 			repeated Dense dense = 8; optional Choice choice = 9; repeated Link links = 11; map<int32, int32> map = 12;
-			optional bytes bytes = 13; }
+			optional bytes bytes = 13; optional string string = 14; }
 		message Link { optional Link l = 1; optional int32 n = 2; repeated int32 r = 3; }
 		message Sparse {` + repeat(5000, "optional bool f%d = %d;") + `}
 		message Dense {` + repeat(5000, "repeated bool f%d = %d;") + `}
@@ -107,6 +107,7 @@ func TestHostilePayloads(t *testing.T) {
 		{"deeper Struct", delimited(5, nest(schema.MaxDepth, varint(4, 1), object)), tooDeep},
 		{"deep Any", nest(60, "", inAny), tooDeep},
 		{"long text", strings.Repeat(delimited(8), 1000), "its JSON is longer than 577792 bytes"},
+		{"control characters", delimited(14, strings.Repeat("\x01", 15<<20)), "its JSON is longer than 33554432 bytes"},
 		{"unset fields", strings.Repeat(delimited(7), maxMessages-1), ""},
 		{"most numbers", delimited(3, strings.Repeat("\x01", schema.MaxValues-1)), ""},
 		{"most lists", strings.Repeat(delimited(11, varint(2, 1), varint(3, 1), varint(3, 1)), maxMessages-1), ""},

@@ -141,7 +141,9 @@ func (r *renderer) entries(entry *plan, m protoreflect.Map) error {
 	}
 	for _, key := range keys {
 		r.comma()
-		r.w.String(key.String())
+		if err := r.w.CheckedString(key.String()); err != nil {
+			return err
+		}
 		r.w.Raw(":")
 		if err := r.value(entry.fields[1], m.Get(key)); err != nil {
 			return err
@@ -191,7 +193,7 @@ func (r *renderer) value(f *field, v protoreflect.Value) error {
 	case protoreflect.DoubleKind:
 		w.Float(v.Float(), 64)
 	case protoreflect.StringKind:
-		w.String(v.String())
+		return w.CheckedString(v.String())
 	case protoreflect.BytesKind:
 		w.Bytes(v.Bytes())
 	}

@@ -115,7 +115,9 @@ func anyMessage(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 		return true, err
 	}
 	r.w.Raw(`"@type":`)
-	r.w.String(url)
+	if err := r.w.CheckedString(url); err != nil {
+		return true, err
+	}
 	inner, content, err := r.unpack(url, value)
 	switch {
 	case err != nil:
