@@ -71,4 +71,6 @@ type Decoder interface {
 	// Decode writes one JSON value. The result and the text of an error depend only on the schema and the payload, because
 	// positions in files depend on them.
 	Decode(w *Writer, p Payload) error
+	// Memory returns about how many bytes the decoder may keep.
+	Memory() int64
 }

@@ -19,7 +19,8 @@ import (
 // Compile returns a decoder for an Avro schema.
 func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	defer recoverTo(&err)
-	root, err := parse(s)
+	p := parser{named: map[fullName]*node{}}
+	root, err := p.parse(s)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +35,7 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	if err != nil {
 		return nil, fromLibrary("the schema is not supported", err)
 	}
-	return &decoder{root: root, reduced: reduced, rows: sync.Pool{New: func() any { return new(avro.ArrayRecord) }}}, nil
+	return &decoder{root: root, reduced: reduced, types: p.types, rows: sync.Pool{New: func() any { return new(avro.ArrayRecord) }}}, nil
 }
 
 // rawDecoder decodes the schema "bytes", for which Confluent's serializers write the bytes without a length.
@@ -48,10 +49,20 @@ func (d rawDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 	return w.Err()
 }
 
+// Memory implements schema.Decoder.
+func (rawDecoder) Memory() int64 { return 0 }
+
 type decoder struct {
 	root    *node
 	reduced *avro.Schema
+	types   int
 	rows    sync.Pool // of *avro.ArrayRecord, which costs far less than a map
+}
+
+// Memory implements schema.Decoder.
+func (d *decoder) Memory() int64 {
+	const perType = 3500 // the most that was measured
+	return perType * int64(d.types)
 }
 
 var aliasInput = []avro.Opt{avro.AliasInput()}

@@ -38,8 +38,7 @@ type parser struct {
 }
 
 // parse returns the type that s defines, with all names resolved.
-func parse(s *schema.Schema) (*node, error) {
-	p := parser{named: map[fullName]*node{}}
+func (p *parser) parse(s *schema.Schema) (*node, error) {
 	for _, r := range s.References {
 		if _, err := p.parseText(r.Text); err != nil {
 			return nil, fmt.Errorf("reference %s: %w", quote(r.Name), err)

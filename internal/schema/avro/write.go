@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"klogfs/internal/schema"
 )
@@ -24,7 +23,7 @@ func write(w *schema.Writer, n *node, v any) (err error) {
 	case kindDouble:
 		w.Float(v.(float64), 64)
 	case kindString:
-		err = writeString(w, v.(string))
+		err = w.CheckedString(v.(string))
 	case kindBytes, kindFixed:
 		err = writeBytes(w, n, v.([]byte))
 	case kindEnum:
@@ -45,23 +44,6 @@ func write(w *schema.Writer, n *node, v any) (err error) {
 		return err
 	}
 	return w.Err()
-}
-
-// writeString writes a string. It first checks that a long one can fit, because escapes make it up to six times longer.
-func writeString(w *schema.Writer, s string) error {
-	if len(s) > 1<<20 && utf8.ValidString(s) {
-		size := len(s)
-		for _, c := range []byte(s) {
-			if c < ' ' && !strings.ContainsRune("\b\f\n\r\t", rune(c)) {
-				size += len(`\u0000`) - 1
-			}
-		}
-		if err := w.ErrAfter(size); err != nil {
-			return err
-		}
-	}
-	w.String(s)
-	return nil
 }
 
 func writeRecord(w *schema.Writer, n *node, value func(field int) any) error {
@@ -95,7 +77,7 @@ func writeMap(w *schema.Writer, n *node, entries map[string]any) error {
 	w.Raw("{")
 	for i, key := range slices.Sorted(maps.Keys(entries)) {
 		w.Raw(comma(i))
-		if err := writeString(w, strings.ToValidUTF8(key, "\uFFFD")); err != nil {
+		if err := w.CheckedString(strings.ToValidUTF8(key, "\uFFFD")); err != nil {
 			return err
 		}
 		w.Raw(":")

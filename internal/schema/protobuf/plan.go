@@ -11,8 +11,9 @@ import (
 
 // A decoder has the plans of a schema's messages. It doesn't change after newDecoder.
 type decoder struct {
-	top   []*plan // of the schema's own file
-	plans map[protoreflect.FullName]*plan
+	tokens int     // of the schema and its references
+	top    []*plan // of the schema's own file
+	plans  map[protoreflect.FullName]*plan
 }
 
 // A plan has what is known about a message type before a payload is read.

@@ -27,7 +27,14 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	if len(d.top) == 0 {
 		return nil, errors.New("it defines no message")
 	}
+	d.tokens = l.tokens
 	return d, nil
+}
+
+// Memory implements schema.Decoder.
+func (d *decoder) Memory() int64 {
+	const fixed, perToken = 64 << 10, 450 // for imports that are built in, and the most that was measured
+	return fixed + perToken*int64(d.tokens)
 }
 
 // Decode implements schema.Decoder.

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"unicode/utf8"
 	"weak"
 
@@ -18,8 +17,8 @@ import (
 )
 
 const (
-	// compiledText is how many bytes of schemas are kept in compiled form, which is many times as large.
-	compiledText = 2 * schema.MaxSize
+	// compiledMemory is how many bytes are kept of compiled schemas. The largest one that is allowed must fit.
+	compiledMemory = 192 << 20
 	// Only mostLarge payloads of more than largePayload bytes are decoded at a time, because each may need 100 MB.
 	largePayload, mostLarge = 64 << 10, 2
 )
@@ -38,7 +37,7 @@ type compiled struct {
 }
 
 func newDecoders() *decoders {
-	return &decoders{bySum: cache.New[string, *compiled](compiledText), large: make(chan struct{}, mostLarge)}
+	return &decoders{bySum: cache.New[string, *compiled](compiledMemory), large: make(chan struct{}, mostLarge)}
 }
 
 // of returns the compiled schema of an answer. The answer remembers it, but doesn't keep it in memory.
@@ -52,8 +51,11 @@ func (d *decoders) of(a *answer) *compiled {
 		c, ok := d.bySum.Get(a.sum)
 		if !ok {
 			c = new(compiled)
-			c.Decoder, c.err = compile(a.schema)
-			d.bySum.Add(a.sum, c, int64(a.schema.Size()))
+			size := int64(a.schema.Size())
+			if c.Decoder, c.err = compile(a.schema); c.err == nil {
+				size += c.Memory()
+			}
+			d.bySum.Add(a.sum, c, size)
 		}
 		return c, nil
 	})
@@ -83,7 +85,7 @@ func (d *decoders) decode(dst []byte, a *answer, p schema.Payload) ([]byte, erro
 	case c.err != nil:
 		return dst, fmt.Errorf("schema %s can't be used: %w", a.id, c.err)
 	case size > schema.MaxPayload:
-		return dst, errors.New("not decoded, because it has more than " + strconv.Itoa(schema.MaxPayload>>20) + " MiB")
+		return dst, fmt.Errorf("can't be decoded with schema %s: it has more than %d MiB", a.id, schema.MaxPayload>>20)
 	case size > largePayload:
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
@@ -111,3 +113,6 @@ func (jsonDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 	w.B = line.Bytes()
 	return nil
 }
+
+// Memory implements schema.Decoder.
+func (jsonDecoder) Memory() int64 { return 0 }
