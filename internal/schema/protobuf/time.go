@@ -20,7 +20,7 @@ func timestamp(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 	}
 	// RFC3339 is much faster than other layouts, so replace its Z.
 	b := time.Unix(seconds, 0).UTC().AppendFormat(append(r.w.B, '"'), time.RFC3339)
-	r.w.B = append(appendFraction(b[:len(b)-1], nanos, 1000), `Z"`...)
+	r.w.B = append(appendFraction(b[:len(b)-1], nanos), `Z"`...)
 	return true, nil
 }
 
@@ -32,7 +32,7 @@ func duration(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 	if !within(seconds, 0, longestDuration) || !within(nanos, 0, 1e9-1) {
 		return false, nil
 	}
-	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%s%d`, sign, seconds), nanos, 10), `s"`...)
+	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%s%d`, sign, seconds), nanos), `s"`...)
 	return true, nil
 }
 
@@ -52,21 +52,20 @@ func timeOfDay(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 		hours == 24 && minutes+seconds+nanos > 0 {
 		return false, nil
 	}
-	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds), nanos, 1000), '"')
+	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds), nanos), '"')
 	return true, nil
 }
 
 func within(v, least, most int64) bool { return least <= v && v <= most }
 
-// appendFraction appends a fraction of a second unless it is 0. A step of 1000 drops trailing zeros in threes, and a step
-// of 10 drops them all.
-func appendFraction(b []byte, nanos, step int64) []byte {
+// appendFraction appends a fraction of a second with 3, 6 or 9 digits, unless it is 0.
+func appendFraction(b []byte, nanos int64) []byte {
 	if nanos == 0 {
 		return b
 	}
 	unit := int64(1e9)
-	for nanos%step == 0 {
-		nanos, unit = nanos/step, unit/step
+	for nanos%1000 == 0 {
+		nanos, unit = nanos/1000, unit/1000
 	}
 	b = append(b, '.')
 	for unit /= 10; unit > 0; unit /= 10 {

@@ -23,7 +23,7 @@ var wellKnownValues = []struct{ typeName, value, want string }{
 	{"google.protobuf.Timestamp", `{seconds:-62135596800 nanos:10000}`, `"0001-01-01T00:00:00.000010Z"`},
 	{"google.protobuf.Timestamp", `{seconds:253402300800}`, `{"seconds":253402300800,"nanos":0}`},
 	{"google.protobuf.Timestamp", `{nanos:-1}`, `{"seconds":0,"nanos":-1}`},
-	{"google.protobuf.Duration", `{seconds:1 nanos:500000000}`, `"1.5s"`},
+	{"google.protobuf.Duration", `{seconds:1 nanos:500000000}`, `"1.500s"`},
 	{"google.protobuf.Duration", `{nanos:-1}`, `"-0.000000001s"`},
 	{"google.protobuf.Duration", `{seconds:1 nanos:-1}`, `{"seconds":1,"nanos":-1}`},
 	{"google.protobuf.Duration", `{seconds:-9223372036854775808}`, `{"seconds":-9223372036854775808,"nanos":0}`},
