@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// installTimeout limits the time for downloading the release.
+// installTimeout limits the time for a download.
 const installTimeout = 10 * time.Minute
 
 // pom is a Maven project with a release and its dependencies. No test needs Kafka Connect.
@@ -39,56 +39,64 @@ func cacheDir() (string, error) {
 }
 
 // install returns the directory with the jars of the release, and downloads them if necessary.
-// The directory has a temporary name until the download is complete.
 func install() (string, error) {
 	dir, err := cacheDir()
 	if err != nil {
 		return "", err
 	}
-	if complete(dir) {
-		return dir, nil
-	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return "", err
-	}
-	unlock, err := lock(dir + ".lock")
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
-	if complete(dir) {
-		return dir, nil // another process has downloaded it
-	}
-	return dir, fetch(dir)
+	return dir, download(dir, "kafka_2.13-"+Version+".jar", fetchJars)
 }
 
-func complete(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "kafka_2.13-"+Version+".jar"))
-	return err == nil
-}
-
-// fetch downloads the release to a new directory and renames it to dir.
-func fetch(dir string) (err error) {
-	work, err := os.MkdirTemp(filepath.Dir(dir), ".kafka-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
-	file, jars := filepath.Join(work, "pom.xml"), filepath.Join(work, "jars")
+// fetchJars downloads the release to the directory jars. It uses the parent directory for other files.
+func fetchJars(ctx context.Context, jars string) error {
+	file := filepath.Join(filepath.Dir(jars), "pom.xml")
 	if err := os.WriteFile(file, fmt.Appendf(nil, pom, Version), 0o644); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
-	defer cancel()
 	out, stderr, err := run(ctx, "mvn", "-B", "-q", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+jars)
 	if err != nil {
 		return fmt.Errorf("download Kafka %s with mvn: %w\n%s%s", Version, err, tail(out), tail(stderr))
 	}
-	if !complete(jars) {
-		return fmt.Errorf("download Kafka %s with mvn: its jar is missing", Version)
+	return nil
+}
+
+// download creates dir with fetch, unless dir already has the file marker. The directory has a temporary name until it
+// is complete.
+func download(dir, marker string, fetch func(ctx context.Context, dir string) error) (err error) {
+	complete := func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, marker))
+		return err == nil
+	}
+	if complete(dir) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	unlock, err := lock(dir + ".lock")
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if complete(dir) {
+		return nil // another process has downloaded it
+	}
+	work, err := os.MkdirTemp(filepath.Dir(dir), ".download-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
+	ctx, cancel := context.WithTimeout(context.Background(), installTimeout)
+	defer cancel()
+	fetched := filepath.Join(work, "files")
+	if err := fetch(ctx, fetched); err != nil {
+		return err
+	}
+	if !complete(fetched) {
+		return fmt.Errorf("download to %s: %s is missing", dir, marker)
 	}
 	// Rename replaces an empty directory, for example one that a test has created.
-	return os.Rename(jars, dir)
+	return os.Rename(fetched, dir)
 }
 
 // lock locks a file. If another process has locked it, lock waits.

@@ -1,5 +1,5 @@
 // Package kafkatest runs Apache Kafka for tests: a KRaft node or a cluster on loopback ports,
-// Kafka's command line tools, and kcat.
+// Kafka's command line tools, kcat, and clients in Python.
 //
 // The first test run downloads the release from Maven Central to $KLOGFS_KAFKA_DIR. The default
 // is klogfs-test/kafka-<version> in the user's cache directory.
