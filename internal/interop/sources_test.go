@@ -58,6 +58,7 @@ func TestFourSources(t *testing.T) {
 			test(t, set)
 		})
 	}
+	t.Run("schemas", func(t *testing.T) { testSchemas(t, set) })
 	for _, s := range set.sources {
 		if slices.Contains(sourcePrompts["write"], s.name) {
 			t.Run("signals/"+s.name, func(t *testing.T) { testSourceSignals(t, s.mount.in(t)) })

@@ -85,6 +85,9 @@ class Registry:
     def by_guid(self, query, _, guid):
         return self.find(query, (40403, f"Schema {guid} not found"), guid=guid)
 
+    def ids_by_guid(self, query, _, guid):
+        return [{"context": ".", "id": self.ids[guid]}] if guid in self.ids else []
+
     def by_version(self, query, _, subject, version):
         live = {} if query.get("deleted") == "true" else {"deleted": False}
         return self.find(query, (40402, f"Version {version} not found."), subject=subject, version=int(version), **live)
@@ -110,6 +113,7 @@ class Registry:
         ("POST /subjects/([^/]+)", look_up),
         (r"GET /schemas/ids/(\d+)", by_id),
         ("GET /schemas/guids/([^/]+)", by_guid),
+        ("GET /schemas/guids/([^/]+)/ids", ids_by_guid),
         (r"GET /subjects/([^/]+)/versions/(\d+)", by_version),
         (r"DELETE /subjects/([^/]+)/versions/(\d+)", delete_version),
         ("DELETE /subjects/([^/]+)", delete_subject),
@@ -136,6 +140,8 @@ def parse(subject, body):
     """Returns what the registry stores of a request."""
     kind, references = body.get("schemaType", "AVRO"), body.get("references") or []
     text = protos.stored_text(subject, body["schema"]) if kind == "PROTOBUF" else compact(json.loads(body["schema"]))
+    if kind == "AVRO":
+        text = re.sub(r'\{"type":("\w+")\}', r"\1", text)  # Avro's library prints a primitive type in its short form
     # The GUID is a checksum, so the topic doesn't need to have it.
     digest = hashlib.md5(text.encode())
     for r in references:

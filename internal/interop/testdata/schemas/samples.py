@@ -16,6 +16,7 @@ from confluent_kafka.serialization import SerializationContext, StringSerializer
 import protos
 from registry import USER_INFO, Registry, compact
 
+Shipment = protos.message("shop.Shipment")
 PAYMENT_KEY = {"type": "record", "name": "PaymentKey", "namespace": "shop", "fields": [{"name": "id", "type": "long"}]}
 PAYMENT = {"type": "record", "name": "Payment", "namespace": "shop", "fields": [
     {"name": "id", "type": "long"},
@@ -53,7 +54,7 @@ def shipments():
         (1004, "omar", "PICKUP", {"tea": 1}, "16:45:00"),
     ]:
         items = [{"sku": sku, "qty": qty} for sku, qty in items.items()]
-        yield customer, protos.message("shop.Shipment")(payment_id=number, customer=customer, carrier=carrier, items=items, shipped_at=at(time))
+        yield customer, Shipment(payment_id=number, customer=customer, carrier=carrier, items=items, shipped_at=at(time))
 
 
 def reviews():
@@ -78,7 +79,7 @@ def main(directory):
     client = SchemaRegistryClient({"url": url, "basic.auth.user.info": USER_INFO})
     for topic, keys, values, records in [
         ("payments", AvroSerializer(client, json.dumps(PAYMENT_KEY)), AvroSerializer(client, json.dumps(PAYMENT)), payments()),
-        ("shipments", StringSerializer(), ProtobufSerializer(protos.message("shop.Shipment"), client), shipments()),
+        ("shipments", StringSerializer(), ProtobufSerializer(Shipment, client), shipments()),
         ("reviews", StringSerializer(), JSONSerializer(json.dumps(REVIEW), client), reviews()),
     ]:
         for key, value in records:

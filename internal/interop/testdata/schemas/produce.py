@@ -1,0 +1,101 @@
+"""produce.py BROKER writes records with Confluent's serializers, and reads them back with its deserializers.
+
+It prints one line of JSON with the URL of its registry, and with what klogfs must show for each record. Then it answers
+each of these commands on standard input with a line of JSON. The registry stops at the end of the input.
+
+    register FIELD            registers a schema with this field, and writes a record with it to schemas.late
+    delete SUBJECT VERSION    deletes a version permanently
+"""
+
+import json
+import sys
+
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.error import SchemaRegistryError
+from confluent_kafka.serialization import SerializationContext, SerializationError
+
+import cases
+import expected
+from registry import USER_INFO, Registry
+
+BROKER = {"bootstrap.servers": sys.argv[1]}
+LATE_TOPIC = "schemas.late"
+TIMEOUT = 120
+
+
+def create_topics():
+    admin = AdminClient(BROKER)
+    topics = [NewTopic(name, 1, 1) for name in [*cases.TOPICS, LATE_TOPIC]]
+    for created in admin.create_topics([NewTopic("_schemas", 1, 1, config={"cleanup.policy": "compact"}), *topics]).values():
+        created.result()
+
+
+def new_producer(codec):
+    return Producer(BROKER | {"compression.type": codec, "enable.idempotence": True})
+
+
+def produce(producer, topic, records):
+    """Sends keys, values and headers, and returns the first offset."""
+    reports = []
+    for key, value, headers in records:
+        producer.produce(topic, value, key, headers=headers, on_delivery=lambda error, m: reports.append(error or m.offset()))
+    if producer.flush(TIMEOUT) or not all(isinstance(report, int) for report in reports):
+        raise KafkaException(f"produce to {topic}: {reports}")
+    return reports[0]
+
+
+def serialize(topic, key, value):
+    headers = []
+    return key.write(SerializationContext(topic, "key", headers)), value.write(SerializationContext(topic, "value", headers)), headers
+
+
+def describe(m, key, value):
+    """Returns the line of decoded.jsonl, and "decoded" in records.jsonl. The text of an error is left open."""
+    decoded, error = {}, {}
+    for name, part, data in ("key", key, m.key()), ("value", value, m.value()):
+        try:
+            line = part.read(data, SerializationContext(m.topic(), name, m.headers())) if part.read else expected.plain(data)
+            decoded[name] = line
+        except (SchemaRegistryError, SerializationError, EOFError):
+            if m.topic() != "schemas.mixed":
+                raise
+            line, error = {"base64": expected.b64(data), "error": "…"}, {"error": "…"}
+    return {"line": line, "decoded": decoded | error if key.read or value.read else None}
+
+
+def round_trip(producer, consumer, topic, records):
+    offset = produce(producer, topic, [serialize(topic, *parts) for parts in records])
+    consumer.assign([TopicPartition(topic, 0, offset)])
+    received = consumer.consume(len(records), TIMEOUT)
+    if errors := [m.error() for m in received if m.error()]:
+        raise KafkaException(errors[0])
+    return [describe(m, *parts) for m, parts in zip(received, records, strict=True)]
+
+
+def main():
+    create_topics()
+    # A producer needs some time to get its ID, so all of them start now.
+    producer, producers = new_producer("none"), {topic: new_producer(codec) for topic, (_, codec) in cases.TOPICS.items()}
+    url = Registry(lambda key, value: produce(producer, "_schemas", [(key, value, None)])).serve()
+    parts = cases.Parts(lambda: SchemaRegistryClient({"url": url, "basic.auth.user.info": USER_INFO}))
+    parts.client.set_compatibility(level="BACKWARD")
+    consumer = Consumer(BROKER | {"group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
+    topics = {topic: round_trip(producers[topic], consumer, topic, list(records(parts))) for topic, (records, _) in cases.TOPICS.items()}
+    cases.delete_versions(parts.client)
+    print(json.dumps({"url": url, "userInfo": USER_INFO, "topics": topics}), flush=True)
+
+    for line in sys.stdin:
+        match line.split():
+            case ["register", field]:
+                value = parts.avro("late", cases.record("Late", **{field: "long"}))
+                print(json.dumps(round_trip(producer, consumer, LATE_TOPIC, [(cases.NULL, value)])[0]), flush=True)
+            case ["delete", subject, version]:
+                print(parts.client.delete_version(subject, int(version), permanent=True), flush=True)
+            case _:
+                raise SystemExit(f"unknown command: {line}")
+    consumer.close()
+
+
+main()
