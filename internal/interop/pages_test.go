@@ -92,9 +92,20 @@ func testDeadBrokerRecipe(t *testing.T, b *kafkatest.Broker) {
 		line(1, 2*time.Hour, "ERROR payment 3 timed out"), line(1, 30*time.Minute, "ERROR payment 17 timed out"),
 		line(0, 20*time.Minute, "INFO payment 18 done"), line(0, time.Minute, "java.io.IOException: No space left on device"),
 	})
+	cluster := c.mountWithTimeout(endlessTimeout)
+	for _, topic := range []string{"_schemas", "payments", "shipments", "reviews"} {
+		c.createTopic(topic, 1, 1, nil)
+		cluster.waitForTopic(topic)
+		fixture.WriteFile(t, cluster.path(topic+"-0", "write.jsonl"), readFile(t, filepath.Join(schemaSamples, topic+".jsonl")))
+	}
+	cluster.umount()
 	b.Kill()
 	shell := c.newPageShell(t.TempDir(), "/var/lib/kafka/data", b.LogDir())
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "The last hour of a dead broker")...)
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "The last hour of a dead broker", "Decoded values of a dead broker")...)
+	t.Run("SQL", func(t *testing.T) {
+		fixture.Require(t, "duckdb")
+		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL on a dead broker")...)
+	})
 }
 
 func testREADME(t *testing.T, c *kafkaClient, logDir string) {

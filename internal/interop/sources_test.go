@@ -145,25 +145,28 @@ func TestCookbookOnCluster(t *testing.T) {
 
 	ran := 0
 	for _, e := range console.Examples(string(readFile(t, filepath.Join(fixture.Root(t), "docs", "cookbook.md")))) {
-		if !sourceIsLocal.MatchString(e.Command) && !slices.Contains(sqlHeadings, e.Heading) {
+		if !sourceIsLocal.MatchString(e.Command) && !slices.Contains(otherHeadings, e.Heading) {
 			shell.MustRun(t, e)
 			ran++
 		}
 	}
-	if want := 39; ran < want {
+	if want := 51; ran < want {
 		t.Errorf("%d examples ran, want at least %d", ran, want)
 	}
 	t.Run("SQL", func(t *testing.T) { testCookbookSQL(t, shell) })
 }
 
-// sqlHeadings are the sections of the cookbook that need DuckDB.
-var sqlHeadings = []string{"SQL and Parquet", "SQL on large topics", "SQL through a pipe", "SQL on a cluster"}
+// otherHeadings are the sections of the cookbook that need DuckDB or a dead broker.
+var otherHeadings = []string{
+	"SQL and Parquet", "SQL on large topics", "SQL through a pipe", "SQL on a cluster", "SQL on decoded values",
+	"Decoded values of a dead broker", "SQL on a dead broker",
+}
 
-// testCookbookSQL runs these sections in a shell that has a cluster mounted on log.
+// testCookbookSQL runs the sections that need DuckDB in a shell that has a cluster mounted on log.
 func testCookbookSQL(t *testing.T, shell *console.Shell) {
 	fixture.Require(t, "duckdb")
 	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL on a cluster")...)
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet", "SQL through a pipe")...)
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet", "SQL through a pipe", "SQL on decoded values")...)
 
 	// The files of the recipes are small enough to get exact sizes in any mount. This one isn't.
 	const file = "log/large-0/records.jsonl"
