@@ -11,6 +11,7 @@ import (
 
 	"klogfs/internal/fixture"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 	"klogfs/logstore/record"
 )
 
@@ -63,6 +64,10 @@ func (p *fakePartition) Locate(_ context.Context, offset int64) (Record, error) 
 }
 
 func (p *fakePartition) Select(logstore.Format, logstore.Selection) Text { return fakeText{p} }
+
+func (p *fakePartition) Formatter(f logstore.Format) format.Formatter {
+	return format.Formatter{Format: f}
+}
 
 func (p *fakePartition) NewLineWriter(logstore.Format) Writer { return fakeWriter{p} }
 
@@ -131,7 +136,7 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Detach()
 	for command, want := range map[string]string{
 		"ls":                               "README\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                           "log-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.jsonl\nwrite.tsv\n",
+		"ls t-0":                           "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.jsonl\nwrite.tsv\n",
 		"cat t-0/offset/1":                 "one",
 		"ls raw control":                   "",
 		"stat -f -c %l .":                  "255\n",

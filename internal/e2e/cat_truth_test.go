@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +30,9 @@ func cat(t *testing.T, args ...string) []byte {
 	if len(out) == 0 || slices.Contains(args, "-c") && string(out) == "0\n" {
 		want = 1
 	}
-	if cmd.ProcessState.ExitCode() != want || stderr.Len() > 0 {
+	// A binary value of the fixtures begins like a schema ID.
+	warnings := regexp.MustCompile(`(?m)^klogfs: records not decoded partition=edge-0 offset=4 .*\n`).ReplaceAll(stderr.Bytes(), nil)
+	if cmd.ProcessState.ExitCode() != want || len(warnings) > 0 {
 		t.Fatalf("%s: %v, want the exit code %d\n%s", cmd, err, want, &stderr)
 	}
 	return out
@@ -167,7 +170,7 @@ func TestCatOfBrokersMount(t *testing.T) {
 	checkCat(t, readTruth(t, truth, "read_committed"), keep, point, "txn", "trimmed")
 	checkCat(t, readTruth(t, truth, "read_uncommitted"), keep, point, "txn", "trimmed", "--isolation", "read_uncommitted")
 	checkCat(t, readTruth(t, truth, "read_committed"), keep, filepath.Join(point, "raw"), "txn", "trimmed", "--isolation", "read_committed")
-	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv"} {
+	for format, file := range map[string]string{"values": "values", "jsonl": "records.jsonl", "tsv": "records.tsv", "decoded": "decoded.jsonl"} {
 		for _, topic := range []string{"edge", "txn", "legacy-v0-gzip"} {
 			want, err := os.ReadFile(filepath.Join(point, topic+"-0", file))
 			if got := cat(t, "--format", format, point, topic); err != nil || !bytes.Equal(got, want) {

@@ -22,7 +22,7 @@ func TestTreeIsDocumented(t *testing.T) {
 	mustRun(t, point, `set -e; klogfs topic create --mount . --topic t --config cleanup.policy=compact
 		echo value > topics/t/keys/k; echo 0 > groups/g/t-0/offset`)
 	instance := strings.NewReplacer("<p>", "t-0", "<topic>", "t", "<group>", "g", "<key>", "k", "<n>", "0",
-		"<a>", "0", "<b>", "1", "<t>", "-1h", "<t1>", "-1h", "<t2>", "2100-01-01T00:00")
+		"<id>", "1", "<a>", "0", "<b>", "1", "<t>", "-1h", "<t1>", "-1h", "<t2>", "2100-01-01T00:00")
 	var documented []string
 	for _, part := range fs.Tree() {
 		for _, file := range part.Files {

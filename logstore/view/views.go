@@ -153,8 +153,9 @@ func (v *Views) Measure(ctx context.Context) error {
 	return nil
 }
 
-// grownBytes is how much our own log grows before its text is measured in the background.
-const grownBytes = 32 << 20
+// grownBytes is how much our own log grows before its text is measured in the background. It is half of what Announce
+// measures of any view.
+const grownBytes = measureAtOnce / decodingCost / 2
 
 // keepMeasured lets the text of our own log be measured in the background whenever the log has grown, so
 // that the views keep exact sizes. With now, it begins at once.

@@ -43,6 +43,7 @@ type loader struct {
 
 func newLoader(references []schema.Reference) *loader {
 	l := &loader{references: map[string]string{}, symbols: map[string]symbol{}, exports: map[string]map[string]bool{}}
+	l.unwritten = map[protoreflect.FullName]bool{}
 	for _, r := range references {
 		l.references[r.Name] = r.Text
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"text/scanner"
 
@@ -12,6 +11,7 @@ import (
 	protoparser "github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
@@ -30,7 +30,9 @@ var noExtensions = new(protoregistry.Types)
 // A parser parses the files of one schema.
 type parser struct {
 	tokens int
-	census census // of the files in base64
+	// unwritten has the messages that aren't in the text.
+	unwritten map[protoreflect.FullName]bool
+	census    census // of the files in base64
 }
 
 func (p *parser) parse(text string) (*descriptorpb.FileDescriptorProto, error) {
@@ -71,7 +73,7 @@ func (p *parser) parseText(text string) (*descriptorpb.FileDescriptorProto, erro
 		return nil, withLine(err)
 	}
 	file := result.FileDescriptorProto()
-	moveMapEntries(file.MessageType)
+	p.findEntries(protoreflect.FullName(file.GetPackage()), file.MessageType)
 	return file, nil
 }
 
@@ -93,20 +95,14 @@ func checkFieldNames(tree *ast.FileNode) error {
 	}}, ancestors.AsWalkOptions()...)
 }
 
-// moveMapEntries moves the messages that the parser made for map fields behind the others. A registry's message indexes
-// count only the messages that are written in the text, which may include map entries.
-func moveMapEntries(messages []*descriptorpb.DescriptorProto) {
+// findEntries adds the messages that the parser made for map fields to unwritten.
+func (p *parser) findEntries(scope protoreflect.FullName, messages []*descriptorpb.DescriptorProto) {
 	for _, m := range messages {
-		var written, made []*descriptorpb.DescriptorProto
-		for _, nested := range m.NestedType {
-			if nested.GetOptions().GetMapEntry() { // a written option is still uninterpreted
-				made = append(made, nested)
-			} else {
-				written = append(written, nested)
-			}
+		name := scope.Append(protoreflect.Name(m.GetName()))
+		if m.GetOptions().GetMapEntry() { // a written option is still uninterpreted
+			p.unwritten[name] = true
 		}
-		moveMapEntries(written)
-		m.NestedType = slices.Concat(written, made)
+		p.findEntries(name, m.NestedType)
 	}
 }
 

@@ -11,15 +11,17 @@ import (
 
 // A decoder has the plans of a schema's messages. It doesn't change after newDecoder.
 type decoder struct {
-	tokens int     // of the schema and its references
-	top    []*plan // of the schema's own file
-	plans  map[protoreflect.FullName]*plan
+	tokens     int     // of the schema and its references
+	hasEntries bool    // whether some messages aren't in their text
+	top        []*plan // of the schema's own file
+	plans      map[protoreflect.FullName]*plan
 }
 
 // A plan has what is known about a message type before a payload is read.
 type plan struct {
 	desc     protoreflect.MessageDescriptor
 	nested   []*plan
+	written  []*plan  // those of nested that are in the schema's text
 	fields   []*field // in the order of the output
 	always   []*field // those without presence
 	byNumber map[protoreflect.FieldNumber]*field

@@ -7,10 +7,8 @@ package protobuf
 
 import (
 	"errors"
-	"fmt"
+	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"klogfs/internal/schema"
 )
@@ -27,7 +25,10 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	if len(d.top) == 0 {
 		return nil, errors.New("it defines no message")
 	}
-	d.tokens = l.tokens
+	d.tokens, d.hasEntries = l.tokens, len(l.unwritten) > 0
+	for _, p := range d.plans {
+		p.written = slices.DeleteFunc(slices.Clone(p.nested), func(n *plan) bool { return l.unwritten[n.desc.FullName()] })
+	}
 	return d, nil
 }
 
@@ -40,54 +41,14 @@ func (d *decoder) Memory() int64 {
 // Decode implements schema.Decoder.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer finish(&err)
-	var root *plan
-	data := p.Data
-	if p.Header != nil {
-		root, _, err = d.cutIndexes(p.Header)
-	} else {
-		root, data, err = d.cutIndexes(data)
-	}
+	m, err := d.read(w, p)
 	if err != nil {
 		return err
 	}
-	r := renderer{w: w, decoder: d, anyBytes: anyCopies*len(data) + anySlack}
-	m, err := r.unmarshal(root, data)
-	if err != nil {
-		return err
-	}
-	if err := r.message(root, m); err != nil {
+	if err := m.renderer.message(m.plan, m.Message); err != nil {
 		return err
 	}
 	return w.Err()
-}
-
-var errIndexes = errors.New("its message indexes are not valid")
-
-// cutIndexes returns the message type that the indexes at the start of b select, and what follows them.
-func (d *decoder) cutIndexes(b []byte) (*plan, []byte, error) {
-	count, n := protowire.ConsumeVarint(b)
-	if n < 0 {
-		return nil, nil, errIndexes
-	}
-	if b = b[n:]; count == 0 {
-		return d.top[0], b, nil
-	}
-	// Zigzag encoding doubles a number. Old Python clients didn't use it, which shows if their count is odd.
-	factor := 2 - count%2
-	var p *plan
-	choices := d.top
-	for range count / factor {
-		index, n := protowire.ConsumeVarint(b)
-		if n < 0 || index%factor != 0 {
-			return nil, nil, errIndexes
-		}
-		if index /= factor; index >= uint64(len(choices)) || choices[index].desc.IsMapEntry() {
-			return nil, nil, fmt.Errorf("the schema has no message with index %d", index)
-		}
-		p, b = choices[index], b[n:]
-		choices = p.nested
-	}
-	return p, b, nil
 }
 
 // maxError is the most bytes of an error's text. A schema can have long names.

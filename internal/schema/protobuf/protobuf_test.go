@@ -228,6 +228,15 @@ func TestIndexes(t *testing.T) {
 			}
 		}
 	}
+	// Python counts the entry, so its index 1 is C, and 2 is D.
+	python := proto3 + `message A { map<int32, int32> m = 1; message C { string c = 2; } message D { int32 d = 1; } }`
+	for data, want := range map[string]string{
+		"\x04\x00\x02\x12\x01x": `{"c":"x"}`, "\x04\x00\x04\x08\x07": `{"d":7}`, "\x04\x00\x02\x08\x07": `{"d":7}`,
+	} {
+		if got := run(t, newSchema(python), schema.Payload{Data: []byte(data)}); got != want {
+			t.Errorf("%q: got %s, want %s", data, got, want)
+		}
+	}
 	if got := run(t, newSchema(text), schema.Payload{Header: []byte{2, 2}, Data: []byte(varint(1, 7))}); got != `{"b":7}` {
 		t.Errorf("with a header: got %s", got)
 	}

@@ -176,10 +176,7 @@ def delete_versions(client):
 def protobuf(p):
     for subject in "text", "base64", "karapace-source":
         counts = {"Scalars": 25, "Tree": 10, "WellKnown": 20, "Tree.Leaf": 2, "Tree.Branch.Twig": 2, "Tree.Branch.Bud": 1, "Labeled": 2}
-        # Python counts the entry of a map in message indexes. klogfs counts the messages that the stored schema has, like
-        # Java. The two disagree about Label if that schema has map<…>.
-        if "source" not in subject:
-            counts["Labeled.Label"] = 2
+        counts["Labeled.Label"] = 2  # Python counts the entry of the map before it in message indexes, unlike Java
         for name, n in counts.items():
             yield from [(p.proto(subject, "shop.all.Tree.Leaf"), p.proto(subject, "shop.all." + name))] * n
         yield from [(NULL, p.proto(subject + "-legacy", "shop.legacy.Legacy"))] * 5
