@@ -79,6 +79,7 @@ bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/bench/peers.sh
 	ROUNDS=$(ROUNDS) internal/bench/search.sh
+	ROUNDS=$(ROUNDS) internal/bench/schemas.sh
 	internal/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.

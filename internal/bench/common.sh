@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What peers.sh and search.sh share: a directory to work in, a broker, a store, and a clock.
+# What peers.sh, search.sh and schemas.sh share: a directory to work in, a broker, a store, and a clock.
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 repo=$(cd "$here/../.." && pwd)
