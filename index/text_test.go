@@ -3,10 +3,13 @@ package index_test
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
+	"strings"
 	"testing"
 
 	"klogfs/index"
+	"klogfs/internal/fixture"
 )
 
 // TestTextOfNothing checks the index of a segment without text.
@@ -78,6 +81,29 @@ func TestTextStaysSmall(t *testing.T) {
 	}
 }
 
+// TestTextWithSchemas checks the field schemas at each length, and that all damage of such a file is found.
+func TestTextWithSchemas(t *testing.T) {
+	text := index.Text{Interval: 100}
+	for range 5 {
+		text.Add(150, 80)
+	}
+	for n := range 20 {
+		want, magic := index.TextLog{750, 99, 20, 7, strings.Repeat("s", n)}, []string{"klogtxt3", "klogtxt4"}[min(n, 1)]
+		file := text.Append([]byte("before"), want)[len("before"):]
+		got, log, err := index.ParseText(file, 100)
+		if err != nil || log != want || got.Size() != 400 || got.Search(399) != text.Search(399) || string(file[:8]) != magic {
+			t.Fatalf("%q: %+v, %+v, %v", file, got, log, err)
+		}
+		for at := range file {
+			for _, damaged := range [][]byte{file[:at], fixture.Flip(at)(bytes.Clone(file))} {
+				if _, _, err := index.ParseText(damaged, 100); !errors.Is(err, index.ErrText) {
+					t.Fatalf("damage at byte %d of %d: %v", at, len(file), err)
+				}
+			}
+		}
+	}
+}
+
 // FuzzParseText parses any bytes with a right checksum, so that the parser reaches the fields.
 // Encoding a parsed index must return the same bytes.
 func FuzzParseText(f *testing.F) {
@@ -86,6 +112,7 @@ func FuzzParseText(f *testing.F) {
 		text.Add(150, 80)
 	}
 	f.Add(text.Append(nil, index.TextLog{3000, 99, 20, 7, ""}), int64(500))
+	f.Add(text.Append(nil, index.TextLog{3000, 99, 20, 7, `{"values":{}}`}), int64(500))
 	f.Add((&index.Text{}).Append(nil, index.TextLog{}), int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, at int64) {
 		const magic, checksum = 8, 4

@@ -1,0 +1,72 @@
+package schema
+
+import (
+	"encoding/json"
+	"math"
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+func TestWriter(t *testing.T) {
+	date := func(year int) time.Time { return time.Date(year, 1, 2, 3, 0, 0, 0, time.FixedZone("", 3600)) }
+	for want, write := range map[string]func(*Writer){
+		`""`:                     func(w *Writer) { w.String("") },
+		`"é\n\""`:                func(w *Writer) { w.String("é\n\"") },
+		`{"base64":"/w=="}`:      func(w *Writer) { w.String("\xff") },
+		`"YQ=="`:                 func(w *Writer) { w.Bytes([]byte("a")) },
+		`-9223372036854775808`:   func(w *Writer) { w.Int(math.MinInt64) },
+		`0.1`:                    func(w *Writer) { w.Float(float64(float32(0.1)), 32) },
+		`-0`:                     func(w *Writer) { w.Float(math.Copysign(0, -1), 64) },
+		`1e+21`:                  func(w *Writer) { w.Float(1e21, 64) },
+		`1e-07`:                  func(w *Writer) { w.Float(1e-7, 64) },
+		`"NaN"`:                  func(w *Writer) { w.Float(math.NaN(), 64) },
+		`"Infinity"`:             func(w *Writer) { w.Float(math.Inf(1), 32) },
+		`"-Infinity"`:            func(w *Writer) { w.Float(math.Inf(-1), 64) },
+		`"9999-01-02T02:00:00Z"`: func(w *Writer) { w.Time(date(9999), time.RFC3339) },
+		`null`: func(w *Writer) {
+			if !w.Time(date(10_000), time.RFC3339) && !w.Time(date(-1), time.RFC3339) {
+				w.Raw("null")
+			}
+		},
+	} {
+		w := NewWriter([]byte(" "), Payload{})
+		if write(&w); string(w.B) != " "+want || !json.Valid(w.B) || w.Err() != nil {
+			t.Errorf("%q, %v, want %s", w.B, w.Err(), want)
+		}
+	}
+}
+
+// TestWriterLimit checks that the limit depends only on the payload, and not on the text before it.
+func TestWriterLimit(t *testing.T) {
+	for size, limit := range map[int]int{0: 64 << 10, 4: 65 << 10, 1 << 20: 32 << 20} {
+		w := NewWriter(make([]byte, 100<<10), Payload{Data: make([]byte, size)})
+		if w.Raw("x"); w.ErrAfter(limit-1) != nil || w.ErrAfter(limit) == nil {
+			t.Errorf("a payload of %d bytes may not have exactly %d bytes of text", size, limit)
+		}
+	}
+}
+
+// TestDecimal compares decimal numbers with those of package big.
+func TestDecimal(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		unscaled, scale := rapid.SliceOfN(rapid.Byte(), 0, 12).Draw(t, "unscaled"), rapid.IntRange(-30, 30).Draw(t, "scale")
+		n := new(big.Int).SetBytes(unscaled)
+		if len(unscaled) > 0 && unscaled[0] >= 0x80 {
+			n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))))
+		}
+		want, _ := new(big.Rat).SetString(n.String() + "e" + big.NewInt(int64(-scale)).String())
+		var w Writer
+		if err := w.Decimal(unscaled, scale); err != nil || strings.Trim(string(w.B), `"`) != want.FloatString(max(scale, 0)) {
+			t.Fatalf("%s, %v, want %s", w.B, err, want.FloatString(max(scale, 0)))
+		}
+	})
+	for size, scale := range map[int]int{maxDigits: 0, 1: maxDigits + 1, 2: -maxDigits - 1} {
+		if err := new(Writer).Decimal(make([]byte, size), scale); err == nil {
+			t.Errorf("%d bytes with the scale %d are accepted", size, scale)
+		}
+	}
+}
