@@ -19,8 +19,8 @@ const (
 	MaxPayload = 16 << 20
 	// MaxValues is the most fields and elements that it may have in all, because each takes memory while it is decoded.
 	MaxValues = 1 << 19
-	// MaxDepth is how deep objects and arrays may be nested. jq can read a line of records.jsonl with that many objects.
-	MaxDepth = 100
+	// MaxDepth is how deep objects and arrays may be nested.
+	MaxDepth = format.MaxDepth
 
 	// Its JSON may have leastText bytes, and textPerByte more for each byte, up to mostText.
 	leastText, textPerByte, mostText = 64 << 10, 256, 32 << 20

@@ -109,7 +109,43 @@ func documentSize(decoded, raw []byte) int {
 	return jsonSize(raw)
 }
 
-func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
+func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) && !IsTooDeep(b) }
+
+// MaxDepth is how deep objects and arrays may be nested in a key or value. jq can read a line of records.jsonl with that
+// many objects. It stops at a line that is too deep, and doesn't read the others.
+const MaxDepth = 100
+
+// IsTooDeep reports whether valid JSON is nested more than MaxDepth levels deep.
+func IsTooDeep(b []byte) bool {
+	if bytes.Count(b, []byte("{"))+bytes.Count(b, []byte("[")) <= MaxDepth {
+		return false
+	}
+	depth := 0
+	for at := 0; at < len(b) && depth <= MaxDepth; at++ {
+		switch b[at] {
+		case '"':
+			at = endOfString(b, at) - 1
+		case '{', '[':
+			depth++
+		case '}', ']':
+			depth--
+		}
+	}
+	return depth > MaxDepth
+}
+
+// endOfString returns the position after the JSON string that begins at a position, or len(b) if it has no end.
+func endOfString(b []byte, at int) int {
+	for at++; at < len(b); at++ {
+		switch b[at] {
+		case '"':
+			return at + 1
+		case '\\':
+			at++
+		}
+	}
+	return len(b)
+}
 
 // joinLines replaces line breaks by spaces. In JSON, they can only be between tokens.
 func joinLines(b []byte) {
