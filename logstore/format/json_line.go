@@ -226,10 +226,8 @@ func (p *Parser) skipValue() error {
 	at, depth := p.pos, 0
 	for p.pos < len(p.line) {
 		switch c := p.line[p.pos]; c {
-		case '"':
-			if _, err := p.parseString(); err != nil {
-				return err
-			}
+		case '"': // parseString would refuse half of a surrogate pair, which the field "decoded" can have
+			p.pos = endOfString(p.line, p.pos)
 			continue
 		case '{', '[':
 			depth++
