@@ -72,9 +72,21 @@ func (b *Budget) OnDemand(yield func()) (remove func()) {
 	}
 }
 
+// Overdraw returns a context whose decoders don't wait for memory: they exceed the budget if
+// necessary. It is for one goroutine at a time that others wait for while they hold memory.
+func Overdraw(ctx context.Context) context.Context { return context.WithValue(ctx, overdraws{}, true) }
+
+type overdraws struct{}
+
 // acquire waits for n bytes, which must not exceed the size of the budget. The caller must
 // not hold any. acquire returns only the context's error.
 func (b *Budget) acquire(ctx context.Context, n int64) error {
+	if ctx.Value(overdraws{}) != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.used += n
+		return nil
+	}
 	select {
 	case b.first <- struct{}{}:
 		defer func() { <-b.first }()

@@ -23,5 +23,6 @@
 // The locks of package fs rank below all of these, and those of package batch above.
 //
 // Memory for decoding (batch.Budget) ranks above all locks: a goroutine that holds some of it must
-// not wait for more, or for a lock whose holder may wait for memory.
+// not wait for more, or for a lock whose holder may wait for memory. It may wait for schemas,
+// because their topic is read with batch.Overdraw.
 package locks

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"sort"
 
 	"klogfs/batch"
@@ -13,6 +14,8 @@ import (
 // segments that the log then has. It is not safe for concurrent use.
 type Cursor struct {
 	Log *Log
+	// Context is that of the decoder, for waiting for memory. It may be nil.
+	Context context.Context
 	// The cursor has visited all records below Offset. It stops at End.
 	Offset, End int64
 	// Set Committed to skip the records of aborted transactions at any isolation level.
@@ -114,7 +117,7 @@ func (c *Cursor) shows(h *batch.Header) bool {
 // visit calls a function with the records of the current batch, up to the first damaged one. It
 // returns false if the batch can't be read.
 func (c *Cursor) visit(visit func(*batch.Record)) bool {
-	d := batch.NewDecoding()
+	d := batch.NewDecodingFor(c.Context)
 	defer d.Release()
 	if !c.decode(d) {
 		return false

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"iter"
 
 	"klogfs/batch"
@@ -11,10 +12,15 @@ import (
 // begins. For a damaged batch, it yields an error instead of the records; the loop can continue
 // after it. The loop may keep the records.
 func (p *Log) Records(from int64) iter.Seq2[record.Record, error] {
+	return p.RecordsContext(context.Background(), from)
+}
+
+// RecordsContext is like Records, but decodes the batches with a context. See Cursor.Context.
+func (p *Log) RecordsContext(ctx context.Context, from int64) iter.Seq2[record.Record, error] {
 	return func(yield func(record.Record, error) bool) {
 		end, err := p.ReadableEnd()
 		var damage []error
-		c := Cursor{Log: p, Offset: from, End: end, Err: err, Damaged: func(err error) { damage = append(damage, err) }}
+		c := Cursor{Log: p, Context: ctx, Offset: from, End: end, Err: err, Damaged: func(err error) { damage = append(damage, err) }}
 		defer c.Close()
 		var records []record.Record
 		// The records are copied, because the loop may need the memory that a decoded batch

@@ -23,7 +23,8 @@ func InStore(store *logstore.Store) Logs {
 			if err != nil {
 				return logs, unlessGone(err)
 			}
-			logs = append(logs, Log{p.Files().LastTruncation(), p.Records})
+			records := func(from int64) iter.Seq2[logstore.Record, error] { return p.Files().RecordsContext(ctx, from) }
+			logs = append(logs, Log{p.Files().LastTruncation(), records})
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (t *topic) update(ctx context.Context) {
 	if begun.Before(t.pauseEnd) {
 		return
 	}
-	logs, err := t.logs(ctx, t.name)
+	logs, err := t.logs(batch.Overdraw(ctx), t.name) // readers keep their decoded batches while they wait
 	if err == nil {
 		err = t.read(logs)
 	}
