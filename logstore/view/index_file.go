@@ -188,7 +188,7 @@ func (t *segmentText) save() error {
 		return nil // the cleaner is renaming the segment's files, and might miss this one; Close tries again
 	}
 	name := t.fileName()
-	if name == "" || !t.canSave() {
+	if name == "" || !t.canSave() || t.views.isOutdated(t.format) { // the file may be of the current schemas
 		return nil
 	}
 	content, err := t.encode()
