@@ -18,29 +18,32 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// checkSizes compares the sizes of a batch and of its records with their texts.
+// checkSizes compares the sizes of a batch and of its records with their texts, with and without schemas.
 func checkSizes(t rapid.TB, tp layout.TopicPartition, recs *batch.Records) {
 	t.Helper()
-	var want, got, each Sizes
-	for f := range Count {
-		recs.Reset()
-		text, err := Formatter{f, tp, nil}.AppendRecords(nil, recs)
-		if err != nil {
-			t.Fatal(err)
-		}
-		want[f] = int64(len(text))
-	}
-	if err := got.AddRecords(Formatter{Decoded, tp, nil}, recs); err != nil || got != want {
-		t.Fatalf("%s: sizes %d, %v, want %d", tp, got, err, want)
-	}
-	var r batch.Record
-	for recs.Next(&r) {
+	for _, all := range []Formatter{{Decoded, tp, nil}, {Decoded, tp, fakeSchemas{}}} {
+		var want, got Sizes
 		for f := range Count {
-			each[f] += Formatter{f, tp, nil}.Size(&recs.Header, &r)
+			recs.Reset()
+			text, err := all.In(f).AppendRecords(nil, recs)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want[f] = int64(len(text))
+			recs.Reset()
+			size := int64(0)
+			for r := new(batch.Record); recs.Next(r); {
+				if size += all.In(f).Size(&recs.Header, r); r.Offset-recs.Header.BaseOffset < 5 && all.Schemas != nil {
+					checkLine(t, all.In(f), &recs.Header, r) // too slow for all records of large batches
+				}
+			}
+			if size != want[f] {
+				t.Fatalf("%s, %s: the sizes of the records are %d, want %d", tp, f, size, want[f])
+			}
 		}
-	}
-	if each != want {
-		t.Fatalf("%s: sizes of the records %d, want %d", tp, each, want)
+		if err := got.AddRecords(all, recs); err != nil || got != want {
+			t.Fatalf("%s: sizes %d, %v, want %d", tp, got, err, want)
+		}
 	}
 }
 
@@ -74,7 +77,9 @@ func TestSizes(t *testing.T) {
 		rapid.Map(rapid.IntRange(0, 100), func(n int) []byte { return bytes.Repeat([]byte{'a'}, n) }),
 	)
 	field := rapid.Map(rapid.SliceOfN(part, 0, 4), func(parts [][]byte) []byte { return bytes.Join(parts, nil) })
-	nullable := rapid.OneOf(rapid.Just([]byte(nil)), field)
+	kinds := rapid.Map(rapid.SampledFrom(fieldKinds), func(k fieldKind) []byte { return k.data })
+	withID := rapid.Map(field, func(b []byte) []byte { return append([]byte{0}, b...) })
+	nullable := rapid.OneOf(rapid.Just([]byte(nil)), field, kinds, withID)
 	topics := rapid.SampledFrom([]string{"t", "a\"\x00\xff", layout.GroupsTopic, layout.TransactionsTopic, layout.SharesTopic, layout.MetadataTopic})
 	record := rapid.Custom(func(t *rapid.T) ProducerRecord {
 		r := ProducerRecord{Timestamp: rapid.Int64Range(-1, math.MaxInt64/2).Draw(t, "timestamp"), Key: nullable.Draw(t, "key"), Value: nullable.Draw(t, "value")}
