@@ -1,0 +1,91 @@
+package registry_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"klogfs/internal/fixture"
+	"klogfs/internal/schema"
+	"klogfs/internal/teststore"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// TestManyMissingIDs checks binary data that looks like many IDs. Few of them are remembered, but the text is stable.
+func TestManyMissingIDs(t *testing.T) {
+	const ids = 3000
+	s := newSite(t)
+	s.register(2000, "early")
+	s.add("t", withIDs(1, ids)...)
+	old := s.view("t")
+	before := readAll(t, old)
+	checkCount(t, before, "not found", ids-1)
+	checkCount(t, before, line("early", "v"), 1)
+	if saved, ok := s.topic("t").Formatter(format.Decoded).Schemas.Save(); !ok || len(saved) > 4000 {
+		t.Errorf("the answers have %d bytes, %t", len(saved), ok)
+	}
+	s.log.CheckCounts(t, map[string]int{"records not decoded": 100, "further schemas are not logged": 1})
+
+	s.register(2500, "late")
+	fixture.Eventually(t, func() bool { return strings.Contains(s.text("t"), line("late", "v")) })
+	checkReader(t, openView(t, old), before)
+}
+
+// TestManyMissingKeys checks that such keys don't keep a finder from being asked for values. It is asked for few keys, so
+// the sizes can't be saved.
+func TestManyMissingKeys(t *testing.T) {
+	var asked sync.Map
+	finder := func(_ context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+		if asked.Store(id, true); id.Number >= 100 {
+			return nil, errors.New("unknown")
+		}
+		return &schema.Schema{Type: schema.Avro, Text: withField("a")}, nil
+	}
+	dir := t.TempDir()
+	s := open(t, dir, logstore.Options{}, finder)
+	var records []logstore.ProducerRecord
+	for i := range 1000 {
+		records = append(records, logstore.ProducerRecord{Key: encoded(100+i, "k"), Value: encoded(1+i/100, "v")})
+	}
+	s.add("t", records...)
+	text := readAll(t, s.topic("t").View(format.JSONL))
+	checkCount(t, text, `"decoded":{"value":{"a":"v"},"error":"key: schema `, 1000)
+	checkCount(t, text, "too many others are missing", 1000-64)
+	n := 0
+	for range asked.Range {
+		n++
+	}
+	if n != 64+10 {
+		t.Errorf("the finder was asked for %d IDs", n)
+	}
+	s.measure()
+	teststore.Close(t, s.Store)
+	checkSaved(t, open(t, dir, logstore.Options{}, finder).topic("t"), false)
+}
+
+// TestManyMissingIDsAtOnce checks that readers who begin at different records agree, whichever IDs are remembered.
+func TestManyMissingIDsAtOnce(t *testing.T) {
+	const parts, each = 8, 50
+	s := open(t, t.TempDir(), logstore.Options{}, func(_ context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+		return nil, fmt.Errorf("%s is unknown", id)
+	})
+	s.add("t", withIDs(1, parts*each)...)
+	v, texts := s.view("t"), make([]string, parts)
+	var readers sync.WaitGroup
+	for i := range int64(parts) {
+		r := openView(t, v.Part(i*each, (i+1)*each))
+		readers.Go(func() {
+			var err error
+			if texts[i], err = readFrom(r, 0); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	readers.Wait()
+	checkCount(t, strings.Join(texts, ""), "is unknown", 64)
+	checkReader(t, openView(t, v), strings.Join(texts, ""))
+}
