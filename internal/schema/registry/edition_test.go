@@ -95,6 +95,28 @@ func TestOpenReaderKeepsText(t *testing.T) {
 	}
 }
 
+// TestOldReaderAfterCleaning checks that segments that the cleaner writes have the text of each reader's schemas.
+func TestOldReaderAfterCleaning(t *testing.T) {
+	s := newSite(t)
+	p := teststore.NewTopic(t, s.Store, "t", teststore.Compacted())
+	for i := range 60 {
+		s.add("t", logstore.ProducerRecord{Key: []byte(strconv.Itoa(i % 40)), Value: encoded(1, strconv.Itoa(i))})
+	}
+	old := openView(t, s.view("t"))
+	before, err := readFrom(old, 0)
+	must(t, err)
+	s.register(1, "a")
+	fixture.Eventually(t, func() bool { return !strings.Contains(s.text("t"), "error") })
+	teststore.Roll(t, p)
+	_, err = s.Compact(t.Context())
+	must(t, err)
+
+	checkCount(t, s.text("t"), `{"a":`, 40)
+	after, err := readFrom(old, 0)
+	must(t, err)
+	must(t, compare(after, strings.Join(strings.SplitAfter(before, "\n")[20:], "")))
+}
+
 // TestOpenReaderGetsNewID checks that tail -f decodes records whose schema was registered after it began.
 func TestOpenReaderGetsNewID(t *testing.T) {
 	dir := t.TempDir()

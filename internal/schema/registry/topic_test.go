@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -191,6 +192,29 @@ func TestChangedSchema(t *testing.T) {
 		records = append(records, registration(1, withField("imported")))
 		pass(2 * time.Second)
 		checkValue(t, current(), 1, `{"imported":"v"}`)
+	})
+}
+
+// TestFailureWithinTopic checks that reading continues where it has failed.
+func TestFailureWithinTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var starts []int64
+		records := func(from int64) iter.Seq2[logstore.Record, error] {
+			return func(yield func(logstore.Record, error) bool) {
+				starts = append(starts, from)
+				if r := registration(int(from+1), "found"); yield(logstore.Record{Offset: from, Key: r.Key, Value: r.Value}, nil) {
+					yield(logstore.Record{}, errors.New("no leader"))
+				}
+			}
+		}
+		r := bubbleRegistry(t, registry.Options{}, nil)
+		r.ReadFrom(func(context.Context, string) ([]registry.Log, error) { return []registry.Log{{Records: records}}, nil })
+		checkFind(t, r, 2, "t", "can't read the topic _schemas: no leader")
+		pass(time.Millisecond)
+		checkFind(t, r, 2, "t", "found")
+		if checkFind(t, r, 1, "t", "found"); !slices.Equal(starts, []int64{0, 1}) {
+			t.Errorf("read from the offsets %d", starts)
+		}
 	})
 }
 
