@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/schema/avro"
 	"klogfs/internal/schema/protobuf"
 	"klogfs/logstore/cache"
+	"klogfs/logstore/format"
 )
 
 const (
@@ -109,6 +110,9 @@ func (jsonDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 	line := bytes.NewBuffer(w.B)
 	if !utf8.Valid(p.Data) || json.Compact(line, p.Data) != nil {
 		return errors.New("it isn't valid JSON")
+	}
+	if format.IsTooDeep(p.Data) {
+		return schema.ErrTooDeep
 	}
 	w.B = line.Bytes()
 	return nil
