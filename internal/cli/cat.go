@@ -119,7 +119,9 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, nil
 	}
 	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, source.timeout
-	opts.Schemas = source.schemas
+	if opts.Schemas = source.schemas; !opts.Format.Decodes() && slices.ContainsFunc(schemaFlags(), func(f cli.Flag) bool { return c.IsSet(longName(f)) }) {
+		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
+	}
 	s := search.New(source, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)

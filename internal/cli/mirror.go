@@ -47,7 +47,7 @@ continues where it stopped. DIR/status.json shows the lag of each partition.
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
 With --once, the exit code is 0 only if it has caught up.`,
 		Flags: []cli.Flag{
-			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated (default: all, with __consumer_offsets)"},
+			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all, with __consumer_offsets)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
 			commandConfigFlag(),
 			&cli.StringFlag{

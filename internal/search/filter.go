@@ -1,6 +1,7 @@
 package search
 
 import (
+	"encoding/json"
 	"slices"
 
 	"klogfs/batch"
@@ -54,13 +55,20 @@ func (f *Filter) selectsDecoded(lines *format.Formatter, r *batch.Record) bool {
 	}
 	defer d.Release()
 	decoded := *r
-	if len(d.Key) > 0 {
-		decoded.Key = d.Key
-	}
-	if len(d.Value) > 0 {
-		decoded.Value = d.Value
-	}
+	decoded.Key, decoded.Value = matched(d.Key, r.Key), matched(d.Value, r.Value)
 	return f.selects(&decoded)
+}
+
+// matched returns what patterns see of a key or value. A decoded string has no quotes, so that it matches as plain text does.
+func matched(decoded, raw []byte) []byte {
+	var text string
+	switch {
+	case len(decoded) == 0:
+		return raw
+	case decoded[0] == '"' && json.Unmarshal(decoded, &text) == nil:
+		return []byte(text)
+	}
+	return decoded
 }
 
 func (h *Header) matches(r *batch.Record) bool {

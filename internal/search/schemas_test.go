@@ -57,7 +57,7 @@ func TestDecodedFilters(t *testing.T) {
 	}{
 		{value: "RED", decoded: "02567", stored: "256"},
 		{value: "RED", invert: true, decoded: "134", stored: "01347"},
-		{value: `^"(RED|BLUE)"$`, decoded: "017"},
+		{value: `^(RED|BLUE)$`, decoded: "01267", stored: "26"},
 		{value: `\x01`, stored: "017"},
 		{value: "not found"},
 		{key: "RED", decoded: "14", stored: "4"},

@@ -50,7 +50,7 @@ func newCache(root string, identity []string, log *slog.Logger) *cache {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", identity))
 	return &cache{
 		root: root, dir: filepath.Join(root, fmt.Sprintf("registry-%x", sum[:16])),
-		limit: maxCache, log: cmp.Or(log, slog.New(slog.DiscardHandler)),
+		limit: maxCache, log: log,
 	}
 }
 

@@ -2,6 +2,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,9 @@ type Client struct {
 	servers []*server
 	first   atomic.Int32 // the index of the server that answered last
 	cache   *cache       // nil without a cache
+	log     *slog.Logger
+	// failing is set if no server has answered the last time.
+	failing atomic.Bool
 }
 
 // New checks the configuration and reads its files. It doesn't connect. Its errors never contain a password.
@@ -38,7 +42,7 @@ func New(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, identity := &Client{}, []string{s.subject, s.header.Get(clusterHeader), s.header.Get(poolHeader)}
+	c, identity := &Client{log: cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))}, []string{s.subject, s.header.Get(clusterHeader), s.header.Get(poolHeader)}
 	for _, u := range s.urls {
 		server, err := newServer(u, s)
 		if err != nil {
@@ -47,7 +51,7 @@ func New(cfg Config) (*Client, error) {
 		c.servers, identity = append(c.servers, server), append(identity, server.url, u.User.Username())
 	}
 	if cfg.CacheDir != "" {
-		c.cache = newCache(cfg.CacheDir, identity, cfg.Log)
+		c.cache = newCache(cfg.CacheDir, identity, c.log)
 	}
 	return c, nil
 }
@@ -72,7 +76,7 @@ func (c *Client) Find(ctx context.Context, id schema.ID) (*schema.Schema, error)
 	case c.cache == nil:
 	case err == nil:
 		c.cache.put(id, found)
-	case ctx.Err() == nil:
+	case !errors.Is(ctx.Err(), context.Canceled):
 		if cached := c.cache.get(id); cached != nil && (text == "" || text == cached.Text) {
 			return cached, nil
 		}
@@ -97,9 +101,14 @@ func (c *Client) ask(ctx context.Context, id schema.ID) (found *schema.Schema, t
 		f, failed := errors.AsType[*failure](err)
 		if !failed {
 			c.first.Store(int32(i))
+			c.failing.Store(false)
 			return found, text, err
 		}
 		failures[i] = fmt.Sprintf("registry %s %s", s.url, f)
 	}
-	return nil, text, errors.New(strings.Join(failures, "; "))
+	err = errors.New(strings.Join(failures, "; "))
+	if !c.failing.Swap(true) { // otherwise the cache would hide it
+		c.log.Warn("schema registry failed, trying its cache and the topic", slog.Any("cause", err))
+	}
+	return nil, text, err
 }

@@ -96,7 +96,7 @@ func TestFailures(t *testing.T) {
 		"HTML":       {respond(200, "<html>"), errNoRegistry.text},
 		"other JSON": {respond(200, "{}"), errNoRegistry.text},
 		"too large":  {respond(200, strings.Repeat(" ", maxResponse+1)), "sent more than 8388608 bytes for a schema"},
-		"hang-up":    {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "closed the connection: check the port, and whether it needs a client certificate (schema.registry.ssl.keystore.location)"},
+		"hang-up":    {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "closed the connection: check the port, and whether it needs https:// or a client certificate (schema.registry.ssl.keystore.location)"},
 		"redirect":   {http.RedirectHandler(other.URL+"/?secret", http.StatusFound).ServeHTTP, `redirects to "` + other.URL + `": use that address if it is the registry`},
 		"loop":       {http.RedirectHandler("/", http.StatusFound).ServeHTTP, "redirects too often: check the URL"},
 	} {

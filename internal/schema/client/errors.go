@@ -75,7 +75,7 @@ func explain(err error) *failure {
 		return outagef("is unreachable: %v", errno)
 	case isOp, errors.As(err, new(*url.Error)), errors.Is(err, io.ErrUnexpectedEOF):
 		// A server that rejects the client's certificate sends an alert, but a reset can arrive first.
-		return outagef("closed the connection: check the port, and whether it needs a client certificate (%sssl.keystore.location)", prefix)
+		return outagef("closed the connection: check the port, and whether it needs https:// or a client certificate (%sssl.keystore.location)", prefix)
 	}
 	return errNoRegistry
 }

@@ -97,7 +97,7 @@ func (t *topic) update(ctx context.Context) {
 		t.pauseEnd = time.Now().Add(time.Since(begun))
 		notFound = fmt.Sprintf("can't read the topic %s: %v", t.name, err)
 	case len(logs) == 0:
-		notFound = fmt.Sprintf("not found, because the topic %s isn't here: use --schema-registry or --schemas-topic", t.name)
+		notFound = fmt.Sprintf("not found, because the topic %s isn't here: add it, or use --schema-registry or --schemas-topic", t.name)
 	case t.isDamaged:
 		notFound += ", which has records that can't be read"
 	}
