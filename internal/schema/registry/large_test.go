@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/teststore"
@@ -49,7 +50,7 @@ func TestLargeRecords(t *testing.T) {
 	s := newSite(t)
 	p := teststore.NewTopic(t, s.Store, "t", largeBatches("zstd"))
 	s.register(1, "a")
-	s.add(registry.DefaultTopic, logstore.ProducerRecord{Key: registration(2, "").Key, Value: []byte(`{"id":2,"schemaType":"JSON","schema":"{}"}`)})
+	s.add(registry.DefaultTopic, jsonRegistration(2))
 	spaces := append(binary.BigEndian.AppendUint32([]byte{0}, 2), "["+strings.Repeat(" \n", n/2)+"]"...)
 	s.add("t", value(1, "first"), value(1, strings.Repeat("\n", n)), logstore.ProducerRecord{Value: spaces}, value(1, "last"))
 	want := line("a", "first") + line("a", strings.Repeat(`\n`, n)) + "[]\n" + line("a", "last")
@@ -62,6 +63,27 @@ func TestLargeRecords(t *testing.T) {
 		checkCount(t, text, "\n", 5)
 		checkReader(t, openView(t, p.View(f)), text)
 	}
+}
+
+// TestLargestPayload checks the limit for the size of a value.
+func TestLargestPayload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		schemas := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
+			return []logstore.ProducerRecord{jsonRegistration(1)}, nil
+		}).For(logstore.TopicPartition{Topic: "t"})()
+		for size, want := range map[int]string{16 << 20: "1", 16<<20 + 1: "can't be decoded with schema 1: it has more than 16 MiB"} {
+			text, err := schemas.AppendValue(nil, &batch.Record{Value: []byte("\x00\x00\x00\x00\x01" + strings.Repeat(" ", size-1) + "1")})
+			if err != nil {
+				text = []byte(err.Error())
+			}
+			must(t, compare(string(text), want))
+		}
+	})
+}
+
+// jsonRegistration returns the record with which a registry stores a JSON Schema.
+func jsonRegistration(id int) logstore.ProducerRecord {
+	return logstore.ProducerRecord{Key: registration(id, "").Key, Value: fmt.Appendf(nil, `{"id":%d,"schemaType":"JSON","schema":"{}"}`, id)}
 }
 
 // TestSmallDecodeBudget checks that a reader that holds all memory for decoding can wait for a large batch of schemas.
