@@ -73,7 +73,8 @@ func (b *Budget) OnDemand(yield func()) (remove func()) {
 }
 
 // Overdraw returns a context whose decoders don't wait for memory: they exceed the budget if
-// necessary. It is for one goroutine at a time that others wait for while they hold memory.
+// necessary. Use it if other goroutines hold memory while they wait for the caller, and only
+// in one goroutine at a time.
 func Overdraw(ctx context.Context) context.Context { return context.WithValue(ctx, overdraws{}, true) }
 
 type overdraws struct{}

@@ -92,7 +92,7 @@ type viewFile interface {
 	edition() uint64
 }
 
-// edition returns that of the current schemas. Files that were opened with others keep their node.
+// edition returns the edition of the current schemas. Files that were opened with earlier ones keep their node.
 func (n *viewNode) edition() uint64 { return n.p.Formatter(n.format).Edition() }
 
 // Open opens the view.

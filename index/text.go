@@ -46,7 +46,7 @@ type TextLog struct {
 	Next int64 // offset
 	// Format is a checksum of what the text depends on besides the log.
 	Format uint64
-	// Schemas tells with which schemas the text was decoded. It is empty if the text doesn't depend on any.
+	// Schemas identifies the schemas with which the text was decoded. It is empty if the text doesn't depend on any.
 	Schemas string
 }
 

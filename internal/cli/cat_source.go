@@ -96,7 +96,7 @@ func isForbiddenMount(dir string) bool {
 	return errors.Is(err, os.ErrPermission) && isFUSE(dir)
 }
 
-// openDirsForCat opens some topics, and that with the schemas unless its name is "".
+// openDirsForCat opens some topics, and also schemasTopic unless it is "".
 func openDirsForCat(dirs []string, topics search.Topics, schemasTopic string, opts logstore.Options, listCommand string) (*catSource, error) {
 	opts.ReadOnly, opts.MustExist = true, true
 	opts.Topics = func(name string) bool { return name == schemasTopic || topics.Has(name) }

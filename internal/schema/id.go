@@ -69,7 +69,7 @@ type Payload struct {
 }
 
 // Split returns the ID and the payload of a record's key or value. header is the name of the header that may have the ID.
-// As for Confluent's deserializers, the last such header counts, and comes before an ID in the data.
+// As for Confluent's deserializers, the last such header counts, and overrides an ID in the data.
 func Split(r *batch.Record, data []byte, header string) (id ID, p Payload, ok bool) {
 	if data == nil {
 		return id, p, false

@@ -17,7 +17,7 @@ type Decoding struct {
 
 var decodings = sync.Pool{New: func() any { return new(Decoding) }}
 
-// Release lets others use the memory.
+// Release returns d to a pool. The caller must not use it afterwards.
 func (d *Decoding) Release() {
 	if cap(d.Key)+cap(d.Value) <= MaxUnsplit {
 		*d = Decoding{Key: d.Key[:0], Value: d.Value[:0]}

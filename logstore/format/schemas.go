@@ -7,7 +7,7 @@ import (
 
 // A Registry has the schemas that records refer to.
 type Registry interface {
-	// For returns a function that returns the current schemas of a partition. That returns the same ones as long as all of
+	// For returns a function that returns the current schemas of a partition. It returns the same ones as long as all of
 	// their answers still hold. It may wait a moment to find out.
 	For(tp layout.TopicPartition) func() Schemas
 }
@@ -54,7 +54,7 @@ func (f Formatters) Formatter(format Format) Formatter {
 	return Formatter{format, f.tp, f.current()}
 }
 
-// Edition returns that of the schemas, or 0.
+// Edition returns the edition of the schemas, or 0 if they are nil.
 func (f Formatter) Edition() uint64 {
 	if f.Schemas == nil {
 		return 0

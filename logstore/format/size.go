@@ -13,7 +13,7 @@ import (
 // Sizes has a length of text in bytes for each format.
 type Sizes [Count]int64
 
-// Measures reports whether the length of text in another format comes with that in this one, because it costs little more.
+// Measures reports whether measuring text in this format also measures it in another one, which then costs little more.
 func (f Format) Measures(other Format) bool {
 	return f == Decoded || f == other || !other.Decodes()
 }

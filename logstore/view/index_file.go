@@ -188,7 +188,7 @@ func (t *segmentText) save() error {
 		return nil // the cleaner is renaming the segment's files, and might miss this one; Close tries again
 	}
 	name := t.fileName()
-	if name == "" || !t.canSave() || t.views.isOutdated(t.format) { // the file may be of the current schemas
+	if name == "" || !t.canSave() || t.views.isOutdated(t.format) { // keep the file that the current schemas may have saved
 		return nil
 	}
 	content, err := t.encode()
@@ -230,8 +230,9 @@ func (t *segmentText) encode() ([]byte, error) {
 	t.clearTruncated(readable) // else the checksum may have other transactions than the text
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if schemas, ok := t.format.Schemas, false; schemas != nil { // with mu, so that the index needs no later answers
-		if log.Schemas, ok = schemas.Save(); !ok {
+	if t.format.Schemas != nil { // with mu, so that the index needs no later answers
+		var ok bool
+		if log.Schemas, ok = t.format.Schemas.Save(); !ok {
 			return nil, errUnconfirmable
 		}
 	}

@@ -117,7 +117,7 @@ func (c *Catalog) add(r *record) error {
 	return nil
 }
 
-// repeats reports whether the catalog knows all that r says. A registry writes a record again to mark it as deleted,
+// repeats reports whether r adds nothing to the catalog. A registry writes a record again to mark it as deleted,
 // which must not take the ID back from a schema that was imported since.
 func (c *Catalog) repeats(r *record, current *definition) bool {
 	positions := c.byVersion[r.version]

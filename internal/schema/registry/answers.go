@@ -43,7 +43,7 @@ func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {
 
 func shortSum(sum [sha256.Size]byte) string { return hex.EncodeToString(sum[:16]) }
 
-// answers are those of an edition for keys or for values.
+// answers holds an edition's answers for keys, or those for values.
 type answers struct {
 	e    *edition
 	last atomic.Pointer[answer]

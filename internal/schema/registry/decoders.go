@@ -20,7 +20,7 @@ import (
 const (
 	// compiledMemory is how many bytes are kept of compiled schemas. The largest one that is allowed must fit.
 	compiledMemory = 192 << 20
-	// Only mostLarge payloads of more than largePayload bytes are decoded at a time, because each may need 100 MB.
+	// Only mostLarge payloads of more than largePayload bytes are decoded at a time, because each may need 160 MB.
 	largePayload, mostLarge = 64 << 10, 2
 )
 

@@ -11,8 +11,8 @@ import (
 	"klogfs/logstore/format"
 )
 
-// checkPatience is how long a look at a file waits to learn whether a missing schema has appeared. If that takes longer,
-// a later look gets the result.
+// checkPatience is how long a lookup of a file waits to learn whether a missing schema has appeared. If that takes longer,
+// a later lookup gets the result.
 const checkPatience = 250 * time.Millisecond
 
 // editions has the current edition of a partition.

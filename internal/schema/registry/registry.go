@@ -1,6 +1,6 @@
 // Package registry decodes the keys and values of records with the schemas that they refer to.
 //
-// A Registry finds schemas in the topic where a schema registry stores them, or asks others for them. Schemas appear
+// A Registry finds schemas in the topic where a schema registry stores them, or asks a finder for them. Schemas appear
 // while files are open, but the text of an open file must not change. So each partition has an edition, which remembers
 // every answer that it has given. It still looks up an ID that it hasn't seen, so tail -f decodes records with a new
 // schema. When one of its answers no longer holds, files that are opened later get a new edition.
@@ -84,7 +84,7 @@ func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schem
 	})
 }
 
-// find asks the finders, and then looks at the contents of the topic. The first of them has the error that matters.
+// find asks the finders, and then looks at the contents of the topic. If none has the schema, it returns the first error.
 func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, known func() contents) (*schema.Schema, error) {
 	s, first := r.asked.find(r.ctx, id, tp)
 	if s != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A task runs in the background, once at a time, for all who need its result. The zero value is ready to use.
+// A task runs in the background, one run at a time. Callers share a run. The zero value is ready to use.
 type task struct {
 	mu   sync.Mutex
 	last *taskRun

@@ -16,7 +16,7 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// maxAge is how long an answer is believed without asking again.
+// maxAge is how long an answer is used without asking again.
 const maxAge = time.Second
 
 // Logs returns the partitions of a topic as they are now, or none if it doesn't exist.
