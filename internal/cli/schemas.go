@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"time"
 
@@ -63,9 +64,11 @@ func schemaCacheDir(c *cli.Context) string {
 	if dir := c.String("cache-dir"); dir != "" {
 		return filepath.Join(dir, "schemas")
 	}
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return ""
+	if dir, err := os.UserCacheDir(); err == nil {
+		return filepath.Join(dir, "klogfs", "schemas")
 	}
-	return filepath.Join(dir, "klogfs", "schemas")
+	if u, err := user.Current(); err == nil && u.HomeDir != "" { // systemd sets no HOME for root's services and mounts
+		return filepath.Join(u.HomeDir, ".cache", "klogfs", "schemas")
+	}
+	return ""
 }
