@@ -65,13 +65,24 @@ func (d *decoder) Memory() int64 {
 	return perType * int64(d.types)
 }
 
+// manyObjects take about 3 MB. A record takes no bytes of its own, so a payload of 4 KB can need 100 MB.
+const manyObjects = 8192
+
+// heavy limits how many payloads with more than manyObjects are decoded at a time.
+var heavy = make(chan struct{}, 2)
+
 var aliasInput = []avro.Opt{avro.AliasInput()}
 
 // Decode implements schema.Decoder.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer recoverTo(&err)
-	if err := measure(w, d.root, p.Data); err != nil {
+	objects, err := measure(w, d.root, p.Data)
+	if err != nil {
 		return err
+	}
+	if objects > manyObjects {
+		heavy <- struct{}{}
+		defer func() { <-heavy }()
 	}
 	row := d.rows.Get().(*avro.ArrayRecord)
 	defer func() {

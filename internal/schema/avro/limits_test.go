@@ -103,6 +103,30 @@ func TestHostilePayloads(t *testing.T) {
 	}
 }
 
+// TestHeavyPayloadsTakeTurns checks that a small payload with many records counts as one that needs much memory.
+func TestHeavyPayloadsTakeTurns(t *testing.T) {
+	d := compile(t, array(record("A", record("B", record("C", record("D", `"boolean"`))))))
+	data := append(append(long(manyObjects/2), make([]byte, manyObjects/2)...), 0)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 20 {
+			decode(d, data)
+		}
+	}()
+	for len(heavy) == 0 {
+		select {
+		case <-done:
+			t.Fatal("it was decoded without a turn")
+		default:
+			runtime.Gosched()
+		}
+	}
+	if <-done; len(heavy) > 0 {
+		t.Error("a turn hasn't ended")
+	}
+}
+
 func TestHostileSchemas(t *testing.T) {
 	wide := func(name string, n int, field string) string {
 		return `{"type":"record","name":"` + name + `","fields":[` + repeat(n, `{"name":"f#","type":`+field+`}`) + `]}`

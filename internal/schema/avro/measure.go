@@ -26,16 +26,17 @@ type meter struct {
 	objects int
 }
 
-// measure returns an error unless data is exactly one value of type n, and is within the limits.
-func measure(w *schema.Writer, n *node, data []byte) error {
+// measure returns an error unless data is exactly one value of type n, and is within the limits. Otherwise it returns the
+// number of objects.
+func measure(w *schema.Writer, n *node, data []byte) (int, error) {
 	m := meter{w: w, rest: data}
 	if err := m.skip(n, 0); err != nil {
-		return err
+		return 0, err
 	}
 	if len(m.rest) > 0 {
-		return fmt.Errorf("the value ends after %d of %d bytes", len(data)-len(m.rest), len(data))
+		return 0, fmt.Errorf("the value ends after %d of %d bytes", len(data)-len(m.rest), len(data))
 	}
-	return nil
+	return m.objects, nil
 }
 
 // skip skips a value that is inside of depth objects and arrays.
