@@ -63,13 +63,13 @@ func (n *offsetsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 
 // enterRecord looks up a part of a record.
 func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64, part record.Part, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	r := &recordNode{node: node{m: n.m}, p: n.p, part: part}
-	if part == record.PartJSON {
-		r.json = n.p.Formatter(logstore.FormatJSONL)
-	}
+	find := func(ctx context.Context) (*recordNode, error) { return n.findRecord(ctx, offset, part) }
+	var r *recordNode
 	var err error
-	if r.r, err = r.locate(ctx, offset); err == nil {
-		r.size, err = r.r.PartSize(part)
+	if part == record.PartJSON {
+		r, err = abandonable(ctx, n.m, find)
+	} else {
+		r, err = find(ctx)
 	}
 	if err != nil {
 		return nil, n.m.errno("look up record", n.p.Name()+"/offset/"+name, err)
@@ -80,6 +80,18 @@ func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64
 		id = n.m.nodes.id(ctx, id, uint64(r.size), uint64(r.r.Timestamp()))
 	}
 	return n.NewInode(ctx, r, withEdition(id, r.json.Edition())), 0
+}
+
+// findRecord returns the node for a part of a record. For the JSON, it may wait for schemas.
+func (n *offsetsNode) findRecord(ctx context.Context, offset int64, part record.Part) (_ *recordNode, err error) {
+	r := &recordNode{node: node{m: n.m}, p: n.p, part: part}
+	if part == record.PartJSON {
+		r.json = n.p.Formatter(logstore.FormatJSONL)
+	}
+	if r.r, err = r.locate(ctx, offset); err == nil {
+		r.size, err = r.r.PartSize(part)
+	}
+	return r, err
 }
 
 // end looks up the link to the first or the last record.

@@ -34,38 +34,15 @@ func (n *reportNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 }
 
 // await returns the report. It doesn't wait for it once the caller is terminated: the report may be stuck in a call to
-// a disk, and the caller can't exit before its request is answered.
-func (n *reportNode) await(request context.Context) (data []byte, err error) {
-	type result struct {
-		data []byte
-		err  error
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	done := make(chan result, 1)
-	go func() {
-		var r result
-		defer func() {
-			if cause := recover(); cause != nil { // as for a panic in the request itself
-				r.err = syscall.Errno(n.m.panicked(cause))
-			}
-			done <- r
-		}()
-		var report any
-		if report, r.err = n.report(ctx); r.err == nil {
-			r.data, r.err = json.Marshal(report)
+// a disk.
+func (n *reportNode) await(request context.Context) ([]byte, error) {
+	return abandonable(request, n.m, func(ctx context.Context) ([]byte, error) {
+		report, err := n.report(ctx)
+		if err != nil {
+			return nil, err
 		}
-	}()
-	err = untilTerminated(request, func(ctx context.Context) error {
-		select {
-		case r := <-done:
-			data = r.data
-			return r.err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		return json.Marshal(report)
 	})
-	return data, err
 }
 
 // sample returns the content of activity.SampleFile.

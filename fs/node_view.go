@@ -51,24 +51,42 @@ func (n *viewNode) attr(ctx context.Context, a *fuse.Attr) (exact bool, errno sy
 	return n.attrWith(ctx, a, n.p.Select(n.format, n.only).Announce)
 }
 
-func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce func(context.Context) (int64, bool, error)) (exact bool, errno syscall.Errno) {
-	var size int64
+// announceFunc returns a size for a text, and whether it is exact.
+type announceFunc func(context.Context) (int64, bool, error)
+
+func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce announceFunc) (exact bool, errno syscall.Errno) {
+	var size viewSize
 	err := n.p.Refresh()
-	measure := func(ctx context.Context) (err error) {
-		size, exact, err = announce(ctx)
-		return err
-	}
-	if err == nil && n.m.remote != nil { // interrupts has filtered the signals, and lookUpSoon may end the context, too
-		err = measure(ctx)
-	} else if err == nil {
-		err = untilTerminated(ctx, measure)
+	if err == nil {
+		size, err = n.size(ctx, announce)
 	}
 	if err != nil {
 		return false, n.m.errno("stat view", n.p.Name(), err)
 	}
-	n.m.fileAttr(a, size, n.p.ModTime())
+	n.m.fileAttr(a, size.bytes, n.p.ModTime())
 	setBlockSize(a)
-	return exact, 0
+	return size.exact, 0
+}
+
+type viewSize struct {
+	bytes int64
+	exact bool
+}
+
+// size calls announce, until the caller is terminated.
+func (n *viewNode) size(request context.Context, announce announceFunc) (size viewSize, err error) {
+	measure := func(ctx context.Context) (s viewSize, err error) {
+		s.bytes, s.exact, err = announce(ctx)
+		return s, err
+	}
+	if n.format.Decodes() {
+		return abandonable(request, n.m, measure)
+	}
+	err = n.m.untilEnded(request, func(ctx context.Context) (err error) {
+		size, err = measure(ctx)
+		return err
+	})
+	return size, err
 }
 
 // enterView looks up a view.

@@ -14,6 +14,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/fixture"
+	"klogfs/logstore"
 )
 
 // slowReader is a text that takes some time to read, unless the context ends first.
@@ -97,6 +98,29 @@ func TestSignalsToReaders(t *testing.T) {
 				t.Errorf("stat: %v, %d bytes", errno, out.Size)
 			}
 		})
+	}
+}
+
+// stuckReader waits for a schema, whatever happens to its context.
+type stuckReader struct {
+	slowReader
+	found <-chan struct{}
+}
+
+func (r stuckReader) SizeContext(context.Context) (int64, error) {
+	<-r.found
+	return 10, nil
+}
+
+// TestStatLeavesWaitForSchema checks that a process can be terminated while its stat waits for a schema.
+func TestStatLeavesWaitForSchema(t *testing.T) {
+	signaled := make(chan struct{})
+	close(signaled)
+	n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}, format: logstore.FormatDecoded}
+	h := n.opened(stuckReader{found: t.Context().Done()})
+	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(terminated(t))}}
+	if errno := n.Getattr(ctx, h, &fuse.AttrOut{}); errno != syscall.EINTR {
+		t.Errorf("stat: %v", errno)
 	}
 }
 
