@@ -23,7 +23,7 @@ const (
 	MaxDepth = format.MaxDepth
 
 	// Its JSON may have leastText bytes, and textPerByte more for each byte, up to mostText.
-	leastText, textPerByte, mostText = 64 << 10, 256, 32 << 20
+	leastText, textPerByte, mostText = 64 << 10, 256, format.MaxDecoded
 )
 
 // Errors for payloads that exceed a limit.

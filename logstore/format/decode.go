@@ -8,6 +8,9 @@ import (
 	"klogfs/logstore/layout"
 )
 
+// MaxDecoded is the most bytes of JSON that a schema may make of a key or value.
+const MaxDecoded = 32 << 20
+
 // Decoding is the key and the value of a record as JSON.
 type Decoding struct {
 	// Key and Value are empty if they have no schema ID, or can't be decoded.

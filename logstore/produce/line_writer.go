@@ -111,6 +111,9 @@ func (w *LineWriter) countRefused(b []byte) {
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	last := bytes.LastIndexByte(b, '\n')
 	most := w.maxLine()
+	if len(w.pending)+len(b) > most && w.hasDecoded(b, last) {
+		most += 2 * format.MaxDecoded // for the key and the value
+	}
 	if len(b)-1-last > most || last < 0 && len(w.pending)+len(b) > most {
 		w.pending, w.skipping = nil, true
 		err := w.refuseTooLong(b[:last+1])
@@ -141,6 +144,19 @@ func (w *LineWriter) maxLine() int {
 	}
 	const perByte, names = 6, 4 << 10 // a byte may be written as \u0000
 	return perByte*most + names
+}
+
+// hasDecoded reports whether the line that is unfinished after b has the field "decoded", as records.jsonl writes it. That
+// is ignored, but can be far longer than the record. last is the position of the last newline in b.
+func (w *LineWriter) hasDecoded(b []byte, last int) bool {
+	if w.format != format.JSONL {
+		return false
+	}
+	field, line := []byte(`],"decoded":{`), b[last+1:]
+	if last < 0 {
+		line = append(w.pending, b...) // pending keeps its length
+	}
+	return bytes.Contains(line, field)
 }
 
 // Pending reports whether there is an unfinished line.

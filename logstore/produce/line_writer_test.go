@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -140,6 +141,27 @@ func TestLinesAfterTooLongLine(t *testing.T) {
 	d.Fail(nil)
 	write("tail of y\ntwo\n", nil)
 	if got := text(t, p, format.Values); got != "one\ntwo\n" {
+		t.Errorf("%q", got)
+	}
+}
+
+// A line of records.jsonl can be written again, however long a schema has made its field "decoded".
+func TestLongDecodedField(t *testing.T) {
+	p, _ := newProducer(t, map[string]string{"max.message.bytes": "200"})
+	for field, want := range map[string]error{"decoded": nil, "topic": ErrTooLarge} {
+		w := NewLineWriter(p, format.JSONL)
+		line := `{"value":"v","headers":[],"` + field + `":{"value":"` + strings.Repeat("x", 20000) + "\"}}\n"
+		var err error
+		for piece := range slices.Chunk([]byte(line), 30) {
+			if _, err = w.Write(piece); err != nil {
+				break
+			}
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", field, err, want)
+		}
+	}
+	if got := text(t, p, format.Values); got != "v\n" {
 		t.Errorf("%q", got)
 	}
 }
