@@ -26,8 +26,8 @@ type Schemas interface {
 	Edition() uint64
 	// InUse is closed when the first schema was found. From then on, formatting is much slower.
 	InUse() <-chan struct{}
-	// Save returns the answers so far, to be saved with lengths of text. It returns false if they can't be checked later.
-	Save() (answers string, ok bool)
+	// Save returns the answers so far, to be saved with lengths of text.
+	Save() string
 	// Confirm reports whether these schemas give the answers that Save has returned, in this process or another one.
 	Confirm(answers string) bool
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"log/slog"
 	"path/filepath"
 
@@ -192,8 +191,8 @@ func (t *segmentText) save() error {
 		return nil
 	}
 	content, err := t.encode()
-	if layout.IsGone(err) || batch.IsCorruption(err) || errors.Is(err, errUnconfirmable) {
-		return nil // a broker has just deleted the segment, or the next start couldn't check the file
+	if layout.IsGone(err) || batch.IsCorruption(err) {
+		return nil // a broker has just deleted the segment, or damage hides how a transaction ended
 	}
 	if err == nil && !t.isBesideLog() {
 		err = t.seg.Env.Disk.Mkdir(filepath.Dir(name))
@@ -206,9 +205,6 @@ func (t *segmentText) save() error {
 	}
 	return err
 }
-
-// errUnconfirmable is returned for a text whose schemas can't be saved.
-var errUnconfirmable = errors.New("too many schemas are missing")
 
 // encode returns the content of the text index's file.
 func (t *segmentText) encode() ([]byte, error) {
@@ -231,10 +227,7 @@ func (t *segmentText) encode() ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.format.Schemas != nil { // with mu, so that the index needs no later answers
-		var ok bool
-		if log.Schemas, ok = t.format.Schemas.Save(); !ok {
-			return nil, errUnconfirmable
-		}
+		log.Schemas = t.format.Schemas.Save()
 	}
 	t.unsaved = false
 	log.Size = t.index.Covered()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"klogfs/batch"
 	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
 	"klogfs/internal/teststore"
@@ -25,8 +26,8 @@ func TestManyMissingIDs(t *testing.T) {
 	before := readAll(t, old)
 	checkCount(t, before, "not found", ids-1)
 	checkCount(t, before, line("early", "v"), 1)
-	if saved, ok := s.topic("t").Formatter(format.Decoded).Schemas.Save(); !ok || len(saved) > 4000 {
-		t.Errorf("the answers have %d bytes, %t", len(saved), ok)
+	if saved := s.topic("t").Formatter(format.Decoded).Schemas.Save(); len(saved) > 4000 {
+		t.Errorf("the answers have %d bytes", len(saved))
 	}
 	s.log.CheckCounts(t, map[string]int{"records not decoded": 100, "further schemas are not logged": 1})
 
@@ -35,8 +36,8 @@ func TestManyMissingIDs(t *testing.T) {
 	checkReader(t, openView(t, old), before)
 }
 
-// TestManyMissingKeys checks that such keys don't keep a finder from being asked for values. It is asked for few keys, so
-// the sizes can't be saved.
+// TestManyMissingKeys checks that such keys don't keep a finder from being asked for values. It is asked for few keys.
+// The sizes are used again, unless it was asked for other ones.
 func TestManyMissingKeys(t *testing.T) {
 	var asked sync.Map
 	finder := func(_ context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
@@ -64,7 +65,14 @@ func TestManyMissingKeys(t *testing.T) {
 	}
 	s.measure()
 	teststore.Close(t, s.Store)
-	checkSaved(t, open(t, dir, logstore.Options{}, finder).topic("t"), false)
+	s = open(t, dir, logstore.Options{}, finder)
+	checkSaved(t, s.topic("t"), true)
+	must(t, compare(readAll(t, s.topic("t").View(format.JSONL)), text))
+	teststore.Close(t, s.Store)
+
+	s = open(t, dir, logstore.Options{}, finder)
+	s.topic("t").Formatter(format.JSONL).AppendRecord(nil, &batch.Header{}, &batch.Record{Key: records[999].Key})
+	checkSaved(t, s.topic("t"), false)
 }
 
 // TestManyMissingIDsAtOnce checks that readers who begin at different records agree, whichever IDs are remembered.

@@ -19,8 +19,9 @@ type saved struct {
 }
 
 type savedAnswers struct {
-	// Sums has the checksum of each answer by its ID.
-	Sums map[string]string `json:"sums,omitzero"`
+	// Found and Missing have the checksum of each answer by its ID.
+	Found   map[string]string `json:"found,omitempty"`
+	Missing map[string]string `json:"missing,omitempty"`
 	// Others is a checksum of the contents that answer for all other IDs, if the answers are frozen.
 	Others string `json:"others,omitzero"`
 }
@@ -31,15 +32,13 @@ var program = sync.OnceValue(func() string {
 })
 
 // Save implements format.Schemas.
-func (e *edition) Save() (string, bool) {
-	keys, keysOK := e.keys.save()
-	values, valuesOK := e.values.save()
-	s := saved{Keys: keys, Values: values}
+func (e *edition) Save() string {
+	s := saved{Keys: e.keys.save(), Values: e.values.save()}
 	if e.isInUse.Load() {
 		s.Program = program()
 	}
-	text, err := json.Marshal(s)
-	return string(text), err == nil && keysOK && valuesOK
+	text, _ := json.Marshal(s) // it has only strings
+	return string(text)
 }
 
 // Confirm implements format.Schemas. It asks for each schema, so that the answers can't change later.
@@ -49,40 +48,53 @@ func (e *edition) Confirm(answers string) bool {
 		e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 
-func (all *answers) save() (s savedAnswers, ok bool) {
+func (all *answers) save() (s savedAnswers) {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
-	if len(all.byID) > 0 {
-		s.Sums = map[string]string{}
+	if len(all.byID) == 0 {
+		return s
 	}
+	s = savedAnswers{map[string]string{}, map[string]string{}, all.others()}
 	for id, a := range all.byID {
-		s.Sums[id.String()] = a.sum
+		if a.err == nil {
+			s.Found[id.String()] = a.sum
+		} else {
+			s.Missing[id.String()] = a.sum
+		}
 	}
-	s.Others = all.others()
-	return s, all.frozen == nil || s.Others != ""
+	return s
 }
 
-// others returns a checksum of the frozen contents if they give all answers, also the earlier ones. Otherwise it returns "".
-// The caller must hold mu.
+// others returns a checksum of the frozen contents, or "". The caller must hold mu.
 func (all *answers) others() string {
 	if all.frozen == nil {
 		return ""
-	}
-	for id, a := range all.byID {
-		if all.frozenAnswer(id).sum != a.sum {
-			return ""
-		}
 	}
 	return shortSum(sha256.Sum256(fmt.Append(nil, all.frozen.Sum(), all.frozen.notFound)))
 }
 
 func (all *answers) confirm(s savedAnswers) bool {
-	for name, sum := range s.Sums {
-		if id, ok := schema.ParseID(name); !ok || all.get(id).sum != sum {
+	for _, sums := range []map[string]string{s.Found, s.Missing} { // the missing ones may freeze the answers
+		for name, sum := range sums {
+			if id, ok := schema.ParseID(name); !ok || all.get(id).sum != sum {
+				return false
+			}
+		}
+	}
+	return s.Others == "" || all.confirmOthers(s)
+}
+
+// confirmOthers reports whether the IDs that weren't saved get the answers of the same frozen contents.
+func (all *answers) confirmOthers(s savedAnswers) bool {
+	all.mu.RLock()
+	defer all.mu.RUnlock()
+	if s.Others != all.others() {
+		return false
+	}
+	for id, a := range all.byID {
+		if name := id.String(); s.Found[name] == "" && s.Missing[name] == "" && all.frozenAnswer(id).sum != a.sum {
 			return false
 		}
 	}
-	all.mu.RLock()
-	defer all.mu.RUnlock()
-	return s.Others == "" || s.Others == all.others()
+	return true
 }
