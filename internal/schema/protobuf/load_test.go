@@ -51,6 +51,11 @@ func TestCompile(t *testing.T) {
 			ok,
 		},
 		{
+			"enums with the same names",
+			newSchema(proto3 + `message M { enum A { NONE = 0; A_NONE = 1; } enum B { NONE = 0; } A a = 2; B b = 3; }`),
+			`{"a":"NONE","b":"NONE",`,
+		},
+		{
 			"missing import", newSchema(proto3 + `import "n";` + user),
 			`error: import "n" has no reference, and type "p.N" is not defined (field M.v)`,
 		},

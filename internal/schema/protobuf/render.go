@@ -204,9 +204,9 @@ func (r *renderer) enum(enum protoreflect.EnumDescriptor, n protoreflect.EnumNum
 	switch value := enum.Values().ByNumber(n); {
 	case value == nil:
 		r.w.Int(int64(n))
-	case value.FullName() == "google.protobuf.NULL_VALUE":
+	case enum.FullName() == "google.protobuf.NullValue":
 		r.w.Raw("null")
 	default:
-		r.w.B = append(append(append(r.w.B, '"'), value.Name()...), '"')
+		r.w.B = append(append(append(r.w.B, '"'), writtenName(value)...), '"')
 	}
 }

@@ -1,12 +1,15 @@
 package protobuf
 
 import (
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	pb "google.golang.org/protobuf/types/descriptorpb"
 )
 
@@ -63,7 +66,8 @@ func simplifyExtensions(fields []*pb.FieldDescriptorProto) []*pb.FieldDescriptor
 	})
 }
 
-// simplifyEnum keeps the first name of each number.
+// simplifyEnum keeps the first name of each number. It makes the names unique with a prefix, because Java lets two enums
+// in a scope have the same ones, and package protodesc doesn't.
 func simplifyEnum(e *pb.EnumDescriptorProto) {
 	e.Options, e.ReservedName, e.ReservedRange = &pb.EnumOptions{Features: features(e.GetOptions())}, nil, nil
 	seen := map[int32]bool{}
@@ -72,6 +76,16 @@ func simplifyEnum(e *pb.EnumDescriptorProto) {
 		seen[v.GetNumber()], v.Options = true, nil
 		return alias
 	})
+	for i, v := range e.Value {
+		v.Name = new(fmt.Sprintf("v%d_%x_%s", i, crc32.ChecksumIEEE([]byte(e.GetName())), v.GetName()))
+	}
+}
+
+// writtenName returns the name that a value of an enum had before simplifyEnum.
+func writtenName(v protoreflect.EnumValueDescriptor) string {
+	_, rest, _ := strings.Cut(string(v.Name()), "_")
+	_, name, _ := strings.Cut(rest, "_")
+	return name
 }
 
 // optionName returns the name of a standard option, and "" for a custom one.
