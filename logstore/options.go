@@ -50,7 +50,7 @@ type Options struct {
 	Isolation txn.Isolation
 	// MeasureAtOnce is how many bytes of a log Announce of a view measures to return an exact size. If more
 	// must be measured, it estimates the length of the text. 0 means 64 MiB, which takes less than 100 ms.
-	// If values must be decoded, a sixteenth of that is measured.
+	// If records have schemas, a sixteenth of that is measured.
 	MeasureAtOnce int64
 	// Schemas, if not nil, decode keys and values with a schema ID for FormatJSONL and FormatDecoded.
 	Schemas format.Registry

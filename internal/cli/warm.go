@@ -89,6 +89,9 @@ func warmAction(c *cli.Context) error {
 	if c.Bool("sizes") {
 		return warmSizes(ctx, c, mount, dirs)
 	}
+	if err := refuseFlags(c, "needs --sizes", "schemas-topic", "schema-registry", "schema-registry-config"); err != nil {
+		return err
+	}
 	opts, err := warmOptions(c, "")
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func (f *Formatter) Encoded(r *batch.Record) bool {
 	return isInternal(f.Topic) || f.Schemas != nil && f.Schemas.HasID(r)
 }
 
-// Decode decodes the value of a record, and with withKey also its key. It returns nil if the record isn't Encoded, or if
+// Decode decodes the value of a record, and with withKey also its key. It returns nil if there is nothing to decode, or if
 // an internal topic has a record that is unknown. The caller should release the result.
 func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
 	if !f.Encoded(r) {
@@ -47,6 +47,10 @@ func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
 		d.Key, d.keyErr = f.Schemas.AppendKey(d.Key, r)
 	}
 	d.Value, d.valueErr = f.Schemas.AppendValue(d.Value, r)
+	if len(d.Key)+len(d.Value) == 0 && d.keyErr == nil && d.valueErr == nil {
+		d.Release()
+		return nil
+	}
 	return d
 }
 

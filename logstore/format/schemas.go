@@ -24,8 +24,8 @@ type Schemas interface {
 
 	// Edition is different for all Schemas of a partition.
 	Edition() uint64
-	// InUse is closed when the first schema was found. From then on, formatting is much slower.
-	InUse() <-chan struct{}
+	// InUse reports whether a schema was found. From then on, formatting is much slower.
+	InUse() bool
 	// Save returns the answers so far, to be saved with lengths of text.
 	Save() string
 	// Confirm reports whether these schemas give the answers that Save has returned, in this process or another one.

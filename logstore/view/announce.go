@@ -42,7 +42,7 @@ func (v *View) isBehind() bool {
 	return v.views.Log.ReadsCommitted() && v.views.Log.Txns.IsBehind(v.views.opts.MeasureAtOnce)
 }
 
-// Announce returns a size for a text. It measures the text if at most atOnce bytes of the log are left to measure.
+// Announce returns a size for a text. It measures the text if that doesn't take long.
 func (v *View) Announce(ctx context.Context) (Size, error) {
 	if err := v.views.Log.AwaitTransactions(ctx); err != nil {
 		return Size{}, err
@@ -69,66 +69,14 @@ func (v *View) Announce(ctx context.Context) (Size, error) {
 	return Size{v.announced(rest), false, next}, nil
 }
 
-// decodingCost is about how many times as long measuring takes if values must be parsed.
-const decodingCost = 16
-
-// atOnce returns how many bytes of the log can be measured while somebody waits.
-func (v *View) atOnce() int64 {
-	if v.format.Format == format.Decoded {
-		return v.views.opts.MeasureAtOnce / decodingCost
-	}
-	select {
-	case <-v.schemasInUse():
-		return v.views.opts.MeasureAtOnce / decodingCost
-	default:
-		return v.views.opts.MeasureAtOnce
-	}
-}
-
-// schemasInUse returns a channel that is closed when a record has a schema.
-func (v *View) schemasInUse() <-chan struct{} {
-	if v.format.Schemas == nil {
-		return nil
-	}
-	return v.format.Schemas.InUse()
-}
-
-// errTooLong is returned if a text would take too long to measure.
-var errTooLong = errors.New("too long to measure")
-
-// measureAtOnce returns the length of the text, or errTooLong. left is how many bytes of the log aren't measured. Only
-// measuring shows whether they have schemas.
-func (v *View) measureAtOnce(ctx context.Context, left int64) (int64, error) {
-	if left > v.atOnce() {
-		return 0, errTooLong
-	}
-	if left <= v.views.opts.MeasureAtOnce/decodingCost {
-		return v.SizeContext(ctx)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() {
-		select {
-		case <-v.schemasInUse():
-			cancel(errTooLong)
-		case <-ctx.Done():
-		}
-	}()
-	size, err := v.SizeContext(ctx)
-	if errors.Is(err, context.Canceled) {
-		err = context.Cause(ctx)
-	}
-	return size, err
-}
-
 // IsExact reports whether AnnounceAtOnce returns the length of the text: no estimate, and no size with gaps. It
-// measures nothing.
+// measures nothing, so it assumes that the records that aren't measured have schemas.
 func (v *View) IsExact(ctx context.Context) (bool, error) {
 	if v.isBehind() {
 		return false, nil
 	}
 	rest, err := v.remaining(ctx)
-	if err != nil || rest.bytes > v.atOnce() {
+	if err != nil || rest.bytes > v.atOnce(v.format.Schemas != nil) {
 		return false, err
 	}
 	if err := v.mu.Lock(ctx); err != nil {

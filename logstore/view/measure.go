@@ -75,6 +75,9 @@ func (t *segmentText) measureSpans(ctx context.Context, readable, end int64, all
 	if all && t.selection == nil {
 		texts = t.views.texts.sameEnd(t)
 	}
+	if !allowanceOf(ctx).spend(0) {
+		return errTooLong
+	}
 	spans := t.split(readable, end)
 	var g errgroup.Group
 	for i := range spans {
@@ -133,6 +136,7 @@ func (s *span) measure(ctx context.Context, t *segmentText, all bool) error {
 	defer w.Close()
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
+	allowed := allowanceOf(ctx)
 	for pos := s.from; w.Next(); pos = w.Stop {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -145,7 +149,7 @@ func (s *span) measure(ctx context.Context, t *segmentText, all bool) error {
 			return err
 		}
 		s.steps = append(s.steps, step{pos, w.Pos, w.Stop, sizes, w.Header.CRC, err})
-		if s.ended = t.endsAt(w.NextOffset); s.ended || w.Pos >= s.to {
+		if s.ended = t.endsAt(w.NextOffset); s.ended || !allowed.spend(sizes[t.format.Format]) || w.Pos >= s.to {
 			return nil
 		}
 	}

@@ -142,7 +142,7 @@ var decodeTests = []struct{ name, schema, hex, want string }{
 	{"logical type of another type", typed("long", "date"), "02", `1`},
 	{"short uuid", fixed(1, `,"logicalType":"uuid"`), "00", `"AA=="`},
 	{"decimal without a precision", typed("bytes", "decimal"), "00", `"AA=="`},
-	{"scale above the precision", fixed(1, `,"logicalType":"decimal","precision":1,"scale":2`), "00", `"AA=="`},
+	{"scale above the precision", fixed(1, `,"logicalType":"decimal","precision":1,"scale":2`), "07", `"0.07"`},
 	{"precision above the size", fixed(1, `,"logicalType":"decimal","precision":3`), "00", `"AA=="`},
 	{"invalid default", record("R", `["null","int"],"default":"x","order":1,"aliases":2`), "00", `{"a":null}`},
 	{"odd names", `{"type":"error","name":"1-é","namespace":null,"fields":[{"name":"a \"b\"","type":"int"}]}`, "02", `{"a \"b\"":1}`},

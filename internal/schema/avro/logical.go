@@ -52,11 +52,12 @@ func parseLogical(n *node, object map[string]any) logical {
 	return logical{}
 }
 
+// parseDecimal accepts a scale above the precision, which Kafka Connect writes for some databases.
 func parseDecimal(n *node, object map[string]any) logical {
 	precision, ok := integer(object["precision"])
 	scale, hasScale := integer(object["scale"])
 	fits := n.kind == kindBytes || float64(precision) <= math.Log10(2)*(8*float64(n.size)-1)
-	if !ok || !fits || precision < 1 || !hasScale && object["scale"] != nil || scale < 0 || scale > precision {
+	if !ok || !fits || precision < 1 || !hasScale && object["scale"] != nil || scale < 0 {
 		return logical{}
 	}
 	return logical{form: formDecimal, scale: scale}

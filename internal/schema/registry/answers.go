@@ -14,9 +14,13 @@ import (
 	"klogfs/internal/schema"
 )
 
-// mostMissing is how many missing schemas are remembered for the keys of a partition, and for its values. Binary data can
-// look like millions of IDs, and each would take a request.
-const mostMissing = 64
+const (
+	// So many missing schemas are remembered for a partition. Binary data can look like millions of IDs, and each would take
+	// a request. Such keys are common, and few topics have many schemas for keys.
+	mostMissingKeys, mostMissingValues = 8, 64
+	// mostAsked is how many bytes of schemas are remembered if finders are asked. Otherwise the catalog limits them.
+	mostAsked = 64 << 20
+)
 
 // An answer is a schema, or the reason why it is missing.
 type answer struct {
@@ -48,11 +52,14 @@ type answers struct {
 	e    *edition
 	last atomic.Pointer[answer]
 	// missing is how many of them are errors.
-	missing atomic.Int32
+	missing     atomic.Int32
+	mostMissing int32
 
 	mu   sync.RWMutex
 	byID map[schema.ID]*answer
-	// frozen is nil until too many schemas are missing. Then it has the contents of the topic at that time, which give the
+	// size is that of the schemas in bytes.
+	size int
+	// frozen is nil until a limit is reached. Then it has the contents of the topic at that time, which give the
 	// same answers for all other IDs without remembering them.
 	frozen *contents
 }
@@ -92,14 +99,18 @@ func (all *answers) add(id schema.ID, a *answer) *answer {
 		all.byID = map[schema.ID]*answer{}
 	}
 	if all.byID[id] = a; a.err == nil {
-		all.e.setInUse()
-	} else if all.missing.Add(1) == mostMissing {
+		all.e.inUse.Store(true)
+		all.size += a.schema.Size()
+	} else {
+		all.missing.Add(1)
+	}
+	if all.frozen == nil && (all.missing.Load() == all.mostMissing || all.size > mostAsked && len(all.e.r.opts.Finders) > 0) {
 		all.frozen = all.e.r.topic.known.Load()
 	}
 	return a
 }
 
-var errNotAsked = errors.New("not looked up, because too many others are missing")
+var errNotAsked = errors.New("not looked up, because too many others are missing or large")
 
 // frozenAnswer returns the answer of the frozen contents. The caller must hold mu.
 func (all *answers) frozenAnswer(id schema.ID) *answer {

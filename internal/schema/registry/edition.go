@@ -33,7 +33,7 @@ func (all *editions) current() format.Schemas {
 	switch {
 	case e.keys.missing.Load()+e.values.missing.Load() > 0:
 		all.checking.await(0, checkPatience, all.renew)
-	case e.isInUse.Load():
+	case e.inUse.Load():
 		all.checking.await(maxAge, checkPatience, all.renew)
 	}
 	return all.last.Load()
@@ -49,8 +49,9 @@ func (all *editions) renew() {
 }
 
 func (all *editions) newEdition(number uint64) *edition {
-	e := &edition{r: all.r, tp: all.tp, number: number, inUse: make(chan struct{})}
-	e.keys.e, e.values.e = e, e
+	e := &edition{r: all.r, tp: all.tp, number: number}
+	e.keys.e, e.keys.mostMissing = e, mostMissingKeys
+	e.values.e, e.values.mostMissing = e, mostMissingValues
 	return e
 }
 
@@ -62,21 +63,14 @@ type edition struct {
 	// Keys that only look as if they had IDs are common. They must not keep the schemas of values from being looked up.
 	keys, values answers
 
-	isInUse atomic.Bool
-	inUse   chan struct{}
+	inUse atomic.Bool
 }
 
 // Edition implements format.Schemas.
 func (e *edition) Edition() uint64 { return e.number }
 
 // InUse implements format.Schemas.
-func (e *edition) InUse() <-chan struct{} { return e.inUse }
-
-func (e *edition) setInUse() {
-	if !e.isInUse.Swap(true) {
-		close(e.inUse)
-	}
-}
+func (e *edition) InUse() bool { return e.inUse.Load() }
 
 // HasID implements format.Schemas.
 func (e *edition) HasID(r *batch.Record) bool { return schema.HasID(r) }
@@ -98,8 +92,13 @@ func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data [
 	}
 	a := from.get(id)
 	dst, err := e.r.decoders.decode(dst, a, payload)
-	if err != nil {
-		e.r.warn(a, e.tp, r.Offset, err)
+	if err == nil || from == &e.keys && isLong(data, payload) {
+		return dst, nil
 	}
+	e.r.warn(a, e.tp, r.Offset, err)
 	return dst, err
 }
+
+// isLong reports whether a key that can't be decoded is probably a number from Kafka's LongSerializer. All of them from 2²⁴
+// up to 2⁵⁵, such as times, look as if they began with an ID.
+func isLong(key []byte, p schema.Payload) bool { return len(key) == 8 && p.Header == nil }

@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -50,17 +51,17 @@ func TestManyMissingKeys(t *testing.T) {
 	s := open(t, dir, logstore.Options{}, finder)
 	var records []logstore.ProducerRecord
 	for i := range 1000 {
-		records = append(records, logstore.ProducerRecord{Key: encoded(100+i, "k"), Value: encoded(1+i/100, "v")})
+		records = append(records, logstore.ProducerRecord{Key: encoded(100+i, "key"), Value: encoded(1+i/100, "v")})
 	}
 	s.add("t", records...)
 	text := readAll(t, s.topic("t").View(format.JSONL))
 	checkCount(t, text, `"decoded":{"value":{"a":"v"},"error":"key: schema `, 1000)
-	checkCount(t, text, "too many others are missing", 1000-64)
+	checkCount(t, text, "too many others are missing", 1000-8)
 	n := 0
 	for range asked.Range {
 		n++
 	}
-	if n != 64+10 {
+	if n != 8+10 {
 		t.Errorf("the finder was asked for %d IDs", n)
 	}
 	s.measure()
@@ -96,4 +97,26 @@ func TestManyMissingIDsAtOnce(t *testing.T) {
 	readers.Wait()
 	checkCount(t, strings.Join(texts, ""), "is unknown", 64)
 	checkReader(t, openView(t, v), strings.Join(texts, ""))
+}
+
+// TestLongKeys checks that keys of Kafka's LongSerializer aren't errors, and that keys with their length still are decoded.
+func TestLongKeys(t *testing.T) {
+	s := newSite(t)
+	s.register(1, "a")
+	s.add("t", logstore.ProducerRecord{Key: binary.BigEndian.AppendUint64(nil, 1797516000123), Value: []byte("v")},
+		logstore.ProducerRecord{Key: encoded(1, "ab"), Value: []byte("v")})
+	text := readAll(t, s.topic("t").View(format.JSONL))
+	checkCount(t, text, `"decoded"`, 1)
+	checkCount(t, text, `"decoded":{"key":{"a":"ab"},"value":"v"}`, 1)
+	s.log.CheckCounts(t, map[string]int{"records not decoded": 0})
+}
+
+// TestManyLargeSchemas checks that a registry can't fill the memory by having a large schema for each ID.
+func TestManyLargeSchemas(t *testing.T) {
+	large := &schema.Schema{Type: schema.JSON, Text: strings.Repeat(" ", schema.MaxSize)}
+	s := open(t, t.TempDir(), logstore.Options{}, func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
+		return large, nil
+	})
+	s.add("t", withIDs(1, 30)...)
+	checkCount(t, s.text("t"), "not looked up", 30-17)
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
@@ -111,7 +110,7 @@ func TestAnnounceWithSchemas(t *testing.T) {
 		{"short", format.Decoded, 1, 9, true},
 		{"short jsonl", format.JSONL, 1, 9, true},
 		{"long", format.Decoded, 1, 11, false},
-		{"long without IDs", format.Decoded, 0, 11, false},
+		{"long without IDs", format.Decoded, 0, 150, true},
 		{"long jsonl", format.JSONL, 1, 150, false},
 		{"long jsonl without IDs", format.JSONL, 0, 150, true},
 		{"long jsonl without its schema", format.JSONL, 2, 150, true},
@@ -130,31 +129,26 @@ func TestAnnounceWithSchemas(t *testing.T) {
 			}
 			// Nothing measures the text in the background of a read-only store.
 			p := open(t, dir, logstore.Options{ReadOnly: true, MeasureAtOnce: atOnce}).topic("t")
-			if c.id == 1 { // a measurement may end before it learns that schemas are in use
-				checkValue(t, p.Formatter(format.Decoded).Schemas, 1, `"v"`)
-			}
 			checkAnnounced(t, p.View(c.format), readAll(t, writer.topic("t").View(c.format)), c.measured)
 		})
 	}
 }
 
-// TestAnnounceFindsSchemas checks that the first look at records.jsonl stops measuring when it finds a schema.
-func TestAnnounceFindsSchemas(t *testing.T) {
+// TestAnnounceOfMuchText checks that a look at a small log stops measuring if its schema makes much text, and that later
+// looks go on from there.
+func TestAnnounceOfMuchText(t *testing.T) {
 	dir := t.TempDir()
 	writer := open(t, dir, logstore.Options{})
-	for id := 1; id <= 3; id++ { // in one segment, which is measured in order
-		writer.register(id, "a")
-		writer.add("t", value(id, strings.Repeat("x", 100_000)))
+	writer.register(1, strings.Repeat("n", 50_000))
+	for range 8 {
+		writer.add("t", value(1, "v"))
 	}
-	want := readAll(t, writer.topic("t").View(format.JSONL))
-	synctest.Test(t, func(t *testing.T) {
-		slow := func(context.Context, schema.ID, logstore.TopicPartition) (*schema.Schema, error) {
-			pass(time.Millisecond) // until then, all other goroutines do what they can
-			return &schema.Schema{Type: schema.Avro, Text: withField("a")}, nil
-		}
-		s := open(t, dir, logstore.Options{ReadOnly: true, MeasureAtOnce: 1 << 20}, slow)
-		checkAnnounced(t, s.topic("t").View(format.JSONL), want, false)
-	})
+	want := readAll(t, writer.topic("t").View(format.Decoded))
+	v := open(t, dir, logstore.Options{ReadOnly: true, MeasureAtOnce: 1 << 20}).topic("t").View(format.Decoded)
+	if size, err := v.Announce(t.Context()); err != nil || size.Exact || size.Bytes <= 2*int64(len(want)) {
+		t.Errorf("%+v, %v for %d bytes", size, err, len(want))
+	}
+	checkAnnounced(t, v, want, true)
 }
 
 func checkAnnounced(t *testing.T, v *view.View, text string, exact bool) {

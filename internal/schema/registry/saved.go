@@ -34,7 +34,7 @@ var program = sync.OnceValue(func() string {
 // Save implements format.Schemas.
 func (e *edition) Save() string {
 	s := saved{Keys: e.keys.save(), Values: e.values.save()}
-	if e.isInUse.Load() {
+	if e.inUse.Load() {
 		s.Program = program()
 	}
 	text, _ := json.Marshal(s) // it has only strings
