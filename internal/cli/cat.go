@@ -119,7 +119,8 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, nil
 	}
 	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, source.timeout
-	if opts.Schemas = source.schemas; !opts.Format.Decodes() && slices.ContainsFunc(schemaFlags(), func(f cli.Flag) bool { return c.IsSet(longName(f)) }) {
+	opts.Schemas = source.schemas
+	if !opts.Format.Decodes() && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
 	s := search.New(source, opts, out)

@@ -29,6 +29,13 @@ func schemaFlags() []cli.Flag {
 	}
 }
 
+func schemaFlagNames() (names []string) {
+	for _, f := range schemaFlags() {
+		names = append(names, longName(f))
+	}
+	return names
+}
+
 // newRegistry returns the registry for these flags. It asks the finders of opts after a schema registry.
 func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, error) {
 	opts.Topic = c.String("schemas-topic")

@@ -89,7 +89,7 @@ func warmAction(c *cli.Context) error {
 	if c.Bool("sizes") {
 		return warmSizes(ctx, c, mount, dirs)
 	}
-	if err := refuseFlags(c, "needs --sizes", "schemas-topic", "schema-registry", "schema-registry-config"); err != nil {
+	if err := refuseFlags(c, "needs --sizes", schemaFlagNames()...); err != nil {
 		return err
 	}
 	opts, err := warmOptions(c, "")

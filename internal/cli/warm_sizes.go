@@ -27,7 +27,7 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 	}
 	if mount != "" {
 		reason := "can't be combined with --mount: the store uses the flags that it was mounted with"
-		if err := refuseFlags(c, reason, "cache-dir", "isolation", "schemas-topic", "schema-registry", "schema-registry-config"); err != nil {
+		if err := refuseFlags(c, reason, append(schemaFlagNames(), "cache-dir", "isolation")...); err != nil {
 			return err
 		}
 		return sizeMounted(ctx, c, mount)

@@ -49,13 +49,14 @@ type Registry struct {
 	decoders *decoders
 
 	mu sync.Mutex
-	// logged has the schemas that were logged as missing, and those that didn't fit.
-	logged map[bool]map[schema.ID]bool
+	// These have the schemas that were logged because they are missing, and because a record didn't fit.
+	missing, unfit map[schema.ID]bool
 }
 
 // New returns a registry. It reads nothing before a record needs a schema.
 func New(opts Options) *Registry {
-	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders(), logged: map[bool]map[schema.ID]bool{false: {}, true: {}}}
+	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders()}
+	r.missing, r.unfit = map[schema.ID]bool{}, map[schema.ID]bool{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.topic.init(opts.Topic, opts.Log)
 	return r
@@ -107,7 +108,10 @@ func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cau
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	logged := r.logged[a.schema != nil]
+	logged := r.unfit
+	if a.err != nil {
+		logged = r.missing
+	}
 	if logged[a.id] || len(logged) == mostLogged {
 		return
 	}
