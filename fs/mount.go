@@ -106,7 +106,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	addFusermountToPath()
 	m.server, err = fuse.NewServer(counted, point, m.mountOptions())
 	if err != nil {
-		return nil, mountError(point, err)
+		return nil, markUnknownOption(mountError(point, err), opts.Extra)
 	}
 	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
 	// process that is killed while it waits for its own answer never ends.
@@ -203,7 +203,7 @@ func Unmount(path string, force bool) error {
 		return err
 	}
 	if mounted == nil {
-		return fmt.Errorf("%s is not a klogfs mount, see /proc/self/mounts", path)
+		return mountPointErrorf("%s is not a klogfs mount, see /proc/self/mounts", path)
 	}
 	if user := mountedBy(mounted); os.Geteuid() != 0 && user != strconv.Itoa(os.Geteuid()) {
 		return fmt.Errorf("%s was mounted by the user with ID %s: only that user and root can unmount it: %w", path, user, unix.EPERM)

@@ -1,0 +1,18 @@
+package fs
+
+// ErrMountPoint is returned by New and CheckMountPoint for a file, for the mount point of another file system,
+// and for a path in or around a log directory. Unmount returns it for a path that isn't a klogfs mount.
+//
+// Deprecated: use [CheckMountPoint]. Each of its errors but [ErrNoFUSE] is about the path.
+var ErrMountPoint = errMountPoint
+
+// ErrMountOption is returned by CheckOptions for an unknown mount option, and by New if a mount with such an
+// option fails.
+//
+// Deprecated: use [KernelOptions] to check options.
+var ErrMountOption = errMountOption
+
+// CheckOptions returns ErrMountOption for an option other than allow_other, ro, rw and those in KernelOptions.
+//
+// Deprecated: use [KernelOptions] to check options, and Options.AllowOther instead of allow_other.
+func CheckOptions(options []string) error { return checkOptions(options) }
