@@ -1,0 +1,21 @@
+#!/bin/bash
+# write.sh store|mirror COMMIT builds klogfs from a commit, lets it write two archives, and tests them.
+set -euo pipefail
+
+case $#:${1:-} in
+2:store) test=TestStoresOpen ;;
+2:mirror) test=TestMirrorsOpen ;;
+*)
+	echo "usage: $0 store|mirror COMMIT" >&2
+	exit 2
+	;;
+esac
+
+cd "$(dirname "$0")/../.."
+commit=$(git rev-parse --short=7 "$2^{commit}")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+git archive "$commit" | tar -x -C "$work"
+go build -C "$work" -o "$work/klogfs" .
+KLOGFS_REQUIRE=all go test ./internal/promises -count=1 -run "^$test\$" -writer "$work/klogfs" -commit "$commit"
