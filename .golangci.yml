@@ -155,6 +155,7 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/index
+            - klogfs/internal/timelimit
             - klogfs/logstore/condition
             - klogfs/logstore/config
             - klogfs/logstore/layout
@@ -202,6 +203,7 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/index
+            - klogfs/internal/timelimit
             - klogfs/logstore/cache
             - klogfs/logstore/format
             - klogfs/logstore/layout
@@ -296,6 +298,7 @@ linters:
           files: ["**/logstore/*.go", "!$test"]
           allow:
             - klogfs/batch
+            - klogfs/internal/timelimit
             - klogfs/logstore/disk
             - klogfs/logstore/
           deny:
@@ -312,6 +315,7 @@ linters:
             - klogfs/internal/mirror/status
             - klogfs/internal/remote
             - klogfs/internal/schema$
+            - klogfs/internal/timelimit
             - klogfs/internal/timestamp
             - klogfs/internal/top/activity
             - klogfs/logstore$
@@ -365,6 +369,7 @@ linters:
             - github.com/twmb/franz-go/pkg/sr$
             - klogfs/internal/clientconfig
             - klogfs/internal/schema$
+            - klogfs/internal/timelimit
           deny:
             - pkg: klogfs
               desc: internal/schema/client knows nothing of logs or brokers
@@ -388,6 +393,7 @@ linters:
           allow:
             - klogfs/batch
             - klogfs/internal/cluster
+            - klogfs/internal/timelimit
             - klogfs/logstore
           deny:
             - pkg: klogfs
@@ -442,6 +448,7 @@ linters:
             - klogfs/batch
             - klogfs/internal/remote
             - klogfs/internal/schema
+            - klogfs/internal/timelimit
             - klogfs/logstore$
             - klogfs/logstore/cache
             - klogfs/logstore/format
@@ -530,6 +537,8 @@ linters:
       forbid:
         - pattern: ^.*\.(NotifyEntry|NotifyDelete|EntryNotify|DeleteNotify)$
           msg: it waits for a directory's lock in the kernel, and a process that is killed then may never end
+        - pattern: ^(rand\.(Int|IntN|Int32|Int32N|Int64|Int64N|Uint32|Uint32N|Uint64|Uint64N|N|Float32|Float64|Perm|Shuffle|Text)|rapid\.Check)$
+          msg: each run of a test must get the same input; use fixture.Rand, SharedRand or Check
     funlen:
       lines: 80
       statements: -1
@@ -576,6 +585,8 @@ linters:
       # A test's Close after what it tests adds nothing, and its tables are long.
       - path: _test\.go
         linters: [errcheck, funlen]
+      - path-except: _test\.go
+        text: each run of a test must get the same input
 
 issues:
   max-issues-per-linter: 0

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"klogfs/internal/mirror/status"
+	"klogfs/internal/timelimit"
 	"klogfs/internal/top/activity"
 	"klogfs/logstore"
 )
@@ -82,7 +83,7 @@ func (m *Monitor) readCommits(ctx context.Context) *allCommits {
 	select {
 	case <-done:
 	case <-ctx.Done():
-	case <-time.After(patience):
+	case <-time.After(timelimit.Of(patience)):
 	}
 	return m.commits.Load()
 }

@@ -8,6 +8,8 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/timelimit"
 )
 
 // lookupPatience is how long a lookup waits for a cluster. Meanwhile the kernel makes other programs wait that open the
@@ -24,7 +26,7 @@ func (n *node) lookUpSoon(ctx context.Context, id gofs.StableAttr, out *fuse.Ent
 	}
 	soon, cancel := context.WithCancel(ctx) // a deadline would be logged as a timeout
 	defer cancel()
-	defer time.AfterFunc(lookupPatience, cancel).Stop()
+	defer time.AfterFunc(timelimit.Of(lookupPatience), cancel).Stop()
 	found, errno := lookup(soon, out)
 	if errno != syscall.EINTR || ctx.Err() != nil {
 		return found, errno

@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/remote"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
@@ -164,7 +165,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 		}
 	}
 	const patience = 2 * time.Second // people read a status to find out what is wrong
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(patience))
 	defer cancel()
 	if st.Config, err = m.store.TopicConfig(ctx, name); err == nil {
 		st.Effective, err = m.store.EffectiveConfig(ctx, name)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
@@ -105,7 +106,8 @@ func (s *Store) open(dirs []string) error {
 		s.every(config.FlushCheckpoint, s.writeNewCheckpoints)
 		s.every(config.ProducerIDCheck, s.expireProducers)
 	} else {
-		s.repeat(min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
+		interval := min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck)
+		s.repeat(interval, interval, s.noticeDeletions)
 	}
 	return nil
 }
@@ -248,20 +250,28 @@ func (s *Store) partitionsOf(topic string) []*Partition {
 // now returns the time of Options.Clock in milliseconds since 1970.
 func (s *Store) now() int64 { return s.logs.Now() }
 
-// every is like repeat. key is the setting that contains the interval.
-func (s *Store) every(key string, task func()) { s.repeat(s.opts.Config.Duration(key), task) }
+// initialDelay is the longest time before the first run of a periodic task (log.initial.task.delay.ms). So the task
+// also runs in stores that are never open for long.
+const initialDelay = 30 * time.Second
 
-// repeat runs a task repeatedly until Close. Nothing runs if Options.ByHand is set.
-func (s *Store) repeat(interval time.Duration, task func()) {
+// every is like repeat. key is the setting that contains the interval.
+func (s *Store) every(key string, task func()) {
+	interval := s.opts.Config.Duration(key)
+	first := min(interval, initialDelay)
+	if _, set := s.opts.Config[key]; !set || first < interval {
+		first = timelimit.Of(first) // nobody has asked for this time
+	}
+	s.repeat(first, interval, task)
+}
+
+// repeat runs a task after the time first, and then repeatedly until Close. Nothing runs if Options.ByHand is set.
+func (s *Store) repeat(first, interval time.Duration, task func()) {
 	if s.opts.ByHand {
 		return
 	}
-	// The first run comes early, so that the task also runs in stores that are never open for long
-	// (log.initial.task.delay.ms).
-	const initialDelay = 30 * time.Second
 	interval = max(interval, time.Millisecond)
 	s.background.Go(func() {
-		timer := time.NewTimer(min(interval, initialDelay))
+		timer := time.NewTimer(max(first, time.Millisecond))
 		defer timer.Stop()
 		for {
 			select {

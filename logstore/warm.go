@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -152,7 +153,7 @@ func (p *Partition) ResidentBytes() (bytes int64, ok bool) {
 func (p *Partition) countResident() (bytes int64, ok bool) {
 	segments, limit := p.log.Segments(), time.Minute
 	if len(segments) > 32 {
-		limit = 20 * time.Millisecond // programs wait for the status
+		limit = timelimit.Of(20 * time.Millisecond) // programs wait for the status
 	}
 	var sum atomic.Int64
 	var err error

@@ -18,6 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/dump"
+	"klogfs/internal/timelimit"
 )
 
 // Exit codes.
@@ -65,6 +66,9 @@ The exit codes of cat are those of grep.`,
 
 // Run runs a command line and returns the exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
+	if _, err := timelimit.Min(); err != nil {
+		return exitCode(err, "klogfs", stderr)
+	}
 	if helper := mountHelpers[filepath.Base(args[0])]; helper != nil {
 		return runHelper(helper, args, stderr)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/complete"
+	"klogfs/internal/timelimit"
 )
 
 func completionCommand() *cli.Command {
@@ -66,7 +67,7 @@ func completeCommand() *cli.Command {
 // completeInChild lets another process find the candidates, and abandons it after completionTime. A goroutine
 // wouldn't do: a process can't exit while one of its threads waits for a file system that hangs.
 func completeInChild(c *cli.Context) error {
-	ctx, cancel := context.WithTimeout(c.Context, completionTime)
+	ctx, cancel := context.WithTimeout(c.Context, timelimit.Of(completionTime))
 	defer cancel()
 	child := exec.Command("/proc/self/exe")
 	child.Args = slices.Concat([]string{os.Args[0], c.Command.Name, "--no-time-limit", "--"}, c.Args().Slice())

@@ -19,6 +19,7 @@ import (
 	"klogfs/batch"
 	"klogfs/fs"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -142,7 +143,7 @@ func mount(c *cli.Context, dirs, kernelOptions []string) error {
 	if err := checkOutside(c, point, "cache-dir", "log-file"); err != nil {
 		return err
 	}
-	schemas, err := newRegistry(c, registry.Options{Log: log, Patience: schemaPatience})
+	schemas, err := newRegistry(c, registry.Options{Log: log, Patience: timelimit.Of(schemaPatience)})
 	if err != nil {
 		return err
 	}

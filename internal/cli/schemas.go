@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 )
 
@@ -56,7 +57,7 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 
 func askServer(server *client.Client) registry.Finder {
 	return func(ctx context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
-		ctx, cancel := context.WithTimeout(ctx, schemaPatience) // for all references together
+		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(schemaPatience)) // for all references together
 		defer cancel()
 		s, err := server.Find(ctx, id)
 		if errors.Is(err, schema.ErrNotFound) {

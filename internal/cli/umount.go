@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/disk"
 )
 
@@ -79,7 +80,8 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 // whileBusy repeats an unmount for a moment while the mount is busy. The kernel may still hold files that were closed
 // just now, also those that isRecovering read, and klogfs top has a file open during each refresh.
 func whileBusy(unmount func() error) error {
-	const timeout, interval = 2 * time.Second, 5 * time.Millisecond
+	const interval = 5 * time.Millisecond
+	timeout := timelimit.Of(2 * time.Second)
 	for start := time.Now(); ; time.Sleep(interval) {
 		if err := unmount(); !errors.Is(err, syscall.EBUSY) || time.Since(start) > timeout {
 			return err
@@ -111,7 +113,7 @@ func isRecovering(mount string) bool {
 	select {
 	case recovering := <-answer:
 		return recovering
-	case <-time.After(time.Second):
+	case <-time.After(timelimit.Of(time.Second)):
 		return true
 	}
 }

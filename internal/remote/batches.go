@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/layout"
 )
 
@@ -58,7 +59,7 @@ func (s *Store) Ends(ctx context.Context, parts []*Partition) []End {
 		}
 	}
 	if len(failed) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, firstPatience)
+		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
 		defer cancel()
 		_ = s.refresh(ctx, slices.Collect(maps.Keys(failed))) // finds new leaders for the next call
 	}

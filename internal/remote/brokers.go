@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 )
 
 // setBrokers replaces the known brokers. The one that has answered is asked first from now on. The seeds stay in
@@ -58,7 +59,7 @@ func (c *catalog) askLast(b cluster.Broker) {
 
 // askAll calls request with all brokers at once. Those that don't answer soon are probably down.
 func (s *Store) askAll(ctx context.Context, request func(context.Context, cluster.Broker)) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(2*time.Second))
 	defer cancel()
 	s.catalog.mu.Lock()
 	brokers := s.catalog.brokers

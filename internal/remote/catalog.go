@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -186,7 +187,7 @@ func (c *catalog) topic(name string) *Topic {
 // doesn't answer, it doesn't wait: reading and writing do.
 func (t *Topic) check(ctx context.Context, maxAge time.Duration) {
 	t.checked.await(ctx, t.s, maxAge, topicPatience, func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, firstPatience)
+		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
 		defer cancel()
 		_ = t.s.refresh(ctx, []string{t.name}) // the catalog has the result
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/view"
 )
@@ -143,7 +144,7 @@ func (f *Follower) Read(ctx context.Context, size int) (*view.Bytes, error) {
 	reading := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
-		reading, cancel = context.WithTimeout(context.WithoutCancel(ctx), topicPatience)
+		reading, cancel = context.WithTimeout(context.WithoutCancel(ctx), timelimit.Of(topicPatience))
 		defer cancel()
 	}
 	select {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 )
 
@@ -43,7 +44,7 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 	ctx, cancel := s.limit(ctx)
 	defer cancel()
 	var cause error
-	for pause, patience := firstPause, firstPatience; ctx.Err() == nil; pause = min(2*pause, lastPause) {
+	for pause, patience := firstPause, timelimit.Of(firstPatience); ctx.Err() == nil; pause = min(2*pause, lastPause) {
 		once, stop := context.WithTimeout(ctx, patience)
 		err := attempt(once)
 		if once.Err() != nil {
@@ -115,7 +116,7 @@ func (f *freshness) await(ctx context.Context, s *Store, maxAge, patience time.D
 			}
 		case <-ctx.Done():
 			return
-		case <-time.After(patience - time.Since(began)):
+		case <-time.After(timelimit.Of(patience) - time.Since(began)):
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
@@ -183,7 +184,7 @@ func (p *Partition) diskBytes(ctx context.Context) (int64, bool) {
 	if err != nil {
 		return 0, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(time.Second))
 	defer cancel()
 	bytes, err := p.s.client.LogSize(ctx, r)
 	if denied := errors.Is(err, cluster.ErrDenied); err == nil || denied {

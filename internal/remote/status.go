@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/partition"
 )
 
@@ -15,7 +16,7 @@ const statusPatience = 2 * time.Second
 
 // Status describes the partition. If the leader doesn't answer, it has the reason and what was known before.
 func (p *Partition) Status(ctx context.Context) partition.Status {
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(statusPatience))
 	defer cancel()
 	st := partition.Status{Topic: p.tp.Topic, Partition: p.tp.Partition, Refused: p.refused.Load(), FirstTimestamp: -1, MaxTimestamp: -1}
 	start, end, err := p.Bounds(ctx)

@@ -3,6 +3,7 @@ package partition
 import (
 	"time"
 
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -100,7 +101,7 @@ func (p *Log) Status() Status {
 			st.LastStableOffset = &stable
 		}
 	}
-	segment.LoadTimestamps(p.Segments(), 5*time.Millisecond) // programs wait for the status
+	segment.LoadTimestamps(p.Segments(), timelimit.Of(5*time.Millisecond)) // programs wait for the status
 	var unread []*segment.Segment
 	for _, s := range p.Segments() {
 		st.Segments++

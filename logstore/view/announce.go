@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -28,7 +29,7 @@ type Size struct {
 // then, the size has no Next.
 func (v *View) AnnounceAtOnce(ctx context.Context) (Size, error) {
 	if v.isBehind() {
-		wait, cancel := context.WithTimeout(ctx, lookTime)
+		wait, cancel := context.WithTimeout(ctx, timelimit.Of(lookTime))
 		defer cancel()
 		if err := v.views.Log.AwaitTransactions(wait); errors.Is(err, context.DeadlineExceeded) {
 			return Size{Bytes: v.announced(remaining{bytes: v.views.Log.Bytes()})}, nil
@@ -125,7 +126,7 @@ func (v *View) tryRemaining(ctx context.Context) (rest remaining, err error) {
 		return rest, err
 	}
 	if v.selection != nil && v.selection.byTime() {
-		segment.LoadTimestamps(v.segments, lookTime)
+		segment.LoadTimestamps(v.segments, timelimit.Of(lookTime))
 	}
 	toRead := int64(0) // to find out whether segments are selected
 	rest.known = v.endOf(v.gapless)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/locks"
@@ -113,8 +114,9 @@ func (s *samples) perByte(log *partition.Log, f format.Format) float64 {
 // take takes samples that are spread evenly over the log. After lookTime it returns, and later samples only
 // count for the next estimate.
 func (s *samples) take(segments []*segment.Segment, size int64) {
-	disk.WaitAtMost(lookTime, func() {
-		ctx, cancel := context.WithTimeout(context.Background(), lookTime)
+	limit := timelimit.Of(lookTime)
+	disk.WaitAtMost(limit, func() {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
 		var g errgroup.Group
 		g.SetLimit(4 * runtime.GOMAXPROCS(0)) // most of them wait for the disk

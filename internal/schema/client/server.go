@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/timelimit"
 )
 
 const (
@@ -52,15 +53,16 @@ func newServer(u *url.URL, s *settings) (*server, error) {
 		options = append(options, sr.BasicAuth(u.User.Username(), password))
 	}
 	api, err := sr.NewClient(options...)
-	return &server{url: public.String(), api: api, timeout: requestTimeout, delay: retryDelay}, err
+	return &server{url: public.String(), api: api, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
 }
 
 func newHTTPClient(config *tls.Config) *http.Client {
+	connect := 2 * timelimit.Of(requestTimeout)
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxResponseHeaderBytes: 1 << 20,
 		IdleConnTimeout: 30 * time.Second,
 		// The transport keeps connecting after a request has timed out.
-		DialContext: (&net.Dialer{Timeout: 2 * requestTimeout}).DialContext, TLSHandshakeTimeout: 2 * requestTimeout,
+		DialContext: (&net.Dialer{Timeout: connect}).DialContext, TLSHandshakeTimeout: connect,
 	}
 	return &http.Client{Transport: limitedTransport{transport}, CheckRedirect: checkRedirect}
 }

@@ -7,6 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/schema"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -32,9 +33,9 @@ func (all *editions) current() format.Schemas {
 	}
 	switch {
 	case e.keys.missing.Load()+e.values.missing.Load() > 0:
-		all.checking.await(0, checkPatience, all.renew)
+		all.checking.await(0, timelimit.Of(checkPatience), all.renew)
 	case e.inUse.Load():
-		all.checking.await(maxAge, checkPatience, all.renew)
+		all.checking.await(maxAge, timelimit.Of(checkPatience), all.renew)
 	}
 	return all.last.Load()
 }

@@ -1,0 +1,34 @@
+// Package timelimit has the one setting for the built-in times that change a result.
+//
+// klogfs waits only briefly for some things, and then goes on with an estimate, an older answer or an error. It also
+// starts retention and the cleaner after some seconds. So a slow machine can give other results than a fast one. Tests
+// prevent that with the variable KLOGFS_MIN_TIME_LIMIT.
+package timelimit
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+// Variable is the name of the environment variable with the shortest time that Of returns, such as 1h.
+const Variable = "KLOGFS_MIN_TIME_LIMIT"
+
+// Of returns a built-in time, or that of Variable if it is longer.
+func Of(builtIn time.Duration) time.Duration {
+	least, _ := Min() // the command refuses to start with an invalid value
+	return max(builtIn, least)
+}
+
+// Min returns the time in Variable, or 0 if it isn't set.
+func Min() (time.Duration, error) {
+	text := os.Getenv(Variable)
+	if text == "" {
+		return 0, nil
+	}
+	least, err := time.ParseDuration(text)
+	if err != nil || least < 0 {
+		return 0, fmt.Errorf("%s is %q: set it to a duration such as 1h, or unset it", Variable, text)
+	}
+	return least, nil
+}
