@@ -16,6 +16,7 @@ import (
 // TestBrokerStartsFromBackup replaces the log directory of a broker with a copy of raw/. The
 // broker must start with all topics and records, and accept new records.
 func TestBrokerStartsFromBackup(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "rsync")
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)

@@ -20,6 +20,7 @@ import (
 // killed, and after a clean shutdown. No check may find damage. After the clean shutdown, the
 // only findings may be files that the broker was about to delete, or that its cleaner was writing.
 func TestCheckOfABroker(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
 		"log.retention.check.interval.ms": "500", "log.cleaner.backoff.ms": "500", "log.segment.delete.delay.ms": "200", "log.initial.task.delay.ms": "500",

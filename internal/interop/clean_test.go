@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"klogfs/internal/fixture"
@@ -33,18 +32,15 @@ var cleanedTopics = []struct {
 // klogfs finishes the work. The broker must be able to read the segments that klogfs has
 // cleaned, and Kafka's DumpLogSegments must find no errors in them.
 func TestCleanersAgree(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
 		"log.cleaner.backoff.ms": "100", "log.segment.delete.delay.ms": "0", "log.cleaner.io.max.bytes.per.second": "2000000",
 	})
 	b.Start()
-	admin := kadm.NewClient(newClient(t, b.Addr()))
-	defer admin.Close()
 	config := map[string]string{"cleanup.policy": "compact", "segment.bytes": "1048576", "min.cleanable.dirty.ratio": "1"}
 	for _, topic := range cleanedTopics {
-		if _, err := admin.CreateTopic(t.Context(), 1, 1, pointers(config), topic.name); err != nil {
-			t.Fatal(err)
-		}
+		b.CreateTopic(topic.name, 1, config)
 		if err := produceKeyed(t, b.Addr(), topic.name, topic.codec, topic.transactions); err != nil {
 			t.Fatal(err)
 		}
@@ -57,11 +53,8 @@ func TestCleanersAgree(t *testing.T) {
 	}
 
 	b.Start()
-	ratio := "0"
 	for _, topic := range cleanedTopics {
-		if _, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "min.cleanable.dirty.ratio", Value: &ratio}}, topic.name); err != nil {
-			t.Fatal(err)
-		}
+		b.Admin().SetConfig(topic.name, map[string]string{"min.cleanable.dirty.ratio": "0"})
 	}
 	fixture.Until(t, func() error {
 		if cleanedUpTo(b.LogDir(), wants) == nil {

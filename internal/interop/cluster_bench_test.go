@@ -189,7 +189,7 @@ func (r *clusterBench) produceSingly(topic string, records int) time.Duration {
 // that the last five minutes have records during all rounds.
 func (r *clusterBench) fill(records int, batchBytes int32) string {
 	topic := fmt.Sprint("large", batchBytes)
-	if _, err := r.admin.CreateTopic(r.b.Context(), 1, 3, pointers(map[string]string{"retention.ms": "-1"}), topic); err != nil {
+	if _, err := r.admin.CreateTopic(r.b.Context(), 1, 3, map[string]*string{"retention.ms": new("-1")}, topic); err != nil {
 		r.b.Fatal(err)
 	}
 	text, err := os.ReadFile(filepath.Join(r.dir, "lines"))

@@ -2,7 +2,6 @@ package interop
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -54,17 +53,14 @@ func testClusterOnDemand(t *testing.T, c *testCluster) {
 		"offset/3000": records[3000],
 		fmt.Sprint("time/", records[7000].Timestamp.UnixMilli()): records[7000],
 	} {
-		retry(t, func(context.Context) error { // on a busy machine, a slow fetch is repeated
-			m := c.mountWithTimeout(endlessTimeout)
-			defer m.umount()
-			for _, want := range []int64{1, 0} {
-				fetches, size := m.cost(func() { checkEqual(t, file, m.read("demand-0", file), r.Value) })
-				if fetches != want || size > want*fewBytes {
-					return fmt.Errorf("%s: got %d fetches with %d bytes, want %d small ones", file, fetches, size, want)
-				}
+		m := c.mountWithTimeout(endlessTimeout)
+		for _, want := range []int64{1, 0} {
+			fetches, size := m.cost(func() { checkEqual(t, file, m.read("demand-0", file), r.Value) })
+			if fetches != want || size > want*fewBytes {
+				t.Errorf("%s: got %d fetches with %d bytes, want %d small ones", file, fetches, size, want)
 			}
-			return nil
-		})
+		}
+		m.umount()
 	}
 
 	m := c.mountWithTimeout(endlessTimeout)

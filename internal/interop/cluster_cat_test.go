@@ -2,7 +2,6 @@ package interop
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // catFollowers are two processes of klogfs cat --follow: one on a cluster, and one on its mount.
@@ -118,11 +116,7 @@ func testClusterCatFollow(t *testing.T, c *testCluster) {
 	}
 	produce(topic, 0, 10)
 
-	retry(t, func(ctx context.Context) error {
-		responses, err := c.admin.UpdatePartitions(ctx, 3, topic)
-		return errors.Join(err, ignoreError(responses.Error(), kerr.InvalidPartitions))
-	})
-	c.waitForPartitions(topic, 3)
+	c.topics().GrowTopic(topic, 3)
 	produce(topic, 2, 10)
 
 	c.createTopic("changing.new", 1, 3, nil)

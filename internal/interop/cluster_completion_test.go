@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,13 +19,10 @@ func testClusterCompletion(t *testing.T, c *testCluster) {
 	fixture.WriteFile(t, config, []byte("security.protocol=PLAINTEXT\n"))
 	check := func(before, after, want string) {
 		t.Helper()
-		fixture.Until(t, func() error { // completion gives up if a busy machine delays it
-			got, stderr := runProgram(t, 0, klogfsBinary(t), "__complete", "--", "zsh", before, before+" "+after)
-			if got+stderr != want {
-				return fmt.Errorf("%s<TAB> %s: got %q and %q, want %q", before, after, got, stderr, want)
-			}
-			return nil
-		})
+		got, stderr := runProgram(t, 0, klogfsBinary(t), "__complete", "--", "zsh", before, before+" "+after)
+		if got+stderr != want {
+			t.Errorf("%s<TAB> %s: got %q and %q, want %q", before, after, got, stderr, want)
+		}
 	}
 	withConfig := "--bootstrap-server " + c.seeds[0] + " --command-config " + config
 	for _, source := range []string{c.sourceURL(), withConfig, "--mount " + m.point} {

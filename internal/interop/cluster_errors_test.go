@@ -36,15 +36,11 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 	}
 	m := c.mountWithTimeout(briefTimeout)
 	c.Node(missing).Stop()
-	retry(t, func(ctx context.Context) error {
-		topics, err := c.admin.ListTopics(ctx, strict, single)
-		if err == nil && (len(topics[strict].Partitions[0].ISR) != 2 || topics[single].Partitions[0].Leader != -1) {
-			return fmt.Errorf("the node is still in use: %v", topics)
-		}
-		return err
-	})
-
+	c.Admin().WaitForPartitions(strict, "two replicas in sync", func(all []kafkatest.Partition) bool { return len(all[0].ISR) == 2 })
+	c.Admin().WaitForPartitions(single, "no leader", func(all []kafkatest.Partition) bool { return all[0].Leader == -1 })
 	cats := c.startCats(m, "missing.*", "--prefix", "always")
+	// Until the mount knows why, an operation that times out may give another reason.
+	waitForJSON(t, m.path(single+"-0", "status.json"), func(s partitionStatus) bool { return strings.Contains(s.Offline, "no leader") })
 	var readErr, writeErr, replicasErr, nonblockingErr error
 	var all sync.WaitGroup
 	all.Go(func() { readErr = m.tryRead(single + "-0/values") })
@@ -68,7 +64,6 @@ func testClusterMissingNode(t *testing.T, c *testCluster) {
 	}
 	m.checkRefused(writeErr, syscall.ETIMEDOUT, single, "leader")
 	m.checkRefused(readErr, syscall.ETIMEDOUT, single, "leader")
-	waitForJSON(t, m.path(single+"-0", "status.json"), func(s partitionStatus) bool { return s.Offline != "" })
 	m.waitForValues(strict+"-0", before[strict]) // reading needs only the leader
 
 	const noLeader = single + "-0 is not available: the partition has no leader"

@@ -1,12 +1,13 @@
 package interop
 
 import (
-	"crypto/rand"
 	"os"
 	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"klogfs/internal/fixture"
 )
 
 // testClusterAnnouncedSizes checks logs whose ends are bad samples of the rest, or whose text is
@@ -18,7 +19,7 @@ func testClusterAnnouncedSizes(t *testing.T, c *testCluster) {
 		records := randomRecords("", 1, 1000, 0)
 		for _, r := range records {
 			for len(r.Value) < 1000 {
-				r.Value = append(r.Value, rand.Text()...)
+				r.Value = append(r.Value, fixture.RandomText()...)
 			}
 		}
 		return records

@@ -36,10 +36,10 @@ func TestMountOfCluster(t *testing.T) {
 		run  func(*testing.T, *testCluster)
 	}{
 		// Nodes are restarted first, while they have few logs to recover.
-		{"Kills", testClusterKills},
-		{"Outage", testClusterOutage},
-		{"MissingNode", testClusterMissingNode},
-		{"UncleanElection", testClusterUncleanElection},
+		{"Kills", withRealLimits(testClusterKills)},
+		{"Outage", withRealLimits(testClusterOutage)},
+		{"MissingNode", withRealLimits(testClusterMissingNode)},
+		{"UncleanElection", withRealLimits(testClusterUncleanElection)},
 		{"RefusedRecords", testClusterRefusedRecords},
 		{"DeletedTopic", testClusterDeletedTopic},
 		{"ActiveGroup", testClusterActiveGroup},
@@ -57,6 +57,14 @@ func TestMountOfCluster(t *testing.T) {
 			nodes.In(t).Start() // a subtest may leave a node killed
 			test.run(t, &testCluster{nodes.In(t), newKafkaClient(t, nodes.Addrs()...)})
 		})
+	}
+}
+
+// withRealLimits is for tests in which nodes don't answer, so that klogfs must stop waiting for them.
+func withRealLimits(test func(*testing.T, *testCluster)) func(*testing.T, *testCluster) {
+	return func(t *testing.T, c *testCluster) {
+		fixture.UseRealLimits(t)
+		test(t, c)
 	}
 }
 

@@ -60,6 +60,7 @@ func fetchOffset(t *testing.T, c *kgo.Client, group, topic string, id func() [16
 // TestCommitsWithTopicIDs commits offsets with the topic's ID, with another ID, and without one.
 // klogfs must return the same offsets as a broker does for the topic's name.
 func TestCommitsWithTopicIDs(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()
@@ -122,9 +123,10 @@ func TestCommitsWithTopicIDs(t *testing.T) {
 	b.Stop()
 	b.Start() // the coordinator reads the commits only when it starts
 	check("at first", map[string][2]int64{"none": {5, 5}, "same": {5, 5}, "other": {5, -1}})
-	if _, err := admin.DeleteTopic(t.Context(), "t"); err != nil {
-		t.Fatal(err)
-	}
+	b.Admin().DeleteTopic("t")
 	b.CreateTopic("t", 1, nil)
+	for _, group := range []string{"none", "same"} { // the coordinator deletes their offsets in the background
+		fixture.Eventually(t, func() bool { return fetchOffset(t, byName, group, "t", func() [16]byte { return [16]byte{} }) == -1 })
+	}
 	check("after the topic was created again", map[string][2]int64{"none": {-1, -1}, "same": {-1, -1}, "other": {5, -1}})
 }

@@ -15,6 +15,7 @@ import (
 // send each key to the partition that klogfs computes. klogfs must find the newest value of each
 // key, although no cleaner has run yet.
 func TestKeysOfRunningBroker(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()

@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"sync"
 	"testing"
 	"time"
+
+	"klogfs/internal/fixture"
 )
 
 // liveReader reads a mount in different ways while the broker is writing.
@@ -143,7 +144,7 @@ func (r *liveReader) readRecords() {
 			time.Sleep(pollInterval)
 			continue
 		}
-		for _, n := range []int64{rand.Int64N(acked), max(0, acked-1-rand.Int64N(100)), acked - 1} {
+		for _, n := range []int64{fixture.SharedRand.Int64N(acked), max(0, acked-1-fixture.SharedRand.Int64N(100)), acked - 1} {
 			p := r.txnStreamOf(s)
 			offset := n
 			if p != nil {

@@ -2,7 +2,6 @@ package interop
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -11,11 +10,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/fixture"
+	"klogfs/internal/kafkatest"
 )
 
 const (
@@ -87,42 +85,17 @@ func (c *kafkaClient) connect(more ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// createTopic creates a topic and waits until its leaders answer.
+// topics returns an Admin for all seeds, which must be running.
+func (c *kafkaClient) topics() kafkatest.Admin { return kafkatest.NewAdmin(c.t, c.seeds...) }
+
 func (c *kafkaClient) createTopic(topic string, partitions int, replicas int16, config map[string]string) {
 	c.t.Helper()
-	retry(c.t, func(ctx context.Context) error {
-		_, err := c.admin.CreateTopic(ctx, int32(partitions), replicas, pointers(config), topic)
-		return ignoreError(err, kerr.TopicAlreadyExists)
-	})
-	c.waitForPartitions(topic, partitions)
-	c.endOffset(topic)
+	c.topics().CreateTopic(topic, partitions, replicas, config)
 }
 
 func (c *kafkaClient) deleteTopic(topic string) {
 	c.t.Helper()
-	retry(c.t, func(ctx context.Context) error {
-		_, err := c.admin.DeleteTopic(ctx, topic)
-		return ignoreError(err, kerr.UnknownTopicOrPartition)
-	})
-	c.waitForPartitions(topic, 0)
-}
-
-// waitForPartitions waits until every broker knows that a topic has n partitions.
-func (c *kafkaClient) waitForPartitions(topic string, n int) {
-	c.t.Helper()
-	client := c.connect()
-	defer client.Close()
-	for _, broker := range client.SeedBrokers() {
-		retry(c.t, func(ctx context.Context) error {
-			request := kmsg.NewPtrMetadataRequest()
-			request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-			response, err := request.RequestWith(ctx, broker)
-			if err == nil && len(response.Topics[0].Partitions) != n {
-				err = fmt.Errorf("%s has %d partitions, want %d", topic, len(response.Topics[0].Partitions), n)
-			}
-			return err
-		})
-	}
+	c.topics().DeleteTopic(topic)
 }
 
 // describe returns the metadata of a topic, once all its partitions have a leader.
@@ -221,7 +194,7 @@ func (c *kafkaClient) kcat(topic string, partition int32, flags ...string) (valu
 func randomRecords(topic string, partitions, n, size int) []*kgo.Record {
 	var records []*kgo.Record
 	for i := range partitions * n {
-		text := rand.Text()
+		text := fixture.RandomText()
 		records = append(records, &kgo.Record{
 			Topic: topic, Partition: int32(i % partitions),
 			Key: []byte(text[:1]), Value: []byte(strings.Repeat(text, size/len(text)+1)[:size]),

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"klogfs/internal/kafkatest"
 )
 
 // testMirrorUncleanElection makes the cluster lose records that two mirrors have copied. One
@@ -48,7 +50,7 @@ func testMirrorUncleanElection(t *testing.T, c *testCluster) {
 	}
 }
 
-// elect asks for elections until a node leads partition 0. Unclean ones fail until the
+// elect asks for elections until a node leads the only partition of a topic. Unclean ones fail until the
 // controller has noticed that the old leader is dead.
 func (c *testCluster) elect(how kadm.ElectLeadersHow, topic string, leader int32) {
 	c.t.Helper()
@@ -62,5 +64,8 @@ func (c *testCluster) elect(how kadm.ElectLeadersHow, topic string, leader int32
 			return fmt.Errorf("the leader is %d, want %d; the election returned %v", got, leader, results)
 		}
 		return err
+	})
+	c.Admin().WaitForPartitions(topic, fmt.Sprint("the leader ", leader), func(all []kafkatest.Partition) bool {
+		return len(all) == 1 && all[0].Leader == leader
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -90,7 +89,7 @@ func (m *mirrorDir) runAndKill(n int64) error {
 	limits := []time.Duration{100 * time.Millisecond, 10 * time.Millisecond, 1500 * time.Millisecond}
 	select {
 	case <-m.exited:
-	case <-time.After(rand.N(limits[n%3])):
+	case <-time.After(fixture.RandomDuration(limits[n%3])):
 	}
 	if n%3 == 2 {
 		err = errors.Join(err, m.check("while the mirror runs"))

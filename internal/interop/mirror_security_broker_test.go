@@ -63,9 +63,7 @@ func secureStart(t *testing.T) *secureBroker {
 	s.addUser(t)
 	// The broker applies changes in order, so it knows the user once it accepts records.
 	for _, topic := range []string{"orders", "payments"} {
-		if _, err := s.admin.CreateTopic(t.Context(), 1, 1, pointers(map[string]string{"retention.ms": "987654321"}), topic); err != nil {
-			t.Fatal(err)
-		}
+		s.CreateTopic(topic, 1, map[string]string{"retention.ms": "987654321"})
 		produceNumbers(t, s.Broker, topic, "0", 0, 100)
 	}
 	return s

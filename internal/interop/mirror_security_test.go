@@ -22,6 +22,7 @@ const secureTimeout = 2 * time.Minute
 
 // TestSecureBroker runs klogfs mirror and klogfs mount with a broker that has TLS, SASL and ACLs.
 func TestSecureBroker(t *testing.T) {
+	t.Parallel()
 	s := secureStart(t)
 	t.Run("connects", s.connects)
 	t.Run("can't connect", s.failsToConnect)

@@ -13,6 +13,7 @@ import (
 // TestMirrorOfRestoredBroker starts a broker twice from the same snapshot of its disk. Both times, it uses the same
 // IDs and leader epochs, but for different records.
 func TestMirrorOfRestoredBroker(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse")
 	const topic = "restored"
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)

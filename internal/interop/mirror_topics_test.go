@@ -2,15 +2,11 @@ package interop
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/internal/fixture"
 )
@@ -30,11 +26,7 @@ func testMirrorAddedPartitions(t *testing.T, c *testCluster) {
 		c.createTopic(topic, 1, 3, nil)
 		c.produce(randomRecords(topic, 1, 10, 30))
 	}
-	retry(t, func(ctx context.Context) error {
-		responses, err := c.admin.UpdatePartitions(ctx, 3, "added.old")
-		return errors.Join(err, ignoreError(responses.Error(), kerr.InvalidPartitions))
-	})
-	c.waitForPartitions("added.old", 3)
+	c.topics().GrowTopic("added.old", 3)
 	c.produce(randomRecords("added.old", 3, 10, 30))
 
 	mounted.waitForValues("added.old-2", c.kcat("added.old", 2))
@@ -79,13 +71,7 @@ func testMirrorChangedConfig(t *testing.T, c *testCluster) {
 // compact turns compaction on for a topic, and waits until all nodes have compacted partition 0.
 func (c *testCluster) compact(topic string) {
 	c.t.Helper()
-	retry(c.t, func(ctx context.Context) error {
-		responses, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, topic)
-		if err != nil {
-			return err
-		}
-		return responses[0].Err
-	})
+	c.topics().SetConfig(topic, map[string]string{"cleanup.policy": "compact"})
 	for _, id := range c.describe(topic).Partitions[0].Replicas {
 		waitForReplica(c.t, c.Node(id).LogDir(), topic+"-0", "a compacted log", (*replica).compacted)
 	}

@@ -61,6 +61,7 @@ func (c *kafkaClient) commitOrders(offset string) {
 // TestPages runs the commands of the documentation that need one broker. Other sections need several brokers,
 // TLS or a restore, and are run by the tests that have these.
 func TestPages(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()

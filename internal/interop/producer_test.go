@@ -24,6 +24,7 @@ import (
 // the broker's log directory, and then to the broker again. Both must recognize duplicates of
 // batches that the other one has stored. In the end, the broker must have all committed records.
 func TestProducerGoesOn(t *testing.T) {
+	t.Parallel()
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()

@@ -77,6 +77,7 @@ var eagerRetention = map[string]string{
 
 // TestRestoreOfStore starts a broker on a copy of raw/ of a store. It is the test to run with each release of Kafka.
 func TestRestoreOfStore(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "rsync")
 	backup, m := filepath.Join(t.TempDir(), "backup"), newMount(t, oldStore(t), "--read-only")
 	runProgram(t, 0, "rsync", "-a", m.path("raw")+"/", backup)
@@ -214,6 +215,7 @@ func TestRestoreIntoExistingCluster(t *testing.T) {
 
 // TestRestoreWithDamage: consumers get past what was left out, and its offsets aren't used again.
 func TestRestoreWithDamage(t *testing.T) {
+	t.Parallel()
 	backup := oldStore(t)
 	for _, segment := range []int{100, 250} { // the second is the last one with records
 		fixture.EditFile(t, filepath.Join(backup, "old-0", fmt.Sprintf("%020d.log", segment)), fixture.Flip(batch.HeaderSize+3))
@@ -242,6 +244,7 @@ func TestRestoreWithDamage(t *testing.T) {
 
 // TestRestoreWithController restores onto a broker and a separate controller, with IDs of their own.
 func TestRestoreWithController(t *testing.T) {
+	t.Parallel()
 	k, dir, address := kafkatest.Require(t), t.TempDir(), kafkatest.ReserveAddr(t)
 	runKlogfs(t, "restore", "--controller", "100="+dir+"/controller", oldStore(t), "7="+dir+"/broker")
 	k.NewBroker(t, dir+"/controller", map[string]string{

@@ -3,7 +3,6 @@ package interop
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,9 +62,7 @@ func TestRetentionIsKafkas(t *testing.T) {
 	config := map[string]string{"segment.ms": "1000", "retention.ms": "-1"}
 	now := time.Now().UnixMilli()
 	for _, r := range retentionCases {
-		if _, err := admin.CreateTopic(t.Context(), 1, 1, pointers(config), r.topic); err != nil {
-			t.Fatal(err)
-		}
+		b.CreateTopic(r.topic, 1, config)
 		if err := s.CreateTopic(r.topic, 1, config); err != nil {
 			t.Fatal(err)
 		}
@@ -90,13 +87,7 @@ func TestRetentionIsKafkas(t *testing.T) {
 		if r.config == nil {
 			continue
 		}
-		var alter []kadm.AlterConfig
-		for key, value := range r.config {
-			alter = append(alter, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
-		}
-		if _, err := admin.AlterTopicConfigs(t.Context(), alter, r.topic); err != nil {
-			t.Fatal(err)
-		}
+		b.Admin().SetConfig(r.topic, r.config)
 		if err := s.AlterTopicConfig(r.topic, r.config); err != nil {
 			t.Fatal(err)
 		}
@@ -169,14 +160,6 @@ func startAfterDeletion(t *testing.T, b *kafkatest.Broker, admin *kadm.Client) {
 	if all := consumeAll(t, b.Addr(), "rolled", readUncommitted); len(all) != 7 {
 		t.Errorf("a consumer received %d records of rolled, want 7", len(all))
 	}
-}
-
-func pointers(config map[string]string) map[string]*string {
-	all := map[string]*string{}
-	for key, value := range maps.All(config) {
-		all[key] = &value
-	}
-	return all
 }
 
 // segmentNames returns the names of the segments in partition 0 of a topic, separated by spaces.

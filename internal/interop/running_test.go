@@ -32,6 +32,7 @@ type fileState struct {
 // The mount must show the records that a consumer receives, and new topics. It must not change
 // the directory.
 func TestMountOfRunningBroker(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse")
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)

@@ -72,6 +72,7 @@ type writtenTopic struct {
 // The broker must return all values, and the same offsets for timestamps as the mount. It must
 // also be able to rebuild the indexes and to append records.
 func TestBrokerReadsSegments(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse")
 	k := kafkatest.Require(t)
 	store := filepath.Join(t.TempDir(), "store")

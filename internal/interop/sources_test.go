@@ -34,6 +34,9 @@ type sourceSet struct {
 	sources        []*source
 }
 
+// shortScripts are the scripts that also run in make test.
+var shortScripts = []string{"values", "groups", "follow"}
+
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
 // of a running broker, on a mirror of that broker, and on a mount of kafka://. The scripts are in
 // testdata/sources, and its README explains their format. Each script has its own topics.
@@ -45,7 +48,11 @@ func TestFourSources(t *testing.T) {
 		t.Fatalf("found %d scripts: %v", len(scripts), err)
 	}
 	for _, script := range scripts {
-		t.Run(strings.TrimSuffix(filepath.Base(script), ".txt"), func(t *testing.T) {
+		name := strings.TrimSuffix(filepath.Base(script), ".txt")
+		t.Run(name, func(t *testing.T) {
+			if !slices.Contains(shortScripts, name) {
+				fixture.Long(t)
+			}
 			t.Parallel()
 			set.runScript(t, script)
 		})
@@ -54,6 +61,7 @@ func TestFourSources(t *testing.T) {
 		"transactions": testSourceTransactions, "cat_orders": testCatOfOrders, "cat_times": testCatOfTimes,
 	} {
 		t.Run(name, func(t *testing.T) {
+			fixture.Long(t)
 			t.Parallel()
 			test(t, set)
 		})
@@ -68,7 +76,7 @@ func TestFourSources(t *testing.T) {
 
 func startSources(t *testing.T) *sourceSet {
 	t.Helper()
-	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
+	b := kafkatest.RequireInShort(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
 		"log.cleaner.backoff.ms": "100",
 		// The broker's disk shows a new log start offset only after the broker has saved it.
 		"log.initial.task.delay.ms":                     "100",
@@ -137,6 +145,7 @@ var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| k
 
 // TestCookbookOnCluster runs the examples in docs/cookbook.md with a cluster in place of the store.
 func TestCookbookOnCluster(t *testing.T) {
+	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq", "python3")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()

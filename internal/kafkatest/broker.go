@@ -226,18 +226,13 @@ func (b *Broker) Kill() {
 	b.cmd = nil
 }
 
-// CreateTopic creates a topic and waits until its partitions have leaders.
-func (b *Broker) CreateTopic(name string, partitions int, configs map[string]string) {
+// Admin returns an Admin for this broker.
+func (b *Broker) Admin() Admin { return NewAdmin(b.tb, b.addr) }
+
+// CreateTopic creates a topic with one replica, and waits until its partitions answer.
+func (b *Broker) CreateTopic(name string, partitions int, config map[string]string) {
 	b.tb.Helper()
-	args := []string{
-		"--bootstrap-server", b.addr, "--create", "--topic", name,
-		"--partitions", fmt.Sprint(partitions), "--replication-factor", "1",
-	}
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		args = append(args, "--config", key+"="+configs[key])
-	}
-	b.k.Run(b.tb, "org.apache.kafka.tools.TopicCommand", args...)
-	b.waitReady()
+	b.Admin().CreateTopic(name, partitions, 1, config)
 }
 
 // Kcat runs kcat with this broker and returns its standard output.

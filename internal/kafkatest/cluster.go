@@ -97,6 +97,17 @@ func (c *Cluster) Addrs() []string {
 	return addrs
 }
 
+// Admin returns an Admin for the nodes that are running.
+func (c *Cluster) Admin() Admin {
+	var addrs []string
+	for _, b := range c.nodes {
+		if b.cmd != nil {
+			addrs = append(addrs, b.addr)
+		}
+	}
+	return NewAdmin(c.tb, addrs...)
+}
+
 // Start starts all nodes that are not running, at the same time. It waits until each node
 // reports that the cluster is complete and that all replicas are in sync.
 func (c *Cluster) Start() {

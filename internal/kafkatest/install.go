@@ -29,6 +29,9 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 </project>
 `
 
+// mainJar is the jar with the broker.
+var mainJar = "kafka_2.13-" + Version + ".jar"
+
 // cacheDir returns the directory where the release is stored.
 func cacheDir() (string, error) {
 	if dir := os.Getenv("KLOGFS_KAFKA_DIR"); dir != "" {
@@ -44,7 +47,7 @@ func install() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return dir, download(dir, "kafka_2.13-"+Version+".jar", fetchJars)
+	return dir, download(dir, mainJar, fetchJars)
 }
 
 // fetchJars downloads the release to the directory jars. It uses the parent directory for other files.

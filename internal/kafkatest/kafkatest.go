@@ -4,7 +4,7 @@
 // The first test run downloads the release from Maven Central to $KLOGFS_KAFKA_DIR. The default
 // is klogfs-test/kafka-<version> in the user's cache directory.
 //
-// If a program is missing or the download fails, Require calls fixture.Missing.
+// If a program is missing or the download fails, Require calls fixture.Missing. make test downloads nothing.
 package kafkatest
 
 import (
@@ -39,14 +39,32 @@ type Kafka struct {
 var installed = sync.OnceValues(install)
 
 // Require returns Kafka, and installs it if necessary. If that fails, it calls
-// fixture.Missing.
+// fixture.Missing. It skips the test in make test.
 func Require(tb testing.TB) *Kafka {
 	tb.Helper()
+	fixture.Long(tb)
 	fixture.Require(tb, "java", "mvn", "kcat")
 	dir, err := installed()
 	if err != nil {
 		fixture.Missing(tb, "kafka", err.Error())
 	}
+	return &Kafka{dir}
+}
+
+// RequireInShort is like Require, but also lets a test run in make test, if Kafka was downloaded before.
+func RequireInShort(tb testing.TB) *Kafka {
+	tb.Helper()
+	if !testing.Short() {
+		return Require(tb)
+	}
+	dir, err := cacheDir()
+	if err == nil {
+		_, err = os.Stat(filepath.Join(dir, mainJar))
+	}
+	if err != nil {
+		fixture.Long(tb)
+	}
+	fixture.Require(tb, "java", "kcat")
 	return &Kafka{dir}
 }
 

@@ -14,9 +14,10 @@ import (
 
 // Python returns a command that runs a Python program. The program can import only the standard library and the packages
 // in the file requirements.txt next to it. The first test run downloads these to the user's cache directory. If that
-// fails, Python calls fixture.Missing.
+// fails, Python calls fixture.Missing. It skips the test in make test.
 func Python(tb testing.TB, program string, args ...string) *exec.Cmd {
 	tb.Helper()
+	fixture.Long(tb)
 	fixture.Require(tb, "python3")
 	dir, err := installPackages(filepath.Join(filepath.Dir(program), "requirements.txt"))
 	if err != nil {
