@@ -1,5 +1,5 @@
 // Command gotest runs go test with the same arguments and prints its output. At the end, it
-// lists the missing requirements of skipped tests.
+// lists the slowest tests, and why tests were skipped.
 package main
 
 import (
@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"time"
 )
 
 func main() {
@@ -25,11 +24,10 @@ func run(out io.Writer, args []string) (int, error) {
 	cmd := exec.Command("go", append([]string{"test", "-json"}, args...)...)
 	p := newPrinter(out)
 	cmd.Stdout, cmd.Stderr = p, os.Stderr
-	cmd.Env = append(os.Environ(), "KLOGFS_RUN="+time.Now().String()) // see fixture.Missing
 	// Ctrl-C also interrupts go test. Wait until it has exited.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	err := cmd.Run()
-	p.summary()
+	p.summary.print(out)
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.Exited() {
 		return exit.ExitCode(), nil
 	} else if err != nil {

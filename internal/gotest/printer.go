@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
-	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -18,6 +15,7 @@ type name struct{ Package, Test string }
 type event struct {
 	name
 	Action, Output string
+	Elapsed        float64
 }
 
 // printer reads the output of go test -json and prints the output of go test without -v: a
@@ -28,14 +26,11 @@ type printer struct {
 	line []byte
 	// running has the output of packages and tests that are still running.
 	running map[name][]string
-	// skipped is the number of tests that were skipped because something is missing.
-	// missing has the number for each requirement.
-	skipped int
-	missing map[string]int
+	summary summary
 }
 
 func newPrinter(out io.Writer) *printer {
-	return &printer{out: out, running: map[name][]string{}, missing: map[string]int{}}
+	return &printer{out: out, running: map[name][]string{}, summary: newSummary()}
 }
 
 // Write processes output of go test -json.
@@ -56,6 +51,9 @@ func (p *printer) Write(b []byte) (int, error) {
 }
 
 func (p *printer) handle(e event) {
+	if e.Test != "" {
+		p.summary.add(e, p.running[e.name])
+	}
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(p.out, e.Output)
@@ -67,19 +65,17 @@ func (p *printer) handle(e event) {
 		if e.Test == "" { // after a timeout, some tests are still running
 			for n := range p.running {
 				if n.Package == e.Package && n.Test != "" {
+					p.summary.add(event{name: n, Action: "fail"}, nil)
 					p.end(n, p.running[n])
 				}
 			}
 		}
 		p.end(e.name, p.running[e.name])
 	case "pass", "skip":
-		output := p.running[e.name]
 		if e.Test == "" {
+			output := p.running[e.name]
 			p.end(e.name, output[max(len(output)-1, 0):]) // the result line
 			return
-		}
-		if e.Action == "skip" {
-			p.count(strings.Join(output, ""))
 		}
 		p.end(e.name, nil)
 	}
@@ -89,31 +85,4 @@ func (p *printer) handle(e event) {
 func (p *printer) end(n name, output []string) {
 	fmt.Fprint(p.out, strings.Join(output, ""))
 	delete(p.running, n)
-}
-
-// missing matches the messages of fixture.Missing.
-var missing = regexp.MustCompile(`(?m)^\s*\S+\.go:\d+: missing ([^:]+): (.*)$`)
-
-// count counts a skipped test if its output has a message of fixture.Missing.
-func (p *printer) count(output string) {
-	m := missing.FindStringSubmatch(output)
-	if m == nil {
-		return // skipped for another reason, for example -short
-	}
-	p.skipped++
-	for name := range strings.SplitSeq(m[1], ", ") {
-		p.missing[name+": "+m[2]]++
-	}
-}
-
-// summary prints the missing requirements, if tests were skipped because of them.
-func (p *printer) summary() {
-	if p.skipped == 0 {
-		return
-	}
-	fmt.Fprintf(p.out, "\nTests skipped because something is missing: %d\n", p.skipped)
-	for _, what := range slices.Sorted(maps.Keys(p.missing)) {
-		fmt.Fprintf(p.out, "%6d need %s\n", p.missing[what], what)
-	}
-	fmt.Fprintln(p.out, "\"make deps\" installs the programs.")
 }
