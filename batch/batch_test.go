@@ -15,6 +15,8 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 	"pgregory.net/rapid"
+
+	"klogfs/internal/fixture"
 )
 
 var codecs = []Codec{CodecNone, CodecGzip, CodecSnappy, CodecLZ4, CodecZstd}
@@ -245,7 +247,7 @@ func nullable(t *rapid.T, label string) []byte {
 // TestRoundTrip encodes and decodes random records. Their fields may be null or empty, and
 // the timestamps are far apart.
 func TestRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		var want []plain
 		for range rapid.IntRange(1, 20).Draw(t, "records") {
 			r := plain{

@@ -9,13 +9,14 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 )
 
 // TestFilter checks that a filtered batch has the records that were kept, unchanged, and
 // the same producer and offsets.
 func TestFilter(t *testing.T) {
 	var f batch.Filter
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		codec := batch.Codec(rapid.IntRange(0, 4).Draw(rt, "codec"))
 		var b batch.Builder
 		b.Begin(nil, batch.BuilderOptions{Codec: codec, Transactional: true, Producer: &batch.Producer{ID: 7, Epoch: 3, BaseSequence: 11}})

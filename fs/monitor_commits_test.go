@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/top/activity"
 	"klogfs/logstore"
 )
@@ -29,7 +29,7 @@ func (s oneGroup) allCommits(context.Context) (map[string]map[logstore.TopicPart
 // TestSampleHasNoOldCommits takes a sample long after the last one. Its commits would show a lag that doesn't exist.
 func TestSampleHasNoOldCommits(t *testing.T) {
 	for takes, known := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			m := NewMonitor(oneGroup{committed: func() int64 {
 				<-time.After(takes)
 				return time.Now().Unix()
@@ -51,7 +51,7 @@ func TestSampleHasNoOldCommits(t *testing.T) {
 }
 
 func TestPanicInCommits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		s, err := NewMonitor(oneGroup{committed: func() int64 { panic("bug") }}).Sample(t.Context())
 		if err != nil || s.HasCommits || !strings.Contains(strings.Join(s.Problems, ""), "bug in klogfs") {
 			t.Errorf("got %+v, %v", s, err)

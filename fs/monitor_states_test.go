@@ -70,6 +70,7 @@ func TestSampleWhileCleaning(t *testing.T) {
 }
 
 func TestSampleWhileRecovering(t *testing.T) {
+	fixture.UseRealLimits(t) // the first sample can't get the groups
 	dir, d := t.TempDir(), &pausingDisk{resume: make(chan struct{})}
 	teststore.Put(t, teststore.NewTopic(t, teststore.Open(t, dir, logstore.Options{}), "t", nil), "k", "v")
 	d.paused.Store(true)

@@ -90,6 +90,7 @@ func mountHanging(t *testing.T) (*Mount, *hangingPartition) {
 // second one behind the lookup of the first, where no signal reaches it.
 func TestSecondReaderCanBeEnded(t *testing.T) {
 	fixture.Require(t, "/dev/fuse")
+	fixture.UseRealLimits(t)
 	for name, want := range map[string]string{
 		"values": "zero\n", "offset/0": "zero", "offset/0..1": "zero\n", "time/-1h": "zero", "log-start-offset": "0\n", "offset/7": "No such file or directory\n",
 	} {
@@ -124,6 +125,7 @@ func TestSecondReaderCanBeEnded(t *testing.T) {
 // TestSyncAfterSlowLookup checks that fsync(2), and not only close(2), runs a line without a newline.
 func TestSyncAfterSlowLookup(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "dd")
+	fixture.UseRealLimits(t)
 	m, p := mountHanging(t)
 	var out strings.Builder
 	dd := exec.Command("dd", "conv=fsync", "of="+m.Point()+"/t-0/log-start-offset")

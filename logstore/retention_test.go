@@ -142,7 +142,7 @@ func TestAdoptedLogsStay(t *testing.T) {
 
 // TestByHand checks that a store with ByHand deletes no records unless it is told to.
 func TestByHand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		dir := t.TempDir()
 		teststore.Close(t, teststore.Open(t, dir, logstore.Options{}))
 		s := teststore.Open(t, dir, logstore.Options{ByHand: true, Config: config.Server{"log.retention.check.interval.ms": "1", "log.retention.bytes": "0"}})

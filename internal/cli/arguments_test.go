@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/fixture"
 )
 
 // eachCommand calls f for each command that has an action, with the words that name it.
@@ -63,7 +65,7 @@ func TestFlagsAnywhere(t *testing.T) {
 	arguments := []string{"help", "h"}
 	eachCommand(func(path []string, command *cli.Command) {
 		words := slices.Concat(path, arguments)
-		for _, flag := range command.Flags {
+		for _, flag := range fixture.Sample(command.Flags, 4) {
 			name, given, want := flag.Names()[0], []string{dashed(flag.Names()[0])}, "true"
 			if _, isDuration := flag.(*cli.DurationFlag); isDuration {
 				want = "-7s"
@@ -102,7 +104,7 @@ func TestFlagsAnywhere(t *testing.T) {
 func TestFlagOfAnotherCommand(t *testing.T) {
 	commands := newApp(io.Discard, io.Discard).Commands
 	eachCommand(func(path []string, command *cli.Command) {
-		for _, flag := range flagsOf(&cli.Command{Subcommands: commands}) {
+		for _, flag := range fixture.Sample(flagsOf(&cli.Command{Subcommands: commands}), 20) {
 			name := flag.Names()[0]
 			if findFlag(command.Flags, name) != nil {
 				continue

@@ -91,6 +91,7 @@ func render(t *testing.T, arguments ...string) string {
 }
 
 func TestManPagesAsRendered(t *testing.T) {
+	fixture.Long(t)
 	fixture.Require(t, "man", "groff")
 	_, pages := writePages(t)
 	render(t, append([]string{"-Tutf8", "-Z"}, pages...)...) // as lintian does

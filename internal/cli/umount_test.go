@@ -4,14 +4,15 @@ import (
 	"errors"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"klogfs/internal/fixture"
 )
 
 // TestUnmountOutlastsRefresh has a mount that is busy for a while, as it is during a slow refresh of klogfs top.
 func TestUnmountOutlastsRefresh(t *testing.T) {
 	for busy, want := range map[time.Duration]error{time.Second: nil, time.Minute: syscall.EBUSY} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			start := time.Now()
 			err := whileBusy(func() error {
 				if time.Since(start) < busy {

@@ -72,6 +72,7 @@ func TestLibraryPage(t *testing.T) {
 	fixture.Require(t, "bash")
 	dir := t.TempDir()
 	fixture.WriteFile(t, filepath.Join(dir, "main.go"), program)
-	env := append(os.Environ(), "GOPROXY=off", "GOSUMDB=off") // building this test has downloaded the modules
-	console.NewShell(t, dir, env, "../klogfs", fixture.Root(t)).MustRun(t, console.Load(t, "docs/library.md")...)
+	// go get may need modules that building this test hasn't downloaded. With the project's sums, it asks for nothing else.
+	fixture.WriteFile(t, filepath.Join(dir, "go.sum"), []byte(readFiles(t, "go.sum")["go.sum"]))
+	console.NewShell(t, dir, os.Environ(), "../klogfs", fixture.Root(t)).MustRun(t, console.Load(t, "docs/library.md")...)
 }

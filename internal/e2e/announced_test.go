@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"klogfs/internal/fixture"
 )
 
 // The commands of TestAnnouncedSizes. They read the file values, whose text has SIZE bytes, and must
@@ -81,27 +83,34 @@ var (
 // TestAnnouncedSizes runs ordinary programs on large logs of a broker. klogfs doesn't know the length of
 // their text, and announces a size that is larger. The programs must not notice. Short tests run few commands.
 func TestAnnouncedSizes(t *testing.T) {
-	require(t, "/dev/fuse", "bash", "busybox", "jq", "less", "perl", "python3", "script")
+	require(t, "/dev/fuse", "bash")
 	logs, texts := writeLargeLogs(t)
 	t.Run("programs", func(t *testing.T) {
-		for kind, first := range toolPaths(t, fileTools+" sed") {
+		for _, kind := range toolKinds {
 			for name := range largeLogs() {
 				t.Run(kind+"/"+name, func(t *testing.T) {
 					t.Parallel()
-					if kind == "uutils" {
-						require(t, uutils)
+					if kind != "gnu" {
+						fixture.Long(t)
 					}
-					compareCommands(t, first, logs, name, filepath.Join(texts, name), linesFor(name))
+					if kind != "gnu" && name != "plain-0" {
+						fixture.Soak(t)
+					}
+					compareCommands(t, toolPath(t, kind, fileTools+" sed"), logs, name, filepath.Join(texts, name), linesFor(name))
 				})
 			}
 		}
 		t.Run("others", func(t *testing.T) {
 			t.Parallel()
+			fixture.Long(t)
+			require(t, "busybox", "jq", "less", "perl", "python3", "script")
 			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), otherLines)
 		})
 	})
 	t.Run("reads", func(t *testing.T) { checkReads(t, logs) })
 	t.Run("follow", func(t *testing.T) {
+		fixture.Long(t) // the tail of busybox looks only once a second
+		require(t, "busybox")
 		checkFollowers(t, filepath.Join(logs, "plain-0"), filepath.Join(mount(t, logs), "plain-0"), filepath.Join(texts, "plain-0"))
 	})
 }
@@ -121,12 +130,8 @@ func linesFor(name string) []string {
 // command gets its own mount, because klogfs remembers what it has measured. first comes before PATH.
 func compareCommands(t *testing.T, first, logs, name, text string, lines []string) {
 	t.Helper()
-	env, step := textEnv(t, first, text), 1
-	if testing.Short() {
-		step = 6
-	}
-	for i := 0; i < len(lines); i += step {
-		line := lines[i]
+	env := textEnv(t, first, text)
+	for _, line := range fixture.Sample(lines, 6) {
 		want, err := outputOf(env, text, line)
 		if err != nil {
 			t.Fatalf("%s, with a plain file: %v", line, err)

@@ -58,6 +58,7 @@ func mergedLines(partitions [][]stamped, since, until int64) (lines []byte) {
 
 // TestCatReferenceData searches the data of the benchmarks in 64 partitions with all codecs, and compares with grep.
 func TestCatReferenceData(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "python3", "grep")
 	t.Parallel()
 	const first = 1750000000000
@@ -109,6 +110,7 @@ func TestCatReferenceData(t *testing.T) {
 // TestCatOutOfOrder merges partitions with timestamps that jump back and forth, clocks that are years apart, and records of
 // 10 MB.
 func TestCatOutOfOrder(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	t.Parallel()
 	const first, year = 1600000000000, 365 * 24 * 3600 * 1000
@@ -137,6 +139,7 @@ func TestCatOutOfOrder(t *testing.T) {
 // TestCatAsOtherUser searches without root: a directory that the user can only read, and a mount whose directory the user
 // can't read at all.
 func TestCatAsOtherUser(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir

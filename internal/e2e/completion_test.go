@@ -75,11 +75,14 @@ func TestCompletionInShells(t *testing.T) {
 		{"fish installed", "fish", "fish -N", `function fish_prompt; echo 'ready> '; end; set fish_complete_path ~/.scripts`, true},
 	} {
 		t.Run(shell.name, func(t *testing.T) {
+			if shell.name != "bash" {
+				fixture.Long(t)
+			}
 			require(t, shell.needs)
 			term := startShell(t, dir, shell.start)
 			term.typeText(shell.setup + "\n")
 			cases := completionCases(shell.name)
-			if shell.installed || testing.Short() {
+			if shell.installed {
 				cases = cases[:2]
 			}
 			for _, c := range cases {
@@ -126,18 +129,9 @@ type shellTerminal struct {
 func startShell(t *testing.T, home, shell string) *shellTerminal {
 	dir := t.TempDir()
 	term := &shellTerminal{terminal{t, dir}, filepath.Join(dir, "words")}
-	klogfs, err := exec.LookPath("klogfs")
-	if err != nil {
+	show := fmt.Sprintf(`shift; IFS='|'; printf %%s "$*" > '%[1]s.new'; mv '%[1]s.new' '%[1]s'`, term.words)
+	if err := os.WriteFile(filepath.Join(dir, "show"), []byte("#!/bin/sh\n"+show+"\n"), 0o755); err != nil {
 		t.Fatal(err)
-	}
-	for name, script := range map[string]string{
-		"show": fmt.Sprintf(`shift; IFS='|'; printf %%s "$*" > '%[1]s.new'; mv '%[1]s.new' '%[1]s'`, term.words),
-		// Otherwise completion would give up on a busy machine.
-		"klogfs": fmt.Sprintf(`if [ "$1" = __complete ]; then shift; set -- __complete --no-time-limit "$@"; fi; exec '%s' "$@"`, klogfs),
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
 	}
 	env := fmt.Sprintf("export HOME='%s' PATH='%s:%s' LC_ALL=C.UTF-8 HISTFILE= INPUTRC=/dev/null; exec env ", home, dir, os.Getenv("PATH"))
 	term.tmux("-f", "/dev/null", "new-session", "-d", "-x", "200", "-y", "50", "-c", home, "sh", "-c", env+shell)
@@ -199,7 +193,7 @@ func TestCompletionGivesUp(t *testing.T) {
 	}
 	defer silent.Close()
 	defer stopProcess(t, daemon.Process.Pid)()
-	got := mustRun(t, dir, `for line in 'groups --mount mnt --topic ' 'groups --mount mnt --group ' 'check mnt/' 'groups kafka://`+silent.Addr().String()+` --topic '; do
+	got := mustRun(t, dir, "export "+fixture.RealLimits+`; for line in 'groups --mount mnt --topic ' 'groups --mount mnt --group ' 'check mnt/' 'groups kafka://`+silent.Addr().String()+` --topic '; do
 			{ timeout -s KILL 100 klogfs __complete -- zsh "klogfs $line" "klogfs $line"; echo $?; } &
 		done; wait`)
 	if got != "0\n0\n0\n0" {

@@ -25,12 +25,12 @@ const (
 // page. It does so with the commands of GNU, busybox and uutils coreutils.
 func TestCookbook(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "rsync", "busybox", "jq", "python3")
-	for kind, first := range toolPaths(t, fileTools) {
+	for _, kind := range toolKinds {
 		t.Run(kind, func(t *testing.T) {
-			if kind == "uutils" {
-				require(t, uutils)
+			if kind != "gnu" {
+				fixture.Long(t)
 			}
-			broker := fixture.Unpack(t, "logs")
+			first, broker := toolPath(t, kind, fileTools), fixture.Unpack(t, "logs")
 			testscript.Run(t, testscript.Params{
 				Files: []string{"testdata/cookbook.txtar", "testdata/cookbook_sql.txtar"},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -49,10 +49,20 @@ func TestCookbook(t *testing.T) {
 	}
 }
 
-// toolPaths returns what to put before PATH to get the commands of GNU, busybox and uutils coreutils. In
-// the one for busybox, only tools are replaced.
-func toolPaths(t *testing.T, tools string) map[string]string {
+// toolKinds are the makers of cat, tail and other commands that the tests use.
+var toolKinds = []string{"gnu", "busybox", "uutils"}
+
+// toolPath returns what to put before PATH to get the commands of one of toolKinds. For busybox, only tools are replaced.
+func toolPath(t *testing.T, kind, tools string) string {
 	t.Helper()
+	switch kind {
+	case "gnu":
+		return ""
+	case "uutils":
+		require(t, uutils)
+		return uutils + ":"
+	}
+	require(t, "busybox")
 	path, err := exec.LookPath("busybox")
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +73,7 @@ func toolPaths(t *testing.T, tools string) map[string]string {
 			t.Fatal(err)
 		}
 	}
-	return map[string]string{"gnu": "", "busybox": busybox + ":", "uutils": uutils + ":"}
+	return busybox + ":"
 }
 
 // examples is the script command "examples PAGE COUNT [OLD=NEW]… [HEADING]…". It runs the commands of a page, or

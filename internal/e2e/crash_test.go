@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,30 +10,25 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"klogfs/internal/fixture"
 )
 
-// crashes returns the number of crashes that a test simulates: few, or fewer with -short.
-// KLOGFS_CRASHES sets another number:
-//
-//	KLOGFS_CRASHES=1000 go test ./internal/e2e -run 'TestKill$|TestPowerCut' -timeout 0
-func crashes(few int) int {
-	if n, err := strconv.Atoi(os.Getenv("KLOGFS_CRASHES")); err == nil {
+// crashes returns the number of crashes that a test simulates: few, a quarter of them in make test, and a thousand in
+// make soak. KLOGFS_CRASHES sets another number.
+func crashes(t *testing.T, few int) int {
+	t.Helper()
+	if text := os.Getenv("KLOGFS_CRASHES"); text != "" {
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			t.Fatalf("KLOGFS_CRASHES: %v", err)
+		}
 		return n
 	}
-	if testing.Short() {
-		return few / 4
+	if fixture.Soaking() {
+		return 1000
 	}
-	return few
-}
-
-// newRand returns a random number generator and logs its seed. KLOGFS_SEED sets the seed.
-func newRand(t *testing.T) *rand.Rand {
-	seed, err := strconv.ParseUint(os.Getenv("KLOGFS_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
-	t.Logf("KLOGFS_SEED=%d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
+	return fixture.Size(few/4, few)
 }
 
 // clock returns a function that returns a larger number each time.

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/fixture"
 )
 
 // The load in TestCrowd.
@@ -42,6 +44,7 @@ func crowdSize(n int) int {
 // the 200 readers must get all lines of its partition, complete, once, and in the order of their
 // writer.
 func TestCrowd(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")

@@ -32,6 +32,7 @@ func mustRun(t *testing.T, dir, line string) string {
 // becomes read-only. Only the partitions on this disk may fail. They must be writable again after
 // the disk was repaired and klogfs restarted.
 func TestFailingDisk(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "mkfs.ext4", "bash", "jq")
 	if out, err := run(t, ".", "losetup -f"); err != nil {
 		fixture.Missing(t, "loop device", out)
@@ -82,6 +83,7 @@ func TestFailingDisk(t *testing.T) {
 // TestFullDisk checks that writers get an error if the disk is full, and that the next records
 // follow without a gap when there is space again. klogfs must also start on a full disk.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash", "jq")
 	dir := t.TempDir()
 	mustRun(t, dir, "mkdir disk && mount -t tmpfs -o size=2M tmpfs disk")
@@ -130,6 +132,7 @@ func TestFullDisk(t *testing.T) {
 // TestRetentionMakesRoom checks that retention deletes segments even if the disk is completely
 // full, and that the new log start offset survives a crash.
 func TestRetentionMakesRoom(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()
 	mustRun(t, dir, "mkdir disk && mount -t tmpfs -o size=4M tmpfs disk")

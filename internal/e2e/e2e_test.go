@@ -1,5 +1,8 @@
 // Package e2e tests the klogfs command. The tests mount log directories and use the mounts with
 // ordinary programs.
+//
+// Tests are parallel, unless they measure memory or the page cache, write a program, or open the files of a mount
+// in this process: while another test starts a command, that has a copy of each descriptor.
 package e2e
 
 import (
@@ -20,6 +23,7 @@ import (
 	"klogfs/internal/cli"
 	"klogfs/internal/fixture"
 	"klogfs/internal/powercut"
+	"klogfs/internal/timelimit"
 )
 
 func TestMain(m *testing.M) {
@@ -70,6 +74,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"long":     long,
 			"require":  requireInScript,
 			"mounted":  mounted,
 			"ended":    ended,
@@ -80,6 +85,8 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			work := env.WorkDir
 			env.Setenv("HOME", work)
+			env.Setenv(timelimit.Variable, os.Getenv(timelimit.Variable))
+			env.Setenv("KLOGFS_SEED", fmt.Sprint(fixture.Seed()))
 			env.Setenv("ROOT", fixture.Root(t))
 			env.Values[scriptTest{}] = env.T()
 			env.Defer(func() { detachAll(t, work) })
@@ -100,6 +107,11 @@ type scriptTest struct{}
 // requireInScript is the script command "require NEED…". It is like require.
 func requireInScript(ts *testscript.TestScript, _ bool, args []string) {
 	fixture.Require(ts.Value(scriptTest{}).(testing.TB), args...)
+}
+
+// long is the script command "long". It leaves the script to make test-all.
+func long(ts *testscript.TestScript, _ bool, _ []string) {
+	fixture.Long(ts.Value(scriptTest{}).(testing.TB))
 }
 
 // mounted is the script command "mounted DIR". It waits until a mount has opened all logs. "! mounted DIR"

@@ -9,6 +9,7 @@ import (
 // TestVim edits the value of a key and the configuration of a topic with vim. No other files, such
 // as vim's swap files, may remain.
 func TestVim(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "vim")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")

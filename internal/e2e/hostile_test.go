@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 )
 
 // bombs returns batches that are far larger in memory than on disk, with zeros or with empty
@@ -54,6 +55,7 @@ func countBatches(log []byte) int {
 // TestBombs has 20 concurrent readers of batches that are far larger in memory than on disk. Each
 // reader must get the records or an error, and the daemon must not use much memory.
 func TestBombs(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse")
 	dir := filepath.Join(t.TempDir(), "logs")
 	if err := os.MkdirAll(filepath.Join(dir, "p-0"), 0o755); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -22,11 +21,11 @@ import (
 // store must have each acknowledged record once, at its offset, and no deleted ones.
 func TestKill(t *testing.T) {
 	require(t, "/dev/fuse")
-	rng := newRand(t)
+	rng := fixture.Rand(1)
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
 	m := newModel(clock(), false)
-	for round := range crashes(8) {
+	for round := range crashes(t, 8) {
 		daemon := mountForWork(t, store, point)
 		if round == 0 {
 			if err := createTopics(m, point); err != nil {
@@ -94,7 +93,7 @@ func TestKillAtStart(t *testing.T) {
 		for deadline := time.Now().Add(20 * time.Second); len(mountsUnder(point)) == 0 && time.Now().Before(deadline); {
 			runtime.Gosched()
 		}
-		time.Sleep(rand.N(time.Millisecond))
+		time.Sleep(fixture.RandomDuration(time.Millisecond))
 		if err := daemon.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
@@ -106,10 +105,11 @@ func TestKillAtStart(t *testing.T) {
 // must not wait in the kernel for the lock of a directory, because the process that has the lock
 // may be waiting for the daemon.
 func TestKillDuringDeletions(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
-	for range crashes(15) {
+	for range crashes(t, 15) {
 		daemon := startCommand(t, exec.Command("klogfs", "mount", "--allow-delete", "-c", "num.partitions=3", store, point), point)
 		var workers []*exec.Cmd
 		for _, topic := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
@@ -119,7 +119,7 @@ func TestKillDuringDeletions(t *testing.T) {
 			}
 			workers = append(workers, worker)
 		}
-		time.Sleep(100*time.Millisecond + rand.N(200*time.Millisecond))
+		time.Sleep(100*time.Millisecond + fixture.RandomDuration(200*time.Millisecond))
 		if err := daemon.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +148,7 @@ func TestTerm(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if err := work(ctx, m, point, newRand(t), math.MaxInt); err != nil {
+	if err := work(ctx, m, point, fixture.Rand(2), math.MaxInt); err != nil {
 		t.Error(err)
 	}
 	if err := daemon.Wait(); err != nil {

@@ -109,6 +109,7 @@ func checkOpen(point string) error {
 
 // TestFewDescriptors uses a log with many more segments than the daemon can have file descriptors.
 func TestFewDescriptors(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "rsync")
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")

@@ -128,6 +128,7 @@ func TestPromtool(t *testing.T) {
 
 // TestMetricsPage runs the commands in docs/metrics.md.
 func TestMetricsPage(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "bash", "curl")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })

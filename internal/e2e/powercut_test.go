@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/powercut"
 )
 
@@ -23,11 +24,11 @@ import (
 func TestPowerCut(t *testing.T) {
 	require(t, powercut.Needs...)
 	const cutsPerRecording = 5
-	rng := newRand(t)
+	rng := fixture.Rand(3)
 	m := newModel(nil, true)
 	content := powercut.Format(t)
 	var recording *powercut.Recording
-	for i := range crashes(20) {
+	for i := range crashes(t, 20) {
 		if i%cutsPerRecording == 0 {
 			recording = recordWork(t, m, rng, content)
 		}

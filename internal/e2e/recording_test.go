@@ -20,6 +20,7 @@ var update = flag.Bool("update", false, "rewrite docs/images/session.svg")
 // TestRecording runs the first session of README.md. The animation in the README must show these
 // commands with their real output, as if they had run in /tmp.
 func TestRecording(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "bash", "jq")
 	want, err := recording.SVG(runSession(t, console.Load(t, "README.md", "A first session")))
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestRestoreWithoutRoom(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
@@ -29,9 +30,8 @@ func TestRestoreWithoutRoom(t *testing.T) {
 
 // TestRestoreWithReflinks restores three replicas of a backup that takes most of its disk.
 func TestRestoreWithReflinks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it writes 1 GB")
-	}
+	t.Parallel()
+	fixture.Long(t) // it writes 1 GB
 	require(t, "/dev/fuse", "root", "bash", "mkfs.xfs")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })

@@ -16,6 +16,7 @@ const owner, member, stranger, group = 4001, 4002, 4003, 4100
 // TestOtherUsers checks which files can be used by users other than the one who has mounted. The
 // kernel decides this by owner and mode.
 func TestOtherUsers(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that other users can reach dir
@@ -91,7 +92,7 @@ echo ' user_allow_other # klogfs' > /etc/fuse.conf
 ./klogfs umount mnt
 ./klogfs mount --daemon --log-file log store mnt 2> started
 exec 3< mnt/README
-wrong 'files in it are open' umount mnt
+KLOGFS_MIN_TIME_LIMIT=0 wrong 'files in it are open' umount mnt
 exec 3<&-
 # SIGTERM ends the daemon even if fusermount3 is not in its PATH.
 ./klogfs umount mnt
@@ -103,6 +104,7 @@ if grep "$PWD/mnt" /proc/self/mounts; then ./klogfs umount mnt; fi`
 
 // TestUserErrors checks the error messages for a user who isn't root.
 func TestUserErrors(t *testing.T) {
+	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash", "fusermount3", "unshare", "setpriv")
 	dir, roots := t.TempDir(), t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir

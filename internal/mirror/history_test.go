@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -33,7 +34,7 @@ func TestHistories(t *testing.T) {
 	for seed := range uint64(n) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(w *world) {
-				h := history{w, rand.New(rand.NewPCG(seed, 0))}
+				h := history{w, rand.New(rand.NewPCG(seed, fixture.Seed()))}
 				w.keep = &[]layout.Keep{layout.KeepCluster, layout.KeepCluster, layout.KeepForever, layout.Keep(day)}[seed%4]
 				w.create("plain")
 				w.create("keyed", "cleanup.policy", "compact")

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -102,7 +102,7 @@ func TestEndsWithOpenTransaction(t *testing.T) {
 }
 
 func TestTopicEndsOfRecreatedTopic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		c.fill(3, 10)
 		p := c.open(t, Options{})

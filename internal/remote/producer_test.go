@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/cluster"
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
@@ -31,12 +31,12 @@ func failWith(err error) func([]byte) error { return func([]byte) error { return
 // TestExactlyOnce lets eight writers append while requests and answers get lost, and writers give up. Each line that
 // was acknowledged must be there once and in order, and no line whose error says that it wasn't stored.
 func TestExactlyOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		fault := func(errs ...error) func([]byte) error {
 			return func([]byte) error {
 				sleep(t.Context(), time.Millisecond)
-				if i := rand.IntN(5 * len(errs)); i < len(errs) {
+				if i := fixture.SharedRand.IntN(5 * len(errs)); i < len(errs) {
 					return errs[i]
 				}
 				return nil
@@ -50,7 +50,7 @@ func TestExactlyOnce(t *testing.T) {
 		for w := range writers {
 			wg.Go(func() {
 				for i := range lines {
-					ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+rand.IntN(40))*time.Millisecond)
+					ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+fixture.SharedRand.IntN(40))*time.Millisecond)
 					results[w][i] = write(ctx, p, fmt.Sprintf("%d %d\n", w, i))
 					cancel()
 				}
@@ -99,7 +99,7 @@ func TestWriteAgain(t *testing.T) {
 		"the same line later":   {tooFew, time.Minute, "a", []string{"a", "a"}},
 		"again after a timeout": {kerr.NetworkException, 0, "a", []string{"a", "a"}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.after = failWith(test.answer)
 			p := c.open(t, Options{})
@@ -118,7 +118,7 @@ func TestWriteAgain(t *testing.T) {
 // TestUnconfirmedPiece checks that a program learns of an unconfirmed write. If the kernel has split its write(2), it
 // first gets only a short count, and writes the rest again.
 func TestUnconfirmedPiece(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		w := produce.NewLineWriter(c.open(t, Options{}), logstore.FormatValues)
 		if _, err := w.Write([]byte(strings.Repeat("first\n", 20_000))); err != nil {
@@ -140,7 +140,7 @@ func TestWriteErrors(t *testing.T) {
 		fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicas): ErrTooFewReplicas,
 		cluster.ErrDenied: ErrDenied, cluster.ErrTooLarge: logstore.ErrTooLarge, cluster.ErrInvalidRecord: logstore.ErrInvalidRecord,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.before = failWith(answer)
 			if err := write(t.Context(), c.open(t, Options{}), "a\n"); !errors.Is(err, want) || errors.Is(err, produce.ErrUnconfirmed) {
@@ -152,7 +152,7 @@ func TestWriteErrors(t *testing.T) {
 
 // TestRefusedInSharedBatch checks that only the writer of a refused line gets the error.
 func TestRefusedInSharedBatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c, shared := newFakeCluster(), false
 		c.before = func(b []byte) error {
 			sleep(t.Context(), time.Second)
@@ -193,7 +193,7 @@ func TestUnknownLimit(t *testing.T) {
 		p := c.open(t, Options{Compression: codec})
 		var lines []string
 		for range 20_000 {
-			lines = append(lines, fmt.Sprint(rand.Uint64()))
+			lines = append(lines, fmt.Sprint(fixture.SharedRand.Uint64()))
 		}
 		first := write(t.Context(), p, strings.Join(lines, "\n")+"\n")
 		learned := refused

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/cluster"
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
@@ -75,7 +75,7 @@ func checkText(t *testing.T, what, got, want string) {
 // TestRandomReads compares reads at any position with the text, for logs of all shapes and caches of all sizes.
 func TestRandomReads(t *testing.T) {
 	for round := range 24 {
-		random := rand.New(rand.NewPCG(17, uint64(round)))
+		random := rand.New(rand.NewPCG(17+fixture.Seed(), uint64(round)))
 		c, lines := newFakeCluster(), []string{}
 		for range 1 + random.IntN(60) {
 			values := make([]string, 1+random.IntN(1<<random.IntN(10)))
@@ -192,7 +192,7 @@ func TestHistoryChanges(t *testing.T) {
 			return old[:20*lineSize] + old[70*lineSize:]
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			old := c.fill(10, 10)
 			p := c.open(t, Options{CacheBytes: 1 << 20})
@@ -209,7 +209,7 @@ func TestHistoryChanges(t *testing.T) {
 }
 
 func TestTopicCreatedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		old := c.fill(1, 10)
 		p := c.open(t, Options{CacheBytes: 1 << 20})
@@ -230,7 +230,7 @@ func TestTopicCreatedAgain(t *testing.T) {
 // TestReadersAcrossTruncation checks that open files go on with the records that replace those that they have read.
 func TestReadersAcrossTruncation(t *testing.T) {
 	for _, batches := range []int{10, 400} { // with an exact size, and without
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.fill(batches, 100)
 			p := c.open(t, Options{CacheBytes: 1 << 30})
@@ -259,7 +259,7 @@ func TestReadersAcrossTruncation(t *testing.T) {
 
 // TestReadAfterOutage checks that a read fails while the cluster is away, and loses nothing.
 func TestReadAfterOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		want := c.fill(400, 100)
 		f := openAll(t, c.open(t, Options{}))
@@ -276,7 +276,7 @@ func TestReadAfterOutage(t *testing.T) {
 
 // TestEndOfBusyLog checks that a reader reaches the end of a log that has grown whenever it asks.
 func TestEndOfBusyLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		c.fill(3, 1)
 		f, pos := openAll(t, c.open(t, Options{})), 0
@@ -336,7 +336,7 @@ func TestDamagedBatch(t *testing.T) {
 // TestEmptyAnswers checks that an answer without records isn't taken for the end of the log, or for a gap.
 func TestEmptyAnswers(t *testing.T) {
 	for name, lag := range map[string]int64{"tiered storage": 0, "a new leader": 39_000} {
-		synctest.Test(t, func(t *testing.T) {
+		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.config = nil
 			want := c.fill(400, 100)

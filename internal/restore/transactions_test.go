@@ -14,6 +14,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/coordinator"
+	"klogfs/internal/fixture"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/teststore"
@@ -79,7 +80,7 @@ func (h *history) step(producer int64, partition string, end, commit bool) {
 
 // TestHistories: at any time, a restore has exactly the transactions that were committed by then, in all their partitions.
 func TestHistories(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		h := &history{source: newSource(t, append(historyPartitions, "__transaction_state-0")...), now: time.Now().UnixMilli() - 1000, written: map[string][]written{}}
 		begun := h.now
 		for range rapid.IntRange(10, 80).Draw(rt, "steps") {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"klogfs/internal/fixture"
 )
 
 func TestWriter(t *testing.T) {
@@ -52,7 +54,7 @@ func TestWriterLimit(t *testing.T) {
 
 // TestDecimal compares decimal numbers with those of package big.
 func TestDecimal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		unscaled, scale := rapid.SliceOfN(rapid.Byte(), 0, 12).Draw(t, "unscaled"), rapid.IntRange(-30, 30).Draw(t, "scale")
 		n := new(big.Int).SetBytes(unscaled)
 		if len(unscaled) > 0 && unscaled[0] >= 0x80 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/search"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore"
@@ -52,7 +53,7 @@ func eachSeed(t *testing.T, seeds int, test func(*testing.T, *rand.Rand)) {
 		seeds /= 4
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(uint64(seed), 0))) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, rand.New(rand.NewPCG(uint64(seed), fixture.Seed()))) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
@@ -17,7 +18,7 @@ import (
 // reopens it, and compares it with a list.
 func TestAppendAgainstModel(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		const dir = "/logs"
 		opts := logstore.Options{Disk: memdisk.New(), MaxOpenFiles: 3}
 		config := map[string]string{

@@ -3,13 +3,13 @@ package storetest
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
@@ -121,7 +121,7 @@ func BenchmarkLocate(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := p.Locate(rand.Int64N(records)); err != nil {
+				if _, err := p.Locate(fixture.SharedRand.Int64N(records)); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -145,7 +145,7 @@ func BenchmarkOffsetForTime(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := p.OffsetForTime(first.Timestamp + rand.Int64N(last.Timestamp-first.Timestamp+1)); err != nil {
+		if _, err := p.OffsetForTime(first.Timestamp + fixture.SharedRand.Int64N(last.Timestamp-first.Timestamp+1)); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -164,7 +164,7 @@ func TestCheckPredictsLoss(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const rounds = 30
+	rounds := fixture.Size(8, 30)
 	damaged, flipped := 0, 0
 	for round := range rounds {
 		if round%5 == 0 {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
@@ -98,7 +99,7 @@ func stored(t *rapid.T, p *logstore.Partition) []modelRecord {
 // exactly the expected records, also after a restart.
 func TestCompactAgainstModel(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		now := int64(1_800_000_000_000)
 		opts := logstore.Options{Disk: memdisk.New(), Clock: func() time.Time { return time.UnixMilli(now) }, Config: config.Server{
 			"log.cleaner.enable": "false", "log.cleaner.dedupe.buffer.size": rapid.SampledFrom([]string{"60", "200", "100000"}).Draw(rt, "buffer"),

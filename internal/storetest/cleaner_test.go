@@ -186,7 +186,7 @@ func TestCleanLegacy(t *testing.T) {
 // TestCleanLogIsNotRead checks that after a start, the cleaner finds out which logs are clean
 // without reading them.
 func TestCleanLogIsNotRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		dir, d := t.TempDir(), &countingDisk{}
 		s := openStore(t, dir, logstore.Options{ByHand: true})
 		p := teststore.NewTopic(t, s, "t", teststore.Compacted("segment.bytes", "20000"))
@@ -211,7 +211,7 @@ func TestCleanLogIsNotRead(t *testing.T) {
 // TestCleanerCheckpointBeyondLog: if the cleaner's checkpoint is beyond the end of a log, the next
 // start corrects it and logs that once. New records are cleaned.
 func TestCleanerCheckpointBeyondLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s := openStore(t, dir, logstore.Options{ByHand: true})
 		teststore.Put(t, teststore.NewTopic(t, s, "t", teststore.Compacted()), "k", "0")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
@@ -82,7 +83,8 @@ func eachRecovery(t *testing.T, make func(d *memdisk.Disk) *logstore.Store, veri
 		_, err := teststore.Partition(t, s, "t-0").Compact(context.Background())
 		ended = err == nil
 		killed := d.Kill()
-		for round := range recoveries {
+		first, step := fixture.Size(stop%4, 0), fixture.Size(4, 1)
+		for round := first; round < recoveries; round += step {
 			rng := rand.New(rand.NewPCG(uint64(stop), uint64(round)))
 			left, starts := killed.Kill(), min(round/2, 1+round%2)
 			if round%3 == 1 {

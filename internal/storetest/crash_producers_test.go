@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -127,7 +128,7 @@ func (w *producerWorld) sendAgain(t testing.TB, lost bool) {
 // match the log, and no batch may be appended twice.
 func TestProducersAfterCrash(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1))
 		w := &producerWorld{world: newWorld(rng, rt.Fatalf)}
 		if err := w.open0(); err != nil {

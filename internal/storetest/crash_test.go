@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
@@ -288,7 +289,7 @@ func (w *world) round(steps, at, again int, power bool) {
 // promises.
 func TestCrash(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1))
 		w := newWorld(rng, rt.Fatalf)
 		for range 3 {

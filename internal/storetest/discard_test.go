@@ -34,7 +34,7 @@ func TestDiscardCorrupt(t *testing.T) {
 	if n := len(p.Views.Log.Segments()); n != 5 {
 		t.Fatalf("%d segments", n)
 	}
-	for _, place := range []int64{17, 21, 26, 70} { // checksum, attributes, last offset delta, record
+	for _, place := range fixture.Size([]int64{70}, []int64{17, 21, 26, 70}) { // checksum, attributes, last offset delta, record
 		for first := range int64(records) {
 			for _, n := range []int64{1, 3} {
 				t.Run(fmt.Sprintf("byte=%d/offset=%d/batches=%d", place, first, n), func(t *testing.T) {

@@ -89,7 +89,7 @@ func garbageDir(t testing.TB, random *rand.Rand) string {
 func TestGarbage(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
-		dir := garbageDir(t, rand.New(rand.NewPCG(seed, 1)))
+		dir := garbageDir(t, fixture.Rand(seed))
 		var log fixture.Buffer
 		s := openStore(t, dir, logstore.Options{ReadOnly: true, Log: log.Logger()})
 		mustRead(t, s)

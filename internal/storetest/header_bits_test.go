@@ -53,7 +53,7 @@ func TestFlippedHeaderBits(t *testing.T) {
 				log := flippedLog{batches: [][]string{{"a", "b", "c"}, {"d"}, {"e", "f"}}, damaged: damaged}
 				whole, at := log.write(t, compressed)
 				for log.byte = range batch.HeaderSize {
-					for bit := range 8 {
+					for _, bit := range fixture.Size([]int{(log.byte + damaged) % 8}, []int{0, 1, 2, 3, 4, 5, 6, 7}) {
 						name := fmt.Sprintf("byte %d, bit %d", log.byte, bit)
 						log.try(t, name, flipped(t, whole, at+int64(log.byte), 1<<bit))
 					}

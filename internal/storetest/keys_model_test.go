@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -21,13 +22,13 @@ import (
 func TestKeysAgainstModel(t *testing.T) {
 	t.Parallel()
 	for _, memory := range []int64{0, 1} {
-		dir, random := t.TempDir(), rand.New(rand.NewPCG(3, uint64(memory)))
+		dir, random := t.TempDir(), rand.New(rand.NewPCG(3+fixture.Seed(), uint64(memory)))
 		s := openStore(t, dir, logstore.Options{KeyMemory: memory})
 		if err := s.CreateTopic("t", 3, map[string]string{"cleanup.policy": "compact,delete", "segment.bytes": "20000"}); err != nil {
 			t.Fatal(err)
 		}
 		want := map[string]string{}
-		for round := range 6 {
+		for round := range fixture.Size(3, 6) {
 			log := teststore.TopicLog(t, s, "t")
 			for i := range 3000 {
 				key := fmt.Sprint(random.IntN(900))

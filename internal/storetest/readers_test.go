@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -120,10 +121,10 @@ func positionLine(offset int64, key int) string {
 // log is cleaned. They get each record that still exists when they reach it, once, complete and in
 // order. A view never becomes shorter for them.
 func TestReadersThroughEverything(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range fixture.Size[uint64](1, 6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			readThroughEverything(t, rand.New(rand.NewPCG(seed, 1)))
+			readThroughEverything(t, fixture.Rand(seed))
 		})
 	}
 }

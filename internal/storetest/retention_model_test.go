@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -18,7 +19,7 @@ import (
 // whole segments from the start of the log: each one for a reason, and all that have one.
 func TestRetentionAgainstModel(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		c := &clock{1_800_000_000_000}
 		s, err := logstore.Open([]string{"/logs"}, logstore.Options{Disk: memdisk.New(), Clock: c.now, ByHand: true})
 		if err != nil {

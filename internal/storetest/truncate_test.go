@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
@@ -26,7 +27,7 @@ import (
 // list.
 func TestTruncateAgainstModel(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		dirs, opts := []string{"/log"}, logstore.Options{Disk: memdisk.New(), ByHand: true}
 		s, err := logstore.Open(dirs, opts)
 		if err != nil {

@@ -3,7 +3,6 @@ package storetest
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -207,8 +206,8 @@ func TestLinearizable(t *testing.T) {
 }
 
 func randomOp(p *logstore.Partition, value string) logOp {
-	near := max(0, p.EndOffset()-5+rand.Int64N(8))
-	switch n := rand.IntN(20); {
+	near := max(0, p.EndOffset()-5+fixture.SharedRand.Int64N(8))
+	switch n := fixture.SharedRand.IntN(20); {
 	case n < 8:
 		return logOp{kind: "append", values: []string{value, value + "+"}[:1+n%2]}
 	case n < 17:

@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"klogfs/internal/fixture"
 )
 
 // TestOffsetMap: the map has the newest offset of each key that it took, takes as
 // many as its bytes allow, and needs no more of them.
 func TestOffsetMap(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		bytes := rapid.Int64Range(0, 1<<22).Draw(rt, "bytes")
 		m := newOffsetMap(100, bytes, rapid.Float64Range(0, 1).Draw(rt, "load"))
 		want, keys := map[string]int64{}, rapid.IntRange(1, 20_000).Draw(rt, "keys")
@@ -54,7 +56,7 @@ func TestOffsetMap(t *testing.T) {
 // TestOffsetSet holds hasAny against has.
 func TestOffsetSet(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		s := offsetSet{from: 1000, mostWords: 10}
 		for _, at := range rapid.SliceOfN(rapid.Int64Range(900, 2000), 0, 6).Draw(rt, "offsets") {
 			s.add(at)

@@ -88,7 +88,7 @@ func TestSizes(t *testing.T) {
 		}
 		return r
 	})
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		tp := layout.TopicPartition{Topic: topics.Draw(t, "topic"), Partition: rapid.Int32Min(0).Draw(t, "partition")}
 		recs := decodedBatch(t, rapid.Int64Range(0, math.MaxInt64/2).Draw(t, "offset"), rapid.SliceOfN(record, 1, 5).Draw(t, "records")...)
 		checkSizes(t, tp, recs)

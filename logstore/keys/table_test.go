@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/logstore/disk"
 )
 
@@ -63,7 +64,7 @@ func TestKeyTableStaysSmall(t *testing.T) {
 	defer table.close()
 	const kept = 1000
 	for offset := range int64(1_000_000) {
-		if err := table.put(rand.Uint64(), offset, max(offset-kept, 0)); err != nil {
+		if err := table.put(fixture.SharedRand.Uint64(), offset, max(offset-kept, 0)); err != nil {
 			t.Fatal(err)
 		}
 	}

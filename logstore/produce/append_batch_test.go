@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
@@ -110,7 +111,7 @@ func TestRecordRules(t *testing.T) {
 
 // Writes to a BatchWriter may end anywhere. If a batch is invalid, all batches before it are stored.
 func TestBatchesInPieces(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		config := map[string]string{"compression.type": rapid.SampledFrom([]string{"producer", "uncompressed", "lz4"}).Draw(rt, "compression.type")}
 		p, _ := newProducer(t, config)
 		bad := rapid.IntRange(-1, 8).Draw(rt, "bad")

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
@@ -90,7 +90,7 @@ func newBatch(t *testing.T, offset, producer int64, marker *Marker) []byte {
 // the same result. A replay leaves the same producers as the appends.
 func TestOneState(t *testing.T) {
 	for seed := range uint64(200) {
-		rng := rand.New(rand.NewPCG(seed, 1))
+		rng := fixture.Rand(seed)
 		l, appended := newTestLog(t), NewProducers(nil, 0)
 		open, aborted := map[int64][]int64{}, map[int64]bool{} // the offsets of transactions
 		var headers []batch.Header

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -19,6 +21,10 @@ import (
 // TestAnnounceWhileReadingTransactions checks that a look at a broker's log doesn't wait until it is known
 // which records are committed.
 func TestAnnounceWhileReadingTransactions(t *testing.T) {
+	fixture.Synctest(t, announceWhileReadingTransactions)
+}
+
+func announceWhileReadingTransactions(t *testing.T) {
 	d := &readDisk{Disk: memdisk.New()}
 	l := newStore(d).open(t, "t", true, map[string]string{"segment.bytes": "20000"})
 	line := strings.Repeat("x", 99)
@@ -40,7 +46,11 @@ func TestAnnounceWhileReadingTransactions(t *testing.T) {
 	v := s.open(t, "t", false, nil).View(format.Values)
 	closed := make(chan struct{})
 	gate.Store(&closed)
+	begun := time.Now()
 	size, err := v.AnnounceAtOnce(t.Context())
+	if waited := time.Since(begun); waited > 2*lookTime { // for the transactions, and for samples
+		t.Errorf("stat has waited %v for a disk that hangs", waited)
+	}
 	if err != nil || size.Exact || size.Bytes <= 2*text {
 		t.Errorf("before the transactions were read: %+v, %v", size, err)
 	}

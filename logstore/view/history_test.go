@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -20,7 +21,7 @@ import (
 func TestBrokerHistories(t *testing.T) {
 	for seed := range uint64(200) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			h := newHistory(t, rand.New(rand.NewPCG(seed, 1)))
+			h := newHistory(t, fixture.Rand(seed))
 			steps := []func(){h.append, h.append, h.append, h.roll, h.clean, h.delete, h.look, h.read, h.read, h.read}
 			for range 120 {
 				steps[h.random.IntN(len(steps))]()

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -84,7 +85,7 @@ func TestReadWhileOpenAgain(t *testing.T) {
 
 // TestTruncatedDuringRead replaces the end of a log while a read waits for the view.
 func TestTruncatedDuringRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		l := newLog(t, nil)
 		l.append(t, "a0")
 		l.append(t, "a1", "a2")

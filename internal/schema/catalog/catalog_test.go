@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
 )
 
@@ -103,7 +104,7 @@ func TestRandomHistories(t *testing.T) {
 		return all
 	}
 	bySum := map[uint64]string{}
-	rapid.Check(t, func(rt *rapid.T) {
+	fixture.Check(t, func(rt *rapid.T) {
 		c, twin, seen := New(), New(), map[Snapshot]string{}
 		for _, ch := range rapid.SliceOfN(changes, 1, 20).Draw(rt, "changes") {
 			s := mustAdd(t, c, ch)

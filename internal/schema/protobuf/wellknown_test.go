@@ -7,6 +7,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"pgregory.net/rapid"
+
+	"klogfs/internal/fixture"
 )
 
 // holder returns a schema whose first message has one field v.
@@ -69,7 +71,7 @@ func TestWellKnown(t *testing.T) {
 
 func TestTimestampAgreesWithProtojson(t *testing.T) {
 	s := newSchema(proto3 + `import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp v = 1; }`)
-	rapid.Check(t, func(r *rapid.T) {
+	fixture.Check(t, func(r *rapid.T) {
 		unit := rapid.SampledFrom([]int32{1, 10, 1e3, 1e5, 1e6, 1e8}).Draw(r, "unit")
 		v := &timestamppb.Timestamp{
 			Seconds: rapid.Int64Range(firstSecond, lastSecond).Draw(r, "seconds"),

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
@@ -66,7 +66,7 @@ func TestLargeRecords(t *testing.T) {
 
 // TestLargestPayload checks the limit for the size of a value.
 func TestLargestPayload(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		schemas := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
 			return []logstore.ProducerRecord{jsonRegistration(1)}, nil
 		}).For(logstore.TopicPartition{Topic: "t"})()

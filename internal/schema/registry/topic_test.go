@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/internal/fixture"
@@ -117,7 +116,7 @@ func pass(d time.Duration) { <-time.After(d) }
 
 // TestSlowTopic checks that only the first lookup waits for a topic that hangs, and that its answer doesn't last.
 func TestSlowTopic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		const patience = 10 * time.Second
 		release := make(chan struct{})
 		r := bubbleRegistry(t, registry.Options{Patience: patience}, func(context.Context) ([]logstore.ProducerRecord, error) {
@@ -140,7 +139,7 @@ func TestSlowTopic(t *testing.T) {
 
 // TestFailingTopic checks that lookups don't wait for one timeout after the other, and that known schemas stay.
 func TestFailingTopic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		const timeout = 5 * time.Second
 		var down atomic.Bool
 		var failures atomic.Int32
@@ -172,7 +171,7 @@ func TestFailingTopic(t *testing.T) {
 
 // TestChangedSchema checks that a partition that misses no schema also learns of a change, but doesn't ask at each look.
 func TestChangedSchema(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		var reads atomic.Int32
 		records := []logstore.ProducerRecord{registration(1, withField("a"))}
 		current := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {
@@ -197,7 +196,7 @@ func TestChangedSchema(t *testing.T) {
 
 // TestFailureWithinTopic checks that reading continues where it has failed.
 func TestFailureWithinTopic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		var starts []int64
 		records := func(from int64) iter.Seq2[logstore.Record, error] {
 			return func(yield func(logstore.Record, error) bool) {
@@ -220,7 +219,7 @@ func TestFailureWithinTopic(t *testing.T) {
 
 // TestFinders checks their order, that the topic comes last, and that only errors are asked again.
 func TestFinders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		var asked []string
 		finder := func(name string, ids *[]int32) registry.Finder {
 			return func(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
