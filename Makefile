@@ -1,20 +1,38 @@
-# Run make check before you push: CI runs the same steps.
+# make test is for every change, make check for before you push, and make soak for before a release.
 
 GO       ?= go
 TOOL     := $(GO) tool -modfile=internal/tools/go.mod
 LINT     := $(TOOL) golangci-lint
-# The slowest package comes first, so that the others run beside it.
-PACKAGES ?= ./internal/interop ./...
+# Without -count, go test would reuse a result after a program that the test runs has changed. make lint runs vet.
+GOTEST   := $(GO) run ./internal/gotest -count=1 -vet=off
+# The slowest packages come first, so that the others run beside them.
+PACKAGES ?= ./internal/interop ./internal/e2e ./...
 FUZZTIME ?= 20000x
 ROUNDS   ?= 5
+PREFIX   ?= /usr/local
 export GOFLAGS := $(filter-out -mod=%,$(GOFLAGS)) -mod=readonly
 
-.PHONY: all build dist deps test race fuzz fmt fmt-check lint vet tidy-check vuln check bench demo clean
+.PHONY: all build install uninstall dist deps test test-all soak race fuzz fmt fmt-check lint vet tidy-check vuln check bench demo clean
 
 all: build
 
+BUILD = CGO_ENABLED=0 $(GO) build -trimpath -o bin/klogfs .
 build:
-	CGO_ENABLED=0 $(GO) build -trimpath -o bin/klogfs .
+	$(BUILD)
+
+# After make build, sudo make install has nothing to compile. root may have no Go in its PATH.
+bin/klogfs: main.go go.mod go.sum $(shell find batch fs index internal logstore -name testdata -prune -o -type f -print)
+	$(BUILD)
+
+# Only some shells expand the tilde in PREFIX=~/.local.
+install uninstall: export INSTALL_DIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
+
+# Installs the command, its man pages, and completion for bash, zsh and fish.
+install: bin/klogfs
+	@internal/dist/install.sh bin/klogfs "$$INSTALL_DIR"
+
+uninstall:
+	@internal/dist/install.sh --remove "$$INSTALL_DIR"
 
 # Builds the binaries, archives and packages of a release.
 dist:
@@ -25,13 +43,24 @@ dist:
 deps:
 	@internal/tools/deps.sh
 
-# Skips tests whose requirements are missing on this machine, and lists these at the end.
+# The three tiers of tests; see docs/testing.md. Each skips tests whose requirements are missing on this machine, and
+# lists these at the end.
 test:
-	@$(GO) run ./internal/gotest -timeout 45m $(PACKAGES)
+	@$(GOTEST) -short -timeout 20m $(PACKAGES)
+
+test-all:
+	@$(GOTEST) -timeout 60m $(PACKAGES)
+
+# The tests of internal/interop are left out, because brokers vary their input more than a seed does.
+soak:
+	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
+	pkgs=$$($(GO) list $(PACKAGES)); \
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h $$(echo "$$pkgs" | grep -vx klogfs/internal/interop)
+	@$(MAKE) --no-print-directory fuzz
 
 # By default, each klogfs command of the tests would sleep for a second before it exits.
 race:
-	GORACE=atexit_sleep_ms=0 $(GO) test -race -timeout 45m $(RACEFLAGS) $(PACKAGES)
+	@GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 45m $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
 # of inputs: with a duration, go test may report a failure if the time ends while it
@@ -54,6 +83,7 @@ fmt-check:
 
 lint:
 	$(LINT) run
+	internal/tools/lint-scripts.sh
 
 vet:
 	$(GO) vet $(PACKAGES)
@@ -71,10 +101,12 @@ vuln:
 # Also checks that these steps don't change the working tree.
 check:
 	@set -eu; before=$$(git status --porcelain); \
-	for step in fmt-check lint vet tidy-check vuln race fuzz; do $(MAKE) --no-print-directory $$step; done; \
+	for step in fmt-check lint vet tidy-check vuln test-all race; do $(MAKE) --no-print-directory $$step; done; \
 	after=$$(git status --porcelain); \
 	if [ "$$before" != "$$after" ]; then echo "make check changed the tree:"; echo "$$after"; exit 1; fi
 
+# Tests raise the time limits of klogfs, but benchmarks must measure it as users get it.
+bench: export KLOGFS_MIN_TIME_LIMIT = 0
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/bench/peers.sh

@@ -45,13 +45,10 @@ licenses() {
 stage() {
 	local klogfs=$work/klogfs file
 	build "$(go env GOHOSTARCH)" "$klogfs"
-	"$klogfs" man "$root/share/man"
+	internal/dist/install.sh "$klogfs" "$root" > /dev/null
 	gzip -9n "$root"/share/man/*/*
 	for file in mount.klogfs mount.fuse.klogfs; do ln -s klogfs-mount.8.gz "$root/share/man/man8/$file.8.gz"; done
 	ln -s ../man1/klogfs-umount.1.gz "$root/share/man/man8/umount.fuse.klogfs.8.gz"
-	"$klogfs" completion bash | put share/bash-completion/completions/klogfs
-	"$klogfs" completion zsh | put share/zsh/site-functions/_klogfs
-	"$klogfs" completion fish | put share/fish/vendor_completions.d/klogfs.fish
 	for file in internal/dist/systemd/*.service; do put "lib/systemd/system/${file##*/}" < "$file"; done
 	for file in internal/dist/etc/*; do put "share/klogfs/etc/${file##*/}" < "$file"; done
 	put share/klogfs/shared.conf < internal/dist/systemd/shared.conf

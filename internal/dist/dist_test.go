@@ -15,11 +15,11 @@ import (
 
 // TestRelease builds the packages as docs/install.md says, and tries them.
 func TestRelease(t *testing.T) {
+	fixture.Long(t)
 	fixture.Require(t, "make", "bash", "tar", "gzip", "sha256sum")
-	source := t.TempDir()
-	host(t, fixture.Root(t), `tar -c --exclude=./.git --exclude=./bin --exclude=./dist --exclude=testdata . | tar -xm -C "$0"`, source)
-	shell := console.NewShell(t, source, append(os.Environ(), "LC_ALL=C"), "~/.local", t.TempDir())
-	shell.MustRun(t, console.Load(t, "docs/install.md", "Only the command", "Build the packages")...)
+	source := copySource(t)
+	shell := console.NewShell(t, source, append(os.Environ(), "LC_ALL=C"))
+	shell.MustRun(t, console.Load(t, "docs/install.md", "Build the packages")...)
 	dist := filepath.Join(source, "dist")
 
 	t.Run("Reproducible", func(t *testing.T) { testReproducible(t, dist) })
@@ -38,8 +38,16 @@ func TestRelease(t *testing.T) {
 	})
 }
 
+// copySource returns a copy of the project, without what was built.
+func copySource(t *testing.T) string {
+	source := t.TempDir()
+	host(t, fixture.Root(t), `tar -c --exclude=./.git --exclude=./bin --exclude=./dist --exclude=testdata . | tar -xm -C "$0"`, source)
+	return source
+}
+
 // testReproducible builds again: later, from another directory, and with other settings.
 func testReproducible(t *testing.T, dist string) {
+	fixture.Soak(t)
 	again := t.TempDir()
 	host(t, fixture.Root(t), `umask 077; TZ=Asia/Tokyo GOAMD64=v3 GOFLAGS=-race internal/dist/dist.sh "$0"`, again)
 	host(t, dist, `diff -r . "$0"`, again)

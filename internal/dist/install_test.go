@@ -37,6 +37,7 @@ func testRPMAndArchive(t *testing.T, dist string) {
 
 // testReboot needs a virtual machine: containers have no automounts, and don't restrict devices everywhere.
 func testReboot(t *testing.T, dist string) {
+	fixture.Soak(t)
 	s := bootMachine(t, dist, "dpkg -i /root/dist/*.deb")
 	s.follow(t, console.Load(t, "docs/boot.md", "Mount on first use"))
 	s.steps(t, "before-reboot.sh")

@@ -8,6 +8,8 @@ packages=(
 	attr bash-completion busybox curl fish fuse3 jq kcat less rclone restic ripgrep rsync rust-coreutils tmux vim zsh
 	# Kafka, other referees, and file systems.
 	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs
+	# Linters for scripts.
+	flake8 mypy shellcheck
 	# Systems and containers for the packages.
 	catatonit lintian mmdebstrap podman qemu-system-x86 qemu-user-static runc systemd-container
 )

@@ -1,0 +1,35 @@
+#!/bin/sh
+# install.sh KLOGFS PREFIX installs the binary KLOGFS below PREFIX, with its man pages and completion.
+# install.sh --remove PREFIX removes these files.
+set -eu
+umask 022
+
+prefix=${2?usage: install.sh KLOGFS|--remove PREFIX}
+bash=$prefix/share/bash-completion/completions/klogfs
+zsh=$prefix/share/zsh/site-functions/_klogfs
+fish=$prefix/share/fish/vendor_completions.d/klogfs.fish
+
+if [ "$1" = --remove ]; then
+	if [ ! -e "$prefix/bin/klogfs" ]; then
+		echo "klogfs is not installed in $prefix/bin: give the PREFIX that make install had" >&2
+		exit 1
+	fi
+	rm -f -- "$bash" "$zsh" "$fish" "$prefix"/share/man/man[15]/klogfs.[15] "$prefix"/share/man/man[18]/klogfs-*.[18]
+	rm -- "$prefix/bin/klogfs"
+	echo "Removed klogfs from $prefix"
+	exit
+fi
+
+for dir in "$prefix/bin" "$prefix/share/man" "${bash%/*}" "${zsh%/*}" "${fish%/*}"; do
+	if ! mkdir -p -- "$dir" || [ ! -w "$dir" ]; then
+		echo "can't write to $dir: use sudo make install, or make install PREFIX=~/.local" >&2
+		exit 1
+	fi
+done
+"$1" man "$prefix/share/man"
+"$1" completion bash > "$bash"
+"$1" completion zsh > "$zsh"
+"$1" completion fish > "$fish"
+# Unlike cp, install can replace a binary that is running.
+install -m 755 -- "$1" "$prefix/bin/klogfs"
+echo "Installed $prefix/bin/klogfs, and man pages and completion in $prefix/share"
