@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
+	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
@@ -137,6 +138,38 @@ func TestAdoptedLogsStay(t *testing.T) {
 			}
 		}
 		teststore.Close(t, s)
+	}
+}
+
+// TestFirstRetention checks when retention first runs. A raised time limit delays that, unless the interval asks for it.
+func TestFirstRetention(t *testing.T) {
+	for _, tt := range []struct {
+		least  string
+		config config.Server
+		want   time.Duration
+	}{
+		{"0", nil, 30 * time.Second},
+		{"0", config.Server{config.RetentionCheck: "3600000"}, 30 * time.Second},
+		{"10m", nil, 10 * time.Minute},
+		{"10m", config.Server{config.RetentionCheck: "3600000"}, 10 * time.Minute},
+		{"10m", config.Server{config.RetentionCheck: "2000"}, 2 * time.Second},
+	} {
+		t.Setenv(timelimit.Variable, tt.least)
+		synctest.Test(t, func(t *testing.T) {
+			s, err := logstore.Open([]string{"/logs"}, logstore.Options{Disk: memdisk.New(), Config: tt.config})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer teststore.Close(t, s)
+			hasRunAfter := func(d time.Duration) bool {
+				<-time.After(d)
+				synctest.Wait()
+				return s.LastRetention() != nil
+			}
+			if early, due := hasRunAfter(tt.want-time.Millisecond), hasRunAfter(time.Millisecond); early || !due {
+				t.Errorf("%+v: retention has run early: %t, on time: %t", tt, early, due)
+			}
+		})
 	}
 }
 
