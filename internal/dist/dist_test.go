@@ -17,7 +17,8 @@ import (
 func TestRelease(t *testing.T) {
 	fixture.Long(t)
 	fixture.Require(t, "make", "bash", "tar", "gzip", "sha256sum")
-	source := copySource(t)
+	source := copySource(t, "amd64", "arm64")
+	host(t, source, "go tool -modfile=internal/tools/nfpm.mod -n nfpm")
 	shell := console.NewShell(t, source, append(os.Environ(), "LC_ALL=C"))
 	shell.MustRun(t, console.Load(t, "docs/install.md", "Build the packages")...)
 	dist := filepath.Join(source, "dist")
@@ -38,10 +39,14 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// copySource returns a copy of the project, without what was built.
-func copySource(t *testing.T) string {
+// copySource returns a copy of the project, without what was built. It compiles the packages for some processors, because
+// a first build can take longer than a command of the documentation may.
+func copySource(t *testing.T, arches ...string) string {
 	source := t.TempDir()
 	host(t, fixture.Root(t), `tar -c --exclude=./.git --exclude=./bin --exclude=./dist --exclude=testdata . | tar -xm -C "$0"`, source)
+	for _, arch := range arches {
+		host(t, source, `CGO_ENABLED=0 GOARCH=$0 go build -trimpath ./internal/cli`, arch)
+	}
 	return source
 }
 

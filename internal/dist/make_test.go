@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 func TestInstall(t *testing.T) {
 	fixture.Long(t) // it compiles everything again, without cgo
 	fixture.Require(t, "make", "bash", "tar", "man")
-	source, prefix, home := copySource(t), t.TempDir(), filepath.Join(t.TempDir(), "my home")
+	source, prefix, home := copySource(t, runtime.GOARCH), t.TempDir(), filepath.Join(t.TempDir(), "my home")
 	console.NewShell(t, source, os.Environ(), "~/.local", prefix).MustRun(t, console.Load(t, "docs/install.md", "From the source")...)
 	host(t, prefix, `bin/klogfs version
 		for page in "1 klogfs" "1 klogfs-cat" "5 klogfs" "8 klogfs-mount"; do man -M share/man -w $page; done
