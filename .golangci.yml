@@ -414,6 +414,7 @@ linters:
           files: ["**/internal/top/**", "!$test"]
           allow:
             - klogfs/internal/mirror/status
+            - klogfs/internal/timelimit
             - klogfs/internal/top/activity
             - klogfs/logstore/layout
             - klogfs/logstore/partition

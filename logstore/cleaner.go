@@ -41,7 +41,7 @@ func (s *Store) newCleaner() *clean.Cleaner {
 // startCleaner starts cleaning dirty logs in the background, unless the configuration disables it.
 func (s *Store) startCleaner() {
 	if c := s.opts.Config; c.Get(config.CleanerEnable) == "true" && c.Number(config.CleanerThreads) > 0 {
-		s.every(config.CleanerBackoff, func() { s.cleaner.CleanDirty(context.Background()) })
+		s.removeEvery(config.CleanerBackoff, func() { s.cleaner.CleanDirty(context.Background()) })
 	}
 }
 

@@ -141,18 +141,19 @@ func TestAdoptedLogsStay(t *testing.T) {
 	}
 }
 
-// TestFirstRetention checks when retention first runs. A raised time limit delays that, unless the interval asks for it.
+// TestFirstRetention checks when retention first runs. With the time limits of tests, it needs a short interval.
 func TestFirstRetention(t *testing.T) {
 	for _, tt := range []struct {
 		least  string
 		config config.Server
-		want   time.Duration
+		after  time.Duration
+		runs   bool
 	}{
-		{"0", nil, 30 * time.Second},
-		{"0", config.Server{config.RetentionCheck: "3600000"}, 30 * time.Second},
-		{"10m", nil, 10 * time.Minute},
-		{"10m", config.Server{config.RetentionCheck: "3600000"}, 10 * time.Minute},
-		{"10m", config.Server{config.RetentionCheck: "2000"}, 2 * time.Second},
+		{"0", nil, 30 * time.Second, true},
+		{"0", config.Server{config.RetentionCheck: "3600000"}, 30 * time.Second, true},
+		{"1m", nil, 24 * time.Hour, false},
+		{"1m", config.Server{config.RetentionCheck: "3600000"}, 24 * time.Hour, false},
+		{"1m", config.Server{config.RetentionCheck: "2000"}, 2 * time.Second, true},
 	} {
 		t.Setenv(timelimit.Variable, tt.least)
 		synctest.Test(t, func(t *testing.T) {
@@ -166,7 +167,7 @@ func TestFirstRetention(t *testing.T) {
 				synctest.Wait()
 				return s.LastRetention() != nil
 			}
-			if early, due := hasRunAfter(tt.want-time.Millisecond), hasRunAfter(time.Millisecond); early || !due {
+			if early, due := hasRunAfter(tt.after-time.Millisecond), hasRunAfter(time.Millisecond); early || due != tt.runs {
 				t.Errorf("%+v: retention has run early: %t, on time: %t", tt, early, due)
 			}
 		})

@@ -81,7 +81,7 @@ func Open(dirs []string, opts Options) (*Store, error) {
 		return nil, err
 	}
 	if s.Writable() {
-		s.every(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
+		s.removeEvery(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
 		s.startCleaner()
 	}
 	return s, nil
@@ -106,8 +106,7 @@ func (s *Store) open(dirs []string) error {
 		s.every(config.FlushCheckpoint, s.writeNewCheckpoints)
 		s.every(config.ProducerIDCheck, s.expireProducers)
 	} else {
-		interval := min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck)
-		s.repeat(interval, interval, s.noticeDeletions)
+		s.repeat(min(s.opts.Config.Duration(config.RetentionCheck), deletionCheck), s.noticeDeletions)
 	}
 	return nil
 }
@@ -250,28 +249,30 @@ func (s *Store) partitionsOf(topic string) []*Partition {
 // now returns the time of Options.Clock in milliseconds since 1970.
 func (s *Store) now() int64 { return s.logs.Now() }
 
+// every is like repeat. key is the setting that contains the interval.
+func (s *Store) every(key string, task func()) { s.repeat(s.opts.Config.Duration(key), task) }
+
+// removeEvery is like every, for a task that removes records. With the time limits of tests, the task runs only if a
+// short interval is configured. Otherwise it would run just in those tests that take long.
+func (s *Store) removeEvery(key string, task func()) {
+	_, configured := s.opts.Config[key]
+	if !timelimit.Raised() || configured && s.opts.Config.Duration(key) <= initialDelay {
+		s.every(key, task)
+	}
+}
+
 // initialDelay is the longest time before the first run of a periodic task (log.initial.task.delay.ms). So the task
 // also runs in stores that are never open for long.
 const initialDelay = 30 * time.Second
 
-// every is like repeat. key is the setting that contains the interval.
-func (s *Store) every(key string, task func()) {
-	interval := s.opts.Config.Duration(key)
-	first := min(interval, initialDelay)
-	if _, set := s.opts.Config[key]; !set || first < interval {
-		first = timelimit.Of(first) // nobody has asked for this time
-	}
-	s.repeat(first, interval, task)
-}
-
-// repeat runs a task after the time first, and then repeatedly until Close. Nothing runs if Options.ByHand is set.
-func (s *Store) repeat(first, interval time.Duration, task func()) {
+// repeat runs a task repeatedly until Close. Nothing runs if Options.ByHand is set.
+func (s *Store) repeat(interval time.Duration, task func()) {
 	if s.opts.ByHand {
 		return
 	}
 	interval = max(interval, time.Millisecond)
 	s.background.Go(func() {
-		timer := time.NewTimer(max(first, time.Millisecond))
+		timer := time.NewTimer(min(interval, initialDelay))
 		defer timer.Stop()
 		for {
 			select {

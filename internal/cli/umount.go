@@ -62,7 +62,7 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 	if errors.Is(err, syscall.EBUSY) {
 		return fmt.Errorf("%w: files in it are open, or it is the working directory of a process: stop the processes listed by fuser -vm %s, or use klogfs umount --force", err, mount)
 	}
-	slow := time.After(10 * time.Second)
+	slow := time.After(timelimit.Of(10 * time.Second))
 	// A bind mount or the next mount keeps the store open.
 	for start := time.Now(); err == nil && slices.ContainsFunc(logDirsOf(source), isLocked) && !fs.IsMounted(source); time.Sleep(interval) {
 		if time.Since(start) > timeout {

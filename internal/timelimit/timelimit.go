@@ -1,4 +1,4 @@
-// Package timelimit has the one setting for the built-in times that change a result.
+// Package timelimit lets tests raise the time limits of klogfs.
 //
 // klogfs waits only briefly for some things, and then goes on with an estimate, an older answer or an error. It also
 // starts retention and the cleaner after some seconds. So a slow machine can give other results than a fast one. Tests
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Variable is the name of the environment variable with the shortest time that Of returns, such as 1h.
+// Variable is the name of the environment variable with the shortest time that Of returns, such as 1m.
 const Variable = "KLOGFS_MIN_TIME_LIMIT"
 
 // Of returns a built-in time, or that of Variable if it is longer.
@@ -19,6 +19,9 @@ func Of(builtIn time.Duration) time.Duration {
 	least, _ := Min() // the command refuses to start with an invalid value
 	return max(builtIn, least)
 }
+
+// Raised reports whether Variable sets a time. Then retention and the cleaner run only at short, configured intervals.
+func Raised() bool { return Of(0) > 0 }
 
 // Min returns the time in Variable, or 0 if it isn't set.
 func Min() (time.Duration, error) {
@@ -28,7 +31,7 @@ func Min() (time.Duration, error) {
 	}
 	least, err := time.ParseDuration(text)
 	if err != nil || least < 0 {
-		return 0, fmt.Errorf("%s is %q: set it to a duration such as 1h, or unset it", Variable, text)
+		return 0, fmt.Errorf("%s is %q: set it to a duration such as 1m, or unset it", Variable, text)
 	}
 	return least, nil
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"klogfs/internal/timelimit"
 )
 
 // plainLine is the format of a line. Scripts rely on the order of its fields, which never contain spaces.
@@ -67,7 +69,7 @@ type printer struct {
 func (p *printer) sample(ctx context.Context) error {
 	const patience = 10 * time.Second
 	said := make(chan struct{})
-	slow := time.AfterFunc(patience, func() {
+	slow := time.AfterFunc(timelimit.Of(patience), func() {
 		defer close(said)
 		fmt.Fprintf(p.stderr, "klogfs: no answer from %s for %v; still waiting\n", p.opts.Name, patience)
 	})

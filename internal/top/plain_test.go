@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/top/activity"
 )
 
@@ -87,7 +87,7 @@ func TestCountWaitsForGroups(t *testing.T) {
 // TestPlainLinesLetSlowSourceRest has samples that take longer than the interval. Without a pause between them, a mount
 // would always be busy.
 func TestPlainLinesLetSlowSourceRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		var ended time.Time
 		source := changed(func(n int, _ *activity.Sample) {
 			if time.Now().Equal(ended) {
