@@ -48,7 +48,7 @@ var endings = map[string]syscall.Signal{"stopped": syscall.SIGTERM, "killed": sy
 // their age has happened already, so the tests do the same in years to come.
 var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// TestEveryFormatVersionHasArchives fails if a version was raised without new archives, or an archive was removed.
+// TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
 	for _, f := range []format{storeFormat, mirrorFormat} {
 		for version := 1; version <= f.version; version++ {
@@ -93,7 +93,6 @@ func (f format) forEach(t *testing.T, test func(t *testing.T, dir string)) {
 	}
 	for _, archive := range all {
 		t.Run(archive, func(t *testing.T) {
-			t.Parallel()
 			dir := unpack(t, archive)
 			if prefix := f.prefix(t, dir); !strings.HasPrefix(archive, prefix) {
 				t.Fatalf("by its %s, the name of the archive must begin with %s", f.marker, prefix)

@@ -11,7 +11,6 @@ import (
 
 // TestJSON holds the fields of all JSON that klogfs shows or prints, with their types.
 func TestJSON(t *testing.T) {
-	t.Parallel()
 	j := jsonDescriber{t, declaredShapes(t), facts{}}
 	for name, s := range j.declared {
 		s.describe(j.now, name+" ")

@@ -14,7 +14,6 @@ import (
 
 // TestMetrics holds the names, types and labels of klogfs's own metrics.
 func TestMetrics(t *testing.T) {
-	t.Parallel()
 	dir, now := workDir(t), facts{}
 	for _, s := range []source{storeMount, brokerMount, mirrorMount, clusterMount(t)} {
 		m := current.mount(t, dir, s.arguments)

@@ -1,6 +1,8 @@
 // Package promises tests the two promises of klogfs. Programs keep working: the lists in testdata/promises
 // may grow, but not shrink or change. Stored data opens, whole, in every later release: the archives there were
 // written by earlier commits.
+//
+// The tests are not parallel: a command that one starts would have a copy of the files that another has open in a mount.
 package promises
 
 import (
