@@ -14,8 +14,12 @@ if [ "$1" = --remove ]; then
 		echo "klogfs is not installed in $prefix/bin: give the PREFIX that make install had" >&2
 		exit 1
 	fi
-	rm -f -- "$bash" "$zsh" "$fish" "$prefix"/share/man/man[15]/klogfs.[15] "$prefix"/share/man/man[18]/klogfs-*.[18]
-	rm -- "$prefix/bin/klogfs"
+	# The installed command knows the names of its pages.
+	pages=$(mktemp -d)
+	trap 'rm -r "$pages"' EXIT
+	"$prefix/bin/klogfs" man "$pages"
+	for page in "$pages"/*/*; do rm -f -- "$prefix/share/man${page#"$pages"}"; done
+	rm -f -- "$bash" "$zsh" "$fish" "$prefix/bin/klogfs"
 	echo "Removed klogfs from $prefix"
 	exit
 fi
@@ -26,10 +30,10 @@ for dir in "$prefix/bin" "$prefix/share/man" "${bash%/*}" "${zsh%/*}" "${fish%/*
 		exit 1
 	fi
 done
+# Unlike cp, install can replace a binary that is running.
+install -m 755 -- "$1" "$prefix/bin/klogfs"
 "$1" man "$prefix/share/man"
 "$1" completion bash > "$bash"
 "$1" completion zsh > "$zsh"
 "$1" completion fish > "$fish"
-# Unlike cp, install can replace a binary that is running.
-install -m 755 -- "$1" "$prefix/bin/klogfs"
 echo "Installed $prefix/bin/klogfs, and man pages and completion in $prefix/share"

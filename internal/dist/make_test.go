@@ -32,8 +32,8 @@ func TestInstall(t *testing.T) {
 		t.Errorf("with a PREFIX that can't be written, make install prints\n%s", out)
 	}
 
-	host(t, source, `touch "$0/share/man/man1/other.1"; make uninstall PREFIX="$0"`, prefix)
-	if left := host(t, prefix, "find . -type f"); left != "./share/man/man1/other.1" {
+	host(t, source, `touch "$0/share/man/man1/klogfs-other.1"; make uninstall PREFIX="$0"`, prefix)
+	if left := host(t, prefix, "find . -type f"); left != "./share/man/man1/klogfs-other.1" {
 		t.Errorf("make uninstall has left\n%s", left)
 	}
 }
