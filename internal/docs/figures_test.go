@@ -22,8 +22,8 @@ func TestFigures(t *testing.T) {
 	figures := []string{
 		fmt.Sprintf("%d fuzz targets", len(regexp.MustCompile(`(?m)^func Fuzz`).FindAll(tests, -1))),
 		fmt.Sprintf("%d records in %d partitions", bytes.Count(bytes.Join(consumed, nil), []byte("\n")), len(consumed)),
-		figureIn(t, "internal/e2e/kill_test.go", `crashes\(t, (\d+)\)`) + " kills",
-		figureIn(t, "internal/e2e/powercut_test.go", `crashes\(t, (\d+)\)`) + " power failures",
+		figureIn(t, "internal/e2e/kill_test.go", `crashes\(t, (\d+),`) + " kills",
+		figureIn(t, "internal/e2e/powercut_test.go", `crashes\(t, (\d+),`) + " power failures",
 		figureIn(t, "Makefile", `FUZZTIME \?= (\d+)x`) + " inputs",
 	}
 	page, err := os.ReadFile("docs/testing.md")

@@ -14,9 +14,9 @@ import (
 	"klogfs/internal/fixture"
 )
 
-// crashes returns the number of crashes that a test simulates: few, a quarter of them in make test, and a thousand in
+// crashes returns the number of crashes that a test simulates: few, a quarter of them in make test, and many in
 // make soak. KLOGFS_CRASHES sets another number.
-func crashes(t *testing.T, few int) int {
+func crashes(t *testing.T, few, many int) int {
 	t.Helper()
 	if text := os.Getenv("KLOGFS_CRASHES"); text != "" {
 		n, err := strconv.Atoi(text)
@@ -26,7 +26,7 @@ func crashes(t *testing.T, few int) int {
 		return n
 	}
 	if fixture.Soaking() {
-		return 1000
+		return many
 	}
 	return fixture.Size(few/4, few)
 }

@@ -44,7 +44,6 @@ func crowdSize(n int) int {
 // the 200 readers must get all lines of its partition, complete, once, and in the order of their
 // writer.
 func TestCrowd(t *testing.T) {
-	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")
@@ -69,7 +68,7 @@ func TestCrowd(t *testing.T) {
 	for w := range crowdWriters {
 		g.Go(func() error { return crowdWrite(point, w+1, &written) })
 	}
-	for r := range crowdReaders {
+	for r := range fixture.Size(crowdPartitions, crowdReaders) {
 		g.Go(func() error { return crowdRead(point, r, &read) })
 	}
 	if err := g.Wait(); err != nil {

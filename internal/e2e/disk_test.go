@@ -32,7 +32,6 @@ func mustRun(t *testing.T, dir, line string) string {
 // becomes read-only. Only the partitions on this disk may fail. They must be writable again after
 // the disk was repaired and klogfs restarted.
 func TestFailingDisk(t *testing.T) {
-	t.Parallel()
 	require(t, "/dev/fuse", "root", "mkfs.ext4", "bash", "jq")
 	if out, err := run(t, ".", "losetup -f"); err != nil {
 		fixture.Missing(t, "loop device", out)

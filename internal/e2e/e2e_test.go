@@ -1,8 +1,11 @@
 // Package e2e tests the klogfs command. The tests mount log directories and use the mounts with
 // ordinary programs.
 //
-// Tests are parallel, unless they measure memory or the page cache, write a program, or open the files of a mount
-// in this process: while another test starts a command, that has a copy of each descriptor.
+// Tests are parallel, unless they:
+//
+//   - measure memory or the page cache;
+//   - write a program, or write to a mount from this process: a command that is starting has a copy of each descriptor;
+//   - mount a disk, or create a mount namespace, which has a copy of each mount.
 package e2e
 
 import (

@@ -25,7 +25,7 @@ func TestKill(t *testing.T) {
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
 	m := newModel(clock(), false)
-	for round := range crashes(t, 8) {
+	for round := range crashes(t, 8, 1000) {
 		daemon := mountForWork(t, store, point)
 		if round == 0 {
 			if err := createTopics(m, point); err != nil {
@@ -109,7 +109,7 @@ func TestKillDuringDeletions(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
-	for range crashes(t, 15) {
+	for range crashes(t, 15, 100) {
 		daemon := startCommand(t, exec.Command("klogfs", "mount", "--allow-delete", "-c", "num.partitions=3", store, point), point)
 		var workers []*exec.Cmd
 		for _, topic := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {

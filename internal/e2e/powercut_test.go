@@ -28,7 +28,7 @@ func TestPowerCut(t *testing.T) {
 	m := newModel(nil, true)
 	content := powercut.Format(t)
 	var recording *powercut.Recording
-	for i := range crashes(t, 20) {
+	for i := range crashes(t, 20, 1000) {
 		if i%cutsPerRecording == 0 {
 			recording = recordWork(t, m, rng, content)
 		}

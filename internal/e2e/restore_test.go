@@ -30,7 +30,6 @@ func TestRestoreWithoutRoom(t *testing.T) {
 
 // TestRestoreWithReflinks restores three replicas of a backup that takes most of its disk.
 func TestRestoreWithReflinks(t *testing.T) {
-	t.Parallel()
 	fixture.Long(t) // it writes 1 GB
 	require(t, "/dev/fuse", "root", "bash", "mkfs.xfs")
 	dir := t.TempDir()

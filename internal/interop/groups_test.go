@@ -21,7 +21,6 @@ const groupCommand = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand
 // broker has committed. The broker and Kafka's DumpLogSegments must be able to read the offsets
 // that were committed through the mount.
 func TestGroupsAreKafkas(t *testing.T) {
-	t.Parallel()
 	fixture.Require(t, "/dev/fuse")
 	k := kafkatest.Require(t)
 	b := k.NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{"offsets.topic.num.partitions": "4"})

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 
-
 	"klogfs/internal/fixture"
 )
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -34,7 +35,7 @@ func readConcurrently(t *testing.T, batches int, seed uint64) {
 	var done atomic.Bool
 	var others sync.WaitGroup
 	for i := range uint64(4) {
-		random := rand.New(rand.NewPCG(seed, i))
+		random := rand.New(rand.NewPCG(seed+fixture.Seed(), i))
 		others.Go(func() {
 			for !done.Load() && !t.Failed() {
 				readPart(t, p, random)
@@ -46,7 +47,7 @@ func readConcurrently(t *testing.T, batches int, seed uint64) {
 			look(t, p)
 		}
 	})
-	changeLog(t, p, batches, rand.New(rand.NewPCG(seed, 4)))
+	changeLog(t, p, batches, rand.New(rand.NewPCG(seed+fixture.Seed(), 4)))
 	done.Store(true)
 	others.Wait()
 }

@@ -85,7 +85,7 @@ func eachRecovery(t *testing.T, make func(d *memdisk.Disk) *logstore.Store, veri
 		killed := d.Kill()
 		first, step := fixture.Size(stop%4, 0), fixture.Size(4, 1)
 		for round := first; round < recoveries; round += step {
-			rng := rand.New(rand.NewPCG(uint64(stop), uint64(round)))
+			rng := rand.New(rand.NewPCG(uint64(stop), uint64(round)+fixture.Seed()))
 			left, starts := killed.Kill(), min(round/2, 1+round%2)
 			if round%3 == 1 {
 				left = killed.Crash(rng)
@@ -170,7 +170,7 @@ func TestCrashAfterCleaning(t *testing.T) {
 		for i := range 60 {
 			teststore.Put(t, p, fmt.Sprint("tail", i), "v")
 		}
-		twin := d.Crash(rand.New(rand.NewPCG(uint64(round), 0)))
+		twin := d.Crash(rand.New(rand.NewPCG(uint64(round), fixture.Seed())))
 		_ = s.Close() // as above
 		s = openStore(t, "/logs", logstore.Options{Disk: twin, Config: config.Server{"log.cleaner.enable": "false"}})
 		p = teststore.Partition(t, s, "t-0")

@@ -3,9 +3,9 @@ package storetest
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
@@ -35,7 +35,7 @@ func TestCommitsAfterCrash(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s = openOn(t, d.Crash(rand.New(rand.NewPCG(seed, 1))))
+		s = openOn(t, d.Crash(fixture.Rand(seed)))
 		end := teststore.Partition(t, s, "a-0").EndOffset()
 		if end < 4 {
 			cut++

@@ -3,13 +3,13 @@ package storetest
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
@@ -167,7 +167,7 @@ func (w *faultyTopics) stop(n int) bool {
 	case 1:
 		w.d = w.d.Kill()
 	default:
-		w.d = w.d.Crash(rand.New(rand.NewPCG(uint64(n), 1)))
+		w.d = w.d.Crash(fixture.Rand(uint64(n)))
 	}
 	_ = old.Close() // its disk isn't used any more
 	return false

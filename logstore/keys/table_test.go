@@ -63,8 +63,9 @@ func TestKeyTableStaysSmall(t *testing.T) {
 	table := table{budget: budget}
 	defer table.close()
 	const kept = 1000
+	random := fixture.Rand(0)
 	for offset := range int64(1_000_000) {
-		if err := table.put(fixture.SharedRand.Uint64(), offset, max(offset-kept, 0)); err != nil {
+		if err := table.put(random.Uint64(), offset, max(offset-kept, 0)); err != nil {
 			t.Fatal(err)
 		}
 	}

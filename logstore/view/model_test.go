@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/fixture"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
@@ -40,10 +41,10 @@ func TestReadersShareMemory(t *testing.T) {
 	finishes(t, "one of many readers", func() {
 		var all sync.WaitGroup
 		for i, l := range logs {
-			all.Go(func() { l.write(t, rand.New(rand.NewPCG(uint64(i), 0))) })
+			all.Go(func() { l.write(t, rand.New(rand.NewPCG(uint64(i)+fixture.Seed(), 0))) })
 			for n := range uint64(each) {
-				all.Go(func() { l.read(t, rand.New(rand.NewPCG(uint64(i), 1+n))) })
-				all.Go(func() { l.lookUp(t, rand.New(rand.NewPCG(uint64(i), 100+n))) })
+				all.Go(func() { l.read(t, rand.New(rand.NewPCG(uint64(i)+fixture.Seed(), 1+n))) })
+				all.Go(func() { l.lookUp(t, rand.New(rand.NewPCG(uint64(i)+fixture.Seed(), 100+n))) })
 			}
 			all.Go(func() { l.poll(t) })
 		}
