@@ -51,16 +51,19 @@ test:
 test-all:
 	@$(GOTEST) -timeout 60m $(PACKAGES)
 
-# The tests of internal/interop are left out, because brokers vary their input more than a seed does.
+# Tests of packages and of brokers run only if they are for this tier, or have random kills and reads.
+soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Lintian|Debian|RPMAndArchive|Cluster)
 soak:
 	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
 	pkgs=$$($(GO) list $(PACKAGES)); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h $$(echo "$$pkgs" | grep -vx klogfs/internal/interop)
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h -skip '$(NOT_SOAKED)' $$(echo "$$pkgs" | grep -vx klogfs/internal/interop); \
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills' ./internal/interop
 	@$(MAKE) --no-print-directory fuzz
 
-# By default, each klogfs command of the tests would sleep for a second before it exits.
+# By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
+# runs the long tests, too.
 race:
-	@GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 45m $(RACEFLAGS) $(PACKAGES)
+	@GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
 # of inputs: with a duration, go test may report a failure if the time ends while it

@@ -3,7 +3,7 @@ package fs
 // ErrMountPoint is returned by New and CheckMountPoint for a file, for the mount point of another file system,
 // and for a path in or around a log directory. Unmount returns it for a path that isn't a klogfs mount.
 //
-// Deprecated: use [CheckMountPoint]. Each of its errors but [ErrNoFUSE] is about the path.
+// Deprecated: use [CheckMountPoint]. Any error other than [ErrNoFUSE] means that the path is wrong.
 var ErrMountPoint = errMountPoint
 
 // ErrMountOption is returned by CheckOptions for an unknown mount option, and by New if a mount with such an
