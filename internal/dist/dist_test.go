@@ -42,6 +42,9 @@ func TestRelease(t *testing.T) {
 // copySource returns a copy of the project, without what was built. It compiles the packages for some processors, because
 // a first build can take longer than a command of the documentation may.
 func copySource(t *testing.T, arches ...string) string {
+	// The make that runs the tests would pass its variables on, and make the new one print its directory.
+	t.Setenv("MAKEFLAGS", "")
+	t.Setenv("MAKELEVEL", "0")
 	source := t.TempDir()
 	host(t, fixture.Root(t), `tar -c --exclude=./.git --exclude=./bin --exclude=./dist --exclude=testdata . | tar -xm -C "$0"`, source)
 	for _, arch := range arches {
