@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -50,9 +49,6 @@ func loadPackages(t *testing.T) *packages {
 		}
 	}
 	arguments := append([]string{"-export", "-deps", "./internal/cli"}, p.public...)
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		arguments = slices.Insert(arguments, 0, "-race") // or everything would be compiled again
-	}
 	exports := map[string]string{}
 	for _, pkg := range goList(t, arguments...) {
 		exports[pkg.ImportPath] = pkg.Export
