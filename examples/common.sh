@@ -6,11 +6,12 @@ mnt=$work/mnt
 daemon='' follower=''
 cleanup() {
 	local status=$?
-	trap '' INT TERM
+	trap '' INT TERM HUP
 	trap - EXIT
 	for pid in $follower $daemon; do
 		kill "$pid" 2>/dev/null || true
-		wait "$pid" 2>/dev/null || true
+		# wait would return at once if a second signal is pending.
+		while kill -0 "$pid" 2>/dev/null; do sleep 0.02; done
 	done
 	if mountpoint -q "$mnt"; then
 		echo "$mnt is still mounted, so $work was not removed" >&2
@@ -19,9 +20,12 @@ cleanup() {
 	fi
 	exit "$status"
 }
+# A second signal, as from a terminal that closes, must not end the cleanup.
+quit() { trap '' INT TERM HUP; exit "$1"; }
 trap cleanup EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
+trap 'quit 129' HUP
+trap 'quit 130' INT
+trap 'quit 143' TERM
 
 klogfs=$(command -v klogfs || true)
 if [ -z "$klogfs" ]; then

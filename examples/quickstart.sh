@@ -30,6 +30,7 @@ echo "# See the files that a Kafka broker would have on its disk:"
 run ls -l raw/demo-0/
 
 if [ "${1:-}" = --stay ]; then
+	trap 'echo; echo "Unmounting and deleting the store."; quit 0' INT
 	cat <<END
 Try these commands in another terminal:
 
@@ -37,13 +38,12 @@ Try these commands in another terminal:
   cat README
   echo hello > demo-0/write
   grep -c record demo-0/values
-  cat demo-0/offset/latest
+  cat demo-0/offset/latest # one value, without a newline
   cat demo-0/time/-1h..
   mkdir topics/orders && seq 100000 > orders-0/write && tail -n 1 orders-0/values
   tail -f demo-0/values    # prints new records until Ctrl-C
 
 Press Ctrl-C here to unmount and to delete the store.
 END
-	trap 'echo; exit 0' INT
 	wait "$daemon" || true
 fi
