@@ -46,6 +46,7 @@ deps:
 # The three tiers of tests; see docs/testing.md. Each skips tests whose requirements are missing on this machine, and
 # lists these at the end.
 test:
+	@echo "Compiling and running the short tests. The first results take a minute or two."
 	@$(GOTEST) -short -timeout 20m $(PACKAGES)
 
 test-all:

@@ -14,6 +14,10 @@ if [ "$1" = --remove ]; then
 		echo "klogfs is not installed in $prefix/bin: give the PREFIX that make install had" >&2
 		exit 1
 	fi
+	if [ ! -w "$prefix/bin" ]; then
+		echo "can't write to $prefix/bin: use sudo make uninstall" >&2
+		exit 1
+	fi
 	# The installed command knows the names of its pages.
 	pages=$(mktemp -d)
 	trap 'rm -r "$pages"' EXIT
