@@ -35,13 +35,26 @@ func TestCommitsAfterCrash(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s = openOn(t, d.Crash(fixture.Rand(seed)))
+		d = d.Crash(fixture.Rand(seed))
+		s = openOn(t, d)
 		end := teststore.Partition(t, s, "a-0").EndOffset()
 		if end < 4 {
 			cut++
 		}
-		if got, want := teststore.Committed(t, s), fmt.Sprintf("g a-0 %d, h a-0 1", end); got != want {
+		want := fmt.Sprintf("g a-0 %d, h a-0 1", end)
+		if got := teststore.Committed(t, s); got != want {
 			t.Errorf("seed %d: after a crash %s, want %s", seed, got, want)
+		}
+
+		// The log grows past the old commit, so the next start can't tell that it is wrong.
+		p = teststore.Partition(t, s, "a-0")
+		teststore.Produce(t, p, "x", "y", "z")
+		if err := p.Sync(); err != nil {
+			t.Fatal(err)
+		}
+		s = openOn(t, d.Crash(fixture.Rand(seed)))
+		if got := teststore.Committed(t, s); got != want {
+			t.Errorf("seed %d: after a second crash %s, want %s", seed, got, want)
 		}
 		teststore.Close(t, s)
 	}

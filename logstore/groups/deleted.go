@@ -103,7 +103,7 @@ func (g *Groups) Settle() {
 	}
 }
 
-// resetToEnd resets the offsets of a group that are past the end of a log.
+// resetToEnd durably resets the offsets of a group that are past the end of a log.
 func (g *Groups) resetToEnd(group string) error {
 	all, err := g.Get(group)
 	if err != nil {
@@ -122,5 +122,9 @@ func (g *Groups) resetToEnd(group string) error {
 	if len(reset) == 0 {
 		return nil
 	}
-	return g.commit(group, reset)
+	if err := g.commit(group, reset); err != nil {
+		return err
+	}
+	// Once the log has grown past the old offset, no later start could repeat the reset.
+	return g.Sync(group)
 }
