@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -22,10 +23,20 @@ import (
 func TestKill(t *testing.T) {
 	require(t, "/dev/fuse")
 	rng := fixture.Rand(1)
+	// Each kill is followed by a check of the whole store, which keeps growing.
+	const killsPerStore = 50
+	for left := crashes(t, 8, 1000); left > 0; left -= killsPerStore {
+		killDuringWork(t, rng, min(left, killsPerStore))
+	}
+}
+
+// killDuringWork creates a store, and kills its daemon a number of times.
+func killDuringWork(t *testing.T, rng *rand.Rand, kills int) {
+	t.Helper()
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
 	m := newModel(clock(), false)
-	for round := range crashes(t, 8, 1000) {
+	for round := range kills {
 		daemon := mountForWork(t, store, point)
 		if round == 0 {
 			if err := createTopics(m, point); err != nil {
