@@ -38,7 +38,7 @@ Try these commands in another terminal:
   cat README
   echo hello > demo-0/write
   grep -c record demo-0/values
-  cat demo-0/offset/latest # one value, without a newline
+  cat demo-0/offset/latest; echo
   cat demo-0/time/-1h..
   mkdir topics/orders && seq 100000 > orders-0/write && tail -n 1 orders-0/values
   tail -f demo-0/values    # prints new records until Ctrl-C
