@@ -58,7 +58,7 @@ soak:
 	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
 	pkgs=$$($(GO) list $(PACKAGES)); \
 	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h -skip '$(NOT_SOAKED)' $$(echo "$$pkgs" | grep -vx klogfs/internal/interop); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills' ./internal/interop
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills|TestEverydayPrograms' ./internal/interop
 	@$(MAKE) --no-print-directory fuzz
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false

@@ -1,12 +1,13 @@
 package fs
 
 import (
-	"hash/fnv"
 	"syscall"
 	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/fingerprint"
 )
 
 // kind is the kind of a node. Together with a partition and a number it makes an inode number
@@ -90,11 +91,7 @@ func inode(mode uint32, partition uint32, k kind, n int64) gofs.StableAttr {
 
 // namedInode returns the identity of a node that is distinguished by names.
 func namedInode(mode, partition uint32, k kind, names ...string) gofs.StableAttr {
-	h := fnv.New64a()
-	for _, name := range names {
-		_, _ = h.Write(append([]byte(name), 0)) // it never fails
-	}
-	return inode(mode, partition, k, int64(h.Sum64()))
+	return inode(mode, partition, k, int64(fingerprint.OfNames(names...)))
 }
 
 // How long the kernel may cache names and attributes. The size of a growing file is never

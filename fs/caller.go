@@ -41,6 +41,15 @@ func inSameProcess(a, b uint32) bool {
 	return pa != "" && pa == pb
 }
 
+// processOf returns the process of a thread, or the thread itself if klogfs can't see it.
+func processOf(thread uint32) uint32 {
+	process, err := strconv.ParseUint(processField(fmt.Sprint(thread), "Tgid"), 10, 32)
+	if err != nil {
+		return thread
+	}
+	return uint32(process)
+}
+
 // processField returns a field of /proc/<id>/status of a process or thread, "" if it is unknown.
 func processField(id, name string) string {
 	status, err := os.ReadFile("/proc/" + id + "/status")

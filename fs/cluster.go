@@ -26,6 +26,11 @@ var (
 	_ remoteTarget = clusterPartition{}
 	_ endsFinder   = clusterStore{}
 	_ fetcher      = clusterPartition{}
+
+	_ defaultsFinder      = clusterStore{}
+	_ identifiedPartition = clusterPartition{}
+	_ measurableText      = clusterText{}
+	_ numberedText        = clusterText{}
 )
 
 type clusterStore struct{ *remote.Store }
@@ -75,6 +80,14 @@ func (s clusterStore) EffectiveConfig(ctx context.Context, name string) (map[str
 		return nil, err
 	}
 	return t.EffectiveConfig(ctx)
+}
+
+func (s clusterStore) TopicDefaults(ctx context.Context, name string) (config.Server, error) {
+	t, err := s.Store.Topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return t.Defaults(ctx)
 }
 
 func (s clusterStore) CheckConfig(ctx context.Context, name string, change config.Change) error {
@@ -141,6 +154,8 @@ type clusterPartition struct {
 }
 
 func (p clusterPartition) Writable() bool { return p.writable }
+
+func (p clusterPartition) identity() string { return p.TopicID() }
 
 func (clusterPartition) Sync() error { return nil }
 

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
+	"klogfs/logstore/textfile"
 )
 
 // errnos maps errors to errnos. The first match counts.
@@ -40,6 +41,7 @@ var errnos = []struct {
 	{logstore.ErrClosed, syscall.EIO},
 	{logstore.ErrNotLogDir, syscall.EINVAL},
 	{logstore.ErrLocked, syscall.EBUSY},
+	{textfile.ErrEstimated, syscall.EFBIG},
 	{remote.ErrTimeout, syscall.ETIMEDOUT},
 	{remote.ErrTooFewReplicas, syscall.EAGAIN},
 	{remote.ErrDenied, syscall.EACCES},

@@ -3,6 +3,7 @@ package fs
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"klogfs/logstore"
@@ -34,6 +35,12 @@ var (
 	_ storedPartition = localPartition{}
 	_ batchTarget     = localPartition{}
 	_ storedRecord    = localRecord{}
+
+	_ defaultsFinder      = localStore{}
+	_ identifiedPartition = localPartition{}
+	_ measurableText      = localText{}
+	_ numberedText        = localText{}
+	_ stableText          = localText{}
 )
 
 type localStore struct{ *logstore.Store }
@@ -85,6 +92,10 @@ func (s localStore) TopicConfig(_ context.Context, topic string) (map[string]str
 
 func (s localStore) EffectiveConfig(_ context.Context, topic string) (map[string]config.Value, error) {
 	return s.Store.EffectiveConfig(topic)
+}
+
+func (s localStore) TopicDefaults(context.Context, string) (config.Server, error) {
+	return s.Store.TopicDefaults(), nil
 }
 
 func (s localStore) Configure(_ context.Context, topic string, change config.Change) error {
@@ -149,6 +160,16 @@ func (p localPartition) NewLineWriter(f logstore.Format) Writer {
 
 func (p localPartition) NewValueWriter(key []byte) ValueWriter {
 	return produce.NewValueWriter(p.Partition, key)
+}
+
+// identity returns the topic's ID. Brokers before Kafka 2.8 have none, but make a new directory for a new topic.
+func (p localPartition) identity() string {
+	log := p.Files()
+	if id := log.TopicID(); id != "" || log.Dir.Renumbered() {
+		return id
+	}
+	dir, _ := log.Env.Disk.Stat(log.Env.Dir) // without it, the view can't be read
+	return fmt.Sprint(dir.Inode)
 }
 
 func (p localPartition) NewBatchWriter() Writer { return batchWriter{p.Partition.NewBatchWriter()} }

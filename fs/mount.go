@@ -27,8 +27,13 @@ var ErrNoFUSE = errors.New("FUSE is not available")
 type Options struct {
 	// AllowOther lets other users access the mount. The kernel checks modes and owners.
 	AllowOther bool
-	// AllowDelete lets rmdir delete topics and partitions.
+	// AllowDelete lets rmdir delete topics and partitions, and an emptied config shorten retention.
 	AllowDelete bool
+	// ExactSizes gives every program the exact size of a view, however long measuring takes.
+	ExactSizes bool
+	// EstimateFor has the names of more programs that get an estimated size at once, as ls and tail do. "all" stands for
+	// all programs, and "none" removes those that klogfs knows.
+	EstimateFor []string
 	// ListLimit is how many of the newest offsets the directory offset lists, 0 for all.
 	ListLimit int
 	// UID and GID own all files.
@@ -56,9 +61,13 @@ type Mount struct {
 	server  *fuse.Server
 	root    *rootNode
 	writing writeHandles
+	writers recentWriters
 	removed removals
 	nodes   versions
 	reads   readFlags
+	// measuring and inodeNumbers are for the attributes of views.
+	measuring    measuring
+	inodeNumbers inodeNumbers
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,
 	// because of their file system.
 	noPassthrough map[string]bool
@@ -90,8 +99,9 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
+	raw, m.measuring.limits = renumbering{raw, &m.inodeNumbers}, diskLimits
 	if m.remote, _ = store.(remoteStore); m.remote != nil {
-		raw = interrupts{raw}
+		raw, m.measuring.limits = interrupts{raw}, clusterLimits
 	}
 	counted := newRequests(requestFlags{raw, &m.reads})
 	stats, _ := store.(statistics)

@@ -68,6 +68,7 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 		return 0, syscall.EINVAL
 	}
 	h.text, h.by.user = text, callerID(ctx)
+	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
 	if strings.HasSuffix(text, "\n") {
 		return uint32(len(data)), h.run(ctx)
 	}

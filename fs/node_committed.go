@@ -60,11 +60,11 @@ func (n *committedNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	case nameLag:
 		return n.enterFile(ctx, n.fileID(kindCommittedLag), n.lag, out)
 	case nameValues:
-		return n.enterUnread(ctx, logstore.FormatValues, kindUnreadValues, out)
+		return n.enterUnread(ctx, name, logstore.FormatValues, kindUnreadValues, out)
 	case nameJSONL:
-		return n.enterUnread(ctx, logstore.FormatJSONL, kindUnreadJSONL, out)
+		return n.enterUnread(ctx, name, logstore.FormatJSONL, kindUnreadJSONL, out)
 	case nameDecoded:
-		return n.enterUnread(ctx, logstore.FormatDecoded, kindUnreadDecoded, out)
+		return n.enterUnread(ctx, name, logstore.FormatDecoded, kindUnreadDecoded, out)
 	}
 	return nil, syscall.ENOENT
 }
@@ -109,7 +109,7 @@ func number(v int64, c groups.Committed) content {
 }
 
 // enterUnread looks up a view of the records that the group hasn't read.
-func (n *committedNode) enterUnread(ctx context.Context, f logstore.Format, k kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *committedNode) enterUnread(ctx context.Context, name string, f logstore.Format, k kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	p, err := n.m.store.Partition(ctx, n.tp)
 	if err != nil {
 		return nil, n.m.errno("look up", n.Path(nil), err)
@@ -120,8 +120,10 @@ func (n *committedNode) enterUnread(ctx context.Context, f logstore.Format, k ki
 	}
 	unread := logstore.Everything()
 	unread.From = at.Next
-	v := &unreadNode{viewNode{node: node{m: n.m}, p: p, format: f, only: unread}, n.group}
-	return n.enterView(ctx, v, n.m.nodes.id(ctx, n.fileID(k), uint64(p.ID()), uint64(at.Next)), out)
+	group, _ := escapeName(n.group) // it was looked up by this name
+	path := nameGroups + "/" + group + "/" + p.Name() + "/" + name
+	v := &unreadNode{viewNode{node: node{m: n.m}, p: p, name: path, number: n.m.viewNumber(p, k, path), format: f, only: unread}, n.group}
+	return n.enterView(ctx, v, out)
 }
 
 // unreadNode shows the records that a group hadn't read at the lookup, and later ones.
@@ -139,11 +141,15 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	if r.Position().Next != n.only.From { // the group has committed since the lookup: the kernel must look up the name again
+	if r.Position().Next != n.only.From {
+		// Another consumer has committed since the lookup. The file behaves as if it had been opened before that: it has
+		// the records of the lookup, and commits nothing.
 		r.Close()
-		return nil, 0, syscall.ESTALE
+		return n.viewNode.Open(ctx, flags)
 	}
-	return &unreadHandle{viewHandle: n.opened(r), group: r, mayCommit: n.m.mayWrite(ctx), by: n.newOpenFile(ctx, flags)}, fuse.FOPEN_DIRECT_IO, 0
+	by := n.newOpenFile(ctx, flags)
+	by.ino, by.shownIno = n.number.id(0).Ino, &n.shownIno
+	return &unreadHandle{viewHandle: n.opened(r), group: r, mayCommit: n.m.mayWrite(ctx), by: by}, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // unreadHandle is an unreadNode that is open.

@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -49,16 +50,16 @@ func (n *topicNode) config(ctx context.Context) (content, error) {
 	return content{[]byte(strings.Join(lines, "")), n.m.started}, nil
 }
 
-// Setattr accepts a truncation before new content is written. Truncating a file that isn't open
-// removes all keys.
+// Setattr truncates what is being written. Truncating a file that isn't open removes all keys.
 func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	errno := n.contentNode.Setattr(ctx, f, in, out)
-	if _, ok := in.GetSize(); !ok || errno != 0 {
+	size, ok := in.GetSize()
+	if !ok || errno != 0 {
 		return errno
 	}
 	if h, ok := f.(*configHandle); ok {
-		h.empty()
-		return 0
+		n.m.writers.add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
+		return h.truncate(size)
 	}
 	return n.configure(ctx, config.Change{Replace: true})
 }
@@ -66,8 +67,14 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
 func (n *configNode) configure(ctx context.Context, change config.Change) syscall.Errno {
-	err := logstore.ErrDeleted
-	if !n.of.deleted() {
+	var err error
+	switch {
+	case n.of.deleted():
+		err = logstore.ErrDeleted
+	case change.Replace && len(change.Values) == 0:
+		err = n.m.checkEmptied(ctx, n.of.topic)
+	}
+	if err == nil {
 		err = n.m.store.Configure(ctx, n.of.topic, change)
 	}
 	return n.m.errno("configure topic", n.of.topic, err)
@@ -85,8 +92,11 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags),
+		n: n, by: n.newOpenFile(ctx, flags), writeOnly: flags&syscall.O_ACCMODE == syscall.O_WRONLY,
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
+	}
+	if !h.appends && !h.emptied {
+		h.text = n.data
 	}
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
@@ -99,12 +109,12 @@ type roomChecker interface {
 
 // configHandle collects what is written: a whole configuration or, with O_APPEND, changes to it.
 type configHandle struct {
-	contentHandle
-	n       *configNode
-	appends bool
+	n                  *configNode
+	appends, writeOnly bool
 
-	mu      sync.Mutex
-	by      openFile
+	mu sync.Mutex
+	by openFile
+	// text is the content of the file, or what was appended. It is replaced, never changed.
 	text    []byte
 	changed bool
 	tried   bool // whether a write was attempted
@@ -112,18 +122,42 @@ type configHandle struct {
 	emptied bool // whether the file was truncated
 }
 
-func (h *configHandle) empty() {
+// truncate shortens the text, as a program does that rewrites the file in place.
+func (h *configHandle) truncate(size uint64) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.text, h.emptied = nil, true
+	switch {
+	case size == 0:
+		h.text, h.emptied = nil, true
+	case h.appends: // the changes have no positions in the file
+	case size > uint64(len(h.text)):
+		h.refused, h.changed, h.tried = true, false, true
+		return syscall.EINVAL
+	case size < uint64(len(h.text)):
+		h.text, h.changed, h.tried = h.text[:size], !h.refused, true
+	}
+	return 0
 }
 
-// Write appends to what was written before. If the text ends with a whole line, a wrong key or
-// value fails immediately, as does a full disk: few programs check the result of close(2).
-func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32, syscall.Errno) {
+// Read reads the text.
+func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.appends {
+		return slice(h.n.data, b, off), 0
+	}
+	return slice(h.text, b, off), 0
+}
+
+// Write changes the text. If the data ends with a whole line, a wrong key or value up to there
+// fails immediately, as does a full disk: few programs check the result of close(2).
+func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	const maxSize = 1 << 20
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if !h.tried && h.writeOnly && off == 0 { // the program can't have read the old text, so it wants none of it
+		h.text = nil
+	}
 	h.tried, h.by.user = true, callerID(ctx)
 	if h.n.of.deleted() {
 		return 0, syscall.ESTALE
@@ -131,17 +165,22 @@ func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32,
 	if h.refused {
 		return 0, syscall.EINVAL
 	}
-	if len(h.text)+len(data) > maxSize {
+	at := len(h.text)
+	if !h.appends {
+		at = int(min(off, int64(at)))
+	}
+	end := at + len(data)
+	if end > maxSize {
 		return 0, syscall.EFBIG
 	}
-	text := append(h.text[:len(h.text):len(h.text)], data...)
+	text := slices.Concat(h.text[:at], data, h.text[min(end, len(h.text)):])
 	var err error
 	if s, ok := h.n.m.store.(roomChecker); ok {
 		err = s.RoomForConfig(len(text))
 	}
-	if err == nil && text[len(text)-1] == '\n' {
+	if err == nil && text[end-1] == '\n' {
 		var change config.Change
-		if change, err = h.parse(text); err == nil {
+		if change, err = h.parse(text[:end]); err == nil {
 			err = h.n.m.store.CheckConfig(ctx, h.n.of.topic, change)
 		}
 	}
@@ -150,6 +189,7 @@ func (h *configHandle) Write(ctx context.Context, data []byte, _ int64) (uint32,
 		return 0, h.n.m.errno("configure topic", h.n.of.topic, err)
 	}
 	h.text, h.changed = text, true
+	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
 	return uint32(len(data)), 0
 }
 

@@ -43,12 +43,11 @@ func (n *contentNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.At
 	return 0
 }
 
-// Setattr accepts what tools do to a file that they write, and changes nothing: truncation before
-// writing, new times, and the owner that the file already has.
+// Setattr accepts what tools do to a file that they write, and changes nothing: truncation, new times,
+// and a new mode or owner.
 func (n *contentNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	size, _ := in.GetSize()
-	_, mode := in.GetMode()
-	if n.extraMode&writable != writable || size != 0 || mode || n.m.changesOwner(in) {
+	if n.extraMode&writable != writable || size != 0 && f == nil || n.refusesAccessChange(ctx, in, f != nil) {
 		return n.node.Setattr(ctx, f, in, out)
 	}
 	n.attr(&out.Attr, n.content)

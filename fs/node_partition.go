@@ -62,6 +62,11 @@ const (
 	nameDecoded = "decoded.jsonl"
 )
 
+// viewFormats has the formats of these views.
+var viewFormats = map[kind]logstore.Format{
+	kindValues: logstore.FormatValues, kindJSONL: logstore.FormatJSONL, kindTSV: logstore.FormatTSV, kindDecoded: logstore.FormatDecoded,
+}
+
 // partitionEntries are the entries of a partition's directory.
 var partitionEntries = []struct {
 	name string
@@ -128,7 +133,9 @@ func isPartitionEntry(name string) bool {
 func (n *partitionNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) {
 	entries := make([]fuse.DirEntry, 0, len(partitionEntries))
 	for _, e := range partitionEntries {
-		if n.has(e.kind) {
+		if _, ok := viewFormats[e.kind]; ok {
+			entries = append(entries, entry(e.name, n.m.viewNumber(n.p, e.kind, n.p.Name()+"/"+e.name).id(0)))
+		} else if n.has(e.kind) {
 			entries = append(entries, entry(e.name, n.id(e.mode, e.kind)))
 		}
 	}
@@ -146,6 +153,9 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 				if errno := n.m.await(ctx, n.p); errno != 0 {
 					return nil, errno
 				}
+			}
+			if f, ok := viewFormats[e.kind]; ok {
+				return n.enterView(ctx, n.m.newView(n.p, e.kind, n.p.Name()+"/"+name, f, logstore.Everything()), out)
 			}
 			return n.lookup(ctx, e.kind, n.id(e.mode, e.kind), out)
 		}
@@ -184,20 +194,7 @@ func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, 
 		return n.enterLink(ctx, id, fixedTarget("../"+nameRaw+"/"+n.p.Name()), out)
 	case kindPartitionStatus:
 		return n.enterFile(ctx, id, func(ctx context.Context) (content, error) { return n.m.partitionStatus(ctx, n.p) }, out)
-	case kindLogStart:
-		return n.enterLogStart(ctx, id, out)
-	case kindValues:
-		return n.enterAll(ctx, logstore.FormatValues, id, out)
-	case kindJSONL:
-		return n.enterAll(ctx, logstore.FormatJSONL, id, out)
-	case kindDecoded:
-		return n.enterAll(ctx, logstore.FormatDecoded, id, out)
 	default:
-		return n.enterAll(ctx, logstore.FormatTSV, id, out)
+		return n.enterLogStart(ctx, id, out)
 	}
-}
-
-// enterAll looks up a view of all records.
-func (n *partitionNode) enterAll(ctx context.Context, f logstore.Format, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	return n.enterView(ctx, &viewNode{node: node{m: n.m}, p: n.p, format: f, only: logstore.Everything()}, id, out)
 }

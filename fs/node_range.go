@@ -2,7 +2,6 @@ package fs
 
 import (
 	"context"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -50,7 +49,7 @@ func (n *offsetsNode) lookupRange(ctx context.Context, name string, out *fuse.En
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	return n.enterRange(ctx, n.p, f, only, out)
+	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/offset/"+name, f, only), out)
 }
 
 // lookupRange looks up a range of times. Both ends are relative to the same current time.
@@ -64,16 +63,5 @@ func (n *timesNode) lookupRange(ctx context.Context, name string, out *fuse.Entr
 	if !ok {
 		return nil, syscall.ENOENT
 	}
-	return n.enterRange(ctx, n.p, f, only, out)
-}
-
-// enterRange looks up a view of selected records. Its identity depends on the selection, not on
-// the name, which may be relative to the current time.
-func (n *node) enterRange(ctx context.Context, p Partition, f logstore.Format, only logstore.Selection, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	var names []string
-	for _, end := range []int64{int64(f), only.From, only.To, only.Since, only.Before} {
-		names = append(names, strconv.FormatInt(end, 10))
-	}
-	v := &viewNode{node: node{m: n.m}, p: p, format: f, only: only}
-	return n.enterView(ctx, v, namedInode(syscall.S_IFREG, p.ID(), kindRange, names...), out)
+	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
 }

@@ -2,15 +2,16 @@ package fs
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/fingerprint"
+	"klogfs/internal/program"
 	"klogfs/logstore"
 	"klogfs/logstore/textfile"
 )
@@ -18,100 +19,84 @@ import (
 // viewNode shows records of a partition as one text. The text grows, so the kernel must not cache
 // it or its size.
 //
-// If the size is not exact, each lookup returns a node of its own. The kernel has only one size and one page
-// cache for each node, and after a read that reaches the end of the text, it knows the real size. A program
-// that then reads from the end of the announced size would miss the text.
+// The kernel has only one size and one page cache for each node. So programs share a node only if its size is exact,
+// and only as long as no text shifts. Otherwise each lookup returns a node of its own.
 type viewNode struct {
 	node
 	p      Partition
+	name   string // the path in the mount
+	number viewNumber
 	format logstore.Format
 	only   logstore.Selection
+	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
+	shownIno atomic.Uint64
 
 	mu sync.Mutex
 	// open are the open files, which have the size that programs know.
 	open []*viewHandle
+	told told
 }
 
-// Getattr returns the attributes with the current size.
+// newView returns the node of a view with a path.
+func (m *Mount) newView(p Partition, k kind, name string, f logstore.Format, only logstore.Selection) *viewNode {
+	return &viewNode{node: node{m: m}, p: p, name: name, number: m.viewNumber(p, k, name), format: f, only: only}
+}
+
+// Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	_, errno := n.attrWith(ctx, &out.Attr, func(ctx context.Context) (size int64, exact bool, err error) {
-		for _, r := range n.readers() {
-			size, err = r.SizeContext(ctx)
-			if !errors.Is(err, fs.ErrClosed) { // it may have been closed since
-				return size, true, err
-			}
-		}
-		return n.p.Select(n.format, n.only).Announce(ctx)
-	})
-	return errno
-}
-
-// attr fills in the attributes of a file that isn't open. exact is false if the size isn't exact.
-func (n *viewNode) attr(ctx context.Context, a *fuse.Attr) (exact bool, errno syscall.Errno) {
-	return n.attrWith(ctx, a, n.p.Select(n.format, n.only).Announce)
-}
-
-// announceFunc returns a size for a text, and whether it is exact.
-type announceFunc func(context.Context) (int64, bool, error)
-
-func (n *viewNode) attrWith(ctx context.Context, a *fuse.Attr, announce announceFunc) (exact bool, errno syscall.Errno) {
-	var size viewSize
-	err := n.p.Refresh()
+	caller := program.Of(callerID(ctx))
+	size, err := n.announce(ctx)
+	if err == nil && !size.exact {
+		size.bytes, err = n.sizeFor(ctx, caller, size)
+	}
 	if err == nil {
-		size, err = n.size(ctx, announce)
+		err = n.renumber(ctx, caller, size.text, out)
 	}
+	return n.attr(&out.Attr, size.bytes, err)
+}
+
+// attr fills in the attributes, or returns the errno for err.
+func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
 	if err != nil {
-		return false, n.m.errno("stat view", n.p.Name(), err)
+		return n.m.errno("stat view", n.p.Name(), err)
 	}
-	n.m.fileAttr(a, size.bytes, n.p.ModTime())
+	n.m.fileAttr(a, size, n.p.ModTime())
 	setBlockSize(a)
-	return size.exact, 0
+	return 0
 }
 
-type viewSize struct {
-	bytes int64
-	exact bool
-}
-
-// size calls announce, until the caller is terminated.
-func (n *viewNode) size(request context.Context, announce announceFunc) (size viewSize, err error) {
-	measure := func(ctx context.Context) (s viewSize, err error) {
-		s.bytes, s.exact, err = announce(ctx)
-		return s, err
-	}
-	if n.format.Decodes() {
-		return abandonable(request, n.m, measure)
-	}
-	err = n.m.untilEnded(request, func(ctx context.Context) (err error) {
-		size, err = measure(ctx)
-		return err
-	})
-	return size, err
-}
-
-// enterView looks up a view.
-func (n *node) enterView(ctx context.Context, v viewFile, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+// enterView looks up a view. It never measures a long text: the kernel also looks up files that it only opens, and no
+// signal ends the wait of others for the same name.
+func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	v := file.view()
+	id := v.number.id(0)
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-		exact, errno := v.attr(ctx, &out.Attr)
-		switch {
-		case errno != 0:
+		size, err := v.announce(ctx)
+		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
 			return nil, errno
-		case !exact || n.m.remote != nil: // a cluster's cleaner changes the text without notice
-			return n.NewInode(ctx, v, n.m.nodes.unique(id)), 0
 		}
-		return n.NewInode(ctx, v, withEdition(id, v.edition())), 0
+		text, ok := size.text.(stableText)
+		if !size.exact || !ok {
+			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
+		}
+		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
+		return n.NewInode(ctx, file, withEdition(id, content)), 0
 	})
+}
+
+// stableText is a Text that never shifts without notice. Those of a cluster do, when its cleaner runs.
+type stableText interface {
+	// Generation changes when the text shifts.
+	Generation() uint64
 }
 
 // viewFile is a node that embeds viewNode.
 type viewFile interface {
 	gofs.InodeEmbedder
-	attr(ctx context.Context, a *fuse.Attr) (exact bool, errno syscall.Errno)
-	edition() uint64
+	view() *viewNode
 }
 
-// edition returns the edition of the current schemas. Files that were opened with earlier ones keep their node.
-func (n *viewNode) edition() uint64 { return n.p.Formatter(n.format).Edition() }
+func (n *viewNode) view() *viewNode { return n }
 
 // Open opens the view.
 func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
@@ -121,8 +106,8 @@ func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint3
 	if err := n.p.Refresh(); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	if open := n.readers(); len(open) > 0 {
-		return n.opened(open[0].Again()), fuse.FOPEN_DIRECT_IO, 0
+	if r := n.reader(); r != nil {
+		return n.opened(r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	return n.opened(n.p.Select(n.format, n.only).Open()), fuse.FOPEN_DIRECT_IO, 0
 }
@@ -138,18 +123,19 @@ func (n *viewNode) opened(r TextReader) *viewHandle {
 func (n *viewNode) closed(h *viewHandle) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.open = slices.DeleteFunc(n.open, func(other *viewHandle) bool { return other == h })
+	if n.open = slices.DeleteFunc(n.open, func(other *viewHandle) bool { return other == h }); len(n.open) == 0 {
+		n.told = told{}
+	}
 }
 
-// readers returns the readers of the open files.
-func (n *viewNode) readers() []TextReader {
+// reader returns the reader of an open file, or nil.
+func (n *viewNode) reader() TextReader {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	all := make([]TextReader, len(n.open))
-	for i, h := range n.open {
-		all[i] = h.r
+	if len(n.open) == 0 {
+		return nil
 	}
-	return all
+	return n.open[0].r
 }
 
 // Fsync makes the records durable.
@@ -165,6 +151,9 @@ type viewHandle struct {
 
 // Read reads the text.
 func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	if r, ok := h.r.(estimatingReader); ok {
+		r.SetUpperHalf(h.n.upperHalf(callerID(ctx)))
+	}
 	if h.n.m.reads.pages.has(ctx) {
 		ctx = textfile.ForPages(ctx)
 	}

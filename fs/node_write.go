@@ -70,10 +70,10 @@ func (n *writeNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.Attr
 	return 0
 }
 
-// Setattr accepts what shells and tools do to a file before they write to it, and ignores it:
-// truncation to 0, new times, and a new mode while the file is open. A value that is being
+// Setattr accepts what shells and tools do to a file that they write, and ignores it: truncation to 0
+// or to what was written, new times, and a new mode or owner. A value that is being
 // written can really be truncated or extended, as cp does for a file that ends in a hole.
-func (n *writeNode) Setattr(_ context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
+func (n *writeNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	if !n.to.Writable() {
 		return syscall.EROFS
 	}
@@ -82,8 +82,7 @@ func (n *writeNode) Setattr(_ context.Context, f gofs.FileHandle, in *fuse.SetAt
 			return errno
 		}
 	}
-	_, mode := in.GetMode()
-	if mode && !n.m.writing.isOpen(n.id) || n.m.changesOwner(in) {
+	if n.refusesAccessChange(ctx, in, n.m.writing.isOpen(n.id)) {
 		return syscall.EPERM
 	}
 	n.m.writeAttr(&out.Attr, n.to)
@@ -93,7 +92,7 @@ func (n *writeNode) Setattr(_ context.Context, f gofs.FileHandle, in *fuse.SetAt
 func (n *writeNode) truncate(f gofs.FileHandle, size int64) syscall.Errno {
 	h, ok := f.(*writeHandle)
 	if !ok || h.value == nil {
-		if size != 0 {
+		if size != 0 && (!ok || size != h.written.Load()) {
 			return syscall.EINVAL
 		}
 		return 0
@@ -138,6 +137,8 @@ type writeHandle struct {
 	appends bool // O_APPEND: the kernel's offsets must be ignored
 	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
 	writes atomic.Int32
+	// written is how many bytes were taken.
+	written atomic.Int64
 
 	mu sync.Mutex
 	by openFile
@@ -170,7 +171,16 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	h.by.user, h.wrote = callerID(ctx), true
 	n, err := h.write(ctx, data, off)
 	h.mu.Unlock()
+	h.written.Add(int64(n))
+	h.noteWriter(ctx)
 	return uint32(n), h.n.m.errno("append", h.n.to.Name(), err)
+}
+
+// noteWriter lets the caller set attributes, if the file has taken something.
+func (h *writeHandle) noteWriter(ctx context.Context) {
+	if h.written.Load() > 0 {
+		h.n.m.writers.add(ctx, h.n.id.Ino)
+	}
 }
 
 func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, error) {
@@ -224,6 +234,7 @@ func (h *writeHandle) Fsync(context.Context, uint32) syscall.Errno {
 // write has the file open. If a process wrote a value through several open files, closing the
 // last one finishes it.
 func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
+	h.noteWriter(ctx)
 	if h.value == nil {
 		return h.closedBy(ctx)
 	}

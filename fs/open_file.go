@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -18,6 +19,8 @@ import (
 // isn't the last one while a process that may continue has the file open.
 type openFile struct {
 	ino uint64
+	// shownIno has another number that the kernel may have for the file. It is nil unless the file is a view.
+	shownIno *atomic.Uint64
 	// mode is O_RDONLY, O_WRONLY or O_RDWR, the same for all descriptors of the open file.
 	mode uint64
 	// opener is the thread that opened the file. Only it and its descendants have
@@ -56,6 +59,11 @@ func (f *openFile) isLastClose(pid uint32) bool {
 	return visible || inSameProcess(pid, f.user)
 }
 
+// hasNumber reports whether an inode number in /proc is that of the file.
+func (f *openFile) hasNumber(ino string) bool {
+	return ino == strconv.FormatUint(f.ino, 10) || f.shownIno != nil && ino == strconv.FormatUint(f.shownIno.Load(), 10)
+}
+
 // isOpenIn reports whether a process has a descriptor of the file with this mode. Inode numbers
 // identify the file, because no other file system has such large ones. isOpenIn must not access
 // the file itself: klogfs would wait for itself.
@@ -75,7 +83,7 @@ func (f *openFile) isOpenIn(id string) (bool, error) {
 			return false, iofs.ErrPermission
 		}
 		flags, err := strconv.ParseUint(procField(info, "flags"), 8, 64)
-		if err == nil && flags&syscall.O_ACCMODE == f.mode && ino == strconv.FormatUint(f.ino, 10) {
+		if err == nil && flags&syscall.O_ACCMODE == f.mode && f.hasNumber(ino) {
 			return true, nil
 		}
 	}

@@ -84,6 +84,8 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 		Warming *partition.Progress `json:"warming,omitempty"`
 		// Sizing is the progress of measuring the sizes of all views.
 		Sizing *partition.Progress `json:"sizing,omitempty"`
+		// Measuring lists the views whose size programs have waited for since more than a second.
+		Measuring []measurement `json:"measuring,omitempty"`
 		// Ignored lists the entries of the log directories that the mount doesn't show.
 		Ignored []logstore.Ignored `json:"ignored"`
 		// Retention is the last retention pass.
@@ -97,6 +99,7 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	}{
 		PID: os.Getpid(), NodeID: -1, LogDirs: m.store.LogDirs(), Writable: m.store.Writable(), Started: m.started,
 		Topics: len(firstPartitions(parts)), Partitions: len(parts), usage: usage{Offline: offline(parts)},
+		Measuring: m.measuring.longWaits(nil),
 	}
 	st.Isolation, st.OnCorrupt = "read_uncommitted", "stop"
 	if m.store.ReadsCommitted() {
@@ -186,15 +189,17 @@ func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, erro
 	_ = p.Refresh() // the status has the error, too
 	st := struct {
 		partition.Status
-		// ExactSizes tells which views have an exact size.
+		// ExactSizes tells which views have an exact size even for ls.
 		ExactSizes map[string]bool `json:"exactSizes,omitempty"`
+		// Measuring is like that of the root.
+		Measuring []measurement `json:"measuring,omitempty"`
 		// Passthrough reports whether the kernel can read sealed segments without klogfs.
 		Passthrough bool `json:"passthrough"`
 		// ResidentBytes is how much of the log is in the page cache.
 		ResidentBytes *int64 `json:"residentBytes,omitempty"`
 		// Mirror tells how far the partition is behind its leader, if a mirror copies it.
 		Mirror *status.Partition `json:"mirror,omitempty"`
-	}{Status: p.Status(ctx), ExactSizes: exactSizes(ctx, p)}
+	}{Status: p.Status(ctx), ExactSizes: m.exactSizes(ctx, p), Measuring: m.measuring.longWaits(p)}
 	if m.monitor.mirror != nil {
 		if copied, ok := m.monitor.mirror.Read().Partitions[p.Name()]; ok {
 			st.Mirror = &copied
@@ -210,7 +215,7 @@ func (m *Mount) partitionStatus(ctx context.Context, p Partition) (content, erro
 }
 
 // exactSizes returns which views of a partition have an exact size, or nil if the log can't be read.
-func exactSizes(ctx context.Context, p Partition) map[string]bool {
+func (m *Mount) exactSizes(ctx context.Context, p Partition) map[string]bool {
 	exact := map[string]bool{}
 	for name, f := range map[string]logstore.Format{
 		nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV, nameDecoded: logstore.FormatDecoded,
@@ -219,7 +224,7 @@ func exactSizes(ctx context.Context, p Partition) map[string]bool {
 		if err != nil {
 			return nil // the status has the reason
 		}
-		exact[name] = is
+		exact[name] = is || m.opts.ExactSizes
 	}
 	return exact
 }

@@ -52,7 +52,7 @@ func (v *versions) unique(file gofs.StableAttr) gofs.StableAttr {
 	return file
 }
 
-// withEdition returns the identity of the node that shows a file with an edition of schemas.
+// withEdition returns the identity of the node that shows an edition of a file, such as that with some schemas.
 func withEdition(file gofs.StableAttr, edition uint64) gofs.StableAttr {
 	const spread = 0x9e3779b97f4a7c15 // over all bits, so that it differs from the identities of unique
 	file.Gen ^= edition * spread

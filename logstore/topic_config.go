@@ -61,6 +61,9 @@ func (s *Store) EffectiveConfig(topic string) (map[string]config.Value, error) {
 	return config.Effective(s.opts.Config, record.Config), nil
 }
 
+// TopicDefaults returns the store's configuration, which applies to the keys that a topic doesn't set.
+func (s *Store) TopicDefaults() config.Server { return maps.Clone(s.opts.Config) }
+
 // AlterTopic replaces the configuration that was set for a topic and makes it durable. The new
 // configuration applies to later appends. AlterTopic returns ErrUnknownTopic, ErrInvalidConfig,
 // ErrReadOnly or an error of the disk. After an error, the configuration is unchanged.

@@ -28,7 +28,7 @@ var completers = map[string]completer{
 	"COMMAND": helpTopics,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
-	"NAME": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
+	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
 	"URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
 }
 

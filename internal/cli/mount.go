@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"os"
 	"os/signal"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -71,14 +71,15 @@ A line for /etc/fstab:
 			boolFlag("read-only", "never write to the log directories or the cluster"),
 			boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
 			boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
-			boolFlag("allow-delete", "allow rmdir to delete topics and partitions"),
+			boolFlag("allow-delete", "allow rmdir to delete topics and partitions, and an emptied config to shorten retention"),
 			boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
 			&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list only the newest `N` offsets in offset/, or all if N is 0"},
 			isolationFlag(),
 			decodeMemoryFlag(),
 			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
 			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
-			boolFlag("exact-sizes", "measure a file when somebody first looks at it, however long that takes, for programs that trust the size, such as tac and rsync"),
+			boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
+			&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get: their `NAMES` with commas, or all; none takes the estimate from these, too"},
 			onCorruptFlag(),
 			&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
 			&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "the group of that user", Usage: "the `GROUP` of all files, by name or number"},
@@ -249,9 +250,6 @@ func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
 		return opts, usage("--adopt changes the log directory: don't use it with --read-only")
 	}
 	opts.MustExist = opts.ReadOnly || opts.Adopt
-	if c.Bool("exact-sizes") {
-		opts.MeasureAtOnce = math.MaxInt64
-	}
 	return opts, nil
 }
 
@@ -267,6 +265,10 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 	if err != nil {
 		return fs.Options{}, err
 	}
+	estimateFor, err := programNames(c)
+	if err != nil {
+		return fs.Options{}, err
+	}
 	allowOther := c.Bool("allow-other")
 	if allowOther {
 		if err := fs.CheckAllowOther(); err != nil {
@@ -275,9 +277,25 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 	}
 	return fs.Options{
 		AllowOther: allowOther, AllowDelete: c.Bool("allow-delete"), ListLimit: c.Int("list-limit"),
-		UID: uid, GID: gid, Umask: uint32(umask),
+		UID: uid, GID: gid, Umask: uint32(umask), ExactSizes: c.Bool("exact-sizes"), EstimateFor: estimateFor,
 		Extra: kernelOptions, Debug: c.Bool("debug-fuse"), Log: log,
 	}, nil
+}
+
+// programNames returns the names in --estimate-for.
+func programNames(c *cli.Context) (names []string, err error) {
+	for _, list := range c.StringSlice("estimate-for") {
+		for name := range strings.SplitSeq(list, ",") {
+			if name = strings.TrimSpace(name); name == "" || strings.Contains(name, "/") {
+				return nil, usage("--estimate-for %q: give names of programs without their directory, such as updatedb, or all or none", list)
+			}
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 && c.Bool("exact-sizes") {
+		return nil, usage("--exact-sizes gives no program an estimate: don't use it with --estimate-for")
+	}
+	return names, nil
 }
 
 // announce reports that the store is mounted: to the log, to stderr and to systemd.

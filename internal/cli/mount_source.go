@@ -95,7 +95,7 @@ func openClusterToMount(c *cli.Context, opts logstore.Options) (*mountSource, er
 	}
 	store, done, err := openRemote(c, c.Args().First(), remote.Options{
 		Log: opts.Log, ReadOnly: opts.ReadOnly, Committed: opts.Isolation == logstore.ReadCommitted, SkipCorrupt: opts.SkipCorrupt,
-		ExactSizes: c.Bool("exact-sizes"), Compression: opts.Compression, DecodeBudget: opts.DecodeBudget,
+		Compression: opts.Compression, DecodeBudget: opts.DecodeBudget,
 		CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), CacheDir: cacheDir(opts.CacheDir), Schemas: opts.Schemas,
 	})
 	if err != nil {

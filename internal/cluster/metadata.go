@@ -132,6 +132,9 @@ type TopicConfig struct {
 	Own, Inherited map[string]string
 	// Default is set for the inherited keys that have Kafka's default value, because the broker sets none.
 	Default map[string]bool
+	// Broker has the broker's values of all keys, by the broker's names, such as log.retention.hours. Only
+	// Client.TopicConfig asks for them.
+	Broker map[string]string
 	// Err is the reason if they are unknown.
 	Err error
 }
@@ -161,10 +164,15 @@ func configsRequest(topics []string) *kmsg.DescribeConfigsRequest {
 
 func (c *Client) newTopicConfig(r *kmsg.DescribeConfigsResponseResource) TopicConfig {
 	config := TopicConfig{
-		Own: map[string]string{}, Inherited: make(map[string]string, len(r.Configs)), Default: map[string]bool{},
+		Own: map[string]string{}, Inherited: make(map[string]string, len(r.Configs)), Default: map[string]bool{}, Broker: map[string]string{},
 		Err: c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName),
 	}
 	for _, key := range r.Configs {
+		for _, synonym := range slices.Backward(key.ConfigSynonyms) { // the first one takes precedence
+			if synonym.Value != nil && synonym.Source != kmsg.ConfigSourceDynamicTopicConfig {
+				config.Broker[synonym.Name] = *synonym.Value
+			}
+		}
 		if key.Value != nil && key.Source == kmsg.ConfigSourceDynamicTopicConfig {
 			config.Own[key.Name] = *key.Value
 		} else if key.Value != nil {

@@ -69,7 +69,9 @@ func (c *Client) DeleteTopic(ctx context.Context, b Broker, name string, id [16]
 
 // TopicConfig asks a broker for the configuration of a topic.
 func (c *Client) TopicConfig(ctx context.Context, b Broker, name string) (TopicConfig, error) {
-	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, b, configsRequest([]string{name}))
+	req := configsRequest([]string{name})
+	req.IncludeSynonyms = true
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, b, req)
 	if err != nil {
 		return TopicConfig{}, err
 	}

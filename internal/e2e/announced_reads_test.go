@@ -13,6 +13,17 @@ import (
 	"klogfs/internal/fixture"
 )
 
+// looks are commands that don't need the size of a view.
+var looks = []string{
+	"ls -l values; find . -name values -size +1; du values; [ -s values ]",
+	"head -n 10 values",
+	"tail -n 10 values",
+	"tail -c 4096 < values",
+	"dd bs=4096 count=1 skip=10 if=values",
+	"grep -m 1 . values; sed 1q values; read -r line < values",
+	"cmp -n 100 /dev/zero <(cat values) || true",
+}
+
 // checkReads checks that a look at the start or the end of a large log reads little more than it shows. Each
 // command gets its own mount, because klogfs remembers what it has measured.
 func checkReads(t *testing.T, logs string) {
@@ -25,7 +36,7 @@ func checkReads(t *testing.T, logs string) {
 		mostPerByte = 2 + 2 + 1
 	)
 	for name := range largeLogs() {
-		for _, line := range []string{"ls -l values", "head -n 10 values", "tail -n 10 values", "dd bs=4096 count=1 skip=$(($(stat -c %s values)-4096)) iflag=skip_bytes if=values"} {
+		for _, line := range looks {
 			withMount(t, logs, func(daemon *exec.Cmd, point string) {
 				before := bytesRead(t, daemon.Process.Pid)
 				shown, err := outputOf(os.Environ(), filepath.Join(point, name), line)

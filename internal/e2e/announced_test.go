@@ -14,8 +14,7 @@ import (
 )
 
 // The commands of TestAnnouncedSizes. They read the file values, whose text has SIZE bytes, and must
-// print the same for a mount and for a plain file. Programs that trust a file's size are missing here,
-// such as wc -c and tac.
+// print the same for a mount and for a plain file. TestEverydayPrograms has those that compute with the size.
 var (
 	// someLines run with each kind of tools on each log.
 	someLines = []string{
@@ -49,6 +48,11 @@ var (
 		"tail -n 1000000 values",
 		"tail -c $SIZE values",
 		"tail -c $((SIZE*10)) values",
+		"tail -c $((SIZE*2)) values",
+		"tail -c $((SIZE*6)) values",
+		"tail -n 6000 values",
+		"head -n -5 values",
+		"tail -c +$((SIZE*6)) values",
 		"tail -n +700000 values",
 		"tail -n +1000000 values",
 		"wc -l values",

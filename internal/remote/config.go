@@ -109,6 +109,18 @@ func (t *Topic) EffectiveConfig(ctx context.Context) (map[string]config.Value, e
 	return all, err
 }
 
+// Defaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
+func (t *Topic) Defaults(ctx context.Context) (config.Server, error) {
+	c, err := t.readConfig(ctx)
+	defaults := config.Server{}
+	for key, value := range c.Broker {
+		if config.ValidateServer(config.Server{key: value}) == nil {
+			defaults[key] = value
+		}
+	}
+	return defaults, err
+}
+
 // Configure changes the topic's configuration.
 func (t *Topic) Configure(ctx context.Context, change config.Change) error {
 	values, err := t.alter(ctx, change, false)

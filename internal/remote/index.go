@@ -39,6 +39,8 @@ type index struct {
 	begun   time.Time
 	history *partition.Truncation
 	logEnd  int64
+	// truncations is how many the store had seen then.
+	truncations int
 
 	mu    sync.Mutex
 	marks []cursor
@@ -49,13 +51,14 @@ type index struct {
 	samples    samples
 	// damaged has the places of the damaged batches that were skipped, by position.
 	damaged map[int64]cursor
+	count   recordCount
 }
 
 func (p *Partition) newIndex(f format.Formatter, only logstore.Selection, first int64) *index {
 	start, log := cursor{offset: first}, p.state()
 	return &index{
-		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end,
-		marks: []cursor{start}, end: start, truncation: log.truncation, damaged: map[int64]cursor{},
+		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end, truncations: len(log.truncations),
+		marks: []cursor{start}, end: start, truncation: log.truncation, damaged: map[int64]cursor{}, count: recordCount{next: first},
 	}
 }
 

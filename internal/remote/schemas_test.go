@@ -152,7 +152,7 @@ func TestSchemasInCluster(t *testing.T) {
 
 // TestLongDecodedText reads a small batch with more than MaxBatchText of text, and a record whose line takes several steps.
 func TestLongDecodedText(t *testing.T) {
-	s, name := newSite(t, remote.Options{CacheBytes: 1 << 20, ExactSizes: true}), strings.Repeat("n", 60_000)
+	s, name := newSite(t, remote.Options{CacheBytes: 1 << 20}), strings.Repeat("n", 60_000)
 	s.register(1, name)
 	var records []logstore.ProducerRecord
 	var want strings.Builder

@@ -42,15 +42,10 @@ func (s *samples) logBytes(offsets int64) float64 {
 
 // Announce implements textfile.Text. It measures the text if that needs about exactBytes of the log at most.
 func (t *Text) Announce(ctx context.Context) (view.Size, error) {
-	start, end, err := t.p.Bounds(ctx)
+	x, end, err := t.update(ctx)
 	if err != nil {
 		return view.Size{}, err
 	}
-	x, err := t.prepare(ctx, start, end)
-	if err != nil {
-		return view.Size{}, err
-	}
-	end = min(end, x.only.To)
 	budget, err := x.budget(ctx, end)
 	if err == nil && budget > 0 {
 		err = x.measure(ctx, end, budget)
@@ -69,15 +64,48 @@ func (t *Text) Announce(ctx context.Context) (view.Size, error) {
 	return view.Size{Bytes: 2*(known.pos+x.estimate(ctx, s, end-known.offset)) + 1, Next: end}, nil
 }
 
+// update asks for the ends of the log. It returns the index, and the offset where the text ends now.
+func (t *Text) update(ctx context.Context) (x *index, end int64, err error) {
+	start, end, err := t.p.Bounds(ctx)
+	if err == nil {
+		x, err = t.prepare(ctx, start, end)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	return x, min(end, x.only.To), nil
+}
+
+// SizeContext returns the length of the text. What it fetches stays in the cache.
+func (t *Text) SizeContext(ctx context.Context) (int64, error) { return t.Open().SizeContext(ctx) }
+
+// Unmeasured returns about how many bytes of the log SizeContext would fetch.
+func (t *Text) Unmeasured(ctx context.Context, _ int64) (int64, error) {
+	x := t.index.Load()
+	known, _ := x.measured()
+	log := t.p.state()
+	end := min(log.end, x.only.To)
+	if known.offset >= end {
+		return 0, nil
+	}
+	s, err := x.sample(ctx, end, len(samplePlaces))
+	bytes := s.logBytes(end - known.offset)
+	if disk, ok := t.p.diskBytes(ctx); ok && disk > 0 {
+		// Samples overrate a compacted log, and may miss large records. The size on disk is right for the whole log.
+		share := float64(end-known.offset) / float64(max(log.end-log.start, 1))
+		if bytes = min(bytes, float64(disk)); share > 0.9 {
+			bytes = max(bytes, share*float64(disk))
+		}
+	}
+	return int64(bytes), err
+}
+
 // budget returns how many bytes of the log to measure for a size. It is 0 if they probably wouldn't be enough.
 func (x *index) budget(ctx context.Context, end int64) (int64, error) {
 	const fewOffsets = 16
 	known, _ := x.measured()
 	budget, span := exactBytes+x.searched, end-known.offset
-	switch {
-	case x.p.s.opts.ExactSizes:
-		return math.MaxInt64, nil
-	case span <= fewOffsets:
+	if span <= fewOffsets {
 		return budget, nil
 	}
 	for _, count := range []int{1, len(samplePlaces)} {
@@ -101,7 +129,7 @@ func (t *Text) IsExact(ctx context.Context) (bool, error) {
 	}
 	span := min(log.end, t.key.only.To) - max(from, log.start)
 	bytes := float64(log.disk.bytes) * float64(span) / float64(max(log.end-log.start, 1))
-	return t.p.s.opts.ExactSizes || span <= 0 || bytes > 0 && bytes <= exactBytes, nil
+	return span <= 0 || bytes > 0 && bytes <= exactBytes, nil
 }
 
 // sample returns at least count samples of the text that isn't measured, or fewer if they are large. It takes new ones

@@ -30,8 +30,6 @@ type Options struct {
 	SkipCorrupt bool
 	// Schemas, if not nil, decode keys and values with a schema ID.
 	Schemas format.Registry
-	// ExactSizes makes Announce measure each text, however much it must fetch.
-	ExactSizes bool
 	// Compression compresses new batches in topics whose compression.type is producer.
 	Compression batch.Codec
 	// Replicas is the replication factor of new topics. 0 means the cluster's default.

@@ -180,6 +180,7 @@ func (s *stream) format(ctx context.Context) error {
 				return s.recordGone()
 			}
 			s.at.offset = h.NextOffset()
+			s.x.countRecords(h)
 		}
 		if s.extent.batches = s.extent.batches[len(b):]; len(s.text) >= stepText || s.at.offset >= s.x.only.To {
 			return nil

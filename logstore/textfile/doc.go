@@ -6,7 +6,8 @@
 //   - In the lower half, positions count from the start of the text. Reads end where the text ends.
 //   - In the upper half, positions count from the end of the text, which is at the announced size.
 //
-// A program that reads on across the middle, in either direction, keeps counting as before.
+// A program that reads on across the middle, in either direction, keeps counting as before. This suits tail and
+// less. For other programs, SetUpperHalf turns it off.
 //
 // The size of an open file grows exactly as its text does. Each program that opens the file gets its own
 // size, so that sizes can become exact between two programs, but not while one has the file open.

@@ -18,6 +18,8 @@ type Reader struct {
 
 	// size is nil before the file is used.
 	size atomic.Pointer[announced]
+	// upperHalf is an UpperHalf.
+	upperHalf atomic.Int32
 
 	// mu is held during a call. It guards the fields below.
 	mu     locks.Turn[locks.TextFileMu]
@@ -118,6 +120,15 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.By
 	fromEnd := r.tail != nil && pos >= max(r.size.Load().Bytes/2, r.read)
 	if back || !r.last.back && pos > r.last.pos && pos <= r.last.end+near {
 		fromEnd = r.last.fromEnd
+	}
+	switch UpperHalf(r.upperHalf.Load()) {
+	case FromEnd:
+	case FromStart:
+		fromEnd = false
+	case Refused:
+		if fromEnd {
+			return nil, ErrEstimated
+		}
 	}
 	b, err := r.readFrom(ctx, pos, size, fromEnd, back)
 	if err == nil && len(b.B) > 0 {

@@ -102,6 +102,15 @@ func (v *View) hasGaps() bool {
 		v.pieces[v.reached-1].whole && v.maxEnd > v.endOf(v.reached)
 }
 
+// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
+func (v *View) Unmeasured(ctx context.Context, most int64) (int64, error) {
+	if bytes := v.views.Log.Bytes(); bytes > most && v.isBehind() {
+		return bytes, nil
+	}
+	rest, err := partition.Retry(v.views.Log, func() (remaining, error) { return v.tryRemaining(ctx, most) })
+	return rest.bytes, err
+}
+
 // remaining is what isn't measured of a text.
 type remaining struct {
 	known int64 // the length of the text that is measured
@@ -110,10 +119,11 @@ type remaining struct {
 
 // remaining measures nothing.
 func (v *View) remaining(ctx context.Context) (remaining, error) {
-	return partition.Retry(v.views.Log, func() (remaining, error) { return v.tryRemaining(ctx) })
+	return partition.Retry(v.views.Log, func() (remaining, error) { return v.tryRemaining(ctx, v.views.opts.MeasureAtOnce) })
 }
 
-func (v *View) tryRemaining(ctx context.Context) (rest remaining, err error) {
+// tryRemaining takes no close look at further segments once it has found more than most bytes.
+func (v *View) tryRemaining(ctx context.Context, most int64) (rest remaining, err error) {
 	if err := v.views.Log.AwaitTransactions(ctx); err != nil {
 		return rest, err
 	}
@@ -139,7 +149,7 @@ func (v *View) tryRemaining(ctx context.Context) (rest remaining, err error) {
 		if p.text == nil && v.selection != nil {
 			toRead += v.selection.bytesToRead(p.seg)
 		}
-		if p.text == nil && max(rest.bytes, toRead) > v.views.opts.MeasureAtOnce {
+		if p.text == nil && (rest.bytes > most || toRead > v.views.opts.MeasureAtOnce) {
 			rest.bytes += p.seg.Size()
 			continue
 		}

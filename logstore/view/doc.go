@@ -10,5 +10,6 @@
 //
 // Positions in a view don't change while a Reader is open. If records are deleted, their text
 // leaves a gap, and the text after it stays where it is. Readers skip gaps. When the last Reader
-// has been closed, the gaps are removed.
+// has been closed, the gaps are removed. Views returns a new View after each such change, so
+// only the readers that were open before it see gaps.
 package view

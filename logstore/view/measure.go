@@ -113,12 +113,18 @@ type step struct {
 	err           error
 }
 
-// split returns the next spans of a segment. The text of a selection is measured in one span, because
-// it may end soon.
+// canSplit reports whether the text from a position in the segment on can be measured in several spans. A selection
+// may end soon after its start, and one by time finds the segment's oldest timestamp only in one pass.
+func (t *segmentText) canSplit(from int64) bool {
+	s := t.selection
+	return s == nil || from-t.begin() >= spanSize && !(s.byTime() && t.seg.Sealed() && t.seg.Size()-t.seg.UnreadTimestamps() == from)
+}
+
+// split returns the next spans of a segment.
 func (t *segmentText) split(readable, end int64) []span {
 	from := t.covered()
 	spans := []span{{from: from, to: min(readable, end, from+2*spanSize), readable: readable}}
-	for t.selection == nil && len(spans) < runtime.GOMAXPROCS(0) && from+2*spanSize <= min(readable, end) {
+	for t.canSplit(from) && len(spans) < runtime.GOMAXPROCS(0) && from+2*spanSize <= min(readable, end) {
 		next, _, err := t.seg.Near(from + spanSize)
 		if err != nil || next <= from || next >= readable {
 			break // one span is enough, and has the error
@@ -192,10 +198,11 @@ func (t *segmentText) addSpans(spans []span) {
 				return
 			}
 		}
+		t.addMissing(spans[i].missing)
 		if spans[i].ended {
 			t.setEnded()
+			break
 		}
-		t.addMissing(spans[i].missing)
 	}
 	t.saveSealed()
 }

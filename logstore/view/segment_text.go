@@ -112,6 +112,13 @@ func (t *segmentText) isLoaded() bool {
 	return t.loaded
 }
 
+// begin returns the position in the segment where the text begins.
+func (t *segmentText) begin() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.index.From()
+}
+
 // covered returns the position in the segment up to which the text is measured.
 func (t *segmentText) covered() int64 {
 	t.mu.Lock()

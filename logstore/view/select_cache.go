@@ -11,8 +11,10 @@ const selectionsMemory = 32 << 20
 
 // selectionKey identifies the view of a selection in the cache.
 type selectionKey struct {
-	all       *View
-	selection Selection
+	set        *samples // those of the viewSet
+	format     format.Format
+	selection  Selection
+	generation generation
 }
 
 // Select returns the view of the selected records in a format. Views that were used recently are
@@ -22,25 +24,25 @@ func (v *Views) Select(f format.Format, s Selection) *View {
 	if s == Everything() {
 		return all
 	}
-	key := selectionKey{all, s}
+	key := selectionKey{all.samples, f, s, v.generation(s.From)}
 	if cached, ok := v.opts.selections.Get(key); ok {
 		return cached
 	}
 	selected := all.with(s)
-	selected.cacheKey, selected.cachedSize = &key, viewSize
+	selected.cacheKey, selected.cachedSize, selected.generation = &key, viewSize, key.generation
 	v.opts.selections.Add(key, selected, viewSize)
 	return selected
 }
 
 // with returns a new view like v, with another selection.
 func (v *View) with(s Selection) *View {
-	return &View{views: v.views, format: v.format, samples: v.samples, selection: &s, mu: locks.NewTurn[locks.ViewMu]()}
+	return &View{views: v.views, format: v.format, samples: v.samples, selection: &s, generation: v.views.generation(s.From), mu: locks.NewTurn[locks.ViewMu]()}
 }
 
 // The memory in bytes that a view takes: for itself, for each piece, and for each entry of a text
 // index.
 const (
-	viewSize  = 384
+	viewSize  = 480
 	pieceSize = 512
 	entrySize = 16
 )

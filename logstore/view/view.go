@@ -19,6 +19,10 @@ type View struct {
 	samples   *samples
 	selection *Selection // nil for all records
 
+	generation generation
+	// numbering is the last result of Numbering while the generation was the current one.
+	numbering atomic.Pointer[uint64]
+
 	// cacheKey is the view's key in the cache of selections, or nil if it isn't there.
 	cacheKey *selectionKey
 
@@ -78,6 +82,7 @@ const wholeText = math.MaxInt64
 // lockUpdated locks mu, and updates the pieces up to a goal. If it fails, mu is not locked. It unlocks mu
 // while it measures text, so that other readers can go on.
 func (v *View) lockUpdated(ctx context.Context, g goal) error {
+	var cold coldParts
 	for retries := partition.Retries(0); ; {
 		if err := v.mu.Lock(ctx); err != nil {
 			return err
@@ -88,7 +93,11 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 		}
 		v.mu.Unlock()
 		if err == nil {
+			if g.to == wholeText && !v.views.Log.Env.Own {
+				cold.note(todo)
+			}
 			err = todo.measure(ctx, g.to == wholeText && v.format.Format != format.Values)
+			cold.drop(todo)
 		}
 		if err != nil && !retries.Again(v.views.Log, err) {
 			return err
@@ -163,6 +172,15 @@ func (v *View) updateSegments() error {
 	}
 	v.segments = segments
 	return nil
+}
+
+// dropRetired lets go of the segments that are gone. The readers of the view may never read again.
+func (v *View) dropRetired() {
+	if v.mu.TryLock() { // else its holder does that
+		defer v.mu.Unlock()
+		v.updateFixed()
+		_ = v.updateSegments() // the next read returns the error
+	}
 }
 
 // countReaders adds n to the number of open readers.

@@ -72,27 +72,41 @@ type Views struct {
 	// appended since.
 	wanted, measuring atomic.Bool
 	grown             atomic.Int64
+	replacements      replacements
 }
 
 // viewSet has the views of all records in two formats, which are estimated from the same samples. The second format
 // measures the first one.
 type viewSet struct {
-	views   [2]View
+	of      *Views
+	formats [2]format.Formatter
+	views   [2]atomic.Pointer[View] // nil until they are used
 	samples samples
 }
 
 func (s *viewSet) init(v *Views, first, second format.Formatter) {
-	s.samples.format = second
-	for i, f := range []format.Formatter{first, second} {
-		s.views[i] = View{views: v, format: f, samples: &s.samples, mu: locks.NewTurn[locks.ViewMu]()}
-	}
+	s.of, s.formats, s.samples.format = v, [2]format.Formatter{first, second}, second
 }
 
+// view returns the view of the current generation. Open readers keep an older one.
 func (s *viewSet) view(f format.Format) *View {
-	if s.views[0].format.Format == f {
-		return &s.views[0]
+	i := 0
+	if s.formats[0].Format != f {
+		i = 1
 	}
-	return &s.views[1]
+	for {
+		old, current := s.views[i].Load(), s.of.generation(0)
+		if old != nil && old.generation == current {
+			return old
+		}
+		v := &View{views: s.of, format: s.formats[i], samples: &s.samples, generation: current, mu: locks.NewTurn[locks.ViewMu]()}
+		if s.views[i].CompareAndSwap(old, v) {
+			if old != nil {
+				old.dropRetired()
+			}
+			return v
+		}
+	}
 }
 
 // New returns the views of the log that newLog returns.
@@ -108,7 +122,7 @@ func New(opts *Options, newLog func(partition.Observer) *partition.Log) *Views {
 // Formatter returns the formatter for a format, with the current schemas.
 func (v *Views) Formatter(f format.Format) format.Formatter { return v.formatters.Formatter(f) }
 
-// View returns the view of all records in a format, with the current schemas.
+// View returns the view of all records in a format, with the current schemas. Its text has no gaps.
 func (v *Views) View(f format.Format) *View {
 	if !f.Decodes() {
 		return v.plain.view(f)

@@ -1,0 +1,168 @@
+package fs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"klogfs/logstore"
+)
+
+// limits bound the measuring that nobody has asked for, in bytes of logs. Python calls fstat before it reads one line,
+// and an indexer calls stat on everything.
+type limits struct {
+	// open is for each open file, and budget for all files that aren't open.
+	open, budget int64
+}
+
+var (
+	diskLimits    = limits{open: 16 << 30, budget: 1280 << 20}
+	clusterLimits = limits{open: 1 << 30, budget: 256 << 20}
+)
+
+// longWait is the time after which a wait for a size shows in the log and in status.json.
+const longWait = time.Second
+
+// limit is how many bytes of a log one request may have measured.
+type limit struct {
+	bytes      int64
+	fromBudget bool
+}
+
+// errOverLimit is returned if a text would cost too much to measure.
+var errOverLimit = errors.New("over the limit for measuring")
+
+// measuring has the views that programs wait for.
+type measuring struct {
+	limits limits
+
+	mu      sync.Mutex
+	running map[measuredView]*measurement
+	budget  budget
+	// warned has the programs that the log has named because they got an estimate.
+	warned []string
+}
+
+// measuredView identifies a view.
+type measuredView struct {
+	records
+	format logstore.Format
+}
+
+// records identifies a selection of records.
+type records struct {
+	partition uint32
+	only      logstore.Selection
+}
+
+// measurement is a view that programs wait for. They measure it in turn, so the first one does the work. If that
+// one is interrupted, the next one goes on from there.
+type measurement struct {
+	File string `json:"file"`
+	// Program is the first one, "" if klogfs can't see it.
+	Program string    `json:"program"`
+	Started time.Time `json:"started"`
+	// LogBytes is about how much of the log must be read.
+	LogBytes int64 `json:"logBytes"`
+	Waiting  int   `json:"waiting"`
+
+	partition uint32
+	turn      chan struct{} // full while a request measures
+	slow      *time.Timer
+}
+
+// measure returns the length of the text for a program, or errOverLimit.
+func (n *viewNode) measure(request context.Context, program string, text measurableText, most limit) (size int64, err error) {
+	cost, err := awaitText(request, n, func(ctx context.Context) (int64, error) { return text.Unmeasured(ctx, most.bytes) })
+	if err != nil {
+		return 0, err
+	}
+	view := measuredView{records{n.p.ID(), n.only}, n.format}
+	running := n.m.joinMeasurement(view, measurement{File: n.name, Program: program, LogBytes: cost}, most)
+	if running == nil {
+		return 0, errOverLimit
+	}
+	defer func() { n.m.leaveMeasurement(view, running, err) }()
+	return awaitText(request, n, func(ctx context.Context) (int64, error) {
+		select {
+		case running.turn <- struct{}{}:
+			defer func() { <-running.turn }()
+			return text.SizeContext(ctx)
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	})
+}
+
+// joinMeasurement returns the running measurement of a view, or starts the wanted one. It returns nil if that costs too much.
+func (m *Mount) joinMeasurement(view measuredView, wanted measurement, most limit) *measurement {
+	all := &m.measuring
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	running := all.running[view]
+	switch {
+	case wanted.LogBytes > most.bytes,
+		running == nil && most.fromBudget && !all.budget.spend(view, wanted.LogBytes, all.limits.budget, time.Now()):
+		m.warnOfEstimate(&wanted)
+		return nil
+	case running == nil:
+		running = &wanted
+		running.Started, running.partition, running.turn = time.Now(), view.partition, make(chan struct{}, 1)
+		running.slow = time.AfterFunc(longWait, func() { m.log.Info("measuring a view, because a program needs its size", running.attrs()...) })
+		if all.running == nil {
+			all.running = map[measuredView]*measurement{}
+		}
+		all.running[view] = running
+	}
+	running.Waiting++
+	return running
+}
+
+// leaveMeasurement is called when a request has got the size, or an error.
+func (m *Mount) leaveMeasurement(view measuredView, running *measurement, err error) {
+	all := &m.measuring
+	all.mu.Lock()
+	if err == nil {
+		all.budget.used(view)
+	}
+	running.Waiting--
+	last := running.Waiting == 0
+	if last {
+		delete(all.running, view)
+	}
+	all.mu.Unlock()
+	if last && !running.slow.Stop() {
+		m.log.Info("measuring ended", append(running.attrs(), slog.Bool("complete", err == nil), slog.Duration("took", time.Since(running.Started)))...)
+	}
+}
+
+func (r *measurement) attrs() []any {
+	return []any{slog.String("file", r.File), slog.String("program", r.Program), slog.Int64("logBytes", r.LogBytes)}
+}
+
+// warnOfEstimate logs that a program gets an estimate, once for each program. The caller must hold measuring.mu.
+func (m *Mount) warnOfEstimate(refused *measurement) {
+	const mostPrograms = 100
+	if all := &m.measuring; len(all.warned) < mostPrograms && !slices.Contains(all.warned, refused.Program) {
+		all.warned = append(all.warned, refused.Program)
+		m.log.Warn("a program gets an estimated size, because measuring would take long; if it needs the exact size, mount with --exact-sizes",
+			refused.attrs()...)
+	}
+}
+
+// longWaits returns the measurements that have taken long, of one partition or, if that is nil, of all.
+func (all *measuring) longWaits(of Partition) (waits []measurement) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, r := range all.running {
+		if time.Since(r.Started) >= longWait && (of == nil || of.ID() == r.partition) {
+			waits = append(waits, *r)
+		}
+	}
+	slices.SortFunc(waits, func(a, b measurement) int { return strings.Compare(a.File, b.File) })
+	return waits
+}

@@ -1,0 +1,181 @@
+package fs
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"math"
+	"slices"
+
+	"klogfs/internal/program"
+	"klogfs/logstore/textfile"
+)
+
+// This file decides which size a program gets for a view that isn't measured. It is the exact one, unless the program is
+// known to work with an estimate, or measuring would cost too much. docs/semantics/sizes.md has the rules.
+
+// Special names in Options.EstimateFor.
+const (
+	estimateForAll  = "all"
+	estimateForNone = "none"
+)
+
+// measurableText is a Text whose size may be an estimate.
+type measurableText interface {
+	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
+	Unmeasured(ctx context.Context, most int64) (int64, error)
+	// SizeContext returns the length of the text.
+	SizeContext(ctx context.Context) (int64, error)
+}
+
+// estimatingReader is the TextReader of a measurableText.
+type estimatingReader interface {
+	Text() textfile.Text
+	IsEstimate() bool
+	HasTail(ctx context.Context, bytes int64) (bool, error)
+	SetUpperHalf(textfile.UpperHalf)
+}
+
+var _ = []estimatingReader{textReader{}, groupReader{}}
+
+// announced is a size that is known at once.
+type announced struct {
+	bytes int64
+	exact bool
+	// text is what the size is of. It may be a measurableText, a numberedText and a stableText.
+	text any
+	// reader is nil unless the file is open.
+	reader estimatingReader
+}
+
+// announce returns the size of the open files or, if there is none, of the current text.
+func (n *viewNode) announce(request context.Context) (announced, error) {
+	if err := n.p.Refresh(); err != nil {
+		return announced{}, err
+	}
+	return awaitText(request, n, func(ctx context.Context) (size announced, err error) {
+		if r := n.reader(); r != nil {
+			size.bytes, err = r.SizeContext(ctx)
+			size.exact = true
+			if r, ok := r.(estimatingReader); ok {
+				size.exact, size.text, size.reader = !r.IsEstimate(), r.Text(), r
+			}
+			if !errors.Is(err, fs.ErrClosed) { // it may have been closed since
+				return size, err
+			}
+		}
+		text := n.p.Select(n.format, n.only)
+		size = announced{text: text}
+		size.bytes, size.exact, err = text.Announce(ctx)
+		return size, err
+	})
+}
+
+// awaitText calls f, until the caller is terminated.
+func awaitText[T any](request context.Context, n *viewNode, f func(context.Context) (T, error)) (value T, err error) {
+	if n.format.Decodes() {
+		return abandonable(request, n.m, f)
+	}
+	err = n.m.untilEnded(request, func(ctx context.Context) (err error) {
+		value, err = f(ctx)
+		return err
+	})
+	return value, err
+}
+
+// told is what programs were told about the size of a node's open files. Several can use one file, as in
+// { head -n 1; wc -c; } < values.
+type told struct {
+	// fromEnd are the processes that count positions from the end of the estimate.
+	fromEnd []uint32
+	// misled is set if a program that may compute with the size has got the estimate, and measured if it has got the length.
+	misled, measured bool
+}
+
+// sizeFor returns the size for a program, if the announced one is an estimate.
+func (n *viewNode) sizeFor(request context.Context, caller program.Program, estimate announced) (int64, error) {
+	thread := callerID(request)
+	text, ok := estimate.text.(measurableText)
+	if !ok || n.upperHalf(thread) == textfile.FromEnd {
+		return estimate.bytes, nil
+	}
+	use, err := n.useOf(request, caller, estimate.reader)
+	if err != nil {
+		return 0, err
+	}
+	if use == program.Unknown || use == program.NeedsSize {
+		size, err := n.measure(request, caller.Name, text, n.m.limitFor(use, estimate.reader != nil))
+		if !errors.Is(err, errOverLimit) {
+			n.tell(func(t *told) { t.misled, t.measured = t.misled && err != nil, t.measured || err == nil })
+			return size, err
+		}
+	}
+	switch {
+	case use == program.Tails, use == program.Unknown && caller.Name == "": // it may be a tail in a container
+		process := processOf(thread)
+		n.tell(func(t *told) { t.fromEnd = append(t.fromEnd, process) })
+	case use == program.Unknown:
+		n.tell(func(t *told) { t.misled = true })
+	}
+	return estimate.bytes, nil
+}
+
+// useOf returns what a program does with the size. r is nil unless the file is open.
+func (n *viewNode) useOf(request context.Context, caller program.Program, r estimatingReader) (program.Use, error) {
+	use, names := caller.Use, n.m.opts.EstimateFor
+	switch {
+	case n.m.opts.AllowOther && program.ChecksAccess(callerID(request)):
+		return program.Lists, nil
+	case n.m.opts.ExactSizes:
+		return program.NeedsSize, nil
+	case use == program.Unknown && (slices.Contains(names, estimateForAll) || slices.Contains(names, caller.Name)):
+		use = program.Tails
+	case use != program.NeedsSize && slices.Contains(names, estimateForNone) && !slices.Contains(names, caller.Name):
+		use = program.Unknown
+	}
+	if use != program.Tails || r == nil {
+		return use, nil
+	}
+	n.mu.Lock()
+	measured := n.told.measured // then the size must not jump back
+	n.mu.Unlock()
+	within, err := awaitText(request, n, func(ctx context.Context) (bool, error) { return r.HasTail(ctx, caller.Reach) })
+	if measured || !within {
+		use = program.NeedsSize
+	}
+	return use, err
+}
+
+// limitFor returns how much a program may cost.
+func (m *Mount) limitFor(use program.Use, open bool) limit {
+	switch {
+	case use == program.NeedsSize:
+		return limit{bytes: math.MaxInt64}
+	case open:
+		return limit{bytes: m.measuring.limits.open}
+	}
+	return limit{bytes: m.measuring.limits.budget, fromBudget: true}
+}
+
+// tell changes what was told, if the file is open.
+func (n *viewNode) tell(change func(*told)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.open) > 0 {
+		change(&n.told)
+	}
+}
+
+// upperHalf returns what the positions in the upper half of an estimate mean for a thread.
+func (n *viewNode) upperHalf(thread uint32) textfile.UpperHalf {
+	n.mu.Lock()
+	t := n.told
+	n.mu.Unlock()
+	switch {
+	case len(t.fromEnd) > 0 && (slices.Contains(t.fromEnd, thread) || slices.Contains(t.fromEnd, processOf(thread))):
+		return textfile.FromEnd
+	case t.misled:
+		return textfile.Refused
+	}
+	return textfile.FromStart
+}
