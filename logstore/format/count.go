@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/bits"
 )
@@ -42,6 +43,12 @@ func scan(b []byte) (control, ascii bool) {
 		found |= controls(w)
 	}
 	return found&highs != 0, all&highs == 0
+}
+
+// countSpecialGeneric counts the quotation marks and backslashes in b, and returns the results of scan.
+func countSpecialGeneric(b []byte) (quotes, backslashes int, control, ascii bool) {
+	control, ascii = scan(b)
+	return bytes.Count(b, []byte{'"'}), bytes.Count(b, []byte{'\\'}), control, ascii
 }
 
 // countControl returns the number of control characters.

@@ -3,8 +3,9 @@ package format
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
 
 	"klogfs/batch"
 )
@@ -109,7 +110,8 @@ func documentSize(decoded, raw []byte) int {
 	return jsonSize(raw)
 }
 
-func isJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) && !IsTooDeep(b) }
+// isJSON checks the depth first, because gjson's check is recursive. It is several times as fast as that of encoding/json.
+func isJSON(b []byte) bool { return !IsTooDeep(b) && gjson.ValidBytes(b) && utf8.Valid(b) }
 
 // MaxDepth is how deep objects and arrays may be nested in a key or value. jq can read a line of records.jsonl with that
 // many objects. It stops at a line that is too deep, and doesn't read the others.
@@ -117,7 +119,7 @@ const MaxDepth = 100
 
 // IsTooDeep reports whether valid JSON is nested more than MaxDepth levels deep.
 func IsTooDeep(b []byte) bool {
-	if bytes.Count(b, []byte("{"))+bytes.Count(b, []byte("[")) <= MaxDepth {
+	if len(b) <= MaxDepth || bytes.Count(b, []byte("{"))+bytes.Count(b, []byte("[")) <= MaxDepth {
 		return false
 	}
 	depth := 0

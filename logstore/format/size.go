@@ -97,10 +97,9 @@ func fieldSizes(b []byte) (json, tsv int) {
 // escapedSizes returns the lengths of valid UTF-8 as escapeJSON and escapeTSV write it, and whether it
 // is ASCII.
 func escapedSizes(b []byte) (json, tsv int, ascii bool) {
-	control, ascii := scan(b)
-	backslashes := bytes.Count(b, []byte{'\\'})
+	quotes, backslashes, control, ascii := countSpecial(b)
 	tsv = len(b) + backslashes
-	json = tsv + bytes.Count(b, []byte{'"'})
+	json = tsv + quotes
 	if control {
 		short := bytes.Count(b, []byte{'\n'}) + bytes.Count(b, []byte{'\r'}) + bytes.Count(b, []byte{'\t'})
 		tsv += short
