@@ -1,8 +1,9 @@
 package interop
 
 import (
-	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,11 +57,12 @@ func testClusterAnnouncedSizes(t *testing.T, c *testCluster) {
 	}
 }
 
+// sizeOf returns the size that programs get which only list a file.
 func (m *mount) sizeOf(name string) int64 {
 	m.t.Helper()
-	info, err := os.Stat(m.path(name))
+	size, err := strconv.ParseInt(strings.Fields(string(m.output("du -b", name)))[0], 10, 64)
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	return info.Size()
+	return size
 }
