@@ -47,7 +47,7 @@ var readmeExamples = []struct {
 	{reads, `cat orders-0/status.json                see offsets, sizes and problems`},
 	{writes | logDirs, `echo clean > control                    apply retention now`},
 	{reads, `cat metrics                             see the metrics for Prometheus`},
-	{logDirs, `klogfs warm --sizes --mount .           measure all files, for programs that trust a file's size`},
+	{logDirs, `klogfs warm --sizes --mount .           measure all files, so that ls shows exact sizes`},
 }
 
 const readmeEnd = `
@@ -59,8 +59,8 @@ and add .jsonl or .tsv to get whole records, or .decoded.jsonl for decoded value
 `
 
 const readmeCluster = `
-Records are fetched when you read them. A file of more than 1 MB shows a size that
-is too large. raw/, segments/ and keys/ need all records, so they don't exist here.
+Records are fetched when you read them. For a file of more than 1 MB, ls shows an
+estimated size. raw/, segments/ and keys/ need all records, so they don't exist here.
 For them, copy the cluster with klogfs mirror, and mount the copy.
 `
 

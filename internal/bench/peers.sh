@@ -15,6 +15,7 @@ set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 lookups=${LOOKUPS:-20000} repeat=${REPEAT:-20} large=${LARGE:-10} topics=${TOPICS:-10000}
+views='values records.tsv records.jsonl decoded.jsonl'
 seed=0 codecs='none lz4 zstd' # values of kcat -z
 
 [ "$(id -u)" = 0 ] || say "not running as root: sealed segments are read without passthrough"
@@ -121,9 +122,27 @@ first_look() {
 	ls "$floor" >/dev/null # loads the program
 	timed k_look ls -l "$mnt/large-0"
 	timed k_tail tail -n 10 "$mnt/large-0/values"
+	timed k_head head -n 10 "$mnt/large-0/values"
+	timed k_grep grep -m 1 . "$mnt/large-0/records.jsonl"
 	kill "$daemon"
 	wait "$daemon" || true
 	daemon=''
+}
+
+# Measures how long a program waits for the size of each view of a broker's partition that is in the page cache.
+first_size() {
+	local view
+	for view in $views; do
+		"$klogfs" mount "$work/sized" "$mnt" 2>"$work/sized.log" &
+		daemon=$!
+		wait_mounted "$mnt" "$daemon" "$work/sized.log"
+		cat "$work"/sized/*/*.log >/dev/null
+		timed "k_size.$view" wc -c <"$mnt/sized-0/$view"
+		kill "$daemon"
+		wait "$daemon" || true
+		daemon=''
+	done
+	timed wc_size wc -l "$work"/sized/*/*.log
 }
 
 # Measures look-ups by offset again, to compare them with look-ups by time.
@@ -188,8 +207,11 @@ table() {
 	awk -v k="$(median k_raw)" -v p="$(median n_raw)" -v n="$repeat" 'BEGIN {
 		printf "| `cat` of a sealed segment of 64 MiB, %d times | %.3f s | the file itself: %.3f s | %.2f × the time | ≤ 1.05 × the time |\n",
 			n, k / 1000, p / 1000, k / p }'
-	awk -v k="$(median k_look)" -v t="$(median k_tail)" -v n="$large" 'BEGIN {
-		printf "| first `ls -l` of a partition of %d GB on a broker'"'"'s disk, cold cache | %d ms; then `tail -n 10`: %d ms | | | ≤ 100 ms |\n", n, k, t }'
+	awk -v k="$(median k_look)" -v t="$(median k_tail)" -v h="$(median k_head)" -v g="$(median k_grep)" -v n="$large" 'BEGIN {
+		printf "| first `ls -l` of a partition of %d GB on a broker'"'"'s disk, cold cache | %d ms; then `tail`: %d ms, `head`: %d ms, `grep -m 1`: %d ms | | | ≤ 100 ms |\n", n, k, t, h, g }'
+	for view in $views; do
+		speed "first \`wc -c\` of \`$view\`, 1 GiB of a broker's log" "k_size.$view" wc_size $((1 << 30)) "\`wc -l\` of the log" "≥ 1000 MB/s"
+	done
 	awk -v k="$(median k_list)" -v p="$(median floor_list)" -v n="$topics" 'BEGIN {
 		printf "| `ls -l topics`, %d topics | %.2f s | a bare go-fuse directory: %.2f s | %.2f × the time | ≤ 1.3 × the time |\n", n, k / 1000, p / 1000, k / p }'
 	printf '| idle mount and `klogfs follow` beside a busy broker with %d partitions | %s | | | < 1 %% of a core |\n' "$topics" "$idle"
@@ -213,6 +235,8 @@ wait "$daemon" || true
 daemon=''
 "$work/bin/biglog" "$work/large" large "$large"
 for ((round = 1; round <= rounds; round++)); do first_look >/dev/null; done
+"$work/bin/biglog" "$work/sized" sized 1
+for ((round = 1; round <= rounds; round++)); do first_size >/dev/null; done
 look_topics
 mirror_large
 idle=$("$work/bin/idle" -partitions "$topics" "$klogfs" | sort | paste -sd,)

@@ -42,7 +42,7 @@ func mountFlag(c *cli.Context) (string, error) {
 	if mount != "" && (mountedTopics{mount}).isCluster() {
 		advice := "the brokers manage their logs"
 		if c.Bool("sizes") {
-			advice = "mount it with --exact-sizes, or copy the file with cat"
+			advice = "programs get sizes when they need them; mount with --exact-sizes to lift the limits for that"
 		}
 		return "", fmt.Errorf("%s is the mount of a cluster, but %s needs log directories: %s", mount, c.Command.Name, advice)
 	}

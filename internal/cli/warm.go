@@ -37,8 +37,7 @@ This command reads the newest data of all partitions, so that it is in memory wh
 somebody needs it.
 
 With --sizes, it measures values, records.jsonl, records.tsv and decoded.jsonl instead.
-A large file that was not measured shows a size that is too large, which programs such as
-tac, rsync, tar and DuckDB can't read. A klogfs store keeps the sizes with its logs. For a
+Then no program waits for their sizes, and even ls shows exact ones. A klogfs store keeps the sizes with its logs. For a
 broker's logs, and with --isolation read_committed, klogfs mount keeps them in --cache-dir.
 With --log-dirs, the command also measures them for a later mount with the same
 --cache-dir, --isolation and schemas.`,

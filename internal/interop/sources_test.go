@@ -167,31 +167,17 @@ func TestCookbookOnCluster(t *testing.T) {
 
 // otherHeadings are the sections of the cookbook that need DuckDB or a dead broker.
 var otherHeadings = []string{
-	"SQL and Parquet", "SQL on large topics", "SQL through a pipe", "SQL on a cluster", "SQL on decoded values",
+	"SQL and Parquet", "SQL through a pipe", "SQL on decoded values",
 	"Decoded values of a dead broker", "SQL on a dead broker",
 }
 
 // testCookbookSQL runs the sections that need DuckDB in a shell that has a cluster mounted on log.
 func testCookbookSQL(t *testing.T, shell *console.Shell) {
 	fixture.Require(t, "duckdb")
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL on a cluster")...)
 	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet", "SQL through a pipe", "SQL on decoded values")...)
 
-	// The files of the recipes are small enough to get exact sizes in any mount. This one isn't.
-	const file = "log/large-0/records.jsonl"
-	count := func(name string) string {
-		return fmt.Sprintf(`duckdb -csv -noheader sql.db "SELECT count(*) FROM records('%s')"`, name)
-	}
+	// The files of the recipes are measured at once. This one isn't.
 	shell.MustRun(t,
 		console.Example{Command: "mkdir log/topics/large && cat orders.jsonl orders.jsonl orders.jsonl >> log/large-0/write"},
-		console.Example{Command: count(file), Want: "60000\n"})
-	// Without --exact-sizes, only a pipe works. Reading the file makes its size exact, so each try needs a new mount.
-	for _, e := range []console.Example{
-		{Command: "! " + count(file) + " 2>&1", Want: "…\n…Could not read enough bytes from file…\n…\n"},
-		{Command: "cat " + file + " | " + count("/dev/stdin"), Want: "60000\n"},
-	} {
-		shell.MustRun(t, console.Example{Command: "klogfs umount log"})
-		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "With a cluster")...)
-		shell.MustRun(t, e)
-	}
+		console.Example{Command: `duckdb -csv -noheader sql.db "SELECT count(*) FROM records('log/large-0/records.jsonl')"`, Want: "60000\n"})
 }
