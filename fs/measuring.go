@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/program"
 	"klogfs/logstore"
 )
 
@@ -51,6 +52,8 @@ type measuring struct {
 type measuredView struct {
 	records
 	format logstore.Format
+	// by is set if only the part is measured that a program jumps over.
+	by program.Program
 }
 
 // records identifies a selection of records.
@@ -75,25 +78,32 @@ type measurement struct {
 	slow      *time.Timer
 }
 
-// measure returns the length of the text for a program, or errOverLimit.
-func (n *viewNode) measure(request context.Context, program string, text measurableText, most limit) (size int64, err error) {
+// measure returns the length of the text for the program with a name, or errOverLimit.
+func (n *viewNode) measure(request context.Context, name string, text measurableText, most limit) (int64, error) {
 	cost, err := awaitText(request, n, func(ctx context.Context) (int64, error) { return text.Unmeasured(ctx, most.bytes) })
 	if err != nil {
 		return 0, err
 	}
-	view := measuredView{records{n.p.ID(), n.only}, n.format}
-	running := n.m.joinMeasurement(view, measurement{File: n.name, Program: program, LogBytes: cost}, most)
+	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format}
+	return awaitMeasurement(request, n, view, measurement{File: n.name, Program: name, LogBytes: cost}, most, text.SizeContext)
+}
+
+// awaitMeasurement calls measure when it is the request's turn, or returns errOverLimit.
+func awaitMeasurement[T any](request context.Context, n *viewNode, view measuredView, wanted measurement, most limit,
+	measure func(context.Context) (T, error),
+) (result T, err error) {
+	running := n.m.joinMeasurement(view, wanted, most)
 	if running == nil {
-		return 0, errOverLimit
+		return result, errOverLimit
 	}
 	defer func() { n.m.leaveMeasurement(view, running, err) }()
-	return awaitText(request, n, func(ctx context.Context) (int64, error) {
+	return awaitText(request, n, func(ctx context.Context) (none T, _ error) {
 		select {
 		case running.turn <- struct{}{}:
 			defer func() { <-running.turn }()
-			return text.SizeContext(ctx)
+			return measure(ctx)
 		case <-ctx.Done():
-			return 0, ctx.Err()
+			return none, ctx.Err()
 		}
 	})
 }
@@ -126,7 +136,7 @@ func (m *Mount) joinMeasurement(view measuredView, wanted measurement, most limi
 func (m *Mount) leaveMeasurement(view measuredView, running *measurement, err error) {
 	all := &m.measuring
 	all.mu.Lock()
-	if err == nil {
+	if err == nil && view.by.Reach == 0 {
 		all.budget.used(view)
 	}
 	running.Waiting--

@@ -18,7 +18,7 @@ import (
 func TestBudget(t *testing.T) {
 	const size = 100
 	view := func(partition uint32, f logstore.Format) measuredView {
-		return measuredView{records{partition: partition}, f}
+		return measuredView{records: records{partition: partition}, format: f}
 	}
 	var b budget
 	now := time.Now()

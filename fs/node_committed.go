@@ -147,8 +147,8 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		r.Close()
 		return n.viewNode.Open(ctx, flags)
 	}
-	by := n.newOpenFile(ctx, flags)
-	by.ino, by.shownIno = n.number.id(0).Ino, &n.shownIno
+	by := *n.openFile()
+	by.opener, by.user = callerID(ctx), callerID(ctx)
 	return &unreadHandle{viewHandle: n.opened(r), group: r, mayCommit: n.m.mayWrite(ctx), by: by}, fuse.FOPEN_DIRECT_IO, 0
 }
 

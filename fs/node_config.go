@@ -50,6 +50,20 @@ func (n *topicNode) config(ctx context.Context) (content, error) {
 	return content{[]byte(strings.Join(lines, "")), n.m.started}, nil
 }
 
+// Getattr returns the attributes. A program that is rewriting the file gets the size of its text.
+func (n *configNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+	c := n.content
+	if h, ok := f.(*configHandle); ok {
+		h.mu.Lock()
+		if (!h.appends || h.emptied) && inSameProcess(callerID(ctx), h.by.user) {
+			c.data = h.text
+		}
+		h.mu.Unlock()
+	}
+	n.attr(&out.Attr, c)
+	return 0
+}
+
 // Setattr truncates what is being written. Truncating a file that isn't open removes all keys.
 func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
 	errno := n.contentNode.Setattr(ctx, f, in, out)
@@ -92,7 +106,7 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: n.newOpenFile(ctx, flags), writeOnly: flags&syscall.O_ACCMODE == syscall.O_WRONLY,
+		n: n, by: n.newOpenFile(ctx, flags),
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
 	if !h.appends && !h.emptied {
@@ -109,8 +123,8 @@ type roomChecker interface {
 
 // configHandle collects what is written: a whole configuration or, with O_APPEND, changes to it.
 type configHandle struct {
-	n                  *configNode
-	appends, writeOnly bool
+	n       *configNode
+	appends bool
 
 	mu sync.Mutex
 	by openFile
@@ -129,7 +143,7 @@ func (h *configHandle) truncate(size uint64) syscall.Errno {
 	switch {
 	case size == 0:
 		h.text, h.emptied = nil, true
-	case h.appends: // the changes have no positions in the file
+	case h.appends && !h.emptied: // the changes have no positions in the file
 	case size > uint64(len(h.text)):
 		h.refused, h.changed, h.tried = true, false, true
 		return syscall.EINVAL
@@ -143,7 +157,7 @@ func (h *configHandle) truncate(size uint64) syscall.Errno {
 func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.appends {
+	if h.appends && !h.emptied {
 		return slice(h.n.data, b, off), 0
 	}
 	return slice(h.text, b, off), 0
@@ -155,9 +169,6 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	const maxSize = 1 << 20
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.tried && h.writeOnly && off == 0 { // the program can't have read the old text, so it wants none of it
-		h.text = nil
-	}
 	h.tried, h.by.user = true, callerID(ctx)
 	if h.n.of.deleted() {
 		return 0, syscall.ESTALE
@@ -196,7 +207,7 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 // parse returns the change that a text asks for.
 func (h *configHandle) parse(text []byte) (config.Change, error) {
 	values, err := parseProperties(text)
-	return config.Change{Values: values, Replace: !h.appends}, err
+	return config.Change{Values: values, Replace: !h.appends || h.emptied}, err
 }
 
 func parseProperties(text []byte) (map[string]string, error) {

@@ -41,7 +41,7 @@ func (m *Mount) viewNumber(p Partition, k kind, name string) viewNumber {
 	if p, ok := p.(identifiedPartition); ok {
 		identity = p.identity()
 	}
-	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(m.store.ReadsCommitted(), format.Version))}
+	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(m.store.ReadsCommitted(), m.store.SkipsCorrupt(), format.Version))}
 }
 
 // id returns the identity of the view with a numbering of its text.

@@ -3,10 +3,12 @@ package fs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"slices"
 
+	"klogfs/batch"
 	"klogfs/internal/program"
 	"klogfs/logstore/textfile"
 )
@@ -99,30 +101,45 @@ func (n *viewNode) sizeFor(request context.Context, caller program.Program, esti
 	if !ok || n.upperHalf(thread) == textfile.FromEnd {
 		return estimate.bytes, nil
 	}
-	use, err := n.useOf(request, caller, estimate.reader)
+	r, tell := estimate.reader, n.tell
+	if r == nil || !n.isOpenIn(thread) { // lsof looks at the files of others
+		r, tell = nil, func(func(*told)) {}
+	}
+	use, err := n.useOf(request, caller, r)
 	if err != nil {
 		return 0, err
 	}
 	if use == program.Unknown || use == program.NeedsSize {
-		size, err := n.measure(request, caller.Name, text, n.m.limitFor(use, estimate.reader != nil))
+		size, err := n.measure(request, caller.Name, text, n.m.limitFor(use, r != nil))
+		if err == nil {
+			tell(func(t *told) { t.misled, t.measured = false, true })
+		}
 		if !errors.Is(err, errOverLimit) {
-			n.tell(func(t *told) { t.misled, t.measured = t.misled && err != nil, t.measured || err == nil })
 			return size, err
 		}
 	}
 	switch {
 	case use == program.Tails, use == program.Unknown && caller.Name == "": // it may be a tail in a container
 		process := processOf(thread)
-		n.tell(func(t *told) { t.fromEnd = append(t.fromEnd, process) })
+		tell(func(t *told) { t.fromEnd = append(t.fromEnd, process) })
 	case use == program.Unknown:
-		n.tell(func(t *told) { t.misled = true })
+		tell(func(t *told) { t.misled = true })
 	}
 	return estimate.bytes, nil
 }
 
-// useOf returns what a program does with the size. r is nil unless the file is open.
+// isOpenIn reports whether a thread has the view open. It returns true if klogfs can't see the thread's files.
+func (n *viewNode) isOpenIn(thread uint32) bool {
+	open, err := n.openFile().isOpenIn(fmt.Sprint(thread))
+	return open || err != nil
+}
+
+// useOf returns what a program does with the size. r is nil unless it has the file open.
 func (n *viewNode) useOf(request context.Context, caller program.Program, r estimatingReader) (program.Use, error) {
 	use, names := caller.Use, n.m.opts.EstimateFor
+	if use == program.Lists && r != nil { // such as sysseek of zsh
+		use = program.Unknown
+	}
 	switch {
 	case n.m.opts.AllowOther && program.ChecksAccess(callerID(request)):
 		return program.Lists, nil
@@ -133,17 +150,41 @@ func (n *viewNode) useOf(request context.Context, caller program.Program, r esti
 	case use != program.NeedsSize && slices.Contains(names, estimateForNone) && !slices.Contains(names, caller.Name):
 		use = program.Unknown
 	}
-	if use != program.Tails || r == nil {
+	if r == nil || use != program.Tails && use != program.Streams {
 		return use, nil
 	}
 	n.mu.Lock()
-	measured := n.told.measured // then the size must not jump back
+	measured := n.told.measured
 	n.mu.Unlock()
-	within, err := awaitText(request, n, func(ctx context.Context) (bool, error) { return r.HasTail(ctx, caller.Reach) })
-	if measured || !within {
-		use = program.NeedsSize
+	if measured { // the size must not jump back
+		return program.NeedsSize, nil
 	}
-	return use, err
+	if within, err := n.reaches(request, caller, r); !within {
+		return program.NeedsSize, err
+	}
+	return use, nil
+}
+
+// reaches reports whether the text is as long as a program's jump. It measures only what the program passes anyway.
+func (n *viewNode) reaches(request context.Context, caller program.Program, r estimatingReader) (bool, error) {
+	if caller.Reach == 0 {
+		return true, nil
+	}
+	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format, by: caller}
+	wanted := measurement{File: n.name, Program: caller.Name, LogBytes: caller.Reach}
+	return awaitMeasurement(request, n, view, wanted, limit{bytes: math.MaxInt64}, func(ctx context.Context) (bool, error) {
+		if caller.Use == program.Tails {
+			return r.HasTail(ctx, caller.Reach)
+		}
+		text := r.Text().Open()
+		defer text.Close()
+		b, err := text.ReadContext(ctx, caller.Reach, 1)
+		if err != nil {
+			return batch.IsCorruption(err), err
+		}
+		defer b.Release()
+		return len(b.B) > 0, nil
+	})
 }
 
 // limitFor returns how much a program may cost.

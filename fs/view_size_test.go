@@ -32,7 +32,7 @@ const sizeScript = `cd "$0"; V=t-0/values; is() { [ "$1" = 120000 ] && echo exac
 // TestWhoGetsAnEstimate runs real programs on logs with 20,000 lines that are never measured at once. Each log has
 // between 200 and 300 KB.
 func TestWhoGetsAnEstimate(t *testing.T) {
-	fixture.Require(t, "/dev/fuse", "bash", "tac")
+	fixture.Require(t, "/dev/fuse", "bash", "flock", "tac")
 	dir := storeToMeasure(t)
 	const one, plenty = 300_000, 1 << 30
 	for name, test := range map[string]struct {
@@ -60,8 +60,12 @@ func TestWhoGetsAnEstimate(t *testing.T) {
 			script: `is $(stat -c %s - < $V); wc -l < t-1/values; tac $V 2>&1 | sed 's/.*: //;q'; head -n -5 $V | wc -l; tail -c 1G t-2/values | wc -c`,
 		},
 		"exact sizes": {
-			opts: Options{ExactSizes: true}, want: "10000 exact 0",
-			script: `read -r line < $V; echo $line; is $(du -b $V); grep -c 'values": false' t-1/status.json`,
+			opts: Options{ExactSizes: true}, want: "locked exact 0",
+			script: `flock $V flock -n $V true || echo locked; is $(du -b t-1/values); grep -c 'values": false' t-2/status.json`,
+		},
+		"files of others": {
+			limits: limits{plenty, 0}, want: "estimate exact",
+			script: `exec 3< $V; is $(exec 3<&-; stat -L -c %s /proc/$$/fd/3); is $(stat -L -c %s /dev/fd/3)`,
 		},
 		"more names": {
 			opts: Options{EstimateFor: []string{"stat"}}, limits: limits{plenty, plenty}, want: "estimate exact",

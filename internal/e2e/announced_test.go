@@ -51,6 +51,8 @@ var (
 		"tail -c $((SIZE*2)) values",
 		"tail -c $((SIZE*6)) values",
 		"tail -n 6000 values",
+		"tail -n 3 < values",
+		"tail -c +$((SIZE+100000)) values",
 		"head -n -5 values",
 		"tail -c +$((SIZE*6)) values",
 		"tail -n +700000 values",

@@ -48,14 +48,15 @@ func viewOfDisk(t *testing.T, logs, name string) everyday.View {
 // viewsOfStore returns views of a klogfs store that has forgotten what it has measured. The group g begins at offset 5.
 func viewsOfStore(t *testing.T, logs string, paths ...string) (views []everyday.View) {
 	store := fixture.Copy(t, logs)
-	point := filepath.Join(t.TempDir(), "mnt")
-	unmount(t, startCommand(t, exec.Command("klogfs", "mount", "--adopt", store, point), point), point)
+	first := filepath.Join(t.TempDir(), "mnt")
+	unmount(t, startCommand(t, exec.Command("klogfs", "mount", "--adopt", store, first), first), first)
 	var locked sync.Mutex
 	for _, path := range paths {
 		views = append(views, newView(t, path+" of a store", func(t *testing.T, use func(string)) {
 			locked.Lock()
 			defer locked.Unlock()
 			mustRun(t, store, "rm -f p-0/*text")
+			point := filepath.Join(t.TempDir(), "mnt")
 			daemon := startCommand(t, exec.Command("klogfs", "mount", "-c", "log.retention.ms=-1", store, point), point)
 			mustRun(t, point, "echo 5 > groups/g/p-0/offset")
 			use(filepath.Join(point, path))

@@ -2,6 +2,7 @@ package program
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -48,7 +49,7 @@ func lastCount(args []string) count {
 
 // atMost returns the largest number that a count can mean, or math.MaxInt64 if it can't be parsed.
 func (c count) atMost() int64 {
-	number, factor := strings.TrimPrefix(c.number, "-"), uint64(1)
+	number, factor := strings.TrimLeft(c.number, "+-"), uint64(1)
 	if digits, ok := strings.CutSuffix(number, "b"); ok {
 		number, factor = digits, 512
 	} else if strings.ContainsAny(strings.ToUpper(number[max(len(number)-1, 0):]), "KMGTPE") {
@@ -72,6 +73,8 @@ func headUse(args []string) Use {
 // tailUse returns the use and the reach of tail. It finds lines by reading backwards, which needs no reach.
 func tailUse(args []string) (Use, int64) {
 	switch c := lastCount(args); {
+	case strings.HasPrefix(c.number, "+") && c.bytes:
+		return Streams, c.atMost()
 	case strings.HasPrefix(c.number, "+"):
 		return Streams, 0
 	case c.bytes:
@@ -89,12 +92,7 @@ func busyboxTail(p Program, args []string) Program {
 	return p
 }
 
-// cpUse returns the use of cp. To make holes, it may first give the copy the size of the file.
-func cpUse(args []string) Use {
-	for _, arg := range args {
-		if strings.HasPrefix(arg, "--sp") {
-			return NeedsSize
-		}
-	}
-	return Streams
+// hasOption reports whether an argument begins with a prefix.
+func hasOption(args []string, prefix string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, prefix) })
 }

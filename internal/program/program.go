@@ -17,7 +17,7 @@ type Use int
 const (
 	// Unknown programs may compute with the size.
 	Unknown Use = iota
-	// Lists means that the program only shows the size, or compares it with 0.
+	// Lists means that the program only shows the size, or compares it with 0, unless it has the file open.
 	Lists
 	// Streams means that the program reads on until a read finds the end.
 	Streams
@@ -32,7 +32,8 @@ type Program struct {
 	// Name is "" if the process can't be seen.
 	Name string
 	Use  Use
-	// Reach is how many bytes before the end a program that Tails begins to read, if it computes that from its arguments.
+	// Reach is how far the program jumps because of its arguments, in bytes: back from the end if it Tails, else forward
+	// from the start. An estimate only works if the text is longer.
 	Reach int64
 }
 
@@ -74,8 +75,14 @@ func parse(args []string) Program {
 		p.Use = headUse(args[1:])
 	case "tail":
 		p.Use, p.Reach = tailUse(args[1:])
-	case "cp":
-		p.Use = cpUse(args[1:])
+	case "cp": // to make holes, it may first give the copy the size of the file
+		if hasOption(args[1:], "--sp") {
+			p.Use = NeedsSize
+		}
+	case "awk", "gawk": // the extension readfile reads as many bytes as the size says
+		if hasOption(args[1:], "-l") || hasOption(args[1:], "--lo") || strings.Contains(strings.Join(args, " "), "@load") {
+			p.Use = Unknown
+		}
 	}
 	return p
 }

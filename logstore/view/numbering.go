@@ -55,7 +55,7 @@ func (r *replacements) since(files uint64) int64 {
 }
 
 // Numbering returns a number that changes when records get other positions in the text, but not when the log
-// grows. It is the same after the store was opened again, and 0 for a log that never lost a record.
+// grows. It is the same after the store was opened again, unless the log was truncated: that leaves no trace in its files.
 func (v *View) Numbering(ctx context.Context) (uint64, error) {
 	log, only := v.views.Log, Everything()
 	if v.selection != nil {
@@ -76,9 +76,9 @@ func (v *View) Numbering(ctx context.Context) (uint64, error) {
 		first = max(found.Offset, only.From)
 	}
 	cleanedTo, _ := log.Dir.Cleaned(log.TopicPartition())
-	segments := log.Segments()
-	replaced := v.views.replacements.since(fingerprint.Of(log.LogStartOffset(), cleanedSizes(segments, cleanedTo)))
-	number := fingerprint.Of(first, cleanedSizes(only.segments(segments), cleanedTo), replaced, max(int64(v.format.Edition())-1, 0))
+	segments, truncations := log.Segments(), log.TimesShortened()
+	replaced := v.views.replacements.since(fingerprint.Of(log.LogStartOffset(), cleanedSizes(segments, cleanedTo), truncations))
+	number := fingerprint.Of(first, cleanedSizes(only.segments(segments), cleanedTo), replaced, truncations, max(int64(v.format.Edition())-1, 0))
 	if v.generation == v.views.generation(only.From) {
 		v.numbering.Store(&number)
 		return number, nil
