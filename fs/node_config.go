@@ -230,10 +230,16 @@ func parseProperties(text []byte) (map[string]string, error) {
 func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.changed || !h.by.isLastClose(callerID(ctx)) {
+	onlyEmptied := h.emptied && !h.tried
+	if !h.changed && !onlyEmptied || !h.by.isLastClose(callerID(ctx)) {
 		return 0
 	}
-	return h.apply(ctx)
+	if !onlyEmptied {
+		return h.apply(ctx)
+	}
+	err := h.n.m.checkEmptied(ctx, h.n.of.topic) // Release applies it, but can't return an error
+	h.tried = err != nil
+	return h.n.m.errno("configure topic", h.n.of.topic, err)
 }
 
 // apply changes the topic's configuration to what was written. The caller must hold mu.

@@ -79,7 +79,7 @@ A line for /etc/fstab:
 			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
 			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
 			boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
-			&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get: their `NAMES` with commas, or all; none takes the estimate from these, too"},
+			&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get; only for those that don't compute with it: their `NAMES` with commas, or all; none takes the estimate from ls and the others"},
 			onCorruptFlag(),
 			&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
 			&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "the group of that user", Usage: "the `GROUP` of all files, by name or number"},
