@@ -210,6 +210,7 @@ linters:
             - klogfs/logstore/locks
             - klogfs/logstore/partition
             - klogfs/logstore/segment
+            - klogfs/internal/fingerprint
           deny:
             - pkg: klogfs
               desc: logstore/view may not import it
@@ -330,6 +331,8 @@ linters:
             - klogfs/logstore/record
             - klogfs/logstore/textfile
             - klogfs/logstore/view
+            - klogfs/internal/fingerprint
+            - klogfs/internal/program
           deny:
             - pkg: klogfs
               desc: fs may not import it
@@ -395,6 +398,7 @@ linters:
             - klogfs/internal/cluster
             - klogfs/internal/timelimit
             - klogfs/logstore
+            - klogfs/internal/fingerprint
           deny:
             - pkg: klogfs
               desc: internal/remote knows nothing of mounts or commands

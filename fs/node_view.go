@@ -2,9 +2,6 @@ package fs
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"path"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,9 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/fingerprint"
 	"klogfs/internal/program"
-	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/textfile"
 )
@@ -69,81 +64,10 @@ func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
 	return 0
 }
 
-// enterView looks up a view. It never waits for a long text to be measured: the kernel also looks up files that it only
-// opens, and no signal ends the wait of others for the same name.
-func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	v := file.view()
-	id := v.number.id(0)
-	if input := n.inputOfTail(ctx, v); input != nil {
-		size, err := input.announce(ctx)
-		return input.Operations().EmbeddedInode(), input.attr(&out.Attr, size.bytes, err)
-	}
-	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-		size, err := v.announce(ctx)
-		if err == nil && !size.exact && n.m.opts.ExactSizes && n.m.remote == nil {
-			size = v.measureBriefly(ctx, size)
-		}
-		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
-			return nil, errno
-		}
-		text, ok := size.text.(stableText)
-		if !size.exact || !ok {
-			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
-		}
-		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
-		return n.NewInode(ctx, file, withEdition(id, content)), 0
-	})
-}
-
-// inputOfTail returns the node that a view has now, if that is the standard input of a caller that is tail. The tail of
-// uutils opens its input again by name. If it got another node, its input would look deleted, and it would print nothing.
-func (n *node) inputOfTail(ctx context.Context, v *viewNode) *viewNode {
-	child := n.GetChild(path.Base(v.name))
-	if child == nil {
-		return nil
-	}
-	file, ok := child.Operations().(viewFile)
-	if !ok || file.view().reader() == nil || file.view().p.ID() != v.p.ID() || program.Of(callerID(ctx)).Name != "tail" {
-		return nil
-	}
-	input, _ := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/0", callerID(ctx))) // without it, no number matches
-	if !file.view().openFile().hasNumber(procField(input, "ino")) {
-		return nil
-	}
-	return file.view()
-}
-
 // openFile returns what finds the view among the descriptors of a process.
 func (n *viewNode) openFile() *openFile {
 	return &openFile{ino: n.number.id(0).Ino, shownIno: &n.shownIno, mode: syscall.O_RDONLY}
 }
-
-// measureBriefly returns the exact size if that is quickly found, else the estimate. Programs then share the node, and
-// their locks.
-func (n *viewNode) measureBriefly(request context.Context, estimate announced) announced {
-	ctx, cancel := context.WithTimeout(request, timelimit.Of(lookupPatience))
-	defer cancel()
-	if text, ok := estimate.text.(measurableText); ok {
-		if size, err := text.SizeContext(ctx); err == nil { // else the next stat goes on, and gets the error
-			estimate.bytes, estimate.exact = size, true
-		}
-	}
-	return estimate
-}
-
-// stableText is a Text that never shifts without notice. Those of a cluster do, when its cleaner runs.
-type stableText interface {
-	// Generation changes when the text shifts.
-	Generation() uint64
-}
-
-// viewFile is a node that embeds viewNode.
-type viewFile interface {
-	gofs.InodeEmbedder
-	view() *viewNode
-}
-
-func (n *viewNode) view() *viewNode { return n }
 
 // Open opens the view.
 func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {

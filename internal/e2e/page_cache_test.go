@@ -16,6 +16,7 @@ import (
 func TestMeasuringSparesPageCache(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
+	t.Setenv("TMPDIR", "/var/tmp") // /tmp is often in memory
 	logs := largeBroker(t)
 	resident := func(evict bool) (cached, all int64) {
 		names, _ := filepath.Glob(filepath.Join(logs, "p-0", "*.log")) // the pattern is valid
@@ -39,7 +40,7 @@ func TestMeasuringSparesPageCache(t *testing.T) {
 		return cached, all
 	}
 	if cached, _ := resident(true); cached > 0 {
-		fixture.Missing(t, "disk", "the temporary directory is in memory")
+		fixture.Missing(t, "disk", "/var/tmp is in memory")
 	}
 	withMount(t, logs, func(_ *exec.Cmd, point string) { mustRun(t, point, "wc -c < p-0/values") })
 	// The samples for the estimate stay, with what the kernel has read ahead of them.

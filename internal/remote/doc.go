@@ -7,7 +7,8 @@
 //	fetch.go      parts of a log, which cache.go keeps on disk
 //	records.go    single records, by offset and by time
 //	batches.go    record batches and the ends of many logs, for searches
-//	text.go       records as text, with its positions (index.go), its size (size.go) and its readers (stream.go)
+//	text.go       records as text, with its positions (index.go), its size (size.go), its readers (stream.go)
+//	              and what shows that it has shifted (numbering.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once
 //	groups.go     consumer groups
 //

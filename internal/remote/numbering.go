@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+
 	"klogfs/batch"
 	"klogfs/internal/fingerprint"
 )

@@ -116,8 +116,11 @@ type step struct {
 // canSplit reports whether the text from a position in the segment on can be measured in several spans. A selection
 // may end soon after its start, and one by time finds the segment's oldest timestamp only in one pass.
 func (t *segmentText) canSplit(from int64) bool {
-	s := t.selection
-	return s == nil || from-t.begin() >= spanSize && !(s.byTime() && t.seg.Sealed() && t.seg.Size()-t.seg.UnreadTimestamps() == from)
+	if t.selection == nil {
+		return true
+	}
+	findsOldest := t.selection.byTime() && t.seg.Sealed() && t.seg.Size()-t.seg.UnreadTimestamps() == from
+	return from-t.begin() >= spanSize && !findsOldest
 }
 
 // split returns the next spans of a segment.
