@@ -88,7 +88,7 @@ func TestSharedWait(t *testing.T) {
 		}
 		for i, signal := range []chan struct{}{second, first} {
 			close(signal)
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // on the fake clock of synctest
 			if waits := m.measuring.longWaits(n.p); len(waits) != 1 || waits[0].Waiting != 3-i || waits[0].File != n.name {
 				t.Errorf("status: %+v", waits)
 			}

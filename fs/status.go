@@ -84,7 +84,7 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 		Warming *partition.Progress `json:"warming,omitempty"`
 		// Sizing is the progress of measuring the sizes of all views.
 		Sizing *partition.Progress `json:"sizing,omitempty"`
-		// Measuring lists the views whose size programs have waited for since more than a second.
+		// Measuring lists the views that klogfs has been measuring for over a second.
 		Measuring []measurement `json:"measuring,omitempty"`
 		// Ignored lists the entries of the log directories that the mount doesn't show.
 		Ignored []logstore.Ignored `json:"ignored"`

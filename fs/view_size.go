@@ -50,7 +50,7 @@ type announced struct {
 	reader estimatingReader
 }
 
-// announce returns the size of the open files or, if there is none, of the current text.
+// announce returns the size that the open files have. If no file is open, it returns that of the current text.
 func (n *viewNode) announce(request context.Context) (announced, error) {
 	if err := n.p.Refresh(); err != nil {
 		return announced{}, err
