@@ -45,6 +45,7 @@ linters:
           allow:
             - klogfs/batch
             - klogfs/index
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: logstore/config may not import it
@@ -88,6 +89,7 @@ linters:
             - klogfs/batch
             - klogfs/internal/coordinator
             - klogfs/logstore/layout
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: logstore/format may not import it
@@ -193,6 +195,8 @@ linters:
             - klogfs/logstore/partition
             - klogfs/logstore/segment
             - klogfs/logstore/txn
+            - klogfs/internal/usertext
+            - klogfs/internal/timestamp
           deny:
             - pkg: klogfs
               desc: logstore/produce may not import it
@@ -333,6 +337,7 @@ linters:
             - klogfs/logstore/view
             - klogfs/internal/fingerprint
             - klogfs/internal/program
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: fs may not import it
@@ -348,12 +353,15 @@ linters:
           allow:
             - klogfs/internal/clientconfig
             - klogfs/logstore/layout
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: internal/cluster knows nothing of stores
         clientconfig:
           list-mode: lax
           files: ["**/internal/clientconfig/*.go", "!$test"]
+          allow:
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: internal/clientconfig only reads properties, certificates and keys
@@ -378,6 +386,12 @@ linters:
               desc: internal/schema/client knows nothing of logs or brokers
             - pkg: github.com/twmb/franz-go
               desc: internal/schema/client speaks only HTTP
+        usertext:
+          list-mode: lax
+          files: ["**/internal/usertext/*.go", "!$test"]
+          deny:
+            - pkg: klogfs
+              desc: internal/usertext knows only text
         recording:
           list-mode: lax
           files: ["**/internal/recording/*.go", "!$test"]
@@ -500,6 +514,7 @@ linters:
             - klogfs/internal/mirror
             - klogfs/internal/restore/logcopy
             - klogfs/logstore
+            - klogfs/internal/usertext
           deny:
             - pkg: klogfs
               desc: internal/restore may not import it

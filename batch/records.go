@@ -1,6 +1,9 @@
 package batch
 
-import "iter"
+import (
+	"errors"
+	"iter"
+)
 
 // Records iterates over the decoded records of a batch. It refers to the batch's bytes or
 // to the decoder's buffer: it is valid until the next call of Decode, and while the batch's
@@ -34,6 +37,16 @@ type Record struct {
 
 // Size returns the size of the key, the value and the headers in bytes.
 func (r *Record) Size() int { return len(r.Key) + len(r.Value) + len(r.headers) }
+
+// MaxHeaders is how many headers a record may have when it is produced or copied. Two bytes of a batch are enough for a
+// header, but a RecordHeader takes 48. Record.Headers iterates over any number.
+const MaxHeaders = 100_000
+
+// ErrTooManyHeaders is returned for a record with more than MaxHeaders.
+var ErrTooManyHeaders = errors.New("a record has more than 100,000 headers")
+
+// HeaderCount returns the number of the record's headers.
+func (r *Record) HeaderCount() int { return int(r.headerCount) }
 
 // RecordHeader is a header of a record.
 type RecordHeader struct {

@@ -76,6 +76,8 @@ const (
 	kindFollowDecoded
 	kindSchemas
 	kindSchema
+	kindErrors
+	kindTopicRequest
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The

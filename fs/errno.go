@@ -41,6 +41,8 @@ var errnos = []struct {
 	{logstore.ErrClosed, syscall.EIO},
 	{logstore.ErrNotLogDir, syscall.EINVAL},
 	{logstore.ErrLocked, syscall.EBUSY},
+	{batch.ErrTooManyHeaders, syscall.E2BIG},
+	{errOpenMemory, syscall.ENOBUFS},
 	{textfile.ErrEstimated, syscall.EFBIG},
 	{remote.ErrTimeout, syscall.ETIMEDOUT},
 	{remote.ErrTooFewReplicas, syscall.EAGAIN},
@@ -49,6 +51,33 @@ var errnos = []struct {
 	{remote.ErrActiveGroup, syscall.EBUSY},
 	{produce.ErrUnconfirmed, syscall.ECANCELED}, // not EINTR, after which programs write the same again
 	{context.Canceled, syscall.EINTR},
+}
+
+// remedies say what to do about errors whose text doesn't. The first match counts.
+var remedies = []struct {
+	err  error
+	text string
+}{
+	{logstore.ErrTooLarge, "write smaller records, or raise max.message.bytes in the topic's config"},
+	{logstore.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
+	{logstore.ErrInvalidRecord, "write.tsv and write.jsonl take keys, and the topic's status.json shows its settings"},
+	{logstore.ErrInvalidConfig, "correct it and write again; the topic's status.json lists all keys"},
+	{logstore.ErrOffsetOutOfRange, "the partition's status.json has the range of its offsets"},
+	{logstore.ErrDeleted, "open the file again"},
+	{logstore.ErrRecovering, "try again when recovering in status.json is 0"},
+	{batch.ErrTooManyHeaders, "read them in the record's file .json"},
+	{errOpenMemory, "close files, or write or read fewer large records at the same time"},
+	{syscall.ENOSPC, "delete records or files to make room"},
+}
+
+// remedyFor returns what to do about an error, or "" if its text tells that.
+func remedyFor(err error) string {
+	for _, r := range remedies {
+		if errors.Is(err, r.err) {
+			return r.text
+		}
+	}
+	return ""
 }
 
 // toErrno returns the errno for an error: the one in errnos, otherwise the errno that the error

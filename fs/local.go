@@ -82,6 +82,10 @@ func (s localStore) AddPartition(_ context.Context, tp logstore.TopicPartition) 
 	return s.Store.AddPartition(tp)
 }
 
+func (s localStore) GrowTopic(_ context.Context, name string, partitions int32) error {
+	return s.Store.GrowTopic(name, partitions)
+}
+
 func (s localStore) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
 	return s.Store.DeletePartition(tp)
 }

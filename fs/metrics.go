@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/groups"
@@ -104,7 +105,7 @@ func (c storeCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (c storeCollector) collectDir(ch chan<- prometheus.Metric, u logstore.DirUsage) {
-	dir := strings.ToValidUTF8(u.Path, "\uFFFD") // labels must be UTF-8; status.json shows the same
+	dir := usertext.Escape(strings.ToValidUTF8(u.Path, "\uFFFD")) // labels must be UTF-8; status.json shows the same
 	ch <- gauge(descPartitions, int64(u.Partitions-u.Recovering-u.Offline), dir, "online")
 	ch <- gauge(descPartitions, int64(u.Recovering), dir, "recovering")
 	ch <- gauge(descPartitions, int64(u.Offline), dir, "offline")
@@ -125,8 +126,12 @@ const maxGroups = 100
 func (c storeCollector) collectLags(ch chan<- prometheus.Metric) {
 	lags := slices.DeleteFunc(c.store.GroupLags(), func(l groups.Lag) bool { return !utf8.ValidString(l.Group) }) // labels must be UTF-8
 	slices.SortFunc(lags, func(a, b groups.Lag) int { return cmp.Compare(b.Lag, a.Lag) })
+	byLabel := map[string]int64{} // a name may be the escaped form of another
 	for _, l := range lags[:min(len(lags), maxGroups)] {
-		ch <- gauge(descLag, l.Lag, l.Group)
+		byLabel[usertext.Escape(l.Group)] += l.Lag
+	}
+	for label, lag := range byLabel {
+		ch <- gauge(descLag, lag, label)
 	}
 }
 

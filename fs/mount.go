@@ -76,6 +76,9 @@ type Mount struct {
 	monitor       *Monitor
 	traffic       traffic
 	metrics       metricsFile
+	errors        errorsFile
+	memory        openMemory
+	lastXattrs    lastXattrs
 }
 
 // New mounts a store. When it returns without an error, the mount can be used. The caller must

@@ -12,6 +12,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -208,7 +209,7 @@ func checkNoLogDir(path, point string, logDirs []string) error {
 	case dir != point:
 		return mountPointErrorf("%s is inside the log directory %s: choose another mount point", path, dir)
 	case len(logDirs) == 1 && !logstore.IsLogDir(logDirs[0]):
-		return mountPointErrorf("%s is a log directory: did you mean klogfs mount %s %s?", path, path, logDirs[0])
+		return mountPointErrorf("%s is a log directory: did you mean klogfs mount %s %s?", path, usertext.ShellPath(path), usertext.ShellPath(logDirs[0]))
 	}
 	return mountPointErrorf("%s is a log directory", path)
 }

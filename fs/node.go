@@ -3,14 +3,12 @@ package fs
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"path"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
-
-	"klogfs/logstore"
 )
 
 // node is embedded in all nodes. Its methods answer for a file that nobody can change.
@@ -53,24 +51,6 @@ func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 		Bsize: uint32(st.Bsize), Frsize: uint32(st.Frsize), NameLen: 255,
 	}
 	return 0
-}
-
-// errno returns the errno for an error, and logs the cause, because the caller gets only a
-// number.
-func (m *Mount) errno(operation, name string, err error) syscall.Errno {
-	errno := toErrno(err)
-	level := slog.LevelWarn
-	switch errno {
-	case 0, syscall.ENOENT, syscall.EEXIST, syscall.EINTR:
-		return errno
-	case syscall.EIO, syscall.ENOSPC, syscall.EDQUOT:
-		level = slog.LevelError
-	}
-	if errors.Is(err, logstore.ErrClosed) { // the mount was ended while it was in use
-		level = slog.LevelInfo
-	}
-	m.log.Log(context.Background(), level, operation, slog.String("name", name), slog.Any("cause", err), slog.String("errno", errno.Error()))
-	return errno
 }
 
 // dirNode is embedded in all directories.
@@ -116,9 +96,15 @@ func (n *node) denied() syscall.Errno {
 }
 
 // Create refuses: only the store creates files.
-func (n *dirNode) Create(context.Context, string, uint32, uint32, *fuse.EntryOut) (*gofs.Inode, gofs.FileHandle, uint32, syscall.Errno) {
+func (n *dirNode) Create(_ context.Context, name string, _, _ uint32, _ *fuse.EntryOut) (*gofs.Inode, gofs.FileHandle, uint32, syscall.Errno) {
+	n.m.refused(n.pathOf(name), errNoNewFiles)
 	return nil, nil, 0, n.denied()
 }
+
+var errNoNewFiles = errors.New("no file can be created here; append to a file that exists, such as write, or copy onto it with cp")
+
+// pathOf returns the path of an entry, from the root of the mount.
+func (n *dirNode) pathOf(name string) string { return path.Join(n.Path(nil), name) }
 
 // Mkdir refuses. Directories in which directories can be created have their own Mkdir.
 func (n *dirNode) Mkdir(context.Context, string, uint32, *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {

@@ -1,13 +1,17 @@
 package fs
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/usertext"
 )
 
 // commandNode is a small file that shows a value, and runs each line that is written to it.
@@ -18,10 +22,12 @@ type commandNode struct {
 	run       func(ctx context.Context, text string) error
 	// sync makes durable what run changed; nil if run does.
 	sync func() error
+	// maxLine is the length of the longest line, in bytes.
+	maxLine int
 }
 
 func newCommandNode(m *Mount, operation string, run func(context.Context, string) error) *commandNode {
-	n := &commandNode{contentNode: contentNode{node: node{m: m}}, operation: operation, run: run}
+	n := &commandNode{contentNode: contentNode{node: node{m: m}}, operation: operation, run: run, maxLine: 64}
 	if m.store.Writable() {
 		n.extraMode = writable
 	}
@@ -59,13 +65,13 @@ type commandHandle struct {
 // Write collects a line. It runs the line before it returns, so that the writing process gets the
 // error.
 func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32, syscall.Errno) {
-	const maxLine = 64 // bytes
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	text := h.text + string(data)
-	if len(text) > maxLine {
+	if len(text) > h.n.maxLine {
 		h.text = "" // closing the file must not run its beginning
-		return 0, syscall.EINVAL
+		err := cmp.Or(usertext.CheckEncoding([]byte(text)), fmt.Errorf("the text is over %d bytes; write one short line", h.n.maxLine))
+		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
 	}
 	h.text, h.by.user = text, callerID(ctx)
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
@@ -113,10 +119,17 @@ func (n *commandNode) Fsync(ctx context.Context, f gofs.FileHandle, _ uint32) sy
 
 // run runs the line that was written. The caller must hold mu.
 func (h *commandHandle) run(ctx context.Context) syscall.Errno {
-	text := strings.TrimSpace(h.text)
+	clean, err := usertext.Clean([]byte(h.text))
 	h.text = ""
-	if text == "" {
-		return 0
+	if err != nil {
+		return h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
 	}
-	return h.n.m.errno(h.n.operation, h.n.Path(nil), h.n.run(ctx, text))
+	if text := strings.TrimSpace(string(clean)); text != "" {
+		return h.errno(h.n.run(ctx, text))
+	}
+	return 0
+}
+
+func (h *commandHandle) errno(err error) syscall.Errno {
+	return h.n.m.errno(h.n.operation, h.n.Path(nil), err)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -53,7 +54,7 @@ func (n *committedNode) parse(ctx context.Context, text string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	switch text {
+	switch strings.ToLower(text) {
 	case "earliest":
 		start, _, err := p.Bounds(ctx)
 		return start, err

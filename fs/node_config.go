@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"sort"
 	"strings"
@@ -11,7 +12,6 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-	"github.com/magiconair/properties"
 
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -75,12 +75,12 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 		n.m.writers.add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
 		return h.truncate(size)
 	}
-	return n.configure(ctx, config.Change{Replace: true})
+	return n.errno(n.configure(ctx, config.Change{Replace: true}))
 }
 
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
-func (n *configNode) configure(ctx context.Context, change config.Change) syscall.Errno {
+func (n *configNode) configure(ctx context.Context, change config.Change) error {
 	var err error
 	switch {
 	case n.of.deleted():
@@ -91,7 +91,12 @@ func (n *configNode) configure(ctx context.Context, change config.Change) syscal
 	if err == nil {
 		err = n.m.store.Configure(ctx, n.of.topic, change)
 	}
-	return n.m.errno("configure topic", n.of.topic, err)
+	return err
+}
+
+// errno is like Mount.errno, for an error of this file.
+func (n *configNode) errno(err error) syscall.Errno {
+	return n.m.errno("configure topic", path.Join(nameTopics, n.of.topic, "config"), err)
 }
 
 // Open opens the configuration for reading or writing.
@@ -106,11 +111,11 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: n.newOpenFile(ctx, flags),
+		n: n, by: n.newOpenFile(ctx, flags), memory: memoryShare{of: &n.m.memory},
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
 	if !h.appends && !h.emptied {
-		h.text = n.data
+		h.text = slices.Clip(n.data)
 	}
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
@@ -126,9 +131,10 @@ type configHandle struct {
 	n       *configNode
 	appends bool
 
-	mu sync.Mutex
-	by openFile
-	// text is the content of the file, or what was appended. It is replaced, never changed.
+	mu     sync.Mutex
+	by     openFile
+	memory memoryShare
+	// text is the content of the file, or what was appended. Its bytes never change.
 	text    []byte
 	changed bool
 	tried   bool // whether a write was attempted
@@ -148,7 +154,7 @@ func (h *configHandle) truncate(size uint64) syscall.Errno {
 		h.refused, h.changed, h.tried = true, false, true
 		return syscall.EINVAL
 	case size < uint64(len(h.text)):
-		h.text, h.changed, h.tried = h.text[:size], !h.refused, true
+		h.text, h.changed, h.tried = h.text[:size:size], !h.refused, true
 	}
 	return 0
 }
@@ -166,7 +172,8 @@ func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRe
 // Write changes the text. If the data ends with a whole line, a wrong key or value up to there
 // fails immediately, as does a full disk: few programs check the result of close(2).
 func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
-	const maxSize = 1 << 20
+	// Each check parses all of the text, so a long one is checked only at the end.
+	const maxSize, maxChecked = 1 << 20, 64 << 10
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried, h.by.user = true, callerID(ctx)
@@ -182,47 +189,29 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	}
 	end := at + len(data)
 	if end > maxSize {
-		return 0, syscall.EFBIG
+		h.refused, h.changed = true, false
+		return 0, h.n.errno(fmt.Errorf("a configuration may have 1 MiB; check that it is the right file: %w", syscall.EFBIG))
 	}
-	text := slices.Concat(h.text[:at], data, h.text[min(end, len(h.text)):])
-	var err error
-	if s, ok := h.n.m.store.(roomChecker); ok {
+	var text []byte
+	if at == len(h.text) {
+		text = append(h.text, data...)
+	} else {
+		text = slices.Concat(h.text[:at], data, h.text[min(end, len(h.text)):])
+	}
+	err := h.memory.Hold(len(text))
+	if s, ok := h.n.m.store.(roomChecker); ok && err == nil {
 		err = s.RoomForConfig(len(text))
 	}
-	if err == nil && text[end-1] == '\n' {
-		var change config.Change
-		if change, err = h.parse(text[:end]); err == nil {
-			err = h.n.m.store.CheckConfig(ctx, h.n.of.topic, change)
-		}
+	if err == nil && (text[end-1] == '\n' || text[end-1] == 0) && end <= maxChecked { // a line of UTF-16 may end with a zero
+		err = h.use(ctx, text[:end], h.check)
 	}
 	if err != nil {
 		h.refused, h.changed = true, false
-		return 0, h.n.m.errno("configure topic", h.n.of.topic, err)
+		return 0, h.n.errno(err)
 	}
 	h.text, h.changed = text, true
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
 	return uint32(len(data)), 0
-}
-
-// parse returns the change that a text asks for.
-func (h *configHandle) parse(text []byte) (config.Change, error) {
-	values, err := parseProperties(text)
-	return config.Change{Values: values, Replace: !h.appends || h.emptied}, err
-}
-
-func parseProperties(text []byte) (map[string]string, error) {
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if line != "" && !strings.ContainsAny(line[:1], "#!") && !strings.Contains(line, "=") {
-			return nil, fmt.Errorf("%w: %q is not key=value; use \"key=\" to remove a key", logstore.ErrInvalidConfig, line)
-		}
-	}
-	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-	p, err := loader.LoadBytes(text)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", logstore.ErrInvalidConfig, err)
-	}
-	return p.Map(), nil
 }
 
 // Flush applies what was written, unless a process that may continue to write has the file open:
@@ -239,7 +228,7 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	}
 	err := h.n.m.checkEmptied(ctx, h.n.of.topic) // Release applies it, but can't return an error
 	h.tried = err != nil
-	return h.n.m.errno("configure topic", h.n.of.topic, err)
+	return h.n.errno(err)
 }
 
 // apply changes the topic's configuration to what was written. The caller must hold mu.
@@ -248,11 +237,7 @@ func (h *configHandle) apply(ctx context.Context) syscall.Errno {
 		return 0
 	}
 	h.changed = false
-	change, err := h.parse(h.text)
-	if err != nil {
-		return h.n.m.errno("configure topic", h.n.of.topic, err)
-	}
-	return h.n.configure(ctx, change)
+	return h.n.errno(h.use(ctx, h.text, h.n.configure))
 }
 
 // Fsync applies what was written. The result is durable.
@@ -268,8 +253,9 @@ func (h *configHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 func (h *configHandle) Release(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	defer h.memory.release()
 	if !h.emptied || h.tried {
 		return h.apply(ctx)
 	}
-	return h.n.configure(ctx, config.Change{Replace: true})
+	return h.n.errno(h.n.configure(ctx, config.Change{Replace: true}))
 }

@@ -53,7 +53,7 @@ func (n *rootNode) enterControl(ctx context.Context, store maintained, out *fuse
 	}
 	run := func(ctx context.Context, text string) error {
 		for _, p := range passes {
-			if p.name == text {
+			if strings.EqualFold(p.name, text) {
 				return p.run(ctx, store)
 			}
 		}

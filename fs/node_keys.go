@@ -307,6 +307,9 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 		value, err = r.r.ReadPart(ctx, record.PartValue)
 	}
 	writing := h.(*writeHandle)
+	if err == nil {
+		err = writing.Hold(len(value))
+	}
 	if err != nil {
 		n.m.writing.remove(writing) // Release isn't called after an error
 		return nil, 0, n.m.errno("open key", n.name, err)

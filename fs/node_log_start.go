@@ -22,7 +22,7 @@ func (n *partitionNode) enterLogStart(ctx context.Context, id gofs.StableAttr, o
 	remove := func(ctx context.Context, text string) error {
 		before, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return fmt.Errorf("%q is not an offset: %w", text, syscall.EINVAL)
+			return fmt.Errorf("%q is not an offset; write a whole number: %w", text, syscall.EINVAL)
 		}
 		_, err = n.p.DeleteRecords(ctx, before)
 		return err

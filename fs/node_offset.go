@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"syscall"
@@ -289,8 +290,19 @@ func (n *recordNode) open(ctx context.Context, r Record) (gofs.FileHandle, error
 	if ok && stored.Large() {
 		return &largeHandle{n, stored.Open(n.part)}, nil
 	}
-	b, err := r.ReadPart(ctx, n.part)
-	return &recordHandle{b}, err
+	h := &recordHandle{memory: memoryShare{of: &n.m.memory}}
+	if n.size > openMemoryLimit {
+		return nil, fmt.Errorf("offset %d has %d bytes, and the file of a cluster's record may have 256 MiB; read the range %[1]d..%[3]d: %w",
+			r.Offset(), n.size, r.Offset()+1, syscall.EFBIG)
+	}
+	err := h.memory.Hold(int(n.size))
+	if err == nil {
+		h.b, err = r.ReadPart(ctx, n.part)
+	}
+	if err != nil {
+		h.memory.release()
+	}
+	return h, err
 }
 
 // largeHandle is a large record that is open. It reads from the record's batch.
@@ -316,7 +328,16 @@ func (h *largeHandle) Release(context.Context) syscall.Errno {
 }
 
 // recordHandle is a record that is open. Its content is in memory.
-type recordHandle struct{ b []byte }
+type recordHandle struct {
+	b      []byte
+	memory memoryShare
+}
+
+// Release closes the record.
+func (h *recordHandle) Release(context.Context) syscall.Errno {
+	h.memory.release()
+	return 0
+}
 
 // Read reads the record.
 func (h *recordHandle) Read(_ context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {

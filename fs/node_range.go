@@ -9,7 +9,6 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/timestamp"
 	"klogfs/logstore"
 )
 
@@ -55,10 +54,7 @@ func (n *offsetsNode) lookupRange(ctx context.Context, name string, out *fuse.En
 // lookupRange looks up a range of times. Both ends are relative to the same current time.
 func (n *timesNode) lookupRange(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	only, now := logstore.Everything(), time.Now()
-	parse := func(s string) (int64, bool) {
-		ms, err := timestamp.Parse(s, now)
-		return ms, err == nil
-	}
+	parse := func(s string) (int64, bool) { return n.parse(name, s, now) }
 	f, ok := parseRange(name, &only.Since, &only.Before, parse)
 	if !ok {
 		return nil, syscall.ENOENT

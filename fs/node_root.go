@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"syscall"
@@ -47,6 +48,8 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return n.enterFile(ctx, idReadme, n.m.readme, out)
 	case nameStatus:
 		return n.enterFile(ctx, idRootStatus, n.m.rootStatus, out)
+	case nameErrors:
+		return n.enterFile(ctx, idErrors, n.m.errorsContent, out)
 	case nameMetrics:
 		return n.enterFile(ctx, idMetrics, n.m.metrics.content, out)
 	case activity.SampleFile:
@@ -60,6 +63,10 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	case nameControl:
 		if store, ok := n.m.store.(maintained); ok {
 			return n.enterControl(ctx, store, out)
+		}
+	case nameTopicRequest:
+		if store, ok := n.m.store.(topicGrower); ok {
+			return n.enterTopicRequest(ctx, store, out)
 		}
 	case nameSizes:
 		if store, ok := n.m.store.(measured); ok {
@@ -87,7 +94,7 @@ func (m *Mount) partition(ctx context.Context, name string) (Partition, syscall.
 
 // Readdir lists the root.
 func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
-	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(nameStatus, idRootStatus), entry(nameMetrics, idMetrics)}
+	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(nameStatus, idRootStatus), entry(nameErrors, idErrors), entry(nameMetrics, idMetrics)}
 	if _, ok := n.m.store.(maintained); ok {
 		entries = append(entries, entry(nameControl, idControl))
 	}
@@ -133,7 +140,9 @@ func (m *Mount) deletion(name string, remove func() error, parts ...logstore.Top
 		return syscall.EROFS
 	}
 	if !m.opts.AllowDelete {
-		m.log.Warn("rmdir refused: mount with --allow-delete to delete topics and partitions", slog.String("name", name))
+		const refusal = "rmdir refused: mount with --allow-delete to delete topics and partitions"
+		m.log.Warn(refusal, slog.String("name", name))
+		m.refused(name, errors.New(refusal))
 		return syscall.EPERM
 	}
 	errno := m.errno("rmdir", name, remove())

@@ -25,8 +25,8 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	if strings.Contains(name, rangeSign) {
 		return n.lookupRange(ctx, name, out)
 	}
-	ms, err := timestamp.Parse(name, time.Now())
-	if err != nil {
+	ms, ok := n.parse(name, name, time.Now())
+	if !ok {
 		return nil, syscall.ENOENT
 	}
 	if errno := n.m.awaitTransactions(ctx, n.p); errno != 0 {
@@ -43,6 +43,17 @@ func (n *timesNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 		n.m.linkAttr(&out.Attr, found)
 		return n.NewInode(ctx, l, namedInode(syscall.S_IFLNK, n.p.ID(), kindTime, name, found)), 0
 	})
+}
+
+// parse parses a time in the name of a file. The file errors gets the reason if a number is none.
+func (n *timesNode) parse(name, text string, now time.Time) (int64, bool) {
+	ms, err := timestamp.Parse(text, now)
+	if warning := timestamp.Warning(text); warning != "" {
+		n.m.warn(n.pathOf(name), 0, "unlikely time", warning)
+	} else if err != nil && strings.ContainsAny(text, "0123456789") { // shells and editors look for other names
+		n.m.refused(n.pathOf(name), err)
+	}
+	return ms, err == nil
 }
 
 func (n *timesNode) find(ctx context.Context, name string, ms int64) (string, syscall.Errno) {

@@ -58,7 +58,7 @@ func firstPartitions(all []Partition) []Partition {
 // Mkdir creates a topic with num.partitions partitions.
 func (n *topicsNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	if err := n.m.store.CreateTopic(ctx, name, 0, nil); err != nil {
-		return nil, n.m.errno("mkdir", name, err)
+		return nil, n.m.errno("mkdir", n.pathOf(name), err)
 	}
 	return n.Lookup(ctx, name, out)
 }

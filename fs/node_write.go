@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/logstore"
+	"klogfs/logstore/produce"
 )
 
 // newWriter returns a function that makes the Writer behind each open file of a kind.
@@ -93,14 +94,22 @@ func (n *writeNode) truncate(f gofs.FileHandle, size int64) syscall.Errno {
 	h, ok := f.(*writeHandle)
 	if !ok || h.value == nil {
 		if size != 0 && (!ok || size != h.written.Load()) {
-			return syscall.EINVAL
+			return n.errno("truncate", fmt.Errorf("records can only be appended, so truncate only to 0: %w", syscall.EINVAL))
 		}
 		return 0
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.emptied = h.emptied || size == 0
-	return n.m.errno("truncate", n.to.Name(), h.value.Truncate(size))
+	return n.errno("truncate", h.value.Truncate(size))
+}
+
+// errno is like Mount.errno, for an error of this file.
+func (n *writeNode) errno(operation string, err error) syscall.Errno {
+	if err == nil {
+		return 0
+	}
+	return n.m.errno(operation, n.Path(nil), err)
 }
 
 // Open opens the file for writing. Opening it for reading works as well, because some tools open
@@ -122,6 +131,10 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 		n: n, by: n.newOpenFile(ctx, flags), w: n.open(), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0,
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
+	h.memoryShare = memoryShare{of: &n.m.memory, unlimited: true}
+	if w, ok := h.w.(interface{ SetHost(produce.Host) }); ok {
+		w.SetHost(h)
+	}
 	if h.value, _ = h.w.(ValueWriter); h.value != nil {
 		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
 	}
@@ -141,6 +154,7 @@ type writeHandle struct {
 	written atomic.Int64
 
 	mu sync.Mutex
+	memoryShare
 	by openFile
 	w  Writer
 	// value is w if everything that is written becomes a single value, otherwise nil.
@@ -157,10 +171,15 @@ type writeHandle struct {
 	unlinked bool
 }
 
+// Warn implements produce.Host.
+func (h *writeHandle) Warn(line int64, message, detail string) {
+	h.n.m.warn(h.n.Path(nil), line, message, detail)
+}
+
 // Write produces what is written. The offset only matters within a value.
 func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	if h.n.to.Deleted() {
-		return 0, h.n.m.errno("append", h.n.to.Name(), logstore.ErrDeleted)
+		return 0, h.n.errno("append", logstore.ErrDeleted)
 	}
 	if to, ok := h.n.to.(remoteTarget); ok {
 		to.Prepare(ctx)
@@ -173,7 +192,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	h.mu.Unlock()
 	h.written.Add(int64(n))
 	h.noteWriter(ctx)
-	return uint32(n), h.n.m.errno("append", h.n.to.Name(), err)
+	return uint32(n), h.n.errno("append", err)
 }
 
 // noteWriter lets the caller set attributes, if the file has taken something.
@@ -262,7 +281,12 @@ func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
 // copy of its descriptor before it writes. There is no empty value either if the process has
 // opened the file again and written there, as some versions of cp do.
 func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
-	defer h.n.m.writing.remove(h)
+	defer func() {
+		h.n.m.writing.remove(h)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.release()
+	}()
 	return h.finish(ctx, func() bool {
 		return h.w.Pending() || h.value != nil && !h.wrote && h.emptied && !h.n.m.writing.rewritten(h)
 	})
@@ -281,5 +305,5 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 	if err == nil && sync {
 		err = h.n.to.Sync()
 	}
-	return h.n.m.errno("append at close", h.n.to.Name(), err)
+	return h.n.errno("append at close", err)
 }

@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/remote"
 	"klogfs/internal/timelimit"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
@@ -231,5 +232,5 @@ func (m *Mount) exactSizes(ctx context.Context, p Partition) map[string]bool {
 
 func (m *Mount) json(v any, modified time.Time) (content, error) {
 	data, err := json.MarshalIndent(v, "", "  ")
-	return content{append(data, '\n'), modified}, err
+	return content{append(usertext.EscapeJSON(data), '\n'), modified}, err
 }

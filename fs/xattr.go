@@ -4,7 +4,10 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
+	"time"
+	"weak"
 
 	"klogfs/logstore"
 	"klogfs/logstore/record"
@@ -51,7 +54,7 @@ func recordXattrs(r *logstore.Record) []xattr {
 	}
 	for i, h := range r.Headers {
 		// The name of an attribute ends at its first zero byte.
-		name, _, _ := strings.Cut(string(h.Key), "\x00")
+		name, _, _ := strings.Cut(string(h.Key[:min(len(h.Key), maxXattrName)]), "\x00")
 		add(headerXattr(i)+"."+name, h.Value)
 	}
 	return all
@@ -81,15 +84,46 @@ func (n *recordNode) xattrs(ctx context.Context) ([]xattr, syscall.Errno) {
 	if n.part != record.PartValue {
 		return nil, 0
 	}
+	if all := n.m.lastXattrs.of(n); all != nil {
+		return all, 0
+	}
 	found, err := n.record(ctx)
 	var r *logstore.Record
 	if err == nil {
 		r, err = found.ReadRecord(ctx)
 	}
 	if err != nil {
-		return nil, n.m.errno("read attributes", n.p.Name(), err)
+		return nil, n.m.errno("read attributes", n.Path(nil), err)
 	}
-	return recordXattrs(r), 0
+	all := recordXattrs(r)
+	n.m.lastXattrs.set(n, all)
+	return all, 0
+}
+
+// lastXattrs has the attributes of one record for a moment. Programs ask for them one by one, and a record can have
+// thousands.
+type lastXattrs struct{ last atomic.Pointer[nodeXattrs] }
+
+type nodeXattrs struct {
+	node *recordNode
+	all  []xattr
+}
+
+func (l *lastXattrs) of(n *recordNode) []xattr {
+	if last := l.last.Load(); last != nil && last.node == n {
+		return last.all
+	}
+	return nil
+}
+
+func (l *lastXattrs) set(n *recordNode, all []xattr) {
+	const few = 16
+	if len(all) > few {
+		last := &nodeXattrs{n, all}
+		l.last.Store(last)
+		self := weak.Make(last) // the timer must not keep what was replaced
+		time.AfterFunc(time.Second, func() { l.last.CompareAndSwap(self.Value(), nil) })
+	}
 }
 
 // Getxattr returns an attribute.

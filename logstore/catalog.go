@@ -33,10 +33,12 @@ func newCatalog() *catalog {
 	}
 }
 
-// topic returns the record of a topic, and whether it exists. A topic that is being deleted doesn't.
+// topic returns the record of a topic, and whether it exists. A topic that is being created or deleted doesn't.
 func (c *catalog) topic(name string) (layout.Topic, bool) {
-	record, ok := c.record(name)
-	if !ok || record.Deleting {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	record, ok := c.topics[name]
+	if !ok || record.Deleting || record.Creating > 0 && c.partitions[name] == nil {
 		return layout.Topic{}, false
 	}
 	return record, true
@@ -133,11 +135,11 @@ func (c *catalog) deleteRecord(name string) {
 	delete(c.topics, name)
 }
 
-// forgetTopics removes the records of topics that have no partitions.
+// forgetTopics removes the records of topics that have no partitions, and won't get any.
 func (c *catalog) forgetTopics() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.topics, func(name string, _ layout.Topic) bool { return c.partitions[name] == nil })
+	maps.DeleteFunc(c.topics, func(name string, t layout.Topic) bool { return c.partitions[name] == nil && t.Creating == 0 })
 }
 
 // add adds partitions that the catalog doesn't have.

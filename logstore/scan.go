@@ -106,6 +106,9 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicParti
 		s.catalog.setRecord(tp.Topic, record)
 		return tp, false
 	}
+	if !d.Own && record.IsCreating(tp.Partition) && newPartition(s, tp, d).log.Empty() {
+		return tp, false
+	}
 	// An interrupted creation of a topic leaves directories without a log.
 	elsewhere := int(tp.Partition) < len(record.Dirs) && record.Dirs[tp.Partition] != d.ID
 	if d.Own && (!known || elsewhere) && !logdir.HoldsLog(s.opts.Disk, d.Path, info) {

@@ -126,12 +126,22 @@ func (s *Store) repairTopics() error {
 	return err
 }
 
-// deleteUnrecorded deletes the partitions of a mirror whose creation was interrupted. They must not become part of
-// a later topic with the same name, which may have fewer.
+// deleteUnrecorded deletes partitions whose creation was interrupted, so that a topic never has only some of them. A
+// mirror's record doesn't announce new partitions, because nobody else adds any. If one has records, this is a copy of a log
+// directory with an outdated marker file, and the creation is completed instead.
 func (s *Store) deleteUnrecorded(name string, record *layout.Topic) error {
 	parts := slices.DeleteFunc(s.catalog.partitionsOf(name), func(p *Partition) bool { return p.TopicPartition().Partition < record.Partitions })
-	if s.mirror == nil || slices.ContainsFunc(parts, func(p *Partition) bool { return !p.log.Empty() }) {
+	creating := record.Creating
+	record.Creating = 0
+	if s.mirror == nil && creating == 0 {
 		return nil
+	}
+	if slices.ContainsFunc(parts, func(p *Partition) bool { return !p.log.Empty() }) {
+		record.Partitions += creating
+		return nil
+	}
+	if creating > 0 {
+		s.log.Warn("the creation of partitions was interrupted, undoing it", slog.String("topic", name), slog.Int("partitions", int(creating)))
 	}
 	s.catalog.remove(parts...)
 	s.drop(parts)

@@ -3,26 +3,20 @@ package logstore
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
-	"path/filepath"
-	"slices"
-
-	"golang.org/x/sync/errgroup"
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
 // Each change of a topic follows the same order, so that the catalog agrees with the disk after an
 // error, and after a crash at any step:
 //
-//   - To create partitions, the store first writes their files, then the marker files, and then
-//     changes the catalog.
+//   - To create partitions, the store announces them in the marker files, writes their files, counts them
+//     in the marker files, and then changes the catalog. A start deletes those that are only announced.
 //   - To delete partitions, it first writes the marker files (delete_topic.go).
 //
 // Store.changing is held during the whole change.
@@ -134,10 +128,30 @@ func (s *Store) AddPartition(tp layout.TopicPartition) error {
 	}
 	s.numbering.Lock()
 	defer s.numbering.Unlock()
+	return s.addFrom(tp, 1)
+}
+
+// GrowTopic adds partitions to a topic until it has a number of them. Even after a crash, it has all or none of the new
+// ones. GrowTopic returns ErrUnknownTopic, ErrTopicExists if the topic has that many, or an error like AddPartition.
+func (s *Store) GrowTopic(name string, partitions int32) error {
+	s.numbering.Lock()
+	defer s.numbering.Unlock()
+	record, ok := s.catalog.topic(name)
+	switch {
+	case !ok:
+		return fmt.Errorf("%s: %w", name, ErrUnknownTopic)
+	case partitions <= record.Partitions:
+		return fmt.Errorf("%s has %d partitions: %w", name, record.Partitions, ErrTopicExists)
+	}
+	return s.addFrom(layout.TopicPartition{Topic: name, Partition: record.Partitions}, partitions-record.Partitions)
+}
+
+// addFrom adds n partitions, of which tp is the first. The caller must hold numbering.
+func (s *Store) addFrom(tp layout.TopicPartition, n int32) error {
 	if record, ok := s.catalog.topic(tp.Topic); ok && tp.Partition == record.Partitions && s.checkWritable() == nil {
 		// A former partition may have had the same number and topic ID. Only tombstones prevent that its
 		// committed offsets apply to the new partition.
-		if err := s.groups.DeleteFormer(tp); err != nil {
+		if err := s.groups.DeleteFormerFrom(tp); err != nil {
 			return fmt.Errorf("delete the offsets committed for a former %s: %w", tp, err)
 		}
 	}
@@ -157,13 +171,13 @@ func (s *Store) AddPartition(tp layout.TopicPartition) error {
 		return err
 	}
 	if !ok {
-		return s.createTopic(tp.Topic, 1, nil)
+		return s.createTopic(tp.Topic, n, nil)
 	}
 	record, _ = s.catalog.topic(tp.Topic)
-	if err := s.addPartitions(tp.Topic, record, 1); err != nil {
+	if err := s.addPartitions(tp.Topic, record, n); err != nil {
 		return err
 	}
-	s.log.Info("partition added", slog.String("topic", tp.Topic), slog.Int("partitions", int(tp.Partition)+1))
+	s.log.Info("partition added", slog.String("topic", tp.Topic), slog.Int("partitions", int(tp.Partition+n)))
 	return nil
 }
 
@@ -198,114 +212,4 @@ func (s *Store) writeRecords(changed map[string]*layout.Topic) (inDoubt bool, er
 		s.catalog.setRecord(name, *record)
 	}
 	return false, nil
-}
-
-// addPartitions adds n partitions to a topic. The record of a new topic has none yet. If addPartitions
-// returns an error, the topic is unchanged. The caller must hold changing.
-func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
-	from, to := record.Partitions, record.Partitions+n
-	if err := s.clearNames(name, from, to); err != nil {
-		return err
-	}
-	if err := s.forgetFormer(name, from, to); err != nil {
-		return err
-	}
-	added, err := s.createPartitions(name, from, to, record)
-	grown := record
-	grown.Partitions, grown.Dirs = to, slices.Clone(record.Dirs)
-	for _, p := range added {
-		grown.Dirs = append(grown.Dirs, p.log.Dir.ID)
-	}
-	inDoubt := false
-	if err == nil {
-		inDoubt, err = s.writeRecord(name, grown)
-	}
-	if err != nil {
-		return errors.Join(err, s.deleteUnfinished(name, record, added, inDoubt))
-	}
-	s.catalog.add(added...)
-	return nil
-}
-
-// clearNames deletes directories that have the names of new partitions, if a crash has left them
-// incomplete. It returns ErrTopicExists if there is any other directory with such a name. Either
-// somebody has put it there, or a start has ignored it because lower partition numbers were missing.
-func (s *Store) clearNames(topic string, from, to int32) error {
-	var incomplete []string
-	for i := from; i < to; i++ {
-		tp := layout.TopicPartition{Topic: topic, Partition: i}
-		for _, d := range s.dirs {
-			dir := filepath.Join(d.Path, tp.String())
-			files, err := s.opts.Disk.List(dir)
-			if errors.Is(err, fs.ErrNotExist) {
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			empty := newPartition(s, tp, d).log.Empty()
-			for _, f := range files {
-				if !slices.Contains(newPartitionFiles, f.Name) || !empty && f.Name == layout.SegmentFile(0, layout.SuffixLog) {
-					return fmt.Errorf("%s is not a partition of this store and contains %s, move it away: %w", dir, f.Name, ErrTopicExists)
-				}
-			}
-			incomplete = append(incomplete, dir)
-		}
-	}
-	return s.deleteDirs(incomplete)
-}
-
-// newPartitionFiles are the files that createPartitions creates for each partition.
-var newPartitionFiles = []string{
-	layout.PartitionMetadataFile, layout.PartitionMetadataFile + layout.SuffixTemp, layout.EpochFile, layout.EpochFile + layout.SuffixTemp,
-	layout.SegmentFile(0, layout.SuffixOffset), layout.SegmentFile(0, layout.SuffixTime), layout.SegmentFile(0, layout.SuffixLog),
-}
-
-// forgetFormer removes the offsets of former partitions from the checkpoints, before new ones get their names.
-func (s *Store) forgetFormer(topic string, from, to int32) (err error) {
-	for _, d := range s.dirs {
-		outdated, cleaned := false, false
-		for i := from; i < to; i++ {
-			tp := layout.TopicPartition{Topic: topic, Partition: i}
-			outdated, cleaned = outdated || d.MayContain(tp), cleaned || d.CleanedOnDisk(tp)
-		}
-		if err == nil && outdated {
-			err = s.writeCheckpoints(d)
-		}
-		if err == nil && cleaned {
-			err = d.WriteCleaned()
-		}
-	}
-	return err
-}
-
-// createPartitions creates the files of empty partitions: number from and above, but below to. It
-// chooses the log directory with the fewest partitions for each. It creates several at the same time,
-// so that they share syncs of the disk. After an error, some of them may exist.
-func (s *Store) createPartitions(topic string, from, to int32, record layout.Topic) ([]*Partition, error) {
-	used := s.catalog.used()
-	created := make([]*Partition, 0, to-from)
-	var g errgroup.Group
-	g.SetLimit(32)
-	for i := from; i < to; i++ {
-		d := slices.MinFunc(s.dirs, func(a, b *logdir.Dir) int { return used[a] - used[b] })
-		used[d]++
-		created = append(created, newPartition(s, layout.TopicPartition{Topic: topic, Partition: i}, d))
-	}
-	s.configure(record.Config, created...)
-	for _, p := range created {
-		g.Go(func() error {
-			if err := p.log.CreateNew(record.ID); err != nil {
-				return fmt.Errorf("create %s: %w", p.log.Env.Dir, err)
-			}
-			return nil
-		})
-	}
-	err := g.Wait()
-	for _, d := range s.dirs {
-		if err == nil && slices.ContainsFunc(created, func(p *Partition) bool { return p.log.Dir == d }) {
-			err = s.opts.Disk.SyncDir(d.Path)
-		}
-	}
-	return created, err
 }

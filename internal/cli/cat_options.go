@@ -69,10 +69,8 @@ func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {
 		if !c.IsSet(flag) {
 			return fallback
 		}
-		ms, cause := timestamp.Parse(c.String(flag), now)
-		if cause != nil {
-			err = usage("--%s %v", flag, cause)
-		}
+		ms, cause := timeFlag(c, flag, now)
+		err = cmp.Or(cause, err)
 		return ms
 	}
 	opts.Since, opts.Until = parse("since", math.MinInt64), parse("until", math.MaxInt64)

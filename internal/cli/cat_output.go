@@ -20,7 +20,7 @@ import (
 
 // catOutput writes the lines of a search to standard output, and its messages and progress to standard error.
 type catOutput struct {
-	stdout   io.Writer
+	stdout   io.Writer // the search escapes its lines itself, to keep its colors
 	stderr   *progressLine
 	terminal bool
 	// piped is set if another program reads the lines.
@@ -34,7 +34,7 @@ type catOutput struct {
 }
 
 func newCatOutput(c *cli.Context) *catOutput {
-	o := &catOutput{stdout: c.App.Writer, stderr: newProgressLine(c.App.ErrWriter), terminal: isTerminal(c.App.Writer)}
+	o := &catOutput{stdout: rawOutput(c.App.Writer), stderr: newProgressLine(c.App.ErrWriter), terminal: isTerminal(c.App.Writer)}
 	if f, ok := o.stdout.(*os.File); ok {
 		info, err := f.Stat()
 		o.piped = err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0

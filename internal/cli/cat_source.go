@@ -19,6 +19,7 @@ import (
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 
@@ -74,7 +75,7 @@ func openCatLogs(c *cli.Context, topics search.Topics, opts logstore.Options, in
 		}
 		return &catSource{
 			Source: sources.NewCluster(store, topics, batch.NewBudget(opts.DecodeBudget)), close: done, schemaLogs: registry.InCluster(store),
-			skipCorrupt: opts.SkipCorrupt, timeout: c.Duration("timeout"), listCommand: "klogfs topic list " + store.Name(),
+			skipCorrupt: opts.SkipCorrupt, timeout: c.Duration("timeout"), listCommand: "klogfs topic list " + usertext.ShellWord(store.Name()),
 		}, nil
 	}
 	if err := cmp.Or(checkNotAddress(name), refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")); err != nil {
@@ -87,7 +88,7 @@ func openCatLogs(c *cli.Context, topics search.Topics, opts logstore.Options, in
 	case slices.ContainsFunc(dirs, isCluster) || slices.ContainsFunc(dirs, isOrWasMount):
 		return nil, usage("only log directories can be joined with commas, not mounts or clusters")
 	}
-	return openDirsForCat(dirs, topics, c.String("schemas-topic"), opts, "klogfs topic list --log-dirs "+name)
+	return openDirsForCat(dirs, topics, c.String("schemas-topic"), opts, "klogfs topic list --log-dirs "+usertext.ShellPath(name))
 }
 
 // isForbiddenMount reports whether dir is in a FUSE mount that this user can't access.
@@ -129,7 +130,7 @@ func checkMountRoot(name string) error {
 	if _, err := os.Stat(filepath.Join(point, "topics", topic)); err != nil { // it is a partition
 		topic = topic[:max(strings.LastIndex(topic, "-"), 0)]
 	}
-	return usage("%s is not the root of its mount: try klogfs cat %s %s", name, point, topic)
+	return usage("%s is not the root of its mount: try klogfs cat %s %s", name, usertext.ShellPath(point), usertext.ShellWord(topic))
 }
 
 // openMountForCat opens a mount. The user needs no access to its log directories or its cluster.
@@ -155,7 +156,7 @@ func openMountForCat(c *cli.Context, name string, topics search.Topics, opts log
 	if !c.IsSet("isolation") && mount.Isolation == logstore.ReadCommitted.String() {
 		opts.Isolation = logstore.ReadCommitted
 	}
-	listCommand := "ls " + filepath.Join(name, "topics")
+	listCommand := "ls " + usertext.ShellPath(filepath.Join(name, "topics"))
 	switch {
 	case mount.Cluster == nil:
 		dirs := []string{filepath.Join(point, "raw")}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/signal"
 	"path/filepath"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/schollz/progressbar/v3"
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"klogfs/logstore/check"
 )
@@ -129,8 +127,7 @@ func placeOf(f check.Finding) string {
 // progressTo shows a progress bar in bytes if w is a terminal. Otherwise progress is nil. At the end, the bar is
 // full unless the context has ended.
 func progressTo(ctx context.Context, w io.Writer, what string) (progress func(done, total int64), end func()) {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
+	if !isTerminal(w) {
 		return nil, func() {}
 	}
 	var bar atomic.Pointer[progressbar.ProgressBar]

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -19,6 +18,7 @@ import (
 
 	"klogfs/internal/dump"
 	"klogfs/internal/timelimit"
+	"klogfs/internal/usertext"
 )
 
 // Exit codes.
@@ -66,13 +66,14 @@ The exit codes of cat are those of grep.`,
 
 // Run runs a command line and returns the exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
+	stderr = protect(stderr)
 	if _, err := timelimit.Min(); err != nil {
 		return exitCode(err, "klogfs", stderr)
 	}
 	if helper := mountHelpers[filepath.Base(args[0])]; helper != nil {
 		return runHelper(helper, args, stderr)
 	}
-	return run(newApp(stdout, stderr), args)
+	return run(newApp(protect(stdout), stderr), args)
 }
 
 func run(app *cli.App, args []string) int {
@@ -142,7 +143,8 @@ func exitCode(err error, command string, stderr io.Writer) int {
 	if reported := (*reportedError)(nil); errors.As(err, &reported) {
 		return reported.code
 	}
-	message := strings.TrimPrefix(err.Error(), errUsage.Error()+": ")
+	const longest = 64 << 10 // an error may list many partitions
+	message := usertext.Clip(strings.TrimPrefix(err.Error(), errUsage.Error()+": "), longest)
 	if errors.Is(err, errUsage) {
 		fmt.Fprintf(stderr, "klogfs: %s (see %s --help)\n", message, command)
 		return exitUsage
@@ -162,27 +164,9 @@ func (e *reportedError) Error() string { return fmt.Sprintf("exit code %d", e.co
 
 func usageError(_ *cli.Context, err error, _ bool) error { return usage("%v", err) }
 
-// newLogger returns a logger with the level and format of --log-level and --log-format.
-// The caller must call flushLog at the end.
-func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
-	var l slog.Level
-	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, usage("--log-level %q is not one of debug, info, warn, error", level)
-	}
-	opts := &slog.HandlerOptions{Level: l}
-	var handler slog.Handler
-	switch format {
-	case "text":
-		handler = slog.NewTextHandler(w, opts)
-	case "json":
-		handler = slog.NewJSONHandler(w, opts)
-	default:
-		return nil, usage("--log-format %q is not one of text, json", format)
-	}
-	if l > slog.LevelDebug {
-		handler = newRepeatsHandler(handler)
-	}
-	return slog.New(handler), nil
+// warn prints a warning.
+func warn(c *cli.Context, format string, a ...any) {
+	fmt.Fprintf(c.App.ErrWriter, "klogfs: warning: %s\n", usertext.Escape(fmt.Sprintf(format, a...)))
 }
 
 // plural returns a number with its noun.

@@ -37,7 +37,7 @@ func checkNotAddress(word string) error {
 }
 
 func commandConfigFlag() cli.Flag {
-	return &cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS and SASL from `FILE`: Kafka's client.properties, or a file of kcat"}
+	return &cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS, SASL and isolation.level from `FILE`: Kafka's client.properties, or a file of kcat"}
 }
 
 // clientFlags returns the flags that say how to talk to a cluster.
@@ -95,22 +95,32 @@ func refuseFlags(c *cli.Context, reason string, names ...string) error {
 	return nil
 }
 
-// dial connects to a cluster, with the settings of --command-config.
-func dial(ctx context.Context, c *cli.Context, address string) (*cluster.Client, error) {
-	return dialWith(ctx, address, c.String("command-config"))
+// clientConfig reads the file of --command-config, if there is one. It reads it only once, because it may be a pipe.
+func clientConfig(c *cli.Context) (cluster.Config, error) {
+	const key = "command-config"
+	config, ok := c.App.Metadata[key].(cluster.Config)
+	if ok || c.String(key) == "" {
+		return config, nil
+	}
+	config, err := cluster.ReadConfig(c.String(key))
+	for _, warning := range config.Warnings {
+		warn(c, "%s: %s", c.String(key), warning)
+	}
+	if err == nil {
+		c.App.Metadata[key] = config
+	}
+	return config, err
 }
 
-// dialWith connects to a cluster, with the settings in configFile unless that is "".
-func dialWith(ctx context.Context, address, configFile string) (*cluster.Client, error) {
+// dial connects to a cluster, with the settings of --command-config.
+func dial(ctx context.Context, c *cli.Context, address string) (*cluster.Client, error) {
 	brokers, err := cluster.ParseAddress(address)
 	if err != nil {
 		return nil, usage("%v", err)
 	}
-	var config cluster.Config
-	if configFile != "" {
-		if config, err = cluster.ReadConfig(configFile); err != nil {
-			return nil, err
-		}
+	config, err := clientConfig(c)
+	if err != nil {
+		return nil, err
 	}
 	return cluster.Dial(ctx, brokers, config)
 }

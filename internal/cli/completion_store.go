@@ -75,7 +75,15 @@ func (l completion) withClient(address string, ask func(*cluster.Client)) {
 	if address == "" {
 		return
 	}
-	if client, err := dialWith(l.ctx, address, l.value("command-config")); err == nil {
+	var config cluster.Config
+	brokers, err := cluster.ParseAddress(address)
+	if file := l.value("command-config"); file != "" && err == nil {
+		config, err = cluster.ReadConfig(file)
+	}
+	if err != nil {
+		return
+	}
+	if client, err := cluster.Dial(l.ctx, brokers, config); err == nil {
 		defer client.Close()
 		ask(client)
 	}

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
-	"github.com/magiconair/properties"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore/config"
 )
 
@@ -22,15 +24,9 @@ func configFlags() []cli.Flag {
 func serverConfig(c *cli.Context) (config.Server, error) {
 	server := config.Server{}
 	if file := c.String("config"); file != "" {
-		loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
-		p, err := loader.LoadFile(file)
-		if err != nil {
-			return nil, fmt.Errorf("read --config: %w", err)
-		}
-		for key, value := range p.Map() {
-			if config.IsServerKey(key) {
-				server[key] = value
-			}
+		var err error
+		if server, err = readServerConfig(c, file); err != nil {
+			return nil, fmt.Errorf("--config: %w", err)
 		}
 	}
 	given, err := keyValues(c.StringSlice("c"), "-c")
@@ -46,6 +42,44 @@ func serverConfig(c *cli.Context) (config.Server, error) {
 	return server, nil
 }
 
+// readServerConfig returns the keys of a file that klogfs uses. It warns about others that resemble one.
+func readServerConfig(c *cli.Context, file string) (config.Server, error) {
+	text, err := usertext.ReadFile(file, usertext.MaxSettings)
+	if err != nil {
+		return nil, err
+	}
+	all, err := usertext.ParseProperties(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	all = config.Normalize(all)
+	server, known, warnings := config.Server{}, config.ServerKeys(), 0
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		const mostWarnings = 10
+		if config.IsServerKey(key) {
+			server[key] = all[key]
+		} else if meant := meantServerKey(key, known); meant != "" && warnings < mostWarnings {
+			warn(c, "%s: line %d: %q has no effect: did you mean %s?", file, usertext.LineOfKey(text, key), key, meant)
+			warnings++
+		}
+	}
+	if len(server) == 0 && warnings == 0 && len(all) > 0 && !slices.ContainsFunc([]string{"log.dirs", "log.dir", "node.id", "broker.id"}, func(k string) bool { return all[k] != "" }) {
+		warn(c, "%s has no key that klogfs uses: write lines such as log.retention.hours=24", file)
+	}
+	return server, nil
+}
+
+// meantServerKey returns the key that an unknown one resembles, also as the key of a topic, or "".
+func meantServerKey(key string, known []string) string {
+	if meant := config.ServerKeyFor(key); meant != "" {
+		return meant
+	}
+	if meant := usertext.NearMiss(key, known); !strings.HasSuffix(key, "."+meant) { // as in metadata.log.segment.bytes
+		return meant
+	}
+	return ""
+}
+
 // keyValues parses settings of the form key=value, given with flag.
 func keyValues(settings []string, flag string) (map[string]string, error) {
 	values := make(map[string]string, len(settings))
@@ -56,5 +90,5 @@ func keyValues(settings []string, flag string) (map[string]string, error) {
 		}
 		values[strings.TrimSpace(key)] = strings.TrimSpace(value)
 	}
-	return values, nil
+	return config.Normalize(values), nil
 }

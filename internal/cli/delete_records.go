@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 
@@ -127,7 +127,7 @@ func parseDeletions(file []byte) ([]deletion, error) {
 			Offset    *int64  `json:"offset"`
 		} `json:"partitions"`
 	}
-	if err := json.Unmarshal(file, &parsed); err != nil {
+	if err := usertext.ParseJSON(file, &parsed); err != nil {
 		return nil, err
 	}
 	if parsed.Version != nil && *parsed.Version != 1 {
@@ -155,10 +155,14 @@ func parseDeletions(file []byte) ([]deletion, error) {
 	return all, nil
 }
 
-// readInput reads a file, or standard input for -.
+// readInput reads the text of a file, or standard input for -.
 func readInput(name string, stdin io.Reader) ([]byte, error) {
-	if name == "-" {
-		return io.ReadAll(stdin)
+	if name != "-" {
+		return usertext.ReadFile(name, usertext.MaxList)
 	}
-	return os.ReadFile(name)
+	raw, err := usertext.ReadAll(stdin, usertext.MaxList)
+	if err != nil {
+		return nil, err
+	}
+	return usertext.Clean(raw)
 }

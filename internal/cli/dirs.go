@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore/logdir"
 )
 
@@ -69,7 +70,7 @@ func logDirsFlag(c *cli.Context) ([]string, error) {
 			return nil, errCluster
 		}
 		if isMount(dir) {
-			return nil, usage("%s is a klogfs mount: use --mount %s", dir, dir)
+			return nil, usage("%s is a klogfs mount: use --mount %s", dir, usertext.ShellPath(dir))
 		}
 	}
 	return dirs, nil

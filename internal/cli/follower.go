@@ -259,7 +259,7 @@ func (f *follower) logStart() (int64, error) {
 // isReaderGone reports whether out is a pipe without a reader. While there are no new records,
 // no write would fail, and follow | head would never exit.
 func isReaderGone(w io.Writer) bool {
-	out, ok := w.(*os.File)
+	out, ok := rawOutput(w).(*os.File)
 	if !ok {
 		return false
 	}

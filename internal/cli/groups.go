@@ -91,7 +91,7 @@ func selectedGroups(c *cli.Context, s groupStore) ([]string, error) {
 func groupsList(c *cli.Context, s groupStore) error {
 	groups, err := s.groups()
 	for _, group := range groups {
-		fmt.Fprintln(c.App.Writer, group)
+		fmt.Fprintln(c.App.Writer, shown(c.App.Writer, group))
 	}
 	return err
 }
@@ -129,7 +129,7 @@ func describeGroup(w io.Writer, s groupStore, group string, members map[logstore
 	for tp, m := range members {
 		all[tp], idWidth, hostWidth = m, max(idWidth, width(m.ID)), max(hostWidth, width(m.Host))
 	}
-	partitions := sortedPartitions(all)
+	partitions, group := sortedPartitions(all), shown(w, group)
 	format := fmt.Sprintf("%%-%ds %%-%ds %%-10s %%-15s %%-15s %%-15s %%-%ds %%-%ds %%s\n", width(group), topicWidth(partitions), idWidth, hostWidth)
 	fmt.Fprintf(w, "\n"+format, "GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, tp := range partitions {
@@ -148,7 +148,7 @@ func describeGroup(w io.Writer, s groupStore, group string, members map[logstore
 		if known && err == nil {
 			lag = strconv.FormatInt(last-offset, 10)
 		}
-		fmt.Fprintf(w, format, group, tp.Topic, strconv.Itoa(int(tp.Partition)), current, end, lag, all[tp].ID, all[tp].Host, all[tp].ClientID)
+		fmt.Fprintf(w, format, group, tp.Topic, strconv.Itoa(int(tp.Partition)), current, end, lag, shown(w, all[tp].ID), all[tp].Host, shown(w, all[tp].ClientID))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/timestamp"
 	"klogfs/logstore"
 )
 
@@ -112,9 +110,9 @@ func parseResetFlags(c *cli.Context) (names []string, rule resetRule, err error)
 		names, rule = append(names, "shift-by"), shiftBy(c.Int64("shift-by"))
 	}
 	if c.IsSet("to-datetime") {
-		ms, err := timestamp.Parse(c.String("to-datetime"), time.Now().UTC()) // UTC as in Kafka's tool
+		ms, err := timeFlag(c, "to-datetime", time.Now().UTC()) // UTC as in Kafka's tool
 		if err != nil {
-			return nil, nil, usage("--to-datetime: %v", err)
+			return nil, nil, err
 		}
 		names, rule = append(names, "to-datetime"), toTime(time.UnixMilli(ms))
 	}
@@ -246,48 +244,6 @@ func parseDuration(s string) (time.Duration, error) {
 	return d, nil
 }
 
-// readPlan reads the file of --from-file, in the format of --export: topic, partition,
-// offset. If there are several groups, the group comes first.
-func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) {
-	name := c.String("from-file")
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // the file was only read
-	rows, err := csv.NewReader(f).ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
-	}
-	p := resetPlan{}
-	for i, row := range rows {
-		group := groups[0]
-		if len(row) == 4 {
-			group, row = row[0], row[1:]
-		}
-		if !slices.Contains(groups, group) {
-			continue
-		}
-		if len(row) != 3 {
-			return nil, usage("%s: line %d is not [group,]topic,partition,offset", name, i+1)
-		}
-		number, err1 := strconv.ParseInt(row[1], 10, 32)
-		offset, err2 := strconv.ParseInt(row[2], 10, 64)
-		if errors.Join(err1, err2) != nil {
-			return nil, usage("%s: line %d: partition and offset must be numbers", name, i+1)
-		}
-		tp := logstore.TopicPartition{Topic: row[0], Partition: int32(number)}
-		if offset, err = clampToLog(c, s, tp, offset); err != nil {
-			return nil, fmt.Errorf("%s: line %d: %w", name, i+1, err)
-		}
-		if p[group] == nil {
-			p[group] = map[logstore.TopicPartition]int64{}
-		}
-		p[group][tp] = offset
-	}
-	return p, nil
-}
-
 func (p resetPlan) print(c *cli.Context, groups []string) {
 	names, topics := width(""), width("")
 	for _, group := range groups {
@@ -297,7 +253,7 @@ func (p resetPlan) print(c *cli.Context, groups []string) {
 	fmt.Fprintf(c.App.Writer, "\n"+format, "GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
 	for _, group := range groups {
 		for _, tp := range sortedPartitions(p[group]) {
-			fmt.Fprintf(c.App.Writer, format, group, tp.Topic, strconv.Itoa(int(tp.Partition)), strconv.FormatInt(p[group][tp], 10))
+			fmt.Fprintf(c.App.Writer, format, shown(c.App.Writer, group), tp.Topic, strconv.Itoa(int(tp.Partition)), strconv.FormatInt(p[group][tp], 10))
 		}
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"os"
 	"os/user"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 
@@ -36,7 +38,7 @@ func hintPermission(err error) error {
 		return err
 	}
 	if denied.Op == "mkdir" {
-		return fmt.Errorf("%w: as root, create it for this user: install -d -o %s %s", err, userName(uint32(os.Geteuid())), denied.Path)
+		return fmt.Errorf("%w: as root, create it for this user: install -d -o %s %s", err, usertext.ShellWord(strings.TrimPrefix(userName(uint32(os.Geteuid())), "user ")), usertext.ShellPath(denied.Path))
 	}
 	owner := "its owner"
 	if info, err := os.Stat(denied.Path); err == nil {

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"klogfs/internal/usertext"
 )
 
 // The log has the first repeatsShown copies of a repeated warning or error, and then
@@ -82,7 +84,7 @@ func (h *repeatsHandler) key(r slog.Record) (k messageKey, cause string) {
 		case attrErrno:
 			k.errno = a.Value.String()
 		case attrCause:
-			cause = a.Value.String()
+			cause = usertext.Clip(a.Value.String(), longestValue)
 		}
 		return true
 	})

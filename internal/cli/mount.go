@@ -20,6 +20,7 @@ import (
 	"klogfs/fs"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/timelimit"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -306,7 +307,7 @@ func announce(c *cli.Context, m *fs.Mount, source *mountSource, log *slog.Logger
 	}
 	// Log first: a program that reads the line below may unmount at once.
 	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, source.about...)...)
-	fmt.Fprintf(c.App.ErrWriter, mountedPrefix+"%s (%s, %s); try cat %s/README\n",
-		m.Point(), mode, plural(len(source.store.Partitions(c.Context)), "partition", "partitions"), m.Point())
+	fmt.Fprintf(c.App.ErrWriter, mountedPrefix+"%s (%s, %s); try cat %s\n",
+		m.Point(), mode, plural(len(source.store.Partitions(c.Context)), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
 	notifyReady(log)
 }

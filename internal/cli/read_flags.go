@@ -12,7 +12,7 @@ import (
 // These flags say how mount, cat and follow read records.
 
 func isolationFlag() cli.Flag {
-	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions"}
+	return &cli.StringFlag{Name: "isolation", Value: "read_uncommitted", Usage: "read_uncommitted, or read_committed to hide records of aborted and open transactions; overrides isolation.level in --command-config"}
 }
 
 func onCorruptFlag() cli.Flag {
@@ -28,6 +28,15 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 	isolation, err := txn.ParseIsolation(c.String("isolation"))
 	if err != nil {
 		return logstore.Options{}, usage("--isolation: %v", err)
+	}
+	if isCluster(c.Args().First()) && !c.IsSet("isolation") {
+		config, err := clientConfig(c)
+		if err != nil {
+			return logstore.Options{}, err
+		}
+		if config.ReadCommitted {
+			isolation = logstore.ReadCommitted
+		}
 	}
 	if v := c.String("on-corrupt"); v != "stop" && v != "skip" {
 		return logstore.Options{}, usage("--on-corrupt %q is not one of stop, skip", v)

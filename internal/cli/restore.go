@@ -22,6 +22,7 @@ import (
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/timestamp"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -74,7 +75,7 @@ func restoreAction(c *cli.Context) error {
 	defer stop()
 	stderr, begun := c.App.ErrWriter, time.Now()
 	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
-	opts.Warn = func(message string) { fmt.Fprintf(stderr, "klogfs: warning: %s\n", message) }
+	opts.Warn = func(message string) { warn(c, "%s", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {
 		if step == restore.StepWait {
@@ -125,9 +126,9 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		return opts, usage("--on-corrupt %q is not one of stop, skip", c.String("on-corrupt"))
 	}
 	if c.IsSet("until") {
-		until, err := timestamp.Parse(c.String("until"), time.Now())
+		until, err := timeFlag(c, "until", time.Now())
 		if opts.Until = &until; err != nil {
-			return opts, usage("--until %v", err)
+			return opts, err
 		}
 		elsewhere, _ := timestamp.Parse(c.String("until"), time.Now().Add(-24*time.Hour).In(time.FixedZone("", 1)))
 		if opts.Existing && elsewhere != until {
@@ -178,18 +179,21 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 
 // readPasswords reads lines user=password. A password is the rest of its line, as it is. Errors don't quote the file.
 func readPasswords(name string) (map[string]string, error) {
-	file, err := os.ReadFile(name)
+	file, err := usertext.ReadFile(name, usertext.MaxSettings)
 	if err != nil {
 		return nil, err
 	}
 	passwords := map[string]string{}
-	for i, line := range strings.Split(strings.TrimPrefix(string(file), "\ufeff"), "\n") {
-		if line = strings.TrimSuffix(line, "\r"); line == "" || line[0] == '#' {
+	for i, line := range strings.Split(string(file), "\n") {
+		if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
 			continue
 		}
 		user, password, _ := strings.Cut(line, "=")
 		if passwords[user] = password; user == "" || password == "" {
 			return nil, fmt.Errorf("%s, line %d: not user=password", name, i+1)
+		}
+		if user != strings.TrimSpace(user) {
+			return nil, fmt.Errorf("%s, line %d: the user has spaces around it: write user=password without any", name, i+1)
 		}
 	}
 	return passwords, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/restore"
+	"klogfs/internal/usertext"
 )
 
 // printRestored says what was restored.
@@ -52,11 +53,11 @@ func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
 		fmt.Fprintln(w, "klogfs: the files belong to root: give them to the user who runs Kafka, with chown -R")
 	}
 	if opts.Existing {
-		fmt.Fprintf(w, "klogfs: do the same for the other brokers, start all, and run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, r.GroupsFile))
+		fmt.Fprintf(w, "klogfs: do the same for the other brokers, start all, and run: sh %s --bootstrap-server HOST:PORT\n", usertext.ShellPath(filepath.Join(first, r.GroupsFile)))
 	} else {
 		printNodes(w, opts, r)
 	}
-	fmt.Fprintf(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT\n", filepath.Join(first, r.RetentionFile))
+	fmt.Fprintf(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT\n", usertext.ShellPath(filepath.Join(first, r.RetentionFile)))
 }
 
 func printNodes(w io.Writer, opts *restore.Options, r *restore.Report) {

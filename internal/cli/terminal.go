@@ -7,14 +7,40 @@ import (
 	"sync"
 
 	"golang.org/x/term"
+
+	"klogfs/internal/usertext"
 )
 
 // descriptor is an *os.File, or a writer that wraps one.
 type descriptor interface{ Fd() uintptr }
 
 func isTerminal(w io.Writer) bool {
-	f, ok := w.(descriptor)
+	f, ok := rawOutput(w).(descriptor)
 	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// protect returns an output on which other people's text can't control a terminal. Pipes and files get the exact bytes.
+func protect(w io.Writer) io.Writer {
+	if isTerminal(w) {
+		return &usertext.Terminal{Raw: rawOutput(w)}
+	}
+	return w
+}
+
+// rawOutput undoes protect, for a command that sends sequences of its own.
+func rawOutput(w io.Writer) io.Writer {
+	if t, ok := w.(*usertext.Terminal); ok {
+		return t.Raw
+	}
+	return w
+}
+
+// shown returns a name for an output. On a terminal, it can't begin another line or column.
+func shown(w io.Writer, name string) string {
+	if w != rawOutput(w) {
+		return usertext.Escape(name)
+	}
+	return name
 }
 
 // progressLine is the last line of a terminal. What is written to it appears above that line.
@@ -28,7 +54,7 @@ type progressLine struct {
 
 func newProgressLine(out io.Writer) *progressLine {
 	if isTerminal(out) && os.Getenv("TERM") != "dumb" {
-		return &progressLine{out: out, terminal: out.(descriptor)}
+		return &progressLine{out: out, terminal: rawOutput(out).(descriptor)}
 	}
 	return &progressLine{out: out}
 }
@@ -51,7 +77,7 @@ func (l *progressLine) erase() {
 
 func (l *progressLine) eraseLocked() {
 	if l.shown {
-		fmt.Fprint(l.out, eraseLine)
+		fmt.Fprint(rawOutput(l.out), eraseLine)
 		l.shown = false
 	}
 }
@@ -63,6 +89,6 @@ func (l *progressLine) show(text string) {
 	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
 		text = text[:min(len(text), width-1)]
 	}
-	fmt.Fprint(l.out, eraseLine, text)
+	fmt.Fprint(rawOutput(l.out), eraseLine, usertext.Escape(text))
 	l.shown = true
 }

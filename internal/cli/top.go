@@ -14,6 +14,7 @@ import (
 	"klogfs/fs"
 	"klogfs/internal/remote"
 	"klogfs/internal/top"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 
@@ -58,7 +59,7 @@ func topAction(c *cli.Context) error {
 		return err
 	}
 	if display {
-		err = top.Show(c.Context, source, opts, c.App.Writer.(*os.File))
+		err = top.Show(c.Context, source, opts, rawOutput(c.App.Writer).(*os.File))
 	} else {
 		err = top.Print(c.Context, source, opts, c.Int("count"), c.App.Writer, c.App.ErrWriter)
 	}
@@ -92,7 +93,11 @@ func topOptions(c *cli.Context) (top.Options, error) {
 func openTopSource(c *cli.Context, background bool) (_ top.Source, done func() error, _ error) {
 	name := c.Args().First()
 	if isCluster(name) {
-		store, done, err := openCluster(c, name, remote.Options{Log: slog.New(slog.DiscardHandler), ReadOnly: true})
+		config, err := clientConfig(c)
+		if err != nil {
+			return nil, nil, err
+		}
+		store, done, err := openCluster(c, name, remote.Options{Log: slog.New(slog.DiscardHandler), ReadOnly: true, Committed: config.ReadCommitted})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -104,7 +109,7 @@ func openTopSource(c *cli.Context, background bool) (_ top.Source, done func() e
 	if isOrWasMount(name) {
 		point, below, err := mountRoot(name)
 		if below != "" {
-			err = usage("%s is not the root of its mount: try klogfs top --partitions --filter %s %s", name, below, point)
+			err = usage("%s is not the root of its mount: try klogfs top --partitions --filter %s %s", name, usertext.ShellWord(below), usertext.ShellPath(point))
 		}
 		return top.Mount(point), func() error { return nil }, err
 	}

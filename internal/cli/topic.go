@@ -80,7 +80,8 @@ func topicSub(name, help string, action func(*cli.Context, topicStore) error, fl
 // mounted one (mountedTopics).
 type topicStore interface {
 	create(name string, partitions int32, config map[string]string) error
-	addPartition(tp logstore.TopicPartition) error
+	// grow adds partitions to a topic that has some, so that it has count.
+	grow(name string, has, count int32) error
 	// names returns the names of all topics.
 	names() ([]string, error)
 	// topic describes a topic, or returns ErrUnknownTopic.
@@ -247,9 +248,9 @@ func topicAlter(c *cli.Context, s topicStore) error {
 	if len(changes) == 0 && partitions == 0 {
 		return usage("topic alter needs --config, --delete-config or --partitions")
 	}
-	var added []logstore.TopicPartition
+	var has int32
 	if partitions > 0 {
-		if added, err = missingPartitions(s, c.String("topic"), partitions); err != nil {
+		if has, err = checkGrowth(s, c.String("topic"), partitions); err != nil {
 			return err
 		}
 	}
@@ -258,8 +259,8 @@ func topicAlter(c *cli.Context, s topicStore) error {
 			return err
 		}
 	}
-	for _, tp := range added {
-		if err := s.addPartition(tp); err != nil {
+	if partitions > 0 {
+		if err := s.grow(c.String("topic"), has, partitions); err != nil {
 			return err
 		}
 	}
@@ -267,26 +268,21 @@ func topicAlter(c *cli.Context, s topicStore) error {
 	return nil
 }
 
-// missingPartitions returns the partitions to add to a topic so that it has count of them.
-// If the topic has as many or more already, it returns Kafka's error message
+// checkGrowth returns the number of a topic's partitions. If it is count or more, it returns Kafka's error message
 // (ReplicationControlManager.createPartitions).
-func missingPartitions(s topicStore, name string, count int32) ([]logstore.TopicPartition, error) {
+func checkGrowth(s topicStore, name string, count int32) (int32, error) {
 	t, err := s.topic(name)
 	if err != nil {
-		return nil, topicError("alter", name, err)
+		return 0, topicError("alter", name, err)
 	}
 	has := int32(len(t.Partitions))
 	switch {
 	case count == has:
-		return nil, fmt.Errorf("topic %s already has %d partition(s)", name, has)
+		return 0, fmt.Errorf("topic %s already has %d partition(s)", name, has)
 	case count < has:
-		return nil, fmt.Errorf("the topic %s currently has %d partition(s); %d would not be an increase", name, has, count)
+		return 0, fmt.Errorf("the topic %s currently has %d partition(s); %d would not be an increase", name, has, count)
 	}
-	var missing []logstore.TopicPartition
-	for n := has; n < count; n++ {
-		missing = append(missing, logstore.TopicPartition{Topic: name, Partition: n})
-	}
-	return missing, nil
+	return has, nil
 }
 
 func topicDelete(c *cli.Context, s topicStore) error {
@@ -307,8 +303,11 @@ func (s openTopics) create(name string, partitions int32, config map[string]stri
 	return s.store.CreateTopic(s.ctx, name, partitions, config)
 }
 
-func (s openTopics) addPartition(tp logstore.TopicPartition) error {
-	return s.store.AddPartition(s.ctx, tp)
+func (s openTopics) grow(name string, _, count int32) error {
+	type grower interface { // both a store and a cluster are one
+		GrowTopic(ctx context.Context, name string, partitions int32) error
+	}
+	return s.store.(grower).GrowTopic(s.ctx, name, count)
 }
 
 func (s openTopics) names() ([]string, error) {

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"syscall"
@@ -49,50 +51,73 @@ func (s mountedTopics) create(name string, partitions int32, settings map[string
 	if err := errors.Join(layout.ValidateNewTopic(name), s.validate(config.Change{Values: settings, Replace: true}), s.check()); err != nil {
 		return err
 	}
-	err := s.createFirst(name, partitions)
-	if errors.Is(err, syscall.EINVAL) && !s.isCluster() { // ValidateNewTopic has found no other reason
-		return fmt.Errorf("%w: it differs from another topic's name only in '.' and '_', which Kafka doesn't allow: choose another name", err)
+	if s.isOlder() {
+		return s.createInSteps(name, partitions, settings)
 	}
+	return s.request(map[string]any{"create": name, "partitions": partitions, "config": settings})
+}
+
+func (s mountedTopics) grow(name string, has, count int32) error {
+	if s.isOlder() {
+		return s.growInSteps(name, has, count)
+	}
+	return s.request(map[string]any{"grow": name, "partitions": count})
+}
+
+// request asks the mount to create partitions. With mkdir, an interruption would leave only some of them.
+func (s mountedTopics) request(fields map[string]any) error {
+	line, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
-	if err := s.complete(name, partitions, settings); err != nil {
-		return fmt.Errorf("topic %s was created, but not completely: %w: complete it with topic alter", name, err)
+	return s.write(requestFile, string(line)+"\n")
+}
+
+const requestFile = "topic-request"
+
+// isOlder reports whether the mount has been running since before an upgrade, and takes no requests.
+func (s mountedTopics) isOlder() bool {
+	_, err := os.Stat(filepath.Join(s.mount, requestFile))
+	return errors.Is(err, os.ErrNotExist)
+}
+
+func (s mountedTopics) createInSteps(name string, count int32, settings map[string]string) error {
+	err := s.growInSteps(name, 0, count)
+	if count == 0 {
+		err = storeError(os.Mkdir(s.path(name), 0o755))
+	}
+	if err == nil && len(settings) > 0 {
+		err = s.alter(name, settings)
+	}
+	return err
+}
+
+func (s mountedTopics) growInSteps(name string, has, count int32) error {
+	for n := has; n < count; n++ {
+		if err := os.Mkdir(filepath.Join(s.mount, logstore.TopicPartition{Topic: name, Partition: n}.String()), 0o755); err != nil {
+			return storeError(err)
+		}
 	}
 	return nil
 }
 
-// createFirst creates a topic with its first partition. If count is 0, the mount decides how many it has.
-func (s mountedTopics) createFirst(name string, count int32) error {
-	if count == 0 {
-		return storeError(os.Mkdir(s.path(name), 0o755))
+// write appends to a file of the mount. If the mount refuses that, the error has its reason.
+func (s mountedTopics) write(file, text string) error {
+	f, err := os.OpenFile(filepath.Join(s.mount, file), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return storeError(err)
 	}
-	return s.addPartition(logstore.TopicPartition{Topic: name})
-}
-
-// complete adds the other partitions and the configuration.
-func (s mountedTopics) complete(name string, count int32, settings map[string]string) error {
-	for i := int32(1); i < count; i++ {
-		// Not addPartition: if a directory is in the way, ErrTopicExists would be misleading.
-		if err := s.mkdir(logstore.TopicPartition{Topic: name, Partition: i}); err != nil {
-			return err
+	_, err = f.WriteString(text)
+	if err = errors.Join(err, f.Close()); err == nil || errors.Is(err, os.ErrExist) || errors.Is(err, os.ErrNotExist) {
+		return storeError(err)
+	}
+	refusals, _ := os.ReadFile(filepath.Join(s.mount, "errors")) // without it, the errno must do
+	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
+		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {
+			return errors.New(reason)
 		}
 	}
-	if len(settings) == 0 {
-		return nil
-	}
-	f, err := os.OpenFile(s.path(name, "config"), os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(propertyLines(settings))
-	return errors.Join(err, f.Close())
-}
-
-func (s mountedTopics) addPartition(tp logstore.TopicPartition) error { return storeError(s.mkdir(tp)) }
-
-func (s mountedTopics) mkdir(tp logstore.TopicPartition) error {
-	return os.Mkdir(filepath.Join(s.mount, tp.String()), 0o755)
+	return storeError(err)
 }
 
 func (s mountedTopics) names() ([]string, error) {
@@ -126,12 +151,7 @@ func (s mountedTopics) alter(name string, changes map[string]string) error {
 	if err := errors.Join(logstore.ValidateTopic(name), s.validate(config.Change{Values: changes}), s.check()); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(s.path(name, "config"), os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return storeError(err)
-	}
-	_, err = f.WriteString(propertyLines(changes))
-	return storeError(errors.Join(err, f.Close()))
+	return s.write(filepath.Join("topics", name, "config"), propertyLines(changes))
 }
 
 // propertyLines returns settings in the format of a properties file.

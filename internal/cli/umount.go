@@ -14,6 +14,7 @@ import (
 
 	"klogfs/fs"
 	"klogfs/internal/timelimit"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/disk"
 )
 
@@ -60,7 +61,7 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 	source := fs.WritableSource(mount)
 	err := whileBusy(func() error { return fs.Unmount(mount, false) })
 	if errors.Is(err, syscall.EBUSY) {
-		return fmt.Errorf("%w: files in it are open, or it is the working directory of a process: stop the processes listed by fuser -vm %s, or use klogfs umount --force", err, mount)
+		return fmt.Errorf("%w: files in it are open, or it is the working directory of a process: stop the processes listed by fuser -vm %s, or use klogfs umount --force", err, usertext.ShellPath(mount))
 	}
 	slow := time.After(timelimit.Of(10 * time.Second))
 	// A bind mount or the next mount keeps the store open.

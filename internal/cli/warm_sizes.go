@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
@@ -56,7 +57,7 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 	}
 	where := "the next mount"
 	if cache != "" {
-		where = fmt.Sprintf("a mount with --cache-dir %s --isolation %s", cache, isolation)
+		where = fmt.Sprintf("a mount with --cache-dir %s --isolation %s", usertext.ShellPath(cache), isolation)
 	}
 	err = measure(ctx, c, store.Sizing, where, func() (int64, error) {
 		bytes, err := store.MeasureSizes(ctx)

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/magiconair/properties"
+	"klogfs/internal/usertext"
 )
 
 // Properties is the content of a client's configuration file. Errors must not quote
@@ -29,7 +29,7 @@ var (
 
 // Read reads a client.properties file of Kafka's tools or a configuration file of kcat.
 func Read(path string) (Properties, error) {
-	text, err := os.ReadFile(path)
+	text, err := usertext.ReadFile(path, usertext.MaxSettings)
 	if err != nil {
 		return nil, fmt.Errorf("read client configuration: %w", err)
 	}
@@ -44,29 +44,19 @@ func Read(path string) (Properties, error) {
 // escape sequences and continuation lines, but for kcat a backslash is an ordinary character.
 // Both ignore the spaces around a value.
 func parse(text string) (Properties, error) {
-	text = strings.TrimPrefix(text, "\ufeff")
 	if p := parseKcat(text); p.First(kcatProperties...) != "" && p.First(javaProperties...) == "" {
 		return p, nil
 	}
-	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
-	// The loader doesn't continue a line that ends with CR LF.
-	loaded, err := loader.LoadBytes([]byte(strings.ReplaceAll(text, "\r\n", "\n") + "\n"))
-	if err != nil {
-		return nil, errors.New(`not a valid properties file: use key=value lines, and write a backslash as \\`)
-	}
-	p := Properties{}
-	for key, value := range loaded.Map() {
-		p[key] = strings.TrimSpace(value)
-	}
-	return p, nil
+	return usertext.ParseLatin1Properties([]byte(text))
 }
 
-// parseKcat parses key=value lines. A comment yields at most an unknown key.
+// parseKcat parses key=value lines. It also takes a colon, so that no setting is ignored because of that.
 func parseKcat(text string) Properties {
 	p := Properties{}
 	for line := range strings.Lines(text) {
-		if key, value, ok := strings.Cut(line, "="); ok {
-			p[strings.TrimSpace(key)] = strings.TrimSpace(value)
+		line = strings.TrimSpace(line)
+		if at := strings.IndexAny(line, "=:"); at > 0 && line[0] != '#' {
+			p[strings.TrimSpace(line[:at])] = strings.TrimSpace(line[at+1:])
 		}
 	}
 	return p
@@ -88,9 +78,12 @@ func (p Properties) content(key string) ([]byte, error) {
 	if !strings.HasSuffix(key, ".location") {
 		return []byte(p[key]), nil
 	}
-	data, err := os.ReadFile(p[key])
+	data, err := usertext.ReadBytes(p[key], usertext.MaxSettings)
 	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
 		return nil, pathErr.Err
+	}
+	if err == nil && !isJKS(data) && !isPKCS12(data) {
+		err = usertext.CheckEncoding(data)
 	}
 	return data, err
 }

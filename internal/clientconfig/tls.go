@@ -34,7 +34,7 @@ func (p Properties) TLS() (*tls.Config, string, error) {
 		return nil, "", err
 	}
 	config := &tls.Config{RootCAs: roots}
-	if err := p.setVerification(config); err != nil {
+	if err := cmp.Or(p.setVerification(config), p.setLimits(config)); err != nil {
 		return nil, "", err
 	}
 	if p.First(keyProperties...) == "" && p.First(chainProperties...) == "" {

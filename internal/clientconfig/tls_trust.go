@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"software.sslmate.com/src/go-pkcs12"
+
+	"klogfs/internal/usertext"
 )
 
 // trustedCertificates returns the certificates that the client trusts, or nil if it trusts
@@ -54,7 +56,7 @@ func readCertificateDir(dir string) ([]*x509.Certificate, error) {
 	}
 	var all []*x509.Certificate
 	for _, entry := range entries {
-		data, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		data, err := usertext.ReadBytes(filepath.Join(dir, entry.Name()), usertext.MaxSettings)
 		if err != nil {
 			continue
 		}

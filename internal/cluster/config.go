@@ -26,11 +26,16 @@ type Config struct {
 	clientID string
 	// timeout is request.timeout.ms, or 0 if that is not set.
 	timeout time.Duration
+
+	// ReadCommitted is set if isolation.level is read_committed. The client's users must honor it.
+	ReadCommitted bool
+	// Warnings are about keys that have no effect.
+	Warnings []string
 }
 
 // ReadConfig reads a client.properties file of Kafka's tools or a configuration file of kcat,
-// and the certificates and keys that the file refers to. It ignores properties that it doesn't
-// know. Its errors never contain a password.
+// and the certificates and keys that the file refers to. It ignores properties that only
+// tune a client. Its errors never contain a password.
 func ReadConfig(path string) (Config, error) {
 	p, err := clientconfig.Read(path)
 	if err != nil {
@@ -48,7 +53,17 @@ func newConfig(p clientconfig.Properties) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	c := Config{clientID: p["client.id"]}
+	if err := p.CheckPlaceholders(); err != nil {
+		return Config{}, err
+	}
+	c := Config{clientID: p["client.id"], Warnings: p.Warnings()}
+	switch strings.ToLower(p["isolation.level"]) {
+	case "read_committed":
+		c.ReadCommitted = true
+	case "read_uncommitted", "":
+	default:
+		return Config{}, errors.New("isolation.level: must be read_committed or read_uncommitted")
+	}
 	if c.timeout, err = requestTimeout(p); err != nil {
 		return Config{}, err
 	}

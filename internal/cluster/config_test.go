@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +52,7 @@ func TestReadConfig(t *testing.T) {
 		"byte order mark": {"\ufeffclient.id=a\r\n", Config{clientID: "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mustReadConfig(t, tt.text); got != tt.want {
+			if got := mustReadConfig(t, tt.text); !reflect.DeepEqual(got, tt.want) {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 
@@ -164,5 +165,5 @@ func (c *Client) denied(operation, resource string) error {
 	if user == "" {
 		user = "ANONYMOUS"
 	}
-	return fmt.Errorf("%w: add an ACL with kafka-acls.sh --add --allow-principal 'User:%s' --operation %s --%s", ErrDenied, user, operation, resource)
+	return fmt.Errorf("%w: add an ACL with kafka-acls.sh --add --allow-principal '%s' --operation %s --%s", ErrDenied, strings.ReplaceAll("User:"+user, "'", `'\''`), operation, resource)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 )
 
@@ -23,14 +24,14 @@ func (c *Client) groupError(code int16, operation, group string) error {
 	if code != kerr.GroupAuthorizationFailed.Code {
 		return codeError(code)
 	}
-	return c.denied(operation, "group "+group)
+	return c.denied(operation, "group "+usertext.ShellWord(group))
 }
 
 // askCoordinator sends a request to the coordinator of a group.
 func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp Response, err error) {
 	answer, err := c.kafka.Request(ctx, req)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return resp, c.denied(operation, "group "+group)
+		return resp, c.denied(operation, "group "+usertext.ShellWord(group))
 	}
 	if err != nil {
 		return resp, c.explain("the group's coordinator", err)
@@ -118,7 +119,7 @@ func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []Grou
 // offsetError is like groupError, for an operation that also needs the right to read a topic.
 func (c *Client) offsetError(code int16, operation, group, topic string) error {
 	if code == kerr.TopicAuthorizationFailed.Code {
-		return c.denied("Read", "topic "+topic)
+		return c.denied("Read", "topic "+usertext.ShellWord(topic))
 	}
 	return c.groupError(code, operation, group)
 }

@@ -32,6 +32,9 @@ func saslMechanism(p clientconfig.Properties) (sasl.Mechanism, string, error) {
 	default:
 		return nil, "", fmt.Errorf("%s: must be %s", key, supportedMechanisms)
 	}
+	if key := p.First("sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class"); key != "" {
+		return nil, "", fmt.Errorf("%s: klogfs can't run Java classes; remove it, and give the password in sasl.jaas.config", key)
+	}
 	auth, err := saslCredentials(p)
 	if err != nil {
 		return nil, "", err

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -84,7 +85,11 @@ func (p *Partition) Records(ctx context.Context, from, to int64) iter.Seq2[recor
 			for _, b := range batch.All(c.batches) {
 				more := true
 				_, err := p.visit(ctx, extent{batches: b}, from, to, func(h *batch.Header, r *batch.Record) bool {
-					more = yield(record.Copy(h, r), nil)
+					if err := record.CheckCopy(r); err != nil {
+						more = yield(record.Record{}, err)
+					} else {
+						more = yield(record.Copy(h, r), nil)
+					}
 					return more
 				})
 				if !more || err != nil && !yield(record.Record{}, err) {
@@ -186,7 +191,7 @@ func (r *Record) ReadPart(ctx context.Context, part record.Part) (b []byte, err 
 		case record.PartKey:
 			b = bytes.Clone(found.Key)
 		case record.PartJSON:
-			b = r.json.AppendRecord(nil, h, found)
+			b = r.json.AppendRecord(make([]byte, 0, r.sizes[part]), h, found)
 		}
 	})
 	return b, err
@@ -194,8 +199,13 @@ func (r *Record) ReadPart(ctx context.Context, part record.Part) (b []byte, err 
 
 // ReadRecord reads the complete record.
 func (r *Record) ReadRecord(ctx context.Context) (whole *record.Record, err error) {
-	err = r.read(ctx, func(h *batch.Header, found *batch.Record) { whole = new(record.Copy(h, found)) })
-	return whole, err
+	var refused error
+	err = r.read(ctx, func(h *batch.Header, found *batch.Record) {
+		if refused = record.CheckCopy(found); refused == nil {
+			whole = new(record.Copy(h, found))
+		}
+	})
+	return whole, cmp.Or(err, refused)
 }
 
 // first returns the offset of the first record from one offset up to another that is at or after a time.

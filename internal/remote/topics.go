@@ -35,8 +35,16 @@ func (s *Store) AddPartition(ctx context.Context, tp logstore.TopicPartition) er
 	} else if err != nil {
 		return err
 	}
-	return s.create(ctx, tp.Topic, tp.Partition+1, func(ctx context.Context, b cluster.Broker) error {
-		return s.client.GrowTopic(ctx, b, tp.Topic, tp.Partition+1)
+	return s.GrowTopic(ctx, tp.Topic, tp.Partition+1)
+}
+
+// GrowTopic adds partitions to a topic until it has a number of them.
+func (s *Store) GrowTopic(ctx context.Context, name string, partitions int32) error {
+	if err := s.checkWritable(); err != nil {
+		return err
+	}
+	return s.create(ctx, name, partitions, func(ctx context.Context, b cluster.Broker) error {
+		return s.client.GrowTopic(ctx, b, name, partitions)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
@@ -175,7 +176,7 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 	}
 	if unmatched := selection.Unmatched(slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
 		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics",
-			strings.Join(unmatched, ", "), strings.Join(b.store.LogDirs(), ","))
+			strings.Join(unmatched, ", "), usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}
 	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
 	maps.DeleteFunc(b.topics, func(name string, _ *topic) bool {
@@ -185,7 +186,7 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 		return !selection.Has(name)
 	})
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
-		return fmt.Errorf("%s has no topics to restore", strings.Join(b.store.LogDirs(), ","))
+		return fmt.Errorf("%s has no topics to restore", usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -259,10 +260,10 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		if t := b.topics[name]; !isInternal(name) {
-			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --if-not-exists --topic %s --partitions %d`, quote(name), t.partitions)
+			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --if-not-exists --topic %s --partitions %d`, usertext.ShellWord(name), t.partitions)
 			config := t.firstConfig()
 			for _, key := range slices.Sorted(maps.Keys(config)) {
-				fmt.Fprintf(script, " --config %s", quote(key+"="+config[key]))
+				fmt.Fprintf(script, " --config %s", usertext.ShellWord(key+"="+config[key]))
 			}
 			script.WriteByte('\n')
 		}

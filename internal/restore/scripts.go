@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"klogfs/internal/usertext"
 )
 
 // nameScripts chooses the names of the scripts in the targets. A broker ignores these files. Those of an earlier restore
@@ -33,22 +34,12 @@ set -e
 	return &s
 }
 
-var plainWord = regexp.MustCompile(`^[\w.,=:/-]+$`)
-
-// quote returns a word for the shell.
-func quote(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // retentionScript returns the content of Report.RetentionFile.
 func (r *restore) retentionScript() string {
 	topics := map[string][]string{} // by the flags that they need
 	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
 		if flags := r.topics[name].retentionFlags(); flags != "" {
-			topics[flags] = append(topics[flags], quote(name))
+			topics[flags] = append(topics[flags], usertext.ShellWord(name))
 		}
 	}
 	script := newScript("Turns retention on again. The brokers then delete what is too old, for good.\n" +
@@ -76,7 +67,7 @@ func (t *topic) retentionFlags() (flags string) {
 		}
 	}
 	if len(set) > 0 {
-		flags += " --add-config " + quote(strings.Join(set, ","))
+		flags += " --add-config " + usertext.ShellWord(strings.Join(set, ","))
 	}
 	if len(unset) > 0 {
 		flags += " --delete-config " + strings.Join(unset, ",")
@@ -94,7 +85,7 @@ func (r *restore) groupsScript() string {
 	script.WriteString(commitFunction)
 	for _, group := range slices.Sorted(maps.Keys(lines)) {
 		slices.Sort(lines[group])
-		fmt.Fprintf(script, "commit \"$@\" %s <<'END'\n%sEND\n", quote("--group="+group), strings.Join(lines[group], ""))
+		fmt.Fprintf(script, "commit \"$@\" %s <<'END'\n%sEND\n", usertext.ShellWord("--group="+group), strings.Join(lines[group], ""))
 	}
 	script.WriteString("exit $code\n")
 	return script.String()

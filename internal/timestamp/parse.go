@@ -15,8 +15,9 @@ const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, -15m, -1d, now, seconds o
 
 // Parse parses a point in time and returns it in milliseconds since 1970:
 //
-//   - 20261217 is a date; other numbers are seconds since 1970 if they have ten digits,
-//     else milliseconds
+//   - 20261217, 202612171400 and 20261217140000 are in the time zone of now
+//   - other numbers count from 1970: seconds if they have 10 digits, microseconds if 16,
+//     nanoseconds if 19, else milliseconds
 //   - now, -15m, -1h30m, -1d and -2w are relative to now; a day has 24 hours
 //   - 2026-12-17T14:00:30+01:00 is RFC 3339; the seconds are optional
 //   - 2026-12-17T14:00, 2026-12-17 and 14:00, which means today, are in the time zone of now
@@ -26,11 +27,8 @@ const Examples = "2026-12-17T14:00, 2026-12-17, 14:00, -15m, -1d, now, seconds o
 // When clocks change, some times of day don't exist, and others occur twice. Parse returns
 // the first moment when clocks show the given time or a later one.
 func Parse(text string, now time.Time) (int64, error) {
-	if day, err := time.Parse(dateDigits, text); err == nil {
-		return ceil(firstAt(day, now.Location())), nil
-	}
-	if isDigits(text) && len(text) != len(dateDigits) {
-		return parseNumber(text)
+	if isDigits(text) {
+		return parseNumber(text, now)
 	}
 	if text == "now" {
 		return now.UnixMilli(), nil
@@ -61,30 +59,15 @@ func Parse(text string, now time.Time) (int64, error) {
 // Format returns a text for which Parse returns ms, independent of the current time and the
 // time zone.
 func Format(ms int64) string {
-	if text := strconv.FormatInt(ms, 10); ms >= 0 && len(text) != digitsOfSeconds && len(text) != len(dateDigits) {
+	const lastYear = 9999 // of RFC 3339
+	text, t := strconv.FormatInt(ms, 10), time.UnixMilli(ms).UTC()
+	if ms >= 0 && len(text) == digitsOfMilliseconds || t.Year() > lastYear {
 		return text
 	}
-	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
+	return t.Format(time.RFC3339Nano)
 }
 
-// A number with this many digits is in seconds, which covers the years 2001 to 2286.
-const digitsOfSeconds = 10
-
-// dateDigits is the layout of a date without hyphens.
-const dateDigits = "20060102"
-
-func notATime(text string) error { return fmt.Errorf("%q is not a time; use %s", text, Examples) }
-
-func parseNumber(text string) (int64, error) {
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return 0, notATime(text)
-	}
-	if len(text) == digitsOfSeconds {
-		n *= 1000
-	}
-	return n, nil
-}
+func notATime(text string) error { return fmt.Errorf("%.100q is not a time; use %s", text, Examples) }
 
 // ceil returns t in milliseconds, rounded up. So records that are older than t stay
 // excluded.

@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Source tells where the value of a topic's key comes from.
@@ -51,7 +52,7 @@ func ValidateTopicChanges(changes map[string]string) error {
 	maps.DeleteFunc(set, func(_, value string) bool { return value == "" })
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		if !slices.ContainsFunc(topicKeys, func(k topicKey) bool { return k.topic == key }) {
-			return Invalidf("%s is not a key of the topic configuration", key)
+			return unknownTopicKey(key)
 		}
 	}
 	return ValidateTopic(set)
@@ -68,7 +69,7 @@ func FromCluster(own, inherited map[string]string) map[string]string {
 			value, ok = inherited[k.topic]
 			ok = ok && value != k.def
 		}
-		if ok && k.check(value) == nil {
+		if value = respell(strings.TrimSpace(value)); ok && k.check(value) == nil { // Kafka keeps TRUE as it was written
 			settings[k.topic] = value
 		}
 	}

@@ -107,13 +107,21 @@ func ValidateServer(c Server) error {
 	return nil
 }
 
-func unknownServerKey(key string) error {
+// ServerKeyFor returns the key of server.properties with the default for a topic's key, or "".
+func ServerKeyFor(topicKey string) string {
 	for _, k := range topicKeys {
-		if k.topic == key && k.broker != "" {
-			return Invalidf("%s is set for each topic; the default for all topics is %s", key, k.broker)
+		if k.topic == topicKey {
+			return k.broker
 		}
 	}
-	return Invalidf("%s is not a key of the server configuration that klogfs takes", key)
+	return ""
+}
+
+func unknownServerKey(key string) error {
+	if broker := ServerKeyFor(key); broker != "" {
+		return Invalidf("%s is set for each topic; the default for all topics is %s", key, broker)
+	}
+	return Invalidf("%.100s is not a key of the server configuration that klogfs takes%s", key, suggestion(key, ServerKeys()))
 }
 
 // IsServerKey reports whether a store accepts a key of Kafka's server.properties.

@@ -128,7 +128,7 @@ func ValidateTopic(c map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		i := slices.IndexFunc(topicKeys, func(k topicKey) bool { return k.topic == key })
 		if i < 0 {
-			return Invalidf("%s is not a key of the topic configuration", key)
+			return unknownTopicKey(key)
 		}
 		if err := topicKeys[i].check(c[key]); err != nil {
 			return fmt.Errorf("%s: %w", key, err)
@@ -198,7 +198,7 @@ func between(low, high int64) func(string) error {
 	return func(v string) error {
 		n, err := strconv.ParseInt(v, 10, 64)
 		if err != nil {
-			return Invalidf("%q is not a whole number", v)
+			return Invalidf("%.100q is not a whole number; write digits without quotes, units or separators", v)
 		}
 		if n < low || n > high {
 			return Invalidf("%d is not within %d to %d", n, low, high)
@@ -211,7 +211,7 @@ func between(low, high int64) func(string) error {
 func fraction(v string) error {
 	f, err := strconv.ParseFloat(v, 64)
 	if err != nil || f < 0 || f > 1 || math.IsNaN(f) {
-		return Invalidf("%q is not a number from 0 to 1", v)
+		return Invalidf("%.100q is not a number from 0 to 1", v)
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func fraction(v string) error {
 func positive(v string) error {
 	f, err := strconv.ParseFloat(v, 64)
 	if err != nil || !(f > 0) {
-		return Invalidf("%q is not a number above 0", v)
+		return Invalidf("%.100q is not a number above 0", v)
 	}
 	return nil
 }
@@ -229,7 +229,7 @@ func positive(v string) error {
 func oneOf(words ...string) func(string) error {
 	return func(v string) error {
 		if !slices.Contains(words, v) {
-			return Invalidf("%q is not one of %s", v, strings.Join(words, ", "))
+			return Invalidf("%.100q is not one of %s", v, strings.Join(words, ", "))
 		}
 		return nil
 	}

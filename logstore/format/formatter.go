@@ -80,7 +80,7 @@ func (f *Formatter) write(w *textWriter, h *batch.Header, r *batch.Record) {
 	case JSONL:
 		w.writeJSON(f, h, r)
 	case TSV:
-		w.tsvField(r.Key)
+		w.tsvKey(r.Key)
 		w.writeByte('\t')
 		w.tsvField(r.Value)
 	case Decoded:

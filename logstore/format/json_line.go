@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/usertext"
 )
 
 // The fields of a JSON object that are parsed, as bits. Other fields tell where a record came from.
@@ -25,12 +26,15 @@ const (
 // unknown field is an error, because it may be a misspelled one.
 func (p *Parser) parseJSON(r *ProducerRecord) error {
 	if !utf8.Valid(p.line) {
-		return p.errorAt(invalidUTF8(p.line), `not UTF-8; write a binary key or value as {"base64":"…"}`)
+		return p.errorAt(invalidUTF8(p.line), `not UTF-8; convert the text with iconv, and write a binary key or value as {"base64":"…"}`)
 	}
-	seen := 0
-	if err := p.expect('{', "expected a JSON object"); err != nil {
+	if p.accept('[') {
+		return p.errorAt(p.pos-1, "expected a JSON object, not an array; jq -c '.[]' prints one object per line")
+	}
+	if err := p.expect('{', `expected a JSON object such as {"value":"text"}; write plain lines to the file write`); err != nil {
 		return err
 	}
+	seen := 0
 	for first := true; !p.accept('}'); first = false {
 		if !first {
 			if err := p.expect(',', "expected a comma or the end of the object"); err != nil {
@@ -49,7 +53,7 @@ func (p *Parser) parseJSON(r *ProducerRecord) error {
 		seen |= field
 	}
 	if p.skipSpace(); p.pos < len(p.line) {
-		return p.errorAt(p.pos, "text after the JSON object")
+		return p.errorAt(p.pos, "text after the JSON object; write one object per line, without commas between them, and end lines with LF or CRLF")
 	}
 	if seen&fieldValue == 0 {
 		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
@@ -82,7 +86,10 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 	case "topic", "partition", "offset", "timestampType", "leaderEpoch", "decoded":
 		return 0, p.skipValue()
 	}
-	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers", name)
+	if meant := usertext.NearMiss(string(name), []string{"value", "key", "timestamp", "headers"}); meant != "" {
+		return 0, p.errorAt(at, "unknown field %.40q; did you mean %q? Names are in lower case", name, meant)
+	}
+	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers; to store the whole line as a value, use the file write", name)
 }
 
 // skipSpace skips white space.
@@ -105,9 +112,17 @@ func (p *Parser) accept(c byte) bool {
 // expect is like accept, but returns an error with a message if c isn't next.
 func (p *Parser) expect(c byte, message string) error {
 	if !p.accept(c) {
-		return p.errorAt(p.pos, "%s", message)
+		return p.unexpected(p.pos, message)
 	}
 	return nil
+}
+
+// unexpected returns an error with a message, unless the real cause is that the line has ended.
+func (p *Parser) unexpected(at int, message string) error {
+	if at == len(p.line) && at > 0 {
+		message = "the line ends within the JSON object; if the JSON is indented, jq -c . prints one object per line"
+	}
+	return p.errorAt(at, "%s", message)
 }
 
 // acceptWord skips white space and then a word, and reports whether the word was next.
@@ -135,7 +150,7 @@ func (p *Parser) parseBytes() ([]byte, error) {
 			return p.parseBase64()
 		}
 	}
-	return nil, p.errorAt(at, `expected a string, null or {"base64":"…"}; jq's tojson makes a string of other JSON`)
+	return nil, p.unexpected(at, `expected a string, null or {"base64":"…"}; jq's tojson makes a string of other JSON`)
 }
 
 // parseBase64 parses the rest of a value that begins with {"base64":.
@@ -165,8 +180,13 @@ func (p *Parser) parseTimestamp(r *ProducerRecord) error {
 		p.pos++
 	}
 	ms, err := strconv.ParseInt(string(p.line[at:p.pos]), 10, 64)
-	if err != nil || ms < -1 || ms == math.MaxInt64 {
-		return p.errorAt(at, "expected a time in milliseconds since 1970")
+	switch next := string(p.line[p.pos:min(p.pos+1, len(p.line))]); {
+	case next == `"` && p.pos == at:
+		return p.errorAt(at, "the timestamp is a string in quotes; write a number of milliseconds since 1970, as jq's tonumber or fromdate*1000 gives")
+	case next == "." || next == "e" || next == "E":
+		return p.errorAt(at, "the timestamp has a fraction or an exponent; write a whole number of milliseconds since 1970")
+	case err != nil || ms < -1 || ms == math.MaxInt64:
+		return p.unexpected(at, "expected a time in milliseconds since 1970")
 	}
 	r.Timestamp = ms
 	return nil
@@ -174,7 +194,7 @@ func (p *Parser) parseTimestamp(r *ProducerRecord) error {
 
 // parseHeaders parses an array of headers.
 func (p *Parser) parseHeaders(r *ProducerRecord) error {
-	if err := p.expect('[', "expected an array of headers"); err != nil {
+	if err := p.expect('[', `expected an array of headers, such as [["name","value"]]`); err != nil {
 		return err
 	}
 	for !p.accept(']') {
@@ -182,6 +202,9 @@ func (p *Parser) parseHeaders(r *ProducerRecord) error {
 			if err := p.expect(',', "expected a comma or the end of the headers"); err != nil {
 				return err
 			}
+		}
+		if len(p.headers) == batch.MaxHeaders {
+			return p.errorAt(p.pos, "%v; put them into the value", batch.ErrTooManyHeaders)
 		}
 		if err := p.parseHeader(); err != nil {
 			return err

@@ -3,8 +3,10 @@ package format
 import (
 	"bytes"
 	"fmt"
+	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/usertext"
 )
 
 // Parser parses lines of text as records. It reuses its memory: a record is valid until the next
@@ -17,12 +19,23 @@ type Parser struct {
 	headers   []batch.RecordHeader
 }
 
-// Parse parses a line without its newline into r. If the line has no timestamp, r keeps its own.
+// IsBlank reports whether a line without its newline has no record, and must be skipped.
+func (f Format) IsBlank(line []byte) bool {
+	for _, c := range usertext.TrimLine(line) {
+		if c != ' ' && c != '\r' && (c != '\t' || f == TSV) { // a tab alone is an empty key and an empty value
+			return false
+		}
+	}
+	return f != Values
+}
+
+// Parse parses a line without its newline into r. It ignores a byte order mark and the CR of CRLF. If the line has no
+// timestamp, r keeps its own.
 func (p *Parser) Parse(f Format, line []byte, r *ProducerRecord) error {
 	if p.unescaped == nil {
 		p.unescaped = make([]byte, 0, 1<<10) // so that an empty key or value is a part of it, and not nil
 	}
-	p.line, p.pos, p.unescaped, p.headers = line, 0, p.unescaped[:0], p.headers[:0]
+	p.line, p.pos, p.unescaped, p.headers = usertext.TrimLine(line), 0, p.unescaped[:0], p.headers[:0]
 	if f == TSV {
 		return p.parseTSV(r)
 	}
@@ -34,6 +47,9 @@ func (p *Parser) Trim() {
 	const maxKept = 4 << 20
 	p.line = nil
 	clear(p.headers[:cap(p.headers)])
+	if cap(p.headers) > maxKept/64 {
+		p.headers = nil
+	}
 	if cap(p.unescaped) > maxKept {
 		p.unescaped = nil
 	}
@@ -46,15 +62,15 @@ func (p *Parser) errorAt(at int, format string, args ...any) error {
 
 // parseTSV parses a key, a tab and a value in the text format of PostgreSQL's COPY.
 func (p *Parser) parseTSV(r *ProducerRecord) error {
+	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {
+		return p.errorAt(cr, `carriage return; write it as \r, and end lines with LF or CRLF`)
+	}
 	tab := bytes.IndexByte(p.line, '\t')
 	if tab < 0 {
-		return p.errorAt(len(p.line), "missing tab between key and value")
+		return p.errorAt(len(p.line), `missing tab between key and value; only a tab separates them, and \N is no key`)
 	}
 	if more := bytes.IndexByte(p.line[tab+1:], '\t'); more >= 0 {
 		return p.errorAt(tab+1+more, `second tab; write a tab in a value as \t`)
-	}
-	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {
-		return p.errorAt(cr, `carriage return; write it as \r`)
 	}
 	var err error
 	if r.Key, err = p.parseTSVField(0, tab); err != nil {
@@ -64,9 +80,8 @@ func (p *Parser) parseTSV(r *ProducerRecord) error {
 	return err
 }
 
-// tsvEscapes maps a character after a backslash to the character that both stand for. After a
-// backslash, a character without an entry stands for itself.
-var tsvEscapes = [256]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
+// tsvEscapes maps a character after a backslash to the character that both stand for.
+var tsvEscapes = [256]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v', '\\': '\\'}
 
 // parseTSVField parses the key or value between two positions of the line.
 func (p *Parser) parseTSVField(from, to int) ([]byte, error) {
@@ -86,6 +101,10 @@ func (p *Parser) parseTSVField(from, to int) ([]byte, error) {
 			return nil, p.errorAt(to-1, `backslash at the end; write a backslash as \\`)
 		}
 		c, n := tsvEscape(b)
+		if n == 0 {
+			r, _ := utf8.DecodeRune(b)
+			return nil, p.errorAt(to-len(b)-1, `unknown escape: backslash before %q; write a backslash as \\, as jq's @tsv does, or use write.jsonl`, r)
+		}
 		p.unescaped = append(p.unescaped, c)
 		b = b[n:]
 	}
@@ -94,7 +113,7 @@ func (p *Parser) parseTSVField(from, to int) ([]byte, error) {
 }
 
 // tsvEscape decodes what follows a backslash. It returns the byte and the number of characters that
-// encode it.
+// encode it, which is 0 for an escape that the format doesn't have.
 func tsvEscape(b []byte) (c byte, n int) {
 	switch {
 	case tsvEscapes[b[0]] != 0:
@@ -110,9 +129,11 @@ func tsvEscape(b []byte) (c byte, n int) {
 			c = c<<3 | b[n] - '0'
 			n++
 		}
-		return c, n
+		if n < 3 || b[0] <= '3' { // else it is more than a byte
+			return c, n
+		}
 	}
-	return b[0], 1
+	return 0, 0
 }
 
 // hexDigits maps a hexadecimal digit to its value, and any other character to −1.

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 )
 
@@ -39,6 +40,9 @@ func (s *Sizes) AddRecords(f Formatter, recs *batch.Records) error {
 func (s *Sizes) add(f *Formatter, line int, r *batch.Record) {
 	keyJSON, keyTSV := fieldSizes(r.Key)
 	valueJSON, valueTSV := fieldSizes(r.Value)
+	if hasBOM(r.Key) {
+		keyTSV += len(escapedBOM) - len(usertext.BOM)
+	}
 	s[Values] += int64(len(r.Value) + len("\n"))
 	s[TSV] += int64(keyTSV + len("\t") + valueTSV + len("\n"))
 	if !f.Format.Decodes() {

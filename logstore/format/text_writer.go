@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 )
 
@@ -169,6 +170,21 @@ func cutBetweenRunes(b []byte) int {
 		}
 	}
 	return pieceSize // not within a rune, because there are too many continuation bytes
+}
+
+// escapedBOM replaces a byte order mark at the start of a line, where a parser would ignore it.
+const escapedBOM = `\xEF\xBB\xBF`
+
+func hasBOM(key []byte) bool {
+	return len(key) >= len(usertext.BOM) && string(key[:len(usertext.BOM)]) == usertext.BOM
+}
+
+// tsvKey is like tsvField, for the first field of a line.
+func (w *textWriter) tsvKey(key []byte) {
+	if hasBOM(key) {
+		w.b, key = append(w.b, escapedBOM...), key[len(usertext.BOM):]
+	}
+	w.tsvField(key)
 }
 
 // tsvField writes a key or value in the text format of PostgreSQL's COPY.

@@ -22,7 +22,7 @@ func (g *Groups) PartitionDeleted(deleted layout.TopicPartition, topicID string)
 
 // deleteOutdated deletes the commits that a function selects, or lets Settle delete them if
 // __consumer_offsets isn't open yet. Errors are only logged, because
-// the commits do no harm: a new topic has another ID, and DeleteFormer is called before a partition
+// the commits do no harm: a new topic has another ID, and DeleteFormerFrom is called before a partition
 // is created.
 func (g *Groups) deleteOutdated(selected func(layout.TopicPartition, Committed) bool) {
 	g.committing.Lock()
@@ -44,10 +44,21 @@ func (g *Groups) warnNotDeleted(cause error) {
 // DeleteFormer durably deletes the commits for a former partition. It must be called before a new
 // partition of the same name is created. It returns ErrRecovering if __consumer_offsets isn't open
 // yet.
+//
+// Deprecated: Use DeleteFormerFrom.
 func (g *Groups) DeleteFormer(former layout.TopicPartition) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()
 	return g.deleteCommits(func(tp layout.TopicPartition, _ Committed) bool { return tp == former })
+}
+
+// DeleteFormerFrom is like DeleteFormer, for a partition and all later ones of its topic.
+func (g *Groups) DeleteFormerFrom(first layout.TopicPartition) error {
+	g.committing.Lock()
+	defer g.committing.Unlock()
+	return g.deleteCommits(func(tp layout.TopicPartition, _ Committed) bool {
+		return tp.Topic == first.Topic && tp.Partition >= first.Partition
+	})
 }
 
 // deleteCommits durably deletes the commits that a function selects. It returns ErrRecovering if

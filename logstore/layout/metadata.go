@@ -54,6 +54,9 @@ type Topic struct {
 	// Removing is the number of partitions being deleted. Their numbers follow those of the
 	// remaining partitions.
 	Removing int32 `json:"removing,omitempty"`
+	// Creating is the number of partitions being created, which follow the others. They don't exist until a later record
+	// counts them in Partitions.
+	Creating int32 `json:"creating,omitempty"`
 	// Aside is the name of the directory to which the partitions are moved instead of being deleted.
 	Aside string `json:"aside,omitempty"`
 	// DeletingDirs lists the directories that are being deleted.
@@ -75,6 +78,11 @@ func (t *Topic) WasCleaned(partition int32) bool {
 // IsDeleting reports whether the partition is being deleted.
 func (t *Topic) IsDeleting(partition int32) bool {
 	return t.Deleting || partition >= t.Partitions && partition < t.Partitions+t.Removing
+}
+
+// IsCreating reports whether the partition is being created.
+func (t *Topic) IsCreating(partition int32) bool {
+	return partition >= t.Partitions && partition < t.Partitions+t.Creating
 }
 
 // DeletionPending reports whether a deletion has begun but hasn't ended.
@@ -181,7 +189,7 @@ func (t *Topic) check(name string) error {
 	if _, ok := ParseAsideName(t.Aside); t.Aside != "" && !ok {
 		return config.Invalidf("topic %s can't be set aside in %q", name, t.Aside)
 	}
-	if t.Partitions < 0 || t.Removing < 0 || t.Partitions > maxPartitions || t.Removing > maxPartitions ||
+	if t.Partitions < 0 || t.Removing < 0 || t.Creating < 0 || t.Partitions > maxPartitions || t.Creating > maxPartitions || t.Removing > maxPartitions ||
 		len(t.Dirs) > int(t.Partitions+t.Removing) {
 		return config.Invalidf("topic %s has %d partitions in %d directories", name, t.Partitions, len(t.Dirs))
 	}

@@ -11,13 +11,12 @@ import (
 // end anywhere in a batch: the BatchWriter keeps the beginning until the rest arrives. It is not
 // safe for concurrent use.
 type BatchWriter struct {
+	hosted
 	p *Producer
 	// pending is the beginning of a batch from earlier writes. It is kept after an error. So if
 	// the program writes the rest again, it gets the same error, or succeeds if the disk is no
 	// longer full.
 	pending []byte
-	// whole is a buffer for a complete batch.
-	whole []byte
 }
 
 // NewBatchWriter returns a writer that appends record batches to the partition.
@@ -49,20 +48,21 @@ func (w *BatchWriter) next(b []byte) (int, error) {
 		}
 	}
 	if begun+len(b) < size {
+		if err := w.hold(begun + len(b)); err != nil {
+			return 0, err
+		}
 		w.pending = append(w.pending, b...)
 		return len(b), nil
 	}
 	n, raw := size-begun, b[:size-begun]
 	if begun > 0 {
-		w.whole = append(append(w.whole[:0], w.pending...), raw...)
-		raw = w.whole
+		raw = append(w.pending, raw...) // pending keeps its length
 	}
 	if _, err := w.p.AppendBatch(raw); err != nil {
 		return 0, err
 	}
-	if w.pending = w.pending[:0]; cap(w.whole) > batch.KeptBuffer {
-		w.pending, w.whole = nil, nil
-	}
+	w.pending = nil
+	w.holdLess(0)
 	return n, nil
 }
 
@@ -96,6 +96,7 @@ func (w *BatchWriter) Pending() bool { return len(w.pending) > 0 }
 func (w *BatchWriter) Flush() error {
 	n := len(w.pending)
 	w.pending = nil
+	w.holdLess(0)
 	if n == 0 {
 		return nil
 	}

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"sync"
 
@@ -36,6 +37,7 @@ type encoder struct {
 	targetSize int // size at which a batch is finished
 	// The maximum sizes of a batch.
 	maxMessageBytes, segmentBytes int64
+	limit                         recordLimit
 
 	now  int64
 	text int64 // size of the values in the open batch as lines of text
@@ -61,7 +63,7 @@ func newEncoder(c *config.Topic, now int64) *encoder {
 		e.targetSize = int(min(compressedBatchBytes, most-codecOverhead))
 	}
 	e.maxMessageBytes, e.segmentBytes = c.MaxMessageBytes, c.SegmentBytes
-	e.now, e.open = now, false
+	e.now, e.open, e.limit = now, false, limitOf(c)
 	e.rules = c.Rules(now)
 	return e
 }
@@ -97,7 +99,7 @@ func (e *encoder) addLines(lines []byte, from, to int) error {
 
 // addValue adds a record with a value. end is the position after it in the input.
 func (e *encoder) addValue(value []byte, end int) error {
-	if err := e.rules.Check(e.now, false); err != nil {
+	if err := cmp.Or(e.rules.Check(e.now, false), e.checkRecord(len(value))); err != nil {
 		return &inputError{end, err}
 	}
 	e.begin()
@@ -115,7 +117,7 @@ func (e *encoder) addRecord(r *format.ProducerRecord, end int) error {
 // no timestamp.
 func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int) error {
 	if err := e.rules.Check(timestamp, r.Key != nil); err != nil {
-		return &inputError{end, err}
+		return &inputError{end, explainTimestamp(err, timestamp)}
 	}
 	if e.open && e.builder.Count() > 0 && e.builder.LenWith(timestamp, r.Key, r.Value, r.Headers) > e.targetSize {
 		if err := e.finish(); err != nil {
@@ -125,6 +127,15 @@ func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int
 	e.begin()
 	e.builder.Append(timestamp, r.Key, r.Value, r.Headers)
 	e.added(len(r.Value)+1, end)
+	return nil
+}
+
+// checkRecord returns ErrTooLarge if a record's key, value and headers are too large before compression. Without
+// compression, checkSize tells more.
+func (e *encoder) checkRecord(size int) error {
+	if int64(size) > e.limit.bytes && e.opts.Codec != batch.CodecNone {
+		return e.limit.exceeded(fmt.Sprintf("record of %d bytes", size))
+	}
 	return nil
 }
 

@@ -33,7 +33,7 @@ type waitingLines struct {
 //
 // If no other writer is appending, add returns at once, and alone is true. The caller must then
 // append its lines and call finish. If both results are false, the caller must also append its
-// lines: they didn't fit, or one of the waiting lines was refused.
+// lines: they didn't fit, or one of the waiting lines is refused or needs a warning.
 func (g *gathering) add(start, lines []byte, maxSize int) (stored, alone bool) {
 	const overhead = 32 // upper bound for a record without its value
 	size := len(start) + len(lines) + overhead*bytes.Count(lines, newline)
@@ -70,7 +70,14 @@ func (g *gathering) finish(p *Producer, f format.Format) {
 	go func() {
 		defer g.finish(p, f)
 		defer close(w.done)
-		_, _, err := writeLines(context.Background(), p, f, nil, w.text)
-		w.stored = err == nil
+		e, partitions, err := encodeFor(p, f, nil, w.text)
+		if err != nil {
+			return
+		}
+		defer e.release()
+		if e.odd.end == 0 { // else only the writer of that line can warn
+			_, _, err = e.store(context.Background(), partitions, len(w.text))
+			w.stored = err == nil
+		}
 	}()
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
@@ -17,6 +18,7 @@ import (
 // learns that fewer bytes were written, and writes the rest again. The LineWriter recognizes this:
 // it returns the same error and doesn't count the lines twice.
 type LineWriter struct {
+	hosted
 	to     Target
 	format format.Format
 	// pending is an unfinished line.
@@ -32,14 +34,21 @@ type LineWriter struct {
 	afterPiece   bool
 	refusedStart []byte
 
-	// skipping is true until the end of a line that is too long.
-	skipping bool
+	// skipping is true until the end of a line that is too long, and skipCause says why it is.
+	skipping  bool
+	skipCause error
 	// failed is true if the last write failed. Then pending isn't a line that the user has written.
 	failed bool
 	// retry is the end of a refused line whose beginning was accepted earlier. If the program writes
 	// it again, it isn't a new line, and Write returns retryErr.
 	retry    []byte
 	retryErr error
+
+	// encodingChecked is set after the first line. encodingErr refuses it and all that follows.
+	encodingChecked bool
+	encodingErr     error
+	// warned is set after a warning about a timestamp.
+	warned bool
 }
 
 const (
@@ -59,7 +68,8 @@ func NewLineWriter(to Target, f format.Format) *LineWriter { return &LineWriter{
 func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.Values) }
 
 // Write appends all lines that end in b. If a line is invalid, none of them is stored, and Write
-// returns ErrInvalidLine, or ErrTooLarge if the line is over max.message.bytes.
+// returns ErrInvalidLine, or ErrTooLarge if the record is over max.message.bytes. Except in the
+// format Values, blank lines, byte order marks and the CR of CRLF are ignored.
 //
 // If the disk fails, some lines may have been stored. Then Write returns their size and the error. If the
 // lines belong to several partitions, it returns 0, although some partitions may have stored theirs.
@@ -67,6 +77,10 @@ func (w *LineWriter) Write(b []byte) (int, error) { return w.WriteContext(contex
 
 // WriteContext is like Write. The context limits how long it waits for a cluster.
 func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
+	if w.encodingErr != nil {
+		return 0, w.encodingErr
+	}
+	defer w.releaseMemory()
 	if len(w.retry) > 0 && bytes.HasPrefix(b, w.retry) {
 		if errors.Is(w.retryErr, ErrUnconfirmed) {
 			w.retry = nil // now the program knows, and may decide to write the lines again
@@ -79,7 +93,7 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if w.skipping {
 		i := bytes.IndexByte(b, '\n')
 		if i < 0 {
-			return 0, w.refuseTooLong(nil)
+			return 0, w.refuseUnfinished(nil)
 		}
 		w.skipping, skipped = false, i+1
 		w.lines++
@@ -110,19 +124,15 @@ func (w *LineWriter) countRefused(b []byte) {
 
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	last := bytes.LastIndexByte(b, '\n')
-	most := w.maxLine()
-	if len(w.pending)+len(b) > most && w.hasDecoded(b, last) {
-		most += 2 * format.MaxDecoded // for the key and the value
-	}
-	if len(b)-1-last > most || last < 0 && len(w.pending)+len(b) > most {
-		w.pending, w.skipping = nil, true
-		err := w.refuseTooLong(b[:last+1])
+	if cause := w.checkUnfinished(b, last); cause != nil {
+		w.pending, w.skipping, w.skipCause = nil, true, cause
+		err := w.refuseUnfinished(b[:last+1])
 		if len(b) >= pieceBytes {
 			// The kernel doesn't send the rest of this write(2). The program writes a new line next,
 			// or the same bytes again, which the kernel may split at another place.
 			w.skipping = false
 			w.refused++
-			w.retry, w.retryErr = bytes.Clone(b[:len(b)/2]), err
+			w.retry, w.retryErr = bytes.Clone(b[:min(len(b)/2, pieceBytes)]), err
 		}
 		return 0, err
 	}
@@ -136,14 +146,53 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	return len(b), nil
 }
 
-// maxLine returns the maximum length of a line: that of the largest record as text.
-func (w *LineWriter) maxLine() int {
-	most := int(w.to.Config().MaxMessageBytes)
-	if w.format == format.Values {
-		return most
+// checkUnfinished returns an error if the line that is unfinished after b can't be kept. last is the position of the last
+// newline in b.
+func (w *LineWriter) checkUnfinished(b []byte, last int) error {
+	size := len(b) - 1 - last
+	if last < 0 {
+		size += len(w.pending)
 	}
-	const perByte, names = 6, 4 << 10 // a byte may be written as \u0000
-	return perByte*most + names
+	if size == 0 {
+		return nil
+	}
+	c := w.to.Config()
+	limit := limitOf(&c)
+	most := int(limit.bytes)
+	if w.format != format.Values {
+		const perByte, names = 6, 4 << 10 // a byte may be written as \u0000
+		most = perByte*most + names
+	}
+	if size > most && (last < 0 && len(w.pending) > most && w.format == format.JSONL || w.hasDecoded(b, last)) {
+		most += 2 * format.MaxDecoded // for the key and the value
+	}
+	if size > most {
+		return limit.exceeded("a line")
+	}
+	return w.hold(max(size, len(w.pending)))
+}
+
+// releaseMemory frees the buffer of a long line that has ended.
+func (w *LineWriter) releaseMemory() {
+	const spare = 4 << 10
+	if cap(w.pending) > 2*len(w.pending)+spare {
+		w.pending = bytes.Clone(w.pending)
+	}
+	w.holdLess(len(w.pending))
+}
+
+// checkEncoding refuses input in UTF-16, or warns if the lines are stored byte for byte. lines are the first ones.
+func (w *LineWriter) checkEncoding(lines []byte) error {
+	w.encodingChecked = true
+	cause := usertext.CheckEncoding(append(w.pending, lines[:min(len(lines), pieceBytes)]...))
+	switch {
+	case cause == nil:
+	case w.format != format.Values:
+		w.pending, w.encodingErr = nil, w.refuse(1, lines, fmt.Errorf("%w: %w", format.ErrInvalidLine, cause))
+	case w.host != nil:
+		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
+	}
+	return w.encodingErr
 }
 
 // hasDecoded reports whether the line that is unfinished after b has the field "decoded", as records.jsonl writes it. That
@@ -167,6 +216,7 @@ func (w *LineWriter) Flush() error { return w.FlushContext(context.Background())
 
 // FlushContext is like Flush. The context limits how long it waits for a cluster.
 func (w *LineWriter) FlushContext(ctx context.Context) error {
+	defer w.holdLess(0)
 	if len(w.pending) == 0 || w.failed {
 		w.pending, w.failed = nil, false
 		return nil
@@ -181,6 +231,11 @@ func (w *LineWriter) FlushContext(ctx context.Context) error {
 // lines were stored. If there are only a few lines, they may share a batch with those of other
 // writers.
 func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
+	if !w.encodingChecked {
+		if err := w.checkEncoding(lines); err != nil {
+			return 0, err
+		}
+	}
 	p := w.to.Single()
 	if few := BatchBytes / 4; p == nil || len(w.pending)+len(lines) > few {
 		return w.appendAlone(ctx, lines)
@@ -199,13 +254,24 @@ func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
 }
 
 func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error) {
-	n, records, err := writeLines(ctx, w.to, w.format, w.pending, lines)
-	var input *inputError
-	if errors.As(err, &input) {
+	e, partitions, err := encodeFor(w.to, w.format, w.pending, lines)
+	if input, ok := errors.AsType[*inputError](err); ok {
 		return 0, w.refuseInput(input, lines)
+	} else if err != nil {
+		return 0, err
 	}
+	defer e.release()
+	n, records, err := e.store(ctx, partitions, len(lines))
 	if n > 0 {
 		w.pending = w.pending[:0]
+	}
+	if e.odd.end > 0 && e.odd.end <= n && !w.warned && w.host != nil {
+		message, detail := e.odd.warning()
+		w.host.Warn(w.lines+int64(bytes.Count(lines[:e.odd.end], newline)), message, detail)
+		w.warned = true
+	}
+	if w.format != format.Values { // blank lines count, too
+		records = int64(bytes.Count(lines[:n], newline))
 	}
 	w.lines += records
 	return n, err
@@ -216,16 +282,15 @@ func (w *LineWriter) refuseInput(input *inputError, lines []byte) error {
 	err := w.refuse(bytes.Count(lines[:input.end], newline), lines, input.cause)
 	if first := bytes.IndexByte(lines, '\n') + 1; len(w.pending) > 0 && input.end == first {
 		w.pending = nil // no ending would make it valid
-		w.retry, w.retryErr = bytes.Clone(lines[:first]), err
+		w.retry, w.retryErr = bytes.Clone(lines[:min(first, pieceBytes)]), err
 	}
 	return err
 }
 
-// refuseTooLong refuses a request because the line after the given ones is too long.
-func (w *LineWriter) refuseTooLong(before []byte) error {
-	most := w.to.Config().MaxMessageBytes
+// refuseUnfinished refuses a request because the line after the given ones is too long.
+func (w *LineWriter) refuseUnfinished(before []byte) error {
 	w.endsInLine = true
-	return w.refuse(bytes.Count(before, newline)+1, before, fmt.Errorf("a line is over max.message.bytes (%d): %w", most, ErrTooLarge))
+	return w.refuse(bytes.Count(before, newline)+1, before, w.skipCause)
 }
 
 // refuse returns the error for an invalid line, and passes it to the target. line is its number in

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type encodedLines struct {
 	// encoders has the batches of each partition, or nil for a partition without records.
 	encoders []*encoder
 	parser   format.Parser
+	odd      oddTimestamp
 }
 
 var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
@@ -57,7 +59,7 @@ func encodeLines(f format.Format, start, lines []byte, to destination) (*encoded
 
 func newEncodedLines(f format.Format, to destination) *encodedLines {
 	e := linesPool.Get().(*encodedLines)
-	e.format, e.to = f, to
+	e.format, e.to, e.odd = f, to, oddTimestamp{}
 	e.encoders = slices.Grow(e.encoders[:0], to.partitions)[:to.partitions]
 	return e
 }
@@ -104,6 +106,7 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 	if err != nil {
 		return err
 	}
+	e.odd = cmp.Or(e.odd, second.odd)
 	for partition, enc := range second.encoders {
 		if enc != nil {
 			e.encoder(partition).appendFrom(enc)
@@ -150,13 +153,25 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if e.format == format.Values {
 		return e.encoder(e.to.keyless).addValue(line, end)
 	}
+	if e.format.IsBlank(line) {
+		return nil
+	}
 	r := format.ProducerRecord{Timestamp: e.to.Now}
 	if err := e.parser.Parse(e.format, line, &r); err != nil {
 		return &inputError{end, err}
 	}
-	partition := e.to.keyless
+	partition, size := e.to.keyless, len(r.Key)+len(r.Value)
 	if r.Key != nil {
 		partition = PartitionForKey(r.Key, e.to.partitions)
+	}
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	if err := e.encoder(partition).checkRecord(size); err != nil {
+		return &inputError{end, err}
+	}
+	if r.Timestamp != e.to.Now {
+		e.noteTimestamp(r.Timestamp, end)
 	}
 	return e.encoder(partition).addRecordAt(r.Timestamp, &r, end)
 }
@@ -224,17 +239,15 @@ func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size i
 	return 0, records, err
 }
 
-// writeLines encodes complete lines and appends them to the partitions of a target. start is the
-// beginning of the first line, if it was written earlier. See store for the results.
-func writeLines(ctx context.Context, to Target, f format.Format, start, lines []byte) (n int, records int64, err error) {
+// encodeFor is like encodeLines, for a target. It also returns the partitions to store the result in.
+func encodeFor(to Target, f format.Format, start, lines []byte) (*encodedLines, []Log, error) {
 	partitions, keyless, err := to.Choose(len(lines))
 	if err != nil {
-		return 0, 0, err
+		return nil, nil, err
 	}
 	e, err := encodeLines(f, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
 	if err != nil {
-		return 0, 0, fmt.Errorf("append to %s: %w", to.Name(), err)
+		return nil, nil, fmt.Errorf("append to %s: %w", to.Name(), err)
 	}
-	defer e.release()
-	return e.store(ctx, partitions, len(lines))
+	return e, partitions, nil
 }

@@ -93,8 +93,11 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) err
 		if r.Offset != next {
 			return invalidBatch(batch.ErrOffsetOrder)
 		}
+		if r.HeaderCount() > batch.MaxHeaders {
+			return invalidBatch(batch.ErrTooManyHeaders)
+		}
 		if err := rules.Check(r.Timestamp, r.Key != nil); err != nil {
-			return fmt.Errorf("record %d of the batch: %w", next-b.header.BaseOffset, err)
+			return fmt.Errorf("record %d of the batch: %w", next-b.header.BaseOffset, explainTimestamp(err, r.Timestamp))
 		}
 		next++
 		b.text += int64(len(r.Value)) + 1

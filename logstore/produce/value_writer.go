@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
@@ -11,6 +12,7 @@ import (
 // ValueWriter appends a single record: its value is everything that is written until Flush. It is
 // not safe for concurrent use.
 type ValueWriter struct {
+	hosted
 	to    Target
 	key   []byte
 	value []byte
@@ -72,11 +74,16 @@ func (w *ValueWriter) Truncate(size int64) error {
 func (w *ValueWriter) resize(size int64) error {
 	c, have := w.to.Config(), int64(len(w.value))
 	if size <= have {
-		w.value = w.value[:size]
-		return nil
+		if w.value = w.value[:size]; size < int64(cap(w.value))/2 {
+			w.value = bytes.Clone(w.value)
+		}
+		return w.hold(int(size))
 	}
-	if size > c.MaxMessageBytes {
-		return fmt.Errorf("value of %d bytes for %s is over max.message.bytes (%d): %w", size, w.to.Name(), c.MaxMessageBytes, ErrTooLarge)
+	if limit := limitOf(&c); size+int64(len(w.key)) > limit.bytes {
+		return limit.exceeded(fmt.Sprintf("value of %d bytes for %s", size, w.to.Name()))
+	}
+	if err := w.hold(int(size)); err != nil {
+		return err
 	}
 	w.value = append(w.value, make([]byte, size-have)...)
 	whole := int64(batch.HeaderSize + batch.RecordSize(0, 0, w.key, w.value, nil))
@@ -96,6 +103,7 @@ func (w *ValueWriter) Flush() error { return w.FlushContext(context.Background()
 
 // FlushContext is like Flush. The context limits how long it waits for a cluster.
 func (w *ValueWriter) FlushContext(ctx context.Context) error {
+	defer w.holdLess(0)
 	value, failed := w.value, w.failed
 	w.start += int64(len(value))
 	w.value, w.begun, w.failed = nil, false, false

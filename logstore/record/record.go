@@ -2,6 +2,8 @@ package record
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
 
 	"klogfs/batch"
 	"klogfs/logstore/disk"
@@ -98,11 +100,16 @@ func (l Location) Span() (*Span, bool, error) {
 	return &Span{Position: l.value, Size: l.ValueSize, seg: l.seg, file: f}, true, nil
 }
 
-// ReadRecord reads the complete record.
+// ReadRecord reads the complete record. It returns the error of CheckCopy.
 func (l Location) ReadRecord() (*Record, error) {
 	var rec Record
-	err := l.visit(func(h *batch.Header, r *batch.Record) { rec = Copy(h, r) })
-	if err != nil {
+	var refused error
+	err := l.visit(func(h *batch.Header, r *batch.Record) {
+		if refused = CheckCopy(r); refused == nil {
+			rec = Copy(h, r)
+		}
+	})
+	if err = cmp.Or(err, refused); err != nil {
 		return nil, err
 	}
 	return &rec, nil
@@ -134,6 +141,14 @@ func (l Location) visit(f func(*batch.Header, *batch.Record)) error {
 		return l.seg.Env.NoRecord(l.Offset)
 	}
 	f(&d.Records.Header, &r)
+	return nil
+}
+
+// CheckCopy returns batch.ErrTooManyHeaders if the copy of a record would take far more memory than its batch.
+func CheckCopy(r *batch.Record) error {
+	if r.HeaderCount() > batch.MaxHeaders {
+		return fmt.Errorf("offset %d: %w", r.Offset, batch.ErrTooManyHeaders)
+	}
 	return nil
 }
 

@@ -162,7 +162,11 @@ func (t *segmentText) isCurrent(saved *index.Text, log index.TextLog) bool {
 // formatSum returns a checksum of what the text up to a batch depends on besides the log: the format and, for
 // readers of committed records, the aborted transactions.
 func (t *segmentText) formatSum(last index.TextBatch) (uint64, error) {
-	b := t.format.AppendRecord([]byte{format.Version}, &batch.Header{}, &batch.Record{}) // it may have the topic's name
+	var sample batch.Record
+	if t.format.Format == format.TSV {
+		sample.Key = []byte("\ufeff") // earlier releases didn't escape it; a new format.Version would outdate all formats
+	}
+	b := t.format.AppendRecord([]byte{format.Version}, &batch.Header{}, &sample) // it may have the topic's name
 	if t.views.Log.ReadsCommitted() {
 		h, err := t.seg.Header(last.Position)
 		if err != nil {

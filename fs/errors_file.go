@@ -1,0 +1,104 @@
+package fs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"klogfs/internal/usertext"
+	"klogfs/logstore"
+)
+
+const nameErrors = "errors"
+
+var idErrors = inode(syscall.S_IFREG, 0, kindErrors, 0)
+
+// errorsFile has the newest refusals and warnings of a mount, because a program gets only an errno.
+type errorsFile struct {
+	mu    sync.Mutex
+	lines []errorLine // the newest is last
+}
+
+type errorLine struct {
+	when time.Time
+	// kind is the same for lines of which only the newest is kept, so that a loop doesn't push out all others.
+	kind  string
+	text  string
+	times int
+}
+
+// The limits of the file.
+const (
+	errorLines     = 100
+	errorLineBytes = 1000
+)
+
+func (f *errorsFile) add(kind, text string) {
+	line := errorLine{time.Now(), usertext.Clip(kind, errorLineBytes), usertext.Escape(usertext.Clip(text, errorLineBytes)), 1}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if i := slices.IndexFunc(f.lines, func(l errorLine) bool { return l.kind == line.kind }); i >= 0 {
+		line.times += f.lines[i].times
+		f.lines = slices.Delete(f.lines, i, i+1)
+	}
+	f.lines = append(f.lines[max(len(f.lines)+1-errorLines, 0):], line)
+}
+
+// errorsContent returns the content of the file.
+func (m *Mount) errorsContent(context.Context) (content, error) {
+	m.errors.mu.Lock()
+	defer m.errors.mu.Unlock()
+	c := content{modified: m.started}
+	for _, l := range m.errors.lines {
+		c.data, c.modified = fmt.Appendf(c.data, "%s %s", l.when.Format(time.RFC3339), l.text), l.when
+		if l.times > 1 {
+			c.data = fmt.Appendf(c.data, " (%d times)", l.times)
+		}
+		c = c.line()
+	}
+	return c, nil
+}
+
+// errno returns the errno for an error, and puts the cause into the log and the file errors. name is a path in the
+// mount.
+func (m *Mount) errno(operation, name string, err error) syscall.Errno {
+	errno := toErrno(err)
+	level := slog.LevelWarn
+	switch errno {
+	case 0, syscall.ENOENT, syscall.EEXIST, syscall.EINTR:
+		return errno
+	case syscall.EIO, syscall.ENOSPC, syscall.EDQUOT:
+		level = slog.LevelError
+	}
+	if errors.Is(err, logstore.ErrClosed) { // the mount was ended while it was in use
+		level = slog.LevelInfo
+	}
+	m.log.Log(context.Background(), level, operation, slog.String("name", name), slog.Any("cause", err), slog.String("errno", errno.Error()))
+	m.refused(name, err)
+	return errno
+}
+
+// refused adds a line to the file errors.
+func (m *Mount) refused(path string, err error) {
+	text := fmt.Sprintf("%s: %v", path, err)
+	if remedy := remedyFor(err); remedy != "" {
+		text += "; " + remedy
+	}
+	m.errors.add(text, text)
+}
+
+// warn reports something that has succeeded, but probably not as the user means it. line is 0 if there is none. message
+// is the same for all warnings of a kind.
+func (m *Mount) warn(path string, line int64, message, detail string) {
+	attrs, where := []any{slog.String("name", path)}, path
+	if line > 0 {
+		attrs, where = append(attrs, slog.Int64("line", line)), fmt.Sprintf("%s: line %d", path, line)
+	}
+	m.log.Warn(message, append(attrs, slog.String("cause", detail))...)
+	m.errors.add(path+message, fmt.Sprintf("%s: warning: %s: %s", where, message, detail))
+}

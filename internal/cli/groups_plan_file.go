@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/usertext"
+	"klogfs/logstore"
+)
+
+// readPlan reads the file of --from-file, in the format of --export: topic, partition, offset. If there are several groups,
+// the group comes first.
+func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) {
+	name := c.String("from-file")
+	text, err := usertext.ReadFile(name, usertext.MaxList)
+	if err != nil {
+		return nil, err
+	}
+	selected := map[string]bool{}
+	for _, group := range groups {
+		selected[group] = true
+	}
+	rows := csv.NewReader(bytes.NewReader(text))
+	rows.FieldsPerRecord, rows.ReuseRecord = -1, true
+	p, others := resetPlan{}, 0
+	for {
+		row, err := rows.Read()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("read %s: %w", name, err)
+		}
+		line, _ := rows.FieldPos(0)
+		if isBlankOrHeader(row) {
+			continue
+		}
+		r, err := parsePlanRow(row, groups)
+		if err != nil {
+			return nil, usage("%s: line %d%v", name, line, err)
+		}
+		if !selected[r.group] {
+			others++
+			continue
+		}
+		if r.offset, err = clampToLog(c, s, r.tp, r.offset); err != nil {
+			return nil, fmt.Errorf("%s: line %d: %w", name, line, err)
+		}
+		if p[r.group] == nil {
+			p[r.group] = map[logstore.TopicPartition]int64{}
+		}
+		p[r.group][r.tp] = r.offset
+	}
+	if len(p) == 0 || others > 0 {
+		warn(c, "%s has offsets for %s, and %s for others", name, plural(len(p), "selected group", "selected groups"), plural(others, "line", "lines"))
+	}
+	return p, nil
+}
+
+func isBlankOrHeader(row []string) bool {
+	joined := strings.ToLower(strings.Join(strings.Fields(strings.Join(row, " ")), " "))
+	return slices.Contains([]string{"", "topic partition offset", "group topic partition offset"}, joined) && (len(row) > 1 || joined == "")
+}
+
+type planRow struct {
+	group  string
+	tp     logstore.TopicPartition
+	offset int64
+}
+
+// parsePlanRow parses a row. Its errors go on after the number of the line.
+func parsePlanRow(row, groups []string) (r planRow, err error) {
+	switch {
+	case len(row) == 4:
+		r.group, row = row[0], row[1:]
+	case len(row) != 3:
+		return r, errors.New(" is not [group,]topic,partition,offset: separate the fields with commas, not semicolons or tabs")
+	case len(groups) > 0:
+		r.group = groups[0]
+	}
+	number, err1 := strconv.ParseInt(strings.TrimSpace(row[1]), 10, 32)
+	offset, err2 := strconv.ParseInt(strings.TrimSpace(row[2]), 10, 64)
+	if err1 != nil || err2 != nil {
+		return r, fmt.Errorf(": partition and offset must be numbers in plain digits, not %.40q and %.40q", row[1], row[2])
+	}
+	r.tp, r.offset = logstore.TopicPartition{Topic: strings.TrimSpace(row[0]), Partition: int32(number)}, offset
+	return r, nil
+}

@@ -1,0 +1,59 @@
+package produce
+
+import (
+	"fmt"
+	"math"
+
+	"klogfs/batch"
+	"klogfs/logstore/config"
+)
+
+// A Host is a program with many writers, such as a mount. It limits their memory, and passes on their warnings. Each
+// writer needs a Host of its own, and calls it from one goroutine at a time.
+type Host interface {
+	// Hold is called whenever the memory changes that the writer keeps between writes. size is all of it, in bytes. If it
+	// has grown, Hold may return an error, and the write fails.
+	Hold(size int) error
+	// Warn reports a line that is stored, but probably not as the user means it. message is the same for all warnings of
+	// a kind.
+	Warn(line int64, message, detail string)
+}
+
+// hosted is embedded in all writers.
+type hosted struct{ host Host }
+
+// SetHost sets the writer's Host. Call it before the first write.
+func (h *hosted) SetHost(host Host) { h.host = host }
+
+func (h *hosted) hold(size int) error {
+	if h.host == nil {
+		return nil
+	}
+	return h.host.Hold(size)
+}
+
+// holdLess is like hold, for a size that hasn't grown.
+func (h *hosted) holdLess(size int) { _ = h.hold(size) } // only growth is refused
+
+// recordLimit is the maximum size of a record before compression, in bytes.
+type recordLimit struct {
+	bytes, maxMessageBytes int64
+}
+
+// limitOf returns the limit for a topic. As in Kafka, max.message.bytes applies to a batch after compression, so a record
+// may be larger before.
+func limitOf(c *config.Topic) recordLimit {
+	const least, ratio = 16 << 20, 8
+	if c.Compression == batch.CodecNone {
+		return recordLimit{c.MaxMessageBytes, c.MaxMessageBytes}
+	}
+	return recordLimit{max(c.MaxMessageBytes, min(max(least, ratio*c.MaxMessageBytes), math.MaxInt32)), c.MaxMessageBytes}
+}
+
+// exceeded returns the error for something that is over the limit.
+func (l recordLimit) exceeded(what string) error {
+	if l.bytes == l.maxMessageBytes {
+		return fmt.Errorf("%s is over max.message.bytes (%d): %w", what, l.bytes, ErrTooLarge)
+	}
+	return fmt.Errorf("%s is over %d bytes, the limit before compression with this max.message.bytes (%d): %w", what, l.bytes, l.maxMessageBytes, ErrTooLarge)
+}
