@@ -445,6 +445,7 @@ linters:
           allow:
             - klogfs/batch
             - klogfs/internal/match
+            - klogfs/internal/usertext
             - klogfs/logstore$
             - klogfs/logstore/format
             - klogfs/logstore/partition

@@ -312,6 +312,12 @@ func (f *fields) parseHeaders(b []byte, at int) (int, error) {
 	}
 	r := reader{b: b, at: next}
 	for range f.headerCount {
+		keyLen, key := shortVarint(b, r.at)
+		valueLen, value := shortVarint(b, key+max(keyLen, 0))
+		if end := value + max(valueLen, 0); keyLen >= 0 && valueLen >= -1 && end <= len(b) {
+			r.at = end
+			continue
+		}
 		keyAt := r.at
 		if r.bytes() == nil {
 			r.fail(keyAt, ErrLength) // a header's key is never null

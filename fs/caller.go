@@ -94,39 +94,6 @@ func (m *Mount) untilEnded(request context.Context, f func(context.Context) erro
 	return untilTerminated(request, f)
 }
 
-// abandonable is like untilEnded for a function that can be stuck where its context has no effect, such as in the wait
-// for a schema. The caller can't exit before its request is answered, so f is left to end in the background.
-func abandonable[T any](request context.Context, m *Mount, f func(context.Context) (T, error)) (value T, err error) {
-	type result struct {
-		value T
-		err   error
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	done := make(chan result, 1)
-	go func() {
-		var r result
-		defer func() {
-			if cause := recover(); cause != nil { // as for a panic in the request itself
-				r.err = syscall.Errno(m.panicked(cause))
-			}
-			done <- r
-		}()
-		r.value, r.err = f(ctx)
-	}()
-	err = m.untilEnded(request, func(ctx context.Context) error {
-		select {
-		case r := <-done:
-			value = r.value
-			done <- r // untilTerminated calls this again if the error is context.Canceled
-			return r.err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	})
-	return value, err
-}
-
 // signalInterval is how often the signals of an interrupted caller are looked at.
 const signalInterval = 100 * time.Millisecond
 

@@ -59,6 +59,7 @@ var remedies = []struct {
 	text string
 }{
 	{logstore.ErrTooLarge, "write smaller records, or raise max.message.bytes in the topic's config"},
+	{logstore.ErrInvalidLine, "correct the input, and write the rest again"},
 	{logstore.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
 	{logstore.ErrInvalidRecord, "write.tsv and write.jsonl take keys, and the topic's status.json shows its settings"},
 	{logstore.ErrInvalidConfig, "correct it and write again; the topic's status.json lists all keys"},

@@ -176,7 +176,7 @@ func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	by := h.by
 	h.mu.Unlock()
-	if !h.group.Pending() || !by.isLastClose(callerID(ctx)) {
+	if h.abandoned.Load() || !h.group.Pending() || !by.isLastClose(callerID(ctx)) {
 		return 0
 	}
 	return h.commit(ctx)
@@ -190,7 +190,7 @@ func (h *unreadHandle) Release(ctx context.Context) syscall.Errno {
 }
 
 func (h *unreadHandle) commit(ctx context.Context) syscall.Errno {
-	if !h.mayCommit || !h.group.Pending() {
+	if !h.mayCommit || h.abandoned.Load() || !h.group.Pending() {
 		return 0
 	}
 	return h.n.m.errno("commit at close", h.n.p.Name(), h.group.CommitContext(ctx))

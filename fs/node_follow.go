@@ -1,9 +1,13 @@
 package fs
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 	"syscall"
+	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -41,13 +45,17 @@ func (n *followNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	if err != nil {
 		return nil, 0, n.m.errno("follow", n.p.Name(), err)
 	}
-	return &followHandle{f, n}, fuse.FOPEN_DIRECT_IO | fuse.FOPEN_NONSEEKABLE | fuse.FOPEN_STREAM, 0
+	return &followHandle{f: f, n: n}, fuse.FOPEN_DIRECT_IO | fuse.FOPEN_NONSEEKABLE | fuse.FOPEN_STREAM, 0
 }
 
 // followHandle is a followNode that is open.
 type followHandle struct {
 	f Follower
 	n *followNode
+
+	mu sync.Mutex
+	// late has the reads that were left behind, oldest first. Their text is still due.
+	late []*job[reply]
 }
 
 // Read returns what was appended since the last read. It waits until there is something, unless O_NONBLOCK
@@ -59,7 +67,7 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 		cancel()
 		ctx = canceled
 	}
-	text, buf, err := h.f.ReadText(ctx, len(dest))
+	text, buf, err := h.read(ctx, len(dest))
 	if noWait && errors.Is(err, context.Canceled) {
 		return nil, syscall.EAGAIN
 	}
@@ -70,8 +78,59 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 	return reply{text, buf}, 0
 }
 
+// read is like Follower.ReadText, but also ends with the context while it waits for a schema.
+func (h *followHandle) read(ctx context.Context, size int) ([]byte, Buffer, error) {
+	if !h.n.m.waitsForSchemas(h.n.format) {
+		return h.f.ReadText(ctx, size)
+	}
+	for {
+		j := h.nextRead(size)
+		if j.await(ctx) != nil {
+			j.cancel()
+			select {
+			case <-j.done: // it was only waiting for records
+			case <-time.After(signalInterval):
+				h.putBack(j)
+				return nil, nil, ctx.Err()
+			}
+		}
+		if text := j.value.b; len(text) > size { // a longer read has started it
+			j.value.b = text[size:]
+			text = bytes.Clone(text[:size])
+			h.putBack(j)
+			return text, nil, nil
+		}
+		if !errors.Is(j.err, context.Canceled) || ctx.Err() != nil {
+			return j.value.b, j.value.buf, j.err
+		}
+	}
+}
+
+// nextRead returns the oldest read that was left behind, or a new one.
+func (h *followHandle) nextRead(size int) (j *job[reply]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.late) > 0 {
+		j, h.late = h.late[0], h.late[1:]
+		return j
+	}
+	return startJob(h.n.m, func(ctx context.Context) (r reply, err error) {
+		r.b, r.buf, err = h.f.ReadText(ctx, size)
+		return r, err
+	})
+}
+
+func (h *followHandle) putBack(j *job[reply]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.late = slices.Insert(h.late, 0, j)
+}
+
 // Release closes the file.
 func (h *followHandle) Release(context.Context) syscall.Errno {
+	for _, j := range h.late {
+		dropRead(j)
+	}
 	h.f.Close()
 	return 0
 }

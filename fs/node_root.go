@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/top/activity"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 
@@ -112,7 +113,7 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
-		err = fmt.Errorf("%w; mkdir topics/%s creates a topic", err, name)
+		err = fmt.Errorf("%w; mkdir %s creates a topic", err, usertext.ShellWord(nameTopics+"/"+name))
 	} else {
 		err = n.m.store.AddPartition(ctx, tp)
 	}

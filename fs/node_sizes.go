@@ -46,12 +46,7 @@ func (h *sizesHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Re
 	if off > 0 {
 		return slice(nil, dest, 0), 0
 	}
-	var bytes int64
-	err := untilTerminated(ctx, func(ctx context.Context) error {
-		more, err := h.n.store.MeasureSizes(ctx)
-		bytes += more
-		return err
-	})
+	bytes, err := abandonable(ctx, h.n.m, h.n.store.MeasureSizes)
 	if err != nil {
 		return nil, h.n.m.errno("measure", nameSizes, err)
 	}

@@ -3,11 +3,14 @@ package fs
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/logstore"
 )
 
 // nameTopicRequest is the file through which klogfs topic creates many partitions and their configuration in one step,
@@ -26,7 +29,7 @@ var _, _ topicGrower = localStore{}, clusterStore{}
 // enterTopicRequest looks up the file. Each line that is written to it is a JSON object with the name of a topic to create
 // or to grow.
 func (n *rootNode) enterTopicRequest(ctx context.Context, store topicGrower, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	f := newCommandNode(n.m, "create partitions", func(ctx context.Context, line string) error {
+	f := newCommandNode(n.m, "create partitions", func(ctx context.Context, line string) (err error) {
 		var r struct {
 			Create, Grow string
 			Partitions   int32
@@ -36,9 +39,14 @@ func (n *rootNode) enterTopicRequest(ctx context.Context, store topicGrower, out
 			return fmt.Errorf("%w; use klogfs topic, which writes this file: %w", err, syscall.EINVAL)
 		}
 		if r.Grow != "" {
-			return store.GrowTopic(ctx, r.Grow, r.Partitions)
+			err = store.GrowTopic(ctx, r.Grow, r.Partitions)
+		} else {
+			err = n.m.store.CreateTopic(ctx, r.Create, r.Partitions, r.Config)
 		}
-		return n.m.store.CreateTopic(ctx, r.Create, r.Partitions, r.Config)
+		if errors.Is(err, logstore.ErrTopicExists) { // errno is silent about it, but a directory may be in the way
+			n.m.refused(nameTopicRequest, err)
+		}
+		return err
 	})
 	f.maxLine = 128 << 10
 	empty := func(context.Context) (content, error) { return content{modified: n.m.started}, nil }

@@ -84,7 +84,7 @@ func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint3
 }
 
 func (n *viewNode) opened(r TextReader) *viewHandle {
-	h := &viewHandle{r, n}
+	h := &viewHandle{r: r, n: n}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.open = append(n.open, h)
@@ -118,15 +118,14 @@ func (n *viewNode) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno
 type viewHandle struct {
 	r TextReader
 	n *viewNode
+	// abandoned is set once a read was left behind. Its text may count as read, although no program has got it.
+	abandoned atomic.Bool
 }
 
 // Read reads the text.
 func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
 	if r, ok := h.r.(estimatingReader); ok {
 		r.SetUpperHalf(h.n.upperHalf(callerID(ctx)))
-	}
-	if h.n.m.reads.pages.has(ctx) {
-		ctx = textfile.ForPages(ctx)
 	}
 	text, buf, err := h.read(ctx, off, len(dest))
 	if err == nil && len(text) < len(dest) && !h.n.p.Writable() {
@@ -141,11 +140,29 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 }
 
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
-	err = untilTerminated(ctx, func(ctx context.Context) (err error) {
-		text, buf, err = h.r.ReadText(ctx, off, size)
-		return err
-	})
-	return text, buf, err
+	pages := h.n.m.reads.pages.has(ctx)
+	read := func(ctx context.Context) (r reply, err error) {
+		if pages {
+			ctx = textfile.ForPages(ctx)
+		}
+		r.b, r.buf, err = h.r.ReadText(ctx, off, size)
+		return r, err
+	}
+	var r reply
+	if !h.n.m.waitsForSchemas(h.n.format) {
+		err = untilTerminated(ctx, func(ctx context.Context) (err error) {
+			r, err = read(ctx)
+			return err
+		})
+		return r.b, r.buf, err
+	}
+	j := startJob(h.n.m, read)
+	if err := untilTerminated(ctx, j.await); err != nil {
+		h.abandoned.Store(true)
+		dropRead(j)
+		return nil, nil, err
+	}
+	return j.value.b, j.value.buf, j.err
 }
 
 // readNew is called at the end of the known text. It appends what another process has written

@@ -44,7 +44,7 @@ var readmeExamples = []struct {
 	{logDirs, `rsync -a --delete raw/ /backup/         make a backup, which you can also mount`},
 	{writes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
-	{reads, `tail errors                             see why a write or another command was refused`},
+	{reads, `tail errors                             see why a command was refused, and what to do`},
 	{reads, `cat orders-0/status.json                see offsets, sizes and problems`},
 	{writes | logDirs, `echo clean > control                    apply retention now`},
 	{reads, `cat metrics                             see the metrics for Prometheus`},

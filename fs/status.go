@@ -221,7 +221,7 @@ func (m *Mount) exactSizes(ctx context.Context, p Partition) map[string]bool {
 	for name, f := range map[string]logstore.Format{
 		nameValues: logstore.FormatValues, nameJSONL: logstore.FormatJSONL, nameTSV: logstore.FormatTSV, nameDecoded: logstore.FormatDecoded,
 	} {
-		is, err := p.Select(f, logstore.Everything()).IsExact(context.WithoutCancel(ctx))
+		is, err := abandonable(ctx, m, p.Select(f, logstore.Everything()).IsExact) // saved sizes may wait for their schemas
 		if err != nil {
 			return nil // the status has the reason
 		}

@@ -21,11 +21,11 @@ func canBypass(raw string, dirs []string) bool {
 			return false
 		}
 	}
-	shown, err := os.ReadFile(filepath.Join(raw, layout.MetaPropertiesFile))
+	shown, err := layout.ReadFile(disk.OS{}, filepath.Join(raw, layout.MetaPropertiesFile))
 	if err != nil || len(dirs) == 0 {
 		return false
 	}
-	own, err := os.ReadFile(filepath.Join(dirs[0], layout.MetaPropertiesFile))
+	own, err := layout.ReadFile(disk.OS{}, filepath.Join(dirs[0], layout.MetaPropertiesFile))
 	return err == nil && bytes.Equal(own, shown)
 }
 

@@ -103,8 +103,8 @@ func clientConfig(c *cli.Context) (cluster.Config, error) {
 		return config, nil
 	}
 	config, err := cluster.ReadConfig(c.String(key))
-	for _, warning := range config.Warnings {
-		warn(c, "%s: %s", c.String(key), warning)
+	for warning := range strings.Lines(config.Warnings) {
+		warn(c, "%s: %s", c.String(key), strings.TrimSpace(warning))
 	}
 	if err == nil {
 		c.App.Metadata[key] = config

@@ -18,7 +18,7 @@ import (
 	"klogfs/logstore"
 )
 
-// schemaPatience is how long a read of a mount waits for a source of schemas. No signal ends that wait.
+// schemaPatience is how long a read of a mount waits for a source of schemas.
 const schemaPatience = 10 * time.Second
 
 // schemaFlags returns the flags that say where schemas are.
@@ -56,10 +56,10 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 }
 
 func askServer(server *client.Client) registry.Finder {
-	return func(ctx context.Context, id schema.ID, _ logstore.TopicPartition) (*schema.Schema, error) {
+	return func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(schemaPatience)) // for all references together
 		defer cancel()
-		s, err := server.Find(ctx, id)
+		s, err := server.FindFor(ctx, id, tp.Topic)
 		if errors.Is(err, schema.ErrNotFound) {
 			err = fmt.Errorf("%w at %s", err, server)
 		}

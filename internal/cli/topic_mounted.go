@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -108,17 +109,29 @@ func (s mountedTopics) write(file, text string) error {
 		return storeError(err)
 	}
 	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Close()); err == nil || errors.Is(err, os.ErrExist) || errors.Is(err, os.ErrNotExist) {
+	if err = errors.Join(err, f.Close()); err == nil || errors.Is(err, os.ErrNotExist) {
 		return storeError(err)
 	}
 	refusals, _ := os.ReadFile(filepath.Join(s.mount, "errors")) // without it, the errno must do
 	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
 		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {
-			return errors.New(reason)
+			return &refusal{repeatCount.ReplaceAllString(reason, ""), storeError(err)}
 		}
 	}
 	return storeError(err)
 }
+
+var repeatCount = regexp.MustCompile(` \(\d+ times\)$`)
+
+// refusal is an error with the reason that a mount gives for it.
+type refusal struct {
+	reason string
+	err    error
+}
+
+func (r *refusal) Error() string { return r.reason }
+
+func (r *refusal) Unwrap() error { return r.err }
 
 func (s mountedTopics) names() ([]string, error) {
 	if err := s.check(); err != nil {

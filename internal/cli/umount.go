@@ -45,7 +45,7 @@ until the last of these files is closed. Until then it can only be mounted read-
 				return fs.Unmount(mount, true)
 			}
 			source := fs.WritableSource(mount)
-			recovering := source != "" && isRecovering(mount)
+			recovering := isRecovering(logDirsOf(source))
 			if err := unmountAndWait(mount, c.App.ErrWriter); err != nil || recovering {
 				return err
 			}
@@ -79,7 +79,7 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 }
 
 // whileBusy repeats an unmount for a moment while the mount is busy. The kernel may still hold files that were closed
-// just now, also those that isRecovering read, and klogfs top has a file open during each refresh.
+// just now, and klogfs top has a file open during each refresh.
 func whileBusy(unmount func() error) error {
 	const interval = 5 * time.Millisecond
 	timeout := timelimit.Of(2 * time.Second)
@@ -101,22 +101,6 @@ func logDirsOf(source string) []string {
 func isLocked(logDir string) bool {
 	locked, err := (disk.OS{}).Locked(filepath.Join(logDir, ".lock"))
 	return locked && err == nil
-}
-
-// isRecovering reports whether a mount may still be recovering logs: it says so, or it doesn't answer within a second.
-func isRecovering(mount string) bool {
-	answer := make(chan bool, 1)
-	go func() {
-		var status struct{ Recovering int }
-		err := readJSON(filepath.Join(mount, "status.json"), &status) // a dead mount has no files
-		answer <- err != nil || status.Recovering > 0
-	}()
-	select {
-	case recovering := <-answer:
-		return recovering
-	case <-time.After(timelimit.Of(time.Second)):
-		return true
-	}
 }
 
 // closeError returns an error if closing a store that was recovered has failed. Then a log directory has no

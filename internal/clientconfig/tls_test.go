@@ -179,6 +179,31 @@ func TestTLSVerification(t *testing.T) {
 	}
 }
 
+func TestTLSLimits(t *testing.T) {
+	const v12, v13 = tls.VersionTLS12, tls.VersionTLS13
+	for text, want := range map[string][2]uint16{
+		"":                     {0, 0},
+		"ssl.protocol=TLSv1.2": {0, v12},
+		"ssl.protocol=TLSv1.2\nssl.enabled.protocols=TLSv1.3":       {v13, v13},
+		"ssl.enabled.protocols=TLSv1.2, TLSv1.1,TLSv1":              {v12, v12},
+		"ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384": {v12, v12},
+		"ssl.cipher.suites=TLS_AES_256_GCM_SHA384,UNKNOWN":          {v13, v13},
+	} {
+		if config, _ := mustReadTLS(t, text); [2]uint16{config.MinVersion, config.MaxVersion} != want {
+			t.Errorf("%q: versions %x to %x, want %x", text, config.MinVersion, config.MaxVersion, want)
+		}
+	}
+	config, _ := mustReadTLS(t, "ssl.cipher.suites=TLS_AES_256_GCM_SHA384")
+	for suite, allowed := range map[uint16]bool{tls.TLS_AES_256_GCM_SHA384: true, tls.TLS_AES_128_GCM_SHA256: false} {
+		if err := config.VerifyConnection(tls.ConnectionState{CipherSuite: suite}); (err == nil) != allowed {
+			t.Errorf("%s: %v", tls.CipherSuiteName(suite), err)
+		}
+	}
+	checkTLSError(t, "ssl.enabled.protocols=TLSv1.1", "ssl.enabled.protocols: must have TLSv1.2")
+	checkTLSError(t, "ssl.cipher.suites=HIGH:!aNULL", "ssl.cipher.suites: has no suite")
+	checkTLSError(t, "ssl.engine.factory.class=a.B", "ssl.engine.factory.class: not supported")
+}
+
 func TestTLSErrors(t *testing.T) {
 	newTestIdentity(t).writeStores(t)
 	for name, tt := range map[string]struct{ text, want string }{

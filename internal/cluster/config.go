@@ -29,8 +29,8 @@ type Config struct {
 
 	// ReadCommitted is set if isolation.level is read_committed. The client's users must honor it.
 	ReadCommitted bool
-	// Warnings are about keys that have no effect.
-	Warnings []string
+	// Warnings has lines about keys that have no effect.
+	Warnings string
 }
 
 // ReadConfig reads a client.properties file of Kafka's tools or a configuration file of kcat,
@@ -56,7 +56,7 @@ func newConfig(p clientconfig.Properties) (Config, error) {
 	if err := p.CheckPlaceholders(); err != nil {
 		return Config{}, err
 	}
-	c := Config{clientID: p["client.id"], Warnings: p.Warnings()}
+	c := Config{clientID: p["client.id"], Warnings: strings.Join(p.Warnings(), "\n")}
 	switch strings.ToLower(p["isolation.level"]) {
 	case "read_committed":
 		c.ReadCommitted = true

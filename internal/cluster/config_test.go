@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -52,7 +51,7 @@ func TestReadConfig(t *testing.T) {
 		"byte order mark": {"\ufeffclient.id=a\r\n", Config{clientID: "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mustReadConfig(t, tt.text); !reflect.DeepEqual(got, tt.want) {
+			if got := mustReadConfig(t, tt.text); got != tt.want {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})
@@ -72,5 +71,33 @@ func TestReadConfigErrors(t *testing.T) {
 	}
 	if _, err := ReadConfig(filepath.Join(t.TempDir(), "missing")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v for a missing file", err)
+	}
+}
+
+func TestKeysThatChangeWhatIsRead(t *testing.T) {
+	for text, want := range map[string]bool{
+		"isolation.level=read_committed": true, "isolation.level = READ_COMMITTED \r\n": true, "acks=1\risolation.level=read_committed\r": true,
+		"metadata.broker.list=a\nisolation.level: read_committed": true, "isolation.level=read_uncommitted": false,
+	} {
+		if c := mustReadConfig(t, text); c.ReadCommitted != want || c.Warnings != "" {
+			t.Errorf("%q: got %+v", text, c)
+		}
+	}
+	checkConfigError(t, "isolation.level=committed", "isolation.level: must be")
+	checkConfigError(t, "config.providers=file\nssl.key.password=${file:/secret:p}", "ssl.key.password: config.providers")
+	checkConfigError(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=a.B", "sasl.client.callback.handler.class: ")
+}
+
+func TestNearMisses(t *testing.T) {
+	for key, want := range map[string]string{
+		"Security.Protocol": "security.protocol?", "security_protocol": "security.protocol?", "secruity.protocol": "security.protocol?",
+		"KAFKA_SECURITY_PROTOCOL": "security.protocol?", `"security.protocol"`: "security.protocol?", "consumer.isolation.level": "isolation.level?",
+		"isolation.levels": "isolation.level?", "auto.offset.reset": "starts at the earliest record",
+		"bootstrap.servers": "", "group.id": "", "client.rack": "", "schema.registry.ssl.truststore.location": "", "session.timeout.ms": "",
+	} {
+		got := mustReadConfig(t, key+"=secret").Warnings
+		if !strings.HasSuffix(got, want) || (got == "") != (want == "") || strings.Contains(got, "secret") {
+			t.Errorf("%s: got the warning %q", key, got)
+		}
 	}
 }

@@ -1,7 +1,7 @@
 package dump
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -50,37 +50,36 @@ func (f *findings) addGaps(name string, gaps *offsetGaps) {
 
 // report prints the findings in the format of Kafka's tool.
 func (f *findings) report(w io.Writer) error {
-	var b bytes.Buffer
+	b := bufio.NewWriter(w)
 	for _, i := range f.indexes {
-		if err := section(&b, "Mismatches in :", i.name, "  Index offset: %d, log offset: %d\n", i.pairs); err != nil {
+		if err := section(b, "Mismatches in :", i.name, "  Index offset: %d, log offset: %d\n", i.pairs); err != nil {
 			return err
 		}
 	}
 	for _, t := range f.times {
-		if err := section(&b, "Found timestamp mismatch in :", t.name, "  Index timestamp: %d, log timestamp: %d\n", t.mismatches); err != nil {
+		if err := section(b, "Found timestamp mismatch in :", t.name, "  Index timestamp: %d, log timestamp: %d\n", t.mismatches); err != nil {
 			return err
 		}
 	}
 	for _, t := range f.times {
-		if err := section(&b, "Found out of order timestamp in :", t.name, "  Index timestamp: %d, Previously indexed timestamp: %d\n", t.outOfOrder); err != nil {
+		if err := section(b, "Found out of order timestamp in :", t.name, "  Index timestamp: %d, Previously indexed timestamp: %d\n", t.outOfOrder); err != nil {
 			return err
 		}
 	}
 	for _, t := range f.times {
-		if err := section(&b, "The following indexed offsets are not found in :", t.name, "Indexed offset: %d, found log offset: %d\n", t.notFound); err != nil {
+		if err := section(b, "The following indexed offsets are not found in :", t.name, "Indexed offset: %d, found log offset: %d\n", t.notFound); err != nil {
 			return err
 		}
 	}
 	for _, g := range f.gaps {
-		if err := section(&b, "Non-consecutive offsets in ", g.name, "  %d is followed by %d\n", g.pairs); err != nil {
+		if err := section(b, "Non-consecutive offsets in ", g.name, "  %d is followed by %d\n", g.pairs); err != nil {
 			return err
 		}
 	}
-	_, err := w.Write(b.Bytes())
-	return err
+	return b.Flush()
 }
 
-func section(b *bytes.Buffer, title, name, format string, pairs []pair) error {
+func section(b *bufio.Writer, title, name, format string, pairs []pair) error {
 	if len(pairs) == 0 {
 		return nil
 	}

@@ -48,13 +48,17 @@ func openRegular(name string) (*os.File, int64, error) {
 	return f, info.Size(), nil
 }
 
-// readRegular reads a whole regular file.
+// readRegular reads a whole index or snapshot.
 func readRegular(name string) ([]byte, error) {
-	f, _, err := openRegular(name)
+	const limit = 256 << 20
+	f, size, err := openRegular(name)
 	if err != nil {
 		return nil, err
 	}
-	b, err := io.ReadAll(f)
+	if size > limit {
+		return nil, errors.Join(fmt.Errorf("%s has %d bytes, and an index or a snapshot may have 256 MiB: it is damaged, or another kind of file", name, size), f.Close())
+	}
+	b, err := io.ReadAll(io.LimitReader(f, limit))
 	return b, errors.Join(err, f.Close())
 }
 

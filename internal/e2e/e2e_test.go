@@ -14,6 +14,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -84,6 +86,13 @@ func TestScripts(t *testing.T) {
 			"bash":     bash,
 			"daemon":   daemon,
 			"examples": examples,
+		},
+		Condition: func(name string) (bool, error) {
+			info, ok := debug.ReadBuildInfo()
+			if name != "race" || !ok {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}), nil
 		},
 		Setup: func(env *testscript.Env) error {
 			work := env.WorkDir

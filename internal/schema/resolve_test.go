@@ -64,17 +64,17 @@ func TestResolve(t *testing.T) {
 // TestSumAndEqual checks that each part of a schema counts, and where it ends.
 func TestSumAndEqual(t *testing.T) {
 	all := []Schema{
-		{Avro, "a", nil},
-		{JSON, "a", nil},
-		{Avro, "b", nil},
-		{Avro, "a", []Reference{{"n", "t"}}},
-		{Avro, "a", []Reference{{"n", "u"}}},
-		{Avro, "a", []Reference{{"nt", ""}}},
+		{Type: Avro, Text: "a", References: nil},
+		{Type: JSON, Text: "a", References: nil},
+		{Type: Avro, Text: "b", References: nil},
+		{Type: Avro, Text: "a", References: []Reference{{"n", "t"}}},
+		{Type: Avro, Text: "a", References: []Reference{{"n", "u"}}},
+		{Type: Avro, Text: "a", References: []Reference{{"nt", ""}}},
 	}
 	for i, a := range all {
 		for j, b := range all {
 			if a.Equal(&b) != (i == j) || (a.Sum() == b.Sum()) != (i == j) {
-				t.Errorf("%q and %q: Equal is %t", a, b, a.Equal(&b))
+				t.Errorf("%+v and %+v: Equal is %t", a, b, a.Equal(&b))
 			}
 		}
 	}

@@ -5,6 +5,7 @@
 package schema
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -27,7 +28,17 @@ type Schema struct {
 	Text string `json:"schema"`
 	// References has each schema that this one refers to, directly or not. Each comes after those that it refers to.
 	References []Reference `json:"references,omitempty"`
+
+	// The other fields depend on the topic for which the schema was looked up.
+
+	// Key is the schema for keys, if a registry has given the same ID to another one than for values.
+	Key *Schema `json:"key,omitempty"`
+	// Foreign is set if all of its subjects were made for other data than the topic's keys.
+	Foreign bool `json:"foreignToKeys,omitempty"`
 }
+
+// ForKeys returns the schema for the keys of the topic.
+func (s *Schema) ForKeys() *Schema { return cmp.Or(s.Key, s) }
 
 // Reference is a schema that another one uses.
 type Reference struct {
@@ -58,12 +69,12 @@ func (s *Schema) Size() int {
 
 // Equal reports whether two schemas are the same.
 func (s *Schema) Equal(other *Schema) bool {
-	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References)
+	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References) && s.Foreign == other.Foreign
 }
 
 // Sum returns a checksum of the schema.
 func (s *Schema) Sum() [sha256.Size]byte {
-	return sha256.Sum256(fmt.Appendf(nil, "%q", *s))
+	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", s.Type, s.Text, s.References, s.Foreign))
 }
 
 // A Decoder turns what a serializer has written with one schema into JSON. It is safe for concurrent use.

@@ -2,7 +2,7 @@ package search
 
 import (
 	"bytes"
-	"fmt"
+	"slices"
 	"strconv"
 	"time"
 	"unicode"
@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/match"
+	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -59,6 +60,8 @@ func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header,
 		return p.appendForPeople(dst, f, h, r)
 	case f.Format == format.Values: // the usual case, which a call would slow down
 		return append(append(dst, r.Value...), '\n')
+	case r.Size() > format.MaxUnsplit: // growing piece by piece would copy the text many times
+		dst = slices.Grow(dst, int(f.Size(h, r)))
 	}
 	return f.AppendRecord(dst, h, r)
 }
@@ -139,7 +142,7 @@ func (p *Printer) appendLine(dst, line []byte, marked, inMatch bool) ([]byte, bo
 			dst, inMatch = append(dst, colorNone...), false
 		case p.Escape && (unicode.IsControl(c) && c != '\t' || c == utf8.RuneError && n == 1):
 			for _, b := range line[:n] {
-				dst = fmt.Appendf(dst, `\x%02X`, b)
+				dst = usertext.AppendHex(dst, b)
 			}
 		default:
 			dst = append(dst, line[:n]...)

@@ -39,13 +39,17 @@ func parseNumber(text string, now time.Time) (int64, error) {
 		return ceil(firstAt(clock, now.Location())), nil
 	case looksCompact(text):
 		return 0, notATime(text)
-	case len(text) == digitsOfMicroseconds:
+	case isFiner(text, digitsOfMicroseconds):
 		return ceil(time.UnixMicro(n)), nil
-	case len(text) == digitsOfNanoseconds:
+	case isFiner(text, digitsOfNanoseconds):
 		return ceil(time.Unix(0, n)), nil
 	}
 	return n, nil
 }
+
+// isFiner reports whether a number is a time up to the year 2128 in the unit with so many digits. Larger ones stand for
+// "never".
+func isFiner(text string, digits int) bool { return len(text) == digits && text[0] < '5' }
 
 // looksCompact reports whether a number has the length and the century of a compact date, and can't be a recent time
 // in any unit.
@@ -84,8 +88,7 @@ func Warning(text string) string {
 
 // isMilliseconds reports whether Parse returns a number as it is.
 func isMilliseconds(digits string) bool {
-	n := len(digits)
-	return n != digitsOfSeconds && n != digitsOfMicroseconds && n != digitsOfNanoseconds && !looksCompact(digits)
+	return len(digits) != digitsOfSeconds && !isFiner(digits, digitsOfMicroseconds) && !isFiner(digits, digitsOfNanoseconds) && !looksCompact(digits)
 }
 
 // Mistake returns what a record's timestamp looks like, such as "seconds", if it is no likely time in milliseconds.

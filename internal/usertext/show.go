@@ -21,7 +21,7 @@ func appendEscaped(dst, text []byte, keep string) []byte {
 		c, n := utf8.DecodeRune(text)
 		if unicode.IsControl(c) && !strings.ContainsRune(keep, c) || c == utf8.RuneError && n == 1 {
 			for _, b := range text[:n] {
-				dst = fmt.Appendf(dst, `\x%02X`, b)
+				dst = AppendHex(dst, b)
 			}
 		} else {
 			dst = append(dst, text[:n]...)
@@ -29,6 +29,12 @@ func appendEscaped(dst, text []byte, keep string) []byte {
 		text = text[n:]
 	}
 	return dst
+}
+
+// AppendHex appends the escape for a byte.
+func AppendHex(dst []byte, b byte) []byte {
+	const digits = "0123456789ABCDEF"
+	return append(dst, '\\', 'x', digits[b>>4], digits[b&15])
 }
 
 // EscapeJSON returns the same JSON without the control characters that package json leaves in strings.

@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/usertext"
 )
 
 // The fields of a JSON object that are parsed, as bits. Other fields tell where a record came from.
@@ -86,10 +85,7 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 	case "topic", "partition", "offset", "timestampType", "leaderEpoch", "decoded":
 		return 0, p.skipValue()
 	}
-	if meant := usertext.NearMiss(string(name), []string{"value", "key", "timestamp", "headers"}); meant != "" {
-		return 0, p.errorAt(at, "unknown field %.40q; did you mean %q? Names are in lower case", name, meant)
-	}
-	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers; to store the whole line as a value, use the file write", name)
+	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers, in lower case; the file write stores whole lines as values", name)
 }
 
 // skipSpace skips white space.
@@ -182,7 +178,7 @@ func (p *Parser) parseTimestamp(r *ProducerRecord) error {
 	ms, err := strconv.ParseInt(string(p.line[at:p.pos]), 10, 64)
 	switch next := string(p.line[p.pos:min(p.pos+1, len(p.line))]); {
 	case next == `"` && p.pos == at:
-		return p.errorAt(at, "the timestamp is a string in quotes; write a number of milliseconds since 1970, as jq's tonumber or fromdate*1000 gives")
+		return p.errorAt(at, "expected a time as a number, not a string in quotes; write milliseconds since 1970, as jq's tonumber or fromdate*1000 gives")
 	case next == "." || next == "e" || next == "E":
 		return p.errorAt(at, "the timestamp has a fraction or an exponent; write a whole number of milliseconds since 1970")
 	case err != nil || ms < -1 || ms == math.MaxInt64:

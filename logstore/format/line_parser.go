@@ -67,7 +67,7 @@ func (p *Parser) parseTSV(r *ProducerRecord) error {
 	}
 	tab := bytes.IndexByte(p.line, '\t')
 	if tab < 0 {
-		return p.errorAt(len(p.line), `missing tab between key and value; only a tab separates them, and \N is no key`)
+		return p.errorAt(len(p.line), "missing tab between key and value")
 	}
 	if more := bytes.IndexByte(p.line[tab+1:], '\t'); more >= 0 {
 		return p.errorAt(tab+1+more, `second tab; write a tab in a value as \t`)

@@ -57,10 +57,11 @@ func TestParseJSONLine(t *testing.T) {
 
 func TestParseTSVLine(t *testing.T) {
 	for line, want := range map[string]ProducerRecord{
-		"k\tv":                {Key: []byte("k"), Value: []byte("v")},
-		"\t":                  {Key: []byte(""), Value: []byte("")},
-		`\N` + "\t" + `\N`:    {},
-		`a\Nb` + "\t" + `\\N`: {Key: []byte("aNb"), Value: []byte(`\N`)},
+		"k\tv":             {Key: []byte("k"), Value: []byte("v")},
+		"\t":               {Key: []byte(""), Value: []byte("")},
+		`\N` + "\t" + `\N`: {},
+		"k\t" + `\\N`:      {Key: []byte("k"), Value: []byte(`\N`)},
+		"\ufeffk\tv\r":     {Key: []byte("k"), Value: []byte("v")},
 		`\b\f\n\r\t\v\\` + "\t" + `\x80\xFFA\x9\101\0`: {Key: []byte("\b\f\n\r\t\v\\"), Value: []byte("\x80\xffA\x09A\x00")},
 	} {
 		want.Timestamp = noTime
@@ -79,7 +80,15 @@ func TestBadLines(t *testing.T) {
 	}{
 		{TSV, "value", "byte 6: missing tab"},
 		{TSV, "k\tv\tw", "byte 4: second tab"},
-		{TSV, "k\tv\r", "byte 4: carriage return"},
+		{TSV, "k\tv\rl\tw", "byte 4: carriage return"},
+		{TSV, "k\t" + `say \"hi`, `byte 7: unknown escape: backslash before '"'`},
+		{TSV, `a\Nb` + "\tv", "byte 2: unknown escape"},
+		{TSV, "k\t" + `C:\xyz`, "byte 5: unknown escape"},
+		{TSV, "k\t" + `\400`, "byte 3: unknown escape"},
+		{JSONL, `[{"value":"v"}]`, "not an array; jq -c '.[]'"},
+		{JSONL, "{\r", "if the JSON is indented"},
+		{JSONL, `{"Value":"v"}`, "in lower case"},
+		{JSONL, `{"value":"v","headers":[` + strings.Repeat(`["",""],`, batch.MaxHeaders) + `["",""]]}`, "more than 100,000 headers"},
 		{TSV, "k\tv\\", "byte 4: backslash at the end"},
 		{JSONL, ``, "byte 1: expected a JSON object"},
 		{JSONL, `"v"`, "expected a JSON object"},
@@ -91,7 +100,7 @@ func TestBadLines(t *testing.T) {
 		{JSONL, `{"value":"v" "key":"k"}`, "expected a comma"},
 		{JSONL, `{"value":"v"} x`, "byte 15: text after the JSON object"},
 		{JSONL, `{"value":"v`, "string without an end"},
-		{JSONL, `{"value":"v"`, "expected a comma"},
+		{JSONL, `{"value":"v"`, "the line ends within the JSON object"},
 		{JSONL, `{"value":1}`, "tojson"},
 		{JSONL, `{"value":{"id":1}}`, "byte 10: expected a string"},
 		{JSONL, `{"value":{"base64":"a"}}`, "invalid base64"},
@@ -101,8 +110,8 @@ func TestBadLines(t *testing.T) {
 		{JSONL, `{"value":"\ud800"}`, "invalid escape"},
 		{JSONL, `{"value":"\ud800A"}`, "invalid escape"},
 		{JSONL, `{"value":"\q"}`, "invalid escape"},
-		{JSONL, `{"value":"v","timestamp":"now"}`, "expected a time"},
-		{JSONL, `{"value":"v","timestamp":1.5}`, "expected a comma"},
+		{JSONL, `{"value":"v","timestamp":"12"}`, "not a string in quotes"},
+		{JSONL, `{"value":"v","timestamp":1.5}`, "has a fraction"},
 		{JSONL, `{"value":"v","timestamp":-2}`, "expected a time"},
 		{JSONL, `{"value":"v","headers":{}}`, "expected an array"},
 		{JSONL, `{"value":"v","headers":[["a"]]}`, "expected a header"},
@@ -112,7 +121,7 @@ func TestBadLines(t *testing.T) {
 	} {
 		_, err := parsed(c.f, c.line)
 		if !errors.Is(err, ErrInvalidLine) || !strings.Contains(err.Error(), c.cause) {
-			t.Errorf("%q: %v, want %q", c.line, err, c.cause)
+			t.Errorf("%.100q: %v, want %q", c.line, err, c.cause)
 		}
 	}
 }

@@ -33,16 +33,23 @@ func parseCheckpoint(file []byte, fields int) ([][]string, error) {
 	if len(file) == 0 {
 		return nil, nil
 	}
-	lines := strings.Split(strings.TrimSuffix(string(file), "\n"), "\n")
-	if len(lines) < 2 || lines[0] != "0" {
+	text := strings.TrimSuffix(string(file), "\n")
+	version, text, ok := strings.Cut(text, "\n")
+	if !ok || strings.TrimSuffix(version, "\r") != "0" {
 		return nil, fmt.Errorf("version is not 0: %w", errCheckpoint)
 	}
-	count, err := strconv.Atoi(lines[1])
-	if err != nil || count != len(lines)-2 {
-		return nil, fmt.Errorf("%d entries do not match the count %q: %w", len(lines)-2, lines[1], errCheckpoint)
+	lines := strings.Count(text, "\n")
+	announced, text, _ := strings.Cut(text, "\n")
+	if count, err := strconv.Atoi(strings.TrimSuffix(announced, "\r")); err != nil || count != lines {
+		return nil, fmt.Errorf("%d entries do not match the count %.40q: %w", lines, announced, errCheckpoint)
 	}
-	entries := make([][]string, 0, count)
-	for i, line := range lines[2:] {
+	var entries [][]string
+	for i := range lines {
+		const longest = 1000 // a topic's name and two numbers
+		var line string
+		if line, text, _ = strings.Cut(text, "\n"); len(line) > longest {
+			return nil, fmt.Errorf("entry %d has %d bytes: %w", i, len(line), errCheckpoint)
+		}
 		entry := strings.Fields(line)
 		if len(entry) != fields {
 			return nil, fmt.Errorf("entry %d has %d fields, not %d: %w", i, len(entry), fields, errCheckpoint)

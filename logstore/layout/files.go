@@ -37,8 +37,12 @@ func ReadFile(d disk.FS, name string) ([]byte, error) {
 	if info.Kind != disk.KindFile || info.Size > MaxFileSize {
 		return nil, errors.Join(fmt.Errorf("%s of %d bytes is no small file: %w", name, info.Size, ErrNotSmallFile), f.Close())
 	}
-	b, err := io.ReadAll(io.NewSectionReader(f, 0, info.Size))
-	return b, errors.Join(err, f.Close())
+	b := make([]byte, info.Size)
+	n, err := io.ReadFull(io.NewSectionReader(f, 0, info.Size), b)
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // it was truncated meanwhile
+		err = nil
+	}
+	return b[:n], errors.Join(err, f.Close())
 }
 
 // ReadRegular is like ReadFile, but doesn't open anything other than a regular file: it returns

@@ -249,9 +249,10 @@ func WritePartitionMetadata(d disk.FS, dir, topicID string) error {
 // Property returns the rest of the line of a properties file that begins with prefix, "" if
 // there is none.
 func Property(file []byte, prefix string) string {
-	for _, line := range strings.Split(string(file), "\n") {
+	for line := range strings.Lines(strings.TrimPrefix(string(file), "\ufeff")) {
 		if value, ok := strings.CutPrefix(line, prefix); ok {
-			return strings.TrimSpace(value)
+			const longest = 1000 // the values are IDs, and a damaged one ends up in messages
+			return strings.Clone(strings.TrimSpace(value[:min(len(value), longest)]))
 		}
 	}
 	return ""

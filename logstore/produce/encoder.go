@@ -91,7 +91,11 @@ func (e *encoder) addLines(lines []byte, from, to int) error {
 			}
 			continue
 		}
-		from += n
+		if from += n; n > e.targetSize { // then it is a single line
+			if err := e.checkRecord(n - len("\n")); err != nil {
+				return &inputError{from, err}
+			}
+		}
 		e.added(n, from)
 	}
 	return e.finish()

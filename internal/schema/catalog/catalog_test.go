@@ -37,14 +37,14 @@ func TestHistories(t *testing.T) {
 		"latest is not deleted": {[]change{a1, a2, a2.softDeleted(), latest}, "B A1"},
 		"latest of new subject": {[]change{a1, a2, a1.hardDeleted(), a2.hardDeleted(), newA1, latest}, "B new"},
 		"latest comes later":    {[]change{latest, a1, a2}, "B A1"},
-		"import":                {[]change{a1, b, register("c", 1, 9, "C")}, "C"},
-		"import and delete":     {[]change{a1, b, register("c", 1, 9, "C"), b.softDeleted()}, "C"},
-		"import twice":          {[]change{a1, b, register("c", 1, 9, "C"), b}, "B A1"},
+		"import":                {[]change{a1, b, register("b", 1, 9, "C")}, "C"},
+		"import and delete":     {[]change{a1, b, register("b", 2, 9, "C"), b.softDeleted()}, "C"},
+		"import twice":          {[]change{a1, b, register("b", 2, 9, "C"), b}, "B A1"},
 		"context":               {[]change{register(":.x:a", 1, 1, "X"), a1, register(":.x:b", 1, 9, "B", "a@1")}, "B X"},
 		"not in the context":    {[]change{a1, register(":.x:b", 1, 9, "B", "a@1")}, `reference "a": version 1 of subject ":.x:a" not found`},
 		"other context":         {[]change{register(":.x:a", 1, 1, "X"), a1, register("b", 1, 9, "B", ":.x:a@1")}, "B X"},
 		"lost race":             {[]change{a1.byRedpanda(0), b.byRedpanda(1), register("c", 1, 9, "C").byRedpanda(1)}, "B A1"},
-		"import in Redpanda":    {[]change{a1.byRedpanda(0), b.byRedpanda(1), register("c", 1, 9, "C").byRedpanda(2)}, "C"},
+		"import in Redpanda":    {[]change{a1.byRedpanda(0), b.byRedpanda(1), register("b", 2, 9, "C").byRedpanda(2)}, "C"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, id := mustAdd(t, New(), tt.changes...), schema.ID{Number: 9}
@@ -61,14 +61,33 @@ func TestHistories(t *testing.T) {
 func TestContexts(t *testing.T) {
 	c := New()
 	s := mustAdd(t, c, register(":.z:orders-value", 1, 1, "z"), register(":.y:orders-eu-value", 1, 1, "y"), register(":.y:users-a.User", 1, 1, "y"))
-	if got := describe(s, schema.ID{Number: 1}, "other"); got != "y" {
-		t.Errorf("got the context %s, want the first by name", got)
+	if got := describe(s, schema.ID{Number: 1}, "other"); !strings.Contains(got, "have different schemas with this ID") {
+		t.Errorf("got %s, although no context is the right one", got)
 	}
 	s = mustAdd(t, c, register("misc", 1, 1, "default"), register(":.z:misc", 1, 1, "imported"))
-	for topic, want := range map[string]string{"orders": "imported", "orders-eu": "y", "users": "y", "user": "default", "": "default"} {
+	for topic, want := range map[string]string{"orders": "z", "orders-eu": "y", "users": "y", "user": "default", "": "default"} {
 		if got := describe(s, schema.ID{Number: 1}, topic); got != want {
 			t.Errorf("topic %q: got %s, want %s", topic, got, want)
 		}
+	}
+}
+
+func TestOneIDForTwoSubjects(t *testing.T) {
+	s := mustAdd(t, New(), register("orders-value", 1, 1, "order"), register("orders-key", 1, 1, "number"), register("logins-value", 1, 1, "login"),
+		register("orders-eu-value", 1, 1, "european"), register("users-a.User", 1, 1, "user"))
+	for topic, want := range map[string]string{
+		"orders": "order number false", "logins": "login login false", "orders-eu": "european european false", "users": "user user false",
+	} {
+		found, err := s.Find(schema.ID{Number: 1}, topic)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(found.Text, " ", found.ForKeys().Text, " ", found.ForKeys().Foreign); got != want {
+			t.Errorf("topic %s: got %q, want %q", topic, got, want)
+		}
+	}
+	if found, err := s.Find(schema.ID{Number: 1}, "clicks"); err == nil {
+		t.Errorf("a topic without a subject got the schema %s", found.Text)
 	}
 }
 

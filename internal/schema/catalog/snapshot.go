@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -40,8 +41,8 @@ func (e entry) addTo(sum uint64) uint64 {
 	return binary.BigEndian.Uint64(next[:])
 }
 
-// Find returns a schema with its references. If several contexts have the ID, it prefers the one with a subject that is
-// named after the topic. It returns schema.ErrNotFound for an unknown ID, and wraps that error for a missing reference.
+// Find returns a schema with its references. If the ID has several meanings, it takes that of the topic's own subject,
+// and fails without one. It returns schema.ErrNotFound for an unknown ID, and wraps that error for a missing reference.
 func (s Snapshot) Find(id schema.ID, topic string) (*schema.Schema, error) {
 	if s.length == 0 {
 		return nil, schema.ErrNotFound
@@ -53,31 +54,56 @@ func (s Snapshot) Find(id schema.ID, topic string) (*schema.Schema, error) {
 	if len(positions) == 0 {
 		return nil, schema.ErrNotFound
 	}
-	best := slices.MinFunc(positions, func(a, b int) int {
-		v, w := c.entries[a].version, c.entries[b].version
-		// The default context has the empty name, so it comes first.
-		return cmp.Or(distance(v.Subject, topic)-distance(w.Subject, topic), strings.Compare(v.Context, w.Context))
-	})
-	// An import can give a number to another schema. A GUID is derived from the schema, so it keeps its meaning.
-	if id.Number != 0 {
-		for _, position := range positions {
-			if c.entries[position].version.Context == c.entries[best].version.Context {
-				best = position
-			}
+	forValues, _, err := c.choose(id, positions, topic, false)
+	if err != nil {
+		return nil, err
+	}
+	found, err := forValues.Resolve(s.follow)
+	if err != nil {
+		return nil, err
+	}
+	forKeys, foreign, _ := c.choose(id, positions, topic, true) // the same subjects are the topic's own
+	if forKeys.digest != forValues.digest {
+		if found.Key, err = forKeys.Resolve(s.follow); err != nil {
+			return nil, err
 		}
 	}
-	return c.entries[best].Resolve(s.follow)
+	found.ForKeys().Foreign = foreign
+	return found, nil
 }
 
-// distance says how far a subject is from the names that serializers derive from a topic.
-func distance(subject, topic string) int {
-	switch suffix, ok := strings.CutPrefix(subject, topic); {
-	case ok && (suffix == "-value" || suffix == "-key"):
-		return 0
-	case ok && strings.HasPrefix(suffix, "-"):
-		return 1
+// choose returns what an ID means for the keys or values of a topic. positions are those of the ID's entries. foreign is
+// set if all subjects were made for other data. The caller must hold mu.
+//
+// Each context assigns its own numbers, and an import or a fault of a registry can give one to two schemas. Then only a
+// subject of the topic tells which is meant. A GUID is derived from the schema, so it has one meaning.
+func (c *Catalog) choose(id schema.ID, positions []int, topic string, keys bool) (_ *definition, foreign bool, _ error) {
+	ownership := func(e entry) schema.Ownership { return schema.OwnershipOf(e.version.Subject, topic, keys) }
+	// The default context has the empty name, so it comes first.
+	closer := func(a, b entry) int {
+		return cmp.Or(cmp.Compare(min(ownership(a), schema.Shared), min(ownership(b), schema.Shared)), strings.Compare(a.version.Context, b.version.Context))
 	}
-	return 2
+	best, foreign := c.entries[positions[0]], true
+	for _, position := range positions {
+		e := c.entries[position]
+		if closer(e, best) <= 0 { // the last record counts
+			best = e
+		}
+		foreign = foreign && ownership(e).IsForeign()
+	}
+	if ownership(best) < schema.Shared || id.Number == 0 {
+		return best.definition, foreign, nil
+	}
+	seen := map[schema.Version]bool{}
+	for _, position := range slices.Backward(positions) {
+		e := c.entries[position]
+		rival := !seen[latestOf(e.version)] && (best.version.Context != "" || e.version.Context == "")
+		if seen[latestOf(e.version)] = true; rival && e.digest != best.digest {
+			return nil, false, fmt.Errorf("the subjects %.100q and %.100q have different schemas with this ID, and none belongs to the topic: "+
+				"register the right one as %s-value, or use --schema-registry", e.version.QualifiedSubject(), best.version.QualifiedSubject(), topic)
+		}
+	}
+	return best.definition, foreign, nil
 }
 
 // follow returns the schema that a reference means: the last one of that version before the reference. Compaction can

@@ -64,6 +64,14 @@ type answers struct {
 	frozen *contents
 }
 
+// pick returns the schema for keys if these are the answers for keys.
+func (all *answers) pick(s *schema.Schema, err error) (*schema.Schema, error) {
+	if err == nil && all == &all.e.keys {
+		s = s.ForKeys()
+	}
+	return s, err
+}
+
 // get returns the answer for an ID, which is always the same.
 func (all *answers) get(id schema.ID) *answer {
 	if a := all.last.Load(); a != nil && a.id == id {
@@ -77,7 +85,7 @@ func (all *answers) get(id schema.ID) *answer {
 	case frozen:
 		a = all.add(id, nil)
 	default:
-		s, err := all.e.r.Find(id, all.e.tp)
+		s, err := all.pick(all.e.r.Find(id, all.e.tp))
 		a = all.add(id, newAnswer(id, s, err))
 	}
 	all.last.Store(a)
@@ -114,7 +122,7 @@ var errNotAsked = errors.New("not looked up, because too many others are missing
 
 // frozenAnswer returns the answer of the frozen contents. The caller must hold mu.
 func (all *answers) frozenAnswer(id schema.ID) *answer {
-	s, err := all.frozen.find(id, all.e.tp)
+	s, err := all.pick(all.frozen.find(id, all.e.tp))
 	if err != nil && len(all.e.r.opts.Finders) > 0 {
 		err = errNotAsked
 	}
@@ -130,7 +138,7 @@ func (all *answers) hold(known func() contents) bool {
 		return false
 	}
 	return !slices.ContainsFunc(given, func(a *answer) bool {
-		s, err := all.e.r.find(a.id, all.e.tp, known)
+		s, err := all.pick(all.e.r.find(a.id, all.e.tp, known))
 		if a.err == nil {
 			return err == nil && !s.Equal(a.schema)
 		}

@@ -92,14 +92,18 @@ func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data [
 		return dst, nil
 	}
 	a := from.get(id)
+	mayBeNumber := from == &e.keys && isLong(data, payload)
+	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
+		return dst, nil
+	}
 	dst, err := e.r.decoders.decode(dst, a, payload)
-	if err == nil || from == &e.keys && isLong(data, payload) {
+	if err == nil || mayBeNumber {
 		return dst, nil
 	}
 	e.r.warn(a, e.tp, r.Offset, err)
 	return dst, err
 }
 
-// isLong reports whether a key that can't be decoded is probably a number from Kafka's LongSerializer. All of them from 2²⁴
+// isLong reports whether a key may be a number from Kafka's LongSerializer. All of them from 2²⁴
 // up to 2⁵⁵, such as times, look as if they began with an ID.
 func isLong(key []byte, p schema.Payload) bool { return len(key) == 8 && p.Header == nil }

@@ -132,7 +132,7 @@ func (t *topic) readLog(log Log, at *position) error {
 			if err = t.catalog.Add(r.Key, r.Value); err != nil {
 				err = fmt.Errorf("offset %d: %w", r.Offset, err)
 			}
-		case !batch.IsCorruption(err):
+		case !batch.IsCorruption(err) && !errors.Is(err, batch.ErrTooManyHeaders):
 			return err
 		}
 		if err != nil && !t.isDamaged {

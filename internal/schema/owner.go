@@ -1,0 +1,43 @@
+package schema
+
+import "strings"
+
+// Ownership says how a subject is related to the keys or the values of a topic, by the names that serializers choose. The
+// closest relation has the lowest number.
+type Ownership int
+
+// The relations.
+const (
+	// OwnField is TOPIC-key for keys, and TOPIC-value for values.
+	OwnField Ownership = iota
+	// OwnRecord is TOPIC-RECORD.
+	OwnRecord
+	// OtherField is TOPIC-value for keys, and TOPIC-key for values.
+	OtherField
+	// Shared is a subject that is named after no topic.
+	Shared
+	// OtherTopic is the subject for the keys or values of another topic.
+	OtherTopic
+)
+
+// OwnershipOf returns the relation of a subject to a topic's keys, or else to its values.
+func OwnershipOf(subject, topic string, keys bool) Ownership {
+	own, other := "-value", "-key"
+	if keys {
+		own, other = other, own
+	}
+	switch {
+	case subject == topic+own:
+		return OwnField
+	case subject == topic+other:
+		return OtherField
+	case strings.HasSuffix(subject, own) || strings.HasSuffix(subject, other):
+		return OtherTopic
+	case strings.HasPrefix(subject, topic+"-"):
+		return OwnRecord
+	}
+	return Shared
+}
+
+// IsForeign reports whether the subject was made for other data.
+func (o Ownership) IsForeign() bool { return o == OtherField || o == OtherTopic }

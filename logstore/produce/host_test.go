@@ -1,0 +1,167 @@
+package produce
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"klogfs/internal/usertext"
+	"klogfs/logstore/format"
+)
+
+// testHost lets a writer keep up to limit bytes.
+type testHost struct {
+	limit, held int
+	warnings    []string
+}
+
+var errHost = errors.New("the host has no memory")
+
+func (h *testHost) Hold(size int) error {
+	if size > h.limit {
+		return errHost
+	}
+	h.held = size
+	return nil
+}
+
+func (h *testHost) Warn(line int64, message, _ string) {
+	h.warnings = append(h.warnings, fmt.Sprint(line, ": ", message))
+}
+
+// writeInPieces writes a text with requests of a size, and closes the writer.
+func writeInPieces(w *LineWriter, text string, size int) error {
+	for piece := range slices.Chunk([]byte(text), size) {
+		if _, err := w.Write(piece); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
+}
+
+func TestSavedFilesAreLikeCleanOnes(t *testing.T) {
+	for f, lines := range map[format.Format][2]string{
+		format.TSV: {"a\tone", "b\ttwo"}, format.JSONL: {`{"key":"a","value":"one"}`, `{"key":"b","value":"two"}`},
+	} {
+		for _, layout := range []string{"\ufeff%s\n%s\n", "%s\r\n%s\r\n", "%s\r\n%s\r", "\n%s\n \n\n%s\n\n", "\ufeff\r\n%s\r\n\ufeff%s\r\n\r\n  "} {
+			for _, size := range []int{1, 2, 1000} {
+				p, _ := newProducer(t, nil)
+				err := writeInPieces(NewLineWriter(p, f), fmt.Sprintf(layout, lines[0], lines[1]), size)
+				if got := text(t, p, format.TSV); got != "a\tone\nb\ttwo\n" || err != nil {
+					t.Errorf("%s as %q in writes of %d bytes: got %q, %v", f, layout, size, got, err)
+				}
+			}
+		}
+	}
+}
+
+func TestBlankLinesHaveNumbers(t *testing.T) {
+	p, _ := newProducer(t, nil)
+	if err := writeInPieces(NewLineWriter(p, format.TSV), "\n\na\tb\n\nbad\n", 6); err == nil || p.Refused().Line != 5 {
+		t.Errorf("got %v, want line 5", err)
+	}
+}
+
+func TestKeyWithByteOrderMarkIsCopied(t *testing.T) {
+	from, _ := newProducer(t, nil)
+	to, _ := newProducer(t, nil)
+	write(t, NewLineWriter(from, format.JSONL), `{"key":"\ufeffk","value":"\ufeffv\r"}`+"\n")
+	write(t, NewLineWriter(to, format.TSV), text(t, from, format.TSV))
+	if got, want := text(t, to, format.JSONL), text(t, from, format.JSONL); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestUTF16(t *testing.T) {
+	for _, input := range []string{"\xff\xfek\x00\t\x00v\x00\n\x00l\x00\t\x00w\x00\n\x00", "\x00k\x00\t\x00v\x00\n\x00l\x00\t\x00w\x00\n"} {
+		p, _ := newProducer(t, nil)
+		w, refused := NewLineWriter(p, format.TSV), 0
+		for piece := range slices.Chunk([]byte(input), 3) { // a loop that ignores errors
+			if _, err := w.Write(piece); errors.Is(err, usertext.ErrEncoding) && errors.Is(err, format.ErrInvalidLine) {
+				refused++
+			}
+		}
+		if err := w.Flush(); err != nil || refused == 0 || p.EndOffset() != 0 {
+			t.Errorf("%q in write.tsv: %d writes refused, %d records, %v", input, refused, p.EndOffset(), err)
+		}
+		host := &testHost{limit: 100}
+		w = p.NewLineWriter()
+		w.SetHost(host)
+		if err := writeInPieces(w, input, 3); err != nil || len(host.warnings) != 1 || !strings.HasPrefix(text(t, p, format.Values), input) {
+			t.Errorf("%q in write: %v, warnings %q", input, err, host.warnings)
+		}
+	}
+}
+
+func TestOddTimestamps(t *testing.T) {
+	for _, c := range []struct {
+		timestamp       int64
+		retention, want string
+	}{
+		{testNow - 1000, "604800000", ""},
+		{-1, "604800000", ""},
+		{testNow / 2, "-1", ""},
+		{testNow / 2, "604800000", "3: the timestamp is older than retention.ms"},
+		{testNow / 1000, "-1", "3: the timestamp looks like seconds, but is stored as milliseconds"},
+		{202612261400, "-1", "3: the timestamp looks like a date, but is stored as milliseconds"},
+	} {
+		p, _ := newProducer(t, map[string]string{"retention.ms": c.retention})
+		w, host := NewLineWriter(p, format.JSONL), &testHost{}
+		w.SetHost(host)
+		line := fmt.Sprintf(`{"value":"v","timestamp":%d}`+"\n", c.timestamp)
+		write(t, w, `{"value":"first"}`+"\n\n"+line+line)
+		write(t, w, line)
+		stored := strings.Count(text(t, p, format.JSONL), fmt.Sprintf(`"timestamp":%d,`, c.timestamp))
+		if got := strings.Join(host.warnings, "|"); got != c.want || stored != 3 {
+			t.Errorf("%d: stored %d times, warnings %q, want %q", c.timestamp, stored, got, c.want)
+		}
+	}
+	p, _ := newProducer(t, nil)
+	if _, err := NewLineWriter(p, format.JSONL).Write([]byte(`{"value":"v","timestamp":1800000000000000}` + "\n")); err == nil || !strings.Contains(err.Error(), "microseconds") {
+		t.Errorf("microseconds: %v", err)
+	}
+}
+
+// max.message.bytes applies after compression, whatever the file and the size of the writes.
+func TestLargeBeforeCompression(t *testing.T) {
+	for size, fits := range map[int]bool{100_000: true, 16 << 20: true, 16<<20 + 1: false} {
+		value := strings.Repeat("x", size)
+		p, _ := newProducer(t, map[string]string{"max.message.bytes": "10000", "compression.type": "zstd"})
+		blob := NewValueWriter(p, nil)
+		_, err := blob.Write([]byte(value))
+		for name, err := range map[string]error{
+			"blob":      errors.Join(err, blob.Flush()),
+			"one write": writeInPieces(p.NewLineWriter(), value+"\n", size+1),
+			"pieces":    writeInPieces(p.NewLineWriter(), value+"\n", 40_000),
+			"tsv":       writeInPieces(NewLineWriter(p, format.TSV), `\N`+"\t"+value+"\n", 40_000),
+			"jsonl":     writeInPieces(NewLineWriter(p, format.JSONL), `{"value":"`+value+`"}`+"\n", 40_000),
+		} {
+			if fits && err != nil || !fits && !errors.Is(err, ErrTooLarge) {
+				t.Errorf("%d bytes, %s: %v", size, name, err)
+			}
+		}
+		if want := map[bool]int64{true: 5}[fits]; p.EndOffset() != want {
+			t.Errorf("%d bytes: %d records, want %d", size, p.EndOffset(), want)
+		}
+	}
+}
+
+// If the host refuses memory, no part of the line is stored, and the next line is.
+func TestHostLimitsUnfinishedLines(t *testing.T) {
+	p, _ := newProducer(t, nil)
+	w, host := p.NewLineWriter(), &testHost{limit: 10}
+	w.SetHost(host)
+	write(t, w, "a long line that ends here\nbegun")
+	if host.held != len("begun") {
+		t.Errorf("the writer holds %d bytes", host.held)
+	}
+	if _, err := w.Write([]byte(" and too long")); !errors.Is(err, errHost) || host.held != 0 {
+		t.Errorf("got %v, and the writer holds %d bytes", err, host.held)
+	}
+	write(t, w, " its end\nnext\n")
+	if got := text(t, p, format.Values); got != "a long line that ends here\nnext\n" {
+		t.Errorf("the log has %q", got)
+	}
+}
