@@ -37,6 +37,8 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 		file := schema.File{Schema: s}
 		if err != nil {
 			file.Error = err.Error()
+		} else {
+			file.ForKeys = s.Key
 		}
 		return file, nil
 	}, out)

@@ -68,7 +68,7 @@ func Tree() []Part {
 			file("activity.json <p>/newest.json", "What `klogfs top` shows: the state of all partitions, and the newest records. `ls` does not show these files."),
 			clusterFile("topics/<topic>/ends.json <p>/fetch",
 				"What `klogfs cat` reads in the mount of a cluster: the ends of all partitions, and record batches. `ls` does not show these files."),
-			file("topic-request", "What `klogfs topic --mount` writes to create many partitions in one step. `ls` does not show this file."),
+			file("topic-request", "What `klogfs topic` writes to create many partitions in one step. `ls` does not show this file."),
 			logDirFile("sizes", "Reading it measures all files, as `klogfs warm --sizes` does. `ls` does not show this file."),
 			logDirFile("<p>/segments/", "The partition's files, as they are on disk."),
 			logDirFile("raw/", "The store as one Kafka log directory, for backups."),

@@ -66,10 +66,10 @@ func openLogDirsToMount(c *cli.Context, dirs []string, opts logstore.Options) (*
 		return nil, hint(err)
 	}
 	announceNew(c.App.ErrWriter, store)
-	if store.Writable() {
-		markRecovery(store, opts.Log)
-	}
 	s := &mountSource{store: fs.Local(store), close: store.Close, schemaLogs: registry.InStore(store), about: []any{slog.Any("logDirs", store.LogDirs())}, mounted: func() {}}
+	if store.Writable() {
+		s.close = markRecovered(store, opts.Log)
+	}
 	if store.Writable() && len(store.Created()) == 0 {
 		s.about = append(s.about, slog.Bool("afterCleanShutdown", store.AfterCleanShutdown()))
 	}

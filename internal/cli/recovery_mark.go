@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 
@@ -10,35 +11,45 @@ import (
 	"klogfs/logstore"
 )
 
-// A store that is unmounted while it recovers isn't closed cleanly, and that is no error. klogfs umount can't ask the mount
-// about that, because a request to a mount that hangs never ends. So the mount has a lock on its first log directory
-// until it has recovered.
+// A store isn't closed cleanly if its mount has died or is still recovering, and that is no error of klogfs umount. The
+// command can't ask the mount about that, because a request to a mount that hangs never ends. So a mount that has recovered
+// holds a lock on its first log directory.
 
-// markRecovery takes that lock, and releases it in the background.
-func markRecovery(store *logstore.Store, log *slog.Logger) {
-	dir, err := os.Open(store.LogDirs()[0])
-	if err == nil {
-		err = unix.FcntlFlock(dir.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK})
-	}
-	if err != nil {
-		log.Debug("can't lock the log directory, so an unmount during recovery is reported as unclean", slog.Any("cause", err))
-	}
+// markRecovered takes that lock in the background. It returns a function that closes the store and releases the lock.
+func markRecovered(store *logstore.Store, log *slog.Logger) (closeStore func() error) {
+	dir, openErr := os.Open(store.LogDirs()[0])
+	done := make(chan struct{})
 	go func() {
+		defer close(done)
 		for _, p := range store.Partitions() {
-			_ = p.AwaitReady(context.Background()) // closing the store ends this
+			if errors.Is(p.AwaitReady(context.Background()), logstore.ErrClosed) {
+				return
+			}
 		}
-		_ = dir.Close() // it was only locked
+		err := openErr
+		if err == nil {
+			err = unix.FcntlFlock(dir.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK})
+		}
+		if err != nil {
+			log.Info("can't lock the log directory, so klogfs umount won't report errors of closing it", slog.Any("cause", err))
+		}
 	}()
+	return func() error {
+		err := store.Close()
+		<-done
+		_ = dir.Close() // it was only locked
+		return err
+	}
 }
 
-// isRecovering reports whether the mount of some log directories is still recovering their logs.
-func isRecovering(logDirs []string) bool {
+// hasRecovered reports whether the mount of some log directories is alive and has recovered their logs.
+func hasRecovered(logDirs []string) bool {
 	if len(logDirs) == 0 {
 		return false
 	}
 	dir, err := os.Open(logDirs[0])
 	if err != nil {
-		return true // without access, closeError can't tell either
+		return false // without access, closeError can't tell anything either
 	}
 	defer func() { _ = dir.Close() }() // it was only read
 	lock := unix.Flock_t{Type: unix.F_WRLCK}

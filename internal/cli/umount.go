@@ -45,8 +45,8 @@ until the last of these files is closed. Until then it can only be mounted read-
 				return fs.Unmount(mount, true)
 			}
 			source := fs.WritableSource(mount)
-			recovering := isRecovering(logDirsOf(source))
-			if err := unmountAndWait(mount, c.App.ErrWriter); err != nil || recovering {
+			recovered := hasRecovered(logDirsOf(source))
+			if err := unmountAndWait(mount, c.App.ErrWriter); err != nil || !recovered {
 				return err
 			}
 			return closeError(source)

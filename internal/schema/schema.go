@@ -32,7 +32,7 @@ type Schema struct {
 	// The other fields depend on the topic for which the schema was looked up.
 
 	// Key is the schema for keys, if a registry has given the same ID to another one than for values.
-	Key *Schema `json:"key,omitempty"`
+	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
 }

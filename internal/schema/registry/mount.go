@@ -21,6 +21,8 @@ func InMount(point string) Finder {
 		}
 		if err == nil && file.Schema == nil {
 			err = errors.New(file.Error)
+		} else if err == nil {
+			file.Key = file.ForKeys
 		}
 		return file.Schema, err
 	}
