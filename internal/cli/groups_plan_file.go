@@ -91,5 +91,8 @@ func parsePlanRow(row, groups []string) (r planRow, err error) {
 		return r, fmt.Errorf(": partition and offset must be numbers in plain digits, not %.40q and %.40q", row[1], row[2])
 	}
 	r.tp, r.offset = logstore.TopicPartition{Topic: strings.TrimSpace(row[0]), Partition: int32(number)}, offset
+	if err := logstore.ValidateTopic(r.tp.Topic); err != nil {
+		return r, fmt.Errorf(": %w", err)
+	}
 	return r, nil
 }

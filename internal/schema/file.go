@@ -8,5 +8,5 @@ type File struct {
 	*Schema
 	// ForKeys is Schema.Key.
 	ForKeys *Schema `json:"key,omitempty"`
-	Error string `json:"error,omitzero"`
+	Error   string  `json:"error,omitzero"`
 }

@@ -228,6 +228,9 @@ func positive(v string) error {
 // oneOf returns a check for one of the words.
 func oneOf(words ...string) func(string) error {
 	return func(v string) error {
+		if slices.Contains(words, strings.Trim(v, `"'`)) && !slices.Contains(words, v) {
+			return Invalidf("%s is in quotes; write it without them", v)
+		}
 		if !slices.Contains(words, v) {
 			return Invalidf("%.100q is not one of %s", v, strings.Join(words, ", "))
 		}

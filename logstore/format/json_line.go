@@ -39,6 +39,9 @@ func (p *Parser) parseJSON(r *ProducerRecord) error {
 			if err := p.expect(',', "expected a comma or the end of the object"); err != nil {
 				return err
 			}
+			if p.accept('}') {
+				return p.errorAt(p.pos-1, "expected a string after the comma; remove the comma after the last field")
+			}
 		}
 		p.skipSpace()
 		at := p.pos

@@ -184,8 +184,10 @@ func (w *LineWriter) releaseMemory() {
 // checkEncoding refuses input in UTF-16, or warns if the lines are stored byte for byte. lines are the first ones.
 func (w *LineWriter) checkEncoding(lines []byte) error {
 	w.encodingChecked = true
-	cause := usertext.CheckEncoding(append(w.pending, lines[:min(len(lines), pieceBytes)]...))
-	switch {
+	start := append(w.pending, lines[:min(len(lines), pieceBytes)]...) // pending keeps its length
+	switch cause := usertext.CheckEncoding(start); {
+	case cause == nil && w.format == format.TSV && w.host != nil:
+		w.warnOfSpreadsheet(start)
 	case cause == nil:
 	case w.format != format.Values:
 		w.pending, w.encodingErr = nil, w.refuse(1, lines, fmt.Errorf("%w: %w", format.ErrInvalidLine, cause))
