@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/remote"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"
 	"klogfs/logstore/textfile"
 )
@@ -20,6 +21,7 @@ var errnos = []struct {
 }{
 	{logstore.ErrNoRecord, syscall.ENOENT},
 	{logstore.ErrUnknownTopic, syscall.ENOENT},
+	{groups.ErrNotConsumerGroup, syscall.ENOTSUP},
 	{logstore.ErrUnknownGroup, syscall.ENOENT},
 	{logstore.ErrInvalidGroup, syscall.EINVAL},
 	{logstore.ErrOffsetOutOfRange, syscall.EINVAL},

@@ -2,7 +2,6 @@ package fs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"syscall"
@@ -76,7 +75,7 @@ func (n *committedNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Er
 	var entries []fuse.DirEntry
 	if _, err := n.committed(ctx); err == nil {
 		entries = append(entries, entry(nameOffset, n.fileID(kindCommittedOffset))) // first: rm -r removes it before the lag
-	} else if !errors.Is(err, logstore.ErrUnknownGroup) {
+	} else if !hasNoCommits(err) {
 		return nil, n.m.errno("list", n.Path(nil), err)
 	}
 	if _, err := n.m.store.Partition(ctx, n.tp); err == nil {

@@ -30,7 +30,7 @@ func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 		return nil, errno
 	}
 	_, err := n.m.store.Group(ctx, group)
-	if errors.Is(err, logstore.ErrUnknownGroup) && n.m.store.Writable() && !strings.HasPrefix(group, ".") && !isPartitionEntry(group) {
+	if hasNoCommits(err) && n.m.store.Writable() && !strings.HasPrefix(group, ".") && !isPartitionEntry(group) {
 		err = groups.ValidateName(group)
 	}
 	if err != nil {
@@ -38,6 +38,11 @@ func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut
 	}
 	dir := &groupNode{dirNode{node{m: n.m}, true}, group}
 	return n.enterDir(ctx, dir, namedInode(syscall.S_IFDIR, 0, kindGroup, group), out), 0
+}
+
+// hasNoCommits reports whether an error only says that a consumer group hasn't committed an offset yet.
+func hasNoCommits(err error) bool {
+	return errors.Is(err, logstore.ErrUnknownGroup) && !errors.Is(err, groups.ErrNotConsumerGroup)
 }
 
 // awaitGroups waits until the groups are known, or the caller is terminated.
@@ -77,7 +82,7 @@ func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 // given. It does nothing if there are none.
 func (n *node) deleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) syscall.Errno {
 	err := n.m.store.DeleteOffsets(ctx, group, partitions...)
-	if errors.Is(err, logstore.ErrUnknownGroup) {
+	if hasNoCommits(err) {
 		return 0
 	}
 	if err == nil {
@@ -122,7 +127,7 @@ func (n *groupNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 // Readdir lists the partitions that the group has committed offsets for.
 func (n *groupNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	all, err := n.m.store.Group(ctx, n.group)
-	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
+	if err != nil && !hasNoCommits(err) {
 		return nil, n.m.errno("list group", n.group, err)
 	}
 	var entries []fuse.DirEntry

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -27,7 +26,7 @@ func ValidateName(group string) error {
 }
 
 // Commit commits the next offset that a group will read, for each of some partitions. With an
-// error, none is committed. The group needn't exist. Commit returns ErrInvalidGroup,
+// error, none is committed. The group needn't exist. Commit returns ErrInvalidGroup, ErrShareGroup,
 // ErrOffsetOutOfRange, or an error of finding a partition or appending to __consumer_offsets.
 func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) error {
 	if err := g.checkWritable(); err != nil {
@@ -35,6 +34,10 @@ func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) e
 	}
 	g.committing.Lock()
 	defer g.committing.Unlock()
+	// Any other error of reading old commits is no reason to refuse new ones.
+	if _, err := g.Get(group); errors.Is(err, ErrShareGroup) {
+		return fmt.Errorf("commit for group %q: %w", group, ErrShareGroup)
+	}
 	return g.commit(group, offsets)
 }
 
@@ -102,14 +105,16 @@ func (g *Groups) Delete(group string, partitions ...layout.TopicPartition) error
 	if err != nil {
 		return err
 	}
-	if len(partitions) == 0 {
-		partitions = slices.Collect(maps.Keys(all))
-	}
-	commits := make([]coordinator.OffsetCommit, 0, len(partitions))
 	for _, tp := range partitions {
 		if _, ok := all[tp]; !ok {
 			return fmt.Errorf("%s of %q: %w", tp, group, ErrUnknownGroup)
 		}
+	}
+	if len(partitions) == 0 {
+		partitions = g.stored(group)
+	}
+	commits := make([]coordinator.OffsetCommit, 0, len(partitions))
+	for _, tp := range partitions {
 		commits = append(commits, tombstone(group, tp))
 	}
 	p, err := g.openLog(group)

@@ -30,6 +30,8 @@ type commitLog struct {
 	next      int64 // the offset of the next record to read
 	shortened int64 // TimesShortened of the partition when it was read
 	commits   map[string]map[layout.TopicPartition]Committed
+	// shareGroups has the keys of the records that describe each share group.
+	shareGroups map[string]map[string]bool
 }
 
 // read reads the new records of a partition of __consumer_offsets. Commits of transactions are
@@ -43,6 +45,7 @@ func (g *Groups) read(p *partition.Log) error {
 	l := g.logs[p]
 	if l == nil || stable < l.next || shortened != l.shortened {
 		l = &commitLog{next: p.LogStartOffset(), shortened: shortened, commits: map[string]map[layout.TopicPartition]Committed{}}
+		l.shareGroups = map[string]map[string]bool{}
 		g.logs[p] = l
 	}
 	c := partition.Cursor{Log: p, Offset: l.next, End: stable, Committed: true}
@@ -59,7 +62,8 @@ func (g *Groups) read(p *partition.Log) error {
 func (l *commitLog) apply(r *batch.Record) {
 	c, ok := coordinator.ParseOffsetCommit(r.Key, r.Value)
 	if !ok {
-		return // not a commit
+		l.applyShareGroup(r)
+		return
 	}
 	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
 	if c.Tombstone {
@@ -73,4 +77,19 @@ func (l *commitLog) apply(r *batch.Record) {
 		l.commits[c.Group] = map[layout.TopicPartition]Committed{}
 	}
 	l.commits[c.Group][tp] = Committed{c.Offset, c.LeaderEpoch, c.Metadata, c.CommitTimestamp, c.TopicID}
+}
+
+// applyShareGroup updates the share groups with a record that isn't a commit.
+func (l *commitLog) applyShareGroup(r *batch.Record) {
+	switch group, ok := coordinator.ShareGroupOf(r.Key); {
+	case !ok:
+	case r.Value == nil:
+		if delete(l.shareGroups[group], string(r.Key)); len(l.shareGroups[group]) == 0 {
+			delete(l.shareGroups, group)
+		}
+	case l.shareGroups[group] == nil:
+		l.shareGroups[group] = map[string]bool{string(r.Key): true}
+	default:
+		l.shareGroups[group][string(r.Key)] = true
+	}
 }

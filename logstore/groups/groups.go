@@ -99,7 +99,8 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 	return all, err
 }
 
-// Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none.
+// Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
+// group, the error also is ErrShareGroup.
 func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,14 +108,30 @@ func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) 
 	if err := g.refresh(logs); err != nil {
 		return nil, err
 	}
-	all := map[layout.TopicPartition]Committed{}
+	all, shares := map[layout.TopicPartition]Committed{}, false
 	for _, p := range logs {
 		maps.Copy(all, g.current(g.logs[p].commits[group]))
+		shares = shares || g.logs[p].shareGroups[group] != nil
+	}
+	if len(all) == 0 && shares {
+		return nil, fmt.Errorf("%q: %w: %w", group, ErrUnknownGroup, ErrShareGroup)
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%q: %w", group, ErrUnknownGroup)
 	}
 	return all, nil
+}
+
+// stored returns the partitions of all commits of a group that were read, including those that aren't valid.
+func (g *Groups) stored(group string) (partitions []layout.TopicPartition) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, p := range g.logsOf(group) {
+		if l := g.logs[p]; l != nil {
+			partitions = slices.AppendSeq(partitions, maps.Keys(l.commits[group]))
+		}
+	}
+	return partitions
 }
 
 // logsOf returns the partitions of __consumer_offsets that may have commits of a group. In a
@@ -148,10 +165,13 @@ func (g *Groups) refresh(logs []*partition.Log) error {
 // current returns the commits that are valid. Like a broker, it finds commits by the name of the
 // topic and ignores the topic ID, which is different after a topic was restored from a backup. But
 // if the store has created the topic itself, a commit with another ID was made for a deleted topic
-// of the same name.
+// of the same name. Kafka also stores commits for partitions that can't exist, and negative offsets, which mean none.
 func (g *Groups) current(commits map[layout.TopicPartition]Committed) map[layout.TopicPartition]Committed {
 	valid := make(map[layout.TopicPartition]Committed, len(commits))
 	for tp, c := range commits {
+		if !tp.CanExist() || c.Offset < 0 {
+			continue
+		}
 		topic, _ := g.env.Logs.Topic(tp.Topic)
 		if topic.Adopted || topic.ID == "" || c.mayBeFor(topic.ID) {
 			valid[tp] = c

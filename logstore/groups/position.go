@@ -31,7 +31,7 @@ func (g *Groups) Position(group string, tp layout.TopicPartition) (Position, err
 
 func (g *Groups) position(group string, p *partition.Log) (Position, error) {
 	all, err := g.Get(group)
-	if err != nil && !errors.Is(err, ErrUnknownGroup) {
+	if err != nil && !errors.Is(err, ErrUnknownGroup) || errors.Is(err, ErrNotConsumerGroup) {
 		return Position{}, err
 	}
 	end, err := p.ReadableEnd()
