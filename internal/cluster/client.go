@@ -50,6 +50,8 @@ type Client struct {
 	pool   pool
 	seeds  []string
 	id     string
+
+	reconnects reconnects // of sessions
 }
 
 // Dial connects to the cluster that has some brokers. One of them must answer.
@@ -58,18 +60,16 @@ func Dial(ctx context.Context, brokers []string, config Config) (*Client, error)
 	opts := []kgo.Opt{
 		kgo.ClientID(config.id()), kgo.DisableClientMetrics(), kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RequestTimeoutOverhead(cmp.Or(config.timeout, 30*time.Second)), kgo.RequestRetries(3), kgo.BrokerMaxReadBytes(largestResponse),
-	}
-	if config.tls != nil {
-		opts = append(opts, kgo.DialTLSConfig(config.tls))
+		kgo.Dialer(config.dial),
 	}
 	if config.sasl != nil {
 		opts = append(opts, kgo.SASL(config.sasl))
 	}
-	kafka, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...)}, opts...)...)
-	if err != nil {
+	c := &Client{config: config, seeds: brokers, pool: pool{opts: opts, idle: map[string][]*kgo.Client{}}}
+	var err error
+	if c.kafka, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...), kgo.WithHooks(&c.reconnects)}, opts...)...); err != nil {
 		return nil, err
 	}
-	c := &Client{kafka: kafka, config: config, seeds: brokers, pool: pool{opts: opts, idle: map[string][]*kgo.Client{}}}
 	if c.id, err = c.identify(ctx); err != nil {
 		c.Close()
 		return nil, err

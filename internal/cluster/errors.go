@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/internal/usertext"
 )
 
 var (
@@ -149,7 +151,7 @@ func (c *Client) topicError(code int16, operation, topic string) error {
 	if code != kerr.TopicAuthorizationFailed.Code {
 		return codeError(code)
 	}
-	return c.denied(operation, "topic "+topic)
+	return c.deniedTopic(operation, topic)
 }
 
 // clusterError is like topicError, for an operation on the cluster.
@@ -160,6 +162,15 @@ func (c *Client) clusterError(code int16, operation string) error {
 	return c.denied(operation, "cluster")
 }
 
+func (c *Client) deniedTopic(operation, topic string) error {
+	return c.denied(operation, "topic "+usertext.ShellWord(topic))
+}
+
+func (c *Client) deniedGroup(operation, group string) error {
+	return c.denied(operation, "group "+usertext.ShellWord(group))
+}
+
+// denied returns the error for a missing ACL. A name in resource must be quoted for a shell.
 func (c *Client) denied(operation, resource string) error {
 	user := c.config.user
 	if user == "" {

@@ -83,6 +83,7 @@ type session struct {
 	positions map[Partition]Position
 	changed   map[Partition]bool // set or removed since the last request
 	hurry     bool               // set by Reset
+	answered  bool               // whether the broker has answered since there were no positions
 }
 
 // Set implements Session.
@@ -95,7 +96,7 @@ func (s *session) Set(p Partition, at Position) {
 // Remove implements Session.
 func (s *session) Remove(p Partition) {
 	delete(s.positions, p)
-	s.changed[p] = true
+	s.changed[p], s.answered = true, s.answered && len(s.positions) > 0
 }
 
 // Reset implements Session.
@@ -117,8 +118,12 @@ func (s *session) Close() {
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	req := s.request(maxBytes)
 	s.epoch, s.changed, s.hurry = 0, map[Partition]bool{}, false // after an error, the broker's state is unknown
+	reconnects := s.c.reconnects.count(s.broker)
 	resp, err := req.RequestWith(ctx, s.leader)
-	if err != nil {
+	if err == nil && s.answered && s.c.reconnects.count(s.broker) != reconnects && (req.SessionEpoch == 0 || resp.ErrorCode != 0) {
+		err = errClosedIdle // only a session that goes on proves that the broker wasn't started again, with another log
+	}
+	if s.answered = err == nil; err != nil {
 		return nil, s.c.explain(s.broker.String(), err)
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 )
 
@@ -24,14 +23,14 @@ func (c *Client) groupError(code int16, operation, group string) error {
 	if code != kerr.GroupAuthorizationFailed.Code {
 		return codeError(code)
 	}
-	return c.denied(operation, "group "+usertext.ShellWord(group))
+	return c.deniedGroup(operation, group)
 }
 
 // askCoordinator sends a request to the coordinator of a group.
 func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp Response, err error) {
 	answer, err := c.kafka.Request(ctx, req)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return resp, c.denied(operation, "group "+usertext.ShellWord(group))
+		return resp, c.deniedGroup(operation, group)
 	}
 	if err != nil {
 		return resp, c.explain("the group's coordinator", err)
@@ -39,7 +38,7 @@ func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, oper
 	return answer.(Response), nil
 }
 
-// Groups returns the names of the groups that the user may describe, in any order.
+// Groups returns the names of the groups that the user may describe, in any order. It leaves out share groups.
 func (c *Client) Groups(ctx context.Context) ([]string, error) {
 	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.kafka)
 	if err != nil {
@@ -47,12 +46,15 @@ func (c *Client) Groups(ctx context.Context) ([]string, error) {
 	}
 	var names []string
 	for _, g := range resp.Groups {
-		names = append(names, g.Group)
+		if g.ProtocolType != ShareProtocol {
+			names = append(names, g.Group)
+		}
 	}
 	return names, codeError(resp.ErrorCode)
 }
 
-// Commits returns what each of some groups has committed. Groups without commits are left out.
+// Commits returns what each of some groups has committed. Groups without commits are left out, and so are
+// commits for partitions that can't exist.
 func (c *Client) Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]Commit, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	for _, name := range groups {
@@ -72,11 +74,15 @@ func (c *Client) Commits(ctx context.Context, groups ...string) (map[string]map[
 		commits := map[layout.TopicPartition]Commit{}
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
+				tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				if !tp.CanExist() { // also if its topic was deleted, and has no name
+					continue
+				}
 				if err := codeError(p.ErrorCode); err != nil {
 					return nil, err
 				}
-				if p.Offset >= 0 && t.Topic != "" { // a deleted topic has no name
-					commits[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = Commit{p.Offset, p.LeaderEpoch, text(p.Metadata)}
+				if p.Offset >= 0 {
+					commits[tp] = Commit{p.Offset, p.LeaderEpoch, text(p.Metadata)}
 					all[g.Group] = commits
 				}
 			}
@@ -119,7 +125,7 @@ func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []Grou
 // offsetError is like groupError, for an operation that also needs the right to read a topic.
 func (c *Client) offsetError(code int16, operation, group, topic string) error {
 	if code == kerr.TopicAuthorizationFailed.Code {
-		return c.denied("Read", "topic "+usertext.ShellWord(topic))
+		return c.deniedTopic("Read", topic)
 	}
 	return c.groupError(code, operation, group)
 }

@@ -74,7 +74,10 @@ func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes in
 	for _, a := range p.AbortedTransactions {
 		f.Aborted = append(f.Aborted, Aborted{a.ProducerID, a.FirstOffset})
 	}
-	return f, c.fetchError(r.Broker, r.Topic, p)
+	if err = c.fetchError(r.Broker, r.Topic, p); err == nil && resp.ThrottleMillis > 0 && len(f.Batches) == 0 && offset < f.End {
+		err = c.throttled(r.Broker)
+	}
+	return f, err
 }
 
 // These stand for a time in ListOffset.
@@ -85,6 +88,9 @@ const (
 	Earliest = -2
 	// MaxTimestamp asks for the record with the largest timestamp.
 	MaxTimestamp = -3
+	// EarliestLocal asks for the first offset on the leader's disk. Earlier ones are only in tiered storage. The answer
+	// is −1 if the broker is too old to have that.
+	EarliestLocal = -4
 )
 
 // ListOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
@@ -100,6 +106,9 @@ func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, t
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, 0, r.incomplete()
+	}
+	if withTiers := int16(8); at == EarliestLocal && resp.Version < withTiers {
+		return -1, -1, nil
 	}
 	p := &resp.Topics[0].Partitions[0]
 	return p.Offset, p.Timestamp, c.topicError(p.ErrorCode, "Read", r.Topic)
@@ -123,7 +132,8 @@ func (c *Client) EpochEnd(ctx context.Context, r Replica, epoch int32) (EpochEnd
 	return EpochEnd{p.LeaderEpoch, p.EndOffset}, c.topicError(p.ErrorCode, "Read", r.Topic)
 }
 
-// LogSize returns the size of the log on the leader's disk in bytes. Most users aren't allowed to ask.
+// LogSize returns the size of the log on the leader's disk in bytes, without what is only in tiered storage. Most users
+// aren't allowed to ask.
 func (c *Client) LogSize(ctx context.Context, r Replica) (int64, error) {
 	sizes, err := c.logSizes(ctx, r.Broker, []kmsg.DescribeLogDirsRequestTopic{{Topic: r.Topic, Partitions: []int32{r.Number}}})
 	size, ok := sizes[layout.TopicPartition{Topic: r.Topic, Partition: r.Number}]

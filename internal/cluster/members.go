@@ -14,27 +14,21 @@ type Member struct{ ID, Host, ClientID string }
 
 // Members returns which member of a group reads each partition.
 func (c *Client) Members(ctx context.Context, group string) (map[layout.TopicPartition]Member, error) {
-	req := kmsg.NewPtrDescribeGroupsRequest()
-	req.Groups = []string{group}
-	resp, err := askCoordinator[*kmsg.DescribeGroupsResponse](ctx, c, "Read", group, req)
+	g, err := c.describeClassic(ctx, group)
+	if errors.Is(err, ErrUnknownGroup) {
+		return c.newMembers(ctx, group)
+	}
 	if err != nil {
 		return nil, err
 	}
 	members := map[layout.TopicPartition]Member{}
-	for _, g := range resp.Groups {
-		if err := c.groupError(g.ErrorCode, "Read", group); errors.Is(err, ErrUnknownGroup) {
-			return c.newMembers(ctx, group)
-		} else if err != nil {
-			return nil, err
+	for _, m := range g.Members {
+		var assigned kmsg.ConsumerMemberAssignment
+		if g.ProtocolType != ConsumerProtocol || assigned.ReadFrom(m.MemberAssignment) != nil {
+			continue // it has no partitions, or none yet
 		}
-		for _, m := range g.Members {
-			var assigned kmsg.ConsumerMemberAssignment
-			if g.ProtocolType != "consumer" || assigned.ReadFrom(m.MemberAssignment) != nil {
-				continue // it has no partitions, or none yet
-			}
-			for _, t := range assigned.Topics {
-				assign(members, Member{m.MemberID, m.ClientHost, m.ClientID}, t.Topic, t.Partitions)
-			}
+		for _, t := range assigned.Topics {
+			assign(members, Member{m.MemberID, m.ClientHost, m.ClientID}, t.Topic, t.Partitions)
 		}
 	}
 	return members, nil
@@ -50,7 +44,9 @@ func (c *Client) newMembers(ctx context.Context, group string) (map[layout.Topic
 	}
 	members := map[layout.TopicPartition]Member{}
 	for _, g := range resp.Groups {
-		if err := c.groupError(g.ErrorCode, "Read", group); err != nil && !errors.Is(err, ErrUnknownGroup) {
+		if err := c.groupError(g.ErrorCode, "Read", group); errors.Is(err, ErrUnknownGroup) {
+			return c.streamsMembers(ctx, group)
+		} else if err != nil {
 			return nil, err
 		}
 		for _, m := range g.Members {
@@ -62,8 +58,56 @@ func (c *Client) newMembers(ctx context.Context, group string) (map[layout.Topic
 	return members, nil
 }
 
+// streamsMembers is like Members, for a streams group. Other groups have none.
+func (c *Client) streamsMembers(ctx context.Context, group string) (map[layout.TopicPartition]Member, error) {
+	members := map[layout.TopicPartition]Member{}
+	protocol, coordinator, err := c.newProtocol(ctx, group)
+	if err != nil || protocol != StreamsProtocol {
+		return members, err
+	}
+	req := kmsg.NewPtrStreamsGroupDescribeRequest()
+	req.Groups = []string{group}
+	resp, err := ask[*kmsg.StreamsGroupDescribeResponse](ctx, c, coordinator, req)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range resp.Groups {
+		if err := c.groupError(g.ErrorCode, "Read", group); err != nil && !errors.Is(err, ErrUnknownGroup) {
+			return nil, err
+		}
+		for _, m := range g.Members {
+			for _, tasks := range m.Assignment.ActiveTasks {
+				for _, topic := range sourceTopics(g.Topology, tasks.SubtopologyID) {
+					assign(members, Member{m.MemberID, m.ClientHost, m.ClientID}, topic, tasks.Partitions)
+				}
+			}
+		}
+	}
+	return members, nil
+}
+
+// sourceTopics returns the topics that the tasks of a subtopology read.
+func sourceTopics(topology *kmsg.StreamsGroupDescribeResponseGroupTopology, id string) (topics []string) {
+	if topology == nil {
+		return nil
+	}
+	for _, sub := range topology.Subtopologies {
+		if sub.SubtopologyID != id {
+			continue
+		}
+		topics = append(topics, sub.SourceTopics...)
+		for _, t := range sub.RepartitionSourceTopics {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
+}
+
+// assign notes that a member reads some partitions. No broker checks the assignments of a classic group.
 func assign(members map[layout.TopicPartition]Member, m Member, topic string, partitions []int32) {
 	for _, number := range partitions {
-		members[layout.TopicPartition{Topic: topic, Partition: number}] = m
+		if tp := (layout.TopicPartition{Topic: topic, Partition: number}); tp.CanExist() {
+			members[tp] = m
+		}
 	}
 }

@@ -17,7 +17,7 @@ func (c *Client) NewProducer(ctx context.Context, r Replica) (id int64, epoch in
 		return 0, 0, err
 	}
 	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code { // the user may write to no topic at all
-		return 0, 0, c.denied("Write", "topic "+r.Topic)
+		return 0, 0, c.deniedTopic("Write", r.Topic)
 	}
 	return resp.ProducerID, resp.ProducerEpoch, kerr.ErrorForCode(resp.ErrorCode)
 }
