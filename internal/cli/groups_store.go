@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,6 +18,7 @@ import (
 	"klogfs/internal/cluster"
 	"klogfs/internal/timestamp"
 	"klogfs/logstore"
+	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 )
 
@@ -62,6 +64,9 @@ func (s openGroups) groups() ([]string, error) { return s.store.Groups(s.ctx) }
 
 func (s openGroups) committed(group string) (map[logstore.TopicPartition]int64, error) {
 	all, err := s.store.Group(s.ctx, group)
+	if errors.Is(err, groups.ErrNotConsumerGroup) {
+		return nil, errors.New(err.Error()) // without ErrUnknownGroup, which callers take for a new consumer group
+	}
 	offsets := make(map[logstore.TopicPartition]int64, len(all))
 	for tp, c := range all {
 		offsets[tp] = c.Offset
@@ -134,13 +139,13 @@ func (s mountedGroups) groups() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var groups []string
+	var names []string
 	for _, e := range entries {
 		if group, ok := fs.ParseGroupName(e.Name()); ok {
-			groups = append(groups, group)
+			names = append(names, group)
 		}
 	}
-	return groups, nil
+	return names, nil
 }
 
 func (s mountedGroups) committed(group string) (map[logstore.TopicPartition]int64, error) {
@@ -149,6 +154,9 @@ func (s mountedGroups) committed(group string) (map[logstore.TopicPartition]int6
 		return nil, err
 	}
 	entries, err := os.ReadDir(dir)
+	if errors.Is(err, syscall.ENOTSUP) {
+		return nil, fmt.Errorf("%q: %w: for a share group, use kafka-share-groups.sh", group, groups.ErrNotConsumerGroup)
+	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}

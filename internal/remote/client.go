@@ -32,6 +32,7 @@ type Client interface {
 
 	Groups(ctx context.Context) ([]string, error)
 	Commits(ctx context.Context, groups ...string) (map[string]map[logstore.TopicPartition]cluster.Commit, error)
+	GroupProtocol(ctx context.Context, group string) (string, error)
 	Members(ctx context.Context, group string) (map[logstore.TopicPartition]cluster.Member, error)
 	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
 	DeleteOffsets(ctx context.Context, group string, partitions []logstore.TopicPartition) error

@@ -37,6 +37,11 @@ type fakeCluster struct {
 	config  map[string]string // nil if the user may not read it, or the size of the log
 	// empty is how many fetches get no records, and lag how far their high watermark is behind.
 	empty, lag int64
+	// localStart is the first offset on the leader's disk. With tierDown, fetches of earlier ones get no records.
+	localStart int64
+	tierDown   bool
+	// gap is how many offsets at the end have no batch. With copies, the log is so many copies of its one record.
+	gap, copies int64
 	// unstable is how many offsets are above the last stable offset, and endErr the error of a request for the ends.
 	unstable int64
 	endErr   error
@@ -84,9 +89,9 @@ func header(b []byte) *batch.Header {
 
 func (c *fakeCluster) end() int64 {
 	if len(c.log) == 0 {
-		return c.start
+		return c.start + c.gap
 	}
-	return header(c.log[len(c.log)-1]).NextOffset()
+	return max(header(c.log[len(c.log)-1]).NextOffset(), c.copies) + c.gap
 }
 
 func (c *fakeCluster) store(b []byte) int64 {
@@ -215,6 +220,14 @@ func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (clus
 		f.End -= c.lag
 		return f, nil
 	}
+	if c.tierDown && offset < c.localStart {
+		return f, nil
+	}
+	if offset < c.copies {
+		f.Batches = bytes.Clone(c.log[0])
+		batch.SetBaseOffset(f.Batches, offset)
+		return f, nil
+	}
 	if r.Committed {
 		f.Aborted = slices.Clone(c.aborted)
 	}
@@ -237,6 +250,12 @@ func (c *fakeCluster) ListOffset(_ context.Context, r cluster.Replica, at int64)
 		return c.start, -1, err
 	case cluster.Latest:
 		return c.end(), -1, err
+	case cluster.EarliestLocal:
+		return max(c.start, c.localStart), -1, err
+	case cluster.MaxTimestamp:
+		for _, b := range c.log {
+			at = max(at, header(b).MaxTimestamp)
+		}
 	}
 	for _, b := range c.log {
 		if h := header(b); h.MaxTimestamp >= at && h.LastOffset() >= c.start {
@@ -259,7 +278,11 @@ func (c *fakeCluster) LogSize(_ context.Context, r cluster.Replica) (size int64,
 		return 0, cluster.ErrDenied
 	}
 	for _, b := range c.log {
-		size += int64(len(b))
+		if c.copies > 0 {
+			size += (c.copies - c.localStart) * int64(len(b))
+		} else if header(b).BaseOffset >= c.localStart {
+			size += int64(len(b))
+		}
 	}
 	return size, err
 }

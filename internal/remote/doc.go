@@ -4,10 +4,10 @@
 //	store.go      opening a store; retry.go: waiting for the cluster
 //	catalog.go    the known brokers and topics; topics.go and config.go change them
 //	partition.go  requests to a leader, the ends of its log, and truncations
-//	fetch.go      parts of a log, which cache.go keeps on disk
+//	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
 //	batches.go    record batches and the ends of many logs, for searches
-//	text.go       records as text, with its positions (index.go), its size (size.go), its readers (stream.go)
+//	text.go       records as text, with its positions (index.go), its size (size.go, disk.go), its readers (stream.go)
 //	              and what shows that it has shifted (numbering.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once
 //	groups.go     consumer groups

@@ -76,9 +76,7 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 
 func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (extent, error) {
 	known := p.state().end
-	f, err := p.s.client.Fetch(ctx, r, offset, maxBytes, wait)
-	p.s.fetches.Add(1)
-	p.s.fetchedBytes.Add(int64(len(f.Batches)))
+	f, err := p.s.fetchFrom(ctx, r, offset, maxBytes, wait)
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		return p.outOfRange(ctx, offset)
 	}
@@ -90,10 +88,11 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		return extent{}, err
 	}
 	if c.next == offset && offset < max(f.End, known) {
-		// Older brokers keep no batch at the end of a compacted log. Otherwise the records are still on their way from tiered
-		// storage, or the leader is new, and its high watermark hasn't caught up.
-		if offset >= f.End || len(f.Batches) > 0 || !p.topic.freshSettings(ctx).Compact {
-			return extent{}, fmt.Errorf("%s sent no records: %w", r.Broker, errAgain)
+		if f.End < known || len(f.Batches) > 0 { // the high watermark of a new leader may not have caught up
+			return extent{}, errNoRecords(r)
+		}
+		if err := p.confirmGap(ctx, r, offset, f.LogStart); err != nil {
+			return extent{}, err
 		}
 		c.next = f.End
 	}
@@ -113,6 +112,14 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		return extent{}, errReplaced(r)
 	}
 	return c, nil
+}
+
+// fetchFrom sends a fetch to a leader, and counts it.
+func (s *Store) fetchFrom(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
+	f, err := s.client.Fetch(ctx, r, offset, maxBytes, wait)
+	s.fetches.Add(1)
+	s.fetchedBytes.Add(int64(len(f.Batches)))
+	return f, err
 }
 
 // errReplaced returns the error for an answer that arrives after a newer leader has answered.

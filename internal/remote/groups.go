@@ -86,10 +86,10 @@ func (s *Store) commits(ctx context.Context, names ...string) (all map[string]ma
 }
 
 // Group returns the offsets that a group has committed, or ErrUnknownGroup. A cluster doesn't tell when that was, so
-// their time is that of Open.
+// their time is that of Open. For a group of another kind, the error also is groups.ErrNotConsumerGroup.
 func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
 	all := map[logstore.TopicPartition]groups.Committed{}
-	if groups.ValidateName(name) == nil {
+	if isGroupName(name) {
 		commits, err := s.commits(ctx, name)
 		if err != nil {
 			return nil, fmt.Errorf("group %q: %w", name, err)
@@ -98,11 +98,38 @@ func (s *Store) Group(ctx context.Context, name string) (map[logstore.TopicParti
 			all[tp] = groups.Committed{Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata, Timestamp: s.started.UnixMilli()}
 		}
 	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%q: %w", name, logstore.ErrUnknownGroup)
+	if len(all) > 0 {
+		return all, nil
 	}
-	return all, nil
+	switch err := s.checkConsumerGroup(ctx, name); {
+	case errors.Is(err, groups.ErrNotConsumerGroup):
+		return nil, fmt.Errorf("%q: %w: %w", name, logstore.ErrUnknownGroup, err)
+	case err != nil:
+		return nil, fmt.Errorf("group %q: %w", name, err)
+	}
+	return nil, fmt.Errorf("%q: %w", name, logstore.ErrUnknownGroup)
 }
+
+// checkConsumerGroup returns groups.ErrNotConsumerGroup if a group exists, but doesn't commit offsets. Asked for its
+// commits, Kafka answers as for a consumer group that has read nothing yet.
+func (s *Store) checkConsumerGroup(ctx context.Context, name string) error {
+	if !isGroupName(name) {
+		return nil
+	}
+	return s.retry(ctx, func(ctx context.Context) error {
+		switch protocol, err := s.client.GroupProtocol(ctx, name); {
+		case err != nil, protocol == cluster.ConsumerProtocol, protocol == cluster.StreamsProtocol:
+			return err
+		case protocol == cluster.ShareProtocol:
+			return groups.ErrShareGroup
+		default:
+			return fmt.Errorf("%w: its members use the protocol %q", groups.ErrNotConsumerGroup, protocol)
+		}
+	})
+}
+
+// isGroupName reports whether a cluster can have a group with a name. Kafka accepts commits for the empty name.
+func isGroupName(name string) bool { return name == "" || groups.ValidateName(name) == nil }
 
 // Members returns which running consumer of a group reads each partition.
 func (s *Store) Members(ctx context.Context, group string) (members map[logstore.TopicPartition]cluster.Member, err error) {
@@ -116,7 +143,7 @@ func (s *Store) Members(ctx context.Context, group string) (members map[logstore
 // GroupPosition returns the position of a group in the partition.
 func (p *Partition) GroupPosition(ctx context.Context, group string) (groups.Position, error) {
 	all, err := p.s.Group(ctx, group)
-	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) {
+	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
 		return groups.Position{}, err
 	}
 	start, end, err := p.Bounds(ctx)
@@ -197,7 +224,11 @@ func (p *Partition) highWatermark(ctx context.Context) (end int64, err error) {
 }
 
 func (s *Store) commit(ctx context.Context, group string, offsets []cluster.GroupOffset) error {
-	if err := s.retry(ctx, func(ctx context.Context) error { return s.client.CommitOffsets(ctx, group, offsets) }); err != nil {
+	err := s.retry(ctx, func(ctx context.Context) error { return s.client.CommitOffsets(ctx, group, offsets) })
+	if errors.Is(err, logstore.ErrUnknownGroup) {
+		err = cmp.Or(s.checkConsumerGroup(ctx, group), err)
+	}
+	if err != nil {
 		return fmt.Errorf("commit for group %q: %w", group, err)
 	}
 	return nil

@@ -2,13 +2,9 @@ package remote
 
 import (
 	"context"
-	"errors"
 	"math"
-	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/cluster"
-	"klogfs/internal/timelimit"
 	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
@@ -90,11 +86,16 @@ func (t *Text) Unmeasured(ctx context.Context, _ int64) (int64, error) {
 	}
 	s, err := x.sample(ctx, end, len(samplePlaces))
 	bytes := s.logBytes(end - known.offset)
-	if disk, ok := t.p.diskBytes(ctx); ok && disk > 0 {
+	switch disk := t.p.diskSize(ctx); {
+	case disk.isPartial():
+		if local := end - max(known.offset, disk.localStart); float64(local) > 0.9*float64(log.end-disk.localStart) {
+			bytes = max(bytes, s.logBytes(max(disk.localStart-known.offset, 0))+float64(disk.bytes))
+		}
+	case disk.bytes > 0:
 		// Samples overrate a compacted log, and may miss large records. The size on disk is right for the whole log.
 		share := float64(end-known.offset) / float64(max(log.end-log.start, 1))
-		if bytes = min(bytes, float64(disk)); share > 0.9 {
-			bytes = max(bytes, share*float64(disk))
+		if bytes = min(bytes, float64(disk.bytes)); share > 0.9 {
+			bytes = max(bytes, share*float64(disk.bytes))
 		}
 	}
 	return int64(bytes), err
@@ -113,7 +114,7 @@ func (x *index) budget(ctx context.Context, end int64) (int64, error) {
 			return budget, err
 		}
 	}
-	if bytes, ok := x.p.diskBytes(ctx); ok && bytes > 0 && bytes <= budget { // a compacted log
+	if disk := x.p.diskSize(ctx); disk.bytes > 0 && disk.bytes <= budget && !disk.isPartial() { // a compacted log
 		return budget, nil
 	}
 	return 0, nil
@@ -129,11 +130,11 @@ func (t *Text) IsExact(ctx context.Context) (bool, error) {
 	}
 	span := min(log.end, t.key.only.To) - max(from, log.start)
 	bytes := float64(log.disk.bytes) * float64(span) / float64(max(log.end-log.start, 1))
-	return span <= 0 || bytes > 0 && bytes <= exactBytes, nil
+	return span <= 0 || bytes > 0 && bytes <= exactBytes && !log.disk.isPartial(), nil
 }
 
-// sample returns at least count samples of the text that isn't measured, or fewer if they are large. It takes new ones
-// if the text has grown much.
+// sample returns at least count samples of the text that isn't measured, or fewer if they are large and the log isn't
+// tiered. It takes new ones if the text has grown much.
 func (x *index) sample(ctx context.Context, end int64, count int) (samples, error) {
 	x.lock()
 	s, from := x.samples, x.end.offset
@@ -141,7 +142,7 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 	if s.count == 0 || end-s.end > (end-from)/8 {
 		s = samples{end: end}
 	}
-	for ; s.count < count && (s.bytes < sampledBytes || s.count == 1 && s.bytes < singleBytes); s.count++ {
+	for ; s.count < count && (s.bytes < sampledBytes || s.count == 1 && s.bytes < singleBytes || x.p.diskSize(ctx).isPartial()); s.count++ {
 		c, err := x.p.read(ctx, from+int64(samplePlaces[s.count]*float64(max(end-1-from, 0))), 1)
 		if err != nil {
 			return s, err
@@ -185,40 +186,16 @@ func (x *index) estimate(ctx context.Context, s samples, offsets int64) int64 {
 	const margin, wideMargin, mostCompression = 1.1, 4, 64
 	text := s.text / max(s.offsets, 1) * float64(offsets)
 	most := wideMargin * text
-	if bytes, ok := x.p.diskBytes(ctx); ok && bytes > 0 {
-		log, disk, perByte := x.p.state(), float64(bytes), max(s.perByte, leastPerByte[x.format.Format])
+	perByte := max(s.perByte, leastPerByte[x.format.Format])
+	switch size := x.p.diskSize(ctx); {
+	case size.isPartial(): // only the samples tell about the rest
+		most = max(most, wideMargin*perByte*s.logBytes(offsets)) + margin*perByte*float64(size.bytes)
+	case size.bytes > 0:
+		log, disk := x.p.state(), float64(size.bytes)
 		share := float64(offsets) / float64(max(log.end-log.start, 1))
 		most = margin * max(perByte*min(disk, wideMargin*(share*disk+spareBytes)), min(text, mostCompression*perByte*disk))
 	}
 	return int64(min(most+spareBytes, math.MaxInt64/8))
-}
-
-// diskSize is the size of a log on its leader's disk.
-type diskSize struct {
-	bytes int64
-	// asked is when the leader was asked. Then the log had the offsets from start up to end.
-	asked      time.Time
-	start, end int64
-	denied     bool
-}
-
-// diskBytes returns the size of the log. It returns false if the leader doesn't tell it.
-func (p *Partition) diskBytes(ctx context.Context) (int64, bool) {
-	log := p.state()
-	if d := log.disk; time.Since(d.asked) < time.Minute && (d.denied || d.start == log.start && d.end == log.end) {
-		return d.bytes, !d.denied
-	}
-	r, err := p.replica()
-	if err != nil {
-		return 0, false
-	}
-	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(time.Second))
-	defer cancel()
-	bytes, err := p.s.client.LogSize(ctx, r)
-	if denied := errors.Is(err, cluster.ErrDenied); err == nil || denied {
-		p.update(r, func(l *logState) { l.disk = diskSize{bytes, time.Now(), log.start, log.end, denied} })
-	}
-	return bytes, err == nil
 }
 
 // measure measures the text up to an offset. It stops early if that needs more than about some bytes of the log, and of

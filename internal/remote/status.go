@@ -51,7 +51,7 @@ func (p *Partition) addDetails(ctx context.Context, st *partition.Status) error 
 	list(cluster.Latest, false, &st.HighWatermark, new(int64))
 	list(0, p.s.opts.Committed, new(int64), &st.FirstTimestamp)
 	list(cluster.MaxTimestamp, false, new(int64), &st.MaxTimestamp)
-	st.Bytes, _ = p.diskBytes(ctx)
+	st.Bytes = p.diskSize(ctx).bytes
 	err := g.Wait()
 	if stable >= 0 {
 		st.LastStableOffset = new(min(stable, st.HighWatermark))
