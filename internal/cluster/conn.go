@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -46,8 +47,7 @@ func (c Config) dial(ctx context.Context, network, address string) (net.Conn, er
 	}
 	socket, err := plain.(syscall.Conn).SyscallConn()
 	if err != nil {
-		opened.Close()
-		return nil, err
+		return nil, errors.Join(err, opened.Close())
 	}
 	return &conn{Conn: opened, socket: socket}, nil
 }
