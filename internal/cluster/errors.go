@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/internal/usertext"
 )
 
 var (
@@ -149,7 +151,7 @@ func (c *Client) topicError(code int16, operation, topic string) error {
 	if code != kerr.TopicAuthorizationFailed.Code {
 		return codeError(code)
 	}
-	return c.denied(operation, "topic "+topic)
+	return c.denied(operation, "topic "+usertext.ShellWord(topic))
 }
 
 // clusterError is like topicError, for an operation on the cluster.

@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,26 +19,10 @@ type Settings struct {
 	Quotas   []Quota          `json:"quotas"`
 	// SCRAMUsers has the users without their credentials, which brokers never send.
 	SCRAMUsers []SCRAMUser `json:"scramUsers"`
-}
-
-// ACL allows or denies an operation (org.apache.kafka.common.acl.AclBinding).
-type ACL struct {
-	ResourceType   string `json:"resourceType"`
-	ResourceName   string `json:"resourceName"`
-	PatternType    string `json:"patternType"`
-	Principal      string `json:"principal"`
-	Host           string `json:"host"`
-	Operation      string `json:"operation"`
-	PermissionType string `json:"permissionType"`
-}
-
-// Codes returns the numbers that Kafka's protocol has for the names in the ACL. It returns an error for an unknown name.
-func (a *ACL) Codes() (resourceType, patternType, operation, permissionType int8, err error) {
-	r, err1 := kmsg.ParseACLResourceType(a.ResourceType)
-	t, err2 := kmsg.ParseACLResourcePatternType(a.PatternType)
-	o, err3 := kmsg.ParseACLOperation(a.Operation)
-	p, err4 := kmsg.ParseACLPermissionType(a.PermissionType)
-	return int8(r), int8(t), int8(o), int8(p), cmp.Or(err1, err2, err3, err4)
+	// GroupConfigs has the keys that were set for groups, by the name of the group.
+	GroupConfigs map[string]map[string]string `json:"groupConfigs"`
+	// UnsavedConfigs describes the dynamic defaults of the brokers, and the subscriptions to client metrics, without their values.
+	UnsavedConfigs []string `json:"unsavedConfigs,omitempty"`
 }
 
 // Quota limits some clients.
@@ -48,18 +32,22 @@ type Quota struct {
 	Values map[string]float64 `json:"values"`
 }
 
-// SCRAMUser is a user who can log in with a SCRAM mechanism.
+// SCRAMUser is a user who can log in with a SCRAM mechanism. That is a number if klogfs doesn't know its name.
 type SCRAMUser struct {
 	Name       string `json:"name"`
 	Mechanism  string `json:"mechanism"`
 	Iterations int32  `json:"iterations"`
 }
 
+// Code returns the number that Kafka's protocol has for the mechanism.
+func (u *SCRAMUser) Code() (int8, error) { return scramMechanisms.code(u.Mechanism) }
+
 // ReadSettings updates settings. A field that can't be read keeps its value, and gets an error in failed under its
 // name in JSON. Fields that already have one aren't read.
 func (c *Client) ReadSettings(ctx context.Context, s *Settings, failed map[string]error) {
 	for name, read := range map[string]func(context.Context, *Settings) error{
 		"features": c.readFeatures, "acls": c.readACLs, "quotas": c.readQuotas, "scramUsers": c.readSCRAMUsers,
+		"groupConfigs": c.readGroupConfigs, "unsavedConfigs": c.readUnsavedConfigs,
 	} {
 		if failed[name] != nil {
 			continue
@@ -70,12 +58,28 @@ func (c *Client) ReadSettings(ctx context.Context, s *Settings, failed map[strin
 	}
 }
 
-func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
-	resp, err := versionsRequest().RequestWith(ctx, c.kafka)
+// versions asks a broker which requests and features it has.
+func (c *Client) versions(ctx context.Context, from kmsg.Requestor, peer string) (*kmsg.ApiVersionsResponse, error) {
+	resp, err := versionsRequest().RequestWith(ctx, from)
 	if err != nil {
-		return c.explain(theCluster, err)
+		return nil, c.explain(peer, err)
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// maxVersion returns the newest version of a request that a broker knows, or −1.
+func maxVersion(versions *kmsg.ApiVersionsResponse, key kmsg.Key) int16 {
+	for _, api := range versions.ApiKeys {
+		if api.ApiKey == key.Int16() {
+			return api.MaxVersion
+		}
+	}
+	return -1
+}
+
+func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
+	resp, err := c.versions(ctx, c.kafka, theCluster)
+	if err != nil {
 		return err
 	}
 	s.Features = map[string]int16{}
@@ -100,7 +104,8 @@ func (c *Client) readACLs(ctx context.Context, s *Settings) error {
 	for _, r := range resp.Resources {
 		for _, a := range r.ACLs {
 			acls = append(acls, ACL{
-				r.ResourceType.String(), r.ResourceName, r.ResourcePatternType.String(), a.Principal, a.Host, a.Operation.String(), a.PermissionType.String(),
+				resourceTypes.name(int8(r.ResourceType)), r.ResourceName, patternTypes.name(int8(r.ResourcePatternType)),
+				a.Principal, a.Host, operations.name(int8(a.Operation)), permissionTypes.name(int8(a.PermissionType)),
 			})
 		}
 	}
@@ -140,11 +145,13 @@ func (c *Client) readSCRAMUsers(ctx context.Context, s *Settings) error {
 	if err := c.clusterError(resp.ErrorCode, "Describe"); err != nil {
 		return err
 	}
-	mechanisms := map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 	var users []SCRAMUser
 	for _, r := range resp.Results {
+		if err := codeError(r.ErrorCode); err != nil && !errors.Is(err, kerr.ResourceNotFound) { // it was just deleted
+			return fmt.Errorf("user %q: %w", r.User, err)
+		}
 		for _, info := range r.CredentialInfos {
-			users = append(users, SCRAMUser{r.User, cmp.Or(mechanisms[info.Mechanism], fmt.Sprint(info.Mechanism)), info.Iterations})
+			users = append(users, SCRAMUser{r.User, scramMechanisms.name(info.Mechanism), info.Iterations})
 		}
 	}
 	return setSorted(&s.SCRAMUsers, users)

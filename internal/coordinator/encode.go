@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -25,7 +26,7 @@ func unmarshal(k recordKind, b []byte, v any) bool {
 	return !r.bad && json.Unmarshal(text, v) == nil
 }
 
-// marshal appends the fields of a struct to dst. Tagged fields keep their default values.
+// marshal appends the fields of a struct to dst. Tagged fields that it lacks keep their default values.
 func marshal(dst []byte, k recordKind, v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -124,7 +125,22 @@ func (f *field) appendFields(dst []byte, values map[string]any) (_ []byte, err e
 		}
 	}
 	if f.flexible {
-		dst = append(dst, 0) // no tagged fields
+		return f.appendTagged(dst, values)
+	}
+	return dst, nil
+}
+
+func (f *field) appendTagged(dst []byte, values map[string]any) ([]byte, error) {
+	tagged := slices.DeleteFunc(slices.Clone(f.fields), func(e field) bool { return e.tag < 0 || values[e.name] == nil })
+	slices.SortFunc(tagged, func(a, b field) int { return a.tag - b.tag })
+	dst = binary.AppendUvarint(dst, uint64(len(tagged)))
+	for i := range tagged {
+		e := &tagged[i]
+		value, err := e.append(nil, values[e.name])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", e.name, err)
+		}
+		dst = append(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(e.tag)), uint64(len(value))), value...)
 	}
 	return dst, nil
 }

@@ -44,8 +44,11 @@ type PartitionChangeRecord struct {
 	Replicas    []int32 `json:"replicas"`
 }
 
-// TopicResource is the ResourceType of a topic in a ConfigRecord (org.apache.kafka.common.config.ConfigResource).
-const TopicResource = 2
+// The values of ResourceType in a ConfigRecord (org.apache.kafka.common.config.ConfigResource).
+const (
+	TopicResource = 2
+	GroupResource = 32
+)
 
 // ConfigRecord sets a key of a configuration, or deletes it if Value is nil.
 type ConfigRecord struct {

@@ -42,6 +42,9 @@ type ShareState struct {
 	CreateTimestamp int64        `json:"createTimestamp"`
 	WriteTimestamp  int64        `json:"writeTimestamp"`
 	Batches         []ShareBatch `json:"stateBatches"`
+	// DeliveryCompleteCount is the number of offsets from the start offset on that need no more delivery. It is nil
+	// before Kafka 4.2. Without it, a broker shows no lag.
+	DeliveryCompleteCount *int32 `json:"deliveryCompleteCount,omitempty"`
 }
 
 // ShareBatch says whether some records were delivered.
@@ -50,6 +53,12 @@ type ShareBatch struct {
 	LastOffset    int64 `json:"lastOffset"`
 	DeliveryState int8  `json:"deliveryState"`
 	DeliveryCount int16 `json:"deliveryCount"`
+}
+
+// IsComplete reports whether the records are acknowledged or archived, and so are never delivered again.
+func (b ShareBatch) IsComplete() bool {
+	const acknowledged, archived = 2, 4
+	return b.DeliveryState == acknowledged || b.DeliveryState == archived
 }
 
 // shareUpdate is the type of a record that isn't a snapshot.

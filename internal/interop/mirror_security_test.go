@@ -32,6 +32,7 @@ func TestSecureBroker(t *testing.T) {
 	t.Run("topic rights withdrawn", s.losesTopic)
 	t.Run("DescribeConfigs withdrawn", s.losesConfig)
 	t.Run("cluster rights withdrawn", s.losesCluster)
+	t.Run("no DescribeConfigs on a group", s.withoutGroupConfig)
 	t.Run("mount", s.mounts)
 }
 
@@ -167,6 +168,15 @@ func (s *secureBroker) losesCluster(t *testing.T) {
 		secureCheckLine(t, out, " "+field+" ", "User:"+user, operation+" --cluster")
 	}
 	checkSaved()
+}
+
+func (s *secureBroker) withoutGroupConfig(t *testing.T) {
+	const user = "no-group"
+	m := s.newUserMirror(t, user)
+	c := newKafkaClient(t, s.Addr())
+	c.configureGroup("night shift", "share.auto.offset.reset", new("earliest"))
+	defer c.configureGroup("night shift", "share.auto.offset.reset", nil)
+	secureCheckLine(t, m.run(0), "groupConfigs", "User:"+user, "DescribeConfigs --group 'night shift'")
 }
 
 // secureMirror is a mirror's directory and the arguments for updating it.

@@ -27,6 +27,7 @@ func TestMirrorOfCluster(t *testing.T) {
 	}{
 		{"Kills", testMirrorKills},
 		{"UncleanElection", testMirrorUncleanElection},
+		{"WithheldRecords", testMirrorWithheldRecords},
 		{"AddedPartitions", testMirrorAddedPartitions},
 		{"ChangedConfig", testMirrorChangedConfig},
 		{"DeletedTopics", testMirrorDeletedTopics},

@@ -9,9 +9,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"klogfs/internal/cluster"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -56,7 +58,7 @@ func newDescriber(m *Mirror) *describer {
 func (m *Mirror) readJSON(name string, v any) {
 	file, err := m.store.ReadFile(name)
 	if err == nil {
-		err = json.Unmarshal(file, v)
+		err = usertext.ParseJSON(file, v)
 	}
 	if layout.IgnoreMissing(err) != nil {
 		m.opts.Log.Warn("ignoring "+name+" of the last run", slog.Any("cause", err))
@@ -94,10 +96,14 @@ func (d *describer) update(ctx context.Context) error {
 		next.Outdated[name] = cause.Error()
 	}
 	d.warn(failed)
+	d.warnOfUnsaved(&next.Settings)
 	d.last = next
 	file, encoding := json.MarshalIndent(next, "", "  ")
 	if encoding != nil {
 		return encoding
+	}
+	if len(file) >= layout.MaxFileSize {
+		return fmt.Errorf("%s would have %d bytes, more than a restore reads: spread the topics over several mirrors", layout.ClusterFile, len(file))
 	}
 	return cmp.Or(err, d.store.DeleteExpired(), d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')))
 }
@@ -159,6 +165,30 @@ func (d *describer) warn(failed map[string]error) {
 			d.conditions.Report(d.opts.Log, slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
 		}
 	}
+}
+
+// warnOfUnsaved logs what the cluster has, but a restore won't bring back.
+func (d *describer) warnOfUnsaved(s *cluster.Settings) {
+	var users, acls []string
+	for _, u := range s.SCRAMUsers {
+		users = append(users, u.Name)
+	}
+	for _, a := range s.ACLs {
+		if a.IsIncomplete() {
+			acls = append(acls, a.String())
+		}
+	}
+	report := func(what string, names []string, format string) {
+		const longest = 500
+		var cause error
+		if len(names) > 0 {
+			cause = fmt.Errorf(format, usertext.Clip(strings.Join(slices.Compact(names), ", "), longest))
+		}
+		d.conditions.Report(d.opts.Log, slog.LevelWarn, "the mirror lacks "+what, cause)
+	}
+	report("SCRAM passwords", users, "brokers never send those of %s: keep them for klogfs restore --scram-passwords")
+	report("parts of ACLs", acls, "they are UNKNOWN in %s")
+	report("dynamic configuration", slices.Clone(s.UnsavedConfigs), "after a restore, set it again with kafka-configs.sh: %s")
 }
 
 // settingsFor returns the configuration for the copy of a topic.

@@ -21,7 +21,8 @@ type fakeCluster struct {
 	id      string
 	topics  map[string]*fakeTopic
 	// down has the errors of the brokers that don't answer. Broker 0 is the one that answers Metadata.
-	down map[int32]error
+	down     map[int32]error
+	settings cluster.Settings
 }
 
 type fakeTopic struct {
@@ -41,6 +42,9 @@ type fakeLog struct {
 	start, end int64
 	cleaned    int // the number of batches at the last cleaning
 	err        error
+	// withheld is the number of offsets after the high watermark. If mute is set, fetches return no batches.
+	withheld int64
+	mute     bool
 }
 
 type fakeBatch struct {
@@ -109,7 +113,7 @@ func (l *fakeLog) clean() {
 
 // read follows Partition.readRecords.
 func (l *fakeLog) read(broker int32, at cluster.Position, maxBytes int) cluster.Answer {
-	a := cluster.Answer{Asked: at, LogStart: l.start, HighWatermark: l.end, Err: l.err}
+	a := cluster.Answer{Asked: at, LogStart: l.start, HighWatermark: l.end - l.withheld, Err: l.err}
 	end := cluster.EpochEnd{LeaderEpoch: at.LastEpoch, EndOffset: l.end}
 	for _, e := range slices.Backward(l.epochs) {
 		if e.Epoch <= at.LastEpoch {
@@ -126,10 +130,11 @@ func (l *fakeLog) read(broker int32, at cluster.Position, maxBytes int) cluster.
 		a.Err = cluster.ErrOutOfRange
 	case at.LastEpoch >= 0 && (end.LeaderEpoch < at.LastEpoch || end.EndOffset < at.Offset):
 		a.Diverging = &end
+	case l.mute:
 	case at.Peek && l.end%2 == 0: // only one partition of an answer gets a batch that is above the limit
 	default:
 		for _, b := range l.batches {
-			if !b.cleaned && b.LastOffset() >= at.Offset && len(a.Batches) < maxBytes {
+			if !b.cleaned && b.LastOffset() >= at.Offset && b.LastOffset() < a.HighWatermark && len(a.Batches) < maxBytes {
 				if a.Batches == nil {
 					maxBytes = max(maxBytes, len(b.raw))
 				}
@@ -198,7 +203,26 @@ func (c *fakeCluster) TopicConfigs(_ context.Context, names []string, found func
 	return nil
 }
 
-func (*fakeCluster) ReadSettings(context.Context, *cluster.Settings, map[string]error) {}
+func (c *fakeCluster) ReadSettings(_ context.Context, s *cluster.Settings, _ map[string]error) {
+	*s = c.settings
+}
+
+func (c *fakeCluster) LogEnds(_ context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ends := map[layout.TopicPartition]cluster.LogEnd{}
+	for tp, epoch := range epochs {
+		switch t := c.topics[tp.Topic]; {
+		case t == nil || int(tp.Partition) >= len(t.logs):
+			ends[tp] = cluster.LogEnd{Err: cluster.ErrUnknownTopic}
+		case t.logs[tp.Partition].leader != cluster.Leader{ID: b.ID, Epoch: epoch}:
+			ends[tp] = cluster.LogEnd{Err: cluster.ErrNoLeader}
+		default:
+			ends[tp] = cluster.LogEnd{Offset: t.logs[tp.Partition].end, Err: c.down[b.ID]}
+		}
+	}
+	return ends
+}
 
 func (c *fakeCluster) NewSession(b cluster.Broker) cluster.Session {
 	return &fakeSession{c, b.ID, map[cluster.Partition]cluster.Position{}, map[cluster.Partition][2]int64{}}

@@ -18,8 +18,9 @@ import (
 
 // fetcher fetches the partitions that one broker leads.
 type fetcher struct {
-	m    *Mirror
-	wake signal
+	m      *Mirror
+	broker cluster.Broker
+	wake   signal
 	// Only run uses session and replicas, which has its partitions.
 	session  cluster.Session
 	replicas map[cluster.Partition]*replica
@@ -28,13 +29,18 @@ type fetcher struct {
 	mu sync.Mutex
 	// moved has the replicas that have come or gone since the last fetch.
 	moved map[*replica]bool
+	// unasked has the replicas that need the log end offset of their leader, with its epoch.
+	unasked map[*replica]int32
 	// answered is when the broker sent the last answers that were applied. err is the error of the last fetch.
 	answered time.Time
 	err      error
 }
 
 func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
-	return &fetcher{m: m, wake: newSignal(), session: m.cluster.NewSession(b), replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}}
+	return &fetcher{
+		m: m, broker: b, wake: newSignal(), session: m.cluster.NewSession(b),
+		replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}, unasked: map[*replica]int32{},
+	}
 }
 
 // notice makes the fetcher look at a replica before the next fetch.
@@ -61,6 +67,7 @@ func (f *fetcher) setState(answered time.Time, err error) {
 func (f *fetcher) run(ctx context.Context) {
 	defer f.session.Close()
 	for failures := 0; ctx.Err() == nil; {
+		f.readLeaderEnds(ctx)
 		if f.updateSession(); len(f.replicas) == 0 {
 			f.setState(time.Time{}, nil)
 			sleep(ctx, time.Hour, f.wake)

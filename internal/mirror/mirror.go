@@ -3,7 +3,7 @@
 // Each partition has a replica, and each broker a fetcher. These goroutines work together:
 //
 //	topics.go     reads the metadata, adds and sets aside topics, and assigns replicas to the fetchers of their leaders
-//	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go)
+//	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go)
 //	describe.go   saves the configuration of the cluster, and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up
@@ -26,6 +26,7 @@ import (
 
 	"klogfs/internal/cluster"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -36,6 +37,7 @@ type Cluster interface {
 	FindTopics(context.Context, cluster.Broker, []string) (map[string]cluster.Topic, error)
 	TopicConfigs(ctx context.Context, names []string, found func(string, cluster.TopicConfig)) error
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
 	NewSession(cluster.Broker) cluster.Session
 }
 

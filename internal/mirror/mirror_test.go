@@ -165,7 +165,9 @@ func TestOnceFails(t *testing.T) {
 			w.create(layout.GroupsTopic).leader.ID = -1
 			w.opts.Timeout, w.opts.Topics.Exclude = 20*time.Second, []string{"bad"}
 		},
-		"typo: the cluster has no such topic": func(w *world, _ *fakeLog) { w.opts.Topics.Include = []string{"g*", "typo"} },
+		"bad-0 from offset 1: broker 1 at broker1 withholds the newest records": func(_ *world, l *fakeLog) { l.withheld = 1 },
+		"bad-0 from offset 1: the brokers send no records":                      func(_ *world, l *fakeLog) { l.mute = true },
+		"typo: the cluster has no such topic":                                   func(w *world, _ *fakeLog) { w.opts.Topics.Include = []string{"g*", "typo"} },
 	} {
 		simulate(t, func(w *world) {
 			bad := w.create("bad")

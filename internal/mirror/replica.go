@@ -50,7 +50,8 @@ type replica struct {
 type progress struct {
 	// highWatermark is the leader's, or −1 until it has answered.
 	highWatermark int64
-	// goal is the high watermark at goalTime. When the log has reached it, the present one is the next goal.
+	leaderEnd     leaderEnd
+	// goal is the leader's end at goalTime. When the log has reached it, the present one is the next goal.
 	goal     int64
 	goalTime time.Time
 	// caughtUp is set when the first goal was reached.
@@ -121,7 +122,7 @@ func (r *replica) isWorthWaitingFor() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	err := r.problem()
-	return !r.caughtUp && (err == nil || cluster.IsTemporary(err) && time.Since(r.m.started) < patience)
+	return !r.caughtUp && (err == nil || isTemporary(err) && time.Since(r.m.started) < patience)
 }
 
 // positionFor returns what a fetcher should fetch. ok is false if the replica isn't assigned to it.
@@ -193,14 +194,17 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 
 // advance updates the progress after an answer. The caller must hold mu.
 func (r *replica) advance(now time.Time) {
-	next := r.next()
-	if next >= r.highWatermark || r.goalTime.IsZero() {
-		r.goal, r.goalTime = r.highWatermark, now
+	if !r.leaderEnd.isKnown() {
+		return
+	}
+	next, end := r.next(), r.end()
+	if next >= end || r.goalTime.IsZero() {
+		r.goal, r.goalTime = end, now
 	}
 	if next < r.goal {
 		return
 	}
-	r.complete, r.goal, r.goalTime, r.refilled = r.goalTime, r.highWatermark, now, time.Time{}
+	r.complete, r.goal, r.goalTime, r.refilled = r.goalTime, end, now, time.Time{}
 	if !r.caughtUp {
 		r.caughtUp = true
 		r.m.steps.Add(1)
@@ -217,7 +221,7 @@ func (r *replica) advance(now time.Time) {
 
 // completeAt is like complete, but knows that a partition without an answer is unchanged. The caller must hold mu.
 func (r *replica) completeAt() time.Time {
-	if r.confirmed && r.next() >= r.highWatermark {
+	if r.confirmed && r.next() >= r.end() {
 		if answered, _ := r.fetcher.state(); answered.After(r.complete) {
 			return answered
 		}
@@ -231,7 +235,7 @@ func (r *replica) problem() error {
 		return r.err
 	}
 	_, err := r.fetcher.state()
-	return cmp.Or(err, r.err)
+	return cmp.Or(err, r.err, r.leaderEndProblem())
 }
 
 // status describes the replica, except for Missed and Error.
@@ -239,7 +243,7 @@ func (r *replica) status(now time.Time) (s status.Partition, caughtUp bool, prob
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s = status.Partition{LogEndOffset: r.log.EndOffset(), HighWatermark: r.highWatermark}
-	if s.Records = max(r.highWatermark-r.next(), 0); s.Records > 0 {
+	if s.Records = max(r.end()-r.next(), 0); s.Records > 0 {
 		s.Bytes = int64(float64(s.Records) * r.bytesPerOffset())
 	}
 	// A broker answers at once if a record arrives, so there is no lag while a fetch waits.

@@ -13,17 +13,22 @@ import (
 	"klogfs/logstore/layout"
 )
 
+// errSilent is the reason if a single run makes no progress without an error.
+var errSilent = errors.New("the brokers send no records: look for errors in the leader's log, or elect another leader")
+
 // survey is the state of all topics and replicas.
 type survey struct {
 	lag      status.Lag
 	problems problems
 	// Those that haven't caught up are either blocked, if that needs a person, or waiting.
 	caughtUp, waiting, blocked int
+	// silent has the waiting ones that have no error.
+	silent problems
 }
 
 // survey looks at all replicas. It adds them to partitions, unless that is nil.
 func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
-	s, set, now := &survey{problems: problems{}}, m.topics.Load(), time.Now()
+	s, set, now := &survey{problems: problems{}, silent: problems{}}, m.topics.Load(), time.Now()
 	m.failures.addTo(s.problems)
 	if set == nil {
 		s.waiting++
@@ -35,7 +40,11 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	committed := m.committed.Load()
 	for r := range set.replicas {
 		p, caughtUp, err := r.status(now)
-		s.count(r.name, caughtUp, err)
+		name := r.name
+		if !caughtUp && err == nil && p.Records > 0 || errors.Is(err, errWithheld) {
+			name = fmt.Sprintf("%s from offset %d", name, p.LogEndOffset)
+		}
+		s.count(name, caughtUp, err)
 		s.lag = status.Lag{Records: s.lag.Records + p.Records, Bytes: s.lag.Bytes + p.Bytes, Seconds: max(s.lag.Seconds, p.Seconds)}
 		if partitions != nil {
 			if p.Missed = m.store.Missed(r.log.TopicPartition()); err != nil {
@@ -59,6 +68,9 @@ func (s *survey) count(name string, caughtUp bool, err error) {
 		s.caughtUp++
 	case needsPerson(err):
 		s.blocked++
+	case err == nil:
+		s.silent.add(name, errSilent)
+		fallthrough
 	default:
 		s.waiting++
 	}
@@ -72,6 +84,14 @@ func (s *survey) cause(blocking bool) error {
 		}
 	}
 	return nil
+}
+
+// causeOfWait returns the reason why a single run makes no progress.
+func (s *survey) causeOfWait() error {
+	if p := s.silent[errSilent.Error()]; p != nil {
+		return cmp.Or(s.cause(false), error(p))
+	}
+	return cmp.Or(s.cause(false), errSilent)
 }
 
 // report logs problems and writes the status, until there is a reason to end.
@@ -105,7 +125,7 @@ func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 	case m.opts.Once && s.waiting == 0:
 		return &finished{blocking}
 	case m.opts.Once && idle > m.opts.Timeout:
-		return fmt.Errorf("no progress for %v: %w", m.opts.Timeout, cmp.Or(s.cause(false), errors.New("the brokers send no records")))
+		return fmt.Errorf("no progress for %v: %w", m.opts.Timeout, s.causeOfWait())
 	case s.waiting+s.caughtUp == 0 && !m.hasCaughtUp() && errors.Is(blocking, cluster.ErrDenied):
 		return blocking // nothing at all can be copied
 	}

@@ -285,13 +285,19 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 	onlyCommits := f.opts.Once && slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor)
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
-		if onlyCommits && name != layout.GroupsTopic {
-			continue
-		}
 		for i, r := range t.replicas {
-			if i < len(t.Leaders) && f.fetchers[brokers[t.Leaders[i].ID]] != nil {
-				r.assign(f.fetchers[brokers[t.Leaders[i].ID]], t.Leaders[i].Epoch)
-			} else {
+			var leader *fetcher
+			if i < len(t.Leaders) {
+				leader = f.fetchers[brokers[t.Leaders[i].ID]]
+			}
+			if leader != nil && r.needsLeaderEnd(t.Leaders[i].Epoch) {
+				leader.askForLeaderEnd(r, t.Leaders[i].Epoch)
+			}
+			switch {
+			case onlyCommits && name != layout.GroupsTopic:
+			case leader != nil:
+				r.assign(leader, t.Leaders[i].Epoch)
+			default:
 				r.suspend(cmp.Or(f.next.failed[name], cluster.ErrNoLeader))
 			}
 		}

@@ -30,11 +30,13 @@ type backup struct {
 	// inUse is set if another process writes to the backup.
 	inUse bool
 	moment
-	// cluster has the features, ACLs, quotas and users.
+	// cluster has the features, ACLs, quotas, users and the configurations of groups.
 	cluster *metalog.Image
 	// topics has the selected topics, and parts their partitions in order.
 	topics map[string]*topic
 	parts  []*part
+	// unselected is set for the other topics of the backup.
+	unselected map[string]bool
 	// recoveryPoints tell where logs ended that are lost.
 	recoveryPoints map[layout.TopicPartition]int64
 	// damage has what was found wrong before the logs were checked.
@@ -49,7 +51,9 @@ type topic struct {
 	config     map[string]string
 	// adopted is set if commits with another topic ID are for this topic, too.
 	adopted bool
-	parts   []*part
+	// tiered is set if the old cluster may have moved records to tiered storage.
+	tiered bool
+	parts  []*part
 }
 
 // defaultReplicas is the replication factor of a topic if the backup has none.
@@ -109,6 +113,7 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 			return nil, err
 		}
 	}
+	b.warnOfTiered()
 	return b, nil
 }
 
@@ -179,12 +184,15 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 			strings.Join(unmatched, ", "), usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}
 	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
+	b.unselected = map[string]bool{}
 	maps.DeleteFunc(b.topics, func(name string, _ *topic) bool {
 		if isInternal(name) {
 			return !mirror.Selection{Exclude: selection.Exclude}.Has(name)
 		}
-		return !selection.Has(name)
+		b.unselected[name] = !selection.Has(name)
+		return b.unselected[name]
 	})
+	b.leaveOutRemoteMetadata()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
 		return fmt.Errorf("%s has no topics to restore", usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}

@@ -3,56 +3,44 @@ package restore
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 )
-
-// foreignKeys are the prefixes of keys that must not reach the new cluster: they are for tiered storage, name brokers of
-// the old cluster, or are unknown to Apache Kafka 4, which would then refuse to change the topic.
-var foreignKeys = []string{
-	"remote.", "local.retention.", "leader.replication.throttled.", "follower.replication.throttled.", "confluent.",
-	"message.format.version", "message.downconversion.enable", "message.timestamp.difference.max.ms",
-}
 
 // retentionKeys are set to −1 in restored topics. Otherwise a broker would delete old records a few minutes after its start.
 var retentionKeys = []string{"retention.bytes", "retention.ms"}
 
-// adaptConfigs changes what Kafka 4 doesn't accept in the configurations of the topics.
+// adaptConfigs changes what Kafka 4 doesn't accept in the configurations of the topics and groups.
 func (b *backup) adaptConfigs() {
-	changed := map[string][]string{}
+	changed := changes{}
 	for name, t := range b.topics {
-		config := map[string]string{}
-		for key, value := range t.config {
-			adapted, ok := adapt(key, value)
-			if !ok {
-				changed["leaving out "+key] = append(changed["leaving out "+key], name)
-				continue
-			}
-			if config[key] = adapted; adapted != value {
-				changed["setting "+key+" to "+adapted] = append(changed["setting "+key+" to "+adapted], name)
-			}
-		}
-		if t.config = config; isInternal(name) && config["cleanup.policy"] == "" {
-			config["cleanup.policy"] = "compact" // so that retention deletes no state
+		t.tiered = t.tiered || t.isTiered()
+		if t.config = changed.adapt(name, t.config, adaptForTopic); isInternal(name) && t.config["cleanup.policy"] == "" {
+			t.config["cleanup.policy"] = "compact" // so that retention deletes no state
 		}
 	}
+	for name, config := range b.cluster.GroupConfigs {
+		b.cluster.GroupConfigs[name] = changed.adapt("group "+name, config, adaptForGroup)
+	}
 	for _, change := range slices.Sorted(maps.Keys(changed)) {
-		warnOf(b.warn, changed[change], change+" for the new cluster in %s")
+		b.warn(change + " for the new cluster in " + list(changed[change]))
 	}
 }
 
-// adapt returns the value of a key for Kafka 4, or false if the key must be left out.
-func adapt(key, value string) (string, bool) {
-	const leastSegment = 1 << 20
-	switch n, _ := strconv.Atoi(value); {
-	case key == "segment.bytes" && n < leastSegment:
-		return strconv.Itoa(leastSegment), true
-	case key == "compression.type" && value == "none":
-		return "uncompressed", true
-	case key == "compression.gzip.level" && n == 0:
-		return "1", true
+// changes has the names of topics and groups by what was changed in their configurations.
+type changes map[string][]string
+
+// adapt returns a configuration with the values that a function returns, and records the differences.
+func (c changes) adapt(name string, config map[string]string, adapt func(key, value string) (string, bool)) map[string]string {
+	adapted := map[string]string{}
+	for key, old := range config {
+		value, ok := adapt(key, old)
+		if !ok {
+			c["leaving out "+key] = append(c["leaving out "+key], name)
+		} else if adapted[key] = value; value != old {
+			c["setting "+key+" to "+value] = append(c["setting "+key+" to "+value], name)
+		}
 	}
-	return value, !slices.ContainsFunc(foreignKeys, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	return adapted
 }
 
 func (t *topic) compacted() bool { return strings.Contains(t.config["cleanup.policy"], "compact") }

@@ -2,14 +2,13 @@ package restore
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 
-	"klogfs/internal/coordinator"
 	"klogfs/internal/mirror"
+	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
@@ -80,6 +79,7 @@ func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
 			continue
 		case t == nil:
 			t = &topic{name: tp.Topic, id: log.TopicID(), replicas: defaultReplicas, config: map[string]string{}, adopted: true}
+			t.tiered = !log.Dir.Marked() // nothing says otherwise
 			b.topics[tp.Topic], unknown = t, append(unknown, tp.Topic)
 		}
 		t.partitions = max(t.partitions, min(tp.Partition, math.MaxInt32-1)+1)
@@ -95,10 +95,10 @@ func (b *backup) describeMirror() {
 	var d mirror.Description
 	file, err := b.store.RootFile(layout.ClusterFile)
 	if err == nil {
-		err = json.Unmarshal(file.Content, &d)
+		err = usertext.ParseJSON(file.Content, &d)
 	}
 	if err != nil {
-		b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("%v: ACLs, quotas, users and feature levels are unknown", err)})
+		b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("%v: ACLs, quotas, users, feature levels and the configurations of groups are unknown", err)})
 		return
 	}
 	for _, field := range slices.Sorted(maps.Keys(d.Outdated)) {
@@ -114,35 +114,13 @@ func (b *backup) describeMirror() {
 		}
 	}
 	maps.Copy(b.cluster.Features, d.Features)
-	b.addSecurity(&d)
-}
-
-// addSecurity adds the ACLs, quotas and users of a mirror.
-func (b *backup) addSecurity(d *mirror.Description) {
-	for _, a := range d.ACLs {
-		r := &coordinator.ACLRecord{ID: layout.NewUUID(), ResourceName: a.ResourceName, Principal: a.Principal, Host: a.Host}
-		var err error
-		if r.ResourceType, r.PatternType, r.Operation, r.PermissionType, err = a.Codes(); err != nil {
-			b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("can't restore the ACL %v: %v", a, err)})
-			continue
-		}
-		b.cluster.Apply(r)
+	maps.Copy(b.cluster.GroupConfigs, d.GroupConfigs)
+	if d.GroupConfigs == nil && d.Outdated["groupConfigs"] == "" && b.topics[layout.SharesTopic] != nil {
+		b.warn("an earlier release of klogfs wrote this mirror, without the configurations of groups: " +
+			"set them with kafka-configs.sh before consumers start, or share groups may skip records for lack of share.auto.offset.reset")
 	}
-	for _, q := range d.Quotas {
-		var entity []coordinator.QuotaEntity
-		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
-			entity = append(entity, coordinator.QuotaEntity{Type: kind, Name: q.Entity[kind]})
-		}
-		for key, value := range q.Values {
-			b.cluster.Apply(&coordinator.QuotaRecord{Entity: entity, Key: key, Value: value})
-		}
-	}
-	for _, u := range d.SCRAMUsers {
-		i := slices.IndexFunc(mechanisms, func(m mechanism) bool { return m.name == u.Mechanism })
-		if i < 0 || u.Iterations < 1 {
-			b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("can't restore the SCRAM user %v", u)})
-			continue
-		}
-		b.cluster.Apply(&coordinator.SCRAMRecord{SCRAMUser: coordinator.SCRAMUser{Name: u.Name, Mechanism: int8(i + 1)}, Iterations: u.Iterations})
-	}
+	warnOf(b.warn, d.UnsavedConfigs, "a mirror doesn't have the dynamic configuration of the brokers: %s; set it with kafka-configs.sh")
+	b.addACLs(d.ACLs)
+	b.addQuotas(d.Quotas)
+	b.addUsers(d.SCRAMUsers)
 }

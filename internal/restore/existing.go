@@ -36,7 +36,7 @@ func (r *restore) planExisting(context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := cmp.Or(r.checkCreated(store), r.findReplicas(t, store), store.Close()); err != nil {
+		if err := cmp.Or(r.checkCreated(store), r.findReplicas(t, store), store.Close(), t.readOwnFiles()); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func (r *restore) planExisting(context.Context) error {
 func (r *restore) resume() error {
 	runs, readyRuns := map[*target]string{}, map[string]bool{}
 	for _, t := range r.targets {
-		run, err := os.ReadFile(filepath.Join(t.staging(), runFile))
+		run, err := usertext.ReadBytes(filepath.Join(t.staging(), runFile), usertext.MaxSettings)
 		if layout.IgnoreMissing(err) != nil {
 			return err
 		}
@@ -167,11 +167,7 @@ func (r *restore) finishExisting(ctx context.Context) error {
 	r.report.RetentionScript = r.retentionScript()
 	run := layout.NewUUID()
 	for _, t := range r.targets {
-		old, err := t.readCheckpoints()
-		if err != nil {
-			return err
-		}
-		files := t.checkpoints(old)
+		files := t.checkpoints(t.oldCheckpoints)
 		files[runFile] = []byte(run)
 		files[r.report.RetentionFile], files[r.report.GroupsFile] = []byte(r.report.RetentionScript), []byte(r.groupsScript())
 		if err := cmp.Or(t.keepTopicIDs(), t.write(files), ctx.Err()); err != nil {
@@ -221,29 +217,35 @@ func (t *target) replaceLogs() error {
 	return err
 }
 
-func (t *target) readCheckpoints() (map[string]map[layout.TopicPartition]int64, error) {
-	all := map[string]map[layout.TopicPartition]int64{}
+// readOwnFiles reads what a broker keeps: its checkpoints, and the IDs of the cluster's topics.
+func (t *target) readOwnFiles() error {
+	t.oldCheckpoints, t.topicIDFiles = map[string]map[layout.TopicPartition]int64{}, map[string][]byte{}
 	for _, name := range checkpointFiles {
-		file, err := os.ReadFile(filepath.Join(t.Dir, name))
-		if err == nil {
-			all[name], err = layout.ParseOffsets(file)
-		}
+		file, err := usertext.ReadBytes(filepath.Join(t.Dir, name), usertext.MaxList)
 		if layout.IgnoreMissing(err) != nil {
-			return nil, fmt.Errorf("read %s of %s: %w", name, t.Dir, err)
+			return err
+		} else if err != nil {
+			continue
+		}
+		if t.oldCheckpoints[name], err = layout.ParseOffsets(file); err != nil {
+			return fmt.Errorf("read %s of %s: %w", name, t.Dir, err)
 		}
 	}
-	return all, nil
+	for _, p := range t.parts {
+		name := filepath.Join(p.String(), layout.PartitionMetadataFile)
+		file, err := usertext.ReadBytes(filepath.Join(t.Dir, name), usertext.MaxSettings)
+		if err != nil {
+			return err
+		}
+		t.topicIDFiles[name] = file
+	}
+	return nil
 }
 
 // keepTopicIDs gives the copies the IDs of the cluster's topics.
 func (t *target) keepTopicIDs() error {
-	for _, p := range t.parts {
-		name := filepath.Join(p.String(), layout.PartitionMetadataFile)
-		file, err := os.ReadFile(filepath.Join(t.Dir, name))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(t.staging(), name), file, 0o644)
-		}
-		if err != nil {
+	for name, file := range t.topicIDFiles {
+		if err := os.WriteFile(filepath.Join(t.staging(), name), file, 0o644); err != nil {
 			return err
 		}
 	}
@@ -257,6 +259,9 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 		return "", err
 	}
 	defer b.close()
+	for _, p := range b.damage {
+		b.warn(fmt.Sprintf("the commands may be incomplete: %s: %s", p.file, p.text))
+	}
 	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		if t := b.topics[name]; !isInternal(name) {

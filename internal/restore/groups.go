@@ -61,6 +61,9 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 			}
 		}
 		p := r.part(parsed.Topic, parsed.Partition)
+		if ok && r.unselected[parsed.Topic] {
+			r.readsOthers[parsed.Group] = true
+		}
 		if !ok || p == nil || parsed.TopicID != [16]byte{} && layout.FormatUUID(parsed.TopicID) != p.topic.id && !p.topic.adopted {
 			return
 		}
@@ -84,7 +87,7 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 // eachGroupLog reads the groups, moves them back to the ends of their partitions, and calls a function with each
 // partition of __consumer_offsets.
 func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) error) error {
-	r.groups = map[commitKey]*commit{}
+	r.groups, r.readsOthers = map[commitKey]*commit{}, map[string]bool{}
 	names, late := map[string]bool{}, []string{}
 	for _, p := range r.partsOf(layout.GroupsTopic) {
 		l, err := r.readGroupLog(ctx, p)

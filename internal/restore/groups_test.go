@@ -122,7 +122,9 @@ func TestShareGroups(t *testing.T) {
 		st, _ := coordinator.ParseShareState(r.Key, r.Value)
 		got = append(got, st)
 	}
-	if diff := cmp.Diff([]coordinator.ShareState{state("g", a.ID, false, 1), state("g", a.ID, true, 1, 1, 2, 4, 4), state("late", a.ID, false, 5)}, got); diff != "" {
+	want := []coordinator.ShareState{state("g", a.ID, false, 1), state("g", a.ID, true, 1, 1, 2, 4, 4), state("late", a.ID, false, 5)}
+	want[1].DeliveryCompleteCount, want[2].DeliveryCompleteCount = new(int32(3)), new(int32(0))
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -99,6 +99,9 @@ func (r *restore) metadata(now time.Time) (records []coordinator.MetadataRecord,
 			return nil, err
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.cluster.GroupConfigs)) {
+		records = appendConfig(records, coordinator.GroupResource, name, r.cluster.GroupConfigs[name])
+	}
 	for _, user := range r.cluster.SCRAMUsers {
 		records = append(records, user)
 	}
@@ -124,13 +127,18 @@ func (r *restore) nextProducerID(now time.Time) int64 {
 	return max(highest+producerMargin, now.UnixMicro())
 }
 
+// appendConfig appends the records that configure a topic or a group.
+func appendConfig(records []coordinator.MetadataRecord, resourceType int8, name string, config map[string]string) []coordinator.MetadataRecord {
+	for _, key := range slices.Sorted(maps.Keys(config)) {
+		records = append(records, &coordinator.ConfigRecord{ResourceType: resourceType, ResourceName: name, Name: key, Value: new(config[key])})
+	}
+	return records
+}
+
 // appendRecords appends the records that create the topic.
 func (t *topic) appendRecords(records []coordinator.MetadataRecord, directories bool) ([]coordinator.MetadataRecord, error) {
 	records = append(records, &coordinator.TopicRecord{Name: t.name, TopicID: t.id})
-	config := t.firstConfig()
-	for _, key := range slices.Sorted(maps.Keys(config)) {
-		records = append(records, &coordinator.ConfigRecord{ResourceType: coordinator.TopicResource, ResourceName: t.name, Name: key, Value: new(config[key])})
-	}
+	records = appendConfig(records, coordinator.TopicResource, t.name, t.firstConfig())
 	for _, p := range t.parts {
 		epoch := max(p.log.LeaderEpoch(), p.written.LeaderEpoch, p.seenEpoch)
 		if epoch > mostEpoch {

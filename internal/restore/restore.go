@@ -87,7 +87,7 @@ type Report struct {
 	// Release is the oldest release of Kafka that starts on a new cluster's directories, such as 4.0.
 	Release string
 	// RetentionScript turns on retention and the expiry of offsets. Each target has it in a file with the name
-	// RetentionFile. With Options.Existing, the script GroupsFile there commits the offsets of the groups.
+	// RetentionFile. With Options.Existing, the script GroupsFile there configures the groups, and commits their offsets.
 	RetentionScript, RetentionFile, GroupsFile string
 }
 
@@ -99,6 +99,8 @@ type restore struct {
 	report  Report
 	// groups has the commits that were restored.
 	groups map[commitKey]*commit
+	// readsOthers is set for the groups with commits for topics that aren't selected.
+	readsOthers map[string]bool
 }
 
 // UnfinishedError is returned if a restore has failed, and the targets are no longer as they were. It hides its

@@ -125,7 +125,7 @@ func TestConfigurationOfMirror(t *testing.T) {
 		"scramUsers":[{"name":"u","mechanism":"SCRAM-SHA-256","iterations":4096}],
 		"topics":{"a":{"topicId":"`+a.ID+`","config":{"retention.bytes":"7","remote.storage.enable":"true","new.key":"v"}}}`)
 	r := run(t, dir, restore.Options{Topics: mirror.Selection{Exclude: []string{"o*"}}})
-	r.says("12 records behind", "acls in cluster.json may be outdated or missing: denied", "leaving out remote.storage.enable for the new cluster in a", "can't log in: u")
+	r.says("12 records behind", "acls in cluster.json may be outdated or missing: denied", "leaving out remote.storage.enable for the new cluster in a", "can't log in: u", "leaving out new.key")
 	if want := time.Date(2026, 1, 2, 3, 4, 4, 0, time.UTC); !r.Complete.Equal(want) {
 		t.Errorf("the mirror was up to date at %v, want %v", r.Complete, want)
 	}
@@ -133,7 +133,7 @@ func TestConfigurationOfMirror(t *testing.T) {
 	for _, c := range bootstrap[*coordinator.ConfigRecord](r) {
 		got = append(got, c.ResourceName+" "+c.Name+"="+*c.Value)
 	}
-	want := []string{"a max.message.bytes=99", "a new.key=v", "a retention.bytes=-1", "a retention.ms=-1", "table cleanup.policy=compact"}
+	want := []string{"a max.message.bytes=99", "a retention.bytes=-1", "a retention.ms=-1", "table cleanup.policy=compact"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

@@ -14,23 +14,24 @@ import (
 	"klogfs/internal/coordinator"
 )
 
-// mechanism is a SCRAM mechanism.
-type mechanism struct {
-	name string
-	hash func() hash.Hash
-}
-
-// mechanisms are in the order of their numbers, which begin with 1.
-var mechanisms = []mechanism{{"SCRAM-SHA-256", sha256.New}, {"SCRAM-SHA-512", sha512.New}}
+// hashes has the hash function of each SCRAM mechanism, by its number.
+var hashes = map[int8]func() hash.Hash{1: sha256.New, 2: sha512.New}
 
 // setPasswords sets the credentials of the users that have a password in the options. Brokers never send credentials, so
 // a mirror has none. Its other users get a password that nobody knows.
 func (r *restore) setPasswords() error {
 	unused, locked := maps.Clone(r.Passwords), []string{}
+	var newer []string
 	for user, record := range r.cluster.SCRAMUsers {
 		password, given := r.Passwords[user.Name]
 		delete(unused, user.Name)
 		if !given && record.StoredKey != nil {
+			continue
+		}
+		if hashes[user.Mechanism] == nil {
+			if newer = append(newer, user.Name); record.StoredKey == nil {
+				record.Salt, record.StoredKey, record.ServerKey = []byte(rand.Text()), []byte(rand.Text()), []byte(rand.Text())
+			}
 			continue
 		}
 		if !given {
@@ -45,15 +46,13 @@ func (r *restore) setPasswords() error {
 	}
 	warnOf(r.Warn, locked, "a mirror has no passwords, so these SCRAM users can't log in: %s; "+
 		"restore with --scram-passwords, or set them later with kafka-configs.sh")
+	warnOf(r.Warn, newer, "klogfs doesn't know a SCRAM mechanism of these users, and can't set their passwords for it: %s; set them with kafka-configs.sh")
 	return nil
 }
 
 // setPassword derives the keys of a record from a password (RFC 5802, section 3).
 func setPassword(r *coordinator.SCRAMRecord, password string) error {
-	if r.Mechanism < 1 || int(r.Mechanism) > len(mechanisms) {
-		return fmt.Errorf("unknown mechanism %d", r.Mechanism)
-	}
-	newHash := mechanisms[r.Mechanism-1].hash
+	newHash := hashes[r.Mechanism]
 	r.Salt = []byte(rand.Text())
 	salted, err := pbkdf2.Key(newHash, password, r.Salt, int(r.Iterations), newHash().Size())
 	sum := func(h hash.Hash, b []byte) []byte {

@@ -81,14 +81,33 @@ func (r *restore) groupsScript() string {
 	for key, c := range r.groups {
 		lines[key.group] = append(lines[key.group], fmt.Sprintf("%s,%d,%d\n", c.Topic, c.Partition, c.Offset))
 	}
-	script := newScript("Commits the offsets that the consumer groups had in the backup. Run it before their consumers start.")
+	script := newScript("Gives the groups the configurations and offsets that they had in the backup. Run it before their consumers start.")
 	script.WriteString(commitFunction)
+	for _, group := range slices.Sorted(maps.Keys(r.cluster.GroupConfigs)) {
+		// A group that reads only other topics may be at work in the cluster.
+		if config := r.cluster.GroupConfigs[group]; len(config) > 0 && (lines[group] != nil || !r.readsOthers[group]) {
+			fmt.Fprintf(script, "kafka-configs.sh \"$@\" --alter %s --add-config %s || code=1\n", usertext.ShellWord("--group="+group), usertext.ShellWord(configList(config)))
+		}
+	}
 	for _, group := range slices.Sorted(maps.Keys(lines)) {
 		slices.Sort(lines[group])
 		fmt.Fprintf(script, "commit \"$@\" %s <<'END'\n%sEND\n", usertext.ShellWord("--group="+group), strings.Join(lines[group], ""))
 	}
 	script.WriteString("exit $code\n")
 	return script.String()
+}
+
+// configList returns a configuration as the value of --add-config.
+func configList(config map[string]string) string {
+	var settings []string
+	for _, key := range slices.Sorted(maps.Keys(config)) {
+		value := config[key]
+		if strings.ContainsAny(value, ",=") {
+			value = "[" + value + "]"
+		}
+		settings = append(settings, key+"="+value)
+	}
+	return strings.Join(settings, ",")
 }
 
 // commitFunction commits the offsets on its standard input. Kafka's tool reads its file twice, and exits with 0 after an error.

@@ -1,8 +1,10 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"klogfs/internal/coordinator"
@@ -73,16 +75,50 @@ func (r *restore) readShares(ctx context.Context, from *part, names map[string]s
 	return logs, err
 }
 
+// cut removes the offsets after the end of the partition, and corrects the count from which a broker derives the lag.
+func (l *shareLog) cut() {
+	if len(l.states) == 0 {
+		return
+	}
+	end, start, changed := l.part.log.End, int64(-1), false
+	for i := range l.states {
+		s := &l.states[i]
+		changed = changed || s.StartOffset > end || slices.ContainsFunc(s.Batches, func(b coordinator.ShareBatch) bool { return b.LastOffset >= end })
+		if s.StartOffset = min(s.StartOffset, end); s.StartOffset >= 0 { // an update has −1 if it stays
+			start = s.StartOffset
+		}
+		s.Batches = slices.DeleteFunc(s.Batches, func(b coordinator.ShareBatch) bool { return b.FirstOffset >= end })
+		for i := range s.Batches {
+			s.Batches[i].LastOffset = min(s.Batches[i].LastOffset, end-1)
+		}
+	}
+	// Only the last count has an effect.
+	if last := &l.states[len(l.states)-1]; start >= 0 && (changed || last.DeliveryCompleteCount == nil) {
+		last.DeliveryCompleteCount = new(l.countComplete(start))
+	}
+}
+
+// countComplete returns the number of offsets from one on whose delivery is complete in any of the states.
+func (l *shareLog) countComplete(from int64) int32 {
+	var batches []coordinator.ShareBatch
+	for _, s := range l.states {
+		batches = append(batches, s.Batches...)
+	}
+	slices.SortFunc(batches, func(a, b coordinator.ShareBatch) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	var count int64
+	for _, b := range batches {
+		if first := max(b.FirstOffset, from); b.IsComplete() && first <= b.LastOffset {
+			count, from = count+b.LastOffset+1-first, b.LastOffset+1
+		}
+	}
+	return int32(min(count, math.MaxInt32))
+}
+
 // encodeShares returns the records of some states, without the offsets after the ends of their partitions.
 func encodeShares(logs []*shareLog) (records []logcopy.Record, err error) {
 	for _, l := range logs {
+		l.cut()
 		for _, s := range l.states {
-			end := l.part.log.End
-			s.StartOffset = min(s.StartOffset, end)
-			s.Batches = slices.DeleteFunc(s.Batches, func(b coordinator.ShareBatch) bool { return b.FirstOffset >= end })
-			for i := range s.Batches {
-				s.Batches[i].LastOffset = min(s.Batches[i].LastOffset, end-1)
-			}
 			var record logcopy.Record
 			if record.Key, record.Value, err = s.Encode(); err != nil {
 				return nil, err

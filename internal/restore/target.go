@@ -24,8 +24,11 @@ const stagingDir = "unfinished-restore"
 // target is a log directory that is written.
 type target struct {
 	Node
-	directoryID string
-	parts       []*part
+	// oldCheckpoints and topicIDFiles are the files of an existing broker, by their names.
+	oldCheckpoints map[string]map[layout.TopicPartition]int64
+	topicIDFiles   map[string][]byte
+	directoryID    string
+	parts          []*part
 	// shares says for each log directory of the backup whether copies can share its blocks.
 	shares map[string]bool
 	// needed is the room for the copies, in bytes.

@@ -13,6 +13,8 @@ type Image struct {
 	// Topics are by topic ID, and Configs by topic name.
 	Topics  map[string]*Topic
 	Configs map[string]map[string]string
+	// GroupConfigs has the keys that were set for groups, by the name of the group.
+	GroupConfigs map[string]map[string]string
 	// Features has the level of each feature, such as metadata.version.
 	Features map[string]int16
 	// ACLs are by their IDs, and Quotas by their clients and keys.
@@ -34,7 +36,7 @@ func NewImage() *Image {
 	return &Image{
 		Topics: map[string]*Topic{}, Configs: map[string]map[string]string{}, Features: map[string]int16{},
 		ACLs: map[string]*coordinator.ACLRecord{}, Quotas: map[string]*coordinator.QuotaRecord{},
-		SCRAMUsers: map[coordinator.SCRAMUser]*coordinator.SCRAMRecord{},
+		SCRAMUsers: map[coordinator.SCRAMUser]*coordinator.SCRAMRecord{}, GroupConfigs: map[string]map[string]string{},
 	}
 }
 
@@ -86,14 +88,27 @@ func (m *Image) assign(topicID string, partition int32, replicas []int32) {
 }
 
 func (m *Image) configure(r *coordinator.ConfigRecord) {
+	switch r.ResourceType {
+	case coordinator.TopicResource:
+		setKey(m.Configs, r)
+	case coordinator.GroupResource:
+		if m.GroupConfigs == nil {
+			m.GroupConfigs = map[string]map[string]string{}
+		}
+		if setKey(m.GroupConfigs, r); len(m.GroupConfigs[r.ResourceName]) == 0 {
+			delete(m.GroupConfigs, r.ResourceName)
+		}
+	}
+}
+
+func setKey(configs map[string]map[string]string, r *coordinator.ConfigRecord) {
 	switch {
-	case r.ResourceType != coordinator.TopicResource:
 	case r.Value == nil:
-		delete(m.Configs[r.ResourceName], r.Name)
-	case m.Configs[r.ResourceName] == nil:
-		m.Configs[r.ResourceName] = map[string]string{r.Name: *r.Value}
+		delete(configs[r.ResourceName], r.Name)
+	case configs[r.ResourceName] == nil:
+		configs[r.ResourceName] = map[string]string{r.Name: *r.Value}
 	default:
-		m.Configs[r.ResourceName][r.Name] = *r.Value
+		configs[r.ResourceName][r.Name] = *r.Value
 	}
 }
 

@@ -3,13 +3,13 @@
 package status
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"klogfs/internal/usertext"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -43,7 +43,7 @@ type Summary struct {
 
 // Lag tells how far a copy is behind.
 type Lag struct {
-	// Records is the number of offsets up to the last known high watermark, and Bytes an estimate of their size.
+	// Records is the number of offsets up to the last known end of the leader's log, and Bytes an estimate of their size.
 	Records int64 `json:"lagRecords"`
 	Bytes   int64 `json:"lagBytes"`
 	// Seconds is the age from which on all records are in the copy. It also grows while the leader doesn't answer.
@@ -100,8 +100,8 @@ func read(dir string) (*Status, error) {
 		return nil, err
 	}
 	var s Status
-	if err := json.Unmarshal(file, &s); err != nil {
-		return nil, err
+	if err := usertext.ParseJSON(file, &s); err != nil {
+		return nil, fmt.Errorf("%s: %w", layout.MirrorStatusFile, err)
 	}
 	age := time.Since(s.Updated)
 	locked, err := disk.OS{}.Locked(filepath.Join(dir, logdir.LockFile)) // if that is unknown, the age decides

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/logstore/layout"
+)
+
+// LogEnd is the log end offset of a leader. It includes the records after the high watermark, which no consumer gets yet.
+type LogEnd struct {
+	// Offset is −1 if the broker can't tell.
+	Offset int64
+	Err    error
+}
+
+// LogEnds asks a broker where the logs of some partitions end, and returns a result for each. epochs has their current
+// leader epochs, which end where the logs do. ListOffset would return the high watermarks.
+func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]LogEnd {
+	byTopic := map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	for tp, epoch := range epochs {
+		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: tp.Partition, CurrentLeaderEpoch: epoch, LeaderEpoch: epoch})
+	}
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID = -1
+	for topic, partitions := range byTopic {
+		req.Topics = append(req.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic, Partitions: partitions})
+	}
+	resp, err := ask[*kmsg.OffsetForLeaderEpochResponse](ctx, c, b, req)
+	unanswered := LogEnd{-1, err}
+	if err == nil {
+		unanswered.Err = fmt.Errorf("%s didn't say where the log ends", b)
+	} else if !IsTemporary(err) && c.lacksRequest(ctx, b, kmsg.OffsetForLeaderEpoch) {
+		unanswered.Err = nil
+	}
+	ends := make(map[layout.TopicPartition]LogEnd, len(epochs))
+	for tp := range epochs {
+		ends[tp] = unanswered
+	}
+	if err != nil {
+		return ends
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = LogEnd{p.EndOffset, c.topicError(p.ErrorCode, "Read", t.Topic)}
+		}
+	}
+	return ends
+}
+
+// lacksRequest reports whether a broker says that it doesn't know a request. Not each server of the protocol is Kafka.
+func (c *Client) lacksRequest(ctx context.Context, b Broker, key kmsg.Key) bool {
+	versions, err := c.versions(ctx, pooled{&c.pool, b.Address}, b.String())
+	return err == nil && maxVersion(versions, key) < 0
+}
