@@ -40,7 +40,7 @@ func TestRestoreOfSettings(t *testing.T) {
 	old.shell("seq 0 9 | kcat -b $SERVER -P -t jobs -p 0")
 	old.share(10)
 	old.produce([]*kgo.Record{{Topic: "jobs", Value: []byte("10")}, {Topic: "jobs", Value: []byte("11")}, {Topic: "jobs", Partition: 1, Value: []byte("12")}})
-	m := old.newMirror()
+	lag, m := old.describeShareGroup(), old.newMirror()
 	m.once()
 	want := readSettings(t, m.dir)
 	if diff := cmp.Diff(configs, want.GroupConfigs); diff != "" || len(want.ACLs) != 1 || want.ACLs[0].Operation != "TWO_PHASE_COMMIT" {
@@ -50,7 +50,7 @@ func TestRestoreOfSettings(t *testing.T) {
 		t.Errorf("the mirror has warned:\n%s", log)
 	}
 
-	// The script for an existing cluster brings back what this one has lost.
+	// A restore into the stopped broker yields the script for an existing cluster.
 	old.createTopic("empty", 1, 1, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"})
 	m.once()
 	b.Stop()
@@ -59,9 +59,8 @@ func TestRestoreOfSettings(t *testing.T) {
 
 	r := runRestore(t, 1, m.dir).start(t, restoreProperties)
 	r.checkSettings(want)
-	described := r.shell("kafka-share-groups.sh --bootstrap-server $SERVER --describe --group queue --timeout 120000")
-	if !regexp.MustCompile(`(?m)^queue +jobs +0 +10 +2 *$`).MatchString(described) {
-		t.Errorf("want start offset 10 and lag 2 in jobs-0:\n%s", described)
+	if got := r.describeShareGroup(); got != lag || !regexp.MustCompile(`(?m)^queue +jobs +0 +\d+ +2 *$`).MatchString(got) {
+		t.Errorf("got\n%s\nwant lag 2 in jobs-0, as in the old cluster:\n%s", got, lag)
 	}
 	if got := slices.Sorted(strings.FieldsSeq(string(r.share(3)))); !slices.Equal(got, []string{"10", "11", "12"}) {
 		t.Errorf("the share group gets %q", got)
@@ -76,6 +75,12 @@ func TestRestoreOfSettings(t *testing.T) {
 	}
 	fromDisk.shell("sh " + filepath.Join(b.LogDir(), "commit-offsets.sh") + " --bootstrap-server $SERVER")
 	fromDisk.checkSettings(want)
+}
+
+func (c *kafkaClient) describeShareGroup() string {
+	c.t.Helper()
+	return string(kafkatest.Require(c.t).Run(c.t, "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+		"--bootstrap-server", c.seeds[0], "--describe", "--group", "queue", "--timeout", "120000"))
 }
 
 func readSettings(t *testing.T, mirror string) (s cluster.Settings) {

@@ -46,7 +46,8 @@ func (r *restore) setPasswords() error {
 	}
 	warnOf(r.Warn, locked, "a mirror has no passwords, so these SCRAM users can't log in: %s; "+
 		"restore with --scram-passwords, or set them later with kafka-configs.sh")
-	warnOf(r.Warn, newer, "klogfs doesn't know a SCRAM mechanism of these users, and can't set their passwords for it: %s; set them with kafka-configs.sh")
+	warnOf(r.Warn, newer, "klogfs doesn't know a SCRAM mechanism of these users: %s; start a release of Kafka that knows it, "+
+		"or other users may be unable to log in, and set their passwords with kafka-configs.sh")
 	return nil
 }
 
