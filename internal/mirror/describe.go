@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"klogfs/internal/cluster"
-	"klogfs/internal/usertext"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -58,7 +57,7 @@ func newDescriber(m *Mirror) *describer {
 func (m *Mirror) readJSON(name string, v any) {
 	file, err := m.store.ReadFile(name)
 	if err == nil {
-		err = usertext.ParseJSON(file, v)
+		err = json.Unmarshal(file, v)
 	}
 	if layout.IgnoreMissing(err) != nil {
 		m.opts.Log.Warn("ignoring "+name+" of the last run", slog.Any("cause", err))
@@ -179,10 +178,13 @@ func (d *describer) warnOfUnsaved(s *cluster.Settings) {
 		}
 	}
 	report := func(what string, names []string, format string) {
-		const longest = 500
+		const most = 10
+		if names = slices.Compact(names); len(names) > most {
+			names = append(names[:most], fmt.Sprintf("and %d more", len(names)-most))
+		}
 		var cause error
 		if len(names) > 0 {
-			cause = fmt.Errorf(format, usertext.Clip(strings.Join(slices.Compact(names), ", "), longest))
+			cause = fmt.Errorf(format, strings.Join(names, ", "))
 		}
 		d.conditions.Report(d.opts.Log, slog.LevelWarn, "the mirror lacks "+what, cause)
 	}

@@ -120,7 +120,7 @@ func (b *backup) describeMirror() {
 			"set them with kafka-configs.sh before consumers start, or share groups may skip records for lack of share.auto.offset.reset")
 	}
 	warnOf(b.warn, d.UnsavedConfigs, "a mirror doesn't have the dynamic configuration of the brokers: %s; set it with kafka-configs.sh")
-	b.addACLs(d.ACLs)
-	b.addQuotas(d.Quotas)
-	b.addUsers(d.SCRAMUsers)
+	b.addACLs(&d)
+	b.addQuotas(&d)
+	b.addUsers(&d)
 }

@@ -5,15 +5,15 @@ import (
 	"maps"
 	"slices"
 
-	"klogfs/internal/cluster"
 	"klogfs/internal/coordinator"
+	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 )
 
 // addACLs adds the ACLs of a mirror.
-func (b *backup) addACLs(acls []cluster.ACL) {
+func (b *backup) addACLs(d *mirror.Description) {
 	var incomplete, newer []string
-	for _, a := range acls {
+	for _, a := range d.ACLs {
 		r := &coordinator.ACLRecord{ID: layout.NewUUID(), ResourceName: a.ResourceName, Principal: a.Principal, Host: a.Host}
 		var err error
 		switch r.ResourceType, r.PatternType, r.Operation, r.PermissionType, err = a.Codes(); {
@@ -34,8 +34,8 @@ func (b *backup) addACLs(acls []cluster.ACL) {
 }
 
 // addQuotas adds the quotas of a mirror.
-func (b *backup) addQuotas(quotas []cluster.Quota) {
-	for _, q := range quotas {
+func (b *backup) addQuotas(d *mirror.Description) {
+	for _, q := range d.Quotas {
 		var entity []coordinator.QuotaEntity
 		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
 			entity = append(entity, coordinator.QuotaEntity{Type: kind, Name: q.Entity[kind]})
@@ -47,9 +47,9 @@ func (b *backup) addQuotas(quotas []cluster.Quota) {
 }
 
 // addUsers adds the SCRAM users of a mirror.
-func (b *backup) addUsers(users []cluster.SCRAMUser) {
+func (b *backup) addUsers(d *mirror.Description) {
 	var incomplete []string
-	for _, u := range users {
+	for _, u := range d.SCRAMUsers {
 		switch mechanism, err := u.Code(); {
 		case err != nil || u.Iterations < 1:
 			b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("can't restore the SCRAM user %.200q with mechanism %.40s and %d iterations", u.Name, u.Mechanism, u.Iterations)})

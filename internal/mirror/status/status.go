@@ -3,13 +3,13 @@
 package status
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"klogfs/internal/usertext"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -100,8 +100,8 @@ func read(dir string) (*Status, error) {
 		return nil, err
 	}
 	var s Status
-	if err := usertext.ParseJSON(file, &s); err != nil {
-		return nil, fmt.Errorf("%s: %w", layout.MirrorStatusFile, err)
+	if err := json.Unmarshal(file, &s); err != nil {
+		return nil, err
 	}
 	age := time.Since(s.Updated)
 	locked, err := disk.OS{}.Locked(filepath.Join(dir, logdir.LockFile)) // if that is unknown, the age decides
