@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"klogfs/internal/cluster"
@@ -94,10 +95,14 @@ func (d *describer) update(ctx context.Context) error {
 		next.Outdated[name] = cause.Error()
 	}
 	d.warn(failed)
+	d.warnOfUnsaved(&next.Settings)
 	d.last = next
 	file, encoding := json.MarshalIndent(next, "", "  ")
 	if encoding != nil {
 		return encoding
+	}
+	if len(file) >= layout.MaxFileSize {
+		return fmt.Errorf("%s would have %d bytes, more than a restore reads: spread the topics over several mirrors", layout.ClusterFile, len(file))
 	}
 	return cmp.Or(err, d.store.DeleteExpired(), d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')))
 }
@@ -159,6 +164,33 @@ func (d *describer) warn(failed map[string]error) {
 			d.conditions.Report(d.opts.Log, slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
 		}
 	}
+}
+
+// warnOfUnsaved logs what the cluster has, but a restore won't bring back.
+func (d *describer) warnOfUnsaved(s *cluster.Settings) {
+	var users, acls []string
+	for _, u := range s.SCRAMUsers {
+		users = append(users, u.Name)
+	}
+	for _, a := range s.ACLs {
+		if a.IsIncomplete() {
+			acls = append(acls, a.String())
+		}
+	}
+	report := func(what string, names []string, format string) {
+		const most = 10
+		if names = slices.Compact(names); len(names) > most {
+			names = append(names[:most], fmt.Sprintf("and %d more", len(names)-most))
+		}
+		var cause error
+		if len(names) > 0 {
+			cause = fmt.Errorf(format, strings.Join(names, ", "))
+		}
+		d.conditions.Report(d.opts.Log, slog.LevelWarn, "the mirror lacks "+what, cause)
+	}
+	report("SCRAM passwords", users, "brokers never send those of %s: keep them for klogfs restore --scram-passwords")
+	report("parts of ACLs", acls, "they are UNKNOWN in %s")
+	report("dynamic configuration", slices.Clone(s.UnsavedConfigs), "after a restore, set it again with kafka-configs.sh: %s")
 }
 
 // settingsFor returns the configuration for the copy of a topic.

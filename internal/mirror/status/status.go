@@ -43,7 +43,7 @@ type Summary struct {
 
 // Lag tells how far a copy is behind.
 type Lag struct {
-	// Records is the number of offsets up to the last known high watermark, and Bytes an estimate of their size.
+	// Records is the number of offsets up to the last known end of the leader's log, and Bytes an estimate of their size.
 	Records int64 `json:"lagRecords"`
 	Bytes   int64 `json:"lagBytes"`
 	// Seconds is the age from which on all records are in the copy. It also grows while the leader doesn't answer.
