@@ -32,6 +32,18 @@ func (h *configHandle) use(ctx context.Context, raw []byte, do func(context.Cont
 	return err
 }
 
+// checkLines checks a text that ends with a line. If it is long, only the lines since the last check are parsed, so that
+// the time grows no faster than the text.
+func (h *configHandle) checkLines(ctx context.Context, text []byte) error {
+	const long = 64 << 10
+	from := h.checked
+	h.checked = len(text)
+	if len(text) > long && from < len(text) && h.use(ctx, text[from:], h.check) == nil {
+		return nil
+	}
+	return h.use(ctx, text, h.check)
+}
+
 func (h *configHandle) check(ctx context.Context, change config.Change) error {
 	return h.n.m.store.CheckConfig(ctx, h.n.of.topic, change)
 }

@@ -64,7 +64,7 @@ var remedies = []struct {
 	{logstore.ErrInvalidLine, "correct the input, and write the rest again"},
 	{logstore.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
 	{logstore.ErrInvalidRecord, "write.tsv and write.jsonl take keys, and the topic's status.json shows its settings"},
-	{logstore.ErrInvalidConfig, "correct it and write again; the topic's status.json lists all keys"},
+	{logstore.ErrInvalidConfig, "correct it, and try again"},
 	{logstore.ErrOffsetOutOfRange, "the partition's status.json has the range of its offsets"},
 	{logstore.ErrDeleted, "open the file again"},
 	{logstore.ErrRecovering, "try again when recovering in status.json is 0"},

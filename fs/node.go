@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
@@ -88,7 +89,13 @@ func (n *dirNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOu
 }
 
 // denied returns the errno for an operation that no user can do here.
-func (n *node) denied() syscall.Errno {
+func (n *node) denied() syscall.Errno { return n.refuse(cmp.Or(n.Path(nil), "."), errManaged) }
+
+var errManaged = errors.New("only klogfs changes this; README shows which files you can write, create and remove")
+
+// refuse is like denied, with a path and a cause for the file errors.
+func (n *node) refuse(path string, cause error) syscall.Errno {
+	n.m.refused(path, cause)
 	if !n.m.store.Writable() {
 		return syscall.EROFS
 	}
@@ -97,8 +104,7 @@ func (n *node) denied() syscall.Errno {
 
 // Create refuses: only the store creates files.
 func (n *dirNode) Create(_ context.Context, name string, _, _ uint32, _ *fuse.EntryOut) (*gofs.Inode, gofs.FileHandle, uint32, syscall.Errno) {
-	n.m.refused(n.pathOf(name), errNoNewFiles)
-	return nil, nil, 0, n.denied()
+	return nil, nil, 0, n.refuse(n.pathOf(name), errNoNewFiles)
 }
 
 var errNoNewFiles = errors.New("no file can be created here; append to a file that exists, such as write, or copy onto it with cp")

@@ -138,6 +138,7 @@ type configHandle struct {
 	text    []byte
 	changed bool
 	tried   bool // whether a write was attempted
+	checked int  // the length of the text that was checked last
 	refused bool // whether a write was refused: then nothing is applied
 	emptied bool // whether the file was truncated
 }
@@ -172,8 +173,7 @@ func (h *configHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRe
 // Write changes the text. If the data ends with a whole line, a wrong key or value up to there
 // fails immediately, as does a full disk: few programs check the result of close(2).
 func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
-	// Each check parses all of the text, so a long one is checked only at the end.
-	const maxSize, maxChecked = 1 << 20, 64 << 10
+	const maxSize = 1 << 20
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried, h.by.user = true, callerID(ctx)
@@ -202,8 +202,8 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	if s, ok := h.n.m.store.(roomChecker); ok && err == nil {
 		err = s.RoomForConfig(len(text))
 	}
-	if err == nil && (text[end-1] == '\n' || text[end-1] == 0) && end <= maxChecked { // a line of UTF-16 may end with a zero
-		err = h.use(ctx, text[:end], h.check)
+	if err == nil && (text[end-1] == '\n' || text[end-1] == 0) { // a line of UTF-16 may end with a zero
+		err = h.checkLines(ctx, text[:end])
 	}
 	if err != nil {
 		h.refused, h.changed = true, false

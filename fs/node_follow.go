@@ -129,7 +129,9 @@ func (h *followHandle) putBack(j *job[reply]) {
 // Release closes the file.
 func (h *followHandle) Release(context.Context) syscall.Errno {
 	for _, j := range h.late {
-		dropRead(j)
+		j.cancel()
+		<-j.done // no program waits for Release, and the follower must be idle when it is closed
+		j.value.Done()
 	}
 	h.f.Close()
 	return 0

@@ -24,6 +24,7 @@ type groupsNode struct{ dirNode }
 func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	group, ok := unescapeName(name)
 	if !ok {
+		n.m.refused(n.pathOf(name), errors.New("not the name of a group; write % as %25, and encode nothing else but / and control characters"))
 		return nil, syscall.ENOENT
 	}
 	if errno := n.awaitGroups(ctx); errno != 0 {

@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"syscall"
 	"time"
@@ -30,15 +31,27 @@ func parseRange(name string, from, to *int64, parse func(string) (int64, bool)) 
 		if !ok || a == "" && b == "" {
 			return 0, false
 		}
+		start, end := *from, *to
 		if a != "" {
-			*from, ok = parse(a)
+			start, ok = parse(a)
 		}
 		if ok && b != "" {
-			*to, ok = parse(b)
+			end, ok = parse(b)
 		}
-		return f, ok && *from <= *to
+		if ok {
+			*from, *to = start, end
+		}
+		return f, ok && start <= end
 	}
 	return 0, false
+}
+
+// noRange returns the errno for a name that parseRange has refused.
+func (n *dirNode) noRange(name string, from, to int64) syscall.Errno {
+	if from > to {
+		n.m.refused(n.pathOf(name), errors.New("the range ends before it begins; swap its ends"))
+	}
+	return syscall.ENOENT
 }
 
 // lookupRange looks up a range of offsets.
@@ -46,7 +59,7 @@ func (n *offsetsNode) lookupRange(ctx context.Context, name string, out *fuse.En
 	only := logstore.Everything()
 	f, ok := parseRange(name, &only.From, &only.To, parseOffset)
 	if !ok {
-		return nil, syscall.ENOENT
+		return nil, n.noRange(name, only.From, only.To)
 	}
 	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/offset/"+name, f, only), out)
 }
@@ -57,7 +70,7 @@ func (n *timesNode) lookupRange(ctx context.Context, name string, out *fuse.Entr
 	parse := func(s string) (int64, bool) { return n.parse(name, s, now) }
 	f, ok := parseRange(name, &only.Since, &only.Before, parse)
 	if !ok {
-		return nil, syscall.ENOENT
+		return nil, n.noRange(name, only.Since, only.Before)
 	}
 	return n.enterView(ctx, n.m.newView(n.p, kindRange, n.p.Name()+"/time/"+name, f, only), out)
 }

@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/internal/fixture"
 	"klogfs/internal/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/check"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
@@ -52,6 +54,10 @@ func TestCreationIsAtomic(t *testing.T) {
 					after = after.Crash(rng)
 				}
 				d.Fail(nil)
+				found, err := check.Run(t.Context(), []string{"/logs"}, check.Options{Disk: after})
+				if err != nil || found.Damage > 0 || !slices.ContainsFunc(c.states, func(s string) bool { return strings.HasPrefix(s, fmt.Sprint(found.Partitions)) }) {
+					t.Fatalf("step %d: check found %+v, %v", step/2, found, err)
+				}
 				for _, readOnly := range []bool{true, false} {
 					s := teststore.Open(t, "/logs", logstore.Options{Disk: after, ReadOnly: readOnly})
 					topic, _ := s.Topic("t") // a missing one has no partitions

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -23,6 +22,9 @@ func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) 
 	text, err := usertext.ReadFile(name, usertext.MaxList)
 	if err != nil {
 		return nil, err
+	}
+	if c.IsSet("topic") {
+		warn(c, "--topic has no effect with --from-file: all partitions in the file are reset")
 	}
 	selected := map[string]bool{}
 	for _, group := range groups {
@@ -65,8 +67,8 @@ func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) 
 }
 
 func isBlankOrHeader(row []string) bool {
-	joined := strings.ToLower(strings.Join(strings.Fields(strings.Join(row, " ")), " "))
-	return slices.Contains([]string{"", "topic partition offset", "group topic partition offset"}, joined) && (len(row) > 1 || joined == "")
+	joined := strings.ToLower(strings.Join(strings.Fields(strings.Join(row, ",")), ""))
+	return strings.Trim(joined, ",") == "" || joined == "topic,partition,offset" || joined == "group,topic,partition,offset"
 }
 
 type planRow struct {
@@ -81,8 +83,10 @@ func parsePlanRow(row, groups []string) (r planRow, err error) {
 	case len(row) == 4:
 		r.group, row = row[0], row[1:]
 	case len(row) != 3:
-		return r, errors.New(" is not [group,]topic,partition,offset: separate the fields with commas, not semicolons or tabs")
-	case len(groups) > 0:
+		return r, errors.New(" is not [group,]topic,partition,offset: remove other lines, and separate the fields with commas, not semicolons or tabs")
+	case len(groups) > 1:
+		return r, errors.New(" has no group, but several are selected: select one, or write group,topic,partition,offset")
+	case len(groups) == 1:
 		r.group = groups[0]
 	}
 	number, err1 := strconv.ParseInt(strings.TrimSpace(row[1]), 10, 32)

@@ -236,6 +236,7 @@ func addProcessors() {
 }
 
 func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
+	warnOfZone(c)
 	opts, err := readOptions(c)
 	if err != nil {
 		return opts, err

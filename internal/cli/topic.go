@@ -87,6 +87,8 @@ type topicStore interface {
 	// topic describes a topic, or returns ErrUnknownTopic.
 	topic(name string) (logstore.Topic, error)
 	alter(name string, changes map[string]string) error
+	// checkChanges returns the error that alter would return, as far as that can be known.
+	checkChanges(name string, changes map[string]string) error
 	// effective returns all configurations of a topic, with their sources.
 	effective(name string) (map[string]config.Value, error)
 	remove(name string) error
@@ -254,15 +256,18 @@ func topicAlter(c *cli.Context, s topicStore) error {
 			return err
 		}
 	}
-	if len(changes) > 0 {
-		if err := s.alter(c.String("topic"), changes); err != nil {
-			return err
-		}
+	// A refusal of either part must come before the other is applied.
+	if partitions > 0 && len(changes) > 0 {
+		err = s.checkChanges(c.String("topic"), changes)
 	}
-	if partitions > 0 {
-		if err := s.grow(c.String("topic"), has, partitions); err != nil {
-			return err
-		}
+	if partitions > 0 && err == nil {
+		err = s.grow(c.String("topic"), has, partitions)
+	}
+	if len(changes) > 0 && err == nil {
+		err = s.alter(c.String("topic"), changes)
+	}
+	if err != nil {
+		return err
 	}
 	fmt.Fprintf(c.App.Writer, "Altered topic %s.\n", c.String("topic"))
 	return nil
@@ -328,6 +333,10 @@ func (s openTopics) topic(name string) (logstore.Topic, error) {
 
 func (s openTopics) alter(name string, changes map[string]string) error {
 	return s.store.Configure(s.ctx, name, config.Change{Values: changes})
+}
+
+func (s openTopics) checkChanges(name string, changes map[string]string) error {
+	return s.store.CheckConfig(s.ctx, name, config.Change{Values: changes})
 }
 
 func (s openTopics) effective(name string) (map[string]config.Value, error) {

@@ -167,6 +167,10 @@ func (s mountedTopics) alter(name string, changes map[string]string) error {
 	return s.write(filepath.Join("topics", name, "config"), propertyLines(changes))
 }
 
+func (s mountedTopics) checkChanges(_ string, changes map[string]string) error {
+	return s.validate(config.Change{Values: changes})
+}
+
 // propertyLines returns settings in the format of a properties file.
 func propertyLines(config map[string]string) string {
 	lines := make([]string, 0, len(config))

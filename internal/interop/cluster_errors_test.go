@@ -115,7 +115,8 @@ func (c *testCluster) electWithHiddenRecords(topic string, replicas ...int32) []
 	return hidden
 }
 
-// checkUnknownEnd checks that a mount says why it can't read partition 0, and that a mirror copies the visible values.
+// checkUnknownEnd checks that a mount says why it can't read partition 0, and that a mirror copies the visible
+// values, but doesn't claim to be complete.
 func (c *testCluster) checkUnknownEnd(m *mount, topic string, visible []byte) {
 	c.t.Helper()
 	const advice = "start the missing brokers"
@@ -130,7 +131,14 @@ func (c *testCluster) checkUnknownEnd(m *mount, topic string, visible []byte) {
 	})
 	m.checkRefused(err, syscall.ETIMEDOUT, topic, advice)
 	mirror := c.newMirror("--topic", topic)
-	mirror.once()
+	retry(c.t, func(context.Context) error {
+		mirror.start("--once", "--timeout", briefTimeout)
+		mirror.wait(1)
+		if mirror.stderr.Count("from offset 3: broker") == 0 || mirror.stderr.Count("withholds the newest records") == 0 {
+			return errors.New("the mirror has timed out for another reason")
+		}
+		return nil
+	})
 	checkEqual(c.t, "values of a mirror", newMount(c.t, mirror.dir).read(topic+"-0", "values"), visible)
 }
 

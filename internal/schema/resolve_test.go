@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strconv"
@@ -77,5 +78,13 @@ func TestSumAndEqual(t *testing.T) {
 				t.Errorf("%+v and %+v: Equal is %t", a, b, a.Equal(&b))
 			}
 		}
+	}
+}
+
+// Caches on disk that earlier releases have written stay valid.
+func TestSumIsStable(t *testing.T) {
+	s := Schema{Type: Avro, Text: "a", References: []Reference{{"n", "t"}}}
+	if s.Sum() != sha256.Sum256([]byte(`{"AVRO" "a" [{"n" "t"}]}`)) {
+		t.Error("the sum has changed")
 	}
 }

@@ -74,7 +74,11 @@ func (s *Schema) Equal(other *Schema) bool {
 
 // Sum returns a checksum of the schema.
 func (s *Schema) Sum() [sha256.Size]byte {
-	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", s.Type, s.Text, s.References, s.Foreign))
+	text := fmt.Appendf(nil, "{%q %q %q}", s.Type, s.Text, s.References) // the files of caches have this sum
+	if s.Foreign {
+		text = append(text, "foreign"...)
+	}
+	return sha256.Sum256(text)
 }
 
 // A Decoder turns what a serializer has written with one schema into JSON. It is safe for concurrent use.

@@ -115,7 +115,7 @@ func CheckEncoding(start []byte) error {
 
 // isWideLine reports whether the first line that isn't empty has characters of a width, of which only one byte isn't zero.
 func isWideLine(text []byte, width, low int) bool {
-	const fewest = 2
+	const fewest = 3 // fewer may be binary data
 	n := 0
 	for ; len(text) >= width; text = text[width:] {
 		c := text[low]

@@ -24,10 +24,10 @@ func TestClean(t *testing.T) {
 func TestCheckEncoding(t *testing.T) {
 	for text, want := range map[string]string{
 		"\xff\xfea\x00": "UTF-16", "\xfe\xff\x00a": "UTF-16", "\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
-		"a\x00\t\x00b\x00\n": "UTF-16LE", "\x00a\x00b\x00\r\x00\n": "UTF-16BE", "a\x00\x00\x00b\x00\x00\x00\n": "UTF-32LE",
+		"a\x00\t\x00b\x00\n": "UTF-16LE", "\x00a\x00b\x00\r\x00\n": "UTF-16BE", "a\x00\x00\x00=\x00\x00\x00b\x00\x00\x00\n": "UTF-32LE",
 		"\r\x00\n\x00a\x00\n\x00": "UTF-16LE",
 		// Binary records, and records.tsv of keys and values in UTF-16.
-		"": "", "a\n": "", "\x00\x00\x00\x00\x01\x02\n": "", "\x00\x01\x00\x02\n": "", "a\x00b\x00\tv\x00w\x00\n": "", "\x00a\x00b\t\x00v\n": "",
+		"": "", "a\n": "", "a\x00\t\x00\nk\tv\n": "", "\x00\t\x00\n": "", "\x00\x00\x00\x00\x01\x02\n": "", "\x00\x01\x00\x02\n": "", "a\x00b\x00\tv\x00w\x00\n": "", "\x00a\x00b\t\x00v\n": "",
 	} {
 		err := CheckEncoding([]byte(text))
 		if want == "" && err != nil || want != "" && (!errors.Is(err, ErrEncoding) || !strings.Contains(err.Error(), "iconv -f "+want+" ")) {

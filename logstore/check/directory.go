@@ -76,7 +76,7 @@ func (d *directory) partitions() []layout.TopicPartition {
 	for _, info := range d.files {
 		tp, err := layout.ParseTopicPartition(info.Name)
 		topic := d.topics[tp.Topic]
-		if err == nil && info.Kind == disk.KindDir && !topic.IsDeleting(tp.Partition) && !d.isLeftover(tp, info) {
+		if err == nil && info.Kind == disk.KindDir && !topic.IsDeleting(tp.Partition) && !d.isLeftover(tp, info) && !d.isUnfinished(tp) {
 			all = append(all, tp)
 		}
 	}
@@ -89,6 +89,15 @@ func (d *directory) isLeftover(tp layout.TopicPartition, info disk.Info) bool {
 	topic, known := d.topics[tp.Topic]
 	elsewhere := int(tp.Partition) < len(topic.Dirs) && topic.Dirs[tp.Partition] != d.ID
 	return d.own && (!known || elsewhere) && !logdir.HoldsLog(d.disk, d.Path, info)
+}
+
+// isUnfinished reports whether a partition is being created, or was when its store was killed.
+func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
+	if topic := d.topics[tp.Topic]; !topic.IsCreating(tp.Partition) {
+		return false
+	}
+	log, err := d.disk.Stat(filepath.Join(d.Path, tp.String(), layout.SegmentFile(0, layout.SuffixLog)))
+	return err == nil && log.Size == 0 || !logdir.HoldsLog(d.disk, d.Path, disk.Info{Name: tp.String(), Kind: disk.KindDir})
 }
 
 // inUse reports whether another process has locked the directory since the check began.
@@ -132,6 +141,8 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 	switch {
 	case d.mirror && (aside || info.Name == layout.MirrorStatusFile):
 		return "", "", false
+	case info.Kind == disk.KindDir && err == nil && d.isUnfinished(tp):
+		return "the creation of the partition has not ended", recoverRemove, false
 	case info.Kind == disk.KindDir && err == nil && d.isLeftover(tp, info):
 		return "it contains no log and is not a partition of the store", recoverIgnore, false
 	case info.Kind == disk.KindDir && err == nil, info.Name == logdir.LockFile:

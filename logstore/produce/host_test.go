@@ -1,12 +1,15 @@
 package produce
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 
+	"klogfs/internal/fixture"
 	"klogfs/internal/usertext"
 	"klogfs/logstore/format"
 )
@@ -148,21 +151,40 @@ func TestLargeBeforeCompression(t *testing.T) {
 	}
 }
 
-// If the host refuses memory, no part of the line is stored, and the next line is.
+// If the host refuses memory, nothing of the write is stored, and it can be repeated.
 func TestHostLimitsUnfinishedLines(t *testing.T) {
-	p, _ := newProducer(t, nil)
-	w, host := p.NewLineWriter(), &testHost{limit: 10}
-	w.SetHost(host)
-	write(t, w, "a long line that ends here\nbegun")
-	if host.held != len("begun") {
-		t.Errorf("the writer holds %d bytes", host.held)
+	for _, end := range []string{"and too long", strings.Repeat("x", 2*pieceBytes)} {
+		p, _ := newProducer(t, nil)
+		w, host := p.NewLineWriter(), &testHost{limit: 10}
+		w.SetHost(host)
+		write(t, w, "a long line that ends here\nbegun")
+		if _, err := w.Write([]byte(" one\ntwo\n" + end)); !errors.Is(err, errHost) || host.held != len("begun") || p.EndOffset() != 1 {
+			t.Errorf("got %v and %d records, and the writer holds %d bytes", err, p.EndOffset(), host.held)
+		}
+		host.limit = len(end)
+		write(t, w, " one\ntwo\n"+end)
+		write(t, w, ".\n")
+		if got := text(t, p, format.Values); got != "a long line that ends here\nbegun one\ntwo\n"+end+".\n" || host.held != 0 {
+			t.Errorf("the log has %.100q, and the writer holds %d bytes", got, host.held)
+		}
 	}
-	if _, err := w.Write([]byte(" and too long")); !errors.Is(err, errHost) || host.held != 0 {
-		t.Errorf("got %v, and the writer holds %d bytes", err, host.held)
+}
+
+// A value that doesn't compress well enough fails in a write, because shells ignore the error of close(2).
+func TestLargeAfterCompression(t *testing.T) {
+	p, _ := newProducer(t, map[string]string{"max.message.bytes": "10000", "compression.type": "zstd"})
+	value, rng := bytes.Repeat([]byte("x"), 100_000), fixture.Rand(1)
+	for i := range value[50_000:] {
+		value[50_000+i] = byte(' ' + rng.IntN(95))
 	}
-	write(t, w, " its end\nnext\n")
-	if got := text(t, p, format.Values); got != "a long line that ends here\nnext\n" {
-		t.Errorf("the log has %q", got)
+	for name, w := range map[string]io.Writer{"write": p.NewLineWriter(), "write.blob": NewValueWriter(p, nil)} {
+		var err error
+		for piece := range slices.Chunk(value, 4096) {
+			_, err = w.Write(piece)
+		}
+		if !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s: the last write returned %v", name, err)
+		}
 	}
 }
 

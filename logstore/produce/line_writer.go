@@ -23,6 +23,7 @@ type LineWriter struct {
 	format format.Format
 	// pending is an unfinished line.
 	pending []byte
+	trial   trial
 
 	// lines is the number of lines before the current request. refused is the number of lines in the
 	// previous request if that was refused.
@@ -124,7 +125,11 @@ func (w *LineWriter) countRefused(b []byte) {
 
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	last := bytes.LastIndexByte(b, '\n')
-	if cause := w.checkUnfinished(b, last); cause != nil {
+	unfinished := len(b) - 1 - last
+	if last < 0 {
+		unfinished += len(w.pending)
+	}
+	if cause := w.checkUnfinished(b, last, unfinished); cause != nil {
 		w.pending, w.skipping, w.skipCause = nil, true, cause
 		err := w.refuseUnfinished(b[:last+1])
 		if len(b) >= pieceBytes {
@@ -136,6 +141,9 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 		}
 		return 0, err
 	}
+	if err := w.hold(max(unfinished, len(w.pending))); err != nil { // as with a full disk, the same write may succeed later
+		return 0, fmt.Errorf("append to %s: %w", w.to.Name(), err)
+	}
 	if last >= 0 {
 		w.endsInLine = last+1 < len(b)
 		if n, err := w.append(ctx, b[:last+1]); err != nil {
@@ -146,12 +154,11 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	return len(b), nil
 }
 
-// checkUnfinished returns an error if the line that is unfinished after b can't be kept. last is the position of the last
-// newline in b.
-func (w *LineWriter) checkUnfinished(b []byte, last int) error {
-	size := len(b) - 1 - last
-	if last < 0 {
-		size += len(w.pending)
+// checkUnfinished returns an error if the line that is unfinished after b is too long. last is the position of the last
+// newline in b, and size the length of the line.
+func (w *LineWriter) checkUnfinished(b []byte, last, size int) error {
+	if last >= 0 || len(w.pending) == 0 {
+		w.trial = trial{}
 	}
 	if size == 0 {
 		return nil
@@ -169,7 +176,13 @@ func (w *LineWriter) checkUnfinished(b []byte, last int) error {
 	if size > most {
 		return limit.exceeded("a line")
 	}
-	return w.hold(max(size, len(w.pending)))
+	if w.format != format.Values || !w.trial.due(&c, size) {
+		return nil
+	}
+	if last >= 0 {
+		return w.trial.try(&c, b[last+1:])
+	}
+	return w.trial.try(&c, append(w.pending, b...)) // pending keeps its length
 }
 
 // releaseMemory frees the buffer of a long line that has ended.

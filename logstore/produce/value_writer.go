@@ -19,9 +19,12 @@ type ValueWriter struct {
 	// start is the position of the value's first byte. Positions count from the first write after
 	// the ValueWriter was created.
 	start int64
-	// begun is true if there is something to flush. failed is true if a write has failed. Then
-	// Flush appends no record, because a part of the value is missing.
-	begun, failed bool
+	// begun is true if there is something to flush.
+	begun bool
+	// failed is the error of a write. Later ones return it, too, and Flush appends no record, because a part of the
+	// value is missing.
+	failed error
+	trial  trial
 }
 
 // NewValueWriter returns a writer for the value of a record with the given key, or without a key
@@ -41,6 +44,9 @@ func (w *ValueWriter) WriteContext(_ context.Context, b []byte) (int, error) { r
 // returns ErrTooLarge if the record would be over max.message.bytes, and ENOSPC if the disk is too
 // full.
 func (w *ValueWriter) WriteAt(b []byte, off int64) (int, error) {
+	if w.failed != nil {
+		return 0, w.failed
+	}
 	at := max(off-w.start, 0)
 	if end := at + int64(len(b)); end > int64(len(w.value)) {
 		err := w.resize(end)
@@ -48,12 +54,18 @@ func (w *ValueWriter) WriteAt(b []byte, off int64) (int, error) {
 			err = w.checkRoom()
 		}
 		if err != nil {
-			w.failed = true
+			w.failed = err
 			return 0, err
 		}
 	}
+	n := copy(w.value[at:], b)
+	if c := w.to.Config(); w.trial.due(&c, len(w.value)) {
+		if w.failed = w.trial.try(&c, w.value); w.failed != nil {
+			return 0, w.failed
+		}
+	}
 	w.begun = true
-	return copy(w.value[at:], b), nil
+	return n, nil
 }
 
 // ReadAt reads from the value, as written so far. It returns the number of bytes read.
@@ -106,8 +118,8 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 	defer w.holdLess(0)
 	value, failed := w.value, w.failed
 	w.start += int64(len(value))
-	w.value, w.begun, w.failed = nil, false, false
-	if failed {
+	w.value, w.begun, w.failed, w.trial = nil, false, nil, trial{}
+	if failed != nil {
 		return nil
 	}
 	if value == nil {

@@ -37,13 +37,24 @@ type cache struct {
 	warned bool
 }
 
+// choiceID is the ID in a cache of what a topic's keys or values mean by a number, if that isn't the registry's answer.
+type choiceID struct {
+	id      schema.ID
+	subject string
+}
+
+// String returns a part of a file name.
+func (c choiceID) String() string {
+	return fmt.Sprintf("%s-%.16x", c.id, sha256.Sum256([]byte(c.subject)))
+}
+
 // cacheFile is the content of a file.
 type cacheFile struct {
 	Schema *schema.Schema `json:"schema"`
 	Sum    string         `json:"sum"`
 }
 
-func checksum(id schema.ID, s *schema.Schema) string { return fmt.Sprintf("%s:%x", id, s.Sum()) }
+func checksum(id fmt.Stringer, s *schema.Schema) string { return fmt.Sprintf("%s:%x", id, s.Sum()) }
 
 // newCache returns the cache for the URLs and users in identity.
 func newCache(root string, identity []string, log *slog.Logger) *cache {
@@ -54,10 +65,10 @@ func newCache(root string, identity []string, log *slog.Logger) *cache {
 	}
 }
 
-func (c *cache) path(id schema.ID) string { return filepath.Join(c.dir, id.String()+".schema") }
+func (c *cache) path(id fmt.Stringer) string { return filepath.Join(c.dir, id.String()+".schema") }
 
 // get returns nil if the file is missing or damaged.
-func (c *cache) get(id schema.ID) *schema.Schema {
+func (c *cache) get(id fmt.Stringer) *schema.Schema {
 	f, err := os.Open(c.path(id))
 	if err != nil {
 		return nil
@@ -71,8 +82,8 @@ func (c *cache) get(id schema.ID) *schema.Schema {
 	return content.Schema
 }
 
-// put saves a schema. It logs the first failure.
-func (c *cache) put(id schema.ID, s *schema.Schema) {
+// put saves a schema, or removes it if s is nil. It logs the first failure.
+func (c *cache) put(id fmt.Stringer, s *schema.Schema) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.save(id, s); err != nil && !c.warned {
@@ -82,13 +93,16 @@ func (c *cache) put(id schema.ID, s *schema.Schema) {
 	}
 }
 
-func (c *cache) save(id schema.ID, s *schema.Schema) error {
-	if old := c.get(id); old != nil && old.Sum() == s.Sum() {
+func (c *cache) save(id fmt.Stringer, s *schema.Schema) error {
+	if old := c.get(id); old != nil && s != nil && old.Sum() == s.Sum() {
 		return os.Chtimes(c.path(id), time.Time{}, time.Now()) // for evict
 	}
 	// On a full disk, an outdated file must not stay.
 	if err := os.Remove(c.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	if s == nil {
+		return nil
 	}
 	data, err := json.Marshal(cacheFile{s, checksum(id, s)})
 	if err != nil {

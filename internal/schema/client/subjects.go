@@ -3,6 +3,9 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -11,54 +14,94 @@ import (
 )
 
 // FindFor is like Find, for the records of a topic. A registry may have given the ID to the schemas of two subjects, and
-// answers with either. So FindFor prefers the topic's own subjects, if the registry tells them: not all do, and not to all
-// users.
+// answers with either. So FindFor prefers the topic's own subjects.
 func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*schema.Schema, error) {
 	byID, err := c.Find(ctx, id)
-	if err != nil || id.Number == 0 || c.failing.Load() {
+	if err != nil || id.Number == 0 {
 		return byID, err
 	}
-	s := c.servers[c.first.Load()]
-	versions := s.versionsOf(ctx, id)
-	if len(versions) == 0 {
-		return byID, nil
+	names := [2]choiceID{{id, topic + "-value"}, {id, topic + "-key"}}
+	var chosen [2]*schema.Schema // nil stands for byID
+	offline := c.failing.Load()
+	if !offline {
+		chosen, err = c.servers[c.first.Load()].choose(ctx, id, topic, byID)
 	}
-	found, err := s.closest(ctx, versions, topic, false, *byID)
-	if err != nil {
-		return nil, err
+	for i, name := range names {
+		switch {
+		case c.cache == nil:
+		case offline || err != nil:
+			chosen[i] = c.cache.get(name)
+		default:
+			c.cache.put(name, chosen[i])
+		}
 	}
-	forKeys, err := s.closest(ctx, versions, topic, true, *byID)
-	if err != nil {
-		return nil, err
+	if err != nil && chosen == [2]*schema.Schema{} {
+		return nil, fmt.Errorf("its subjects are unknown: registry %s %w", c, err)
 	}
-	if !forKeys.Equal(found) {
+	found := *cmp.Or(chosen[0], byID)
+	if forKeys := cmp.Or(chosen[1], byID); !forKeys.Equal(&found) {
 		found.Key = forKeys
 	}
-	found.ForKeys().Foreign = !slices.ContainsFunc(versions, func(v schema.Version) bool { return !schema.OwnershipOf(v.Subject, topic, true).IsForeign() })
-	return found, nil
+	return &found, nil
 }
 
-// versionsOf returns the versions that have an ID, or none if the server doesn't tell.
-func (s *server) versionsOf(ctx context.Context, id schema.ID) (versions []schema.Version) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	found, _ := s.api.SchemaVersionsByID(sr.WithParams(ctx, sr.ShowDeleted), int(id.Number))
+// choose returns the schemas for the values and for the keys of a topic, or nil for one that is the answer for the ID.
+func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *schema.Schema) (chosen [2]*schema.Schema, err error) {
+	found, err := optional(ctx, s, func(ctx context.Context) ([]sr.SubjectVersion, error) {
+		return s.api.SchemaVersionsByID(sr.WithParams(ctx, sr.ShowDeleted), int(id.Number))
+	})
+	if err != nil || len(found) == 0 {
+		return chosen, err
+	}
+	var versions []schema.Version
 	for _, v := range found {
 		versions = append(versions, schema.NewVersion("", v.Subject, v.Version))
 	}
-	return versions
+	for i, keys := range []bool{false, true} {
+		ownership := func(v schema.Version) schema.Ownership { return schema.OwnershipOf(v.Subject, topic, keys) }
+		own := slices.MinFunc(versions, func(a, b schema.Version) int { return cmp.Compare(ownership(a), ownership(b)) })
+		if len(versions) > 1 && ownership(own) < schema.Shared {
+			if chosen[i], err = s.otherThan(ctx, own, byID); err != nil {
+				return [2]*schema.Schema{}, err
+			}
+		}
+		if keys && !slices.ContainsFunc(versions, func(v schema.Version) bool { return !ownership(v).IsForeign() }) {
+			chosen[i] = new(*cmp.Or(chosen[i], byID))
+			chosen[i].Foreign = true
+		}
+	}
+	return chosen, nil
 }
 
-// closest returns the schema of the topic's own subject, or else the one that the server has returned for the ID.
-func (s *server) closest(ctx context.Context, versions []schema.Version, topic string, keys bool, byID schema.Schema) (*schema.Schema, error) {
-	ownership := func(v schema.Version) schema.Ownership { return schema.OwnershipOf(v.Subject, topic, keys) }
-	own := slices.MinFunc(versions, func(a, b schema.Version) int { return cmp.Compare(ownership(a), ownership(b)) })
-	if len(versions) == 1 || ownership(own) >= schema.Shared {
-		return &byID, nil
+// otherThan returns the schema of a version, or nil if it is the given one, or the server doesn't tell.
+func (s *server) otherThan(ctx context.Context, v schema.Version, byID *schema.Schema) (*schema.Schema, error) {
+	found, err := optional(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
+		return s.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), v.QualifiedSubject(), v.Number)
+	})
+	if err != nil || found.Schema.Schema == "" || found.Schema.Schema == byID.Text {
+		return nil, err
 	}
-	root, err := s.byVersion(ctx, own)
-	if err != nil || root.Text == byID.Text {
-		return &byID, nil //nolint:nilerr // a user may be allowed to read IDs, but not subjects
+	root, err := convert(found.Schema, v.Context)
+	if err != nil {
+		return nil, err
 	}
 	return root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
+}
+
+// optional sends a request that not all registries know, and not all users may send. It returns the zero value for such a
+// refusal, and an error only if a later request may get an answer.
+func optional[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (result T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	found, err := send(ctx)
+	if err == nil {
+		return found, nil
+	}
+	if r, ok := errors.AsType[*sr.ResponseError](err); ok && r.StatusCode == http.StatusUnauthorized {
+		return result, nil // the same credentials have just worked for the ID
+	}
+	if f := explain(err); f.outage {
+		return result, f
+	}
+	return result, nil
 }
