@@ -12,7 +12,9 @@ const (
 	OwnField Ownership = iota
 	// OwnRecord is TOPIC-RECORD.
 	OwnRecord
-	// OtherField is TOPIC-value for keys, and TOPIC-key for values.
+	// SourceField is like OwnField for the topic that this one is a copy of, which MirrorMaker names CLUSTER.TOPIC.
+	SourceField
+	// OtherField is TOPIC-value for keys, and TOPIC-key for values, also of such a source.
 	OtherField
 	// Shared is a subject that is named after no topic.
 	Shared
@@ -29,7 +31,9 @@ func OwnershipOf(subject, topic string, keys bool) Ownership {
 	switch {
 	case subject == topic+own:
 		return OwnField
-	case subject == topic+other:
+	case strings.HasSuffix(topic+own, "."+subject):
+		return SourceField
+	case subject == topic+other || strings.HasSuffix(topic+other, "."+subject):
 		return OtherField
 	case strings.HasSuffix(subject, own) || strings.HasSuffix(subject, other):
 		return OtherTopic

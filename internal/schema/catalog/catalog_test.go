@@ -76,7 +76,7 @@ func TestOneIDForTwoSubjects(t *testing.T) {
 	s := mustAdd(t, New(), register("orders-value", 1, 1, "order"), register("orders-key", 1, 1, "number"), register("logins-value", 1, 1, "login"),
 		register("orders-eu-value", 1, 1, "european"), register("users-a.User", 1, 1, "user"))
 	for topic, want := range map[string]string{
-		"orders": "order number false", "logins": "login login false", "orders-eu": "european european false", "users": "user user false",
+		"orders": "order number false", "west.orders": "order number false", "west.logins": "login login false", "logins": "login login false", "orders-eu": "european european false", "users": "user user false",
 	} {
 		found, err := s.Find(schema.ID{Number: 1}, topic)
 		if err != nil {
