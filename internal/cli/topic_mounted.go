@@ -167,7 +167,11 @@ func (s mountedTopics) alter(name string, changes map[string]string) error {
 	return s.write(filepath.Join("topics", name, "config"), propertyLines(changes))
 }
 
-func (s mountedTopics) checkChanges(_ string, changes map[string]string) error {
+// checkChanges applies the changes to a mounted cluster, which can't be asked otherwise. Unlike growth, they can be undone.
+func (s mountedTopics) checkChanges(name string, changes map[string]string) error {
+	if s.isCluster() {
+		return s.alter(name, changes)
+	}
 	return s.validate(config.Change{Values: changes})
 }
 

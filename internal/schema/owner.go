@@ -1,6 +1,9 @@
 package schema
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Ownership says how a subject is related to the keys or the values of a topic, by the names that serializers choose. The
 // closest relation has the lowest number.
@@ -45,3 +48,13 @@ func OwnershipOf(subject, topic string, keys bool) Ownership {
 
 // IsForeign reports whether the subject was made for other data.
 func (o Ownership) IsForeign() bool { return o == OtherField || o == OtherTopic }
+
+// CompareSubjects is negative if subject a is closer to a topic's keys or values than b. Subjects that don't belong to
+// the topic are equally far.
+func CompareSubjects(a, b, topic string, keys bool) int {
+	ofA, ofB := min(OwnershipOf(a, topic, keys), Shared), min(OwnershipOf(b, topic, keys), Shared)
+	if ofA == ofB && (ofA == SourceField || ofA == OtherField) { // eu.shop.orders is a copy of shop.orders, not of orders
+		return cmp.Compare(len(b), len(a))
+	}
+	return cmp.Compare(ofA, ofB)
+}

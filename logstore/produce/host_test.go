@@ -170,12 +170,33 @@ func TestHostLimitsUnfinishedLines(t *testing.T) {
 	}
 }
 
+// A program ignores that memory was refused, and writes the rest of its line.
+func TestLineWithGapIsRefused(t *testing.T) {
+	for _, begun := range []string{"", "begun"} {
+		for _, rest := range [][]string{{"\n"}, {"end\n"}, {"more", "end\n"}} {
+			p, _ := newProducer(t, nil)
+			w := p.NewLineWriter()
+			w.SetHost(&testHost{limit: 10})
+			write(t, w, "first\n"+begun)
+			for _, piece := range []string{"a part that is too long", rest[0]} {
+				if _, err := w.Write([]byte(piece)); !errors.Is(err, errHost) {
+					t.Errorf("%q after %q: got %v", piece, begun, err)
+				}
+			}
+			write(t, w, strings.Join(rest[1:], "")+"next\n")
+			if got := text(t, p, format.Values); got != "first\nnext\n" {
+				t.Errorf("%q, a gap and %q: the log has %q", begun, rest, got)
+			}
+		}
+	}
+}
+
 // A value that doesn't compress well enough fails in a write, because shells ignore the error of close(2).
 func TestLargeAfterCompression(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"max.message.bytes": "10000", "compression.type": "zstd"})
-	value, rng := bytes.Repeat([]byte("x"), 100_000), fixture.Rand(1)
-	for i := range value[50_000:] {
-		value[50_000+i] = byte(' ' + rng.IntN(95))
+	value, rng := bytes.Repeat([]byte("x"), 230_000), fixture.Rand(1)
+	for i := range value[205_000:] {
+		value[205_000+i] = byte(' ' + rng.IntN(95))
 	}
 	for name, w := range map[string]io.Writer{"write": p.NewLineWriter(), "write.blob": NewValueWriter(p, nil)} {
 		var err error

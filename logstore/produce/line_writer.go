@@ -44,6 +44,9 @@ type LineWriter struct {
 	// it again, it isn't a new line, and Write returns retryErr.
 	retry    []byte
 	retryErr error
+	// unheld is the start of the previous request if the host had no memory for it, and unheldErr is the host's error.
+	unheld    []byte
+	unheldErr error
 
 	// encodingChecked is set after the first line. encodingErr refuses it and all that follows.
 	encodingChecked bool
@@ -90,6 +93,9 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	}
 	w.retry = nil
 	w.countRefused(b)
+	if err := w.checkRepeated(b); err != nil {
+		return 0, err
+	}
 	skipped := 0
 	if w.skipping {
 		i := bytes.IndexByte(b, '\n')
@@ -123,6 +129,18 @@ func (w *LineWriter) countRefused(b []byte) {
 	w.refused, w.refusedStart = 0, nil
 }
 
+// checkRepeated refuses a line that has a gap, because the program went on after a request for which there was no
+// memory. Bash does so: it still writes the newline.
+func (w *LineWriter) checkRepeated(b []byte) error {
+	start := w.unheld[:min(len(w.unheld), len(b))]
+	if w.unheld = nil; bytes.HasPrefix(b, start) {
+		return nil
+	}
+	w.endsInLine = !bytes.HasSuffix(b, newline)
+	w.pending, w.skipping, w.skipCause = nil, w.endsInLine, fmt.Errorf("a part of the line is missing: %w", w.unheldErr)
+	return w.refuse(1, b, w.skipCause)
+}
+
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	last := bytes.LastIndexByte(b, '\n')
 	unfinished := len(b) - 1 - last
@@ -142,6 +160,7 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 		return 0, err
 	}
 	if err := w.hold(max(unfinished, len(w.pending))); err != nil { // as with a full disk, the same write may succeed later
+		w.unheld, w.unheldErr = bytes.Clone(b[:min(len(b), startBytes)]), err
 		return 0, fmt.Errorf("append to %s: %w", w.to.Name(), err)
 	}
 	if last >= 0 {

@@ -33,7 +33,7 @@ func (t *trial) try(c *config.Topic, value []byte) error {
 	if room < 0 {
 		return fmt.Errorf("a value is over max.message.bytes (%d) after compression: %w", c.MaxMessageBytes, ErrTooLarge)
 	}
-	const growth = 8 // with steps of an eighth, all trials cost about as much as nine of the last one
+	const growth = 64 // limits the trials of a value that stays just under the limit
 	t.next = int64(len(value)) + max(room, int64(len(value))/growth)
 	return nil
 }

@@ -81,7 +81,7 @@ func (c *Catalog) choose(id schema.ID, positions []int, topic string, keys bool)
 	ownership := func(e entry) schema.Ownership { return schema.OwnershipOf(e.version.Subject, topic, keys) }
 	// The default context has the empty name, so it comes first.
 	closer := func(a, b entry) int {
-		return cmp.Or(cmp.Compare(min(ownership(a), schema.Shared), min(ownership(b), schema.Shared)), strings.Compare(a.version.Context, b.version.Context))
+		return cmp.Or(schema.CompareSubjects(a.version.Subject, b.version.Subject, topic, keys), strings.Compare(a.version.Context, b.version.Context))
 	}
 	best, foreign := c.entries[positions[0]], true
 	for _, position := range positions {

@@ -37,15 +37,17 @@ type cache struct {
 	warned bool
 }
 
-// choiceID is the ID in a cache of what a topic's keys or values mean by a number, if that isn't the registry's answer.
+// choiceID is the ID in a cache of what a topic's keys or values mean by a number.
 type choiceID struct {
 	id      schema.ID
 	subject string
+	// answer is the sum of the registry's answer for the ID, so that a choice doesn't outlive a reset of the registry.
+	answer [sha256.Size]byte
 }
 
 // String returns a part of a file name.
 func (c choiceID) String() string {
-	return fmt.Sprintf("%s-%.16x", c.id, sha256.Sum256([]byte(c.subject)))
+	return fmt.Sprintf("%s-%.16x", c.id, sha256.Sum256(append(c.answer[:], c.subject...)))
 }
 
 // cacheFile is the content of a file.
@@ -82,7 +84,7 @@ func (c *cache) get(id fmt.Stringer) *schema.Schema {
 	return content.Schema
 }
 
-// put saves a schema, or removes it if s is nil. It logs the first failure.
+// put saves a schema. It logs the first failure.
 func (c *cache) put(id fmt.Stringer, s *schema.Schema) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -94,15 +96,12 @@ func (c *cache) put(id fmt.Stringer, s *schema.Schema) {
 }
 
 func (c *cache) save(id fmt.Stringer, s *schema.Schema) error {
-	if old := c.get(id); old != nil && s != nil && old.Sum() == s.Sum() {
+	if old := c.get(id); old != nil && old.Sum() == s.Sum() {
 		return os.Chtimes(c.path(id), time.Time{}, time.Now()) // for evict
 	}
 	// On a full disk, an outdated file must not stay.
 	if err := os.Remove(c.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
-	}
-	if s == nil {
-		return nil
 	}
 	data, err := json.Marshal(cacheFile{s, checksum(id, s)})
 	if err != nil {

@@ -20,22 +20,20 @@ func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*sche
 	if err != nil || id.Number == 0 {
 		return byID, err
 	}
-	names := [2]choiceID{{id, topic + "-value"}, {id, topic + "-key"}}
-	var chosen [2]*schema.Schema // nil stands for byID
-	offline := c.failing.Load()
-	if !offline {
+	var chosen [2]*schema.Schema // nil if the registry doesn't tell
+	if !c.failing.Load() {
 		chosen, err = c.servers[c.first.Load()].choose(ctx, id, topic, byID)
 	}
-	for i, name := range names {
-		switch {
+	for i, field := range []string{"-value", "-key"} {
+		switch name := (choiceID{id, topic + field, byID.Sum()}); {
 		case c.cache == nil:
-		case offline || err != nil:
+		case chosen[i] == nil:
 			chosen[i] = c.cache.get(name)
 		default:
 			c.cache.put(name, chosen[i])
 		}
 	}
-	if err != nil && chosen == [2]*schema.Schema{} {
+	if err != nil && slices.Contains(chosen[:], nil) {
 		return nil, fmt.Errorf("its subjects are unknown: registry %s %w", c, err)
 	}
 	found := *cmp.Or(chosen[0], byID)
@@ -45,7 +43,7 @@ func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*sche
 	return &found, nil
 }
 
-// choose returns the schemas for the values and for the keys of a topic, or nil for one that is the answer for the ID.
+// choose returns the schemas for the values and for the keys of a topic, or nil for one that the server doesn't tell.
 func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *schema.Schema) (chosen [2]*schema.Schema, err error) {
 	found, err := optional(ctx, s, func(ctx context.Context) ([]sr.SubjectVersion, error) {
 		return s.api.SchemaVersionsByID(sr.WithParams(ctx, sr.ShowDeleted), int(id.Number))
@@ -59,9 +57,9 @@ func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *s
 	}
 	for i, keys := range []bool{false, true} {
 		ownership := func(v schema.Version) schema.Ownership { return schema.OwnershipOf(v.Subject, topic, keys) }
-		own := slices.MinFunc(versions, func(a, b schema.Version) int { return cmp.Compare(ownership(a), ownership(b)) })
-		if len(versions) > 1 && ownership(own) < schema.Shared {
-			if chosen[i], err = s.otherThan(ctx, own, byID); err != nil {
+		own := slices.MinFunc(versions, func(a, b schema.Version) int { return schema.CompareSubjects(a.Subject, b.Subject, topic, keys) })
+		if chosen[i] = byID; len(versions) > 1 && ownership(own) < schema.Shared {
+			if chosen[i], err = s.schemaOf(ctx, own, byID); err != nil {
 				return [2]*schema.Schema{}, err
 			}
 		}
@@ -73,13 +71,16 @@ func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *s
 	return chosen, nil
 }
 
-// otherThan returns the schema of a version, or nil if it is the given one, or the server doesn't tell.
-func (s *server) otherThan(ctx context.Context, v schema.Version, byID *schema.Schema) (*schema.Schema, error) {
+// schemaOf returns the schema of a version, which is often byID, or nil if the server doesn't tell.
+func (s *server) schemaOf(ctx context.Context, v schema.Version, byID *schema.Schema) (*schema.Schema, error) {
 	found, err := optional(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
 		return s.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), v.QualifiedSubject(), v.Number)
 	})
-	if err != nil || found.Schema.Schema == "" || found.Schema.Schema == byID.Text {
+	if err != nil || found.Schema.Schema == "" {
 		return nil, err
+	}
+	if found.Schema.Schema == byID.Text {
+		return byID, nil
 	}
 	root, err := convert(found.Schema, v.Context)
 	if err != nil {

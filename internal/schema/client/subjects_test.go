@@ -9,19 +9,25 @@ import (
 	"klogfs/internal/schema"
 )
 
-// A registry has given one ID to three subjects, and answers with the last one.
+// A registry has given one ID to four subjects, and answers with the last one.
 func TestFindForPrefersOwnSubject(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/schemas/ids/7", respond(http.StatusOK, `{"schema":"login"}`))
 	mux.Handle("/schemas/ids/7/versions", respond(http.StatusOK,
-		`[{"subject":"logins-value","version":1},{"subject":"orders-value","version":2},{"subject":"orders-key","version":1}]`))
+		`[{"subject":"logins-value","version":1},{"subject":"orders-value","version":2},{"subject":"orders-key","version":1},
+		{"subject":"shop.orders-value","version":1}]`))
+	mux.Handle("/subjects/logins-value/versions/1", respond(http.StatusOK, `{"schema":"login"}`))
+	mux.Handle("/subjects/shop.orders-value/versions/1", respond(http.StatusOK, `{"schema":"purchase"}`))
 	mux.Handle("/subjects/orders-value/versions/2", respond(http.StatusOK, `{"schema":"order"}`))
 	mux.Handle("/subjects/orders-key/versions/1", respond(http.StatusOK, `{"schema":"number"}`))
-	var down atomic.Value // the end of the paths that fail
-	down.Store("none")
+	type fault struct {
+		suffix string // of the paths that fail
+		status int
+	}
+	var down atomic.Pointer[fault]
 	url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, down.Load().(string)) {
-			w.WriteHeader(http.StatusServiceUnavailable)
+		if f := down.Load(); strings.HasSuffix(r.URL.Path, f.suffix) {
+			w.WriteHeader(f.status)
 		} else {
 			mux.ServeHTTP(w, r)
 		}
@@ -31,20 +37,22 @@ func TestFindForPrefersOwnSubject(t *testing.T) {
 		foreign    bool
 	}
 	cache := t.TempDir()
-	for _, failing := range []string{"none", "/versions", ""} { // the cache has the choice, too
-		down.Store(failing)
+	for _, failing := range []fault{{"none", 0}, {"/versions", 503}, {"/versions", 500}, {"/2", 500}, {"", 404}, {"", 503}} {
+		down.Store(&failing) // the cache has the choice, too
 		c := mustNew(t, Config{URLs: url, CacheDir: cache})
-		for topic, want := range map[string]choice{"orders": {"order", "number", false}, "clicks": {"login", "login", true}} {
+		for topic, want := range map[string]choice{
+			"orders": {"order", "number", false}, "clicks": {"login", "login", true}, "eu.shop.orders": {"purchase", "number", false},
+		} {
 			s, err := c.FindFor(t.Context(), schema.ID{Number: 7}, topic)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got := (choice{s.Text, s.ForKeys().Text, s.ForKeys().Foreign}); got != want {
-				t.Errorf("topic %s while %q fails: got %+v, want %+v", topic, failing, got, want)
+				t.Errorf("topic %s with the fault %v: got %+v, want %+v", topic, failing, got, want)
 			}
 		}
 	}
-	down.Store("/versions")
+	down.Store(&fault{"/versions", 503})
 	if s, err := mustNew(t, Config{URLs: url}).FindFor(t.Context(), schema.ID{Number: 7}, "orders"); err == nil {
 		t.Errorf("without the subjects and a cache, got the schema %s", s.Text)
 	}
