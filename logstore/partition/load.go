@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"klogfs/batch"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
 
@@ -89,7 +90,7 @@ func (p *Log) missingBelow(durable int64) *OffsetRange {
 
 // LostAt returns an error if an offset was durable in a broker's log, but is now missing at its
 // end. It reads the recovery point again, because the broker may have truncated or replaced the log.
-// Then it calls Refresh, because the recovery point may be newer than what was read of the log.
+// Then it lists the segments, because the recovery point may be in one that the directory's time doesn't show yet.
 func (p *Log) LostAt(offset int64) error {
 	if p.Env.Own || offset < p.EndOffset() || offset >= p.Durable() {
 		return nil
@@ -98,8 +99,8 @@ func (p *Log) LostAt(offset int64) error {
 	if err != nil || offset >= durable {
 		return err
 	}
-	if err := p.Refresh(); err != nil || offset < p.EndOffset() || p.deleted.Load() {
-		return err
+	if err := p.relist(); err != nil || offset < p.EndOffset() || p.deleted.Load() {
+		return layout.IgnoreMissing(err) // a deleted partition has lost nothing
 	}
 	segs := p.Segments()
 	if len(segs) == 0 {

@@ -84,14 +84,14 @@ func (p *Log) Poll() error {
 	return p.Refresh()
 }
 
-// relist is like Refresh but always lists the directory. Call it when a segment has disappeared.
+// relist is like Refresh but trusts no modification time. Call it when a segment or records seem to be missing.
 func (p *Log) relist() error {
 	if !p.Env.Own {
 		if _, err := p.Env.Disk.Stat(p.Env.Dir); err != nil {
 			return err // the partition was deleted
 		}
 		p.source.mu.Lock()
-		p.source.dir = logdir.Listing{}
+		p.source.dir, p.source.tail = logdir.Listing{}, logdir.Listing{}
 		p.source.mu.Unlock()
 	}
 	return p.Refresh()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
@@ -112,6 +113,25 @@ func TestTruncatedBelowTheCheckpoint(t *testing.T) {
 	fixture.WriteFile(t, point, []byte("broken"))
 	if err := p.LostAt(5); err == nil || errors.Is(err, ErrLost) {
 		t.Errorf("with a broken checkpoint: %v, want an error of the file", err)
+	}
+}
+
+// TestRollAheadOfTheListing checks that no records are reported as lost if a roll has left the modification time of the
+// directory as it was, as in raw/ of a mount or within one tick of a file system's clock.
+func TestRollAheadOfTheListing(t *testing.T) {
+	dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Log(t, 0, 3, "a")})
+	logDir, modified := filepath.Join(dir, "p-0"), time.Now().Add(-time.Hour)
+	fixture.WriteFile(t, filepath.Join(dir, layout.RecoveryPointFile), []byte("0\n1\np 0 5\n"))
+	p := openStore(t, dir, options{}).log(t, "p-0")
+	if err := errors.Join(os.Chtimes(logDir, modified, modified), p.Refresh()); err != nil {
+		t.Fatal(err)
+	}
+	fixture.WriteFile(t, filepath.Join(logDir, layout.SegmentFile(3, layout.SuffixLog)), testbatch.Log(t, 3, 5, "a"))
+	if err := os.Chtimes(logDir, modified, modified); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.LostAt(3); err != nil || p.EndOffset() != 5 {
+		t.Errorf("%v, with the end at %d", err, p.EndOffset())
 	}
 }
 
