@@ -45,7 +45,7 @@ linters:
           allow:
             - klogfs/batch
             - klogfs/index
-            - klogfs/internal/usertext
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
               desc: logstore/config may not import it
@@ -87,9 +87,9 @@ linters:
           files: ["**/logstore/format/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/coordinator
+            - klogfs/internal/kafka/coordinator
             - klogfs/logstore/layout
-            - klogfs/internal/usertext
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
               desc: logstore/format may not import it
@@ -157,7 +157,7 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/index
-            - klogfs/internal/timelimit
+            - klogfs/internal/base/timelimit
             - klogfs/logstore/condition
             - klogfs/logstore/config
             - klogfs/logstore/layout
@@ -195,8 +195,8 @@ linters:
             - klogfs/logstore/partition
             - klogfs/logstore/segment
             - klogfs/logstore/txn
-            - klogfs/internal/usertext
-            - klogfs/internal/timestamp
+            - klogfs/internal/base/usertext
+            - klogfs/internal/base/timestamp
           deny:
             - pkg: klogfs
               desc: logstore/produce may not import it
@@ -207,14 +207,14 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/index
-            - klogfs/internal/timelimit
+            - klogfs/internal/base/timelimit
             - klogfs/logstore/cache
             - klogfs/logstore/format
             - klogfs/logstore/layout
             - klogfs/logstore/locks
             - klogfs/logstore/partition
             - klogfs/logstore/segment
-            - klogfs/internal/fingerprint
+            - klogfs/internal/base/fingerprint
           deny:
             - pkg: klogfs
               desc: logstore/view may not import it
@@ -233,7 +233,7 @@ linters:
           files: ["**/logstore/groups/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/coordinator
+            - klogfs/internal/kafka/coordinator
             - klogfs/logstore/config
             - klogfs/logstore/format
             - klogfs/logstore/layout
@@ -264,7 +264,7 @@ linters:
           files: ["**/logstore/metalog/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/coordinator
+            - klogfs/internal/kafka/coordinator
             - klogfs/logstore/layout
             - klogfs/logstore/locks
             - klogfs/logstore/partition
@@ -303,7 +303,7 @@ linters:
           files: ["**/logstore/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/timelimit
+            - klogfs/internal/base/timelimit
             - klogfs/logstore/disk
             - klogfs/logstore/
           deny:
@@ -318,11 +318,11 @@ linters:
             - klogfs/batch
             - klogfs/logstore/disk
             - klogfs/internal/mirror/status
-            - klogfs/internal/remote
+            - klogfs/internal/source/remote
             - klogfs/internal/schema$
-            - klogfs/internal/timelimit
-            - klogfs/internal/timestamp
-            - klogfs/internal/top/activity
+            - klogfs/internal/base/timelimit
+            - klogfs/internal/base/timestamp
+            - klogfs/internal/source/activity
             - klogfs/logstore$
             - klogfs/logstore/clean
             - klogfs/logstore/config
@@ -335,36 +335,36 @@ linters:
             - klogfs/logstore/record
             - klogfs/logstore/textfile
             - klogfs/logstore/view
-            - klogfs/internal/fingerprint
-            - klogfs/internal/program
-            - klogfs/internal/usertext
+            - klogfs/internal/base/fingerprint
+            - klogfs/fs/internal/program
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
               desc: fs may not import it
         shell:
           list-mode: lax
-          files: ["**/internal/complete/*.go", "**/internal/manpage/*.go", "!$test"]
+          files: ["**/internal/cli/complete/*.go", "**/internal/cli/manpage/*.go", "!$test"]
           deny:
             - pkg: klogfs
-              desc: internal/complete and internal/manpage know shells and roff, and nothing of klogfs's commands
+              desc: internal/cli/complete and internal/cli/manpage know shells and roff, and nothing of klogfs's commands
         cluster:
           list-mode: lax
-          files: ["**/internal/cluster/*.go", "!$test"]
+          files: ["**/internal/kafka/cluster/*.go", "!$test"]
           allow:
-            - klogfs/internal/clientconfig
+            - klogfs/internal/kafka/login
             - klogfs/logstore/layout
-            - klogfs/internal/usertext
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
-              desc: internal/cluster knows nothing of stores
+              desc: internal/kafka/cluster knows nothing of stores
         clientconfig:
           list-mode: lax
-          files: ["**/internal/clientconfig/*.go", "!$test"]
+          files: ["**/internal/kafka/login/*.go", "!$test"]
           allow:
-            - klogfs/internal/usertext
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
-              desc: internal/clientconfig only reads properties, certificates and keys
+              desc: internal/kafka/login only reads properties, certificates and keys
         schema-catalog:
           list-mode: lax
           files: ["**/internal/schema/catalog/*.go", "!$test"]
@@ -378,9 +378,9 @@ linters:
           files: ["**/internal/schema/client/*.go", "!$test"]
           allow:
             - github.com/twmb/franz-go/pkg/sr$
-            - klogfs/internal/clientconfig
+            - klogfs/internal/kafka/login
             - klogfs/internal/schema$
-            - klogfs/internal/timelimit
+            - klogfs/internal/base/timelimit
           deny:
             - pkg: klogfs
               desc: internal/schema/client knows nothing of logs or brokers
@@ -388,40 +388,40 @@ linters:
               desc: internal/schema/client speaks only HTTP
         usertext:
           list-mode: lax
-          files: ["**/internal/usertext/*.go", "!$test"]
+          files: ["**/internal/base/usertext/*.go", "!$test"]
           deny:
             - pkg: klogfs
-              desc: internal/usertext knows only text
+              desc: internal/base/usertext knows only text
         recording:
           list-mode: lax
-          files: ["**/internal/recording/*.go", "!$test"]
+          files: ["**/internal/test/recording/*.go", "!$test"]
           deny:
             - pkg: klogfs
-              desc: internal/recording only draws text
+              desc: internal/test/recording only draws text
         match:
           list-mode: lax
-          files: ["**/internal/match/*.go", "!$test"]
+          files: ["**/internal/search/match/*.go", "!$test"]
           deny:
             - pkg: klogfs
-              desc: internal/match only searches bytes
+              desc: internal/search/match only searches bytes
         remote:
           list-mode: lax
-          files: ["**/internal/remote/*.go", "!$test"]
+          files: ["**/internal/source/remote/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/cluster
-            - klogfs/internal/timelimit
+            - klogfs/internal/kafka/cluster
+            - klogfs/internal/base/timelimit
             - klogfs/logstore
-            - klogfs/internal/fingerprint
+            - klogfs/internal/base/fingerprint
           deny:
             - pkg: klogfs
-              desc: internal/remote knows nothing of mounts or commands
+              desc: internal/source/remote knows nothing of mounts or commands
         mirror:
           list-mode: lax
           files: ["**/internal/mirror/**", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/cluster
+            - klogfs/internal/kafka/cluster
             - klogfs/internal/mirror/status
             - klogfs/logstore
           deny:
@@ -432,8 +432,8 @@ linters:
           files: ["**/internal/top/**", "!$test"]
           allow:
             - klogfs/internal/mirror/status
-            - klogfs/internal/timelimit
-            - klogfs/internal/top/activity
+            - klogfs/internal/base/timelimit
+            - klogfs/internal/source/activity
             - klogfs/logstore/layout
             - klogfs/logstore/partition
           deny:
@@ -444,8 +444,8 @@ linters:
           files: ["**/internal/search/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/match
-            - klogfs/internal/usertext
+            - klogfs/internal/search/match
+            - klogfs/internal/base/usertext
             - klogfs/logstore$
             - klogfs/logstore/format
             - klogfs/logstore/partition
@@ -466,9 +466,9 @@ linters:
           files: ["**/internal/schema/registry/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/remote
+            - klogfs/internal/source/remote
             - klogfs/internal/schema
-            - klogfs/internal/timelimit
+            - klogfs/internal/base/timelimit
             - klogfs/logstore$
             - klogfs/logstore/cache
             - klogfs/logstore/format
@@ -489,9 +489,9 @@ linters:
           files: ["**/internal/search/sources/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/remote
+            - klogfs/internal/source/remote
             - klogfs/internal/search$
-            - klogfs/internal/timestamp
+            - klogfs/internal/base/timestamp
             - klogfs/logstore$
             - klogfs/logstore/layout
             - klogfs/logstore/partition
@@ -511,11 +511,11 @@ linters:
           files: ["**/internal/restore/*.go", "!$test"]
           allow:
             - klogfs/batch
-            - klogfs/internal/coordinator
+            - klogfs/internal/kafka/coordinator
             - klogfs/internal/mirror
             - klogfs/internal/restore/logcopy
             - klogfs/logstore
-            - klogfs/internal/usertext
+            - klogfs/internal/base/usertext
           deny:
             - pkg: klogfs
               desc: internal/restore may not import it
@@ -534,16 +534,16 @@ linters:
               desc: internal/restore/logcopy knows one log, and nothing of stores or clusters
         protocol:
           list-mode: lax
-          files: ["**/*.go", "!**/internal/cluster/*.go", "!**/internal/kafkatest/*.go", "!**/internal/schema/client/*.go", "!$test"]
+          files: ["**/*.go", "!**/internal/kafka/cluster/*.go", "!**/internal/test/kafkatest/*.go", "!**/internal/schema/client/*.go", "!$test"]
           deny:
             - pkg: github.com/twmb/franz-go
-              desc: only internal/cluster and tests speak Kafka's protocol
+              desc: only internal/kafka/cluster and tests speak Kafka's protocol
         fuse:
           list-mode: lax
-          files: ["**/*.go", "!**/fs/*.go", "!**/internal/bench/**/*.go", "!**/internal/powercut/*.go", "!**/internal/e2e/posix_test.go"]
+          files: ["**/*.go", "!**/fs/*.go", "!**/internal/test/bench/**/*.go", "!**/internal/test/powercut/*.go", "!**/internal/test/e2e/posix_test.go"]
           deny:
             - pkg: github.com/hanwen/go-fuse
-              desc: only fs, the floor in internal/bench, the disk in internal/powercut, and the POSIX tests of a mount know FUSE
+              desc: only fs, the floor in internal/test/bench, the disk in internal/test/powercut, and the POSIX tests of a mount know FUSE
     errcheck:
       # Messages for people: there is nobody left to tell.
       exclude-functions:

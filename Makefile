@@ -4,9 +4,9 @@ GO       ?= go
 TOOL     := $(GO) tool -modfile=internal/tools/go.mod
 LINT     := $(TOOL) golangci-lint
 # Without -count, go test would reuse a result after a program that the test runs has changed. make lint runs vet.
-GOTEST   := $(GO) run ./internal/gotest -count=1 -vet=off
+GOTEST   := $(GO) run ./internal/test/gotest -count=1 -vet=off
 # The slowest packages come first, so that the others run beside them.
-PACKAGES ?= ./internal/interop ./internal/e2e ./...
+PACKAGES ?= ./internal/test/interop ./internal/test/e2e ./...
 FUZZTIME ?= 20000x
 ROUNDS   ?= 5
 PREFIX   ?= /usr/local
@@ -57,8 +57,8 @@ soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Lintian|Debia
 soak:
 	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
 	pkgs=$$($(GO) list $(PACKAGES)); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h -skip '$(NOT_SOAKED)' $$(echo "$$pkgs" | grep -vx klogfs/internal/interop); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills|TestEverydayPrograms' ./internal/interop
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h -skip '$(NOT_SOAKED)' $$(echo "$$pkgs" | grep -vx klogfs/internal/test/interop); \
+	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills|TestEverydayPrograms' ./internal/test/interop
 	@$(MAKE) --no-print-directory fuzz
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
@@ -113,10 +113,10 @@ check:
 bench: export KLOGFS_MIN_TIME_LIMIT = 0
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
-	ROUNDS=$(ROUNDS) internal/bench/peers.sh
-	ROUNDS=$(ROUNDS) internal/bench/search.sh
-	ROUNDS=$(ROUNDS) internal/bench/schemas.sh
-	internal/bench/restore.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
+	internal/test/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.
 demo: build

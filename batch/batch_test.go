@@ -16,7 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"pgregory.net/rapid"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 var codecs = []Codec{CodecNone, CodecGzip, CodecSnappy, CodecLZ4, CodecZstd}

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestFilter checks that a filtered batch has the records that were kept, unchanged, and

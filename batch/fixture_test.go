@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestBrokerRecords decodes the logs of a broker and compares each field with what its

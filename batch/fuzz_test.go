@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // seeds returns a few batches of each partition that a broker wrote.

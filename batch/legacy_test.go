@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestLegacyTruth decodes logs of formats 0 and 1 that Kafka's own code wrote.

@@ -7,7 +7,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/fingerprint"
+	"klogfs/internal/base/fingerprint"
 )
 
 // kind is the kind of a node. Together with a partition and a number it makes an inode number

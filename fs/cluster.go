@@ -4,7 +4,7 @@ package fs
 import (
 	"context"
 
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"

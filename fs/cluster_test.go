@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 )
 
 type idleCluster struct{}

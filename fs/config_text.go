@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 

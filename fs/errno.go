@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"klogfs/batch"
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"

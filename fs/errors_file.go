@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/program"
+	"klogfs/fs/internal/program"
 	"klogfs/logstore"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/mirror/status"
-	"klogfs/internal/timelimit"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 	"klogfs/logstore/record"
 )

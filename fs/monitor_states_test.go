@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )

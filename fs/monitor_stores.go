@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"klogfs/internal/remote"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

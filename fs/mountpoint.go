@@ -12,7 +12,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )

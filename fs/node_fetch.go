@@ -9,7 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 )
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.

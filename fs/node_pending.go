@@ -9,7 +9,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 )
 
 // lookupPatience is how long a lookup waits for a cluster. Meanwhile the kernel makes other programs wait that open the

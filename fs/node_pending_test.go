@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 

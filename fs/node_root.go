@@ -10,8 +10,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/top/activity"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 )
 

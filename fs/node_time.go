@@ -10,7 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/timestamp"
+	"klogfs/internal/base/timestamp"
 )
 
 // timesNode is time/, with a link from each time to the first record at or after it. Times can be

@@ -10,7 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/program"
+	"klogfs/fs/internal/program"
 	"klogfs/logstore"
 	"klogfs/logstore/textfile"
 )

@@ -10,7 +10,7 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // slowDisk is a partition whose syncs wait until done is closed.

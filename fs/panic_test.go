@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
 

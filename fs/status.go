@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror/status"
-	"klogfs/internal/remote"
-	"klogfs/internal/timelimit"
-	"klogfs/internal/usertext"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"

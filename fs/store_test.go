@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 )
 
 // traffic counts what programs read from each partition. A partition is counted from its first sample on, so reads cost

@@ -9,8 +9,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/fingerprint"
-	"klogfs/internal/program"
+	"klogfs/fs/internal/program"
+	"klogfs/internal/base/fingerprint"
 	"klogfs/logstore/format"
 )
 

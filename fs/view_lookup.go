@@ -10,9 +10,9 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/fingerprint"
-	"klogfs/internal/program"
-	"klogfs/internal/timelimit"
+	"klogfs/fs/internal/program"
+	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/base/timelimit"
 )
 
 // enterView looks up a view. It never waits for a long text to be measured: the kernel also looks up files that it only

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/program"
+	"klogfs/fs/internal/program"
 	"klogfs/logstore/textfile"
 )
 

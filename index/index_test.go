@@ -11,7 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // interval returns index.interval.bytes of a fixture's topic.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"klogfs/index"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestTextOfNothing checks the index of a segment without text.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 func TestAbortedTxn(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk/memdisk"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 )

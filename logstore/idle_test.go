@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )

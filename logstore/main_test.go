@@ -3,7 +3,7 @@ package logstore_test
 import (
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"

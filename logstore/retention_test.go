@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

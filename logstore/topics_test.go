@@ -11,9 +11,9 @@ import (
 	"testing"
 	"weak"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"

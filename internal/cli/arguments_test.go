@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // eachCommand calls f for each command that has an action, with the words that name it.

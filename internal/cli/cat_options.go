@@ -11,9 +11,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/match"
+	"klogfs/internal/base/timestamp"
 	"klogfs/internal/search"
-	"klogfs/internal/timestamp"
+	"klogfs/internal/search/match"
 )
 
 // catOptions checks the command line of cat. It doesn't set the options that depend on the source.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
 

@@ -15,11 +15,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
-	"klogfs/internal/remote"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
-	"klogfs/internal/usertext"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

@@ -16,9 +16,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/dump"
-	"klogfs/internal/timelimit"
-	"klogfs/internal/usertext"
 )
 
 // Exit codes.

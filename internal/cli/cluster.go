@@ -14,8 +14,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
-	"klogfs/internal/cluster"
-	"klogfs/internal/remote"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/login"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 
@@ -96,13 +97,13 @@ func refuseFlags(c *cli.Context, reason string, names ...string) error {
 }
 
 // clientConfig reads the file of --command-config, if there is one. It reads it only once, because it may be a pipe.
-func clientConfig(c *cli.Context) (cluster.Config, error) {
+func clientConfig(c *cli.Context) (login.Config, error) {
 	const key = "command-config"
-	config, ok := c.App.Metadata[key].(cluster.Config)
+	config, ok := c.App.Metadata[key].(login.Config)
 	if ok || c.String(key) == "" {
 		return config, nil
 	}
-	config, err := cluster.ReadConfig(c.String(key))
+	config, err := login.ReadConfig(c.String(key))
 	for warning := range strings.Lines(config.Warnings) {
 		warn(c, "%s: %s", c.String(key), strings.TrimSpace(warning))
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/complete"
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/cli/complete"
 )
 
 func completionCommand() *cli.Command {

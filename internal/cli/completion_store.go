@@ -10,8 +10,9 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
-	"klogfs/internal/cluster"
-	"klogfs/internal/complete"
+	"klogfs/internal/cli/complete"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/login"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -75,10 +76,10 @@ func (l completion) withClient(address string, ask func(*cluster.Client)) {
 	if address == "" {
 		return
 	}
-	var config cluster.Config
+	var config login.Config
 	brokers, err := cluster.ParseAddress(address)
 	if file := l.value("command-config"); file != "" && err == nil {
-		config, err = cluster.ReadConfig(file)
+		config, err = login.ReadConfig(file)
 	}
 	if err != nil {
 		return

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/complete"
-	"klogfs/internal/fixture"
+	"klogfs/internal/cli/complete"
+	"klogfs/internal/test/fixture"
 )
 
 // TestAllValuesComplete fails for a flag or an argument whose help text doesn't say what to complete.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/cluster"
-	"klogfs/internal/complete"
+	"klogfs/internal/cli/complete"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/config"
 )
 

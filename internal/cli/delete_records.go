@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/coordinator"
 	"klogfs/internal/dump"
+	"klogfs/internal/kafka/coordinator"
 )
 
 func dumpLogCommand() *cli.Command {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/timestamp"
+	"klogfs/internal/base/timestamp"
 	"klogfs/logstore"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
-	"klogfs/internal/cluster"
-	"klogfs/internal/timestamp"
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"

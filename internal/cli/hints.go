@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
 

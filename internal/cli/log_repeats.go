@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // The log has the first repeatsShown copies of a repeated warning or error, and then

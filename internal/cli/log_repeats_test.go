@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestRepeatedWarnings checks that a message that is repeated often takes only a few lines

@@ -4,7 +4,7 @@ import (
 	"io"
 	"log/slog"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // newLogger returns a logger with the level and format of --log-level and --log-format.

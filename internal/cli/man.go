@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/manpage"
+	"klogfs/internal/cli/manpage"
 )
 
 func manCommand() *cli.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/manpage"
+	"klogfs/internal/cli/manpage"
 )
 
 // damageSentence matches the sentence of a description that says when the exit code is exitDamaged.

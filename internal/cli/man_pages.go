@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"klogfs/fs"
-	"klogfs/internal/manpage"
+	"klogfs/internal/cli/manpage"
 )
 
 // main returns klogfs(1).

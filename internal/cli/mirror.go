@@ -17,10 +17,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror"
 	"klogfs/internal/mirror/status"
-	"klogfs/internal/timestamp"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -18,9 +18,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/fs"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/timelimit"
-	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )

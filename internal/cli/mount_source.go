@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/fs"
-	"klogfs/internal/remote"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

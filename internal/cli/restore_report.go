@@ -11,8 +11,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
-	"klogfs/internal/usertext"
 )
 
 // printRestored says what was restored.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/term"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // descriptor is an *os.File, or a writer that wraps one.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/timestamp"
+	"klogfs/internal/base/timestamp"
 )
 
 // timeFlag returns the value of a flag in milliseconds since 1970. It warns about an unlikely number.

@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
-	"klogfs/internal/remote"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/remote"
 	"klogfs/internal/top"
-	"klogfs/internal/usertext"
 	"klogfs/logstore"
 )
 

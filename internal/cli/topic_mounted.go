@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"

@@ -13,8 +13,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
-	"klogfs/internal/timelimit"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore/disk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestUnmountOutlastsRefresh has a mount that is busy for a while, as it is during a slow refresh of klogfs top.

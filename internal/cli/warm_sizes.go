@@ -14,8 +14,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/console"
-	"klogfs/internal/fixture"
-	"klogfs/internal/kafkatest"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/kafkatest"
 )
 
 // startBroker starts a broker whose topic orders has the record "first".

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/console"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 )
 
 // TestRelease builds the packages as docs/install.md says, and tries them.

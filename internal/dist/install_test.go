@@ -3,8 +3,8 @@ package dist
 import (
 	"testing"
 
-	"klogfs/internal/console"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 )
 
 // testDebian installs the package, uses it, upgrades it and purges it.

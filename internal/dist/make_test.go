@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/console"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 )
 
 // TestInstall runs make install as docs/install.md says, then as a packager and as root would, and make uninstall.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/console"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 )
 
 // debianPackages are what the tests' system has in addition to apt.

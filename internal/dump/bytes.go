@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 )
 
 // Bytes is an output format of keys and values.

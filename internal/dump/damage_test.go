@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestDamagedSegments checks the output and the error for each kind of damaged segment.

@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
 )
 
 // all returns options that print everything, like the defaults of the command.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 )
 
 // eachBatchRecord calls each for the records of a batch of format 2.

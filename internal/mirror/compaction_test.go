@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )

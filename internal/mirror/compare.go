@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/partition"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
 
-// fakeCluster answers like three brokers. The tests in internal/interop use real ones; this one lets a week pass in
+// fakeCluster answers like three brokers. The tests in internal/test/interop use real ones; this one lets a week pass in
 // a moment.
 type fakeCluster struct {
 	mu      sync.Mutex

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

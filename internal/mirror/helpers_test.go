@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk/memdisk"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

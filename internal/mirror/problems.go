@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/partition"
 )
 

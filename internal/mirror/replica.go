@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

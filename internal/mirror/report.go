@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore/layout"
 )

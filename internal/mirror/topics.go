@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/cluster"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/restore"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

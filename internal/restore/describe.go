@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
-	"klogfs/internal/usertext"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"

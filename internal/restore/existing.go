@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

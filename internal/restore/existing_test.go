@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
 )
 

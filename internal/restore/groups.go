@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
 )

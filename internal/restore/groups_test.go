@@ -6,10 +6,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 )

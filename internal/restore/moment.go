@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -14,12 +14,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

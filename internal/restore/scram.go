@@ -11,7 +11,7 @@ import (
 	"maps"
 	"slices"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 )
 
 // hashes has the hash function of each SCRAM mechanism, by its number.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // nameScripts chooses the names of the scripts in the targets. A broker ignores these files. Those of an earlier restore

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 )

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
 )

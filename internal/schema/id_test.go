@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 )
 
 func record(t *testing.T, key, value []byte, headers ...string) *batch.Record {

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 func TestWriter(t *testing.T) {

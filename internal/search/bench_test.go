@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/search"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

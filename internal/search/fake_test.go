@@ -11,7 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/match"
+	"klogfs/internal/search/match"
 	"klogfs/logstore/format"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 

@@ -14,8 +14,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )

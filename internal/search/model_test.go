@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/search"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

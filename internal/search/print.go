@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/match"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/search/match"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

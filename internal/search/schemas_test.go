@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/search/sources"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

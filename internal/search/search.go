@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"klogfs/internal/match"
+	"klogfs/internal/search/match"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

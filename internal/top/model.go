@@ -7,7 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 )
 
 // model is the state of the display. Only commands call the source, so the keys work while it hangs.

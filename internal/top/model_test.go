@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 )
 
 func TestKeys(t *testing.T) {

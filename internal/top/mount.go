@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore/layout"
 )
 

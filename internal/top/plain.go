@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 )
 
 // plainLine is the format of a line. Scripts rely on the order of its fields, which never contain spaces.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/test/fixture"
 )
 
 func printLines(t *testing.T, source Source, opts Options, count int) (stdout, stderr string, err error) {

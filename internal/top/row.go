@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore/layout"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/google/go-cmp/cmp"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/mirror/status"
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/partition"
 )
 

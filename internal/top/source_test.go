@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore/layout"
 )
 

@@ -3,7 +3,7 @@ package top
 import (
 	"fmt"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 )
 
 // state is what happens to a partition. A topic has the highest state of its partitions.

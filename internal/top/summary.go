@@ -10,7 +10,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/dustin/go-humanize"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 )
 
 // summaryHeight returns the number of lines above the table. A low terminal needs them for rows.

@@ -1,7 +1,7 @@
 package top
 
 import (
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore/layout"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"klogfs/internal/top/activity"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore/layout"
 )
 

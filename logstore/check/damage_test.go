@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 )
 

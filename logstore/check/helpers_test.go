@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 )
 
 // newBatch returns a record batch with one record.

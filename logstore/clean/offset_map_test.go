@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // TestOffsetMap: the map has the newest offset of each key that it took, takes as

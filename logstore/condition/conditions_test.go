@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }

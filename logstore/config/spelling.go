@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // words are the values that aren't numbers, as Kafka spells them.

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 )
 

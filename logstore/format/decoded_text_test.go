@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // Parser parses lines of text as records. It reuses its memory: a record is valid until the next

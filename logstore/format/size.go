@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"klogfs/batch"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore/layout"
 )
 

@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

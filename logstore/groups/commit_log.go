@@ -2,7 +2,7 @@ package groups
 
 import (
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -8,9 +8,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"

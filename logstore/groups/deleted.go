@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

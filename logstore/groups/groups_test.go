@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
 

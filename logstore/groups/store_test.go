@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
 )
 

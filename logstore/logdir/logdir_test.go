@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 )
 
 // Image is the metadata of a cluster, without its nodes and leaders (org.apache.kafka.image.MetadataImage).

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/layout"
 )
 

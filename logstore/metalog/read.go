@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"klogfs/batch"
-	"klogfs/internal/coordinator"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"

@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 )
 
 // TestDamagedRecord reads a batch with a right checksum whose second record is damaged.

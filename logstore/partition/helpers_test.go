@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -10,8 +10,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 )
 

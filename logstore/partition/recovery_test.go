@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )

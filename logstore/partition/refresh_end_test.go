@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )

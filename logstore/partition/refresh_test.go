@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )

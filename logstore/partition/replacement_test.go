@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 )
 

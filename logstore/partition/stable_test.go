@@ -8,8 +8,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"

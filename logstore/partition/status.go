@@ -3,7 +3,7 @@ package partition
 import (
 	"time"
 
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )

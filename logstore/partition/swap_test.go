@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/layout"
 )
 

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"

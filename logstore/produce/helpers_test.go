@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"

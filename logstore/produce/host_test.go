@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/format"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/txn"
 )
 

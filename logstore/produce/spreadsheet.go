@@ -3,7 +3,7 @@ package produce
 import (
 	"bytes"
 
-	"klogfs/internal/usertext"
+	"klogfs/internal/base/usertext"
 )
 
 // warnOfSpreadsheet warns once if the first lines of write.tsv look as a spreadsheet saves them. They are stored as they

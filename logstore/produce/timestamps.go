@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"klogfs/batch"
-	"klogfs/internal/timestamp"
+	"klogfs/internal/base/timestamp"
 	"klogfs/logstore/config"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"klogfs/index"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"

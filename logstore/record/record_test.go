@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"klogfs/internal/fixture"
-	"klogfs/internal/testlog"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testlog"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

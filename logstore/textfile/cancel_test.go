@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/format"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 

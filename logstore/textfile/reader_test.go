@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/textfile"

@@ -11,8 +11,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"

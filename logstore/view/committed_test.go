@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/txn"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"

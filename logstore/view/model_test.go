@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"

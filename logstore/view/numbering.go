@@ -6,7 +6,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"klogfs/internal/fingerprint"
+	"klogfs/internal/base/fingerprint"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/segment"

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/batch"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"

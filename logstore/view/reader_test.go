@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"

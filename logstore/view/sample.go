@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
-	"klogfs/internal/timelimit"
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
 	"klogfs/logstore/locks"

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
 )

@@ -18,4 +18,4 @@ trap 'rm -rf "$work"' EXIT
 
 git archive "$commit" | tar -x -C "$work"
 go build -C "$work" -o "$work/klogfs" .
-KLOGFS_REQUIRE=all go test ./internal/promises -count=1 -run "^$test\$" -writer "$work/klogfs" -commit "$commit"
+KLOGFS_REQUIRE=all go test ./internal/test/promises -count=1 -run "^$test\$" -writer "$work/klogfs" -commit "$commit"

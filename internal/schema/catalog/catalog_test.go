@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
+	"klogfs/internal/test/fixture"
 )
 
 func TestHistories(t *testing.T) {

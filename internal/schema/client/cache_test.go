@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
+	"klogfs/internal/test/fixture"
 )
 
 func TestCacheNeverOverridesRegistry(t *testing.T) {

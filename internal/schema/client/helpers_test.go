@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
+	"klogfs/internal/test/fixture"
 )
 
 var one = schema.ID{Number: 1}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/clientconfig"
+	"klogfs/internal/kafka/login"
 )
 
 // prefix marks the keys for the registry in a file that also has keys for the brokers.
@@ -24,8 +24,8 @@ var knownKeys = []string{
 //
 // A file with security.protocol is also for the brokers, so its ssl.* keys apply only with the prefix, as in Confluent's
 // Java client. The brokers' private CA would otherwise replace the public one that a hosted registry needs.
-func registryProperties(file clientconfig.Properties) (clientconfig.Properties, error) {
-	p := clientconfig.Properties{}
+func registryProperties(file login.Properties) (login.Properties, error) {
+	p := login.Properties{}
 	plainTLS := file["security.protocol"] == "" && !hasRegistryTLS(file)
 	for _, key := range slices.Sorted(maps.Keys(file)) {
 		name, prefixed := strings.CutPrefix(key, prefix)
@@ -50,7 +50,7 @@ func isTLSKey(name string) bool {
 }
 
 // hasRegistryTLS reports whether a file has a key for TLS with the prefix.
-func hasRegistryTLS(file clientconfig.Properties) bool {
+func hasRegistryTLS(file login.Properties) bool {
 	for key := range file {
 		if name, prefixed := strings.CutPrefix(key, prefix); prefixed && isTLSKey(name) {
 			return true

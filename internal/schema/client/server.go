@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
-	"klogfs/internal/timelimit"
 )
 
 const (

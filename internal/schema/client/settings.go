@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"klogfs/internal/clientconfig"
+	"klogfs/internal/kafka/login"
 )
 
 // The headers by which Confluent Cloud finds the registry and the permissions of a token.
@@ -38,7 +38,7 @@ func readSettings(cfg Config) (s *settings, err error) {
 	if cfg.File == "" {
 		return s, nil
 	}
-	p, err := clientconfig.Read(cfg.File)
+	p, err := login.Read(cfg.File)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func parseURLs(list string) ([]*url.URL, error) {
 }
 
 // apply adds the settings of a file. Its errors don't quote values.
-func (s *settings) apply(file clientconfig.Properties) error {
+func (s *settings) apply(file login.Properties) error {
 	p, err := registryProperties(file)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (s *settings) hasUser() bool {
 	return slices.ContainsFunc(s.urls, func(u *url.URL) bool { return u.User != nil })
 }
 
-func (s *settings) applyBasicAuth(p clientconfig.Properties) error {
+func (s *settings) applyBasicAuth(p login.Properties) error {
 	source, info := strings.ToUpper(p["basic.auth.credentials.source"]), p["basic.auth.user.info"]
 	user, password, hasColon := strings.Cut(info, ":")
 	switch {
@@ -123,7 +123,7 @@ func (s *settings) applyBasicAuth(p clientconfig.Properties) error {
 	return nil
 }
 
-func (s *settings) applyBearerAuth(p clientconfig.Properties) error {
+func (s *settings) applyBearerAuth(p login.Properties) error {
 	source, token := strings.ToUpper(p["bearer.auth.credentials.source"]), p["bearer.auth.token"]
 	switch {
 	case source != "" && source != "STATIC_TOKEN":
@@ -148,7 +148,7 @@ func (s *settings) applyBearerAuth(p clientconfig.Properties) error {
 	return nil
 }
 
-func (s *settings) applyTLS(p clientconfig.Properties) (err error) {
+func (s *settings) applyTLS(p login.Properties) (err error) {
 	usesTLS := slices.ContainsFunc(s.urls, func(u *url.URL) bool { return u.Scheme == "https" })
 	if key := p.FirstTLSKey(); key != "" && !usesTLS {
 		return fmt.Errorf("%s: has no effect; remove it, or use a URL with https://", key)

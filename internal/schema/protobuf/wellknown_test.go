@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"pgregory.net/rapid"
 
-	"klogfs/internal/fixture"
+	"klogfs/internal/test/fixture"
 )
 
 // holder returns a schema whose first message has one field v.

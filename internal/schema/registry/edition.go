@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
-	"klogfs/internal/timelimit"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
@@ -46,7 +46,7 @@ func TestSamples(t *testing.T) {
 		}
 	}
 	for _, topic := range []string{"_schemas", "payments", "shipments", "reviews"} {
-		text, err := os.ReadFile(filepath.Join(fixture.Root(t), "internal/e2e/testdata/schemas", topic+".jsonl"))
+		text, err := os.ReadFile(filepath.Join(fixture.Root(t), "internal/test/e2e/testdata/schemas", topic+".jsonl"))
 		must(t, err)
 		if write(topic, string(text)); topic == registry.DefaultTopic {
 			continue

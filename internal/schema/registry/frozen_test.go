@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

@@ -14,7 +14,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/testbatch"
+	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

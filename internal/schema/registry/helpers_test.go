@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/view"

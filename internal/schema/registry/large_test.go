@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/textfile"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"iter"
 
-	"klogfs/internal/remote"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/test/fixture"
 )
 
 // TestInMount checks each kind of file that a mount can have for an ID.

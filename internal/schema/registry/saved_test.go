@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )

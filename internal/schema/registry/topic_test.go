@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/fixture"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
-	"klogfs/internal/teststore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/remote"
 	"klogfs/internal/search"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

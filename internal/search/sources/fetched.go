@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/remote"
 	"klogfs/internal/search"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

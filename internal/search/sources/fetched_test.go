@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"klogfs/internal/remote"
 	"klogfs/internal/search"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )

@@ -16,9 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
-	"klogfs/internal/remote"
+	"klogfs/internal/base/timestamp"
 	"klogfs/internal/search"
-	"klogfs/internal/timestamp"
+	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 

@@ -1,0 +1,255 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Partition identifies a partition. Topics with the same name never have the same ID.
+type Partition struct {
+	TopicID [16]byte
+	Number  int32
+}
+
+// Position tells what to fetch from a partition.
+type Position struct {
+	// Topic is the name of the topic.
+	Topic string
+	// Offset is the next offset. LastEpoch is the leader epoch of the record before it (−1 if unknown). The
+	// leader uses it to check that its log has that record.
+	Offset    int64
+	LastEpoch int32
+	// LeaderEpoch is the current one according to the metadata.
+	LeaderEpoch int32
+	// Peek asks for as few records as possible. The high watermark tells whether there are any.
+	Peek bool
+}
+
+// Answer is the result of a fetch for one partition.
+type Answer struct {
+	Partition
+	// Asked is the position that was fetched.
+	Asked Position
+	// Err is the reason if the fields below aren't set. With ErrOutOfRange, LogStart is.
+	Err                     error
+	LogStart, HighWatermark int64
+	// Batches begins with the batch that has the offset, or the next one. It may end within a batch.
+	Batches []byte
+	// Diverging is set if the leader doesn't have the record before the offset.
+	Diverging *EpochEnd
+}
+
+// EpochEnd is the newest leader epoch of a log that isn't above the one that was asked for, and where it ends.
+type EpochEnd struct {
+	LeaderEpoch int32
+	EndOffset   int64
+}
+
+// Session fetches partitions from their leader. Requests and answers contain only the partitions that have changed
+// (KIP-227), so idle ones cost nothing. A Session is not safe for concurrent use.
+type Session interface {
+	// Set adds a partition, or changes its position.
+	Set(Partition, Position)
+	// Remove removes a partition.
+	Remove(Partition)
+	// Reset makes the next Fetch answer at once, and for all partitions.
+	Reset()
+	// Fetch waits up to half a second for records, and returns about maxBytes of them at most. A partition has no
+	// answer if it has no records and the rest of its last answer still holds.
+	Fetch(ctx context.Context, maxBytes int) ([]Answer, error)
+	// Close frees the session in the broker, which can have only a limited number.
+	Close()
+}
+
+// NewSession returns a session without partitions.
+func (c *Client) NewSession(b Broker) Session { return c.newSession(b, c.kafka.Broker(int(b.ID))) }
+
+func (c *Client) newSession(b Broker, leader kmsg.Requestor) *session {
+	return &session{c: c, broker: b, leader: leader, positions: map[Partition]Position{}, changed: map[Partition]bool{}}
+}
+
+type session struct {
+	c      *Client
+	broker Broker
+	leader kmsg.Requestor
+	// id is 0 if the broker has no session. A request with epoch 0 has all partitions, and begins a new one.
+	id, epoch int32
+	positions map[Partition]Position
+	changed   map[Partition]bool // set or removed since the last request
+	hurry     bool               // set by Reset
+	answered  bool               // whether the broker has answered since there were no positions
+}
+
+// Set implements Session.
+func (s *session) Set(p Partition, at Position) {
+	if s.positions[p] != at {
+		s.positions[p], s.changed[p] = at, true
+	}
+}
+
+// Remove implements Session.
+func (s *session) Remove(p Partition) {
+	delete(s.positions, p)
+	s.changed[p], s.answered = true, s.answered && len(s.positions) > 0
+}
+
+// Reset implements Session.
+func (s *session) Reset() { s.epoch, s.hurry = 0, true }
+
+// Close implements Session.
+func (s *session) Close() {
+	if s.id == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	req := kmsg.NewPtrFetchRequest()
+	req.SessionID, req.SessionEpoch = s.id, -1
+	_, _ = req.RequestWith(ctx, s.leader) // otherwise the broker frees it when it needs room
+}
+
+// Fetch implements Session.
+func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
+	req := s.request(maxBytes)
+	s.epoch, s.changed, s.hurry = 0, map[Partition]bool{}, false // after an error, the broker's state is unknown
+	reconnects := s.c.reconnects.count(s.broker)
+	resp, err := req.RequestWith(ctx, s.leader)
+	if err == nil && s.answered && s.c.reconnects.count(s.broker) != reconnects && (req.SessionEpoch == 0 || resp.ErrorCode != 0) {
+		err = errClosedIdle // only a session that goes on proves that the broker wasn't started again, with another log
+	}
+	if s.answered = err == nil; err != nil {
+		return nil, s.c.explain(s.broker.String(), err)
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		if req.SessionEpoch > 0 { // the broker has dropped the session
+			return s.Fetch(ctx, maxBytes)
+		}
+		return nil, fmt.Errorf("fetch from %s: %w", s.broker, err)
+	}
+	if s.id = resp.SessionID; s.id != 0 {
+		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
+	}
+	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
+		return nil, s.c.throttled(s.broker)
+	}
+	answers := s.answers(resp)
+	s.findLogStarts(ctx, answers)
+	return answers, nil
+}
+
+// request returns the next request. The random order of the maps gives all partitions their turn if there is no
+// session. In a session, the broker does that.
+func (s *session) request(maxBytes int) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID, req.SessionID, req.SessionEpoch = -1, s.id, s.epoch
+	req.MinBytes, req.MaxBytes = 1, int32(maxBytes)
+	if !s.hurry {
+		req.MaxWaitMillis = 500
+	}
+	if s.epoch == 0 {
+		clear(s.changed)
+		for p := range s.positions {
+			s.changed[p] = true
+		}
+	}
+	wanted, forgotten := map[[16]byte][]kmsg.FetchRequestTopicPartition{}, map[[16]byte][]int32{}
+	for p := range s.changed {
+		at, ok := s.positions[p]
+		if !ok {
+			forgotten[p.TopicID] = append(forgotten[p.TopicID], p.Number)
+			continue
+		}
+		part := kmsg.NewFetchRequestTopicPartition()
+		part.Partition, part.PartitionMaxBytes = p.Number, req.MaxBytes
+		part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = at.Offset, at.LastEpoch, at.LeaderEpoch
+		if at.Peek {
+			part.PartitionMaxBytes = 1
+		}
+		wanted[p.TopicID] = append(wanted[p.TopicID], part)
+	}
+	for id, parts := range wanted {
+		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: id, Partitions: parts})
+	}
+	for id, numbers := range forgotten {
+		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{TopicID: id, Partitions: numbers})
+	}
+	return req
+}
+
+func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
+	var answers []Answer
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			a := Answer{Partition: Partition{t.TopicID, p.Partition}, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
+			var asked bool
+			if a.Asked, asked = s.positions[a.Partition]; !asked {
+				continue
+			}
+			a.Err = s.c.fetchError(s.broker, a.Asked.Topic, p)
+			if d := p.DivergingEpoch; d.EndOffset >= 0 {
+				a.Diverging = &EpochEnd{d.Epoch, d.EndOffset}
+			}
+			answers = append(answers, a)
+		}
+	}
+	return answers
+}
+
+// throttled returns the error for a fetch that a broker has left empty.
+func (c *Client) throttled(b Broker) error {
+	return fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", b, ErrThrottled, c.config.ID())
+}
+
+// fetchError returns the error in the answer for a partition, or nil.
+func (c *Client) fetchError(b Broker, topic string, p *kmsg.FetchResponseTopicPartition) error {
+	if p.ErrorCode == 0 && p.PreferredReadReplica >= 0 {
+		return fmt.Errorf("replica.selector.class of %s refers to another replica, but klogfs reads only from leaders", b)
+	}
+	return c.topicError(p.ErrorCode, "Read", topic)
+}
+
+// findLogStarts sets the log start offsets of the answers with ErrOutOfRange, or replaces their errors.
+func (s *session) findLogStarts(ctx context.Context, answers []Answer) {
+	waiting := map[string]map[int32]*Answer{}
+	for i := range answers {
+		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) {
+			if waiting[a.Asked.Topic] == nil {
+				waiting[a.Asked.Topic] = map[int32]*Answer{}
+			}
+			waiting[a.Asked.Topic][a.Number] = a
+		}
+	}
+	if len(waiting) == 0 {
+		return
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	for topic, answers := range waiting {
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
+		for number, a := range answers {
+			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: number, CurrentLeaderEpoch: a.Asked.LeaderEpoch, Timestamp: Earliest})
+			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException) // until it has answered
+		}
+		req.Topics = append(req.Topics, t)
+	}
+	resp, err := req.RequestWith(ctx, s.leader)
+	if err != nil {
+		return
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if a := waiting[t.Topic][p.Partition]; a != nil {
+				if a.Err = s.c.topicError(p.ErrorCode, "Read", t.Topic); a.Err == nil {
+					a.Err, a.LogStart = ErrOutOfRange, p.Offset
+				}
+			}
+		}
+	}
+}

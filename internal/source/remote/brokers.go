@@ -1,0 +1,124 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/cluster"
+)
+
+// setBrokers replaces the known brokers. The one that has answered is asked first from now on. The seeds stay in
+// reserve, because brokers may come back at other addresses.
+func (s *Store) setBrokers(brokers map[int32]cluster.Broker, answered cluster.Broker) {
+	c := &s.catalog
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(brokers) == 0 || maps.Equal(brokers, c.brokers) {
+		return
+	}
+	c.brokers, c.peers = brokers, []cluster.Broker{answered}
+	for _, b := range append(slices.Collect(maps.Values(brokers)), s.client.Seeds()...) {
+		if !slices.ContainsFunc(c.peers, func(known cluster.Broker) bool { return known.Address == b.Address }) {
+			c.peers = append(c.peers, b)
+		}
+	}
+}
+
+// askAny calls request with one broker after the other, until one answers.
+func (s *Store) askAny(ctx context.Context, request func(context.Context, cluster.Broker) error) (err error) {
+	s.catalog.mu.Lock()
+	peers := s.catalog.peers
+	s.catalog.mu.Unlock()
+	for _, b := range peers {
+		if err = request(ctx, b); !cluster.IsUnanswered(err) && !errors.Is(err, cluster.ErrOtherCluster) {
+			return err
+		}
+		s.catalog.askLast(b)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return err
+}
+
+// askLast moves a broker that didn't answer to the end of the list.
+func (c *catalog) askLast(b cluster.Broker) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.peers, b); i >= 0 {
+		c.peers = slices.Concat(c.peers[:i], c.peers[i+1:], c.peers[i:i+1])
+	}
+}
+
+// askAll calls request with all brokers at once. Those that don't answer soon are probably down.
+func (s *Store) askAll(ctx context.Context, request func(context.Context, cluster.Broker)) {
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(2*time.Second))
+	defer cancel()
+	s.catalog.mu.Lock()
+	brokers := s.catalog.brokers
+	s.catalog.mu.Unlock()
+	var wg sync.WaitGroup
+	for _, b := range brokers {
+		wg.Go(func() { request(ctx, b) })
+	}
+	wg.Wait()
+}
+
+// settle waits a short time until all brokers know of a change. Otherwise the next request might not see it. lags
+// reports whether a broker answers, but doesn't know yet.
+func (s *Store) settle(ctx context.Context, lags func(context.Context, cluster.Broker) bool) {
+	s.askAll(ctx, func(ctx context.Context, b cluster.Broker) {
+		for pause := firstPause; ctx.Err() == nil && lags(ctx, b); pause = min(2*pause, lastPause) {
+			sleep(ctx, pause)
+		}
+	})
+}
+
+// checkAdvertised returns an error if no broker answers at the address that the cluster gives for it. That is the usual
+// mistake with a broker in a container: topics could be listed, but not read.
+func (s *Store) checkAdvertised(ctx context.Context) (err error) {
+	ctx, cancel := s.limit(ctx)
+	defer cancel()
+	s.catalog.mu.Lock()
+	brokers := s.catalog.brokers
+	s.catalog.mu.Unlock()
+	results := make(chan error, len(brokers))
+	for _, b := range brokers {
+		go func() {
+			_, err := s.client.MetadataOf(ctx, b, []string{})
+			results <- err
+		}()
+	}
+	for range brokers {
+		if err = <-results; err == nil {
+			return nil
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("%w: clients must reach the brokers at the addresses in their advertised.listeners", err)
+	}
+	return err
+}
+
+// reportUnreachable notes why no broker has answered, or that one has.
+func (s *Store) reportUnreachable(cause error) {
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	if cause == nil || s.catalog.unreachable == nil { // the cause changes with the broker that was asked last
+		s.conditions.Report(s.opts.Log, slog.LevelWarn, "the cluster doesn't answer", cause)
+	}
+	s.catalog.unreachable = cause
+}
+
+func (c *catalog) isUnreachable() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.unreachable != nil
+}

@@ -1,0 +1,40 @@
+package remote
+
+import (
+	"context"
+	"time"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+)
+
+// Client sends requests to a cluster. It is a *cluster.Client, except in tests.
+type Client interface {
+	ID() string
+	Seeds() []cluster.Broker
+	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
+
+	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
+	ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error)
+	EpochEnd(ctx context.Context, r cluster.Replica, epoch int32) (cluster.EpochEnd, error)
+	LogSize(ctx context.Context, r cluster.Replica) (int64, error)
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error)
+	LogSizes(ctx context.Context, b cluster.Broker) (map[logstore.TopicPartition]int64, error)
+	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
+	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)
+	Produce(ctx context.Context, r cluster.Replica, batch []byte) (int64, error)
+
+	CreateTopic(ctx context.Context, b cluster.Broker, name string, partitions int32, replicas int16, config map[string]string) error
+	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
+	DeleteTopic(ctx context.Context, b cluster.Broker, name string, id [16]byte) error
+	TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error)
+	AlterTopicConfig(ctx context.Context, b cluster.Broker, name string, changes map[string]*string, onlyCheck bool) error
+
+	Groups(ctx context.Context) ([]string, error)
+	Commits(ctx context.Context, groups ...string) (map[string]map[logstore.TopicPartition]cluster.Commit, error)
+	GroupProtocol(ctx context.Context, group string) (string, error)
+	Members(ctx context.Context, group string) (map[logstore.TopicPartition]cluster.Member, error)
+	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
+	DeleteOffsets(ctx context.Context, group string, partitions []logstore.TopicPartition) error
+	DeleteGroup(ctx context.Context, group string) error
+}

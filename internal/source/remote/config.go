@@ -1,0 +1,184 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"strings"
+	"time"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+)
+
+const (
+	// configAge is how long reads and writes use a topic's configuration without asking again.
+	configAge = 5 * time.Second
+	// If the cluster takes longer to describe it, they go on with what they know.
+	configPatience = time.Second
+	// mostRecordBytes is the size of the largest record that is sent if the topic's limit is unknown. A broker closes
+	// the connection if a request is over 100 MiB.
+	mostRecordBytes = 64 << 20
+)
+
+// topicConfig is a topic's configuration, as far as it is known.
+type topicConfig struct {
+	config.Topic
+	known bool
+}
+
+// settings returns the configuration that was read last. If it is unknown, it allows nearly everything, and the cluster
+// decides. Many users may write to a topic, but not describe it.
+func (t *Topic) settings() *topicConfig {
+	if c := t.config.Load(); c != nil {
+		return c
+	}
+	c := &topicConfig{Topic: config.NewTopic(nil, nil, t.s.opts.Compression)}
+	c.MaxMessageBytes, c.TimestampAfterMaxMs = mostRecordBytes, math.MaxInt64
+	t.config.CompareAndSwap(nil, c)
+	return t.config.Load()
+}
+
+// freshSettings is like settings, but reads the configuration again if it is old.
+func (t *Topic) freshSettings(ctx context.Context) *topicConfig {
+	t.configured.await(ctx, t.s, configAge, configPatience, func(ctx context.Context) {
+		_, _ = t.readConfig(ctx) // settings works without
+	})
+	return t.settings()
+}
+
+// readConfig asks the cluster for the configuration.
+func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err error) {
+	asked := time.Now()
+	err = t.ask(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
+		c, err = t.s.client.TopicConfig(ctx, b, t.name)
+		return err
+	})
+	if err != nil {
+		return c, err
+	}
+	settings := &topicConfig{config.NewTopic(nil, config.FromCluster(c.Own, c.Inherited), t.s.opts.Compression), true}
+	if key := "message.timestamp.after.max.ms"; c.Own[key]+c.Inherited[key] == "" { // before Kafka 3.6
+		settings.TimestampAfterMaxMs = math.MaxInt64
+	}
+	t.config.Store(settings)
+	t.batchBytes.Store(mostBatchBytes)
+	t.configured.touch(asked)
+	return c, nil
+}
+
+// ask sends a request about the topic to any broker. It returns ErrDeleted if the topic no longer exists.
+func (t *Topic) ask(ctx context.Context, request func(context.Context, cluster.Broker) error) error {
+	return t.s.retry(ctx, func(ctx context.Context) error {
+		if t.Deleted() {
+			return fmt.Errorf("%s: %w", t.name, logstore.ErrDeleted)
+		}
+		err := t.s.askAny(ctx, request)
+		if errors.Is(err, cluster.ErrUnknownTopic) {
+			t.check(ctx, 0)
+		}
+		return err
+	})
+}
+
+// OwnConfig returns the keys that were set for the topic.
+func (t *Topic) OwnConfig(ctx context.Context) (map[string]string, error) {
+	c, err := t.readConfig(ctx)
+	if len(c.Own) == 0 {
+		return nil, err
+	}
+	return c.Own, err
+}
+
+// EffectiveConfig returns the value that applies for each key.
+func (t *Topic) EffectiveConfig(ctx context.Context) (map[string]config.Value, error) {
+	c, err := t.readConfig(ctx)
+	all := map[string]config.Value{}
+	for key, value := range c.Inherited {
+		all[key] = config.Value{Value: value, Source: config.SourceStore}
+		if c.Default[key] {
+			all[key] = config.Value{Value: value, Source: config.SourceDefault}
+		}
+	}
+	for key, value := range c.Own {
+		all[key] = config.Value{Value: value, Source: config.SourceTopic}
+	}
+	return all, err
+}
+
+// Defaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
+func (t *Topic) Defaults(ctx context.Context) (config.Server, error) {
+	c, err := t.readConfig(ctx)
+	defaults := config.Server{}
+	for key, value := range c.Broker {
+		if config.ValidateServer(config.Server{key: value}) == nil {
+			defaults[key] = value
+		}
+	}
+	return defaults, err
+}
+
+// Configure changes the topic's configuration.
+func (t *Topic) Configure(ctx context.Context, change config.Change) error {
+	values, err := t.alter(ctx, change, false)
+	if err != nil {
+		return err
+	}
+	t.s.opts.Log.Info("topic configured", slog.String("topic", t.name), slog.Any("config", change.Values))
+	t.s.settle(ctx, func(ctx context.Context, b cluster.Broker) bool {
+		c, err := t.s.client.TopicConfig(ctx, b, t.name)
+		return err == nil && !hasValues(c.Own, values)
+	})
+	_, _ = t.readConfig(ctx) // for the next write; the change was made anyway
+	return nil
+}
+
+// CheckConfig returns the error that Configure would return. It changes nothing.
+func (t *Topic) CheckConfig(ctx context.Context, change config.Change) error {
+	_, err := t.alter(ctx, change, true)
+	return err
+}
+
+// alter sends a change to the cluster. It returns the new values, with nil for keys that were removed.
+func (t *Topic) alter(ctx context.Context, change config.Change, onlyCheck bool) (map[string]*string, error) {
+	if err := t.s.checkWritable(); err != nil {
+		return nil, err
+	}
+	if err := t.verify(ctx); err != nil {
+		return nil, err
+	}
+	values := map[string]*string{}
+	if change.Replace {
+		old, err := t.readConfig(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for key := range old.Own {
+			values[key] = nil
+		}
+	}
+	for key, value := range change.Values {
+		values[key] = nil
+		if value != "" || change.Replace {
+			values[key] = &value
+		}
+	}
+	return values, t.ask(ctx, func(ctx context.Context, b cluster.Broker) error {
+		return t.s.client.AlterTopicConfig(ctx, b, t.name, values, onlyCheck)
+	})
+}
+
+// hasValues reports whether a configuration has some values, and lacks the keys whose value is nil. Brokers remove
+// spaces from lists.
+func hasValues(own map[string]string, values map[string]*string) bool {
+	for key, want := range values {
+		got, ok := own[key]
+		if ok != (want != nil) || ok && !strings.EqualFold(strings.ReplaceAll(got, " ", ""), strings.ReplaceAll(*want, " ", "")) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,85 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+)
+
+// pieceBytes is the size from which an extent is split for the cache, so that finding a record reads little.
+const pieceBytes = 256 << 10
+
+// An extent has all records of a log that readers see from one offset up to, but not including, another.
+type extent struct {
+	from, next int64
+	// batches are complete batches with valid headers, without control batches and those of aborted transactions.
+	batches []byte
+	// size is how many bytes of the log it stands for.
+	size    int64
+	fetched time.Time
+}
+
+// newExtent returns the extent in the answer to a fetch of an offset, and the leader epoch of its last batch. It
+// changes the answer's bytes. If a header is invalid, it returns an error and the extent before it.
+func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err error) {
+	c = extent{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
+	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	aborting := map[int64]bool{} // by producer ID
+	for rest := f.Batches; len(rest) > 0; {
+		h, err := batch.ParseHeader(rest)
+		if errors.Is(err, batch.ErrTruncated) || h.Size() > len(rest) {
+			break
+		}
+		if err != nil {
+			return c, epoch, &batch.CorruptionError{Segment: -1, Cause: err}
+		}
+		for ; len(f.Aborted) > 0 && f.Aborted[0].FirstOffset <= h.LastOffset(); f.Aborted = f.Aborted[1:] {
+			aborting[f.Aborted[0].ProducerID] = true
+		}
+		switch n := len(c.batches); {
+		case h.Attributes.Control():
+			delete(aborting, h.ProducerID)
+		case h.Attributes.Transactional() && aborting[h.ProducerID], h.Magic == batch.Magic && h.Count == 0:
+		case n == int(c.size): // nothing was left out, so the batch is in its place
+			c.batches = c.batches[:n+h.Size()]
+		default:
+			c.batches = append(c.batches, rest[:h.Size()]...)
+		}
+		if c.size == 0 && h.Magic == batch.Magic {
+			c.from = min(c.from, h.BaseOffset)
+		}
+		c.next, c.size, epoch, rest = max(c.next, h.NextOffset()), c.size+int64(h.Size()), h.PartitionLeaderEpoch, rest[h.Size():]
+	}
+	return c, epoch, nil
+}
+
+func (c extent) has(offset int64) bool { return offset >= c.from && offset < c.next }
+
+// isIntact reports whether all headers and checksums are valid.
+func (c extent) isIntact() bool {
+	size := 0
+	for h, b := range batch.All(c.batches) {
+		if h.Magic == batch.Magic && !batch.VerifyCRC(b, h) {
+			return false
+		}
+		size += len(b)
+	}
+	return size == len(c.batches)
+}
+
+// pieces splits the extent between batches.
+func (c extent) pieces() []extent {
+	var pieces []extent
+	size := 0
+	for h, b := range batch.All(c.batches) {
+		if size += len(b); size >= pieceBytes && size < len(c.batches) && h.NextOffset() > c.from {
+			pieces = append(pieces, extent{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
+			c.from, c.batches, size = h.NextOffset(), c.batches[size:], 0
+		}
+	}
+	return append(pieces, c)
+}

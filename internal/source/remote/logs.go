@@ -1,0 +1,103 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+)
+
+// Log is what a leader says about its log.
+type Log struct {
+	// End is the high watermark, and Bytes the size on the leader's disk. Each is −1 if it is unknown.
+	End, Bytes int64
+	// Err is the reason if End is unknown.
+	Err error
+}
+
+// DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
+// leader, however many partitions that has, and doesn't repeat them.
+func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
+	return askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) {
+		ends, err := s.askEnds(ctx, l, cluster.Latest)
+		for i, end := range ends {
+			if l.logs[i].Err = end.Err; end.Err == nil {
+				l.logs[i].End = end.Offset
+			}
+		}
+		if err != nil {
+			return
+		}
+		sizes := s.logSizes(ctx, l.broker)
+		for i, p := range l.parts {
+			if size, ok := sizes[p.tp]; ok {
+				l.logs[i].Bytes = size
+			}
+		}
+	})
+}
+
+// leaderLogs has the partitions that a broker leads, and a Log to fill in for each.
+type leaderLogs struct {
+	broker   cluster.Broker
+	parts    []*Partition
+	replicas []cluster.Replica
+	logs     []*Log
+}
+
+// askLeaders calls ask for all leaders of some partitions at once. If committed is set, the logs end at their last stable
+// offsets instead.
+func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *leaderLogs)) []Log {
+	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
+	defer cancel()
+	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*leaderLogs{}
+	for i, p := range parts {
+		r, err := p.replica()
+		if logs[i] = (Log{-1, -1, err}); err == nil {
+			r.Committed = committed
+			l := cmp.Or(leaders[r.Broker], &leaderLogs{broker: r.Broker})
+			l.parts, l.replicas, l.logs = append(l.parts, p), append(l.replicas, r), append(l.logs, &logs[i])
+			leaders[r.Broker] = l
+		}
+	}
+	var wg sync.WaitGroup
+	for _, l := range leaders {
+		wg.Go(func() { ask(ctx, l) })
+	}
+	wg.Wait()
+	return logs
+}
+
+// askEnds returns the Earliest or the Latest offset of each log. If the request fails, each End has that error, too.
+func (s *Store) askEnds(ctx context.Context, l *leaderLogs, at int64) ([]cluster.End, error) {
+	answers, err := s.client.Ends(ctx, l.broker, l.replicas, at)
+	ends := make([]cluster.End, len(l.parts))
+	for i, p := range l.parts {
+		switch end, ok := answers[p.tp]; {
+		case err != nil:
+			ends[i].Err = err
+		case !ok:
+			ends[i].Err = fmt.Errorf("%s didn't answer for %s", l.broker, p.tp)
+		default:
+			ends[i] = end
+		}
+	}
+	return ends, err
+}
+
+// logSizes returns the sizes of a broker's logs, or nil if it doesn't tell them.
+func (s *Store) logSizes(ctx context.Context, b cluster.Broker) map[logstore.TopicPartition]int64 {
+	if s.deniedSizes.get(b.Address) != nil {
+		return nil
+	}
+	sizes, err := s.client.LogSizes(ctx, b)
+	if errors.Is(err, cluster.ErrDenied) {
+		s.deniedSizes.add(b.Address, err)
+	}
+	return sizes
+}

@@ -1,0 +1,295 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// endAge is how long an open file believes the known end of a log. If it asked each time, it would never reach the end
+// of a log that gets a record during each round trip.
+const endAge = 100 * time.Millisecond
+
+// Partition is a partition of the cluster.
+type Partition struct {
+	format.Formatters
+
+	s     *Store
+	topic *Topic
+	tp    logstore.TopicPartition
+	id    uint32
+
+	// These are guarded by catalog.mu.
+	leader   cluster.Leader
+	replicas logstore.Replicas
+
+	cached   cachedLog
+	producer producer
+	refused  atomic.Pointer[partition.RefusedLine]
+
+	mu  sync.Mutex
+	log logState
+}
+
+// logState is what a leader has last said about its log.
+type logState struct {
+	// epoch is the leader epoch for which the rest holds, −1 at first.
+	epoch int32
+	// Records can be read from start up to end. asked is when end was last confirmed, and grown when it last rose.
+	start, end   int64
+	asked, grown time.Time
+	// validated is when Bounds last succeeded.
+	validated time.Time
+	// newest is the leader epoch and the end of the last batch that was fetched.
+	newest     cluster.EpochEnd
+	truncation *partition.Truncation
+	// truncations has the End of each truncation so far.
+	truncations []int64
+	// perOffset is how many bytes of the log the last fetch has returned for each offset, 0 before the first.
+	perOffset float64
+	disk      diskSize
+}
+
+func newPartition(t *Topic, number int32, id uint32) *Partition {
+	p := &Partition{s: t.s, topic: t, tp: logstore.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
+	p.log = logState{epoch: -1, grown: t.s.started, truncation: &partition.Truncation{}}
+	p.producer.p, p.Formatters = p, format.NewFormatters(p.tp, t.s.opts.Schemas)
+	return p
+}
+
+// Name returns the name of the partition's directory.
+func (p *Partition) Name() string { return p.tp.String() }
+
+// TopicPartition returns the topic and the number.
+func (p *Partition) TopicPartition() logstore.TopicPartition { return p.tp }
+
+// ID is unique among all partitions that the store has known.
+func (p *Partition) ID() uint32 { return p.id }
+
+// Deleted reports whether the partition is known to be deleted.
+func (p *Partition) Deleted() bool { return p.topic.Deleted() }
+
+// ModTime returns when the store last saw the log grow.
+func (p *Partition) ModTime() time.Time { return p.state().grown }
+
+// Offline returns the reason if the partition had no leader when the cluster was last asked.
+func (p *Partition) Offline() error {
+	_, err := p.replica()
+	return err
+}
+
+// LastTruncation returns the last truncation of the log.
+func (p *Partition) LastTruncation() *partition.Truncation { return p.state().truncation }
+
+func (p *Partition) state() logState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.log
+}
+
+// update changes the state with an answer of a leader, unless there is a newer one. It reports whether it did.
+func (p *Partition) update(from cluster.Replica, change func(*logState)) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if from.LeaderEpoch != p.log.epoch {
+		return false
+	}
+	change(&p.log)
+	return true
+}
+
+// raiseEnd notes an end of the log. An answer that was delayed may have a lower one than is known.
+func (l *logState) raiseEnd(end int64) {
+	if end > l.end {
+		l.end, l.grown = end, time.Now()
+	}
+}
+
+func (p *Partition) checkExists() error {
+	if p.Deleted() {
+		return fmt.Errorf("%s: %w", p.Name(), logstore.ErrDeleted)
+	}
+	return nil
+}
+
+// replica returns the leader.
+func (p *Partition) replica() (cluster.Replica, error) {
+	p.s.catalog.mu.Lock()
+	defer p.s.catalog.mu.Unlock()
+	b, ok := p.s.catalog.brokers[p.leader.ID]
+	if !ok {
+		return cluster.Replica{}, cluster.ErrNoLeader
+	}
+	return cluster.Replica{
+		Partition: cluster.Partition{TopicID: layout.ParseUUID(p.topic.id), Number: p.tp.Partition},
+		Topic:     p.tp.Topic, Broker: b, LeaderEpoch: p.leader.Epoch, Committed: p.s.opts.Committed,
+	}, nil
+}
+
+// ask sends a request to the leader, wherever that is or will be.
+func (p *Partition) ask(ctx context.Context, request func(context.Context, cluster.Replica) error) error {
+	return p.s.retry(ctx, p.attempts(request))
+}
+
+// attempts returns a function that sends a request to the leader once. After a failure, it first looks for a new leader.
+func (p *Partition) attempts(request func(context.Context, cluster.Replica) error) func(context.Context) error {
+	failed := false
+	return func(ctx context.Context) error {
+		if failed {
+			if err := p.s.refresh(ctx, []string{p.tp.Topic}); errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, ErrDenied) {
+				return err
+			}
+		}
+		failed = true
+		if err := p.checkExists(); err != nil {
+			return err
+		}
+		r, err := p.replica()
+		if err == nil {
+			err = p.followLeader(ctx, r)
+		}
+		if err == nil {
+			err = request(ctx, r)
+		}
+		return err
+	}
+}
+
+// followLeader finds out whether a new leader has all records that the last one has shown. After an unclean election
+// it doesn't, and other records get their offsets.
+func (p *Partition) followLeader(ctx context.Context, r cluster.Replica) error {
+	old := p.state()
+	if r.LeaderEpoch <= old.epoch {
+		return nil
+	}
+	end := int64(math.MaxInt64)
+	for i, seen := range []cluster.EpochEnd{{LeaderEpoch: old.epoch, EndOffset: old.end}, old.newest} {
+		if seen.EndOffset <= old.start || seen.LeaderEpoch < 0 {
+			continue
+		}
+		now, err := p.s.client.EpochEnd(ctx, r, seen.LeaderEpoch)
+		if err == nil && now.EndOffset < 0 { // the leader knows no epochs
+			now.LeaderEpoch = seen.LeaderEpoch
+			now.EndOffset, _, err = p.s.client.ListOffset(ctx, r, cluster.Latest)
+		}
+		if err != nil {
+			return err
+		}
+		hasRecords := i > 0 // a leader knows only the epochs that have records
+		if now.EndOffset < seen.EndOffset || hasRecords && now.LeaderEpoch != seen.LeaderEpoch {
+			end = min(end, now.EndOffset, seen.EndOffset)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.log.epoch >= r.LeaderEpoch {
+		return nil
+	}
+	if p.log.epoch != old.epoch || p.log.end != old.end || p.log.newest != old.newest {
+		return errAgain // an earlier leader has answered meanwhile
+	}
+	p.log.epoch = r.LeaderEpoch
+	if end != math.MaxInt64 {
+		p.truncate(end)
+	}
+	return nil
+}
+
+// truncate forgets the records from an offset on. The caller must hold mu.
+func (p *Partition) truncate(end int64) {
+	p.s.opts.Log.Warn("the cluster has lost records in an unclean election", slog.String("partition", p.Name()), slog.Int64("from", end), slog.Int64("to", p.log.end))
+	p.s.cache.drop(&p.cached)
+	cut := &partition.Truncation{End: end}
+	p.log.truncation.Next.Store(cut)
+	// The log start may have moved back, too.
+	p.log = logState{epoch: p.log.epoch, end: end, grown: time.Now(), truncation: cut, truncations: append(p.log.truncations, end)}
+}
+
+// listOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
+func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp int64, err error) {
+	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
+		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err != nil {
+			return err
+		}
+		p.update(r, func(l *logState) {
+			switch at {
+			case cluster.Earliest:
+				l.start = max(l.start, offset)
+			case cluster.Latest:
+				l.raiseEnd(offset)
+				l.asked = time.Now()
+			}
+		})
+		return nil
+	})
+	return offset, timestamp, err
+}
+
+// Bounds returns the log start offset and the end of what can be read. It asks the cluster, and also finds out whether
+// what was fetched before is still in the log.
+func (p *Partition) Bounds(ctx context.Context) (start, end int64, err error) {
+	var g errgroup.Group
+	for _, at := range []int64{cluster.Earliest, cluster.Latest} {
+		g.Go(func() error {
+			_, _, err := p.listOffset(ctx, at)
+			return err
+		})
+	}
+	exists := p.topic.verify(ctx)
+	err = cmp.Or(g.Wait(), exists)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err == nil {
+		p.log.validated = time.Now()
+	}
+	return min(p.log.start, p.log.end), p.log.end, err
+}
+
+// readableEnd returns the end of what can be read. It asks the cluster unless that was done within maxAge.
+func (p *Partition) readableEnd(ctx context.Context, maxAge time.Duration) (int64, error) {
+	if time.Since(p.state().asked) >= maxAge {
+		p.topic.check(ctx, metadataAge)
+		if _, _, err := p.listOffset(ctx, cluster.Latest); err != nil {
+			return 0, err
+		}
+	}
+	return p.state().end, p.checkExists()
+}
+
+// DeleteRecords deletes the records below an offset, or all for −1, and returns the new log start offset.
+func (p *Partition) DeleteRecords(ctx context.Context, before int64) (start int64, err error) {
+	if err := p.s.checkWritable(); err != nil {
+		return 0, err
+	}
+	if err := p.topic.verify(ctx); err != nil {
+		return 0, err
+	}
+	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
+		if start, err = p.s.client.DeleteRecords(ctx, r, before); err == nil {
+			p.update(r, func(l *logState) { l.start = max(l.start, start) })
+		}
+		return err
+	})
+	if errors.Is(err, cluster.ErrPolicy) {
+		err = logstore.ErrNotDeletable
+	}
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", p.Name(), err)
+	}
+	p.s.opts.Log.Info("records deleted", slog.String("partition", p.Name()), slog.Int64("below", before), slog.Int64("log-start-offset", start))
+	return start, nil
+}

@@ -1,0 +1,217 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
+	"klogfs/logstore/produce"
+)
+
+func write(ctx context.Context, p *Partition, lines string) error {
+	p.Prepare(ctx)
+	_, err := produce.NewLineWriter(p, logstore.FormatValues).WriteContext(ctx, []byte(lines))
+	return err
+}
+
+func failWith(err error) func([]byte) error { return func([]byte) error { return err } }
+
+// TestExactlyOnce lets eight writers append while requests and answers get lost, and writers give up. Each line that
+// was acknowledged must be there once and in order, and no line whose error says that it wasn't stored.
+func TestExactlyOnce(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		fault := func(errs ...error) func([]byte) error {
+			return func([]byte) error {
+				sleep(t.Context(), time.Millisecond)
+				if i := fixture.SharedRand.IntN(5 * len(errs)); i < len(errs) {
+					return errs[i]
+				}
+				return nil
+			}
+		}
+		c.before, c.after = fault(kerr.NetworkException, kerr.NotEnoughReplicas), fault(kerr.NetworkException, kerr.NotLeaderForPartition)
+		p := c.open(t, Options{})
+		const writers, lines = 8, 300
+		var results [writers][lines]error
+		var wg sync.WaitGroup
+		for w := range writers {
+			wg.Go(func() {
+				for i := range lines {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+fixture.SharedRand.IntN(40))*time.Millisecond)
+					results[w][i] = write(ctx, p, fmt.Sprintf("%d %d\n", w, i))
+					cancel()
+				}
+			})
+		}
+		wg.Wait()
+		var stored [writers][]int
+		for _, value := range c.values() {
+			var w, i int
+			fmt.Sscan(value, &w, &i)
+			stored[w] = append(stored[w], i)
+		}
+		kinds := map[string]int{}
+		for w, got := range stored {
+			if !slices.IsSorted(got) || len(slices.Compact(slices.Clone(got))) != len(got) {
+				t.Fatalf("writer %d has the lines %v", w, got)
+			}
+			for i, err := range results[w] {
+				switch has := slices.Contains(got, i); {
+				case errors.Is(err, produce.ErrUnconfirmed):
+					kinds["unconfirmed"]++
+				case has != (err == nil):
+					t.Fatalf("line %d of writer %d: stored is %t after the error %v", i, w, has, err)
+				default:
+					kinds[fmt.Sprint("stored ", has)]++
+				}
+			}
+		}
+		if len(kinds) != 3 || len(c.log) >= len(c.values()) {
+			t.Errorf("results are %v in %d batches, want all three kinds and shared batches", kinds, len(c.log))
+		}
+	})
+}
+
+// TestWriteAgain checks what follows a write of "a" that was stored, but not acknowledged.
+func TestWriteAgain(t *testing.T) {
+	tooFew := fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicasAfterAppend)
+	for name, test := range map[string]struct {
+		answer error
+		pause  time.Duration
+		next   string
+		want   []string
+	}{
+		"again after EAGAIN":    {tooFew, 0, "a", []string{"a"}},
+		"another line":          {tooFew, 0, "b", []string{"a", "b"}},
+		"the same line later":   {tooFew, time.Minute, "a", []string{"a", "a"}},
+		"again after a timeout": {kerr.NetworkException, 0, "a", []string{"a", "a"}},
+	} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c := newFakeCluster()
+			c.after = failWith(test.answer)
+			p := c.open(t, Options{})
+			if err := write(t.Context(), p, "a\n"); !errors.Is(err, produce.ErrUnconfirmed) {
+				t.Errorf("%s: the first write: %v", name, err)
+			}
+			c.change(func() { c.after = nil })
+			sleep(t.Context(), test.pause)
+			if err := write(t.Context(), p, test.next+"\n"); err != nil || !slices.Equal(c.values(), test.want) {
+				t.Errorf("%s: %q, %v, want %q", name, c.values(), err, test.want)
+			}
+		})
+	}
+}
+
+// TestUnconfirmedPiece checks that a program learns of an unconfirmed write. If the kernel has split its write(2), it
+// first gets only a short count, and writes the rest again.
+func TestUnconfirmedPiece(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		w := produce.NewLineWriter(c.open(t, Options{}), logstore.FormatValues)
+		if _, err := w.Write([]byte(strings.Repeat("first\n", 20_000))); err != nil {
+			t.Fatal(err)
+		}
+		c.change(func() { c.after = failWith(kerr.NetworkException) })
+		_, lost := w.Write([]byte("rest\n"))
+		c.change(func() { c.after = nil })
+		_, seen := w.Write([]byte("rest\nand more\n"))
+		_, later := w.Write([]byte("rest\nand more\n"))
+		if !errors.Is(lost, produce.ErrUnconfirmed) || !errors.Is(seen, produce.ErrUnconfirmed) || later != nil {
+			t.Errorf("the errors are %v, %v and %v", lost, seen, later)
+		}
+	})
+}
+
+func TestWriteErrors(t *testing.T) {
+	for answer, want := range map[error]error{
+		fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicas): ErrTooFewReplicas,
+		cluster.ErrDenied: ErrDenied, cluster.ErrTooLarge: logstore.ErrTooLarge, cluster.ErrInvalidRecord: logstore.ErrInvalidRecord,
+	} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c := newFakeCluster()
+			c.before = failWith(answer)
+			if err := write(t.Context(), c.open(t, Options{}), "a\n"); !errors.Is(err, want) || errors.Is(err, produce.ErrUnconfirmed) {
+				t.Errorf("the answer %q gives %v, want %v", answer, err, want)
+			}
+		})
+	}
+}
+
+// TestRefusedInSharedBatch checks that only the writer of a refused line gets the error.
+func TestRefusedInSharedBatch(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c, shared := newFakeCluster(), false
+		c.before = func(b []byte) error {
+			sleep(t.Context(), time.Second)
+			if strings.Contains(string(b), "bad") {
+				shared = shared || header(b).Count > 1
+				return cluster.ErrInvalidRecord
+			}
+			return nil
+		}
+		p := c.open(t, Options{})
+		var wg sync.WaitGroup
+		for _, line := range []string{"a", "b", "bad", "c"} {
+			wg.Go(func() {
+				if err := write(t.Context(), p, line+"\n"); errors.Is(err, logstore.ErrInvalidRecord) != (line == "bad") {
+					t.Errorf("write %s: %v", line, err)
+				}
+			})
+			synctest.Wait()
+		}
+		wg.Wait()
+		if got := c.values(); !shared || !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the log has %q, shared is %t", got, shared)
+		}
+	})
+}
+
+// TestUnknownLimit writes to a topic whose max.message.bytes the user may not read.
+func TestUnknownLimit(t *testing.T) {
+	for _, codec := range []batch.Codec{batch.CodecNone, batch.CodecZstd} {
+		c, refused := newFakeCluster(), 0
+		c.config, c.before = nil, func(b []byte) error {
+			if len(b) > 10_000 {
+				refused++
+				return cluster.ErrTooLarge
+			}
+			return nil
+		}
+		p := c.open(t, Options{Compression: codec})
+		var lines []string
+		for range 20_000 {
+			lines = append(lines, fmt.Sprint(fixture.SharedRand.Uint64()))
+		}
+		first := write(t.Context(), p, strings.Join(lines, "\n")+"\n")
+		learned := refused
+		err := errors.Join(first, write(t.Context(), p, strings.Join(lines, "\n")+"\n"))
+		if err != nil || !slices.Equal(c.values(), slices.Concat(lines, lines)) || learned == 0 || refused > learned {
+			t.Errorf("%s: %v, %d records, %d and %d batches refused", codec, err, len(c.values()), learned, refused-learned)
+		}
+	}
+}
+
+// TestLostSequence writes after the leader has lost the producer's last batch.
+func TestLostSequence(t *testing.T) {
+	c := newFakeCluster()
+	p := c.open(t, Options{})
+	err := errors.Join(write(t.Context(), p, "a\n"), write(t.Context(), p, "lost\n"))
+	c.elect(1)
+	c.change(func() { c.producers[0] = *header(c.log[0]) })
+	if err = errors.Join(err, write(t.Context(), p, "b\n")); err != nil || !slices.Equal(c.values(), []string{"a", "b"}) {
+		t.Errorf("the log has %q, %v", c.values(), err)
+	}
+}

@@ -1,0 +1,257 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+	"klogfs/logstore/record"
+)
+
+// scanBytes is the most that is fetched at once while records are searched or measured.
+const scanBytes = 1 << 20
+
+// Record is a record that was found. It doesn't keep its content, because a kernel remembers millions of files.
+type Record struct {
+	p                 *Partition
+	offset, timestamp int64
+	sizes             [record.PartJSON + 1]int64
+	json              format.Formatter
+}
+
+func (p *Partition) noRecord(offset int64) error {
+	return fmt.Errorf("offset %d of %s: %w", offset, p.Name(), logstore.ErrNoRecord)
+}
+
+// visit calls f with the records of an extent from one offset up to another, until it returns false. Then visit does, too.
+func (p *Partition) visit(ctx context.Context, c extent, from, to int64, f func(*batch.Header, *batch.Record) bool) (bool, error) {
+	d := p.s.newDecoding(ctx)
+	defer d.Release()
+	from = max(from, p.state().start)
+	for h, b := range batch.All(c.batches) {
+		if h.LastOffset() < from || h.LeastOffset() >= to {
+			continue
+		}
+		if err := p.decode(d, h, b); err != nil {
+			return false, err
+		}
+		var r batch.Record
+		for more := d.Records.Find(from, &r); more && r.Offset < to; more = d.Records.Next(&r) {
+			if !f(&d.Records.Header, &r) {
+				return false, nil
+			}
+		}
+		if err := d.Records.Err(); err != nil {
+			return false, p.damaged(h, err)
+		}
+	}
+	return true, nil
+}
+
+// scan is like visit, but reads the extents. It fetches one batch at first, and more as it goes on.
+func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Header, *batch.Record) bool) error {
+	for done := int64(0); from < to; {
+		c, err := p.read(ctx, from, int(min(done+1, scanBytes)))
+		if err != nil || c.next == from {
+			return err
+		}
+		if more, err := p.visit(ctx, c, from, to, f); !more {
+			return err
+		}
+		from, done = c.next, done+c.size
+	}
+	return nil
+}
+
+// Records returns the records from one offset up to another. Instead of the records of a damaged batch, the loop gets an
+// error, and can go on.
+func (p *Partition) Records(ctx context.Context, from, to int64) iter.Seq2[record.Record, error] {
+	return func(yield func(record.Record, error) bool) {
+		for from < to {
+			c, err := p.read(ctx, from, scanBytes)
+			if err != nil {
+				yield(record.Record{}, err)
+			}
+			if err != nil || c.next == from {
+				return
+			}
+			for _, b := range batch.All(c.batches) {
+				more := true
+				_, err := p.visit(ctx, extent{batches: b}, from, to, func(h *batch.Header, r *batch.Record) bool {
+					if err := record.CheckCopy(r); err != nil {
+						more = yield(record.Record{}, err)
+					} else {
+						more = yield(record.Copy(h, r), nil)
+					}
+					return more
+				})
+				if !more || err != nil && !yield(record.Record{}, err) {
+					return
+				}
+			}
+			from = c.next
+		}
+	}
+}
+
+// Locate finds the record with an offset. It returns ErrNoRecord if the offset has no record.
+func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
+	// A fetch tells what has changed. Without one, the cluster must be asked, but not for each file of ls -l.
+	const validAge = 2 * time.Millisecond
+	if log := p.state(); time.Since(log.validated) >= validAge && (offset < log.start || p.s.cache.find(&p.cached, offset) != nil) {
+		if _, _, err := p.Bounds(ctx); err != nil {
+			return nil, err
+		}
+	}
+	c, ok := p.s.located.Get(p.id)
+	if cached := p.s.cache.find(&p.cached, offset); !ok || !c.has(offset) || cached == nil || cached.fetched != c.fetched || !p.isCurrent(ctx, c.fetched) {
+		var err error
+		if c, err = p.read(ctx, offset, 1); err != nil {
+			return nil, err
+		}
+	}
+	return p.locateIn(ctx, c, offset)
+}
+
+// LocateNear is like Locate, for use right after r was found. If the offset is in the same batch, it sends no request.
+func (r *Record) LocateNear(ctx context.Context, offset int64) (*Record, error) {
+	if c, ok := r.p.s.located.Get(r.p.id); ok && c.has(offset) {
+		return r.p.locateIn(ctx, c, offset)
+	}
+	return r.p.Locate(ctx, offset)
+}
+
+func (p *Partition) locateIn(ctx context.Context, c extent, offset int64) (*Record, error) {
+	found := &Record{p: p, offset: offset, json: format.Formatter{Format: format.JSONL, TopicPartition: p.tp}}
+	err := found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
+		found.timestamp = r.Timestamp
+		found.sizes[record.PartValue], found.sizes[record.PartKey] = int64(len(r.Value)), int64(len(r.Key))
+		found.sizes[record.PartJSON] = found.json.Size(h, r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.s.located.Add(p.id, c, int64(cap(c.batches)))
+	return found, nil
+}
+
+// visit calls f with the record, which must be in an extent.
+func (r *Record) visit(ctx context.Context, c extent, f func(*batch.Header, *batch.Record)) error {
+	missing, err := r.p.visit(ctx, c, r.offset, r.offset+1, func(h *batch.Header, found *batch.Record) bool {
+		f(h, found)
+		return false
+	})
+	if missing {
+		return r.p.noRecord(r.offset)
+	}
+	return err
+}
+
+// read calls f with the record.
+func (r *Record) read(ctx context.Context, f func(*batch.Header, *batch.Record)) (err error) {
+	c, ok := r.p.s.located.Get(r.p.id)
+	if !ok || !c.has(r.offset) {
+		if c, err = r.p.read(ctx, r.offset, 1); err != nil {
+			return err
+		}
+	}
+	return r.visit(ctx, c, f)
+}
+
+// WithSchemas returns the same record, whose JSON is decoded with schemas.
+func (r *Record) WithSchemas(ctx context.Context, schemas format.Schemas) (*Record, error) {
+	with := *r
+	with.json.Schemas = schemas
+	err := r.read(ctx, func(h *batch.Header, found *batch.Record) { with.sizes[record.PartJSON] = with.json.Size(h, found) })
+	return &with, err
+}
+
+// Offset returns the record's offset.
+func (r *Record) Offset() int64 { return r.offset }
+
+// Timestamp returns the record's time in milliseconds since 1970, −1 for none.
+func (r *Record) Timestamp() int64 { return r.timestamp }
+
+// PartSize returns the size of a part in bytes.
+func (r *Record) PartSize(part record.Part) (int64, error) { return r.sizes[part], nil }
+
+// ReadPart reads a part of the record.
+func (r *Record) ReadPart(ctx context.Context, part record.Part) (b []byte, err error) {
+	err = r.read(ctx, func(h *batch.Header, found *batch.Record) {
+		switch part {
+		case record.PartValue:
+			b = bytes.Clone(found.Value)
+		case record.PartKey:
+			b = bytes.Clone(found.Key)
+		case record.PartJSON:
+			b = r.json.AppendRecord(make([]byte, 0, r.sizes[part]), h, found)
+		}
+	})
+	return b, err
+}
+
+// ReadRecord reads the complete record.
+func (r *Record) ReadRecord(ctx context.Context) (whole *record.Record, err error) {
+	var refused error
+	err = r.read(ctx, func(h *batch.Header, found *batch.Record) {
+		if refused = record.CheckCopy(found); refused == nil {
+			whole = new(record.Copy(h, found))
+		}
+	})
+	return whole, cmp.Or(err, refused)
+}
+
+// first returns the offset of the first record from one offset up to another that is at or after a time.
+func (p *Partition) first(ctx context.Context, from, to, since int64) (int64, error) {
+	offset := int64(-1)
+	err := p.scan(ctx, from, to, func(_ *batch.Header, r *batch.Record) bool {
+		if r.Timestamp >= since {
+			offset = r.Offset
+		}
+		return offset < 0
+	})
+	if err == nil && offset < 0 {
+		err = p.noRecord(from)
+	}
+	return offset, err
+}
+
+// Earliest returns the offset of the first record, or ErrNoRecord.
+func (p *Partition) Earliest(ctx context.Context) (int64, error) {
+	start, end, err := p.Bounds(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return p.first(ctx, start, end, logstore.Everything().Since)
+}
+
+// offsetSince returns the offset that the leader names for a time, or −1 if it has no such record.
+func (p *Partition) offsetSince(ctx context.Context, timestamp int64) (int64, error) {
+	if timestamp < 0 { // such numbers have other meanings
+		timestamp = cluster.Earliest
+	}
+	offset, _, err := p.listOffset(ctx, timestamp)
+	return offset, err
+}
+
+// OffsetForTime returns the offset of the first record at or after a time in milliseconds since 1970, or ErrNoRecord.
+func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
+	p.topic.check(ctx, metadataAge)
+	offset, err := p.offsetSince(ctx, timestamp)
+	switch {
+	case err != nil:
+		return 0, err
+	case offset < 0:
+		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), logstore.ErrNoRecord)
+	case p.s.opts.Committed || timestamp < 0: // the leader may name an aborted record, or the start of an empty log
+		return p.first(ctx, offset, logstore.Everything().To, timestamp)
+	}
+	return offset, nil
+}

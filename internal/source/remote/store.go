@@ -1,0 +1,170 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore"
+	"klogfs/logstore/cache"
+	"klogfs/logstore/condition"
+	"klogfs/logstore/format"
+)
+
+// Options configure a Store.
+type Options struct {
+	// Log receives messages for operators.
+	Log *slog.Logger
+	// Timeout is how long an operation waits for the cluster.
+	Timeout time.Duration
+	// ReadOnly refuses all changes.
+	ReadOnly bool
+	// Committed hides the records of aborted and open transactions.
+	Committed bool
+	// SkipCorrupt makes texts skip damaged batches. Otherwise, reading stops there with an error.
+	SkipCorrupt bool
+	// Schemas, if not nil, decode keys and values with a schema ID.
+	Schemas format.Registry
+	// Compression compresses new batches in topics whose compression.type is producer.
+	Compression batch.Codec
+	// Replicas is the replication factor of new topics. 0 means the cluster's default.
+	Replicas int16
+	// DecodeBudget limits the memory that all readers together use to decompress batches, in bytes. 0 means 256 MiB.
+	DecodeBudget int64
+	// CacheBytes is how many bytes of fetched batches are kept in a file in CacheDir.
+	CacheBytes int64
+	CacheDir   string
+}
+
+// Store is a cluster.
+type Store struct {
+	client  Client
+	opts    Options
+	started time.Time
+	// ctx ends when the store is closed.
+	ctx   context.Context
+	close context.CancelFunc
+
+	catalog    catalog
+	conditions condition.Tracker
+
+	cache   *ring
+	budget  *batch.Budget
+	indexes *cache.Cache[indexKey, *index]
+	// located has the batches of the record that was looked up last in each partition, by its ID. They are read next.
+	located *cache.Cache[uint32, extent]
+	// readAhead has an element for each stream that fetches ahead.
+	readAhead chan struct{}
+
+	fetches, fetchedBytes, producedBatches atomic.Int64
+	// deniedGroups has the groups whose offsets were denied, and deniedSizes the brokers that denied their logs' sizes.
+	deniedGroups, deniedSizes denials
+}
+
+// Limits of the memory of a store.
+const (
+	indexesMemory = 16 << 20
+	locatedMemory = 16 << 20
+	mostReadAhead = 8
+)
+
+// Open reads the topics of a cluster. The caller must close the client after the store.
+func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
+	if opts.DecodeBudget == 0 {
+		opts.DecodeBudget = batch.DefaultMaxBytes
+	}
+	s := &Store{
+		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
+		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
+		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
+		readAhead: make(chan struct{}, mostReadAhead),
+	}
+	var err error
+	if s.cache, err = newRing(opts.CacheDir, opts.CacheBytes); err != nil {
+		return nil, err
+	}
+	s.ctx, s.close = context.WithCancel(context.Background())
+	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {
+		err = s.checkAdvertised(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Close makes all operations fail with ErrClosed, and removes the cache.
+func (s *Store) Close() error {
+	s.close()
+	return s.cache.close()
+}
+
+// Name returns the address of the cluster.
+func (s *Store) Name() string {
+	var addresses []string
+	for _, b := range s.client.Seeds() {
+		addresses = append(addresses, b.Address)
+	}
+	return cluster.Scheme + strings.Join(addresses, ",")
+}
+
+// Writable reports whether changes are sent to the cluster, which may still refuse them.
+func (s *Store) Writable() bool { return !s.opts.ReadOnly }
+
+// ReadsCommitted reports whether readers get only committed records.
+func (s *Store) ReadsCommitted() bool { return s.opts.Committed }
+
+// SkipsCorrupt reports whether views skip damaged batches.
+func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
+
+func (s *Store) checkWritable() error {
+	if s.opts.ReadOnly {
+		return logstore.ErrReadOnly
+	}
+	return nil
+}
+
+// Status describes a store in status.json.
+type Status struct {
+	Address string `json:"address"`
+	ID      string `json:"id"`
+	Brokers int    `json:"brokers"`
+	// TimeoutMs is how long an operation waits for the cluster.
+	TimeoutMs int64 `json:"timeoutMs"`
+	// These count since the store was opened.
+	Fetches         int64 `json:"fetches"`
+	FetchedBytes    int64 `json:"fetchedBytes"`
+	ProducedBatches int64 `json:"producedBatches"`
+	// CacheBytes is the size of the cache on disk, and CacheLimit the size up to which it grows.
+	CacheBytes int64 `json:"cacheBytes"`
+	CacheLimit int64 `json:"cacheLimit"`
+	// Error is the reason if no broker answered when they were last asked for metadata.
+	Error string `json:"error,omitempty"`
+}
+
+// Status describes the store. It doesn't ask the cluster.
+func (s *Store) Status() Status {
+	st := Status{
+		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
+		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
+	}
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	st.Brokers = len(s.catalog.brokers)
+	if s.catalog.unreachable != nil {
+		st.Error = s.catalog.unreachable.Error()
+	}
+	return st
+}
+
+// newDecoding returns memory to decode batches. The caller must release it.
+func (s *Store) newDecoding(ctx context.Context) *batch.Decoding {
+	d := batch.NewDecodingFor(ctx)
+	d.Decoder.Budget, d.Decoder.Expect = s.budget, 0
+	return d
+}

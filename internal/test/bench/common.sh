@@ -1,0 +1,148 @@
+# shellcheck shell=bash
+# What peers.sh, search.sh and schemas.sh share: a directory to work in, a broker, a store, and a clock.
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+repo=$(cd "$here/../../.." && pwd)
+rounds=${ROUNDS:-5} lines=${LINES:-2000000}
+kafka_version=4.4.0
+kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kafka_version}
+
+work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
+mnt=$work/mnt data=$work/data floor=$work/floor input=$work/lines results=$work/results
+daemon='' floor_pid='' broker=''
+mkdir "$mnt" "$floor" "$results" "$work/bin"
+
+say() { echo "${0##*/}: $*" >&2; }
+die() { say "$*"; exit 1; }
+
+cleanup() {
+	local status=$?
+	trap - EXIT INT TERM
+	# The servers unmount their file systems. Detach those that are still mounted.
+	for pid in $daemon $floor_pid $broker; do kill "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker; do wait "$pid" 2>/dev/null || true; done
+	for dir in "$mnt" "$floor"; do
+		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
+	done
+	if mountpoint -q "$mnt" || mountpoint -q "$floor"; then
+		say "not deleted, because it still has a mount: $work"
+	else
+		rm -rf "$work"
+	fi
+	exit "$status"
+}
+trap cleanup EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+
+for tool in go python3 kcat java cmp mountpoint; do
+	command -v "$tool" >/dev/null || die "$tool is missing"
+done
+[ -e /dev/fuse ] || die "/dev/fuse is missing"
+
+# Downloads Kafka to the same directory as internal/test/kafkatest. The directory has a temporary
+# name until the download is complete.
+fetch_kafka() {
+	[ -e "$kafka/kafka_2.13-$kafka_version.jar" ] && return
+	command -v mvn >/dev/null || die "mvn is missing, which is needed to download Kafka to $kafka"
+	mkdir -p "$(dirname "$kafka")"
+	local tmp dep
+	tmp=$(mktemp -d "$(dirname "$kafka")/.kafka-XXXXXX")
+	{
+		echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
+		echo '<groupId>klogfs</groupId><artifactId>peers</artifactId><version>1</version><dependencies>'
+		for dep in org.apache.kafka:kafka_2.13:$kafka_version org.apache.kafka:kafka-tools:$kafka_version org.slf4j:slf4j-simple:1.7.36; do
+			IFS=: read -r g a v <<<"$dep"
+			echo "<dependency><groupId>$g</groupId><artifactId>$a</artifactId><version>$v</version></dependency>"
+		done
+		echo '</dependencies></project>'
+	} >"$tmp/pom.xml"
+	(
+		flock 9
+		if [ ! -e "$kafka/kafka_2.13-$kafka_version.jar" ]; then
+			mvn -B -q -f "$tmp/pom.xml" dependency:copy-dependencies -DoutputDirectory="$tmp/jars"
+			mv -T "$tmp/jars" "$kafka"
+		fi
+	) 9>>"$kafka.lock"
+	rm -rf "$tmp"
+}
+
+java_main() { java -XX:TieredStopAtLevel=1 -Xmx256m -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" "$@"; }
+
+free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
+
+# Starts a broker with the heap size of kafka-server-start.sh. Its properties are the defaults,
+# except that it deletes files sooner.
+start_broker() {
+	local port controller
+	port=$(free_port) controller=$(free_port)
+	addr=127.0.0.1:$port
+	cat >"$work/server.properties" <<-END
+		process.roles=broker,controller
+		node.id=1
+		listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller
+		advertised.listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller
+		controller.listener.names=CONTROLLER
+		controller.quorum.bootstrap.servers=127.0.0.1:$controller
+		log.dirs=$work/kafka
+		offsets.topic.replication.factor=1
+		log.segment.delete.delay.ms=100
+	END
+	java_main kafka.tools.StorageTool format --standalone -t "$(java_main kafka.tools.StorageTool random-uuid)" \
+		-c "$work/server.properties" >"$work/broker.log" 2>&1 || die "$(tail -20 "$work/broker.log")"
+	java -Xms1g -Xmx1g -XX:+UseG1GC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" \
+		kafka.Kafka "$work/server.properties" >>"$work/broker.log" 2>&1 &
+	broker=$!
+	until kcat -L -m 2 -b "$addr" >/dev/null 2>&1; do
+		kill -0 "$broker" 2>/dev/null || die "the broker exited: $(tail -20 "$work/broker.log")"
+		sleep 0.2
+	done
+}
+
+broker_topics() {
+	java_main org.apache.kafka.tools.TopicCommand --bootstrap-server "$addr" "$@" >>"$work/broker.log" 2>&1
+}
+
+# wait_mounted DIR PID LOG
+wait_mounted() {
+	until grep -q 'mounted on' "$3" 2>/dev/null; do
+		kill -0 "$2" 2>/dev/null || die "mounting failed: $(cat "$3")"
+		sleep 0.05
+	done
+}
+
+start_klogfs() {
+	"$klogfs" mount --allow-delete -c log.segment.bytes=67108864 "$data" "$mnt" 2>"$work/klogfs.log" &
+	daemon=$!
+	wait_mounted "$mnt" "$daemon" "$work/klogfs.log"
+}
+
+klogfs_topic() { "$klogfs" topic create --mount "$mnt" --topic "$1" --partitions 1 "${@:2}" >/dev/null; }
+
+# timed NAME COMMAND...: runs a command and adds its time in ms to the results of NAME.
+timed() {
+	local name=$1 from to
+	shift
+	from=${EPOCHREALTIME/[.,]/}
+	"$@"
+	to=${EPOCHREALTIME/[.,]/}
+	echo $(((to - from) / 1000)) >>"$results/$name"
+}
+
+median() { sort -n "$results/$1" | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
+
+# both A B: runs both commands. The order changes with every round.
+both() {
+	if ((round % 2)); then $1; $2; else $2; $1; fi
+}
+
+# Builds klogfs, writes the input, and starts a broker.
+prepare() {
+	cd "$repo"
+	klogfs=${KLOGFS:-$work/bin/klogfs}
+	[ -n "${KLOGFS:-}" ] || CGO_ENABLED=0 go build -o "$klogfs" .
+	fetch_kafka
+	say "$lines lines, $rounds rounds"
+	"$here/lines.py" "$lines" >"$input"
+	start_broker
+}

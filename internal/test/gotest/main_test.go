@@ -1,0 +1,130 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"klogfs/internal/test/fixture"
+)
+
+// module has packages with tests that pass, are skipped, fail, hang, and do not compile.
+var module = map[string]string{
+	"go.mod": "module m\n\ngo 1.26\n",
+	"ok/m_test.go": `package m
+import "testing"
+func TestPass(t *testing.T) { t.Log("quiet") }
+func TestSkip(t *testing.T) {
+	t.Run("jq", func(t *testing.T) { t.Skip("missing jq: not installed") })
+	t.Run("both", func(t *testing.T) { t.Skip("missing jq, rsync: not installed") })
+	t.Run("fuse", func(t *testing.T) { t.Skip("missing fuse: open /dev/fuse: no such file or directory") })
+	t.Run("long", func(t *testing.T) { t.Parallel(); t.Skip("left to make test-all") })
+	t.Skip("another reason")
+}`,
+	"bad/m_test.go": `package m
+import "testing"
+func TestPass(t *testing.T) { t.Log("quiet") }
+func TestFail(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("expected") }) }`,
+	"slow/m_test.go": `package m
+import "testing"
+func TestHang(t *testing.T) { t.Log("logged"); select {} }`,
+	"broken/m_test.go": `package m
+func TestBroken(t *testing.T) {}`,
+}
+
+// TestRun runs the tests of each package. The exit code and the output must be those of go
+// test without -v. A summary must follow.
+func TestRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for file, text := range module {
+		if dir, _, ok := strings.Cut(file, "/"); ok {
+			if err := os.Mkdir(dir, 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		arg  string
+		code int
+		want string
+	}{
+		{"-run=Pass ./ok", 0, `ok  \tm/ok\t[0-9.]+s
+
+The slowest tests:
+ +[0-9.]+ s  m/ok TestPass
+
+1 passed, 0 failed, 0 skipped
+`},
+		{"./ok", 0, `ok  \tm/ok\t[0-9.]+s
+
+The slowest tests:
+( +[0-9.]+ s  m/ok (TestPass|TestSkip|TestSkip/long)\n){3}
+Tests skipped because something is missing: 3
+     1 need fuse: open /dev/fuse: no such file or directory
+     2 need jq: not installed
+     1 need rsync: not installed
+"make deps" installs the programs.
+
+Longer tests that "make test-all" runs \(see docs/testing.md\): 1
+1 passed, 0 failed, 5 skipped
+`},
+		{"./bad", 1, `    m_test.go:4: expected
+--- FAIL: TestFail/sub \(.*\)
+--- FAIL: TestFail \(.*\)
+FAIL
+FAIL\tm/bad\t[0-9.]+s
+(?s:.*)
+1 passed, 2 failed, 0 skipped
+`},
+		{"-timeout=1s ./slow", 1, `    m_test.go:3: logged
+panic: test timed out after 1s
+(?s:.*)FAIL\tm/slow\t[0-9.]+s
+(?s:.*)
+0 passed, 1 failed, 0 skipped
+`},
+		{"./broken", 1, `# m/broken .*
+broken/m_test.go:2:20: undefined: testing
+FAIL\tm/broken \[build failed\]
+
+0 passed, 0 failed, 0 skipped
+`},
+	} {
+		var out strings.Builder
+		code, err := run(&out, append([]string{"-count=1"}, strings.Fields(c.arg)...))
+		if err != nil || code != c.code || !regexp.MustCompile("^"+c.want+"$").MatchString(out.String()) {
+			t.Errorf("%s: exit code %d, %v\n%s", c.arg, code, err, out.String())
+		}
+	}
+}
+
+// skipper is a testing.TB that records why the test was skipped.
+type skipper struct {
+	testing.TB
+	reason string
+}
+
+func (s *skipper) Helper()                       {}
+func (s *skipper) Skip(a ...any)                 { s.reason = fmt.Sprint(a...) }
+func (s *skipper) Skipf(format string, a ...any) { s.reason = fmt.Sprintf(format, a...) }
+
+// TestCountsSkipped checks that the summary recognizes the messages of package fixture.
+func TestCountsSkipped(t *testing.T) {
+	t.Setenv("KLOGFS_REQUIRE", "")
+	t.Setenv("KLOGFS_SOAK", "")
+	skipped, s := &skipper{TB: t}, newSummary()
+	fixture.Missing(skipped, "jq, rsync", "not installed")
+	s.addSkipped("    a_test.go:7: " + skipped.reason + "\n")
+	if s.lacking != 1 || len(s.missing) != 2 || s.missing["jq: not installed"] != 1 {
+		t.Errorf("%d skipped, missing %v, for %q", s.lacking, s.missing, skipped.reason)
+	}
+	fixture.Soak(skipped)
+	s.addSkipped("    a_test.go:7: " + skipped.reason + "\n")
+	if s.left["make soak"] != 1 {
+		t.Errorf("left to other tiers: %v, for %q", s.left, skipped.reason)
+	}
+}

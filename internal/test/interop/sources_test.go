@@ -1,0 +1,183 @@
+package interop
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/kafkatest"
+)
+
+// source is something that klogfs can mount, and its mounts.
+type source struct {
+	name string
+	// from is the directory or the address that is mounted.
+	from string
+	// mount has the default isolation level, and other has read_committed. On a cluster, other also
+	// compresses with lz4.
+	mount, other *mount
+	// lags is true if the source shows a change only some time after the cluster has confirmed it.
+	lags bool
+}
+
+// sourceSet has a klogfs store, and a broker in three ways: its disk, a mirror, and the cluster itself.
+type sourceSet struct {
+	server, logDir string
+	sources        []*source
+}
+
+// shortScripts are the scripts that also run in make test.
+var shortScripts = []string{"values", "groups", "follow"}
+
+// TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
+// of a running broker, on a mirror of that broker, and on a mount of kafka://. The scripts are in
+// testdata/sources, and its README explains their format. Each script has its own topics.
+func TestFourSources(t *testing.T) {
+	fixture.Require(t, "/dev/fuse", "bash", "busybox", "cmp", "flock", "getfattr", "jq")
+	set := startSources(t)
+	scripts, err := filepath.Glob("testdata/sources/*.txt")
+	if err != nil || len(scripts) == 0 {
+		t.Fatalf("found %d scripts: %v", len(scripts), err)
+	}
+	for _, script := range scripts {
+		name := strings.TrimSuffix(filepath.Base(script), ".txt")
+		t.Run(name, func(t *testing.T) {
+			if !slices.Contains(shortScripts, name) {
+				fixture.Long(t)
+			}
+			t.Parallel()
+			set.runScript(t, script)
+		})
+	}
+	for name, test := range map[string]func(*testing.T, *sourceSet){
+		"transactions": testSourceTransactions, "cat_orders": testCatOfOrders, "cat_times": testCatOfTimes,
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture.Long(t)
+			t.Parallel()
+			test(t, set)
+		})
+	}
+	t.Run("schemas", func(t *testing.T) { testSchemas(t, set) })
+	for _, s := range set.sources {
+		if slices.Contains(sourcePrompts["write"], s.name) {
+			t.Run("signals/"+s.name, func(t *testing.T) { testSourceSignals(t, s.mount.in(t)) })
+		}
+	}
+}
+
+func startSources(t *testing.T) *sourceSet {
+	t.Helper()
+	b := kafkatest.RequireInShort(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
+		"log.cleaner.backoff.ms": "100",
+		// The broker's disk shows a new log start offset only after the broker has saved it.
+		"log.initial.task.delay.ms":                     "100",
+		"log.flush.start.offset.checkpoint.interval.ms": "100",
+	})
+	b.Start()
+	mirror := newKafkaClient(t, b.Addr()).newMirror()
+	mirror.follow()
+
+	url, store := "kafka://"+b.Addr(), filepath.Join(t.TempDir(), "store")
+	committed := func(from string, flags ...string) *mount {
+		return newMount(t, from, append(flags, "--isolation", readCommitted)...)
+	}
+	own := newMount(t, store, "--allow-delete", "-c", "offsets.topic.num.partitions=1", "-c", "log.cleaner.backoff.ms=100")
+	return &sourceSet{b.Addr(), b.LogDir(), []*source{
+		{name: "store", from: store, mount: own, other: committed(store, "--read-only")},
+		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
+		{name: "disk", from: b.LogDir(), mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
+		{name: "mirror", from: mirror.dir, mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
+	}}
+}
+
+// testSourceTransactions writes transactions, which a shell can't do, and runs a script at each stage.
+func testSourceTransactions(t *testing.T, set *sourceSet) {
+	c := newKafkaClient(t, set.server)
+	c.createTopic("txn", 1, 1, map[string]string{"retention.ms": "-1"})
+	// The value of a record ends with its offset, and its timestamp is a second for each offset.
+	record := func(kind string, offset int) *kgo.Record {
+		return &kgo.Record{Topic: "txn", Value: fmt.Appendf(nil, "%s %d", kind, offset), Timestamp: time.Unix(int64(offset), 0)}
+	}
+	begin := func(id string, records ...*kgo.Record) *kgo.Client {
+		client := c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
+		if err := client.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		return client
+	}
+	// The broker writes the marker after it has answered. Waiting for it keeps the offsets the same in each run.
+	end := func(client *kgo.Client, how kgo.TransactionEndTry, marker int64) {
+		if err := client.EndTransaction(t.Context(), how); err != nil {
+			t.Fatal(err)
+		}
+		fixture.Eventually(t, func() bool { return c.endOffset("txn") == marker+1 })
+	}
+
+	c.produce([]*kgo.Record{record("plain", 0)})
+	aborted := begin("a", record("aborted", 1), record("aborted", 2))
+	committed := begin("b", record("committed", 3), record("committed", 4))
+	end(aborted, kgo.TryAbort, 5)
+	end(committed, kgo.TryCommit, 6)
+	first, second := begin("c", record("first", 7)), begin("d", record("second", 8))
+	c.produce([]*kgo.Record{record("plain", 9)})
+	set.runScript(t, "testdata/sources/transactions/open.txt")
+
+	end(first, kgo.TryAbort, 10)
+	end(second, kgo.TryCommit, 11)
+	set.runScript(t, "testdata/sources/transactions/ended.txt")
+}
+
+// sourceIsLocal matches the examples that need what a cluster's mount doesn't have: raw/ and the backup made
+// from it, segments, keys/, or the mount of a broker's disk. It also matches the commands that mount.
+var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| kafka/|/var/lib/kafka/|^klogfs mount`)
+
+// TestCookbookOnCluster runs the examples in docs/cookbook.md with a cluster in place of the store.
+func TestCookbookOnCluster(t *testing.T) {
+	t.Parallel()
+	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq", "python3")
+	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
+	b.Start()
+	shell := newKafkaClient(t, b.Addr()).newPageShell(t.TempDir(), "~/klogfs", fixture.Root(t))
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "With a cluster")...)
+
+	ran := 0
+	for _, e := range console.Examples(string(readFile(t, filepath.Join(fixture.Root(t), "docs", "cookbook.md")))) {
+		if !sourceIsLocal.MatchString(e.Command) && !slices.Contains(otherHeadings, e.Heading) {
+			shell.MustRun(t, e)
+			ran++
+		}
+	}
+	if want := 51; ran < want {
+		t.Errorf("%d examples ran, want at least %d", ran, want)
+	}
+	t.Run("SQL", func(t *testing.T) { testCookbookSQL(t, shell) })
+}
+
+// otherHeadings are the sections of the cookbook that need DuckDB or a dead broker.
+var otherHeadings = []string{
+	"SQL and Parquet", "SQL through a pipe", "SQL on decoded values",
+	"Decoded values of a dead broker", "SQL on a dead broker",
+}
+
+// testCookbookSQL runs the sections that need DuckDB in a shell that has a cluster mounted on log.
+func testCookbookSQL(t *testing.T, shell *console.Shell) {
+	fixture.Require(t, "duckdb")
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet", "SQL through a pipe", "SQL on decoded values")...)
+
+	// The files of the recipes are measured at once. This one isn't.
+	shell.MustRun(t,
+		console.Example{Command: "mkdir log/topics/large && cat orders.jsonl orders.jsonl orders.jsonl >> log/large-0/write"},
+		console.Example{Command: `duckdb -csv -noheader sql.db "SELECT count(*) FROM records('log/large-0/records.jsonl')"`, Want: "60000\n"})
+}

@@ -1,0 +1,144 @@
+package promises
+
+import (
+	"archive/tar"
+	"bytes"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"klogfs/internal/test/fixture"
+	"klogfs/logstore/layout"
+)
+
+// testdata/promises/write.sh sets these flags.
+var (
+	writer       = flag.String("writer", "", "first write new archives with this klogfs `binary`")
+	writerCommit = flag.String("commit", "", "the `commit` from which -writer was built")
+)
+
+// format is a kind of directory that klogfs writes.
+type format struct {
+	name string
+	// marker is the file in an archive that has the version.
+	marker string
+	// version is the version that the current code writes.
+	version int
+}
+
+var (
+	storeFormat  = format{"store", "d1/klogfs.json", layout.MarkerVersion}
+	mirrorFormat = format{"mirror", "mirror/mirror.json", layout.MirrorVersion}
+)
+
+// endings has the ways in which the writer of an archive ends.
+var endings = map[string]syscall.Signal{"stopped": syscall.SIGTERM, "killed": syscall.SIGKILL}
+
+// longAgo is the time of the first record and of all files in the archives. It is so old that whatever depends on
+// their age has happened already, so the tests do the same in years to come.
+var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
+func TestEveryFormatVersionHasArchives(t *testing.T) {
+	for _, f := range []format{storeFormat, mirrorFormat} {
+		for version := 1; version <= f.version; version++ {
+			for ending := range endings {
+				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {
+					t.Errorf("%s %d has no archive testdata/promises/%s.tar.zst: commit the new version, and run testdata/promises/write.sh %s COMMIT",
+						f.name, version, pattern, f.name)
+				}
+			}
+		}
+	}
+}
+
+// archives returns the names of the archives that match a pattern.
+func archives(t *testing.T, pattern string) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(dataDir(t)), pattern+".tar.zst")
+	check(t, err)
+	for i, name := range names {
+		names[i] = strings.TrimSuffix(name, ".tar.zst")
+	}
+	return names
+}
+
+func dataDir(t *testing.T) string {
+	t.Helper()
+	return filepath.Join(fixture.Root(t), "testdata", "promises")
+}
+
+// unpack returns a directory with the content of an archive.
+func unpack(t *testing.T, archive string) string {
+	t.Helper()
+	return fixture.Unpack(t, "promises/"+archive)
+}
+
+// forEach runs a subtest for each archive of a format, with a directory that has its content.
+func (f format) forEach(t *testing.T, test func(t *testing.T, dir string)) {
+	t.Helper()
+	all := archives(t, f.name+"-*")
+	if len(all) == 0 {
+		t.Fatalf("there is no archive of a %s", f.name)
+	}
+	for _, archive := range all {
+		t.Run(archive, func(t *testing.T) {
+			dir := unpack(t, archive)
+			if prefix := f.prefix(t, dir); !strings.HasPrefix(archive, prefix) {
+				t.Fatalf("by its %s, the name of the archive must begin with %s", f.marker, prefix)
+			}
+			test(t, dir)
+		})
+	}
+}
+
+// prefix returns how the name of a directory's archive begins: with the format and its version.
+func (f format) prefix(t *testing.T, dir string) string {
+	t.Helper()
+	return fmt.Sprintf("%s-%v-", f.name, documents(t, readFile(t, dir, f.marker))[0].(map[string]any)["version"])
+}
+
+// pack writes a new archive with some subdirectories of dir.
+func (f format) pack(t *testing.T, ending, dir string, subdirs ...string) {
+	t.Helper()
+	if t.Failed() {
+		t.FailNow()
+	}
+	name := f.prefix(t, dir) + *writerCommit + "-" + ending
+	if slices.Contains(archives(t, "*"), name) {
+		t.Fatalf("the archive %s exists, and must never change", name)
+	}
+	var packed bytes.Buffer
+	z, err := zstd.NewWriter(&packed, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+	check(t, err)
+	w := tar.NewWriter(z)
+	for _, subdir := range subdirs {
+		check(t, fs.WalkDir(os.DirFS(dir), subdir, func(file string, entry fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			h := &tar.Header{Name: path.Join("promises", name, file), Typeflag: tar.TypeDir, Mode: 0o755, ModTime: longAgo}
+			var content []byte
+			if !entry.IsDir() {
+				content = readFile(t, dir, file)
+				h.Typeflag, h.Mode, h.Size = tar.TypeReg, 0o644, int64(len(content))
+			}
+			check(t, w.WriteHeader(h))
+			_, err = w.Write(content)
+			return err
+		}))
+	}
+	check(t, w.Close())
+	check(t, z.Close())
+	fixture.WriteFile(t, filepath.Join(dataDir(t), name+".tar.zst"), packed.Bytes())
+}
