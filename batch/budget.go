@@ -72,22 +72,9 @@ func (b *Budget) OnDemand(yield func()) (remove func()) {
 	}
 }
 
-// Overdraw returns a context whose decoders don't wait for memory: they exceed the budget if
-// necessary. Use it if other goroutines hold memory while they wait for the caller, and only
-// in one goroutine at a time.
-func Overdraw(ctx context.Context) context.Context { return context.WithValue(ctx, overdraws{}, true) }
-
-type overdraws struct{}
-
 // acquire waits for n bytes, which must not exceed the size of the budget. The caller must
 // not hold any. acquire returns only the context's error.
 func (b *Budget) acquire(ctx context.Context, n int64) error {
-	if ctx.Value(overdraws{}) != nil {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.used += n
-		return nil
-	}
 	select {
 	case b.first <- struct{}{}:
 		defer func() { <-b.first }()
@@ -105,6 +92,13 @@ func (b *Budget) acquire(ctx context.Context, n int64) error {
 		}
 	}
 	return nil
+}
+
+// overdraw takes n bytes, even if fewer are left.
+func (b *Budget) overdraw(n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.used += n
 }
 
 // take takes n bytes and returns true if that many are left.

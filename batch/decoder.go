@@ -15,6 +15,9 @@ type Decoder struct {
 	// Context cancels waiting for memory of the budget. Decode then returns the context's
 	// error. nil means that waiting can't be canceled.
 	Context context.Context
+	// Overdraws makes the decoder exceed the budget instead of waiting for memory. Set it if
+	// other goroutines hold memory while they wait for this one, and only in one at a time.
+	Overdraws bool
 	// MaxBytes is the maximum size of a batch's decompressed records in bytes. 0 means the
 	// whole budget, or DefaultMaxBytes if there is no budget.
 	MaxBytes int
@@ -178,6 +181,11 @@ func (d *Decoder) acquire(n int64) error {
 	ctx := d.Context
 	if ctx == nil {
 		ctx = context.Background()
+	}
+	if d.Overdraws || ctx.Value(overdraws{}) != nil {
+		d.Budget.overdraw(n)
+		d.held = n
+		return nil
 	}
 	err := d.Budget.acquire(ctx, n)
 	if err == nil {

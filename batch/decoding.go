@@ -39,6 +39,6 @@ func (d *Decoding) Release() {
 		d.Buf = nil
 	}
 	d.Decoder.Trim(KeptDecoded)
-	d.Decoder.Context, d.Records = nil, Records{}
+	d.Decoder.Context, d.Decoder.Overdraws, d.Records = nil, false, Records{}
 	decodings.Put(d)
 }

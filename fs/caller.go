@@ -88,7 +88,7 @@ func untilTerminated(request context.Context, f func(context.Context) error) err
 // untilEnded is like untilTerminated, also for a cluster. There, interrupts has filtered the signals, and lookUpSoon may
 // end the context, too.
 func (m *Mount) untilEnded(request context.Context, f func(context.Context) error) error {
-	if m.remote != nil {
+	if m.info.Slow() {
 		return f(request)
 	}
 	return untilTerminated(request, f)

@@ -10,11 +10,6 @@ import (
 	"klogfs/logstore/config"
 )
 
-// defaultsFinder is a Store that knows the values that apply to a topic without its own.
-type defaultsFinder interface {
-	TopicDefaults(ctx context.Context, topic string) (config.Server, error)
-}
-
 // errShortens is returned for an empty configuration that would let records be deleted.
 var errShortens = fmt.Errorf("an empty config would shorten retention, so nothing was changed: write the new values, "+
 	"append lines such as \"retention.ms=\" to remove keys, or mount with --allow-delete: %w", syscall.EPERM)
@@ -27,8 +22,8 @@ func (m *Mount) checkEmptied(ctx context.Context, topic string) error {
 	}
 	own, err := m.store.TopicConfig(ctx, topic)
 	var defaults config.Server
-	if store, ok := m.store.(defaultsFinder); ok && err == nil {
-		defaults, err = store.TopicDefaults(ctx, topic)
+	if m.can.TopicDefaults != nil && err == nil {
+		defaults, err = m.can.TopicDefaults(ctx, topic)
 	}
 	if err != nil {
 		return err

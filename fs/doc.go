@@ -2,9 +2,7 @@
 // knows no rules of the log: a node translates a file operation into calls of the store, and
 // toErrno turns errors into errnos.
 //
-//	store.go           what a mount needs from a store
-//	local.go           the store in log directories, from package logstore
-//	cluster.go         a cluster, from package remote; interrupts.go: waiting for it
+//	store.go           what a mount needs from a store; interrupts.go: waiting for a slow one
 //	mount.go           mounting, options, unmounting
 //	attr.go            inode numbers, modes, timeouts
 //	node_root.go       the root
@@ -21,5 +19,5 @@
 //	node_command.go    small files that run what is written to them
 //	node_pending.go    files whose lookup waits for a cluster
 //	requests.go        metrics of requests
-//	metrics.go         metrics of the store
+//	metrics.go         all metrics as a file
 package fs

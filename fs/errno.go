@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"klogfs/batch"
-	"klogfs/internal/source/remote"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"
@@ -46,11 +46,11 @@ var errnos = []struct {
 	{batch.ErrTooManyHeaders, syscall.E2BIG},
 	{errOpenMemory, syscall.ENOBUFS},
 	{textfile.ErrEstimated, syscall.EFBIG},
-	{remote.ErrTimeout, syscall.ETIMEDOUT},
-	{remote.ErrTooFewReplicas, syscall.EAGAIN},
-	{remote.ErrDenied, syscall.EACCES},
-	{remote.ErrForbidden, syscall.EPERM},
-	{remote.ErrActiveGroup, syscall.EBUSY},
+	{source.ErrTimeout, syscall.ETIMEDOUT},
+	{source.ErrTooFewReplicas, syscall.EAGAIN},
+	{source.ErrDenied, syscall.EACCES},
+	{source.ErrForbidden, syscall.EPERM},
+	{source.ErrActiveGroup, syscall.EBUSY},
 	{produce.ErrUnconfirmed, syscall.ECANCELED}, // not EINTR, after which programs write the same again
 	{context.Canceled, syscall.EINTR},
 }

@@ -14,8 +14,6 @@ import (
 	"klogfs/logstore"
 )
 
-const nameErrors = "errors"
-
 var idErrors = inode(syscall.S_IFREG, 0, kindErrors, 0)
 
 // errorsFile has the newest refusals and warnings of a mount, because a program gets only an errno.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"klogfs/fs/internal/program"
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
@@ -22,7 +24,7 @@ type limits struct {
 
 var (
 	diskLimits    = limits{open: 16 << 30, budget: 1280 << 20}
-	clusterLimits = limits{open: 1 << 30, budget: 256 << 20}
+	networkLimits = limits{open: 1 << 30, budget: 256 << 20}
 )
 
 // longWait is the time after which a wait for a size shows in the log and in status.json.
@@ -65,31 +67,24 @@ type records struct {
 // measurement is a view that programs wait for. They measure it in turn, so the first one does the work. If that
 // one is interrupted, the next one goes on from there.
 type measurement struct {
-	File string `json:"file"`
-	// Program is the first one, "" if klogfs can't see it.
-	Program string    `json:"program"`
-	Started time.Time `json:"started"`
-	// LogBytes is about how much of the log must be read.
-	LogBytes int64 `json:"logBytes"`
-	Waiting  int   `json:"waiting"`
-
+	tree.Measurement
 	partition uint32
 	turn      chan struct{} // full while a request measures
 	slow      *time.Timer
 }
 
 // measure returns the length of the text for the program with a name, or errOverLimit.
-func (n *viewNode) measure(request context.Context, name string, text measurableText, most limit) (int64, error) {
+func (n *viewNode) measure(request context.Context, name string, text source.MeasurableText, most limit) (int64, error) {
 	cost, err := awaitText(request, n, func(ctx context.Context) (int64, error) { return text.Unmeasured(ctx, most.bytes) })
 	if err != nil {
 		return 0, err
 	}
 	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format}
-	return awaitMeasurement(request, n, view, measurement{File: n.name, Program: name, LogBytes: cost}, most, text.SizeContext)
+	return awaitMeasurement(request, n, view, tree.Measurement{File: n.name, Program: name, LogBytes: cost}, most, text.SizeContext)
 }
 
 // awaitMeasurement calls measure when it is the request's turn, or returns errOverLimit.
-func awaitMeasurement[T any](request context.Context, n *viewNode, view measuredView, wanted measurement, most limit,
+func awaitMeasurement[T any](request context.Context, n *viewNode, view measuredView, wanted tree.Measurement, most limit,
 	measure func(context.Context) (T, error),
 ) (result T, err error) {
 	running := n.m.joinMeasurement(view, wanted, most)
@@ -109,7 +104,7 @@ func awaitMeasurement[T any](request context.Context, n *viewNode, view measured
 }
 
 // joinMeasurement returns the running measurement of a view, or starts the wanted one. It returns nil if that costs too much.
-func (m *Mount) joinMeasurement(view measuredView, wanted measurement, most limit) *measurement {
+func (m *Mount) joinMeasurement(view measuredView, wanted tree.Measurement, most limit) *measurement {
 	all := &m.measuring
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -117,10 +112,10 @@ func (m *Mount) joinMeasurement(view measuredView, wanted measurement, most limi
 	switch {
 	case wanted.LogBytes > most.bytes,
 		running == nil && most.fromBudget && !all.budget.spend(view, wanted.LogBytes, all.limits.budget, time.Now()):
-		m.warnOfEstimate(&wanted)
+		m.warnOfEstimate(&measurement{Measurement: wanted})
 		return nil
 	case running == nil:
-		running = &wanted
+		running = &measurement{Measurement: wanted}
 		running.Started, running.partition, running.turn = time.Now(), view.partition, make(chan struct{}, 1)
 		running.slow = time.AfterFunc(longWait, func() { m.log.Info("measuring a view, because a program needs its size", running.attrs()...) })
 		if all.running == nil {
@@ -165,14 +160,14 @@ func (m *Mount) warnOfEstimate(refused *measurement) {
 }
 
 // longWaits returns the measurements that have taken long, of one partition or, if that is nil, of all.
-func (all *measuring) longWaits(of Partition) (waits []measurement) {
+func (all *measuring) longWaits(of Partition) (waits []tree.Measurement) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, r := range all.running {
 		if time.Since(r.Started) >= longWait && (of == nil || of.ID() == r.partition) {
-			waits = append(waits, *r)
+			waits = append(waits, r.Measurement)
 		}
 	}
-	slices.SortFunc(waits, func(a, b measurement) int { return strings.Compare(a.File, b.File) })
+	slices.SortFunc(waits, func(a, b tree.Measurement) int { return strings.Compare(a.File, b.File) })
 	return waits
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"klogfs/internal/source/local"
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
 )
@@ -19,7 +20,7 @@ func TestMetricsOfAnyDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	f := metricsFile{registry: newRegistry(store, newRequests(nil))}
+	f := metricsFile{registry: newRegistry(local.New(store).Can.Metrics, newRequests(nil))}
 	if c, err := f.content(t.Context()); err != nil || !bytes.Contains(c.data, []byte("klogfs_segments{log_dir=\"/\uFFFD\"} 0")) {
 		t.Errorf("%v: %s", err, c.data)
 	}
@@ -41,7 +42,7 @@ func BenchmarkMetrics(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			registry := newRegistry(store, newRequests(nil))
+			registry := newRegistry(local.New(store).Can.Metrics, newRequests(nil))
 			b.ReportAllocs()
 			for b.Loop() {
 				f := metricsFile{registry: registry}

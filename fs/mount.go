@@ -12,12 +12,12 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/source"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
-
-	"klogfs/internal/mirror/status"
 )
 
 // ErrNoFUSE is returned if the machine has no FUSE device, or this user can't open it.
@@ -53,6 +53,8 @@ type Options struct {
 // Mount is a mounted store.
 type Mount struct {
 	store   Store
+	can     *source.Abilities
+	info    source.Info
 	opts    Options
 	log     *slog.Logger
 	point   string
@@ -72,8 +74,6 @@ type Mount struct {
 	// because of their file system.
 	noPassthrough map[string]bool
 	registry      *prometheus.Registry
-	remote        remoteStore // nil unless the store is a cluster
-	monitor       *Monitor
 	traffic       traffic
 	metrics       metricsFile
 	errors        errorsFile
@@ -95,6 +95,8 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 		return nil, fmt.Errorf("create mount point: %w", err)
 	}
 	m := &Mount{store: store, opts: opts, log: opts.Log, point: point, started: time.Now(), noPassthrough: map[string]bool{}, removed: removals{log: opts.Log}}
+	m.can = source.AbilitiesOf(store)
+	m.info = m.can.Info()
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = isStacked(dir)
 	}
@@ -103,18 +105,11 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
 	raw, m.measuring.limits = renumbering{raw, &m.inodeNumbers}, diskLimits
-	if m.remote, _ = store.(remoteStore); m.remote != nil {
-		raw, m.measuring.limits = interrupts{raw}, clusterLimits
+	if m.info.Slow() {
+		raw, m.measuring.limits = interrupts{raw}, networkLimits
 	}
 	counted := newRequests(requestFlags{raw, &m.reads})
-	stats, _ := store.(statistics)
-	m.registry = newRegistry(stats, counted)
-	if m.monitor = NewMonitor(store); m.monitor.mirror != nil {
-		m.registry.MustRegister(status.Collector(m.monitor.mirror.Read))
-	}
-	if m.remote != nil {
-		m.registry.MustRegister(clusterCollector{m.remote})
-	}
+	m.registry = newRegistry(m.can.Metrics, counted)
 	m.metrics.registry = m.registry
 	addFusermountToPath()
 	m.server, err = fuse.NewServer(counted, point, m.mountOptions())

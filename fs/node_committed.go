@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
@@ -119,8 +120,8 @@ func (n *committedNode) enterUnread(ctx context.Context, name string, f logstore
 	}
 	unread := logstore.Everything()
 	unread.From = at.Next
-	group, _ := escapeName(n.group) // it was looked up by this name
-	path := nameGroups + "/" + group + "/" + p.Name() + "/" + name
+	group, _ := tree.Escape(n.group) // it was looked up by this name
+	path := tree.GroupsDir + "/" + group + "/" + p.Name() + "/" + name
 	v := &unreadNode{viewNode{node: node{m: n.m}, p: p, name: path, number: n.m.viewNumber(p, k, path), format: f, only: unread}, n.group}
 	return n.enterView(ctx, v, out)
 }

@@ -13,6 +13,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
@@ -96,7 +97,7 @@ func (n *configNode) configure(ctx context.Context, change config.Change) error 
 
 // errno is like Mount.errno, for an error of this file.
 func (n *configNode) errno(err error) syscall.Errno {
-	return n.m.errno("configure topic", path.Join(nameTopics, n.of.topic, "config"), err)
+	return n.m.errno("configure topic", path.Join(tree.TopicsDir, n.of.topic, "config"), err)
 }
 
 // Open opens the configuration for reading or writing.
@@ -118,12 +119,6 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		h.text = slices.Clip(n.data)
 	}
 	return h, fuse.FOPEN_DIRECT_IO, 0
-}
-
-// roomChecker is a Store whose disk can be full.
-type roomChecker interface {
-	// RoomForConfig returns an error if there is no room for size more bytes of configuration.
-	RoomForConfig(size int) error
 }
 
 // configHandle collects what is written: a whole configuration or, with O_APPEND, changes to it.
@@ -199,8 +194,8 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 		text = slices.Concat(h.text[:at], data, h.text[min(end, len(h.text)):])
 	}
 	err := h.memory.Hold(len(text))
-	if s, ok := h.n.m.store.(roomChecker); ok && err == nil {
-		err = s.RoomForConfig(len(text))
+	if checkRoom := h.n.m.can.RoomForConfig; checkRoom != nil && err == nil {
+		err = checkRoom(len(text))
 	}
 	if err == nil && (text[end-1] == '\n' || text[end-1] == 0) { // a line of UTF-16 may end with a zero
 		err = h.checkLines(ctx, text[:end])

@@ -6,34 +6,25 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/source"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-
-	"klogfs/logstore"
-	"klogfs/logstore/clean"
 )
 
-const nameControl = "control"
-
 var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)
-
-// maintained is a Store that can apply retention and compaction immediately.
-type maintained interface {
-	ApplyRetention() (logstore.RetentionPass, error)
-	Compact(ctx context.Context) (clean.Summary, error)
-}
 
 // passes are what the store does from time to time, and immediately when their name is written to
 // the file control.
 var passes = []struct {
 	name, about string
-	run         func(context.Context, maintained) error
+	run         func(context.Context, source.MaintainedStore) error
 }{
-	{"clean", "apply retention now", func(_ context.Context, s maintained) error {
+	{"clean", "apply retention now", func(_ context.Context, s source.MaintainedStore) error {
 		_, err := s.ApplyRetention()
 		return err
 	}},
-	{"compact", "clean the logs of compacted topics", func(ctx context.Context, s maintained) error {
+	{"compact", "clean the logs of compacted topics", func(ctx context.Context, s source.MaintainedStore) error {
 		return untilTerminated(ctx, func(ctx context.Context) error {
 			_, err := s.Compact(ctx)
 			return err
@@ -43,7 +34,7 @@ var passes = []struct {
 
 // enterControl looks up the file control. A write to it returns when the pass has ended. The
 // result is in status.json.
-func (n *rootNode) enterControl(ctx context.Context, store maintained, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *rootNode) enterControl(ctx context.Context, store source.MaintainedStore, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	read := func(context.Context) (content, error) {
 		var text strings.Builder
 		for _, p := range passes {

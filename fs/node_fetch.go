@@ -6,10 +6,10 @@ import (
 	"sync"
 	"syscall"
 
+	"klogfs/internal/source"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-
-	"klogfs/internal/source/remote"
 )
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.
@@ -40,20 +40,14 @@ func (n *queryNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 	return h, fuse.FOPEN_DIRECT_IO, errno
 }
 
-// endsFinder is the Store of a cluster.
-type endsFinder interface {
-	TopicEnds(ctx context.Context, topic string) ([]remote.End, error)
-}
-
-// enterEnds looks up remote.EndsFile.
+// enterEnds looks up tree.EndsFile.
 func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	store, ok := n.m.store.(endsFinder)
-	if !ok {
+	if n.m.can.TopicEnds == nil {
 		return nil, syscall.ENOENT
 	}
 	return n.enterQuery(ctx, n.fileID(kindEnds), func(ctx context.Context) (gofs.FileHandle, syscall.Errno) {
 		var c content
-		ends, err := store.TopicEnds(ctx, n.topic)
+		ends, err := n.m.can.TopicEnds(ctx, n.topic)
 		if err == nil {
 			c, err = n.m.json(ends, n.m.started)
 		}
@@ -61,15 +55,9 @@ func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 	}, out), 0
 }
 
-// fetcher is a Partition of a cluster.
-type fetcher interface {
-	Partition
-	Fetch(ctx context.Context, offset int64, maxBytes int) (remote.FetchHeader, []byte, error)
-}
-
-// enterFetch looks up remote.FetchFile.
+// enterFetch looks up tree.FetchFile.
 func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	p, ok := n.p.(fetcher)
+	p, ok := n.p.(source.FetchedPartition)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
@@ -78,10 +66,10 @@ func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*go
 	}, out), 0
 }
 
-// fetchHandle is a remote.FetchFile that is open.
+// fetchHandle is a tree.FetchFile that is open.
 type fetchHandle struct {
 	m *Mount
-	p fetcher
+	p source.FetchedPartition
 
 	mu sync.Mutex
 	// data is the content from the position start on, or nil before the first read.

@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
@@ -22,7 +23,7 @@ type groupsNode struct{ dirNode }
 // which tools look up everywhere (.git), and the names of files in a partition's directory, so
 // that cat */values works.
 func (n *groupsNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	group, ok := unescapeName(name)
+	group, ok := tree.Unescape(name)
 	if !ok {
 		n.m.refused(n.pathOf(name), errors.New("not the name of a group; write % as %25, and encode nothing else but / and control characters"))
 		return nil, syscall.ENOENT
@@ -58,12 +59,12 @@ func (n *groupsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno
 		return nil, errno
 	}
 	groups, err := n.m.store.Groups(ctx)
-	if errno := n.m.errno("list groups", nameGroups, err); errno != 0 && len(groups) == 0 {
+	if errno := n.m.errno("list groups", tree.GroupsDir, err); errno != 0 && len(groups) == 0 {
 		return nil, errno
 	}
 	var entries []fuse.DirEntry
 	for _, group := range groups {
-		if name, ok := escapeName(group); ok {
+		if name, ok := tree.Escape(group); ok {
 			entries = append(entries, entry(name, namedInode(syscall.S_IFDIR, 0, kindGroup, group)))
 		}
 	}
@@ -72,7 +73,7 @@ func (n *groupsNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno
 
 // Rmdir deletes everything that a group has committed.
 func (n *groupsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	group, ok := unescapeName(name)
+	group, ok := tree.Unescape(name)
 	if !ok {
 		return syscall.ENOENT
 	}
@@ -91,7 +92,7 @@ func (n *node) deleteOffsets(ctx context.Context, group string, partitions ...lo
 		for _, tp := range partitions {
 			name += "/" + tp.String()
 		}
-		n.m.removed.add(nameGroups, name)
+		n.m.removed.add(tree.GroupsDir, name)
 	}
 	return n.m.errno("delete offsets", group, err)
 }
@@ -150,8 +151,8 @@ func (n *groupNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 
 // GroupName returns the name of a consumer group's directory in groups/. It returns false if the
 // name is too long.
-func GroupName(group string) (string, bool) { return escapeName(group) }
+func GroupName(group string) (string, bool) { return tree.Escape(group) }
 
 // ParseGroupName returns the consumer group for a directory name. It returns false for a name
 // that GroupName never returns.
-func ParseGroupName(name string) (string, bool) { return unescapeName(name) }
+func ParseGroupName(name string) (string, bool) { return tree.Unescape(name) }

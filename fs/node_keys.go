@@ -9,6 +9,8 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/record"
@@ -16,22 +18,9 @@ import (
 
 const nameKeys = "keys"
 
-// keyedTopic is a TopicLog that finds the newest record of each key.
-type keyedTopic interface {
-	TopicLog
-	Compacted() bool
-	// AwaitKeys returns when the other methods can be called.
-	AwaitKeys(ctx context.Context) error
-	// KeysStatus starts to read the keys, and returns the progress.
-	KeysStatus() *keys.Status
-	Keys() *keys.List
-	FindKey(key []byte) (Partition, Record, error)
-	DeleteKey(key []byte) error
-}
-
-// compacted returns a topic as a keyedTopic. It returns false if the topic isn't compacted.
-func compacted(t TopicLog) (keyedTopic, bool) {
-	keyed, ok := t.(keyedTopic)
+// compacted returns a topic as a source.KeyedTopic. It returns false if the topic isn't compacted.
+func compacted(t TopicLog) (source.KeyedTopic, bool) {
+	keyed, ok := t.(source.KeyedTopic)
 	return keyed, ok && keyed.Compacted()
 }
 
@@ -56,7 +45,7 @@ func (n *topicNode) enterKeys(ctx context.Context, out *fuse.EntryOut) (*gofs.In
 // keysNode is keys/, with a file for each key that holds its newest value.
 type keysNode struct {
 	dirNode
-	log keyedTopic
+	log source.KeyedTopic
 	id  uint32
 }
 
@@ -83,7 +72,7 @@ func (n *keysNode) file(name string, key []byte) *keyNode {
 // Lookup finds the newest record of a key. A key without one exists while its first value is
 // being written.
 func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	key, ok := unescapeName(name)
+	key, ok := tree.Unescape(name)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
@@ -103,7 +92,7 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 
 // Create creates the file of a key that has no value. The key gets one when the file is closed.
 func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out *fuse.EntryOut) (*gofs.Inode, gofs.FileHandle, uint32, syscall.Errno) {
-	key, ok := unescapeName(name)
+	key, ok := tree.Unescape(name)
 	switch {
 	case !n.log.Writable():
 		return nil, nil, 0, syscall.EROFS
@@ -119,7 +108,7 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 // Unlink deletes a key by appending a tombstone. A value that is still being written is
 // discarded. If the key had no other, there is nothing to delete.
 func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
-	key, ok := unescapeName(name)
+	key, ok := tree.Unescape(name)
 	switch {
 	case !n.log.Writable():
 		return syscall.EROFS
@@ -136,7 +125,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 		return 0
 	}
 	if err == nil {
-		n.m.removed.add(nameTopics+"/"+n.log.Name()+"/"+nameKeys, name)
+		n.m.removed.add(tree.TopicsDir+"/"+n.log.Name()+"/"+nameKeys, name)
 	}
 	return n.m.errno("delete key", f.name, err)
 }
@@ -166,7 +155,7 @@ type keyStream struct {
 func (d *keyStream) advance() {
 	d.next = ""
 	for d.next == "" && d.keys.Next() {
-		if name, ok := escapeName(string(d.keys.Key())); ok {
+		if name, ok := tree.Escape(string(d.keys.Key())); ok {
 			d.next = name
 		}
 	}
@@ -200,7 +189,7 @@ func (d *keyStream) Close() { d.keys.Close() }
 // close becomes the next value.
 type keyNode struct {
 	writeNode
-	log  keyedTopic
+	log  source.KeyedTopic
 	key  []byte
 	name string // for messages
 	// r was the newest record at the lookup. It is nil if there was none.

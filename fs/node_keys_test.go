@@ -7,12 +7,13 @@ import (
 	"syscall"
 	"testing"
 
+	"klogfs/internal/source"
 	"klogfs/logstore/record"
 )
 
 // damagedTopic has a key whose value can't be read.
 type damagedTopic struct {
-	keyedTopic
+	source.KeyedTopic
 	p *fakePartition
 }
 

@@ -10,8 +10,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-const nameLogStart = "log-start-offset"
-
 // enterLogStart looks up the file log-start-offset. Writing an offset to it deletes the records
 // below that offset.
 func (n *partitionNode) enterLogStart(ctx context.Context, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {

@@ -11,6 +11,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
@@ -77,7 +78,7 @@ func (n *offsetsNode) enterRecord(ctx context.Context, name string, offset int64
 	}
 	r.attr(&out.Attr)
 	out.SetAttrTimeout(recordTimeout)
-	if n.m.remote != nil { // after an unclean election, the kernel may still know another record with this offset
+	if n.m.info.Volatile { // after an unclean election, the kernel may still know another record with this offset
 		id = n.m.nodes.id(ctx, id, uint64(r.size), uint64(r.r.Timestamp()))
 	}
 	return n.NewInode(ctx, r, withEdition(id, r.json.Edition())), 0
@@ -245,15 +246,6 @@ func (n *recordNode) record(ctx context.Context) (Record, error) {
 	return n.locate(ctx, n.r.Offset())
 }
 
-// storedRecord is a Record in a segment on a local disk. Large ones aren't copied to memory.
-type storedRecord interface {
-	// Large reports whether the record must be read with Open.
-	Large() bool
-	Open(part record.Part) *record.Reader
-	// Span returns the value as a part of the segment's file, false if it is compressed.
-	Span() (*record.Span, bool, error)
-}
-
 // Replies of spliceFrom to spliceTo bytes are moved from the segment to the kernel through a
 // pipe. For fewer bytes, a copy is faster. More bytes, with the header of the reply, don't fit
 // into the pipe.
@@ -281,7 +273,7 @@ func (n *recordNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 
 func (n *recordNode) open(ctx context.Context, r Record) (gofs.FileHandle, error) {
 	n.m.traffic.countRecord(n.p, n.size)
-	stored, ok := r.(storedRecord)
+	stored, ok := r.(source.StoredRecord)
 	if ok && n.part == record.PartValue && n.size >= spliceFrom {
 		if v, ok, err := stored.Span(); ok || err != nil {
 			return &spanHandle{v}, err

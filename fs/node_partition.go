@@ -8,8 +8,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/schema"
-	"klogfs/internal/source/activity"
-	"klogfs/internal/source/remote"
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
@@ -85,8 +85,8 @@ var partitionEntries = []struct {
 	{"offset", syscall.S_IFDIR, kindOffsets},
 	{"time", syscall.S_IFDIR, kindTimes},
 	{"segments", syscall.S_IFLNK, kindSegments},
-	{nameLogStart, syscall.S_IFREG, kindLogStart},
-	{nameStatus, syscall.S_IFREG, kindPartitionStatus},
+	{tree.LogStartFile, syscall.S_IFREG, kindLogStart},
+	{tree.StatusFile, syscall.S_IFREG, kindPartitionStatus},
 }
 
 // followFormats are the files that wait for records. They aren't listed, because programs that
@@ -100,16 +100,13 @@ var followFormats = map[string]struct {
 	"follow.decoded.jsonl": {kindFollowDecoded, logstore.FormatDecoded},
 }
 
-// batchTarget is a Partition that takes record batches.
-type batchTarget interface{ NewBatchWriter() Writer }
-
 // has reports whether the partition has an entry of a kind. Some need more than a Partition.
 func (n *partitionNode) has(k kind) (ok bool) {
 	switch k {
 	case kindWriteBatch:
-		_, ok = n.p.(batchTarget)
+		_, ok = n.p.(source.BatchTarget)
 	case kindSegments:
-		_, ok = n.p.(rawPartition)
+		_, ok = n.p.(source.RawPartition)
 	default:
 		ok = true
 	}
@@ -118,7 +115,7 @@ func (n *partitionNode) has(k kind) (ok bool) {
 
 // isPartitionEntry reports whether partition directories have an entry with this name.
 func isPartitionEntry(name string) bool {
-	if _, ok := followFormats[name]; ok || name == activity.NewestFile || name == schema.Dir {
+	if _, ok := followFormats[name]; ok || name == tree.NewestFile || name == schema.Dir {
 		return true
 	}
 	for _, e := range partitionEntries {
@@ -160,10 +157,10 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 			return n.lookup(ctx, e.kind, n.id(e.mode, e.kind), out)
 		}
 	}
-	if name == activity.NewestFile {
-		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), func(ctx context.Context) (any, error) { return newest(ctx, n.p) }, out)
+	if name == tree.NewestFile {
+		return n.enterReport(ctx, n.id(syscall.S_IFREG, kindNewest), func(ctx context.Context) (any, error) { return n.m.can.Newest(ctx, n.p.TopicPartition()) }, out)
 	}
-	if name == remote.FetchFile {
+	if name == tree.FetchFile {
 		return n.enterFetch(ctx, out)
 	}
 	if name == schema.Dir && n.m.opts.Schemas != nil {
@@ -185,13 +182,13 @@ func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, 
 	case kindWrite, kindWriteTSV, kindWriteJSONL, kindWriteBlob:
 		return n.enterWriter(ctx, n.p, newWriter(k, n.p), id, out), 0
 	case kindWriteBatch:
-		return n.enterWriter(ctx, n.p, n.p.(batchTarget).NewBatchWriter, id, out), 0
+		return n.enterWriter(ctx, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
 	case kindOffsets:
 		return n.enterDir(ctx, &offsetsNode{dirNode{node{m: n.m}, false}, n.p}, id, out), 0
 	case kindTimes:
 		return n.enterDir(ctx, &timesNode{dirNode{node{m: n.m}, false}, n.p}, id, out), 0
 	case kindSegments:
-		return n.enterLink(ctx, id, fixedTarget("../"+nameRaw+"/"+n.p.Name()), out)
+		return n.enterLink(ctx, id, fixedTarget("../"+tree.RawDir+"/"+n.p.Name()), out)
 	case kindPartitionStatus:
 		return n.enterFile(ctx, id, func(ctx context.Context) (content, error) { return n.m.partitionStatus(ctx, n.p) }, out)
 	default:

@@ -21,7 +21,7 @@ type lookupFunc func(context.Context, *fuse.EntryOut) (*gofs.Inode, syscall.Errn
 
 // lookUpSoon calls lookup. If a cluster is slow, it returns a pendingNode with the given identity instead.
 func (n *node) lookUpSoon(ctx context.Context, id gofs.StableAttr, out *fuse.EntryOut, lookup lookupFunc) (*gofs.Inode, syscall.Errno) {
-	if n.m.remote == nil {
+	if !n.m.info.Slow() {
 		return lookup(ctx, out)
 	}
 	soon, cancel := context.WithCancel(ctx) // a deadline would be logged as a timeout

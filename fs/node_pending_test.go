@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
@@ -16,7 +18,6 @@ import (
 // hangingCluster has a partition that answers only after back is closed.
 type hangingCluster struct {
 	fakeStore
-	idleCluster
 	p *hangingPartition
 }
 
@@ -75,7 +76,7 @@ func (t hangingText) Announce(ctx context.Context) (int64, bool, error) {
 func mountHanging(t *testing.T) (*Mount, *hangingPartition) {
 	t.Helper()
 	p := &hangingPartition{fakePartition: &fakePartition{records: []string{"zero"}}, back: make(chan struct{})}
-	m, err := New(hangingCluster{p: p}, filepath.Join(t.TempDir(), "mnt"), Options{})
+	m, err := New(hangingCluster{newFakeStore(nil, source.Info{Timeout: time.Minute}), p}, filepath.Join(t.TempDir(), "mnt"), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

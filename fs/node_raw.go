@@ -10,29 +10,15 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/raw"
 )
 
-// rawStore is a Store whose files can be shown as those of a single log directory.
-type rawStore interface {
-	RootFiles() []string
-	RootFile(name string) (logstore.RootContent, error)
-}
-
-// rawPartition is a Partition whose files can be shown.
-type rawPartition interface {
-	Partition
-	LogDir() string
-	RawFiles() ([]raw.File, error)
-	RawFile(name string) (raw.File, error)
-	OpenRaw(name string) (*raw.Reader, error)
-}
-
 // rawNode is raw/, which shows the store as a single log directory.
 type rawNode struct {
 	dirNode
-	store rawStore
+	store source.RawStore
 }
 
 func idRawRoot(name string) gofs.StableAttr {
@@ -52,7 +38,7 @@ func (n *rawNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (
 	if errno != 0 {
 		return nil, errno
 	}
-	raw, ok := p.(rawPartition)
+	raw, ok := p.(source.RawPartition)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
@@ -75,7 +61,7 @@ func (n *rawNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 // rawPartitionNode is a partition's directory in raw/, with its segments.
 type rawPartitionNode struct {
 	dirNode
-	p rawPartition
+	p source.RawPartition
 }
 
 func (n *rawPartitionNode) deleted() bool { return n.p.Deleted() }
@@ -165,7 +151,7 @@ func (n *rawPartitionNode) Readdir(ctx context.Context) (gofs.DirStream, syscall
 // rawFileNode is a file of a partition's log.
 type rawFileNode struct {
 	node
-	p         rawPartition
+	p         source.RawPartition
 	name      string
 	sealed    bool
 	diskInode uint64

@@ -45,9 +45,9 @@ func (n *reportNode) await(request context.Context) ([]byte, error) {
 	})
 }
 
-// sample returns the content of activity.SampleFile.
+// sample returns the content of tree.SampleFile.
 func (m *Mount) sample(ctx context.Context) (any, error) {
-	s, err := m.monitor.Sample(ctx)
+	s, err := m.can.Sample(ctx)
 	if err == nil {
 		m.traffic.addTo(s)
 	}

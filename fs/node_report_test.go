@@ -9,27 +9,22 @@ import (
 	"time"
 
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 
-// sampledBy is a store that calls a function in place of taking a sample.
-type sampledBy struct {
-	Store
-	f func()
-}
-
-func (s sampledBy) sample(context.Context, *activity.Sample) time.Time {
-	s.f()
-	return time.Now()
-}
-
-// catSample returns a command that reads the sample of such a store.
+// catSample returns a command that reads the sample of a store. In place of taking it, the store calls f.
 func catSample(t *testing.T, log *fixture.Buffer, f func()) *exec.Cmd {
 	t.Helper()
 	fixture.Require(t, "/dev/fuse", "cat")
-	store := sampledBy{Local(teststore.Open(t, t.TempDir(), logstore.Options{})), f}
+	store := local.New(teststore.Open(t, t.TempDir(), logstore.Options{}))
+	store.Monitor.Logs = func(context.Context, *activity.Sample) time.Time {
+		f()
+		return time.Now()
+	}
 	m, err := New(store, filepath.Join(t.TempDir(), "mnt"), Options{Log: log.Logger()})
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +33,7 @@ func catSample(t *testing.T, log *fixture.Buffer, f func()) *exec.Cmd {
 		m.Detach()
 		m.Wait()
 	})
-	cmd := exec.Command("cat", filepath.Join(m.Point(), activity.SampleFile))
+	cmd := exec.Command("cat", filepath.Join(m.Point(), tree.SampleFile))
 	cmd.Env = []string{"LC_ALL=C"}
 	return cmd
 }

@@ -11,17 +11,12 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/activity"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
 const (
-	nameReadme = "README"
-	nameStatus = "status.json"
-	nameRaw    = "raw"
-	nameTopics = "topics"
-	nameGroups = "groups"
-
+	nameReadme  = "README"
 	nameMetrics = "metrics"
 )
 
@@ -47,33 +42,31 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	switch name {
 	case nameReadme:
 		return n.enterFile(ctx, idReadme, n.m.readme, out)
-	case nameStatus:
+	case tree.StatusFile:
 		return n.enterFile(ctx, idRootStatus, n.m.rootStatus, out)
-	case nameErrors:
+	case tree.ErrorsFile:
 		return n.enterFile(ctx, idErrors, n.m.errorsContent, out)
 	case nameMetrics:
 		return n.enterFile(ctx, idMetrics, n.m.metrics.content, out)
-	case activity.SampleFile:
+	case tree.SampleFile:
 		return n.enterReport(ctx, idSample, n.m.sample, out)
-	case nameRaw:
-		if store, ok := n.m.store.(rawStore); ok {
+	case tree.RawDir:
+		if store := n.m.can.Raw; store != nil {
 			return n.enterDir(ctx, &rawNode{dirNode{node{m: n.m}, false}, store}, idRaw, out), 0
 		}
-	case nameGroups:
+	case tree.GroupsDir:
 		return n.enterDir(ctx, &groupsNode{dirNode{node{m: n.m}, true}}, idGroups, out), 0
-	case nameControl:
-		if store, ok := n.m.store.(maintained); ok {
+	case tree.ControlFile:
+		if store := n.m.can.Maintained; store != nil {
 			return n.enterControl(ctx, store, out)
 		}
-	case nameTopicRequest:
-		if store, ok := n.m.store.(topicGrower); ok {
-			return n.enterTopicRequest(ctx, store, out)
+	case tree.RequestFile:
+		return n.enterTopicRequest(ctx, out)
+	case tree.SizesFile:
+		if n.m.can.MeasureSizes != nil {
+			return n.enterSizes(ctx, out)
 		}
-	case nameSizes:
-		if store, ok := n.m.store.(measured); ok {
-			return n.enterSizes(ctx, store, out)
-		}
-	case nameTopics:
+	case tree.TopicsDir:
 		return n.enterDir(ctx, &topicsNode{dirNode{node{m: n.m}, true}}, idTopics, out), 0
 	}
 	p, errno := n.m.partition(ctx, name)
@@ -95,14 +88,14 @@ func (m *Mount) partition(ctx context.Context, name string) (Partition, syscall.
 
 // Readdir lists the root.
 func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
-	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(nameStatus, idRootStatus), entry(nameErrors, idErrors), entry(nameMetrics, idMetrics)}
-	if _, ok := n.m.store.(maintained); ok {
-		entries = append(entries, entry(nameControl, idControl))
+	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(tree.StatusFile, idRootStatus), entry(tree.ErrorsFile, idErrors), entry(nameMetrics, idMetrics)}
+	if n.m.can.Maintained != nil {
+		entries = append(entries, entry(tree.ControlFile, idControl))
 	}
-	if _, ok := n.m.store.(rawStore); ok {
-		entries = append(entries, entry(nameRaw, idRaw))
+	if n.m.can.Raw != nil {
+		entries = append(entries, entry(tree.RawDir, idRaw))
 	}
-	entries = append(entries, entry(nameTopics, idTopics), entry(nameGroups, idGroups))
+	entries = append(entries, entry(tree.TopicsDir, idTopics), entry(tree.GroupsDir, idGroups))
 	for _, p := range n.m.store.Partitions(ctx) {
 		entries = append(entries, entry(p.Name(), idPartition(p)))
 	}
@@ -113,7 +106,7 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 func (n *rootNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	tp, err := logstore.ParseTopicPartition(name)
 	if err != nil {
-		err = fmt.Errorf("%w; mkdir %s creates a topic", err, usertext.ShellWord(nameTopics+"/"+name))
+		err = fmt.Errorf("%w; mkdir %s creates a topic", err, usertext.ShellWord(tree.TopicsDir+"/"+name))
 	} else {
 		err = n.m.store.AddPartition(ctx, tp)
 	}
@@ -158,10 +151,10 @@ func (m *Mount) deletion(name string, remove func() error, parts ...logstore.Top
 func (m *Mount) forgetDeleted(parts []logstore.TopicPartition) {
 	for i, tp := range parts {
 		if i == 0 {
-			forgetIfDeleted(m.root.GetChild(nameTopics), tp.Topic)
+			forgetIfDeleted(m.root.GetChild(tree.TopicsDir), tp.Topic)
 		}
 		forgetIfDeleted(m.root.EmbeddedInode(), tp.String())
-		forgetIfDeleted(m.root.GetChild(nameRaw), tp.String())
+		forgetIfDeleted(m.root.GetChild(tree.RawDir), tp.String())
 	}
 }
 

@@ -5,30 +5,20 @@ import (
 	"fmt"
 	"syscall"
 
+	"klogfs/internal/source/tree"
+
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// nameSizes is the file that measures all views when somebody reads it. It isn't listed, because programs
-// that read a whole tree would wait for it. It can be read on every mount, also if nothing can be written
-// there.
-const nameSizes = "sizes"
-
 var idSizes = inode(syscall.S_IFREG, 0, kindSizes, 0)
 
-// measured is a Store that can measure the text of all partitions.
-type measured interface {
-	MeasureSizes(ctx context.Context) (int64, error)
-}
+// sizesNode is tree.SizesFile.
+type sizesNode struct{ sizelessNode }
 
-type sizesNode struct {
-	sizelessNode
-	store measured
-}
-
-func (n *rootNode) enterSizes(ctx context.Context, store measured, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *rootNode) enterSizes(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	n.m.fileAttr(&out.Attr, 0, n.m.started)
-	return n.NewInode(ctx, &sizesNode{sizelessNode{node{m: n.m}}, store}, idSizes), 0
+	return n.NewInode(ctx, &sizesNode{sizelessNode{node{m: n.m}}}, idSizes), 0
 }
 
 // Open opens the file for reading.
@@ -46,9 +36,9 @@ func (h *sizesHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Re
 	if off > 0 {
 		return slice(nil, dest, 0), 0
 	}
-	bytes, err := abandonable(ctx, h.n.m, h.n.store.MeasureSizes)
+	bytes, err := abandonable(ctx, h.n.m, h.n.m.can.MeasureSizes)
 	if err != nil {
-		return nil, h.n.m.errno("measure", nameSizes, err)
+		return nil, h.n.m.errno("measure", tree.SizesFile, err)
 	}
 	return slice(fmt.Appendf(nil, "%d\n", bytes), dest, 0), 0
 }

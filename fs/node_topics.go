@@ -10,7 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"klogfs/internal/source/remote"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
@@ -86,8 +86,6 @@ type topicNode struct {
 // fileID returns the identity of a file in the directory.
 func (n *topicNode) fileID(k kind) gofs.StableAttr { return inode(syscall.S_IFREG, n.first.ID(), k, 0) }
 
-const nameConfig = "config"
-
 // topicWriters are the files that produce to a topic. like is the kind of the partition file that
 // takes the same input.
 var topicWriters = []struct {
@@ -109,13 +107,13 @@ func (n *topicNode) Opendir(context.Context) syscall.Errno { return staleIf(n.de
 // Lookup finds an entry.
 func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	switch name {
-	case nameConfig:
+	case tree.ConfigFile:
 		return n.enterConfig(ctx, out)
-	case nameStatus:
+	case tree.StatusFile:
 		return n.enterFile(ctx, n.fileID(kindTopicStatus), n.status, out)
 	case nameKeys:
 		return n.enterKeys(ctx, out)
-	case remote.EndsFile:
+	case tree.EndsFile:
 		return n.enterEnds(ctx, out)
 	}
 	for _, w := range topicWriters {
@@ -159,7 +157,7 @@ func (n *topicNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno)
 	if err != nil {
 		return nil, n.m.errno("list topic", n.topic, err)
 	}
-	entries := []fuse.DirEntry{entry(nameConfig, n.fileID(kindTopicConfig)), entry(nameStatus, n.fileID(kindTopicStatus))}
+	entries := []fuse.DirEntry{entry(tree.ConfigFile, n.fileID(kindTopicConfig)), entry(tree.StatusFile, n.fileID(kindTopicStatus))}
 	for _, w := range topicWriters {
 		entries = append(entries, entry(w.name, n.fileID(w.kind)))
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/fs/internal/program"
+	"klogfs/internal/source"
 	"klogfs/logstore"
-	"klogfs/logstore/textfile"
 )
 
 // viewNode shows records of a partition as one text. The text grows, so the kernel must not cache
@@ -124,7 +124,7 @@ type viewHandle struct {
 
 // Read reads the text.
 func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	if r, ok := h.r.(estimatingReader); ok {
+	if r, ok := h.r.(source.EstimatingReader); ok {
 		r.SetUpperHalf(h.n.upperHalf(callerID(ctx)))
 	}
 	text, buf, err := h.read(ctx, off, len(dest))
@@ -142,10 +142,11 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
 	pages := h.n.m.reads.pages.has(ctx)
 	read := func(ctx context.Context) (r reply, err error) {
-		if pages {
-			ctx = textfile.ForPages(ctx)
+		if estimating, ok := h.r.(source.EstimatingReader); ok && pages {
+			r.b, r.buf, err = estimating.ReadPages(ctx, off, size)
+		} else {
+			r.b, r.buf, err = h.r.ReadText(ctx, off, size)
 		}
-		r.b, r.buf, err = h.r.ReadText(ctx, off, size)
 		return r, err
 	}
 	var r reply

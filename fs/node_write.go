@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
@@ -28,9 +29,6 @@ func newWriter(k kind, to Target) func() Writer {
 	}
 }
 
-// remoteTarget is a Target that must learn its configuration from a cluster before each write.
-type remoteTarget interface{ Prepare(ctx context.Context) }
-
 // writeNode produces what is written to it, to a partition or a topic.
 type writeNode struct {
 	node
@@ -44,7 +42,7 @@ type writeNode struct {
 func (n *node) enterWriter(ctx context.Context, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
 	n.m.writeAttr(&out.Attr, to)
 	w := &writeNode{node: node{m: n.m}, to: to, open: open, id: id}
-	if n.m.remote != nil {
+	if n.m.info.Slow() {
 		// The kernel passes on one write to a node at a time, and the others can't be interrupted. With nodes of their
 		// own, writers wait for the cluster together, and share batches.
 		return n.NewInode(ctx, w, n.m.nodes.unique(id))
@@ -181,7 +179,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	if h.n.to.Deleted() {
 		return 0, h.n.errno("append", logstore.ErrDeleted)
 	}
-	if to, ok := h.n.to.(remoteTarget); ok {
+	if to, ok := h.n.to.(source.PreparedTarget); ok {
 		to.Prepare(ctx)
 	}
 	h.writes.Add(1)

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/metric"
+
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
@@ -194,17 +196,17 @@ func (r *requests) Describe(chan<- *prometheus.Desc) {}
 // Collect sends the counters.
 func (r *requests) Collect(ch chan<- prometheus.Metric) {
 	for op, name := range operationNames {
-		ch <- counter(descRequests, r.all[op].Load(), name)
+		ch <- metric.Counter(descRequests, r.all[op].Load(), name)
 		for errno := range r.errors[op] {
 			if n := r.errors[op][errno].Load(); n > 0 {
-				ch <- counter(descErrors, n, name, unix.ErrnoName(syscall.Errno(errno)))
+				ch <- metric.Counter(descErrors, n, name, unix.ErrnoName(syscall.Errno(errno)))
 			}
 		}
 	}
-	ch <- counter(descRead, r.read.Load())
-	ch <- counter(descWritten, r.written.Load())
-	ch <- counter(descPassthrough, r.passthrough.Load())
-	ch <- gauge(descOpen, r.open.Load())
+	ch <- metric.Counter(descRead, r.read.Load())
+	ch <- metric.Counter(descWritten, r.written.Load())
+	ch <- metric.Counter(descPassthrough, r.passthrough.Load())
+	ch <- metric.Gauge(descOpen, r.open.Load())
 	r.appends.Collect(ch)
 	r.syncs.Collect(ch)
 }

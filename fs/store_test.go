@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -18,9 +19,23 @@ import (
 // fakeStore is a writable store with one partition in memory. A call of any method that it
 // doesn't have panics.
 type fakeStore struct {
-	Store
+	lacking
+	*source.Mountable
 	p *fakePartition
 }
+
+type lacking struct{ Store }
+
+func newFakeStore(p *fakePartition, info source.Info) fakeStore {
+	return fakeStore{Mountable: &source.Mountable{Can: source.Abilities{Source: fakeSource{info: info}}}, p: p}
+}
+
+type fakeSource struct {
+	source.Source
+	info source.Info
+}
+
+func (s fakeSource) Info() source.Info { return s.info }
 
 func (s fakeStore) Name() string                           { return "fake" }
 func (s fakeStore) LogDirs() []string                      { return nil }
@@ -128,7 +143,7 @@ func (w fakeWriter) WriteContext(_ context.Context, b []byte) (int, error) {
 // directory must be missing.
 func TestMountOfAnyStore(t *testing.T) {
 	fixture.Require(t, "/dev/fuse")
-	m, err := New(fakeStore{p: &fakePartition{records: []string{"zero", "one"}}}, filepath.Join(t.TempDir(), "mnt"), Options{})
+	m, err := New(newFakeStore(&fakePartition{records: []string{"zero", "one"}}, source.Info{}), filepath.Join(t.TempDir(), "mnt"), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

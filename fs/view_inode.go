@@ -11,23 +11,12 @@ import (
 
 	"klogfs/fs/internal/program"
 	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/source"
 	"klogfs/logstore/format"
 )
 
 // Log shippers save the inode number of a file and a position in it. So a view has the same number in every mount as
 // long as its positions mean the same, and another one when its text has shifted.
-
-// identifiedPartition is a Partition that can be told from an earlier one with its name.
-type identifiedPartition interface {
-	// identity is the same in every mount.
-	identity() string
-}
-
-// numberedText is a Text that can shift.
-type numberedText interface {
-	// Numbering changes when records get other positions. It is the same in every mount.
-	Numbering(ctx context.Context) (uint64, error)
-}
 
 // viewNumber is what the inode numbers of a view are made of.
 type viewNumber struct {
@@ -38,8 +27,8 @@ type viewNumber struct {
 // viewNumber returns the number of the view with a path.
 func (m *Mount) viewNumber(p Partition, k kind, name string) viewNumber {
 	identity := fmt.Sprint(p.ID())
-	if p, ok := p.(identifiedPartition); ok {
-		identity = p.identity()
+	if p, ok := p.(source.IdentifiedPartition); ok {
+		identity = p.Identity()
 	}
 	return viewNumber{k, fingerprint.OfNames(identity, name, fmt.Sprint(m.store.ReadsCommitted(), m.store.SkipsCorrupt(), format.Version))}
 }
@@ -54,7 +43,7 @@ func (v viewNumber) id(numbering uint64) gofs.StableAttr {
 // number of the node. Otherwise tail -F would print all records again after each deletion, and cp would refuse a
 // file that changes between its stat and its open.
 func (n *viewNode) renumber(request context.Context, caller program.Program, text any, out *fuse.AttrOut) error {
-	numbered, ok := text.(numberedText)
+	numbered, ok := text.(source.NumberedText)
 	if !ok || caller.Use != program.Unknown && caller.Use != program.Lists {
 		return nil
 	}

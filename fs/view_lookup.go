@@ -13,6 +13,7 @@ import (
 	"klogfs/fs/internal/program"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 )
 
 // enterView looks up a view. It never waits for a long text to be measured: the kernel also looks up files that it only
@@ -26,13 +27,13 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 	}
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 		size, err := v.announce(ctx)
-		if err == nil && !size.exact && n.m.opts.ExactSizes && n.m.remote == nil {
+		if err == nil && !size.exact && n.m.opts.ExactSizes && !n.m.info.Slow() {
 			size = v.measureBriefly(ctx, size)
 		}
 		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
 			return nil, errno
 		}
-		text, ok := size.text.(stableText)
+		text, ok := size.text.(source.StableText)
 		if !size.exact || !ok {
 			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
 		}
@@ -64,18 +65,12 @@ func (n *node) inputOfTail(ctx context.Context, v *viewNode) *viewNode {
 func (n *viewNode) measureBriefly(request context.Context, estimate announced) announced {
 	ctx, cancel := context.WithTimeout(request, timelimit.Of(lookupPatience))
 	defer cancel()
-	if text, ok := estimate.text.(measurableText); ok {
+	if text, ok := estimate.text.(source.MeasurableText); ok {
 		if size, err := text.SizeContext(ctx); err == nil { // else the next stat goes on, and gets the error
 			estimate.bytes, estimate.exact = size, true
 		}
 	}
 	return estimate
-}
-
-// stableText is a Text that never shifts without notice. Those of a cluster do, when its cleaner runs.
-type stableText interface {
-	// Generation changes when the text shifts.
-	Generation() uint64
 }
 
 // viewFile is a node that embeds viewNode.

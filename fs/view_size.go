@@ -10,6 +10,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/fs/internal/program"
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore/textfile"
 )
 
@@ -22,32 +24,14 @@ const (
 	estimateForNone = "none"
 )
 
-// measurableText is a Text whose size may be an estimate.
-type measurableText interface {
-	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
-	Unmeasured(ctx context.Context, most int64) (int64, error)
-	// SizeContext returns the length of the text.
-	SizeContext(ctx context.Context) (int64, error)
-}
-
-// estimatingReader is the TextReader of a measurableText.
-type estimatingReader interface {
-	Text() textfile.Text
-	IsEstimate() bool
-	HasTail(ctx context.Context, bytes int64) (bool, error)
-	SetUpperHalf(textfile.UpperHalf)
-}
-
-var _ = []estimatingReader{textReader{}, groupReader{}}
-
 // announced is a size that is known at once.
 type announced struct {
 	bytes int64
 	exact bool
-	// text is what the size is of. It may be a measurableText, a numberedText and a stableText.
+	// text is what the size is of. It may be a source.MeasurableText, a source.NumberedText and a source.StableText.
 	text any
 	// reader is nil unless the file is open.
-	reader estimatingReader
+	reader source.EstimatingReader
 }
 
 // announce returns the size that the open files have. If no file is open, it returns that of the current text.
@@ -59,7 +43,7 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 		if r := n.reader(); r != nil {
 			size.bytes, err = r.SizeContext(ctx)
 			size.exact = true
-			if r, ok := r.(estimatingReader); ok {
+			if r, ok := r.(source.EstimatingReader); ok {
 				size.exact, size.text, size.reader = !r.IsEstimate(), r.Text(), r
 			}
 			if !errors.Is(err, fs.ErrClosed) { // it may have been closed since
@@ -97,7 +81,7 @@ type told struct {
 // sizeFor returns the size for a program, if the announced one is an estimate.
 func (n *viewNode) sizeFor(request context.Context, caller program.Program, estimate announced) (int64, error) {
 	thread := callerID(request)
-	text, ok := estimate.text.(measurableText)
+	text, ok := estimate.text.(source.MeasurableText)
 	if !ok || n.upperHalf(thread) == textfile.FromEnd {
 		return estimate.bytes, nil
 	}
@@ -135,7 +119,7 @@ func (n *viewNode) isOpenIn(thread uint32) bool {
 }
 
 // useOf returns what a program does with the size. r is nil unless it has the file open.
-func (n *viewNode) useOf(request context.Context, caller program.Program, r estimatingReader) (program.Use, error) {
+func (n *viewNode) useOf(request context.Context, caller program.Program, r source.EstimatingReader) (program.Use, error) {
 	use, names := caller.Use, n.m.opts.EstimateFor
 	if use == program.Lists && r != nil { // such as sysseek of zsh
 		use = program.Unknown
@@ -166,12 +150,12 @@ func (n *viewNode) useOf(request context.Context, caller program.Program, r esti
 }
 
 // reaches reports whether the text is as long as a program's jump. It measures only what the program passes anyway.
-func (n *viewNode) reaches(request context.Context, caller program.Program, r estimatingReader) (bool, error) {
+func (n *viewNode) reaches(request context.Context, caller program.Program, r source.EstimatingReader) (bool, error) {
 	if caller.Reach == 0 {
 		return true, nil
 	}
 	view := measuredView{records: records{n.p.ID(), n.only}, format: n.format, by: caller}
-	wanted := measurement{File: n.name, Program: caller.Name, LogBytes: caller.Reach}
+	wanted := tree.Measurement{File: n.name, Program: caller.Name, LogBytes: caller.Reach}
 	return awaitMeasurement(request, n, view, wanted, limit{bytes: math.MaxInt64}, func(ctx context.Context) (bool, error) {
 		if caller.Use == program.Tails {
 			return r.HasTail(ctx, caller.Reach)

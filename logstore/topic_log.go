@@ -121,6 +121,8 @@ func (t *TopicLog) partitionsLocked() []*Partition {
 func (t *TopicLog) Append(r ProducerRecord) error { return produce.Produce(context.Background(), t, r) }
 
 // Single returns nil, because the topic may have several partitions.
+//
+// Deprecated: nothing calls it.
 func (t *TopicLog) Single() *produce.Producer { return nil }
 
 // Choose returns the partitions, and the number of the one for records without a key. size is the size

@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 
+	"klogfs/internal/source/open"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -65,7 +67,7 @@ func readings(path []*cli.Command, words []string) (lines []commandLine) {
 // the address of a cluster may come before them.
 func cutNames(words []string, n int) (names, others []string) {
 	for _, word := range words {
-		if len(names) < n && !isCluster(word) {
+		if len(names) < n && !open.IsCluster(word) {
 			names = append(names, word)
 		} else {
 			others = append(others, word)
@@ -153,7 +155,7 @@ func (l commandLine) find(name string) *givenFlag {
 // It returns an error for the mistakes that the library would miss or explain badly.
 func (l commandLine) flagsFirst() ([]string, error) {
 	switch hasSubcommands := len(l.command.Subcommands) > 0; {
-	case hasSubcommands && len(l.arguments) > 0 && !isCluster(l.arguments[0]):
+	case hasSubcommands && len(l.arguments) > 0 && !open.IsCluster(l.arguments[0]):
 		return nil, l.unknownCommand()
 	case l.find("help") != nil:
 		return append(l.path, "--help"), nil

@@ -5,26 +5,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"slices"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/daemon"
+	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
-)
-
-// The exit codes of cat are those of grep.
-const (
-	exitNothingFound = 1
-	exitTrouble      = 2
+	"klogfs/internal/source/open"
 )
 
 func catCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "cat",
 		Usage:     "print or search whole topics, in the order of time",
-		ArgsUsage: "LOGDIR[,LOGDIR...]|MOUNTPOINT|kafka://HOST:PORT TOPIC|GLOB...",
+		ArgsUsage: sourceForms + " TOPIC|GLOB...",
 		Description: `Examples:
   klogfs cat kafka://localhost:9092 orders
   klogfs cat --since 14:00 --until 14:05 --key '^c42$' /mnt/log 'order*'
@@ -44,9 +42,7 @@ record must match --grep, --key and each --header. A TIME looks like 14:00,
 On a terminal, each line begins with the time, the partition and the offset. In a pipe, the
 lines are the same as in the files values, records.jsonl, records.tsv and decoded.jsonl
 of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema, and then
---grep and --key match the decoded JSON.
-
-Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
+--grep and --key match the decoded JSON.` + exitHelp("cat"),
 		OnUsageError: usageError,
 		Action:       catAction,
 		Flags: slices.Concat([]cli.Flag{
@@ -69,7 +65,7 @@ Exit codes: 0 a record was found, 1 no record was found, 2 an error occurred.`,
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
 			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
-		}, clientFlags(), schemaFlags()),
+		}, sourceFlags(), schemaFlags()),
 	}
 }
 
@@ -110,21 +106,43 @@ func cat(c *cli.Context) (found int64, err error) {
 }
 
 func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *catOutput) (found int64, err error) {
-	source, err := openCatSource(c, opts.Topics, opts.Memory, out.report)
+	from, topics, err := catArguments(c)
 	if err != nil {
 		return 0, err
 	}
-	defer closeSoon(source.close) //nolint:errcheck // it was only read
+	opts.Topics = topics
+	store, err := readOptions(c)
+	if err != nil {
+		return 0, err
+	}
+	daemon.LimitMemory(store.DecodeBudget + opts.Memory)
+	log := slog.New(warnings{report: out.report})
+	schemas, err := newRegistry(c, registry.Options{Log: log})
+	if err != nil {
+		return 0, err
+	}
+	if from.Cluster == "" { // the search reports the problems of a cluster
+		store.Log = log
+	}
+	schemasTopic := c.String("schemas-topic")
+	store.Topics = func(name string) bool { return name == schemasTopic || opts.Topics.Has(name) }
+	in, err := openToRead(c, from, open.Options{
+		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
+	})
+	if err != nil {
+		return 0, err
+	}
+	defer closeSoon(in) //nolint:errcheck // it was only read
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}
-	opts.SkipCorrupt, opts.Report, opts.Timeout = source.skipCorrupt, out.report, source.timeout
-	opts.Schemas = source.schemas
+	schemas.ReadFrom(in)
+	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
 	if !opts.Format.Decodes() && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
-	s := search.New(source, opts, out)
+	s := search.New(in, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)
-	return found, source.explain(err)
+	return found, explainUnknownTopic(err, in)
 }

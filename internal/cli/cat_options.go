@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,10 +15,10 @@ import (
 	"klogfs/internal/search/match"
 )
 
-// catOptions checks the command line of cat. It doesn't set the options that depend on the source.
+// catOptions checks the flags of cat. They come before the arguments: if one lacks its value, as in grep --color, it has
+// taken an argument.
 func catOptions(c *cli.Context) (opts search.Options, err error) {
-	opts = search.Options{Topics: c.Args().Tail(), Limit: c.Int64("max-messages"), Follow: c.Bool("follow")}
-	// The flags come first: if one lacks its value, as in grep --color, it has taken an argument.
+	opts = search.Options{Limit: c.Int64("max-messages"), Follow: c.Bool("follow")}
 	if err := parseCatTimes(c, &opts); err != nil {
 		return opts, err
 	}
@@ -45,22 +44,7 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 	case opts.Follow && c.Bool("count") && !c.IsSet("until") && !c.IsSet("max-messages"):
 		return opts, usage("--count with --follow would never print anything: add --until or -n")
 	}
-	return opts, checkCatArguments(c.Args().First(), opts.Topics)
-}
-
-func checkCatArguments(source string, topics search.Topics) error {
-	switch {
-	case len(splitList(source)) == 0:
-		return usage("cat needs a log directory, a mount point or kafka://HOST:PORT, and a topic")
-	case slices.ContainsFunc(topics, isCluster):
-		return usage("the cluster must come first: klogfs cat kafka://HOST:PORT TOPIC")
-	case len(topics) == 0:
-		return cmp.Or(checkMountRoot(source), usage("TOPIC is missing: give a name, or '*' for all topics"))
-	}
-	if err := topics.Validate(); err != nil {
-		return usage("%v", err)
-	}
-	return nil
+	return opts, nil
 }
 
 func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search"
 )
 
@@ -65,7 +66,7 @@ func (o *catOutput) watch(ctx context.Context, follows bool, run func(context.Co
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		defer o.stderr.erase()
-		for begun := time.Now(); ctx.Err() == nil; pause(ctx, interval) {
+		for begun := time.Now(); ctx.Err() == nil; _ = timelimit.Sleep(ctx, interval) {
 			if follows && isReaderGone(o.stdout) { // as with klogfs cat --follow | head
 				cancel(errReaderGone)
 			}

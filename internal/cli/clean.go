@@ -1,60 +1,57 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/open"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 )
-
-// passResults has the results of the last passes, as in the status.json of a mount.
-type passResults struct {
-	Retention  logstore.RetentionPass `json:"retention"`
-	Compaction clean.Summary          `json:"compaction"`
-}
 
 // pass is work that a mounted store does regularly, and a command does at once.
 type pass struct {
 	// name is the name of the command. Writing it to the file control of a mount starts
 	// the pass there.
-	name    string
-	run     func(*logstore.Store) (passResults, error)
-	summary func(*passResults) string
+	name string
+	// The results are fields of the status of a mount.
+	run     func(*logstore.Store) (tree.Status, error)
+	summary func(*tree.Status) string
 	// failure returns the error message of the pass, or "".
-	failure func(*passResults) string
+	failure func(*tree.Status) string
 }
 
 var retentionPass = pass{
 	name: "clean",
-	run: func(s *logstore.Store) (passResults, error) {
+	run: func(s *logstore.Store) (tree.Status, error) {
 		p, err := s.ApplyRetention()
-		return passResults{Retention: p}, err
+		return tree.Status{Retention: &p}, err
 	},
-	summary: func(done *passResults) string {
-		p := &done.Retention
+	summary: func(done *tree.Status) string {
+		p := done.Retention
 		return fmt.Sprintf("Deleted %s (%s) and kept %s (%s) in %s. Took %s.",
 			plural(int(p.Deleted), "segment", "segments"), size(p.DeletedBytes), plural(p.Kept, "segment", "segments"), size(p.KeptBytes),
 			plural(p.Partitions, "partition", "partitions"), time.Duration(p.Took)*time.Millisecond)
 	},
-	failure: func(done *passResults) string { return done.Retention.Error },
+	failure: func(done *tree.Status) string { return cmp.Or(done.Retention, new(logstore.RetentionPass)).Error },
 }
 
 var compactionPass = pass{
 	name: "compact",
-	run: func(s *logstore.Store) (passResults, error) {
+	run: func(s *logstore.Store) (tree.Status, error) {
 		p, err := s.Compact(context.Background())
-		return passResults{Compaction: p}, err
+		return tree.Status{Compaction: &p}, err
 	},
-	summary: func(done *passResults) string {
-		p := &done.Compaction
+	summary: func(done *tree.Status) string {
+		p := done.Compaction
 		left := fmt.Sprintf("%s can't be compacted yet, %s of that because it is in active segments.", size(p.LeftBytes), size(p.GrowingBytes))
 		if p.ReadRecords == 0 {
 			return "Nothing was compacted: " + left
@@ -63,7 +60,7 @@ var compactionPass = pass{
 			p.KeptRecords, p.ReadRecords, size(p.KeptBytes), size(p.ReadBytes), plural(p.Partitions, "partition", "partitions"),
 			time.Duration(p.Took)*time.Millisecond, left)
 	},
-	failure: func(done *passResults) string { return done.Compaction.Error },
+	failure: func(done *tree.Status) string { return cmp.Or(done.Compaction, new(clean.Summary)).Error },
 }
 
 func size(bytes int64) string { return humanize.IBytes(uint64(bytes)) }
@@ -112,14 +109,11 @@ func (p *pass) action(c *cli.Context) error {
 	if mount != "" && (c.IsSet("c") || c.IsSet("config")) {
 		return usage("-c and --config can't be combined with --mount: the store uses the server properties it was mounted with")
 	}
-	var done passResults
+	var done tree.Status
 	if mount != "" {
-		done, err = p.runMounted(mount)
+		done, err = p.runMounted(c, mount)
 	} else {
-		err = withStore(c, func(s *logstore.Store) error {
-			done, err = p.run(s)
-			return err
-		})
+		done, err = p.runInLogDirs(c)
 	}
 	if err == nil {
 		fmt.Fprintln(c.App.Writer, p.summary(&done))
@@ -127,68 +121,32 @@ func (p *pass) action(c *cli.Context) error {
 	return err
 }
 
-// runMounted runs the pass in a mounted store.
-func (p *pass) runMounted(mount string) (done passResults, err error) {
-	err = writeLine(filepath.Join(mount, "control"), p.name)
-	if err := readJSON(filepath.Join(mount, "status.json"), &done); err != nil {
-		return done, hintNoMount(mount, err)
+func (p *pass) runMounted(c *cli.Context, point string) (tree.Status, error) {
+	m, err := openMount(c, point)
+	if err != nil {
+		return tree.Status{}, err
 	}
+	err = m.RunPass(p.name)
+	done, gone := m.Status()
 	if cause := p.failure(&done); err != nil && cause != "" {
 		err = fmt.Errorf("%w: %s", err, cause)
 	}
-	return done, err
+	return done, cmp.Or(gone, err)
 }
 
-// writeLine writes a line to an existing file of a mount.
-func writeLine(name, line string) error {
-	f, err := os.OpenFile(name, os.O_WRONLY, 0)
-	if err != nil {
-		return storeError(err)
-	}
-	_, err = f.WriteString(line + "\n")
-	return storeError(errors.Join(err, f.Close()))
-}
-
-// withStore calls openStore with the server properties given with --config and -c.
-func withStore(c *cli.Context, action func(*logstore.Store) error) error {
+func (p *pass) runInLogDirs(c *cli.Context) (done tree.Status, _ error) {
 	config, err := serverConfig(c)
 	if err != nil {
-		return err
+		return done, err
 	}
-	return openStore(c, logstore.Options{Config: config, MustExist: true}, action)
-}
-
-// openStore opens the store of --log-dirs, runs the action and closes the store.
-func openStore(c *cli.Context, opts logstore.Options, action func(*logstore.Store) error) error {
 	dirs, err := logDirsFlag(c)
 	if err != nil {
+		return done, err
+	}
+	opts := open.Options{Options: logstore.Options{Config: config, MustExist: true}}
+	err = withSource(c, open.Address{LogDirs: dirs}, opts, func(s source.Source) (err error) {
+		done, err = p.run(s.(*local.Store).Store)
 		return err
-	}
-	if opts.Log, err = newLogger(c.App.ErrWriter, "warn", "text"); err != nil {
-		return err
-	}
-	defer flushLog(opts.Log)
-	for _, dir := range dirs {
-		if _, err := os.Stat(dir); err != nil {
-			return fmt.Errorf("open log directory: %w", err)
-		}
-	}
-	opts.ByHand = true
-	store, err := logstore.Open(dirs, opts)
-	if err != nil {
-		return hintUseMount(err)
-	}
-	if !opts.ReadOnly && !store.Writable() {
-		return errors.Join(fmt.Errorf("%s belongs to %s: klogfs can only read it", c.String("log-dirs"), owner(store)), store.Close())
-	}
-	announceNew(c.App.ErrWriter, store)
-	return errors.Join(action(store), store.Close())
-}
-
-// owner names the writer of a read-only store, for error messages.
-func owner(store *logstore.Store) string {
-	if store.IsMirror() {
-		return "the mirror of a cluster"
-	}
-	return "a Kafka broker"
+	})
+	return done, err
 }

@@ -1,5 +1,5 @@
-// Package cli implements the klogfs commands. Each file has one command: its flags,
-// its help text and its action. Commands return errors, and only Run turns them into
+// Package cli implements the klogfs commands. A file has the flags, the help text
+// and the action of a command, and prints its results. The work is done in other packages. Commands return errors, and only Run turns them into
 // messages and exit codes.
 package cli
 
@@ -19,13 +19,6 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/dump"
-)
-
-// Exit codes.
-const (
-	exitFailed  = 1 // the command failed
-	exitUsage   = 2 // the command line is wrong
-	exitDamaged = 3 // the command succeeded, but found damaged data
 )
 
 // errUsage is returned when the flags or arguments of a command are wrong.
@@ -52,8 +45,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 A store is one or more log directories that klogfs can write to.
 
 Results are printed to standard output, messages and errors to standard error.
-Exit codes: 0 success, 1 failure, 2 wrong command line, 3 damaged data found.
-The exit codes of cat are those of grep.`,
+The exit codes of cat are those of grep.` + exitHelp(""),
 		Flags:                     []cli.Flag{cli.HelpFlag}, // the library adds it only with its own help command
 		DisableSliceFlagSeparator: true,                     // cleanup.policy=compact,delete is one setting
 

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/cli/complete"
+	"klogfs/internal/source/open"
 )
 
 func completionCommand() *cli.Command {
@@ -108,7 +109,14 @@ func candidates(ctx context.Context, commands []*cli.Command, r *complete.Reques
 		return subcommands(before)
 	}
 	l.arguments = before.arguments
-	values, _ := argumentCompleter(l.command, len(l.arguments)) // a test checks that all arguments are known
+	i := len(l.arguments)
+	if strings.Contains(l.command.ArgsUsage, sourceForms) && len(flaggedSources(l.value)) > 0 {
+		i++
+	}
+	if l.command.ArgsUsage == sourceArgument && r.Word == "" && !before.flagsEnded { // flags are more useful than directories
+		return l.flagNames()
+	}
+	values, _ := argumentCompleter(l.command, i) // a test checks that all arguments are known
 	if found := values(l, r.Word); len(found) > 0 || r.Word != "" || before.flagsEnded {
 		return found
 	}
@@ -123,7 +131,7 @@ type completion struct {
 }
 
 func subcommands(line commandLine) (found []complete.Candidate) {
-	if len(line.arguments) > 0 && !isCluster(line.arguments[0]) {
+	if len(line.arguments) > 0 && !open.IsCluster(line.arguments[0]) {
 		return nil
 	}
 	for _, sub := range line.command.VisibleCommands() {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,9 +9,12 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/cli/complete"
-	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/source"
+	"klogfs/internal/source/mounted"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -36,65 +38,35 @@ func expandHome(path string) string {
 	return path
 }
 
-// source returns what the line names: a cluster, or else a mount point or log directories.
-func (l completion) source() (address string, dirs []string) {
-	name := cmp.Or(l.value("log-dirs"), l.value("mount"), withScheme(l.value("bootstrap-server")))
-	if name == "" && len(l.arguments) > 0 {
-		name = l.arguments[0]
-	}
-	if isCluster(name) {
-		return name, nil
-	}
-	return "", splitList(name)
-}
-
-// partitions returns the partitions of the store that the line names. Log directories and mounts have
-// a directory for each of them, so the store needn't be opened.
-func (l completion) partitions() (all []logstore.TopicPartition) {
-	address, dirs := l.source()
-	for _, dir := range dirs {
-		entries, _ := os.ReadDir(dir)
-		for _, e := range entries {
-			if tp, err := logstore.ParseTopicPartition(e.Name()); err == nil {
-				all = append(all, tp)
-			}
+// ask returns what a function finds in the source that the line names. Of log directories, it opens only some topics.
+func (l completion) ask(topics func(string) bool, find func(source.Source) []string) []complete.Candidate {
+	all := flaggedSources(l.value)
+	if len(all) == 0 && len(l.arguments) > 0 {
+		if from, err := open.Parse(l.arguments[0]); err == nil {
+			all = append(all, from)
 		}
 	}
-	l.withClient(address, func(client *cluster.Client) {
-		metadata, _ := client.Metadata(l.ctx)
-		for name, topic := range metadata.Topics {
-			for i := range topic.Leaders {
-				all = append(all, logstore.TopicPartition{Topic: name, Partition: int32(i)})
-			}
-		}
-	})
-	return all
-}
-
-// withClient calls ask if address is that of a cluster that answers.
-func (l completion) withClient(address string, ask func(*cluster.Client)) {
-	if address == "" {
-		return
+	opts, err := open.Options{Timeout: timelimit.Of(completionTime)}, error(nil)
+	opts.Options = logstore.Options{Topics: topics, ReadOnly: true, MustExist: true, ByHand: true, Background: true}
+	if file := l.value("command-config"); file != "" {
+		opts.Login, err = login.ReadConfig(file)
 	}
-	var config login.Config
-	brokers, err := cluster.ParseAddress(address)
-	if file := l.value("command-config"); file != "" && err == nil {
-		config, err = login.ReadConfig(file)
+	if len(all) == 0 || err != nil {
+		return nil
 	}
+	s, err := open.Source(l.ctx, all[0], opts)
 	if err != nil {
-		return
+		return nil
 	}
-	if client, err := cluster.Dial(l.ctx, brokers, config); err == nil {
-		defer client.Close()
-		ask(client)
-	}
+	defer closeSoon(s) //nolint:errcheck // it was only read
+	return words("", find(s)...)
 }
 
-func topicNames(l completion, _ string) (found []complete.Candidate) {
-	for _, tp := range l.partitions() {
-		found = append(found, complete.Candidate{Word: tp.Topic})
-	}
-	return found
+func topicNames(l completion, word string) []complete.Candidate {
+	return l.ask(func(topic string) bool { return strings.HasPrefix(topic, word) }, func(s source.Source) []string {
+		names, _ := s.TopicNames(l.ctx)
+		return names
+	})
 }
 
 // topicPartitions completes a topic, and after a colon its partitions, as in orders:0,2.
@@ -103,36 +75,27 @@ func topicPartitions(l completion, word string) []complete.Candidate {
 	if !ok {
 		return topicNames(l, word)
 	}
-	return prefixed(topic+":", list(func(completion, string) (found []complete.Candidate) {
-		for _, tp := range l.partitions() {
-			if tp.Topic == topic {
-				found = append(found, complete.Candidate{Word: strconv.Itoa(int(tp.Partition))})
+	return prefixed(topic+":", list(func(completion, string) []complete.Candidate {
+		return l.ask(func(name string) bool { return name == topic }, func(s source.Source) (numbers []string) {
+			t, _ := s.Topic(l.ctx, topic)
+			for _, n := range t.Partitions {
+				numbers = append(numbers, strconv.Itoa(int(n)))
 			}
-		}
-		return found
+			return numbers
+		})
 	})(l, numbers))
 }
 
 func groupNames(l completion, _ string) []complete.Candidate {
-	var names []string
-	switch address, dirs := l.source(); {
-	case len(dirs) == 0:
-		l.withClient(address, func(client *cluster.Client) { names, _ = client.Groups(l.ctx) })
-	case isMount(dirs[0]):
-		names, _ = mountedGroups{mountedTopics: mountedTopics{dirs[0]}}.groups()
-	default:
-		hasGroups := func(topic string) bool { return topic == layout.GroupsTopic }
-		if store, err := logstore.Open(dirs, logstore.Options{Topics: hasGroups, ReadOnly: true, MustExist: true, ByHand: true}); err == nil {
-			names, _ = store.Groups()
-			_ = store.Close()
-		}
-	}
-	return words("", names...)
+	return l.ask(func(topic string) bool { return topic == layout.GroupsTopic }, func(s source.Source) []string {
+		names, _ := s.Groups(l.ctx)
+		return names
+	})
 }
 
-// mounted returns the klogfs mounts whose path begins with word. They are relative to the working
+// mountsWith returns the klogfs mounts whose path begins with word. They are relative to the working
 // directory if word is. It doesn't look at the mounts themselves, which may hang.
-func mounted(word string) (points []string) {
+func mountsWith(word string) (points []string) {
 	mounts, _ := mountinfo.GetMounts(mountinfo.FSTypeFilter("fuse.klogfs"))
 	dir, _ := filepath.Split(word)
 	parent, _ := filepath.Abs(dir)
@@ -150,7 +113,7 @@ func mounted(word string) (points []string) {
 
 // mountPoints completes the path of a klogfs mount. Any directory can become one, or lead to one through a link.
 func mountPoints(l completion, word string) []complete.Candidate {
-	if points := mounted(word); len(points) > 0 && l.command.Name != "mount" {
+	if points := mountsWith(word); len(points) > 0 && l.command.Name != "mount" {
 		return words("", points...)
 	}
 	return complete.Dirs(word)
@@ -158,11 +121,11 @@ func mountPoints(l completion, word string) []complete.Candidate {
 
 // partitionDirs completes the path of a partition in a mount.
 func partitionDirs(_ completion, word string) []complete.Candidate {
-	if points := mounted(word); len(points) > 0 {
+	if points := mountsWith(word); len(points) > 0 {
 		return words("/", points...)
 	}
 	found := complete.Dirs(word)
-	if dir, _ := filepath.Split(word); !isMount(dir + ".") {
+	if dir, _ := filepath.Split(word); !mounted.IsMount(dir + ".") {
 		return found
 	}
 	for i := range found {

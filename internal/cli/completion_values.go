@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/config"
@@ -123,7 +124,7 @@ func words(suffix string, names ...string) []complete.Candidate {
 func list(values completer) completer {
 	return func(l completion, word string) []complete.Candidate {
 		n := strings.LastIndex(word, ",") + 1
-		given := splitList(word[:n])
+		given := usertext.SplitList(word[:n])
 		return prefixed(word[:n], slices.DeleteFunc(values(l, word[n:]), func(c complete.Candidate) bool { return slices.Contains(given, c.Word) }))
 	}
 }
@@ -144,13 +145,7 @@ func files(_ completion, word string) []complete.Candidate { return complete.Fil
 
 func dirs(_ completion, word string) []complete.Candidate { return complete.Dirs(word) }
 
-// scheme completes the beginning of a cluster's address. For an empty word, flags or directories are more useful.
-func scheme(l completion, word string) []complete.Candidate {
-	if word == "" && strings.HasPrefix(l.command.ArgsUsage, "[") {
-		return nil
-	}
-	return words("", cluster.Scheme)
-}
+func scheme(completion, string) []complete.Candidate { return words("", cluster.Scheme) }
 
 func topicKeys(suffix string) completer {
 	return func(completion, string) []complete.Candidate {

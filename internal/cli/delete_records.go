@@ -4,16 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/fs"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
@@ -23,7 +20,7 @@ func deleteRecordsCommand() *cli.Command {
 		Usage:     "delete the oldest records of partitions, like kafka-delete-records.sh",
 		ArgsUsage: sourceArgument,
 		Description: `  klogfs delete-records kafka://broker:9092 --offset-json-file offsets.json
-  klogfs delete-records --mount /mnt/log --offset-json-file offsets.json
+  klogfs delete-records /mnt/log --offset-json-file offsets.json
 
 This offsets.json deletes the records of orders-0 below offset 100:
 
@@ -46,7 +43,7 @@ type deletion struct {
 }
 
 func deleteRecordsAction(c *cli.Context) error {
-	from, err := parseSource(c)
+	from, err := parseOnlySource(c)
 	if err != nil {
 		return err
 	}
@@ -61,18 +58,8 @@ func deleteRecordsAction(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("parse %s: %w", c.String("offset-json-file"), err)
 	}
-	if from.mount != "" {
-		return deleteRecords(c.App.Writer, deletions, func(d deletion) (int64, error) { return deleteMounted(from.mount, d) })
-	}
-	return from.open(c, logstore.Options{MustExist: true}, func(s fs.Store) error {
-		return deleteRecords(c.App.Writer, deletions, func(d deletion) (int64, error) {
-			p, err := s.Partition(c.Context, d.tp)
-			if err != nil {
-				return 0, err
-			}
-			return p.DeleteRecords(c.Context, d.before)
-		})
-	})
+	opts := open.Options{Options: logstore.Options{MustExist: true}}
+	return withSource(c, from, opts, func(s source.Source) error { return deleteRecords(c, s, deletions) })
 }
 
 // errNotDeleted is returned when deleting the records of some partitions failed. The
@@ -81,12 +68,17 @@ var errNotDeleted = errors.New("not all records were deleted")
 
 // deleteRecords deletes records and prints the same output as Kafka's tool
 // (org.apache.kafka.tools.DeleteRecordsCommand).
-func deleteRecords(w io.Writer, deletions []deletion, remove func(deletion) (int64, error)) error {
+func deleteRecords(c *cli.Context, s source.Source, deletions []deletion) error {
+	w := c.App.Writer
 	fmt.Fprintln(w, "Executing records delete operation")
 	var results strings.Builder
 	var failed error
 	for _, d := range deletions {
-		low, err := remove(d)
+		var low int64
+		log, err := s.Log(c.Context, d.tp)
+		if err == nil {
+			low, err = log.DeleteRecords(c.Context, d.before)
+		}
 		if err != nil {
 			fmt.Fprintf(&results, "partition: %s\terror: %v\n", d.tp, err)
 			failed = errNotDeleted
@@ -96,25 +88,6 @@ func deleteRecords(w io.Writer, deletions []deletion, remove func(deletion) (int
 	}
 	fmt.Fprint(w, "Records delete operation completed:\n", results.String())
 	return failed
-}
-
-// deleteMounted deletes records through the files of a mount.
-func deleteMounted(mount string, d deletion) (int64, error) {
-	name := filepath.Join(mount, d.tp.String(), "log-start-offset")
-	err := writeLine(name, strconv.FormatInt(d.before, 10))
-	switch {
-	case errors.Is(err, syscall.EINVAL):
-		return 0, fmt.Errorf("%w: the log ends before offset %d", logstore.ErrOffsetOutOfRange, d.before)
-	case errors.Is(err, syscall.EPERM):
-		return 0, fmt.Errorf("%w: %w", logstore.ErrNotDeletable, err)
-	case err != nil:
-		return 0, err
-	}
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 }
 
 // parseDeletions decodes the file of kafka-delete-records.sh.

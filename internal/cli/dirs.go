@@ -1,17 +1,16 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sys/unix"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/logdir"
+	"klogfs/internal/source/mounted"
+	"klogfs/internal/source/open"
+	"klogfs/internal/source/tree"
 )
 
 // storeFlags returns the flags that say which store a command uses: the one in some log
@@ -27,27 +26,33 @@ func storeFlags() []cli.Flag {
 // mountFlag returns the mount point of --mount, or "" if --log-dirs is given instead. It
 // returns an error if the command line has both flags, neither of them, arguments, or a cluster.
 func mountFlag(c *cli.Context) (string, error) {
-	if isCluster(c.Args().First()) || isCluster(c.String("mount")) {
+	if open.IsCluster(c.Args().First()) || open.IsCluster(c.String("mount")) {
 		return "", errCluster
 	}
 	if c.NArg() > 0 {
 		return "", unexpectedArgument(c)
 	}
-	dirs, mount := splitList(c.String("log-dirs")), c.String("mount")
+	dirs, mount := usertext.SplitList(c.String("log-dirs")), c.String("mount")
 	if len(dirs) > 0 && mount != "" {
 		return "", usage("give only one of --log-dirs and --mount")
 	}
 	if len(dirs) == 0 && mount == "" {
 		return "", usage("give --log-dirs or --mount")
 	}
-	if mount != "" && (mountedTopics{mount}).isCluster() {
-		advice := "the brokers manage their logs"
-		if c.Bool("sizes") {
-			advice = "programs get sizes when they need them; mount with --exact-sizes to lift the limits for that"
-		}
-		return "", fmt.Errorf("%s is the mount of a cluster, but %s needs log directories: %s", mount, c.Command.Name, advice)
-	}
 	return mount, nil
+}
+
+// openMount opens the mount of --mount, for a command that needs log directories behind it.
+func openMount(c *cli.Context, point string) (*mounted.Mount, error) {
+	m, err := mounted.Open(point, mounted.Options{})
+	if err != nil || len(m.Info().LogDirs) > 0 {
+		return m, err
+	}
+	advice := "the brokers manage their logs"
+	if c.Bool("sizes") {
+		advice = "programs get sizes when they need them; mount with --exact-sizes to lift the limits for that"
+	}
+	return nil, fmt.Errorf("%s is the mount of a cluster, but %s needs log directories: %s", point, c.Command.Name, advice)
 }
 
 func unexpectedArgument(c *cli.Context) error { return unexpected(c.Args().First()) }
@@ -64,21 +69,25 @@ var errCluster = usage("a kafka:// address is a cluster, not a directory: klogfs
 
 // logDirsFlag returns the directories of --log-dirs.
 func logDirsFlag(c *cli.Context) ([]string, error) {
-	dirs := splitList(c.String("log-dirs"))
+	dirs := usertext.SplitList(c.String("log-dirs"))
+	return dirs, checkLogDirsFlag(dirs)
+}
+
+func checkLogDirsFlag(dirs []string) error {
 	for _, dir := range dirs {
-		if isCluster(dir) {
-			return nil, errCluster
+		if open.IsCluster(dir) {
+			return errCluster
 		}
-		if isMount(dir) {
-			return nil, usage("%s is a klogfs mount: use --mount %s", dir, usertext.ShellPath(dir))
+		if mounted.IsMount(dir) {
+			return usage("%s is a klogfs mount: use --mount %s", dir, usertext.ShellPath(dir))
 		}
 	}
-	return dirs, nil
+	return nil
 }
 
 // logDirArgs returns the log directories of a command that takes no other arguments.
 func logDirArgs(c *cli.Context) ([]string, error) {
-	dirs := splitList(strings.Join(c.Args().Slice(), ","))
+	dirs := usertext.SplitList(strings.Join(c.Args().Slice(), ","))
 	if len(dirs) == 0 {
 		return nil, usage("LOGDIR is missing")
 	}
@@ -88,63 +97,16 @@ func logDirArgs(c *cli.Context) ([]string, error) {
 // checkNotMounts returns an error if one of the log directories is in a klogfs mount, or is a cluster.
 func checkNotMounts(dirs []string) error {
 	for _, dir := range dirs {
-		if isCluster(dir) {
+		if open.IsCluster(dir) {
 			return errCluster
 		}
-		if !isMount(dir) {
+		if !mounted.IsMount(dir) {
 			continue
 		}
-		for parent := filepath.Dir(dir); parent != dir && isMount(parent); parent = filepath.Dir(dir) {
-			dir = parent
+		if point, _ := mounted.Root(dir); point != "" {
+			dir = point
 		}
-		return usage("%s is a klogfs mount: give its log directories instead, listed as logDirs in %s", dir, filepath.Join(dir, "status.json"))
+		return usage("%s is a klogfs mount: give its log directories instead, listed as logDirs in %s", dir, filepath.Join(dir, tree.StatusFile))
 	}
 	return nil
-}
-
-// isMount reports whether dir is the root of a klogfs mount, or a partition there.
-func isMount(dir string) bool {
-	if !isFUSE(dir) {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(dir, "status.json"))
-	return err == nil && !logdir.IsLogDir(dir) // a mirror has such a file, too
-}
-
-func isFUSE(dir string) bool {
-	var info unix.Statfs_t
-	return unix.Statfs(dir, &info) == nil && info.Type == unix.FUSE_SUPER_MAGIC
-}
-
-// isOrWasMount is like isMount, but also true if the process of the mount has ended.
-func isOrWasMount(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "status.json"))
-	return errors.Is(err, unix.ENOTCONN) || isMount(dir)
-}
-
-// mountRoot returns the absolute path of a mount point, which stays valid when the mount is restarted. If name is the
-// directory of a partition or a topic, below is its last element.
-func mountRoot(name string) (point, below string, err error) {
-	if point, err = filepath.Abs(name); err != nil {
-		return "", "", err
-	}
-	parent := filepath.Dir(point)
-	if filepath.Base(parent) == "topics" {
-		parent = filepath.Dir(parent)
-	}
-	if isMount(parent) {
-		return parent, filepath.Base(point), nil
-	}
-	return point, "", nil
-}
-
-// splitList splits a list at its commas. It omits empty elements.
-func splitList(s string) []string {
-	var all []string
-	for _, element := range strings.Split(s, ",") {
-		if element = strings.TrimSpace(element); element != "" {
-			all = append(all, element)
-		}
-	}
-	return all
 }

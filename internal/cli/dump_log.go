@@ -21,8 +21,7 @@ func dumpLogCommand() *cli.Command {
   klogfs dump-log --files 00000000000000000000.index --verify-index-only
   klogfs dump-log --files 00000000000000000000.log --json --from 500 | jq .value
 
-Without --json, the output is the same as that of Kafka's tool. The exit code is 3 if
-there is damage.`,
+Without --json, the output is the same as that of Kafka's tool.` + exitHelp("dump-log"),
 		OnUsageError: usageError,
 		Action:       dumpLog,
 		Flags: []cli.Flag{

@@ -120,3 +120,13 @@ func defaultText(flag cli.Flag) string {
 	}
 	return strings.Trim(flag.(cli.DocGenerationFlag).GetDefaultText(), `"`)
 }
+
+// refuseFlags returns an error if one of some flags is given.
+func refuseFlags(c *cli.Context, reason string, names ...string) error {
+	for _, name := range names {
+		if c.IsSet(name) {
+			return usage("--%s %s", name, reason)
+		}
+	}
+	return nil
+}

@@ -1,18 +1,16 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
@@ -23,11 +21,11 @@ func groupsCommand() *cli.Command {
 		ArgsUsage: sourceArgument,
 		Description: `Choose one of --list, --describe, --reset-offsets, --delete and --delete-offsets.
 
-  klogfs groups --mount /mnt/log --list
-  klogfs groups --mount /mnt/log --describe --all-groups
+  klogfs groups /mnt/log --list
+  klogfs groups /mnt/log --describe --all-groups
   klogfs groups kafka://broker:9092 --describe --group billing
-  klogfs groups --mount /mnt/log --reset-offsets --group billing --topic orders --to-datetime 2026-01-01T00:00:00.000 --execute
-  klogfs groups --log-dirs /var/lib/kafka/data --reset-offsets --group billing --all-topics --to-current --export > offsets.csv`,
+  klogfs groups /mnt/log --reset-offsets --group billing --topic orders --to-datetime 2026-01-01T00:00:00.000 --execute
+  klogfs groups /var/lib/kafka/data --reset-offsets --group billing --all-topics --to-current --export > offsets.csv`,
 		OnUsageError: usageError,
 		Action:       groupsAction,
 		Flags: append(sourceFlags(),
@@ -56,12 +54,12 @@ func groupsCommand() *cli.Command {
 }
 
 // groupActions are the actions of the command, by their flags.
-var groupActions = map[string]func(*cli.Context, groupStore) error{
+var groupActions = map[string]func(*cli.Context, source.Source) error{
 	"list": groupsList, "describe": groupsDescribe, "reset-offsets": groupsReset, "delete": groupsDelete, "delete-offsets": groupsDeleteOffsets,
 }
 
 func groupsAction(c *cli.Context) error {
-	var action func(*cli.Context, groupStore) error
+	var action func(*cli.Context, source.Source) error
 	for name, a := range groupActions {
 		if c.Bool(name) && action != nil {
 			return usage("give only one of --list, --describe, --reset-offsets, --delete and --delete-offsets")
@@ -76,38 +74,43 @@ func groupsAction(c *cli.Context) error {
 	if !c.Bool("list") && !c.Bool("all-groups") && len(c.StringSlice("group")) == 0 {
 		return usage("give --group or --all-groups")
 	}
+	from, err := parseOnlySource(c)
+	if err != nil {
+		return err
+	}
 	writes := c.Bool("execute") || c.Bool("delete") || c.Bool("delete-offsets")
-	return withGroups(c, writes, func(s groupStore) error { return action(c, s) })
+	opts := open.Options{Options: logstore.Options{ReadOnly: !writes, MustExist: true}}
+	return withSource(c, from, opts, func(s source.Source) error { return action(c, s) })
 }
 
 // selectedGroups returns the groups given with --group or --all-groups.
-func selectedGroups(c *cli.Context, s groupStore) ([]string, error) {
+func selectedGroups(c *cli.Context, s source.Source) ([]string, error) {
 	if c.Bool("all-groups") {
-		return s.groups()
+		return s.Groups(c.Context)
 	}
 	return c.StringSlice("group"), nil
 }
 
-func groupsList(c *cli.Context, s groupStore) error {
-	groups, err := s.groups()
+func groupsList(c *cli.Context, s source.Source) error {
+	groups, err := s.Groups(c.Context)
 	for _, group := range groups {
 		fmt.Fprintln(c.App.Writer, shown(c.App.Writer, group))
 	}
 	return err
 }
 
-func groupsDescribe(c *cli.Context, s groupStore) error {
+func groupsDescribe(c *cli.Context, s source.Source) error {
 	groups, err := selectedGroups(c, s)
 	if err != nil {
 		return err
 	}
 	for i, group := range groups {
-		members, err := s.members(group)
-		if errors.Is(err, errMembersUnknown) && i == 0 {
+		members, err := s.Members(c.Context, group)
+		if errors.Is(err, source.ErrMembersUnknown) && i == 0 {
 			fmt.Fprintf(c.App.ErrWriter, "klogfs: %v\n", err)
 		}
-		if err == nil || errors.Is(err, errMembersUnknown) {
-			err = describeGroup(c.App.Writer, s, group, members)
+		if err == nil || errors.Is(err, source.ErrMembersUnknown) {
+			err = describeGroup(c, s, group, members)
 		}
 		if err != nil {
 			return fmt.Errorf("describe group %s: %w", group, err)
@@ -117,24 +120,25 @@ func groupsDescribe(c *cli.Context, s groupStore) error {
 }
 
 // describeGroup prints the same table as Kafka's ConsumerGroupCommand.
-func describeGroup(w io.Writer, s groupStore, group string, members map[logstore.TopicPartition]cluster.Member) error {
-	committed, err := s.committed(group)
+func describeGroup(c *cli.Context, s source.Source, group string, members map[logstore.TopicPartition]source.Member) error {
+	committed, err := source.CommittedOffsets(c.Context, s, group)
 	if err != nil && (!errors.Is(err, logstore.ErrUnknownGroup) || len(members) == 0) {
 		return err
 	}
-	all, idWidth, hostWidth := map[logstore.TopicPartition]cluster.Member{}, width(""), width("")
+	all, idWidth, hostWidth := map[logstore.TopicPartition]source.Member{}, width(""), width("")
 	for tp := range committed {
-		all[tp] = cluster.Member{ID: "-", Host: "-", ClientID: "-"}
+		all[tp] = source.Member{ID: "-", Host: "-", ClientID: "-"}
 	}
 	for tp, m := range members {
 		all[tp], idWidth, hostWidth = m, max(idWidth, width(m.ID)), max(hostWidth, width(m.Host))
 	}
-	partitions, group := sortedPartitions(all), shown(w, group)
+	w := c.App.Writer
+	partitions, group := source.SortedPartitions(all), shown(w, group)
 	format := fmt.Sprintf("%%-%ds %%-%ds %%-10s %%-15s %%-15s %%-15s %%-%ds %%-%ds %%s\n", width(group), topicWidth(partitions), idWidth, hostWidth)
 	fmt.Fprintf(w, "\n"+format, "GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, tp := range partitions {
 		current, end, lag := "-", "-", "-"
-		_, last, err := s.ends(tp)
+		_, last, err := source.Bounds(c.Context, s, tp)
 		if err != nil && !errors.Is(err, logstore.ErrUnknownTopic) {
 			return err
 		}
@@ -165,24 +169,18 @@ func topicWidth(partitions []logstore.TopicPartition) int {
 	return widest
 }
 
-func sortedPartitions[V any](m map[logstore.TopicPartition]V) []logstore.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), func(a, b logstore.TopicPartition) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-}
-
-func groupsDelete(c *cli.Context, s groupStore) error {
+func groupsDelete(c *cli.Context, s source.Source) error {
 	groups, err := selectedGroups(c, s)
 	if err != nil {
 		return err
 	}
 	for _, group := range groups {
-		if _, err := s.committed(group); err != nil {
+		if _, err := source.CommittedOffsets(c.Context, s, group); err != nil {
 			return fmt.Errorf("delete group %s: %w", group, err)
 		}
 	}
 	for _, group := range groups {
-		if err := s.forget(group, nil); err != nil {
+		if err := s.DeleteOffsets(c.Context, group); err != nil {
 			return fmt.Errorf("delete group %s: %w", group, err)
 		}
 	}
@@ -198,7 +196,7 @@ func quoted(names []string) string {
 	return strings.Join(all, ", ")
 }
 
-func groupsDeleteOffsets(c *cli.Context, s groupStore) error {
+func groupsDeleteOffsets(c *cli.Context, s source.Source) error {
 	groups := c.StringSlice("group")
 	if len(groups) != 1 || c.Bool("all-groups") {
 		return usage("--delete-offsets needs exactly one --group")
@@ -207,11 +205,11 @@ func groupsDeleteOffsets(c *cli.Context, s groupStore) error {
 	if len(c.StringSlice("topic")) == 0 {
 		return usage("--delete-offsets needs --topic")
 	}
-	partitions, err := selectedPartitions(c, s, group)
+	partitions, err := selectedPartitions(c, s)
 	if err != nil {
 		return err
 	}
-	committed, err := s.committed(group)
+	committed, err := source.CommittedOffsets(c.Context, s, group)
 	if err != nil {
 		return fmt.Errorf("delete offsets of group %s: %w", group, err)
 	}
@@ -220,7 +218,7 @@ func groupsDeleteOffsets(c *cli.Context, s groupStore) error {
 		return !ok // there is nothing to delete
 	})
 	if len(partitions) > 0 {
-		if err := s.forget(group, partitions); err != nil {
+		if err := s.DeleteOffsets(c.Context, group, partitions...); err != nil {
 			return fmt.Errorf("delete offsets of group %s: %w", group, err)
 		}
 	}

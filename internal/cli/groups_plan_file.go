@@ -12,16 +12,17 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/reset"
 	"klogfs/logstore"
 )
 
-// readPlan reads the file of --from-file, in the format of --export: topic, partition, offset. If there are several groups,
+// readPlan adds the offsets of --from-file, in the format of --export: topic, partition, offset. If there are several groups,
 // the group comes first.
-func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) {
+func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 	name := c.String("from-file")
 	text, err := usertext.ReadFile(name, usertext.MaxList)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if c.IsSet("topic") {
 		warn(c, "--topic has no effect with --from-file: all partitions in the file are reset")
@@ -32,13 +33,13 @@ func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) 
 	}
 	rows := csv.NewReader(bytes.NewReader(text))
 	rows.FieldsPerRecord, rows.ReuseRecord = -1, true
-	p, others := resetPlan{}, 0
+	others := 0
 	for {
 		row, err := rows.Read()
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, fmt.Errorf("read %s: %w", name, err)
+			return fmt.Errorf("read %s: %w", name, err)
 		}
 		line, _ := rows.FieldPos(0)
 		if isBlankOrHeader(row) {
@@ -46,24 +47,20 @@ func readPlan(c *cli.Context, s groupStore, groups []string) (resetPlan, error) 
 		}
 		r, err := parsePlanRow(row, groups)
 		if err != nil {
-			return nil, usage("%s: line %d%v", name, line, err)
+			return usage("%s: line %d%v", name, line, err)
 		}
 		if !selected[r.group] {
 			others++
 			continue
 		}
-		if r.offset, err = clampToLog(c, s, r.tp, r.offset); err != nil {
-			return nil, fmt.Errorf("%s: line %d: %w", name, line, err)
+		if err := p.AddOffset(c.Context, r.group, r.tp, r.offset); err != nil {
+			return fmt.Errorf("%s: line %d: %w", name, line, err)
 		}
-		if p[r.group] == nil {
-			p[r.group] = map[logstore.TopicPartition]int64{}
-		}
-		p[r.group][r.tp] = r.offset
 	}
-	if len(p) == 0 || others > 0 {
-		warn(c, "%s has offsets for %s, and %s for others", name, plural(len(p), "selected group", "selected groups"), plural(others, "line", "lines"))
+	if len(p.Offsets) == 0 || others > 0 {
+		warn(c, "%s has offsets for %s, and %s for others", name, plural(len(p.Offsets), "selected group", "selected groups"), plural(others, "line", "lines"))
 	}
-	return p, nil
+	return nil
 }
 
 func isBlankOrHeader(row []string) bool {

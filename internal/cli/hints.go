@@ -67,14 +67,3 @@ func hintUseMount(err error) error {
 	}
 	return hint(err)
 }
-
-// hintNoMount explains an error returned by accessing the files of a mount.
-func hintNoMount(mount string, err error) error {
-	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: only the user who mounted %s can access it, unless it was mounted with --allow-other", err, mount)
-	}
-	if errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is not a klogfs mount: give the directory where klogfs mount shows the files", mount)
-	}
-	return fmt.Errorf("%s is not a klogfs mount: %w", mount, err)
-}

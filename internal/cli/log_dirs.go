@@ -3,15 +3,12 @@ package cli
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 )
 
@@ -70,7 +67,7 @@ func logDirsAction(c *cli.Context) error {
 	wanted := topicFilter(c.String("topic-list"))
 	var report *logDirsReport
 	if mount != "" {
-		report, err = mountedLogDirs(mount, wanted)
+		report, err = mountedLogDirs(c, mount, wanted)
 	} else {
 		report, err = openLogDirs(dirs, wanted)
 	}
@@ -84,7 +81,7 @@ func logDirsAction(c *cli.Context) error {
 // has all topics. As in Kafka's tool, __cluster_metadata is never included.
 func topicFilter(list string) func(string) bool {
 	names := map[string]bool{}
-	for _, name := range splitList(list) {
+	for _, name := range usertext.SplitList(list) {
 		names[name] = true
 	}
 	return func(topic string) bool {
@@ -108,50 +105,29 @@ func openLogDirs(dirs []string, wanted func(string) bool) (*logDirsReport, error
 }
 
 // mountedLogDirs returns the report of a mounted store, from the files of the mount.
-func mountedLogDirs(mount string, wanted func(string) bool) (*logDirsReport, error) {
-	var root struct {
-		NodeID  int      `json:"nodeId"`
-		LogDirs []string `json:"logDirs"`
-	}
-	if err := readJSON(filepath.Join(mount, "status.json"), &root); err != nil {
-		return nil, hintNoMount(mount, err)
-	}
-	entries, err := os.ReadDir(mount)
+func mountedLogDirs(c *cli.Context, point string, wanted func(string) bool) (*logDirsReport, error) {
+	m, err := openMount(c, point)
 	if err != nil {
 		return nil, err
 	}
+	root, err := m.Status()
+	if err != nil {
+		return nil, err
+	}
+	partitions, err := m.Partitions()
 	report := newReport(root.NodeID, root.LogDirs)
-	for _, e := range entries {
-		tp, err := logstore.ParseTopicPartition(e.Name())
-		if err != nil || !wanted(tp.Topic) {
+	for _, tp := range partitions {
+		if !wanted(tp.Topic) {
 			continue
 		}
-		var p struct {
-			LogDir string `json:"logDir"`
-			Bytes  int64  `json:"bytes"`
-		}
-		err = readJSON(filepath.Join(mount, e.Name(), "status.json"), &p)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // deleted after it was listed
-		}
-		if err != nil {
+		switch p, err := m.PartitionStatus(tp); {
+		case err == nil:
+			report.add(p.LogDir, tp.String(), p.Bytes)
+		case !errors.Is(err, logstore.ErrUnknownTopic): // else it was deleted after it was listed
 			return nil, err
 		}
-		report.add(p.LogDir, e.Name(), p.Bytes)
 	}
-	return report, nil
-}
-
-// readJSON decodes a JSON file into v.
-func readJSON(name string, v any) error {
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("parse %s: %w", name, err)
-	}
-	return nil
+	return report, err
 }
 
 func newReport(node int, dirs []string) *logDirsReport {

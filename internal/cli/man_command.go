@@ -4,15 +4,13 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/cli/manpage"
 )
-
-// damageSentence matches the sentence of a description that says when the exit code is exitDamaged.
-var damageSentence = regexp.MustCompile(`The\s+exit\s+code\s+is\s+3\s+if\s+([^.]+)\.`)
 
 // command returns the page of a command and its subcommands.
 func (m manual) command(command *cli.Command) *manpage.Page {
@@ -29,13 +27,12 @@ func (m manual) command(command *cli.Command) *manpage.Page {
 	if name == mountPage {
 		p.Synopsis("mount", "-t fuse.klogfs SOURCE MOUNTPOINT [-o OPTIONS]")
 	}
-	examples, description, damage := splitDescription(command.Description)
+	examples, description := splitDescription(strings.TrimSuffix(command.Description, exitHelp(command.Name)))
 	p.Section("DESCRIPTION")
 	p.Text(sentence(command.Usage))
-	description, ownCodes, _ := strings.Cut(description, "\n\nExit codes: ")
 	p.Text(description)
 	writeOptions(p, command)
-	writeExitStatus(p, cmp.Or(ownCodes, usualCodes), damage)
+	writeExitStatus(p, command.Name)
 	if name == mountPage {
 		p.Text("As a helper of mount(8), klogfs exits with 1 if the command line is wrong, and with 32 if it fails.")
 	}
@@ -50,16 +47,12 @@ func (m manual) command(command *cli.Command) *manpage.Page {
 	return p
 }
 
-// splitDescription separates what has its own section in a man page: the examples at the
-// beginning, and the condition for exitDamaged.
-func splitDescription(description string) (examples, rest, damage string) {
+// splitDescription separates the examples at the beginning, which have their own section in a man page.
+func splitDescription(description string) (examples, rest string) {
 	if rest = strings.TrimPrefix(description, "Examples:\n"); manpage.IsExample(rest) {
 		examples, rest, _ = strings.Cut(rest, "\n\n")
 	}
-	if match := damageSentence.FindStringSubmatch(rest); match != nil {
-		damage, rest = match[1], strings.TrimSpace(strings.TrimSuffix(rest, match[0]))
-	}
-	return examples, rest, damage
+	return examples, rest
 }
 
 // writeSynopsis writes a line for each subcommand, and for each alternative of the first argument.
@@ -134,18 +127,14 @@ func sentence(phrase string) string {
 
 var startsWithValue = regexp.MustCompile(`^(\w+(, \w+)*,? or \w+$|\w+_\w+,)`)
 
-// usualCodes are the exit codes of a command whose description doesn't list others.
-const usualCodes = "0 success, 1 the command failed, 2 the command line is wrong."
-
-// writeExitStatus lists the exit codes. damage says when the code is exitDamaged, or is "".
-func writeExitStatus(p *manpage.Page, codes, damage string) {
+func writeExitStatus(p *manpage.Page, command string) {
 	p.Section("EXIT STATUS")
-	for item := range strings.SplitSeq(strings.TrimSuffix(codes, "."), ", ") {
-		code, meaning, _ := strings.Cut(item, " ")
-		p.Item(code, sentence(meaning))
+	status, special := exitStatuses[command]
+	if !special {
+		status = usualStatus
 	}
-	if damage != "" {
-		p.Item("3", sentence(damage))
+	for code, meaning := range status {
+		p.Item(strconv.Itoa(code), sentence(meaning))
 	}
 }
 

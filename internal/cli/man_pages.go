@@ -19,8 +19,7 @@ func (m manual) main() *manpage.Page {
 	p.Section("DESCRIPTION")
 	p.Text("klogfs stores topics in Apache Kafka's on-disk format. It mounts such a store, a broker's disk, a mirror or a " +
 		"running cluster as files, which " + treePage.String() + " describes.")
-	description, _, _ := strings.Cut(m.app.Description, "Exit codes:") // they have their own section
-	p.Text(description)
+	p.Text(strings.TrimSuffix(m.app.Description, exitHelp("")))
 	p.Section("COMMANDS")
 	for _, command := range m.app.VisibleCommands() {
 		p.Item(strings.Join(command.Names(), ", "), sentence(command.Usage)+" See "+pageOf(command).String()+".")
@@ -28,7 +27,7 @@ func (m manual) main() *manpage.Page {
 	p.Section("OPTIONS")
 	p.Text("Flags may come before or after the arguments. A value follows its flag as the next word or after =. Words after `--` are never flags.")
 	writeFlags(p, m.app.VisibleFlags())
-	writeExitStatus(p, usualCodes, "damaged data was found")
+	writeExitStatus(p, "")
 	p.Text("The exit codes of klogfs cat are those of grep(1).")
 	p.Section("SEE ALSO")
 	p.Text(treePage.String() + ", " + mountPage.String())

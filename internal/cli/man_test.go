@@ -119,7 +119,7 @@ func TestManPagesAsRendered(t *testing.T) {
 		contains("klogfs.1", "See klogfs-"+path[0]+"(")
 		contains(page, "NAME klogfs-"+path[0], "SYNOPSIS klogfs "+path[0], "DESCRIPTION", command.Usage, "OPTIONS", "EXIT STATUS 0", "SEE ALSO")
 		description, _, _ := strings.Cut(strings.TrimPrefix(command.Description, "Examples:"), "Exit codes:")
-		contains(page, strings.Fields(damageSentence.ReplaceAllString(description, "$1"))...)
+		contains(page, strings.Fields(description)...)
 		for _, flag := range command.Flags {
 			contains(page, dashed(longName(flag)), flagUsage(flag))
 		}

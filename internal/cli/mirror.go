@@ -18,9 +18,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror"
 	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -68,7 +71,7 @@ With --once, the exit code is 0 only if it has caught up.`,
 
 func mirrorAction(c *cli.Context) error {
 	dir := c.Args().Get(1)
-	if c.NArg() != 2 || dir == "" || isCluster(dir) {
+	if c.NArg() != 2 || dir == "" || open.IsCluster(dir) {
 		return usage("mirror needs kafka://HOST:PORT and DIR")
 	}
 	opts, keep, err := mirrorOptions(c)
@@ -79,32 +82,36 @@ func mirrorAction(c *cli.Context) error {
 	if opts.Log, err = newLogger(out, c.String("log-level"), c.String("log-format")); err != nil {
 		return err
 	}
-	defer flushLog(opts.Log)
-	metrics, err := listenMetrics(c.String("metrics-listen"))
+	defer daemon.FlushLog(opts.Log)
+	metrics, err := daemon.ListenMetrics(c.String("metrics-listen"))
 	if err != nil {
 		return err
 	}
-	defer metrics.close()
+	defer metrics.Close()
 	signal.Ignore(syscall.SIGPIPE) // the mirror outlives the reader of its output
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	// A later signal kills the process, which is safe. Some programs, such as timeout, send two at once.
 	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })
 
-	client, err := dial(ctx, c, c.Args().First())
+	brokers, config, err := clusterFlags(c, c.Args().First())
+	if err != nil {
+		return err
+	}
+	client, err := cluster.Dial(ctx, brokers, config)
 	if err != nil {
 		return mirrorError(err, opts.Once)
 	}
 	defer client.Close()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	metrics.serve(registry, opts.Log)
+	metrics.Serve(registry, opts.Log)
 	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
 		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
 		if err != nil {
 			return err
 		}
-		notifyReady(opts.Log)
+		daemon.NotifyReady(opts.Log)
 		m := mirror.New(client, store, opts)
 		registry.MustRegister(status.Collector(m.Status))
 		defer registry.Unregister(status.Collector(m.Status))
@@ -145,7 +152,7 @@ func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err 
 
 // topicSelection parses --topic and --exclude.
 func topicSelection(c *cli.Context) (mirror.Selection, error) {
-	patterns := func(flag string) []string { return splitList(strings.Join(c.StringSlice(flag), ",")) }
+	patterns := func(flag string) []string { return usertext.SplitList(strings.Join(c.StringSlice(flag), ",")) }
 	topics := mirror.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}
 	if err := topics.Validate(); err != nil {
 		return topics, usage("%v", err)
@@ -164,7 +171,7 @@ func retryIfFull(ctx context.Context, log *slog.Logger, run func() error) error 
 			return err
 		}
 		log.Warn(mirror.ErrFull.Error())
-		notifyReady(log) // systemctl start must not wait for space
+		daemon.NotifyReady(log) // systemctl start must not wait for space
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -3,12 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +17,10 @@ import (
 	"klogfs/fs"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 )
@@ -110,24 +110,28 @@ func mountAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	dirs, err := parseMountSource(c)
+	from, err := parseMountSource(c)
 	if err != nil {
 		return err
 	}
-	if c.Bool("daemon") && !startedAsDaemon() {
+	if c.Bool("daemon") && !daemon.InBackground() {
 		return startDaemon(os.Args, c.App.ErrWriter, c.App.ErrWriter)
 	}
-	return mount(c, dirs, kernelOptions)
+	return mount(c, from, kernelOptions)
 }
 
-// mount serves log directories, or the cluster if dirs is nil, until they are unmounted.
-func mount(c *cli.Context, dirs, kernelOptions []string) error {
-	log, out, err := mountLogger(c)
+// mount serves a source until it is unmounted.
+func mount(c *cli.Context, from open.Address, kernelOptions []string) error {
+	out, err := daemon.OpenLog(c.String("log-file"), c.Bool("syslog"), c.App.ErrWriter)
 	if err != nil {
 		return err
 	}
-	defer flushLog(log)
-	if err := nameProcess(); err != nil {
+	log, err := newLogger(out, c.String("log-level"), c.String("log-format"))
+	if err != nil {
+		return err
+	}
+	defer daemon.FlushLog(log)
+	if err := daemon.NameProcess(); err != nil {
 		log.Debug("process not renamed to klogfs", slog.Any("cause", err))
 	}
 	opts, err := mountOptions(c, kernelOptions, log)
@@ -138,7 +142,7 @@ func mount(c *cli.Context, dirs, kernelOptions []string) error {
 	if err != nil {
 		return err
 	}
-	point, err := fs.CheckMountPoint(c.Args().Get(1), dirs)
+	point, err := fs.CheckMountPoint(c.Args().Get(1), from.LogDirs)
 	if err != nil {
 		return err
 	}
@@ -151,45 +155,46 @@ func mount(c *cli.Context, dirs, kernelOptions []string) error {
 	}
 	defer schemas.Close()
 	opts.Schemas, storeOpts.Schemas = schemas, schemas
-	metrics, err := listenMetrics(c.String("metrics-listen"))
+	metrics, err := daemon.ListenMetrics(c.String("metrics-listen"))
 	if err != nil {
 		return err
 	}
-	defer metrics.close()
+	defer metrics.Close()
 	// The mount outlives the reader of its output, for example in klogfs mount | head.
 	signal.Ignore(syscall.SIGPIPE)
-	limitMemory(storeOpts.DecodeBudget)
-	addProcessors()
-	var source *mountSource
-	if dirs == nil { // before signals are handled, so that they end the wait for the cluster
-		if source, err = openClusterToMount(c, storeOpts); err != nil {
+	daemon.LimitMemory(storeOpts.DecodeBudget)
+	daemon.AddProcessors()
+	var opened *mountSource
+	if from.Cluster != "" { // before signals are handled, so that they end the wait for the cluster
+		if opened, err = openClusterToMount(c, from, storeOpts); err != nil {
 			return err
 		}
 	}
 	// Signals that arrive while log directories are being opened are handled once they are mounted.
-	signals := handleSignals(log, out)
-	defer signals.stop()
-	if dirs != nil {
-		if source, err = openLogDirsToMount(c, dirs, storeOpts); err != nil {
+	signals := daemon.HandleSignals(log, out)
+	defer signals.Stop()
+	if from.Cluster == "" {
+		if opened, err = openLogDirsToMount(c, from, storeOpts); err != nil {
 			return err
 		}
 	}
-	schemas.ReadFrom(source.schemaLogs)
+	schemas.ReadFrom(opened.Source)
 	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
 	}
-	m, err := fs.New(source.store, c.Args().Get(1), opts)
+	store := opened.Source.(source.Store)
+	m, err := fs.New(store, c.Args().Get(1), opts)
 	if err != nil {
-		return errors.Join(err, source.close())
+		return errors.Join(err, opened.close())
 	}
-	metrics.serve(m.Metrics(), log)
-	source.mounted()
-	if startedAsDaemon() {
-		detach(c.App.ErrWriter, out, log)
+	metrics.Serve(m.Metrics(), log)
+	opened.mounted()
+	if daemon.InBackground() {
+		daemon.Detach(c.App.ErrWriter, out, log)
 	}
-	announce(c, m, source, log)
-	err = signals.serve(m, source.close)
-	logEnd(log, out, m.Point(), err)
+	announce(c, m, store, log, opened.about)
+	err = signals.Serve(m, opened.close)
+	daemon.LogEnd(log, out, m.Point(), err)
 	return err
 }
 
@@ -202,37 +207,6 @@ func checkOutside(c *cli.Context, point string, flags ...string) error {
 		}
 	}
 	return nil
-}
-
-// logEnd logs how the mount ended.
-func logEnd(log *slog.Logger, out io.Writer, point string, err error) {
-	if err != nil {
-		log.Error("unmounted with errors", slog.String("mountPoint", point), slog.Any("cause", err))
-		return
-	}
-	if file, ok := out.(*logFile); ok {
-		file.ended.Store(true)
-	}
-	log.Info("unmounted", slog.String("mountPoint", point))
-}
-
-// limitMemory sets the garbage collector's memory limit, so that old decompressed data is
-// freed before new data needs more memory. The variable GOMEMLIMIT overrides it.
-func limitMemory(decode int64) {
-	const others = 192 << 20
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(decode + others)
-	}
-}
-
-// addProcessors lets a small machine run more goroutines at once than it has cores. A goroutine that waits for a
-// FUSE request keeps its processor for a while, and a core would idle although there are batches to decode. The
-// variable GOMAXPROCS and the CPU limit of a container override this.
-func addProcessors() {
-	const least = 4
-	if n := runtime.GOMAXPROCS(0); os.Getenv("GOMAXPROCS") == "" && n == runtime.NumCPU() && n > 1 && n < least {
-		runtime.GOMAXPROCS(least)
-	}
 }
 
 func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
@@ -301,14 +275,14 @@ func programNames(c *cli.Context) (names []string, err error) {
 }
 
 // announce reports that the store is mounted: to the log, to stderr and to systemd.
-func announce(c *cli.Context, m *fs.Mount, source *mountSource, log *slog.Logger) {
+func announce(c *cli.Context, m *fs.Mount, store source.Store, log *slog.Logger, about []any) {
 	mode := "read-only"
-	if source.store.Writable() {
+	if store.Writable() {
 		mode = "writable"
 	}
 	// Log first: a program that reads the line below may unmount at once.
-	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, source.about...)...)
-	fmt.Fprintf(c.App.ErrWriter, mountedPrefix+"%s (%s, %s); try cat %s\n",
-		m.Point(), mode, plural(len(source.store.Partitions(c.Context)), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
-	notifyReady(log)
+	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, about...)...)
+	fmt.Fprintf(c.App.ErrWriter, daemon.MountedPrefix+"%s (%s, %s); try cat %s\n",
+		m.Point(), mode, plural(len(store.Partitions(c.Context)), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
+	daemon.NotifyReady(log)
 }

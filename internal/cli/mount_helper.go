@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"klogfs/fs"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/open"
 )
 
 // mountHelper is a program that mount(8) or umount(8) runs for a type of file system.
@@ -91,8 +93,8 @@ func helpMount(line helperLine, stderr io.Writer) error {
 	// In the caller's working directory, the daemon would keep that file system busy.
 	source := line.arguments[0]
 	point, err := absolute(line.arguments[1])
-	if err == nil && !isCluster(source) && checkNotAddress(source) == nil {
-		source, err = absolute(splitList(source)...)
+	if err == nil && !open.IsCluster(source) && open.CheckNotBroker(source) == nil {
+		source, err = absolute(usertext.SplitList(source)...)
 	}
 	if err := cmp.Or(err, os.Chdir("/")); err != nil {
 		return err

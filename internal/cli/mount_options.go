@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
+	"klogfs/internal/source/open"
 )
 
 // ignoredOptions are meant for mount(8) and systemd, or describe what klogfs does anyway. So are all that begin with x-.
@@ -38,7 +39,7 @@ func applyOptions(c *cli.Context) (kernel []string, err error) {
 			return nil, usage("-o remount: the options of a klogfs mount can't be changed: unmount it, and mount it again")
 		case option == "ro":
 			err = setOption(c, "read_only")
-		case strings.Contains(name, ".") && isCluster(c.Args().First()):
+		case strings.Contains(name, ".") && open.IsCluster(c.Args().First()):
 			return nil, usage("-o %s: server properties are for log directories, not for a cluster", option)
 		case strings.Contains(name, "."):
 			err = setOption(c, "property="+option)

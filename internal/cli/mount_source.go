@@ -4,71 +4,73 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"klogfs/fs"
-	"klogfs/internal/schema/registry"
-	"klogfs/internal/source/remote"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
+// parseMountSource returns the log directories or the cluster of the first argument.
+func parseMountSource(c *cli.Context) (open.Address, error) {
+	name := c.Args().First()
+	if open.IsCluster(c.Args().Get(1)) {
+		return open.Address{}, usage("the cluster must come first: klogfs mount kafka://HOST:PORT MOUNTPOINT")
+	}
+	if open.IsCluster(name) {
+		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate")
+	}
+	from := open.Address{LogDirs: usertext.SplitList(name)}
+	if len(from.LogDirs) == 0 {
+		return from, usage("LOGDIR is empty")
+	}
+	if err := open.CheckNotBroker(name); err != nil {
+		return from, usage("%v", err)
+	}
+	return from, cmp.Or(checkNotMounts(from.LogDirs), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", "command-config", "timeout", "cache-size"))
+}
+
 // mountSource is an open store that is about to be mounted.
 type mountSource struct {
-	store      fs.Store
-	close      func() error
-	schemaLogs registry.Logs
-	// about describes it in the log.
-	about []any
-	// mounted is called once it is mounted.
+	source.Source
+	// close replaces Close. about describes the store in the log. mounted is called once it is mounted.
+	close   func() error
+	about   []any
 	mounted func()
 }
 
-// parseMountSource returns the log directories of the first argument, or none for a cluster.
-func parseMountSource(c *cli.Context) ([]string, error) {
-	if isCluster(c.Args().Get(1)) {
-		return nil, usage("the cluster must come first: klogfs mount kafka://HOST:PORT MOUNTPOINT")
-	}
-	if isCluster(c.Args().First()) {
-		return nil, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate")
-	}
-	dirs := splitList(c.Args().First())
-	if len(dirs) == 0 {
-		return nil, usage("LOGDIR is empty")
-	}
-	if err := cmp.Or(checkNotAddress(c.Args().First()), checkNotMounts(dirs)); err != nil {
-		return nil, err
-	}
-	return dirs, refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", "command-config", "timeout", "cache-size")
-}
-
-// openLogDirsToMount opens a store in log directories.
-func openLogDirsToMount(c *cli.Context, dirs []string, opts logstore.Options) (*mountSource, error) {
+// openLogDirsToMount opens a store in log directories. With --wait-for-lock, it tries again while another process has it open.
+func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options) (*mountSource, error) {
+	const timeout, interval = 30 * time.Second, 50 * time.Millisecond
 	warmth, err := warmOptions(c, "warm-")
-	if err != nil {
-		return nil, err
-	}
-	if err := checkParents(dirs); err != nil {
+	if err := cmp.Or(err, checkParents(from.LogDirs)); err != nil {
 		return nil, err
 	}
 	opts.Background = true
-	store, err := openWhenUnlocked(c, dirs, opts)
-	if err != nil {
-		return nil, hint(err)
+	opened, err := openSource(c, from, open.Options{Options: opts}, hint)
+	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
+		time.Sleep(interval)
+		opened, err = openSource(c, from, open.Options{Options: opts}, hint)
 	}
+	if err != nil {
+		return nil, err
+	}
+	store := opened.(*local.Store).Store
 	announceNew(c.App.ErrWriter, store)
-	s := &mountSource{store: fs.Local(store), close: store.Close, schemaLogs: registry.InStore(store), about: []any{slog.Any("logDirs", store.LogDirs())}, mounted: func() {}}
+	s := &mountSource{opened, store.Close, []any{slog.Any("logDirs", store.LogDirs())}, func() {}}
 	if store.Writable() {
-		s.close = markRecovered(store, opts.Log)
+		s.close = daemon.MarkRecovered(store, opts.Log)
 	}
 	if store.Writable() && len(store.Created()) == 0 {
 		s.about = append(s.about, slog.Bool("afterCleanShutdown", store.AfterCleanShutdown()))
@@ -79,32 +81,18 @@ func openLogDirsToMount(c *cli.Context, dirs []string, opts logstore.Options) (*
 	return s, nil
 }
 
-// openWhenUnlocked opens a store. With --wait-for-lock, it tries again while another process has it open.
-func openWhenUnlocked(c *cli.Context, dirs []string, opts logstore.Options) (*logstore.Store, error) {
-	const timeout, interval = 30 * time.Second, 50 * time.Millisecond
-	for start := time.Now(); ; time.Sleep(interval) {
-		store, err := logstore.Open(dirs, opts)
-		if !errors.Is(err, logstore.ErrLocked) || !c.Bool("wait-for-lock") || time.Since(start) > timeout {
-			return store, err
-		}
-	}
-}
-
-// openClusterToMount opens the cluster of the first argument, with those options of a store that apply to it.
-func openClusterToMount(c *cli.Context, opts logstore.Options) (*mountSource, error) {
+// openClusterToMount opens a cluster, with those options of a store that apply to it.
+func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options) (*mountSource, error) {
 	cacheBytes, err := humanize.ParseBytes(c.String("cache-size"))
 	if err != nil {
 		return nil, usage("--cache-size %q is not a size such as 1GB, or 0", c.String("cache-size"))
 	}
-	store, done, err := openRemote(c, c.Args().First(), remote.Options{
-		Log: opts.Log, ReadOnly: opts.ReadOnly, Committed: opts.Isolation == logstore.ReadCommitted, SkipCorrupt: opts.SkipCorrupt,
-		Compression: opts.Compression, DecodeBudget: opts.DecodeBudget,
-		CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), CacheDir: cacheDir(opts.CacheDir), Schemas: opts.Schemas,
-	})
+	opts.CacheDir = cacheDir(opts.CacheDir)
+	s, err := openSource(c, from, open.Options{Options: opts, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
 	if err != nil {
 		return nil, err
 	}
-	return &mountSource{store: fs.Cluster(store), close: done, schemaLogs: registry.InCluster(store), about: []any{slog.String("cluster", store.Name())}, mounted: func() {}}, nil
+	return &mountSource{s, s.Close, []any{slog.String("cluster", s.Info().Name)}, func() {}}, nil
 }
 
 // cacheDir returns the directory for the cache of a cluster. /tmp is the last choice, because it is often in memory.
@@ -129,17 +117,4 @@ func checkParents(dirs []string) error {
 		}
 	}
 	return nil
-}
-
-// announceNew prints which log directories were created, so that users notice a wrong
-// path.
-func announceNew(stderr io.Writer, store *logstore.Store) {
-	created := strings.Join(store.Created(), ", ")
-	switch {
-	case created == "":
-	case len(store.Created()) == len(store.LogDirs()):
-		fmt.Fprintf(stderr, "klogfs: created a new store in %s\n", created)
-	default:
-		fmt.Fprintf(stderr, "klogfs: added the new log directory %s to the store\n", created)
-	}
 }

@@ -29,13 +29,9 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 	if err != nil {
 		return logstore.Options{}, usage("--isolation: %v", err)
 	}
-	if isCluster(c.Args().First()) && !c.IsSet("isolation") {
-		config, err := clientConfig(c)
-		if err != nil {
+	if !c.IsSet("isolation") {
+		if isolation, err = clientIsolation(c); err != nil {
 			return logstore.Options{}, err
-		}
-		if config.ReadCommitted {
-			isolation = logstore.ReadCommitted
 		}
 	}
 	if v := c.String("on-corrupt"); v != "stop" && v != "skip" {

@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/daemon"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 )
@@ -32,13 +33,13 @@ log there and saves the removed bytes in a file next to the segment. It also reb
 indexes. After a clean shutdown there is nothing to recover. Then the command checks all
 logs for damage.
 
-The exit code is 3 if records that were already synced to disk are damaged or lost. Use
-klogfs check to see where. Reading damaged records fails with EIO until you discard them:
+If records that were already synced to disk are damaged or lost, klogfs check shows where.
+Reading damaged records fails with EIO until you discard them:
 
   klogfs recover --discard-corrupt /var/lib/klogfs
 
 This removes the damaged bytes from the log, and saves them in a file next to the segment.
-The records before and after them stay in the log.`,
+The records before and after them stay in the log.` + exitHelp("recover"),
 		OnUsageError: usageError,
 		Action:       recoverAction,
 		Flags: []cli.Flag{
@@ -57,7 +58,7 @@ func recoverAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer flushLog(log)
+	defer daemon.FlushLog(log)
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	start := time.Now()

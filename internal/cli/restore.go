@@ -44,7 +44,7 @@ The new cluster has the backup's topics, offsets, consumer groups, ACLs and quot
 transactions are aborted. Retention and the expiry of offsets are off. The command prints
 the script that turns them on, and saves it in each TARGET.
 
-The exit code is 3 if the backup is damaged. docs/backup.md has the details.`,
+docs/backup.md has the details.` + exitHelp("restore"),
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},
 			&cli.StringSliceFlag{Name: "topic", Usage: "restore the topics that match `GLOB`, and their groups; may be repeated (default: all)"},
@@ -109,7 +109,7 @@ func restoreAction(c *cli.Context) error {
 // restoreOptions parses the flags and arguments.
 func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 	opts = restore.Options{
-		Backup: splitList(c.Args().First()), Existing: c.Bool("into-existing"), ClusterID: c.String("cluster-id"), Verify: c.Bool("verify"),
+		Backup: usertext.SplitList(c.Args().First()), Existing: c.Bool("into-existing"), ClusterID: c.String("cluster-id"), Verify: c.Bool("verify"),
 		SkipDamage: c.String("on-corrupt") == "skip",
 	}
 	newOnly := slices.IndexFunc([]string{"controller", "cluster-id", "scram-passwords"}, c.IsSet) >= 0

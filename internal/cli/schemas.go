@@ -37,7 +37,7 @@ func schemaFlagNames() (names []string) {
 	return names
 }
 
-// newRegistry returns the registry for these flags. It asks the finders of opts after a schema registry.
+// newRegistry returns the registry for these flags.
 func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, error) {
 	opts.Topic = c.String("schemas-topic")
 	if err := logstore.ValidateTopic(opts.Topic); err != nil {
@@ -50,7 +50,7 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 		if err != nil {
 			return nil, usage("%v", err)
 		}
-		opts.Finders = append([]registry.Finder{askServer(server)}, opts.Finders...)
+		opts.Finders = []registry.Finder{askServer(server)}
 	}
 	return registry.New(opts), nil
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"klogfs/internal/base/usertext"
@@ -91,4 +92,16 @@ func (l *progressLine) show(text string) {
 	}
 	fmt.Fprint(rawOutput(l.out), eraseLine, usertext.Escape(text))
 	l.shown = true
+}
+
+// isReaderGone reports whether out is a pipe without a reader. While there are no new records,
+// no write would fail, and follow | head would never exit.
+func isReaderGone(w io.Writer) bool {
+	out, ok := rawOutput(w).(*os.File)
+	if !ok {
+		return false
+	}
+	fds := []unix.PollFd{{Fd: int32(out.Fd())}}
+	n, err := unix.Poll(fds, 0)
+	return err == nil && n > 0 && fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
 }

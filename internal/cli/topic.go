@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/fs"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
@@ -22,12 +22,12 @@ func topicCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "topic",
 		Usage:     "create, list, describe, alter and delete topics",
-		UsageText: "klogfs topic create|list|describe|alter|delete [command options] [kafka://HOST:PORT]",
-		Description: `  klogfs topic create --mount /mnt/log --topic orders --partitions 3
-  klogfs topic create --log-dirs data --topic audit --config segment.bytes=1048576
-  klogfs topic alter --mount /mnt/log --topic orders --config retention.ms=3600000
-  klogfs topic alter --mount /mnt/log --topic orders --partitions 6
-  klogfs topic describe --mount /mnt/log --topic orders --all
+		UsageText: "klogfs topic create|list|describe|alter|delete [command options] " + sourceArgument,
+		Description: `  klogfs topic create /mnt/log --topic orders --partitions 3
+  klogfs topic create data --topic audit --config segment.bytes=1048576
+  klogfs topic alter /mnt/log --topic orders --config retention.ms=3600000
+  klogfs topic alter /mnt/log --topic orders --partitions 6
+  klogfs topic describe /mnt/log --topic orders --all
   klogfs topic create kafka://broker:9092 --topic orders --replication-factor 3`,
 		OnUsageError: usageError,
 		Subcommands: []*cli.Command{
@@ -48,7 +48,7 @@ func topicCommand() *cli.Command {
 	}
 }
 
-func topicSub(name, help string, action func(*cli.Context, topicStore) error, flags ...cli.Flag) *cli.Command {
+func topicSub(name, help string, action func(*cli.Context, source.Source) error, flags ...cli.Flag) *cli.Command {
 	flags = append(flags, sourceFlags()...)
 	topicUsage := name + " this `TOPIC`"
 	if name == "create" {
@@ -66,7 +66,7 @@ func topicSub(name, help string, action func(*cli.Context, topicStore) error, fl
 			if c.String("topic") == "" && (name == "create" || name == "alter" || name == "delete") {
 				return usage("topic %s needs --topic", name)
 			}
-			return withTopics(c, func(s topicStore) error {
+			return withTopics(c, func(s source.Source) error {
 				if err := action(c, s); !c.Bool("if-exists") || !errors.Is(err, logstore.ErrUnknownTopic) {
 					return err
 				}
@@ -76,45 +76,36 @@ func topicSub(name, help string, action func(*cli.Context, topicStore) error, fl
 	}
 }
 
-// topicStore manages the topics of a store: one opened by this process (openTopics) or a
-// mounted one (mountedTopics).
-type topicStore interface {
-	create(name string, partitions int32, config map[string]string) error
-	// grow adds partitions to a topic that has some, so that it has count.
-	grow(name string, has, count int32) error
-	// names returns the names of all topics.
-	names() ([]string, error)
-	// topic describes a topic, or returns ErrUnknownTopic.
-	topic(name string) (logstore.Topic, error)
-	alter(name string, changes map[string]string) error
-	// checkChanges returns the error that alter would return, as far as that can be known.
-	checkChanges(name string, changes map[string]string) error
-	// effective returns all configurations of a topic, with their sources.
-	effective(name string) (map[string]config.Value, error)
-	remove(name string) error
-}
-
-func withTopics(c *cli.Context, action func(topicStore) error) error {
-	from, err := parseSource(c)
+func withTopics(c *cli.Context, action func(source.Source) error) error {
+	from, err := parseOnlySource(c)
 	if err != nil {
 		return err
 	}
-	if copies := c.Int("replication-factor"); from.cluster == "" && c.IsSet("replication-factor") {
-		if from.mount != "" && (mountedTopics{from.mount}).isCluster() {
+	replicas, given := c.Int("replication-factor"), c.IsSet("replication-factor")
+	switch {
+	case given && from.LogDirs != nil && replicas != 1:
+		return errOneCopy(replicas)
+	case given && (replicas < 1 || replicas > math.MaxInt16):
+		return usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
+	}
+	opts := open.Options{Replicas: int16(replicas)}
+	opts.ReadOnly, opts.MustExist = c.Command.Name == "list" || c.Command.Name == "describe", c.Command.Name != "create"
+	return withSource(c, from, opts, func(s source.Source) error {
+		switch {
+		case given && from.Mount != "" && len(s.Info().LogDirs) == 0:
 			return usage("--replication-factor needs kafka://HOST:PORT: a mount creates topics with the cluster's default")
+		case given && from.Mount != "" && replicas != 1:
+			return errOneCopy(replicas)
 		}
-		if copies != 1 {
-			return usage("--replication-factor %d: klogfs keeps one copy, so it must be 1", copies)
-		}
-	}
-	if from.mount != "" {
-		return action(mountedTopics{from.mount})
-	}
-	opts := logstore.Options{ReadOnly: c.Command.Name == "list" || c.Command.Name == "describe", MustExist: c.Command.Name != "create"}
-	return from.open(c, opts, func(s fs.Store) error { return action(openTopics{c.Context, s}) })
+		return action(s)
+	})
 }
 
-func topicCreate(c *cli.Context, s topicStore) error {
+func errOneCopy(replicas int) error {
+	return usage("--replication-factor %d: klogfs keeps one copy, so it must be 1", replicas)
+}
+
+func topicCreate(c *cli.Context, s source.Source) error {
 	config, err := keyValues(c.StringSlice("config"), "--config")
 	if err != nil {
 		return err
@@ -124,10 +115,10 @@ func topicCreate(c *cli.Context, s topicStore) error {
 		return err
 	}
 	name := c.String("topic")
-	err = s.create(name, partitions, config)
+	err = s.CreateTopic(c.Context, name, partitions, config)
 	if errors.Is(err, logstore.ErrTopicExists) && c.Bool("if-not-exists") {
 		// The error can also mean that another directory is in the way. Then the topic doesn't exist.
-		if _, missing := s.topic(name); missing == nil {
+		if _, missing := s.Topic(c.Context, name); missing == nil {
 			return nil
 		}
 	}
@@ -146,24 +137,27 @@ func partitionCount(c *cli.Context) (int32, error) {
 	return int32(n), nil
 }
 
-func topicList(c *cli.Context, s topicStore) error {
-	names, err := s.names()
+func topicList(c *cli.Context, s source.Source) error {
+	names, err := s.TopicNames(c.Context)
 	for _, name := range names {
 		fmt.Fprintln(c.App.Writer, name)
 	}
 	return err
 }
 
-func topicDescribe(c *cli.Context, s topicStore) error {
+func topicDescribe(c *cli.Context, s source.Source) error {
 	names := []string{c.String("topic")}
 	if names[0] == "" {
 		var err error
-		if names, err = s.names(); err != nil {
+		if names, err = s.TopicNames(c.Context); err != nil {
 			return err
 		}
 	}
 	for _, name := range names {
-		t, err := s.topic(name)
+		t, err := s.Topic(c.Context, name)
+		if err == nil {
+			t.Config, err = s.TopicConfig(c.Context, name)
+		}
 		if errors.Is(err, logstore.ErrUnknownTopic) && c.String("topic") == "" {
 			continue // deleted after it was listed
 		}
@@ -174,7 +168,7 @@ func topicDescribe(c *cli.Context, s topicStore) error {
 		if !c.Bool("all") {
 			continue
 		}
-		config, err := s.effective(name)
+		config, err := s.EffectiveConfig(c.Context, name)
 		if err != nil {
 			return err
 		}
@@ -183,10 +177,10 @@ func topicDescribe(c *cli.Context, s topicStore) error {
 	return nil
 }
 
-// topicError adds the action and the topic to an error. A store's errors begin with the topic already.
+// topicError adds the action and the topic to an error.
 func topicError(action, topic string, err error) error {
-	if strings.HasPrefix(err.Error(), topic+": ") {
-		return fmt.Errorf("%s %w", action, err)
+	if errors.Is(err, logstore.ErrUnknownTopic) {
+		err = logstore.ErrUnknownTopic // without the topic
 	}
 	return fmt.Errorf("%s %s: %w", action, topic, err)
 }
@@ -232,7 +226,7 @@ func describeConfig(w io.Writer, topic string, config map[string]config.Value) {
 	}
 }
 
-func topicAlter(c *cli.Context, s topicStore) error {
+func topicAlter(c *cli.Context, s source.Source) error {
 	changes, err := keyValues(c.StringSlice("config"), "--config")
 	if err != nil {
 		return err
@@ -250,97 +244,48 @@ func topicAlter(c *cli.Context, s topicStore) error {
 	if len(changes) == 0 && partitions == 0 {
 		return usage("topic alter needs --config, --delete-config or --partitions")
 	}
-	var has int32
+	name, change := c.String("topic"), config.Change{Values: changes}
 	if partitions > 0 {
-		if has, err = checkGrowth(s, c.String("topic"), partitions); err != nil {
-			return err
-		}
+		err = checkGrowth(c, s, name, partitions)
 	}
 	// A refusal of either part must come before the other is applied.
-	if partitions > 0 && len(changes) > 0 {
-		err = s.checkChanges(c.String("topic"), changes)
+	if partitions > 0 && len(changes) > 0 && err == nil {
+		err = s.CheckConfig(c.Context, name, change)
 	}
 	if partitions > 0 && err == nil {
-		err = s.grow(c.String("topic"), has, partitions)
+		err = s.GrowTopic(c.Context, name, partitions)
 	}
 	if len(changes) > 0 && err == nil {
-		err = s.alter(c.String("topic"), changes)
+		err = s.Configure(c.Context, name, change)
 	}
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(c.App.Writer, "Altered topic %s.\n", c.String("topic"))
+	fmt.Fprintf(c.App.Writer, "Altered topic %s.\n", name)
 	return nil
 }
 
-// checkGrowth returns the number of a topic's partitions. If it is count or more, it returns Kafka's error message
+// checkGrowth returns Kafka's error message if a topic has count partitions or more
 // (ReplicationControlManager.createPartitions).
-func checkGrowth(s topicStore, name string, count int32) (int32, error) {
-	t, err := s.topic(name)
+func checkGrowth(c *cli.Context, s source.Source, name string, count int32) error {
+	t, err := s.Topic(c.Context, name)
 	if err != nil {
-		return 0, topicError("alter", name, err)
+		return topicError("alter", name, err)
 	}
 	has := int32(len(t.Partitions))
 	switch {
 	case count == has:
-		return 0, fmt.Errorf("topic %s already has %d partition(s)", name, has)
+		return fmt.Errorf("topic %s already has %d partition(s)", name, has)
 	case count < has:
-		return 0, fmt.Errorf("the topic %s currently has %d partition(s); %d would not be an increase", name, has, count)
+		return fmt.Errorf("the topic %s currently has %d partition(s); %d would not be an increase", name, has, count)
 	}
-	return has, nil
+	return nil
 }
 
-func topicDelete(c *cli.Context, s topicStore) error {
-	if err := s.remove(c.String("topic")); err != nil {
+func topicDelete(c *cli.Context, s source.Source) error {
+	if err := s.DeleteTopic(c.Context, c.String("topic")); err != nil {
 		return err
 	}
 	fmt.Fprintf(c.App.Writer, "Deleted topic %s.\n", c.String("topic"))
 	return nil
 }
-
-// openTopics manages the topics of a store or a cluster that this process has opened.
-type openTopics struct {
-	ctx   context.Context
-	store fs.Store
-}
-
-func (s openTopics) create(name string, partitions int32, config map[string]string) error {
-	return s.store.CreateTopic(s.ctx, name, partitions, config)
-}
-
-func (s openTopics) grow(name string, _, count int32) error {
-	type grower interface { // both a store and a cluster are one
-		GrowTopic(ctx context.Context, name string, partitions int32) error
-	}
-	return s.store.(grower).GrowTopic(s.ctx, name, count)
-}
-
-func (s openTopics) names() ([]string, error) {
-	var names []string
-	for _, p := range s.store.Partitions(s.ctx) {
-		names = append(names, p.TopicPartition().Topic)
-	}
-	return slices.Compact(names), nil
-}
-
-func (s openTopics) topic(name string) (logstore.Topic, error) {
-	t, err := s.store.Topic(s.ctx, name)
-	if err == nil {
-		t.Config, err = s.store.TopicConfig(s.ctx, name)
-	}
-	return t, err
-}
-
-func (s openTopics) alter(name string, changes map[string]string) error {
-	return s.store.Configure(s.ctx, name, config.Change{Values: changes})
-}
-
-func (s openTopics) checkChanges(name string, changes map[string]string) error {
-	return s.store.CheckConfig(s.ctx, name, config.Change{Values: changes})
-}
-
-func (s openTopics) effective(name string) (map[string]config.Value, error) {
-	return s.store.EffectiveConfig(s.ctx, name)
-}
-
-func (s openTopics) remove(name string) error { return s.store.DeleteTopic(s.ctx, name) }

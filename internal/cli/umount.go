@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -15,7 +13,8 @@ import (
 	"klogfs/fs"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/disk"
+	"klogfs/internal/daemon"
+	"klogfs/internal/source/open"
 )
 
 func umountCommand() *cli.Command {
@@ -45,11 +44,11 @@ until the last of these files is closed. Until then it can only be mounted read-
 				return fs.Unmount(mount, true)
 			}
 			source := fs.WritableSource(mount)
-			recovered := hasRecovered(logDirsOf(source))
+			recovered := daemon.HasRecovered(logDirsOf(source))
 			if err := unmountAndWait(mount, c.App.ErrWriter); err != nil || !recovered {
 				return err
 			}
-			return closeError(source)
+			return daemon.CloseError(logDirsOf(source))
 		},
 	}
 }
@@ -65,7 +64,7 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 	}
 	slow := time.After(timelimit.Of(10 * time.Second))
 	// A bind mount or the next mount keeps the store open.
-	for start := time.Now(); err == nil && slices.ContainsFunc(logDirsOf(source), isLocked) && !fs.IsMounted(source); time.Sleep(interval) {
+	for start := time.Now(); err == nil && slices.ContainsFunc(logDirsOf(source), daemon.IsLocked) && !fs.IsMounted(source); time.Sleep(interval) {
 		if time.Since(start) > timeout {
 			return fmt.Errorf("unmounted, but %s is still open after %v: the disk is slow, or a container has a copy of the mount", source, timeout)
 		}
@@ -92,24 +91,8 @@ func whileBusy(unmount func() error) error {
 
 // logDirsOf returns the log directories in the source of a mount.
 func logDirsOf(source string) []string {
-	if isCluster(source) {
+	if open.IsCluster(source) {
 		return nil
 	}
-	return splitList(source)
-}
-
-func isLocked(logDir string) bool {
-	locked, err := (disk.OS{}).Locked(filepath.Join(logDir, ".lock"))
-	return locked && err == nil
-}
-
-// closeError returns an error if closing a store that was recovered has failed. Then a log directory has no
-// .kafka_cleanshutdown. The file is also missing, without an error, if the store is open elsewhere.
-func closeError(source string) error {
-	for _, dir := range logDirsOf(source) {
-		if _, err := os.Stat(filepath.Join(dir, ".kafka_cleanshutdown")); errors.Is(err, os.ErrNotExist) && !isLocked(dir) {
-			return fmt.Errorf("unmounted, but %s was not closed cleanly: the log of the mount has the reason, and the next mount recovers the store", dir)
-		}
-	}
-	return nil
+	return usertext.SplitList(source)
 }

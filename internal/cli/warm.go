@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -96,11 +95,11 @@ func warmAction(c *cli.Context) error {
 		return err
 	}
 	if mount != "" {
-		var root struct{ LogDirs []string }
-		if err := readJSON(filepath.Join(mount, "status.json"), &root); err != nil {
-			return hintNoMount(mount, err)
+		m, err := openMount(c, mount)
+		if err != nil {
+			return err
 		}
-		dirs = root.LogDirs
+		dirs = m.Info().LogDirs
 	}
 	store, err := logstore.Open(dirs, logstore.Options{ReadOnly: true, MustExist: true})
 	if err != nil {

@@ -5,10 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -16,6 +12,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source/local"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
@@ -47,11 +44,11 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 		return err
 	}
 	defer schemas.Close()
-	store, err := logstore.Open(dirs, logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation, Schemas: schemas})
+	store, err := local.Open(dirs, logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation, Schemas: schemas})
 	if err != nil {
 		return hintUseMount(err)
 	}
-	schemas.ReadFrom(registry.InStore(store))
+	schemas.ReadFrom(store)
 	if !store.Writable() && cache == "" {
 		return errors.Join(usage("--cache-dir is missing: klogfs can't keep the sizes in a directory that it only reads"), store.Close())
 	}
@@ -66,43 +63,17 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 	return errors.Join(err, store.Close())
 }
 
-// sizeMounted lets the process behind a mount measure its files. It does that when somebody reads the file
-// sizes.
-func sizeMounted(ctx context.Context, c *cli.Context, mount string) error {
-	progress := func() *partition.Progress {
-		var root struct{ Sizing *partition.Progress }
-		_ = readJSON(filepath.Join(mount, "status.json"), &root) // the command goes on without a bar
-		return root.Sizing
-	}
-	return measure(ctx, c, progress, "the mount", func() (int64, error) {
-		type result struct {
-			bytes int64
-			err   error
-		}
-		done := make(chan result, 1)
-		go func() {
-			bytes, err := readSizes(mount)
-			done <- result{bytes, err}
-		}()
-		select {
-		case r := <-done:
-			return r.bytes, r.err
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		}
-	})
-}
-
-// readSizes returns how many bytes of the logs were measured because of this call.
-func readSizes(mount string) (int64, error) {
-	text, err := os.ReadFile(filepath.Join(mount, "sizes"))
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) {
-		err = hintNoMount(mount, err)
-	}
+// sizeMounted lets the process behind a mount measure its files.
+func sizeMounted(ctx context.Context, c *cli.Context, point string) error {
+	m, err := openMount(c, point)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+	progress := func() *partition.Progress {
+		st, _ := m.Status() // the command goes on without a bar
+		return st.Sizing
+	}
+	return measure(ctx, c, progress, "the mount", func() (int64, error) { return m.MeasureSizes(ctx) })
 }
 
 // measure calls run, shows its progress, and prints the result.

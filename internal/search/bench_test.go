@@ -35,7 +35,7 @@ func orders(b *testing.B, partitions int) (logs []testLog, size int64) {
 func BenchmarkSearch(b *testing.B) {
 	for _, partitions := range []int{1, 64} {
 		logs, size := orders(b, partitions)
-		source := openDirs(b, writeDir(b, logs...), logstore.Options{})
+		src := openDirs(b, writeDir(b, logs...), logstore.Options{})
 		for _, c := range []struct {
 			name, grep string
 			format     logstore.Format
@@ -52,7 +52,7 @@ func BenchmarkSearch(b *testing.B) {
 				b.SetBytes(size)
 				b.ReportAllocs()
 				for b.Loop() {
-					if found, err := search.New(source, opts, io.Discard).Run(b.Context()); err != nil || found != c.found {
+					if found, err := search.New(src, opts, io.Discard).Run(b.Context()); err != nil || found != c.found {
 						b.Fatalf("%d records, %v", found, err)
 					}
 				}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -12,7 +13,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -89,7 +91,7 @@ func checkDamage(t *testing.T, dir string, isolation txn.Isolation, skip bool) {
 	for _, c := range []struct{ part, memory int }{{1 << 20, 0}, {1, 0}, {200, 0}, {1 << 20, 1}} {
 		opts := allValues()
 		opts.SkipCorrupt, opts.Memory = skip, int64(c.memory)
-		r := run(t, withParts(sources.NewDirs(store, search.Topics{"*"}), c.part), opts)
+		r := run(t, withParts(local.New(store), c.part), opts)
 		problem := ""
 		switch {
 		case r.text != all && len(r.reports) == 0:
@@ -188,22 +190,24 @@ func TestSegmentsChange(t *testing.T) {
 					}
 				}
 				var once sync.Once
-				source := &wrapper{Source: sources.NewDirs(store, search.Topics{"*"}), read: func(ctx context.Context, log search.Log, only logstore.Selection, _ int) (search.Part, error) {
+				src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
 					part, err := log.Read(ctx, only, 500)
 					batches := part.Batches
-					part.Batches = func(yield func(*batch.Records, error) bool) {
-						for recs, err := range batches {
-							if err == nil && recs.Header.BaseOffset >= at {
-								once.Do(func() { err = change(store, p) })
-							}
-							if !yield(recs, err) {
-								return
+					part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+						return func(yield func(*batch.Records, error) bool) {
+							for recs, err := range batches(d) {
+								if err == nil && recs.Header.BaseOffset >= at {
+									once.Do(func() { err = change(store, p) })
+								}
+								if !yield(recs, err) {
+									return
+								}
 							}
 						}
 					}
 					return part, err
 				}}
-				r := run(t, source, allValues())
+				r := run(t, src, allValues())
 				all, kept := testbatch.Lines(0, records, "v"), teststore.Text(t, p, logstore.FormatValues)
 				others := slices.DeleteFunc(r.reports, func(report string) bool { return strings.Contains(report, "were deleted") })
 				if r.err != nil || len(others) > 0 || kept == all || !isSubsequence(r.text, all) || !isSubsequence(kept, r.text) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/search"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -91,18 +92,18 @@ func TestFollowBrokersDir(t *testing.T) {
 			for _, step := range c.steps {
 				steps = append(steps, func() { step(d) }, nil, nil)
 			}
-			source := openDirs(t, d.path, logstore.Options{Disk: lateDisk{dir: d.path}})
-			runSteps(t, source, following(), steps...).check(t, lines(c.want), context.Canceled, c.reports...)
+			src := openDirs(t, d.path, logstore.Options{Disk: lateDisk{dir: d.path}})
+			runSteps(t, src, following(), steps...).check(t, lines(c.want), context.Canceled, c.reports...)
 		})
 	}
 }
 
 func TestTruncationDuringSearch(t *testing.T) {
 	d := brokerDir{t, writeDir(t, evenLog(t, 0, 3, 1, 0, "a"))}
-	source := openDirs(t, d.path, logstore.Options{})
-	run(t, &wrapper{Source: source, read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+	src := openDirs(t, d.path, logstore.Options{})
+	run(t, &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
 		d.write(1, "a")
-		_, _ = source.Partitions(ctx) // makes the store notice, as a failed read does
+		_, _ = src.Watch(source.Topics{"*"}).Logs(ctx) // makes the store notice, as a failed read does
 		return log.Read(ctx, only, size)
 	}}, allValues()).check(t, "a\n", search.ErrIncomplete, "t-0 was truncated during the search")
 }

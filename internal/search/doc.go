@@ -9,6 +9,4 @@
 //
 // A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for
 // the records that have come since.
-//
-// Package sources implements Source for log directories, clusters and mounts.
 package search

@@ -12,26 +12,27 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
 
 var (
-	errAway    = fmt.Errorf("t-0 is %w", search.ErrUnavailable)
+	errAway    = fmt.Errorf("t-0 is %w", source.ErrUnavailable)
 	errDamaged = &batch.CorruptionError{Cause: batch.ErrCRC}
 )
 
 // twoLogs returns a source with the values a0 to a3 and b0 to b3, which take turns. Each has its own batch.
 func twoLogs(t *testing.T) *fakeSource {
 	t.Helper()
-	source := newFake(newLog(0), newLog(1))
+	src := newFake(newLog(0), newLog(1))
 	for i := range int64(4) {
-		source.logs[0].add(t, i, fmt.Sprint("a", i))
-		source.logs[1].add(t, i, fmt.Sprint("b", i))
+		src.logs[0].add(t, i, fmt.Sprint("a", i))
+		src.logs[1].add(t, i, fmt.Sprint("b", i))
 	}
-	return source
+	return src
 }
 
 // lines returns a line for each word.
@@ -67,11 +68,11 @@ func TestErrorsOfPartitions(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				for _, memory := range []int64{1, 0} {
-					source, opts := twoLogs(t), allValues()
-					l := source.logs[0]
+					src, opts := twoLogs(t), allValues()
+					l := src.logs[0]
 					l.failAt, l.err, l.lookupErr, l.readErr, l.batchErr = 2, c.log.err, c.log.lookupErr, c.log.readErr, c.log.batchErr
 					opts.SkipCorrupt, opts.Memory, opts.Timeout = c.skip, memory, time.Minute
-					run(t, source, opts).check(t, lines(c.want), c.err, c.reports...)
+					run(t, src, opts).check(t, lines(c.want), c.err, c.reports...)
 				}
 			})
 		})
@@ -81,10 +82,10 @@ func TestErrorsOfPartitions(t *testing.T) {
 // The jobs that have run ahead of an error must give their memory back, because other partitions need it.
 func TestErrorFreesMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source := newFake(evenLog(t, 0, 100, 1, 1000, "late"), evenLog(t, 1, 1, 1, 0, "early"))
-		source.logs[0].failAt, source.logs[0].batchErr = 2, syscall.EIO
-		slow := &wrapper{Source: source, read: func(ctx context.Context, log search.Log, only logstore.Selection, _ int) (search.Part, error) {
-			if log == source.logs[1] {
+		src := newFake(evenLog(t, 0, 100, 1, 1000, "late"), evenLog(t, 1, 1, 1, 0, "early"))
+		src.logs[0].failAt, src.logs[0].batchErr = 2, syscall.EIO
+		slow := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
+			if log == src.logs[1] {
 				synctest.Wait()
 			}
 			return log.Read(ctx, only, 1)
@@ -96,22 +97,22 @@ func TestErrorFreesMemory(t *testing.T) {
 func TestDamagedRecord(t *testing.T) {
 	damaged := testbatch.Values(t, 1, 1, "b", "c")
 	batch.SetLastOffsetDelta(damaged, 0) // the checksum is right, but the offset of c isn't
-	source, opts := newFake(newLog(0, testbatch.Values(t, 0, 0, "a"), damaged, testbatch.Values(t, 3, 3, "d"))), allValues()
-	if r := run(t, source, opts); !errors.Is(r.err, search.ErrIncomplete) || len(r.reports) != 1 || strings.Contains(r.text, "d") {
+	src, opts := newFake(newLog(0, testbatch.Values(t, 0, 0, "a"), damaged, testbatch.Values(t, 3, 3, "d"))), allValues()
+	if r := run(t, src, opts); !errors.Is(r.err, search.ErrIncomplete) || len(r.reports) != 1 || strings.Contains(r.text, "d") {
 		t.Errorf("%+v", r)
 	}
 	opts.SkipCorrupt = true
-	if r := run(t, source, opts); r.err != nil || len(r.reports) != 1 || !strings.HasSuffix(r.text, "d\n") {
+	if r := run(t, src, opts); r.err != nil || len(r.reports) != 1 || !strings.HasSuffix(r.text, "d\n") {
 		t.Errorf("%+v", r)
 	}
 }
 
 func TestWaitsForPartitionsAtStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, opts := twoLogs(t), allValues()
+		src, opts := twoLogs(t), allValues()
 		opts.Timeout = time.Minute
-		away := func() { source.logs[0].err = errAway }
-		runSteps(t, source, opts, away, away, func() { source.logs[0].err = nil }).check(t, lines("a0 b0 a1 b1 a2 b2 a3 b3"), nil)
+		away := func() { src.logs[0].err = errAway }
+		runSteps(t, src, opts, away, away, func() { src.logs[0].err = nil }).check(t, lines("a0 b0 a1 b1 a2 b2 a3 b3"), nil)
 	})
 }
 
@@ -151,16 +152,16 @@ func TestTopics(t *testing.T) {
 		{"_*", "__consumer_offsets", true},
 		{"", "orders", false},
 	} {
-		if (search.Topics{c.pattern}).Has(c.topic) != c.want {
+		if (source.Topics{c.pattern}).Has(c.topic) != c.want {
 			t.Errorf("%+v", c)
 		}
 	}
-	if (search.Topics{"a", "b["}).Validate() == nil || (search.Topics{"a", "[bc]*"}).Validate() != nil {
+	if (source.Topics{"a", "b["}).Validate() == nil || (source.Topics{"a", "[bc]*"}).Validate() != nil {
 		t.Error("Validate is wrong")
 	}
 	for name, want := range map[string]string{"u": `topic "u" does not exist`, "u*": `no topic matches "u*"`} {
 		opts := allValues()
-		opts.Topics = search.Topics{"t", name}
+		opts.Topics = source.Topics{"t", name}
 		if r := run(t, twoLogs(t), opts); r.text != "" || r.err == nil || r.err.Error() != want {
 			t.Errorf("%+v, want %s", r, want)
 		}
@@ -174,11 +175,11 @@ func TestDeletedDuringSearch(t *testing.T) {
 		_, err := p.Append(logstore.ProducerRecord{Value: []byte(value)})
 		must(t, errors.Join(err, p.Roll()))
 	}
-	source := &wrapper{Source: sources.NewDirs(store, search.Topics{"*"}), read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+	src := &wrapper{Source: local.New(store), read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
 		if _, err := p.DeleteRecords(2); err != nil {
-			return search.Part{}, err
+			return source.Part{}, err
 		}
 		return log.Read(ctx, only, size)
 	}}
-	run(t, source, allValues()).check(t, "c\n", nil, "t-0: offsets 0 to 1 were deleted")
+	run(t, src, allValues()).check(t, "c\n", nil, "t-0: offsets 0 to 1 were deleted")
 }

@@ -2,6 +2,7 @@ package search_test
 
 import (
 	"context"
+	"iter"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -10,14 +11,15 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/search"
+	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 )
 
-// fakeSource has logs in memory. It uses all freedom that search.Log allows. It makes no system calls, so it works with
+// fakeSource has logs in memory. It uses all freedom that source.Reader allows. It makes no system calls, so it works with
 // package synctest, which fails a test if goroutines deadlock or are left over.
 type fakeSource struct {
+	source.Source
 	logs    []*fakeLog
 	readers int
 	err     error
@@ -26,7 +28,7 @@ type fakeSource struct {
 }
 
 type fakeLog struct {
-	source *fakeSource
+	src *fakeSource
 	logstore.TopicPartition
 	start   int64
 	batches [][]byte
@@ -42,19 +44,21 @@ type fakeLog struct {
 func newFake(logs ...testLog) *fakeSource {
 	s := &fakeSource{readers: 4}
 	for _, l := range logs {
-		s.logs = append(s.logs, &fakeLog{source: s, TopicPartition: l.TopicPartition, start: l.start, batches: slices.Concat(l.segments...)})
+		s.logs = append(s.logs, &fakeLog{src: s, TopicPartition: l.TopicPartition, start: l.start, batches: slices.Concat(l.segments...)})
 	}
 	return s
 }
 
-func (s *fakeSource) Readers() int { return s.readers }
+func (s *fakeSource) Info() source.Info { return source.Info{Readers: s.readers} }
 
-func (s *fakeSource) Partitions(context.Context) (all []search.Partition, _ error) {
+func (s *fakeSource) Watch(source.Topics) source.Watcher { return s }
+
+func (s *fakeSource) Logs(context.Context) (all []source.State, _ error) {
 	if s.err != nil {
 		return nil, s.err
 	}
 	for _, l := range s.logs {
-		all = append(all, search.Partition{Log: l, TopicPartition: l.TopicPartition, End: l.end(), Err: l.err})
+		all = append(all, source.State{Reader: l, TopicPartition: l.TopicPartition, End: l.end(), Err: l.err})
 	}
 	return all, nil
 }
@@ -83,9 +87,9 @@ func (l *fakeLog) OffsetForTime(_ context.Context, timestamp int64) (int64, erro
 	return 0, logstore.ErrNoRecord
 }
 
-func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (search.Part, error) {
+func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
 	first := sort.Search(len(l.batches), func(i int) bool { return header(l.batches[i]).LastOffset() >= only.From })
-	part, last := search.Part{Next: only.From}, first
+	part, last := source.Part{Next: only.From}, first
 	rng := rand.New(rand.NewPCG(uint64(only.From), uint64(l.Partition)))
 	if l.odd {
 		size = 1 << rng.IntN(13)
@@ -94,7 +98,7 @@ func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (se
 		h := header(l.batches[last])
 		if l.readErr != nil && h.BaseOffset == l.failAt {
 			if last == first {
-				return search.Part{}, l.readErr
+				return source.Part{}, l.readErr
 			}
 			break
 		}
@@ -104,18 +108,18 @@ func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (se
 		part.Next -= rng.Int64N(part.Next - only.From)
 		first = max(first-rng.IntN(2), 0)
 	}
-	l.source.bytes.Add(part.Bytes)
-	part.Batches = func(yield func(*batch.Records, error) bool) {
-		d := batch.NewDecoding()
-		defer d.Release()
-		for _, b := range l.batches[first:last] {
-			runtime.Gosched()
-			err := d.Decoder.Decode(b, &d.Records)
-			if l.batchErr != nil && header(b).BaseOffset == l.failAt {
-				err = l.batchErr
-			}
-			if !yield(&d.Records, err) {
-				return
+	l.src.bytes.Add(part.Bytes)
+	part.Batches = func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+		return func(yield func(*batch.Records, error) bool) {
+			for _, b := range l.batches[first:last] {
+				runtime.Gosched()
+				err := d.Decoder.Decode(b, &d.Records)
+				if l.batchErr != nil && header(b).BaseOffset == l.failAt {
+					err = l.batchErr
+				}
+				if !yield(&d.Records, err) {
+					return
+				}
 			}
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"klogfs/internal/search"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 )
@@ -22,11 +23,11 @@ func following() search.Options {
 
 // runSteps runs a search, and calls the next step before each look at the partitions. A step may be nil. If none is
 // left, it cancels the search.
-func runSteps(t *testing.T, source search.Source, opts search.Options, steps ...func()) result {
+func runSteps(t *testing.T, src source.Source, opts search.Options, steps ...func()) result {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	return runUntil(ctx, t, &wrapper{Source: source, look: func() {
+	return runUntil(ctx, t, &wrapper{Source: src, look: func() {
 		if len(steps) == 0 {
 			cancel()
 			return
@@ -45,7 +46,7 @@ func TestFollowStore(t *testing.T) {
 	store := teststore.Open(t, t.TempDir(), logstore.Options{})
 	put := func(partition, value string) { teststore.Put(t, teststore.Partition(t, store, partition), "", value) }
 	must(t, store.CreateTopic("t", 1, nil))
-	runSteps(t, sources.NewDirs(store, search.Topics{"*"}), following(),
+	runSteps(t, local.New(store), following(),
 		func() { put("t-0", "old") },
 		func() {
 			teststore.Roll(t, teststore.Partition(t, store, "t-0"))
@@ -77,9 +78,9 @@ func TestFollowStore(t *testing.T) {
 
 func TestFollowShorterLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source := newFake(evenLog(t, 0, 3, 1, 0, "old"))
-		l := source.logs[0]
-		runSteps(t, source, following(), nil, func() { l.batches = l.batches[:1] }, func() { l.add(t, 9, "new") }).
+		src := newFake(evenLog(t, 0, 3, 1, 0, "old"))
+		l := src.logs[0]
+		runSteps(t, src, following(), nil, func() { l.batches = l.batches[:1] }, func() { l.add(t, 9, "new") }).
 			check(t, lines("old old old new"), context.Canceled, "t-0 has lost offsets 1 to 2")
 	})
 }
@@ -103,11 +104,11 @@ func TestFollowThroughFailures(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				source := twoLogs(t)
-				field := c.field(source.logs[0])
-				source.logs[0].failAt, *field = 2, c.err
+				src := twoLogs(t)
+				field := c.field(src.logs[0])
+				src.logs[0].failAt, *field = 2, c.err
 				steps := slices.Concat([]func(){nil, nil}, c.steps, []func(){func() { *field = nil }, nil})
-				runSteps(t, source, following(), steps...).check(t, lines(c.want), context.Canceled, c.reports...)
+				runSteps(t, src, following(), steps...).check(t, lines(c.want), context.Canceled, c.reports...)
 			})
 		})
 	}
@@ -120,10 +121,10 @@ func TestFollowReportsEachAbsence(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				source, opts := newFake(evenLog(t, 0, 2, 1, 0, "a")), following()
-				source.logs[0].batchErr, opts.SkipCorrupt = errDamaged, true
-				absence := slices.Concat([]func(){func() { *field(source) = errAway }}, pause(), []func(){func() { *field(source) = nil }})
-				runSteps(t, source, opts, slices.Concat([]func(){nil}, absence, absence)...).
+				src, opts := newFake(evenLog(t, 0, 2, 1, 0, "a")), following()
+				src.logs[0].batchErr, opts.SkipCorrupt = errDamaged, true
+				absence := slices.Concat([]func(){func() { *field(src) = errAway }}, pause(), []func(){func() { *field(src) = nil }})
+				runSteps(t, src, opts, slices.Concat([]func(){nil}, absence, absence)...).
 					check(t, "a\n", context.Canceled, "skipped", "waiting for it", "waiting for it")
 			})
 		})
@@ -144,11 +145,11 @@ func TestFollowEnds(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				source, opts := newFake(newLog(0)), following()
+				src, opts := newFake(newLog(0)), following()
 				c.change(&opts)
-				l := source.logs[0]
+				l := src.logs[0]
 				add := func() { l.add(t, time.Now().UnixMilli()-100, fmt.Sprint(l.end())) }
-				runSteps(t, source, opts, slices.Repeat([]func(){add}, 100)...).check(t, lines(c.want), nil)
+				runSteps(t, src, opts, slices.Repeat([]func(){add}, 100)...).check(t, lines(c.want), nil)
 			})
 		})
 	}
@@ -157,12 +158,12 @@ func TestFollowEnds(t *testing.T) {
 // A search must not end as if it were complete while something is unavailable.
 func TestFollowEndsDuringAbsence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		source, opts := twoLogs(t), following()
-		opts.Until, source.logs[0].err = time.Now().UnixMilli()+1000, errAway
-		runSteps(t, source, opts, pause()...).check(t, lines("b0 b1 b2 b3"), search.ErrIncomplete, "t-0 is not available")
+		src, opts := twoLogs(t), following()
+		opts.Until, src.logs[0].err = time.Now().UnixMilli()+1000, errAway
+		runSteps(t, src, opts, pause()...).check(t, lines("b0 b1 b2 b3"), search.ErrIncomplete, "t-0 is not available")
 
-		source, opts.Until = twoLogs(t), time.Now().UnixMilli()+1000
-		steps := append([]func(){nil, func() { source.err = errAway }}, pause()...)
-		runSteps(t, source, opts, steps...).check(t, lines("a0 b0 a1 b1 a2 b2 a3 b3"), errAway, "waiting for it")
+		src, opts.Until = twoLogs(t), time.Now().UnixMilli()+1000
+		steps := append([]func(){nil, func() { src.err = errAway }}, pause()...)
+		runSteps(t, src, opts, steps...).check(t, lines("a0 b0 a1 b1 a2 b2 a3 b3"), errAway, "waiting for it")
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/search"
 	"klogfs/internal/search/match"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 // allValues returns the options that print all values of all topics.
 func allValues() search.Options {
 	return search.Options{
-		Topics: search.Topics{"*"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{},
+		Topics: source.Topics{"*"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{},
 	}
 }
 
@@ -39,17 +40,17 @@ type result struct {
 	progress search.Progress
 }
 
-func run(tb testing.TB, source search.Source, opts search.Options) result {
+func run(tb testing.TB, src source.Source, opts search.Options) result {
 	tb.Helper()
-	return runUntil(tb.Context(), tb, source, opts)
+	return runUntil(tb.Context(), tb, src, opts)
 }
 
 // runUntil runs a search, and checks that it gives its memory back.
-func runUntil(ctx context.Context, tb testing.TB, source search.Source, opts search.Options) (r result) {
+func runUntil(ctx context.Context, tb testing.TB, src source.Source, opts search.Options) (r result) {
 	tb.Helper()
 	var out strings.Builder
 	opts.Report = func(err error) { r.reports = append(r.reports, err.Error()) }
-	s := search.New(source, opts, &out)
+	s := search.New(src, opts, &out)
 	r.found, r.err = s.Run(ctx)
 	r.text, r.progress = out.String(), s.Progress()
 	if used := s.MemoryInUse(); used != 0 && opts.Limit == 0 && (r.err == nil || errors.Is(r.err, search.ErrIncomplete)) {
@@ -141,44 +142,50 @@ func segmentPath(dir string, l testLog, base int64) string {
 // denseIndexes gives each batch an entry in the indexes, so that a part can end after any batch.
 func denseIndexes() config.Server { return config.Server{"log.index.interval.bytes": "0"} }
 
-func openDirs(tb testing.TB, dir string, opts logstore.Options) search.Source {
+func openDirs(tb testing.TB, dir string, opts logstore.Options) source.Source {
 	tb.Helper()
 	opts.ReadOnly = true
-	return sources.NewDirs(teststore.Open(tb, dir, opts), search.Topics{"*"})
+	return local.New(teststore.Open(tb, dir, opts))
 }
 
 // A wrapper changes what a source does. Its functions may be nil.
 type wrapper struct {
-	search.Source
-	// look is called before each call of Partitions.
+	source.Source
+	watcher source.Watcher
+	// look is called before each call of Logs.
 	look func()
 	// read is called in place of the Read of a log.
-	read func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error)
+	read func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error)
 }
 
 type wrappedLog struct {
-	search.Log
+	source.Reader
 	w *wrapper
 }
 
-func (w *wrapper) Partitions(ctx context.Context) ([]search.Partition, error) {
+func (w *wrapper) Watch(topics source.Topics) source.Watcher {
+	w.watcher = w.Source.Watch(topics)
+	return w
+}
+
+func (w *wrapper) Logs(ctx context.Context) ([]source.State, error) {
 	if w.look != nil {
 		w.look()
 	}
-	parts, err := w.Source.Partitions(ctx)
+	parts, err := w.watcher.Logs(ctx)
 	for i := 0; w.read != nil && i < len(parts); i++ {
-		parts[i].Log = wrappedLog{parts[i].Log, w}
+		parts[i].Reader = wrappedLog{parts[i].Reader, w}
 	}
 	return parts, err
 }
 
-func (l wrappedLog) Read(ctx context.Context, only logstore.Selection, size int) (search.Part, error) {
-	return l.w.read(ctx, l.Log, only, size)
+func (l wrappedLog) Read(ctx context.Context, only logstore.Selection, size int) (source.Part, error) {
+	return l.w.read(ctx, l.Reader, only, size)
 }
 
 // withParts returns a source whose parts have about size bytes.
-func withParts(source search.Source, size int) search.Source {
-	return &wrapper{Source: source, read: func(ctx context.Context, log search.Log, only logstore.Selection, _ int) (search.Part, error) {
+func withParts(src source.Source, size int) source.Source {
+	return &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, _ int) (source.Part, error) {
 		return log.Read(ctx, only, size)
 	}}
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"unsafe"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -57,7 +59,7 @@ const (
 )
 
 // read begins to read the job's offsets, or about size bytes of them. It narrows the job to this part.
-func (j *job) read(ctx context.Context, size int64) Part {
+func (j *job) read(ctx context.Context, size int64) source.Part {
 	only := j.only
 	if j.s.opts.Grace != nil {
 		only.Before = math.MaxInt64 // the job must see the batch at the horizon
@@ -71,7 +73,7 @@ func (j *job) read(ctx context.Context, size int64) Part {
 	}
 	if err != nil || part.Next <= j.only.From {
 		j.only.To, j.end, j.err = j.only.From, j.only.From, err
-		return Part{Batches: func(func(*batch.Records, error) bool) {}}
+		return source.Part{Batches: noBatches}
 	}
 	j.only.To = min(part.Next, j.only.To)
 	if last := min(part.LogStart, j.only.To) - 1; last >= j.only.From {
@@ -80,10 +82,16 @@ func (j *job) read(ctx context.Context, size int64) Part {
 	return part
 }
 
+func noBatches(*batch.Decoding) iter.Seq2[*batch.Records, error] {
+	return func(func(*batch.Records, error) bool) {}
+}
+
 // scan searches the part that read has returned.
-func (j *job) scan(part Part) {
+func (j *job) scan(ctx context.Context, part source.Part) {
+	d := batch.NewDecodingFor(ctx)
+	defer d.Release()
 	j.text = newText()
-	for recs, err := range part.Batches {
+	for recs, err := range part.Batches(d) {
 		if err == nil {
 			err = j.scanBatch(recs)
 		}

@@ -13,7 +13,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -86,10 +87,10 @@ func TestLimitEndsReading(t *testing.T) {
 		logs = append(logs, evenLog(t, n, 200, 10, 1000, strings.Repeat("x", 1000)))
 	}
 	synctest.Test(t, func(t *testing.T) {
-		source, opts := newFake(logs...), allValues()
+		src, opts := newFake(logs...), allValues()
 		opts.Limit = 1
-		found, err := search.New(source, opts, writerFunc(func([]byte) error { return nil })).Run(t.Context())
-		if read := source.bytes.Load(); err != nil || found != 1 || read > 4*100_000 {
+		found, err := search.New(src, opts, writerFunc(func([]byte) error { return nil })).Run(t.Context())
+		if read := src.bytes.Load(); err != nil || found != 1 || read > 4*100_000 {
 			t.Errorf("%d records, %d bytes read, %v", found, read, err)
 		}
 	})
@@ -106,7 +107,7 @@ func TestGraceEndsWaiting(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fake, opts := newFake(logs...), allValues()
 			opts.Limit, opts.Grace, opts.Filter.Value = 1, c.grace, compile(t, "match")
-			slow := &wrapper{Source: fake, read: func(ctx context.Context, log search.Log, only logstore.Selection, size int) (search.Part, error) {
+			slow := &wrapper{Source: fake, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
 				<-time.After(time.Millisecond) // the clock moves only when the merge has nothing to do
 				return log.Read(ctx, only, size)
 			}}
@@ -151,9 +152,9 @@ func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // oneReader reads one part at a time. Each further reader may read another part beyond the last one that is needed.
-type oneReader struct{ search.Source }
+type oneReader struct{ source.Source }
 
-func (oneReader) Readers() int { return 1 }
+func (oneReader) Info() source.Info { return source.Info{Readers: 1} }
 
 func TestBytesRead(t *testing.T) {
 	const records, size = 20_000, 20_000_000
@@ -180,10 +181,10 @@ func TestBytesRead(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.found), func(t *testing.T) {
 			read, opts := new(atomic.Int64), allValues()
-			source := sources.NewDirs(teststore.Open(t, dir, logstore.Options{ReadOnly: true, Disk: countingDisk{bytes: read}}), search.Topics{"*"})
+			src := local.New(teststore.Open(t, dir, logstore.Options{ReadOnly: true, Disk: countingDisk{bytes: read}}))
 			read.Store(0) // opening reads the active segment
 			c.change(&opts)
-			found, err := search.New(oneReader{source}, opts, io.Discard).Run(t.Context())
+			found, err := search.New(oneReader{src}, opts, io.Discard).Run(t.Context())
 			if err != nil || found != c.found || read.Load() < c.least || read.Load() > c.most {
 				t.Errorf("%d records, %d bytes read, %v", found, read.Load(), err)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
@@ -23,9 +24,9 @@ import (
 func TestModel(t *testing.T) {
 	eachSeed(t, 60, func(t *testing.T, rng *rand.Rand) {
 		logs := randomLogs(t, rng, batch.CodecNone, batch.CodecNone, batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd)
-		source := openDirs(t, writeDir(t, logs...), logstore.Options{Config: pick(rng, nil, denseIndexes())})
+		src := openDirs(t, writeDir(t, logs...), logstore.Options{Config: pick(rng, nil, denseIndexes())})
 		for range 12 {
-			randomQuery(rng).check(t, pick(rng, source, withParts(source, 1<<rng.IntN(12))), logs)
+			randomQuery(rng).check(t, pick(rng, src, withParts(src, 1<<rng.IntN(12))), logs)
 		}
 	})
 }
@@ -34,14 +35,14 @@ func TestModel(t *testing.T) {
 func TestModelWithOddParts(t *testing.T) {
 	eachSeed(t, 60, func(t *testing.T, rng *rand.Rand) {
 		logs := randomLogs(t, rng, batch.CodecNone)
-		source := newFake(logs...)
-		for _, l := range source.logs {
+		src := newFake(logs...)
+		for _, l := range src.logs {
 			l.odd = true
 		}
 		synctest.Test(t, func(t *testing.T) {
 			for range 12 {
-				source.readers = 1 + rng.IntN(8)
-				randomQuery(rng).check(t, source, logs)
+				src.readers = 1 + rng.IntN(8)
+				randomQuery(rng).check(t, src, logs)
 			}
 		})
 	})
@@ -140,7 +141,7 @@ func randomQuery(rng *rand.Rand) query {
 }
 
 // check runs the query on a source with some logs.
-func (q query) check(t *testing.T, source search.Source, logs []testLog) {
+func (q query) check(t *testing.T, src source.Source, logs []testLog) {
 	t.Helper()
 	q.Filter.Value, q.Filter.Key = compile(t, q.value), compile(t, q.key)
 	if q.header != "" {
@@ -151,7 +152,7 @@ func (q query) check(t *testing.T, source search.Source, logs []testLog) {
 		q.Limit = 0
 	}
 	text, found := q.merge(logs)
-	got := run(t, source, q.Options)
+	got := run(t, src, q.Options)
 	if !inOrder {
 		text, got.text = sortLines(text), sortLines(got.text)
 	}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"klogfs/internal/source"
 )
 
 // output collects short lines, so that they need few system calls. None waits longer than flushDelay.
@@ -58,7 +60,7 @@ type progress struct {
 }
 
 // add counts a job that has ended.
-func (p *progress) add(j *job, part Part) {
+func (p *progress) add(j *job, part source.Part) {
 	p.found.Add(j.found())
 	p.done.Add(j.next - j.only.From)
 	if !j.stopped { // else the part is read again

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
+	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 )
@@ -60,7 +61,7 @@ func TestPrinter(t *testing.T) {
 			}))
 			l.Topic = cmp.Or(c.topic, l.Topic)
 			opts := allValues()
-			opts.Topics, opts.Printer, opts.Format = search.Topics{l.Topic}, &c.printer.Printer, c.printer.format
+			opts.Topics, opts.Printer, opts.Format = source.Topics{l.Topic}, &c.printer.Printer, c.printer.format
 			r, want := run(t, newFake(l), opts), colors.Replace(c.want)
 			if r.err != nil || r.text != want && (c.printer.format == values || !strings.Contains(r.text, want)) {
 				t.Errorf("%q and %v, want %q", r.text, r.err, want)

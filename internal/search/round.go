@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
@@ -22,7 +23,7 @@ type position struct {
 	// hasEnded is set if the record there is beyond the horizon.
 	hasEnded bool
 	// truncation is the last one of the log that was applied to next.
-	log        Log
+	log        source.Reader
 	truncation *partition.Truncation
 	// reported is the last message. awaySince is when the partition became unavailable, or zero.
 	reported   string
@@ -39,21 +40,21 @@ type positionKey struct {
 
 // A span is what a round searches of a partition: from a position, which the merge moves on, up to End.
 type span struct {
-	Partition
+	source.State
 	at *position
 	// format has the schemas that are current when the round begins.
 	format format.Formatter
 }
 
 // round searches the partitions from their positions up to their ends.
-func (s *Search) round(ctx context.Context, parts []Partition) error {
+func (s *Search) round(ctx context.Context, parts []source.State) error {
 	var spans []span
 	for _, p := range parts {
-		r := span{Partition: p, at: s.positionOf(p)}
+		r := span{State: p, at: s.positionOf(p)}
 		if r.at.hasEnded {
 			continue
 		}
-		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, ErrUnavailable) {
+		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, source.ErrUnavailable) {
 			r.format = r.at.formatters.Formatter(s.opts.Format)
 			spans = append(spans, r)
 		}
@@ -75,15 +76,15 @@ func (s *Search) round(ctx context.Context, parts []Partition) error {
 
 // positionOf returns the position of a partition. If the log was truncated, it moves the position back, because other
 // records get those offsets.
-func (s *Search) positionOf(p Partition) *position {
+func (s *Search) positionOf(p source.State) *position {
 	key := positionKey{p.TopicPartition, p.TopicID}
 	at := s.positions[key]
 	if at == nil {
 		at = &position{next: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
 		s.positions[key] = at
 	}
-	if at.log != p.Log { // it is new, or a broker has moved it to another directory
-		at.log, at.truncation = p.Log, p.Truncation
+	if at.log != p.Reader { // it is new, or a broker has moved it to another directory
+		at.log, at.truncation = p.Reader, p.Truncation
 	}
 	next := at.next
 	if at.truncation != nil {
@@ -102,7 +103,7 @@ func (s *Search) positionOf(p Partition) *position {
 // checkPartition reports the error of a partition. A follower doesn't report a short absence, such as an election.
 func (s *Search) checkPartition(r span) {
 	const patience = 5 * time.Second
-	away := s.follows && errors.Is(r.Err, ErrUnavailable)
+	away := s.follows && errors.Is(r.Err, source.ErrUnavailable)
 	switch {
 	case !away && !r.at.awaySince.IsZero():
 		r.at.awaySince, r.at.reported = time.Time{}, ""
@@ -118,13 +119,13 @@ func (s *Search) checkPartition(r span) {
 func (s *Search) findStarts(ctx context.Context, spans []span) error {
 	errs := make([]error, len(spans))
 	g, finding := errgroup.WithContext(ctx)
-	g.SetLimit(s.source.Readers())
+	g.SetLimit(s.info.Readers)
 	for i, r := range spans {
 		if r.at.next != unknown {
 			continue
 		}
 		g.Go(func() error {
-			if errs[i] = r.findStart(finding, s.opts.Since); errors.Is(errs[i], ErrUnavailable) {
+			if errs[i] = r.findStart(finding, s.opts.Since); errors.Is(errs[i], source.ErrUnavailable) {
 				return errs[i] // each of the others would wait as long
 			}
 			return nil
@@ -170,7 +171,7 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, ErrUnavailable) && !s.follows: // each partition might wait as long
+	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
 		return err
 	}
 	s.reportFailure(at, err)
@@ -182,7 +183,7 @@ func (s *Search) reportFailure(at *position, err error) {
 	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
 	case damaged && s.opts.SkipCorrupt:
 		s.report(at, skipped(err))
-	case s.follows && errors.Is(err, ErrUnavailable):
+	case s.follows && errors.Is(err, source.ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.follows && errors.Is(err, logstore.ErrDeleted):
 		s.report(at, err)

@@ -10,7 +10,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
-	"klogfs/internal/search/sources"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -23,9 +24,9 @@ func schemaStore(t *testing.T) (*logstore.Store, search.Options) {
 	teststore.NewTopic(t, store, "t", nil)
 	teststore.NewTopic(t, store, registry.DefaultTopic, nil)
 	schemas := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: registry.DefaultTopic})
-	schemas.ReadFrom(registry.InStore(store))
+	schemas.ReadFrom(local.New(store))
 	t.Cleanup(schemas.Close)
-	opts.Topics, opts.Schemas, opts.Format = search.Topics{"t"}, schemas, format.Decoded
+	opts.Topics, opts.Schemas, opts.Format = source.Topics{"t"}, schemas, format.Decoded
 	return store, opts
 }
 
@@ -75,12 +76,12 @@ func TestDecodedFilters(t *testing.T) {
 				want = c.decoded
 			}
 			opts.Format, opts.Printer = f, &search.Printer{Prefix: true}
-			printed := run(t, sources.NewDirs(store, opts.Topics), opts)
+			printed := run(t, local.New(store), opts)
 			for _, m := range regexp.MustCompile(` t-0 (\d) `).FindAllStringSubmatch(printed.text, -1) {
 				got += m[1]
 			}
 			opts.Printer = nil
-			if counted := run(t, sources.NewDirs(store, opts.Topics), opts); got != want || counted.found != int64(len(want)) || printed.err != nil || counted.err != nil {
+			if counted := run(t, local.New(store), opts); got != want || counted.found != int64(len(want)) || printed.err != nil || counted.err != nil {
 				t.Errorf("%+v in %s: offsets %q, %v, and the count %d, %v", c, f, got, printed.err, counted.found, counted.err)
 			}
 		}
@@ -98,7 +99,7 @@ func TestFollowGetsSchema(t *testing.T) {
 		current = schemas.For(tp)
 		return current
 	})
-	r := runSteps(t, sources.NewDirs(store, opts.Topics), opts,
+	r := runSteps(t, local.New(store), opts,
 		func() { teststore.Put(t, p, "", red) },
 		func() {
 			registerColors(t, store)

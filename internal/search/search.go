@@ -6,20 +6,20 @@ import (
 	"errors"
 	"io"
 	"math"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search/match"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
 
 // Options say what a search finds, and how it prints that.
 type Options struct {
-	// Topics must be those that the source selects.
-	Topics Topics
+	Topics source.Topics
 	// Records are selected from the time Since up to, but not including, Until, in milliseconds since 1970. Without
 	// bounds, these are math.MinInt64 and math.MaxInt64.
 	Since, Until int64
@@ -53,9 +53,10 @@ var ErrIncomplete = errors.New("some records can't be read")
 
 // Search is a search that can be run once.
 type Search struct {
-	source Source
-	opts   Options
-	times  logstore.Selection
+	watcher source.Watcher
+	info    source.Info
+	opts    Options
+	times   logstore.Selection
 	// horizon is the timestamp at which a partition ends.
 	horizon  int64
 	literals []*match.Pattern
@@ -75,11 +76,11 @@ type Search struct {
 }
 
 // New returns a search that prints to out.
-func New(source Source, opts Options, out io.Writer) *Search {
+func New(from source.Source, opts Options, out io.Writer) *Search {
 	opts.Memory = cmp.Or(opts.Memory, DefaultMemory)
 	s := &Search{
-		source: source, opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, literals: opts.Filter.literals(),
-		readers: semaphore.NewWeighted(int64(source.Readers())), out: newOutput(out), positions: map[positionKey]*position{},
+		watcher: from.Watch(opts.Topics), info: from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, literals: opts.Filter.literals(),
+		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
 	}
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {
@@ -108,14 +109,14 @@ func (s *Search) run(ctx context.Context) error {
 	s.checkClock()
 	parts, err := s.awaitPartitions(ctx)
 	if err == nil {
-		err = s.opts.Topics.checkFound(parts)
+		err = checkFound(s.opts.Topics, parts)
 	}
 	for pause := leastPause; err == nil; {
 		if err = s.round(ctx, parts); err != nil || !s.follows || s.incomplete || s.isComplete() {
 			break
 		}
 		s.progress.following.Store(true)
-		if err = cmp.Or(s.out.flush(), sleep(ctx, pause)); err == nil {
+		if err = cmp.Or(s.out.flush(), timelimit.Sleep(ctx, pause)); err == nil {
 			begun := time.Now()
 			parts, err = s.lookAgain(ctx)
 			pause = min(max(pausePerLook*time.Since(begun), leastPause), mostPause)
@@ -141,12 +142,12 @@ func (s *Search) checkClock() {
 }
 
 // lookAgain returns the partitions for a later round.
-func (s *Search) lookAgain(ctx context.Context) ([]Partition, error) {
+func (s *Search) lookAgain(ctx context.Context) ([]source.State, error) {
 	if s.checkClock(); !s.follows {
 		return s.awaitPartitions(ctx)
 	}
-	parts, err := s.source.Partitions(ctx)
-	if errors.Is(err, ErrUnavailable) {
+	parts, err := s.watcher.Logs(ctx)
+	if errors.Is(err, source.ErrUnavailable) {
 		return nil, s.fail(ctx, &s.listing, err)
 	}
 	s.listing.reported = ""
@@ -154,25 +155,9 @@ func (s *Search) lookAgain(ctx context.Context) ([]Partition, error) {
 }
 
 // awaitPartitions returns the partitions when all are available, or after the timeout. A follower waits for them later.
-func (s *Search) awaitPartitions(ctx context.Context) ([]Partition, error) {
-	const pause = 250 * time.Millisecond
-	unavailable := func(p Partition) bool { return errors.Is(p.Err, ErrUnavailable) }
-	for begun := time.Now(); ; {
-		parts, err := s.source.Partitions(ctx)
-		if err != nil || s.follows || !slices.ContainsFunc(parts, unavailable) || time.Since(begun) >= s.opts.Timeout {
-			return parts, err
-		}
-		if err := sleep(ctx, pause); err != nil {
-			return nil, err
-		}
+func (s *Search) awaitPartitions(ctx context.Context) ([]source.State, error) {
+	if s.follows {
+		return s.watcher.Logs(ctx)
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
+	return source.AwaitLogs(ctx, s.watcher, s.opts.Timeout)
 }

@@ -68,7 +68,7 @@ func (s *stream) run(ctx context.Context, from int64) {
 		jobs.Go(func() {
 			defer close(j.done)
 			defer s.readers.Release(1)
-			j.scan(part)
+			j.scan(ctx, part)
 			s.update(func() { s.noteResult(j, part.Bytes) })
 		})
 		if next == from {
@@ -140,6 +140,6 @@ func (s *stream) finish(j *job) {
 func (s *stream) searchRest(ctx context.Context, j *job) *job {
 	rest := s.newJob(j.next, j.end, true)
 	rest.isTurn, rest.isLast, rest.weight = j.stopped, j.isLast, j.weight
-	rest.scan(rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
+	rest.scan(ctx, rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
 	return rest
 }

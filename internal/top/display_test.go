@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/source"
+
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 )
@@ -16,7 +18,7 @@ type display struct {
 	quit bool
 }
 
-func newDisplay(t *testing.T, source Source, opts Options, width, height int) *display {
+func newDisplay(t *testing.T, source source.Sampler, opts Options, width, height int) *display {
 	opts.Name, opts.Interval = "/mnt/log", time.Nanosecond
 	d := &display{model: newModel(t.Context(), source, opts), t: t}
 	d.send(tea.WindowSizeMsg{Width: width, Height: height})

@@ -7,13 +7,14 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 )
 
 // model is the state of the display. Only commands call the source, so the keys work while it hangs.
 type model struct {
 	ctx    context.Context
-	source Source
+	source source.Sampler
 	opts   Options
 	*glyphs
 	width, height int
@@ -54,8 +55,8 @@ type (
 	}
 )
 
-func newModel(ctx context.Context, source Source, opts Options) *model {
-	m := &model{ctx: ctx, source: source, opts: opts, glyphs: &utf8Glyphs, unfolded: map[string]bool{}}
+func newModel(ctx context.Context, from source.Sampler, opts Options) *model {
+	m := &model{ctx: ctx, source: from, opts: opts, glyphs: &utf8Glyphs, unfolded: map[string]bool{}}
 	if opts.ASCII {
 		m.glyphs = &asciiGlyphs
 	}

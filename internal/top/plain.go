@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 )
 
 // plainLine is the format of a line. Scripts rely on the order of its fields, which never contain spaces.
@@ -18,8 +19,8 @@ const plainLine = "%-20s %-24s %9s %10s %10s %11s %10s %9s %12s %9s %10s %s\n"
 
 // Print writes a heading, and then a line for each row after each interval. It stops after count intervals, or never
 // if count is 0. Problems go to stderr when they begin. It returns an error if the first or the last sample fails.
-func Print(ctx context.Context, source Source, opts Options, count int, stdout, stderr io.Writer) error {
-	p := &printer{source: source, opts: opts, out: bufio.NewWriter(stdout), stderr: stderr}
+func Print(ctx context.Context, from source.Sampler, opts Options, count int, stdout, stderr io.Writer) error {
+	p := &printer{source: from, opts: opts, out: bufio.NewWriter(stdout), stderr: stderr}
 	if err := p.sample(ctx); err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func Print(ctx context.Context, source Source, opts Options, count int, stdout, 
 }
 
 type printer struct {
-	source Source
+	source source.Sampler
 	opts   Options
 	table  table
 	out    *bufio.Writer

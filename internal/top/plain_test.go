@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/test/fixture"
 )
 
-func printLines(t *testing.T, source Source, opts Options, count int) (stdout, stderr string, err error) {
+func printLines(t *testing.T, source source.Sampler, opts Options, count int) (stdout, stderr string, err error) {
 	var out, messages strings.Builder
 	opts.Interval = time.Nanosecond
 	err = Print(t.Context(), source, opts, count, &out, &messages)

@@ -63,7 +63,7 @@ func find(s *activity.Sample, topic string, number int32) *activity.Partition {
 	return &s.Partitions[slices.IndexFunc(s.Partitions, func(p activity.Partition) bool { return p.Topic == topic && p.Number == number })]
 }
 
-// scripted is a Source that returns the result of sample for 0, 1, 2 and so on.
+// scripted is a source that returns the result of sample for 0, 1, 2 and so on.
 type scripted struct {
 	sample  func(n int) (*activity.Sample, error)
 	samples int
@@ -83,13 +83,13 @@ func changed(change func(n int, s *activity.Sample)) *scripted {
 
 func unchanged() *scripted { return changed(func(int, *activity.Sample) {}) }
 
-// Sample implements Source.
+// Sample implements source.Sampler.
 func (s *scripted) Sample(context.Context) (*activity.Sample, error) {
 	s.samples++
 	return s.sample(s.samples - 1)
 }
 
-// Newest implements Source.
+// Newest implements source.Sampler.
 func (s *scripted) Newest(_ context.Context, tp layout.TopicPartition) ([]activity.Record, error) {
 	s.asked = append(s.asked, tp.String())
 	return s.records[tp.String()], nil

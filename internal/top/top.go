@@ -1,6 +1,6 @@
 // Package top shows what goes into and out of the topics of a store, on a terminal or as plain lines.
 //
-// A Source returns samples. A table turns each two of them into rates, and a model draws the table.
+// A source returns samples. A table turns each two of them into rates, and a model draws the table.
 package top
 
 import (
@@ -10,18 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"klogfs/internal/source"
+
 	tea "charm.land/bubbletea/v2"
-
-	"klogfs/internal/source/activity"
-	"klogfs/logstore/layout"
 )
-
-// Source is a mount or a store. Its methods may be called at the same time, and may never return.
-type Source interface {
-	Sample(ctx context.Context) (*activity.Sample, error)
-	// Newest returns the last records of a partition, the newest first.
-	Newest(ctx context.Context, tp layout.TopicPartition) ([]activity.Record, error)
-}
 
 // Options say what to show. On a terminal, keys change them.
 type Options struct {
@@ -42,10 +34,10 @@ type Options struct {
 
 // Show runs the display on a terminal until the user quits. It doesn't wait for calls of the source that are in
 // progress then. It returns an error if the first sample fails.
-func Show(ctx context.Context, source Source, opts Options, terminal io.Writer) error {
+func Show(ctx context.Context, from source.Sampler, opts Options, terminal io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	m := newModel(ctx, source, opts)
+	m := newModel(ctx, from, opts)
 	const framesPerSecond = 20 // each one wakes the process up
 	if _, err := tea.NewProgram(m, tea.WithOutput(terminal), tea.WithFPS(framesPerSecond)).Run(); err != nil && !errors.Is(err, tea.ErrInterrupted) {
 		return err

@@ -65,11 +65,21 @@ func (r *Reader) Read(pos int64, size int) (*view.Bytes, error) {
 
 // ReadContext is like Read, but returns early if the context ends.
 func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+	return r.note(pos, size, func() (*view.Bytes, error) { return r.Reader.ReadContext(ctx, pos, size) })
+}
+
+// ReadPages is like ReadContext, for reads with which the kernel fills its page cache.
+func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+	return r.note(pos, size, func() (*view.Bytes, error) { return r.Reader.ReadPages(ctx, pos, size) })
+}
+
+// note calls read, and notes how far the group has got.
+func (r *Reader) note(pos int64, size int, read func() (*view.Bytes, error)) (*view.Bytes, error) {
 	end, err := r.of.ReadableEnd() // before the read, whose text has all records below this offset
 	if err != nil {
 		return nil, err
 	}
-	b, err := r.Reader.ReadContext(ctx, pos, size)
+	b, err := read()
 	if err != nil {
 		return nil, err
 	}

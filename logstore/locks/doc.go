@@ -24,5 +24,5 @@
 //
 // Memory for decoding (batch.Budget) ranks above all locks: a goroutine that holds some of it must
 // not wait for more, or for a lock whose holder may wait for memory. It may wait for schemas,
-// because their topic is read with batch.Overdraw.
+// because their topic is read with batch.Decoder.Overdraws.
 package locks

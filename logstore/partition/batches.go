@@ -43,11 +43,18 @@ func (p *Log) SpanFrom(offset, since, size int64) (Span, error) {
 // continues. For damage, it yields an error, and the loop can continue.
 func (p *Log) Batches(ctx context.Context, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
 	return func(yield func(*batch.Records, error) bool) {
+		d := batch.NewDecodingFor(ctx)
+		defer d.Release()
+		p.DecodeBatches(d, from, to, skip)(yield)
+	}
+}
+
+// DecodeBatches is like Batches, but decodes with d.
+func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.Header) bool) iter.Seq2[*batch.Records, error] {
+	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
 		c := Cursor{Log: p, Offset: from, End: to, Damaged: func(err error) { damage = append(damage, err) }}
 		defer c.Close()
-		d := batch.NewDecodingFor(ctx)
-		defer d.Release()
 		for more := true; more; damage = damage[:0] {
 			expected := c.Offset
 			if more = c.nextBatch(); more && damageIsBelow(c.w, expected) {

@@ -18,6 +18,11 @@ type gathering struct {
 	waiting *waitingLines // nil if no lines wait
 }
 
+// gatherer is a Target with a gathering: a Producer, or a type that embeds one.
+type gatherer interface{ producer() *Producer }
+
+func (p *Producer) producer() *Producer { return p }
+
 // waitingLines are lines of several writers.
 type waitingLines struct {
 	text []byte

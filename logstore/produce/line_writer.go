@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +14,6 @@ import (
 
 // LineWriter appends a record for each line that is written to it. It is not safe for concurrent
 // use.
-//
-// The kernel splits a long write(2) into several requests. If one of them fails, the program only
-// learns that fewer bytes were written, and writes the rest again. The LineWriter recognizes this:
-// it returns the same error and doesn't count the lines twice.
 type LineWriter struct {
 	hosted
 	to     Target
@@ -25,28 +22,12 @@ type LineWriter struct {
 	pending []byte
 	trial   trial
 
-	// lines is the number of lines before the current request. refused is the number of lines in the
-	// previous request if that was refused.
-	lines, refused int64
-	// endsInLine is true if the current request ends within a line.
+	// lines is the number of lines before the current request, and endsInLine is true if that ends within a line.
+	lines      int64
 	endsInLine bool
-	// afterPiece is true if the previous request may be a part of a longer write(2). If the current
-	// one is refused, refusedStart is set to its first bytes.
-	afterPiece   bool
-	refusedStart []byte
-
-	// skipping is true until the end of a line that is too long, and skipCause says why it is.
-	skipping  bool
-	skipCause error
-	// failed is true if the last write failed. Then pending isn't a line that the user has written.
-	failed bool
-	// retry is the end of a refused line whose beginning was accepted earlier. If the program writes
-	// it again, it isn't a new line, and Write returns retryErr.
-	retry    []byte
-	retryErr error
-	// unheld is the start of the previous request if the host had no memory for it, and unheldErr is the host's error.
-	unheld    []byte
-	unheldErr error
+	// skipped is the reason why the rest of the current line is dropped, or nil.
+	skipped error
+	last    previous
 
 	// encodingChecked is set after the first line. encodingErr refuses it and all that follows.
 	encodingChecked bool
@@ -54,14 +35,6 @@ type LineWriter struct {
 	// warned is set after a warning about a timestamp.
 	warned bool
 }
-
-const (
-	// pieceBytes is less than the size of the requests into which the kernel splits a write(2),
-	// except for the last one.
-	pieceBytes = 64 << 10
-	// startBytes is the size of LineWriter.refusedStart.
-	startBytes = 64
-)
 
 var newline = []byte("\n")
 
@@ -85,60 +58,41 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 		return 0, w.encodingErr
 	}
 	defer w.releaseMemory()
-	if len(w.retry) > 0 && bytes.HasPrefix(b, w.retry) {
-		if errors.Is(w.retryErr, ErrUnconfirmed) {
-			w.retry = nil // now the program knows, and may decide to write the lines again
-		}
-		return 0, w.retryErr
+	last, repeated := w.last, w.last.isRepeatedBy(b)
+	if repeated && w.last.failsAgain() {
+		return 0, last.err
 	}
-	w.retry = nil
-	w.countRefused(b)
-	if err := w.checkRepeated(b); err != nil {
-		return 0, err
+	if w.last = (previous{mayGoOn: last.mayGoOn}); !repeated {
+		w.lines += last.lines
 	}
-	skipped := 0
-	if w.skipping {
-		i := bytes.IndexByte(b, '\n')
-		if i < 0 {
+	if !repeated && last.rule == mustRepeat {
+		return 0, w.refuseGap(b, last.err)
+	}
+	skip, cause := 0, w.skipped
+	if cause != nil {
+		if skip = bytes.IndexByte(b, '\n') + 1; skip == 0 {
 			return 0, w.refuseUnfinished(nil)
 		}
-		w.skipping, skipped = false, i+1
+		w.skipped = nil
 		w.lines++
 	}
-	n, err := w.write(ctx, b[skipped:])
-	w.failed = err != nil
+	n, err := w.write(ctx, b[skip:])
+	w.last.note(b, n, err)
 	if err != nil && n == 0 {
-		w.skipping = w.skipping || skipped > 0 // the program writes the end of the long line again
-		if w.afterPiece {
-			w.refusedStart = bytes.Clone(b[:min(len(b), startBytes)])
-		}
-		if w.afterPiece && errors.Is(err, ErrUnconfirmed) { // else the program might store lines twice, unaware
-			w.retry, w.retryErr, w.afterPiece = w.refusedStart, err, false
-		}
+		w.skipped = cmp.Or(w.skipped, cause) // the program writes the end of the long line again
 		return 0, err
 	}
-	w.afterPiece = len(b) >= pieceBytes
-	return skipped + n, err
+	return skip + n, err
 }
 
-// countRefused counts the lines of a refused request, unless b is the same request again.
-func (w *LineWriter) countRefused(b []byte) {
-	if len(w.refusedStart) == 0 || !bytes.HasPrefix(b, w.refusedStart) {
-		w.lines += w.refused
+// refuseGap refuses a line that has a gap, because the program went on after a request for which there was no memory.
+// Bash does so: it still writes the newline.
+func (w *LineWriter) refuseGap(b []byte, cause error) error {
+	cause = fmt.Errorf("a part of the line is missing: %w", cause)
+	if w.pending, w.skipped, w.endsInLine = nil, nil, !bytes.HasSuffix(b, newline); w.endsInLine {
+		w.skipped = cause
 	}
-	w.refused, w.refusedStart = 0, nil
-}
-
-// checkRepeated refuses a line that has a gap, because the program went on after a request for which there was no
-// memory. Bash does so: it still writes the newline.
-func (w *LineWriter) checkRepeated(b []byte) error {
-	start := w.unheld[:min(len(w.unheld), len(b))]
-	if w.unheld = nil; bytes.HasPrefix(b, start) {
-		return nil
-	}
-	w.endsInLine = !bytes.HasSuffix(b, newline)
-	w.pending, w.skipping, w.skipCause = nil, w.endsInLine, fmt.Errorf("a part of the line is missing: %w", w.unheldErr)
-	return w.refuse(1, b, w.skipCause)
+	return w.refuse(1, b, cause)
 }
 
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
@@ -148,19 +102,19 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 		unfinished += len(w.pending)
 	}
 	if cause := w.checkUnfinished(b, last, unfinished); cause != nil {
-		w.pending, w.skipping, w.skipCause = nil, true, cause
+		w.pending, w.skipped = nil, cause
 		err := w.refuseUnfinished(b[:last+1])
 		if len(b) >= pieceBytes {
 			// The kernel doesn't send the rest of this write(2). The program writes a new line next,
 			// or the same bytes again, which the kernel may split at another place.
-			w.skipping = false
-			w.refused++
-			w.retry, w.retryErr = bytes.Clone(b[:min(len(b)/2, pieceBytes)]), err
+			w.skipped = nil
+			w.last.lines++
+			w.last.expect(b[:min(len(b)/2, pieceBytes)], alwaysFails, err)
 		}
 		return 0, err
 	}
 	if err := w.hold(max(unfinished, len(w.pending))); err != nil { // as with a full disk, the same write may succeed later
-		w.unheld, w.unheldErr = bytes.Clone(b[:min(len(b), startBytes)]), err
+		w.last.expect(b[:min(len(b), startBytes)], mustRepeat, err)
 		return 0, fmt.Errorf("append to %s: %w", w.to.Name(), err)
 	}
 	if last >= 0 {
@@ -251,8 +205,8 @@ func (w *LineWriter) Flush() error { return w.FlushContext(context.Background())
 // FlushContext is like Flush. The context limits how long it waits for a cluster.
 func (w *LineWriter) FlushContext(ctx context.Context) error {
 	defer w.holdLess(0)
-	if len(w.pending) == 0 || w.failed {
-		w.pending, w.failed = nil, false
+	if len(w.pending) == 0 || w.last.err != nil { // then it isn't a line that the user has written
+		w.pending = nil
 		return nil
 	}
 	line := w.pending
@@ -270,10 +224,11 @@ func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
 			return 0, err
 		}
 	}
-	p := w.to.Single()
-	if few := BatchBytes / 4; p == nil || len(w.pending)+len(lines) > few {
+	to, canGather := w.to.(gatherer)
+	if few := BatchBytes / 4; !canGather || len(w.pending)+len(lines) > few {
 		return w.appendAlone(ctx, lines)
 	}
+	p := to.producer()
 	c, g := p.Env.Config.Load(), &p.gatherings[w.format]
 	stored, alone := g.add(w.pending, lines, int(min(BatchBytes, c.MaxMessageBytes, c.SegmentBytes)))
 	if alone {
@@ -316,7 +271,7 @@ func (w *LineWriter) refuseInput(input *inputError, lines []byte) error {
 	err := w.refuse(bytes.Count(lines[:input.end], newline), lines, input.cause)
 	if first := bytes.IndexByte(lines, '\n') + 1; len(w.pending) > 0 && input.end == first {
 		w.pending = nil // no ending would make it valid
-		w.retry, w.retryErr = bytes.Clone(lines[:min(first, pieceBytes)]), err
+		w.last.expect(lines[:min(first, pieceBytes)], alwaysFails, err)
 	}
 	return err
 }
@@ -324,14 +279,14 @@ func (w *LineWriter) refuseInput(input *inputError, lines []byte) error {
 // refuseUnfinished refuses a request because the line after the given ones is too long.
 func (w *LineWriter) refuseUnfinished(before []byte) error {
 	w.endsInLine = true
-	return w.refuse(bytes.Count(before, newline)+1, before, w.skipCause)
+	return w.refuse(bytes.Count(before, newline)+1, before, w.skipped)
 }
 
 // refuse returns the error for an invalid line, and passes it to the target. line is its number in
 // the current request, which contains the given lines.
 func (w *LineWriter) refuse(line int, lines []byte, cause error) error {
-	w.refused = int64(bytes.Count(lines, newline))
-	l := partition.RefusedLine{Format: w.format.String(), Line: w.lines + int64(line), From: w.lines + 1, To: w.lines + w.refused, Cause: cause.Error()}
+	w.last.lines = int64(bytes.Count(lines, newline))
+	l := partition.RefusedLine{Format: w.format.String(), Line: w.lines + int64(line), From: w.lines + 1, To: w.lines + w.last.lines, Cause: cause.Error()}
 	if w.endsInLine {
 		l.To++
 	}

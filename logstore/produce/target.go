@@ -21,6 +21,8 @@ type Target interface {
 	Choose(size int) (parts []Log, keyless int, err error)
 	// Single returns the only partition that records can be appended to. It returns nil for a
 	// topic, and for a partition of a cluster.
+	//
+	// Deprecated: nothing calls it. Return nil.
 	Single() *Producer
 	// Refuse stores the last refused line for the status.
 	Refuse(line partition.RefusedLine)
@@ -51,6 +53,8 @@ type Encoding struct {
 func (p *Producer) Choose(int) ([]Log, int, error) { return []Log{p}, 0, nil }
 
 // Single implements Target.
+//
+// Deprecated: nothing calls it.
 func (p *Producer) Single() *Producer { return p }
 
 // Refuse implements Target.

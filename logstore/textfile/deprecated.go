@@ -17,3 +17,10 @@ func (r *Reader) Size() (int64, error) {
 	}
 	return r.text.SizeContext(ctx)
 }
+
+// ForPages returns a context with which Reader.ReadContext acts like Reader.ReadPages.
+//
+// Deprecated: use [Reader.ReadPages].
+func ForPages(ctx context.Context) context.Context { return context.WithValue(ctx, pagesKey{}, true) }
+
+type pagesKey struct{}

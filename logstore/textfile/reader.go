@@ -112,6 +112,15 @@ func (r *Reader) SizeContext(ctx context.Context) (int64, error) {
 // ReadContext returns size bytes from a position, or fewer if the text ends. A canceled read doesn't affect
 // later ones.
 func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+	return r.readAt(ctx, pos, size, ctx.Value(pagesKey{}) != nil)
+}
+
+// ReadPages is like ReadContext, for reads with which the kernel fills its page cache.
+func (r *Reader) ReadPages(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+	return r.readAt(ctx, pos, size, true)
+}
+
+func (r *Reader) readAt(ctx context.Context, pos int64, size int, pages bool) (*view.Bytes, error) {
 	if err := r.lock(ctx); err != nil {
 		return nil, err
 	}
@@ -130,7 +139,7 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.By
 			return nil, ErrEstimated
 		}
 	}
-	b, err := r.readFrom(ctx, pos, size, fromEnd, back)
+	b, err := r.readFrom(ctx, pos, size, fromEnd, back, pages)
 	if err == nil && len(b.B) > 0 {
 		r.last = request{pos, pos + int64(len(b.B)), fromEnd, back}
 		if !fromEnd {
@@ -142,27 +151,19 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*view.By
 
 // readFrom returns text from a position that counts from the start or from the end. back is set if the
 // program reads backwards.
-func (r *Reader) readFrom(ctx context.Context, pos int64, size int, fromEnd, back bool) (*view.Bytes, error) {
+func (r *Reader) readFrom(ctx context.Context, pos int64, size int, fromEnd, back, pages bool) (*view.Bytes, error) {
 	switch {
 	case back:
 		return r.readBack(ctx, pos, size, fromEnd)
 	case fromEnd:
-		return r.tail.read(ctx, pos, size)
+		return r.tail.read(ctx, pos, size, pages)
 	}
 	b, err := r.text.ReadContext(ctx, pos, size)
-	if err == nil && len(b.B) == 0 && r.tail != nil && fillsPages(ctx) {
+	if err == nil && len(b.B) == 0 && r.tail != nil && pages {
 		return r.fillAfterEnd(ctx, pos, size, b)
 	}
 	return b, err
 }
-
-// pagesKey is the key of a context value.
-type pagesKey struct{}
-
-// ForPages returns a context for reads with which the kernel fills its page cache.
-func ForPages(ctx context.Context) context.Context { return context.WithValue(ctx, pagesKey{}, true) }
-
-func fillsPages(ctx context.Context) bool { return ctx.Value(pagesKey{}) != nil }
 
 // fillAfterEnd returns zeros if a position is after the end of the text.
 //

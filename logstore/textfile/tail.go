@@ -115,7 +115,7 @@ func (t *tail) measureFrom(ctx context.Context, pos int64) error {
 
 // read returns text from a position on. If the program begins to read before the text, it gets the text
 // from its start.
-func (t *tail) read(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+func (t *tail) read(ctx context.Context, pos int64, size int, pages bool) (*view.Bytes, error) {
 	if t.truncation.Next.Load() != nil { // the last section must begin at another offset
 		if _, err := t.end(ctx); err != nil {
 			return nil, err
@@ -128,7 +128,7 @@ func (t *tail) read(ctx context.Context, pos int64, size int) (*view.Bytes, erro
 		return nil, err
 	}
 	const page = 4096
-	if before := t.first.start - pos; before > 0 && before < page && fillsPages(ctx) {
+	if before := t.first.start - pos; before > 0 && before < page && pages {
 		return t.readWithZeros(ctx, pos, size) // the program wants only the end of the page
 	}
 	return t.readAt(ctx, t.placeOf(pos), pos, size, 0)

@@ -36,27 +36,20 @@ func (v *View) measureAtOnce(ctx context.Context, left int64) (int64, error) {
 	if left > v.atOnce(schemas != nil && schemas.InUse()) {
 		return 0, errTooLong
 	}
+	g := v.newGoal(wholeText)
 	if schemas != nil {
-		a := &allowance{schemas: schemas}
+		g.allowed = &allowance{schemas: schemas}
 		if most := v.atOnce(true); left <= most {
-			a.left.Store(most * usualText[v.format.Format])
+			g.allowed.left.Store(most * usualText[v.format.Format])
 		}
-		ctx = context.WithValue(ctx, allowanceKey{}, a)
 	}
-	return v.SizeContext(ctx)
+	return v.size(ctx, g)
 }
 
 // An allowance is how many bytes of text may still be measured if schemas are in use. Nil has no limit.
 type allowance struct {
 	schemas format.Schemas
 	left    atomic.Int64
-}
-
-type allowanceKey struct{}
-
-func allowanceOf(ctx context.Context) *allowance {
-	a, _ := ctx.Value(allowanceKey{}).(*allowance)
-	return a
 }
 
 // spend counts text that was measured, and reports whether more may be.

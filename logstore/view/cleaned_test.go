@@ -190,7 +190,7 @@ func TestCleanedWithinLargeBatch(t *testing.T) {
 // measureFirst measures the values of the first segment, as another view of the log does.
 func (l *testLog) measureFirst(t *testing.T) {
 	t.Helper()
-	if err := l.texts.get(l.Log.Segments()[0], l.Formatter(format.Values)).measure(t.Context(), measureStep, false); err != nil {
+	if err := l.texts.get(l.Log.Segments()[0], l.Formatter(format.Values)).measure(t.Context(), measureStep, false, nil); err != nil {
 		t.Fatal(err)
 	}
 }

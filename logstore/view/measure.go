@@ -28,17 +28,17 @@ type measureTask struct {
 }
 
 // measure measures the texts. With all, it also measures them in the formats that take little longer.
-func (m *measureTask) measure(ctx context.Context, all bool) error {
+func (m *measureTask) measure(ctx context.Context, all bool, allowed *allowance) error {
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for _, t := range m.texts {
-		g.Go(func() error { return t.measure(ctx, m.most, all) })
+		g.Go(func() error { return t.measure(ctx, m.most, all, allowed) })
 	}
 	return g.Wait()
 }
 
 // measure extends the index by about as many bytes of the segment as given.
-func (t *segmentText) measure(ctx context.Context, most int64, all bool) error {
+func (t *segmentText) measure(ctx context.Context, most int64, all bool, allowed *allowance) error {
 	measuring := t.measuringLock()
 	if err := measuring.Lock(ctx); err != nil {
 		return err
@@ -51,7 +51,7 @@ func (t *segmentText) measure(ctx context.Context, most int64, all bool) error {
 	// An empty segment is measured once, too, because offsets may be missing after it.
 	first := t.load() && readable == 0
 	for end := t.covered() + most; first || t.covered() < min(end, readable) && !t.hasEnded(); first = false {
-		if err := t.measureSpans(ctx, readable, end, all); err != nil {
+		if err := t.measureSpans(ctx, readable, end, all, allowed); err != nil {
 			return err
 		}
 	}
@@ -70,18 +70,18 @@ func (t *segmentText) measuringLock() locks.Turn[locks.TextMeasuring] {
 
 // measureSpans measures the next bytes of the segment, one span on each core, up to about end. If a
 // reader or an append extends the index meanwhile, it stops early without an error.
-func (t *segmentText) measureSpans(ctx context.Context, readable, end int64, all bool) error {
+func (t *segmentText) measureSpans(ctx context.Context, readable, end int64, all bool, allowed *allowance) error {
 	texts := []*segmentText{t}
 	if all && t.selection == nil {
 		texts = t.views.texts.sameEnd(t)
 	}
-	if !allowanceOf(ctx).spend(0) {
+	if !allowed.spend(0) {
 		return errTooLong
 	}
 	spans := t.split(readable, end)
 	var g errgroup.Group
 	for i := range spans {
-		g.Go(func() error { return spans[i].measure(ctx, t, len(texts) > 1) })
+		g.Go(func() error { return spans[i].measure(ctx, t, len(texts) > 1, allowed) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
@@ -140,12 +140,11 @@ func (t *segmentText) split(readable, end int64) []span {
 }
 
 // measure measures the texts of a span in all formats that the one of t measures, or only in that.
-func (s *span) measure(ctx context.Context, t *segmentText, all bool) error {
+func (s *span) measure(ctx context.Context, t *segmentText, all bool, allowed *allowance) error {
 	w := t.seg.WalkTo(s.from, s.readable, math.MaxInt64)
 	defer w.Close()
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	allowed := allowanceOf(ctx)
 	for pos := s.from; w.Next(); pos = w.Stop {
 		if err := ctx.Err(); err != nil {
 			return err

@@ -257,7 +257,7 @@ func (t *segmentText) sizeBelow(ctx context.Context, offset int64) (size, pos in
 		return 0, 0, err
 	}
 	if behind := pos - t.covered(); behind > 0 {
-		if err := t.measure(ctx, behind, false); err != nil {
+		if err := t.measure(ctx, behind, false, nil); err != nil {
 			return 0, 0, err
 		}
 	}

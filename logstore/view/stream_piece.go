@@ -124,7 +124,7 @@ func (s *stream) leavePiece() error {
 	w, err := s.walker, s.walker.IOErr
 	if behind := w.Stop - s.piece.text.covered(); err == nil && !s.piece.whole && behind > 0 {
 		// Another call has begun to measure this text. Without its end, the stream would find no next piece.
-		err = s.piece.text.measure(s.decoding.Decoder.Context, behind, false)
+		err = s.piece.text.measure(s.decoding.Decoder.Context, behind, false, nil)
 	}
 	s.last.seg = w.Segment // the offset stays, because a compacted segment can begin before it
 	if w.Pos >= 0 {        // else it has read no batch, and doesn't know the next offset

@@ -61,7 +61,11 @@ func (v *View) Size() (int64, error) { return v.SizeContext(context.Background()
 // SizeContext is like Size, but can be canceled. It may take long, because text that wasn't
 // measured before is decoded.
 func (v *View) SizeContext(ctx context.Context) (int64, error) {
-	if err := v.lockUpdated(ctx, v.newGoal(wholeText)); err != nil {
+	return v.size(ctx, v.newGoal(wholeText))
+}
+
+func (v *View) size(ctx context.Context, g goal) (int64, error) {
+	if err := v.lockUpdated(ctx, g); err != nil {
 		return 0, err
 	}
 	defer v.mu.Unlock()
@@ -96,7 +100,7 @@ func (v *View) lockUpdated(ctx context.Context, g goal) error {
 			if g.to == wholeText && !v.views.Log.Env.Own {
 				cold.note(todo)
 			}
-			err = todo.measure(ctx, g.to == wholeText && v.format.Format != format.Values)
+			err = todo.measure(ctx, g.to == wholeText && v.format.Format != format.Values, g.allowed)
 			cold.drop(todo)
 		}
 		if err != nil && !retries.Again(v.views.Log, err) {
@@ -112,7 +116,8 @@ type goal struct {
 	last *segment.Segment // nil if the log was empty
 	size int64            // of the last segment
 	// offset is one that must have a position, too, or −1.
-	offset int64
+	offset  int64
+	allowed *allowance
 }
 
 func (v *View) newGoal(to int64) goal {

@@ -6,6 +6,7 @@
 package timelimit
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"time"
@@ -34,4 +35,14 @@ func Min() (time.Duration, error) {
 		return 0, fmt.Errorf("%s is %q: set it to a duration such as 1m, or unset it", Variable, text)
 	}
 	return least, nil
+}
+
+// Sleep waits for a time. It returns the error of the context if that ends first.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
 }

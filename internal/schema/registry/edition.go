@@ -21,7 +21,7 @@ type editions struct {
 	r        *Registry
 	tp       logstore.TopicPartition
 	last     atomic.Pointer[edition] // nil before the first use
-	checking task
+	checking timelimit.Task
 }
 
 // current returns the last edition, or a new one if that is outdated.
@@ -33,9 +33,9 @@ func (all *editions) current() format.Schemas {
 	}
 	switch {
 	case e.keys.missing.Load()+e.values.missing.Load() > 0:
-		all.checking.await(0, timelimit.Of(checkPatience), all.renew)
+		all.checking.Await(all.r.ctx, 0, timelimit.Of(checkPatience), all.renew)
 	case e.inUse.Load():
-		all.checking.await(maxAge, timelimit.Of(checkPatience), all.renew)
+		all.checking.Await(all.r.ctx, maxAge, timelimit.Of(checkPatience), all.renew)
 	}
 	return all.last.Load()
 }

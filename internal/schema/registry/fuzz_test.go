@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"iter"
 	"log/slog"
 	"strings"
 	"testing"
@@ -18,20 +17,6 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
-
-// logsOf returns a topic with one partition in memory.
-func logsOf(read func(context.Context) ([]logstore.ProducerRecord, error)) registry.Logs {
-	return func(ctx context.Context, _ string) ([]registry.Log, error) {
-		all, err := read(ctx)
-		return []registry.Log{{Records: func(from int64) iter.Seq2[logstore.Record, error] {
-			return func(yield func(logstore.Record, error) bool) {
-				for i := from; i < int64(len(all)) && yield(logstore.Record{Offset: i, Key: all[i].Key, Value: all[i].Value}, nil); {
-					i++
-				}
-			}
-		}}}, err
-	}
-}
 
 // checkValue checks that the text or the error for a value with an ID contains want.
 func checkValue(t *testing.T, schemas format.Schemas, id int, want string) {
@@ -53,7 +38,7 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, registered, key, value, header []byte) {
 		r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})
 		defer r.Close()
-		r.ReadFrom(logsOf(func(context.Context) ([]logstore.ProducerRecord, error) {
+		r.ReadFrom(sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
 			return []logstore.ProducerRecord{registration(2, withField("b")), {Key: registration(1, "").Key, Value: registered}}, nil
 		}))
 		var recs batch.Records

@@ -5,11 +5,16 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"strings"
 	"testing"
 
+	"klogfs/batch"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -66,7 +71,7 @@ func open(t *testing.T, dir string, opts logstore.Options, finders ...registry.F
 	s.registry = registry.New(registry.Options{Log: s.log.Logger(), Topic: registry.DefaultTopic, Finders: finders})
 	opts.Schemas = s.registry
 	s.Store = teststore.Open(t, dir, opts)
-	s.registry.ReadFrom(registry.InStore(s.Store))
+	s.registry.ReadFrom(local.New(s.Store))
 	t.Cleanup(s.registry.Close)
 	return s
 }
@@ -187,4 +192,40 @@ func checkCount(t *testing.T, text, part string, want int) {
 	if n := strings.Count(text, part); n != want {
 		t.Fatalf("%d times %q, want %d, in %.500q", n, part, want, text)
 	}
+}
+
+// memorySource has a topic with one partition in memory. A call of any method that it doesn't have panics.
+type memorySource struct {
+	source.Source
+	source.Reader
+	tb testing.TB
+	// list returns the records.
+	list    func(context.Context) ([]logstore.ProducerRecord, error)
+	records []logstore.ProducerRecord
+	// onRead, if not nil, is called before a record is read, and can make that fail.
+	onRead func(offset int64) error
+}
+
+func sourceOf(tb testing.TB, list func(context.Context) ([]logstore.ProducerRecord, error)) *memorySource {
+	return &memorySource{tb: tb, list: list}
+}
+
+func (*memorySource) Info() source.Info                    { return source.Info{} }
+func (s *memorySource) Watch(source.Topics) source.Watcher { return s }
+
+func (s *memorySource) Logs(ctx context.Context) (_ []source.State, err error) {
+	s.records, err = s.list(ctx)
+	return []source.State{{Reader: s, End: int64(len(s.records))}}, err
+}
+
+func (s *memorySource) Read(_ context.Context, only logstore.Selection, _ int) (part source.Part, err error) {
+	if s.onRead != nil {
+		err = s.onRead(only.From)
+	}
+	r := s.records[only.From]
+	b := testbatch.New(s.tb, batch.BuilderOptions{}, func(b *batch.Builder) { b.Append(0, r.Key, r.Value, nil) })
+	batch.SetBaseOffset(b, only.From)
+	return source.Part{Next: only.From + 1, Batches: func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+		return func(yield func(*batch.Records, error) bool) { yield(&d.Records, d.Decoder.Decode(b, &d.Records)) }
+	}}, err
 }

@@ -6,6 +6,8 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source/mounted"
+	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 )
 
@@ -17,7 +19,11 @@ func TestInMount(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, "1"), []byte(`{"schemaType":"AVRO","schema":"the text"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "2"), []byte(`{"error":"the reason"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "3"), []byte(`{"schema":"the text","references":1}`))
-	r := registry.New(registry.Options{Finders: []registry.Finder{registry.InMount(point)}})
+	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1}`))
+	m, err := mounted.Open(point, mounted.Options{})
+	must(t, err)
+	r := registry.New(registry.Options{})
+	r.ReadFrom(m)
 	defer r.Close()
 	for i, want := range []string{"the text", "the reason", "cannot unmarshal", "no such file"} {
 		checkFind(t, r, int32(i+1), "t", want)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -62,9 +63,15 @@ func New(opts Options) *Registry {
 	return r
 }
 
-// ReadFrom sets where the topic is. Call it before any record is formatted. A store is opened with its registry, so this
-// can't be an option.
-func (r *Registry) ReadFrom(logs Logs) { r.topic.logs = logs }
+// ReadFrom sets the source that has the topic, or finds schemas itself. Call it before any record is formatted. A store is
+// opened with its registry, so this can't be an option.
+func (r *Registry) ReadFrom(s source.Source) {
+	if finder, ok := s.(source.SchemaFinder); ok {
+		r.asked.finders = append(r.asked.finders, finder.FindSchema)
+		return
+	}
+	r.topic.logs, r.topic.timeout = s.Watch(source.Topics{r.opts.Topic}), s.Info().Timeout
+}
 
 // Close ends all lookups.
 func (r *Registry) Close() { r.cancel() }

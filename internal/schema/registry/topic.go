@@ -1,17 +1,19 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )
@@ -19,24 +21,14 @@ import (
 // maxAge is how long an answer is used without asking again.
 const maxAge = time.Second
 
-// Logs returns the partitions of a topic as they are now, or none if it doesn't exist.
-type Logs func(ctx context.Context, topic string) ([]Log, error)
-
-// Log is a partition of the topic with the schemas.
-type Log struct {
-	// History changes if the log is truncated, or deleted and created again.
-	History *partition.Truncation
-	// Records returns the records from an offset on. The loop can continue after a damaged batch.
-	Records func(from int64) iter.Seq2[logstore.Record, error]
-}
-
 // topic follows the topic with the schemas.
 type topic struct {
-	name string
-	log  *slog.Logger
-	logs Logs // nil if there is no store to read it from
+	name    string
+	log     *slog.Logger
+	logs    source.Watcher // nil if there is no source to read it from
+	timeout time.Duration
 
-	reading task
+	reading timelimit.Task
 	known   atomic.Pointer[contents]
 
 	// These belong to the task.
@@ -48,8 +40,14 @@ type topic struct {
 
 // position is how far a partition was read.
 type position struct {
-	history *partition.Truncation
+	history history
 	next    int64
+}
+
+// history changes if a log is truncated, or deleted and created again.
+type history struct {
+	log        source.Reader
+	truncation *partition.Truncation
 }
 
 // contents are the schemas of the topic at one time.
@@ -74,7 +72,7 @@ func (t *topic) init(name string, log *slog.Logger) {
 
 // catchUp returns the contents that the topic had within maxAge. If reading it takes too long, it returns earlier ones.
 func (t *topic) catchUp(ctx context.Context, maxAge, patience time.Duration) contents {
-	if t.logs == nil || t.reading.await(maxAge, patience, func() { t.update(ctx) }) {
+	if t.logs == nil || t.reading.Await(ctx, maxAge, patience, func() { t.update(ctx) }) {
 		return *t.known.Load()
 	}
 	return contents{t.known.Load().Snapshot, fmt.Sprintf("not found yet, because reading the topic %s takes long: try again", t.name)}
@@ -87,16 +85,16 @@ func (t *topic) update(ctx context.Context) {
 	if begun.Before(t.pauseEnd) {
 		return
 	}
-	logs, err := t.logs(batch.Overdraw(ctx), t.name) // readers keep their decoded batches while they wait
-	if err == nil {
-		err = t.read(logs)
+	logs, err := t.read(ctx)
+	if errors.Is(err, logstore.ErrDeleted) { // a new one may have its name
+		logs, err = t.read(ctx)
 	}
 	notFound := "not found in the topic " + t.name
 	switch {
 	case err != nil:
 		t.pauseEnd = time.Now().Add(time.Since(begun))
 		notFound = fmt.Sprintf("can't read the topic %s: %v", t.name, err)
-	case len(logs) == 0:
+	case logs == 0:
 		notFound = fmt.Sprintf("not found, because the topic %s isn't here: add it, or use --schema-registry or --schemas-topic", t.name)
 	case t.isDamaged:
 		notFound += ", which has records that can't be read"
@@ -104,41 +102,79 @@ func (t *topic) update(ctx context.Context) {
 	t.known.Store(&contents{t.catalog.Snapshot(), notFound})
 }
 
-// read adds the new records of all partitions to the catalog. It begins a new catalog if the logs have other records
-// than before, because a registry that starts again assigns the same IDs to other schemas.
-func (t *topic) read(logs []Log) error {
-	for i := range min(len(logs), len(t.positions)) {
-		if logs[i].History != t.positions[i].history {
+// read adds the new records of all partitions to the catalog, and returns the number of these. It begins a new catalog if
+// the logs have other records than before, because a registry that starts again assigns the same IDs to other schemas.
+func (t *topic) read(ctx context.Context) (partitions int, _ error) {
+	logs, err := source.AwaitLogs(ctx, t.logs, t.timeout)
+	if err != nil {
+		return 0, err
+	}
+	for i, log := range logs[:min(len(logs), len(t.positions))] {
+		if t.positions[i].history != (history{log.Reader, log.Truncation}) {
 			t.catalog, t.positions, t.isDamaged = catalog.New(), nil, false
 			break
 		}
 	}
 	for _, log := range logs[min(len(t.positions), len(logs)):] {
-		t.positions = append(t.positions, position{history: log.History})
+		t.positions = append(t.positions, position{history: history{log.Reader, log.Truncation}})
 	}
+	d := batch.NewDecodingFor(ctx)
+	defer d.Release()
+	d.Decoder.Overdraws = true // readers keep their decoded batches while they wait
 	for i, log := range logs {
-		if err := t.readLog(log, &t.positions[i]); err != nil {
+		if err := t.skipDamage(cmp.Or(t.readLog(ctx, d, log, &t.positions[i]), log.Err)); err != nil {
+			return 0, err
+		}
+	}
+	return len(logs), nil
+}
+
+func (t *topic) readLog(ctx context.Context, d *batch.Decoding, log source.State, at *position) error {
+	const partSize = 1 << 20
+	only := logstore.Everything()
+	for only.From, only.To = at.next, log.End; only.From < only.To; only.From = at.next {
+		part, err := log.Read(ctx, only, partSize)
+		if err != nil || part.Next <= only.From {
 			return err
 		}
+		at.next = max(at.next, part.LogStart)
+		for recs, err := range part.Batches(d) {
+			if err == nil {
+				err = t.add(recs, at, log.End)
+			}
+			if err := t.skipDamage(err); err != nil {
+				return err
+			}
+		}
+		at.next = max(at.next, min(part.Next, log.End))
 	}
 	return nil
 }
 
-func (t *topic) readLog(log Log, at *position) error {
-	for r, err := range log.Records(at.next) {
-		switch {
-		case err == nil:
-			at.next = r.Offset + 1
-			if err = t.catalog.Add(r.Key, r.Value); err != nil {
-				err = fmt.Errorf("offset %d: %w", r.Offset, err)
-			}
-		case !batch.IsCorruption(err) && !errors.Is(err, batch.ErrTooManyHeaders):
-			return err
-		}
-		if err != nil && !t.isDamaged {
-			t.isDamaged = true
-			t.log.Warn("schemas skipped, further ones are not logged", slog.String("topic", t.name), slog.Any("cause", err))
+// add adds the records of a batch from a position up to an offset.
+func (t *topic) add(recs *batch.Records, at *position, end int64) error {
+	var r batch.Record
+	for more := recs.Find(at.next, &r); more && r.Offset < end; more = recs.Next(&r) {
+		at.next = r.Offset + 1
+		if err := t.catalog.Add(r.Key, r.Value); err != nil {
+			t.noteDamage(fmt.Errorf("offset %d: %w", r.Offset, err))
 		}
 	}
+	return recs.Err()
+}
+
+// skipDamage returns an error, unless it is about damaged records.
+func (t *topic) skipDamage(err error) error {
+	if !batch.IsCorruption(err) {
+		return err
+	}
+	t.noteDamage(err)
 	return nil
+}
+
+func (t *topic) noteDamage(cause error) {
+	if !t.isDamaged {
+		t.isDamaged = true
+		t.log.Warn("schemas skipped, further ones are not logged", slog.String("topic", t.name), slog.Any("cause", cause))
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -93,7 +92,7 @@ func TestDamagedTopic(t *testing.T) {
 func bubbleRegistry(t *testing.T, opts registry.Options, read func(context.Context) ([]logstore.ProducerRecord, error)) *registry.Registry {
 	opts.Log, opts.Topic = slog.New(slog.DiscardHandler), registry.DefaultTopic
 	r := registry.New(opts)
-	r.ReadFrom(logsOf(read))
+	r.ReadFrom(sourceOf(t, read))
 	t.Cleanup(r.Close)
 	return r
 }
@@ -198,20 +197,22 @@ func TestChangedSchema(t *testing.T) {
 func TestFailureWithinTopic(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		var starts []int64
-		records := func(from int64) iter.Seq2[logstore.Record, error] {
-			return func(yield func(logstore.Record, error) bool) {
-				starts = append(starts, from)
-				if r := registration(int(from+1), "found"); yield(logstore.Record{Offset: from, Key: r.Key, Value: r.Value}, nil) {
-					yield(logstore.Record{}, errors.New("no leader"))
-				}
+		topic := sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
+			return []logstore.ProducerRecord{registration(1, "found"), registration(2, "found")}, nil
+		})
+		topic.onRead = func(offset int64) error {
+			if starts = append(starts, offset); len(starts) == 2 {
+				pass(time.Millisecond) // the registry pauses as long
+				return errors.New("no leader")
 			}
+			return nil
 		}
 		r := bubbleRegistry(t, registry.Options{}, nil)
-		r.ReadFrom(func(context.Context, string) ([]registry.Log, error) { return []registry.Log{{Records: records}}, nil })
+		r.ReadFrom(topic)
 		checkFind(t, r, 2, "t", "can't read the topic _schemas: no leader")
 		pass(time.Millisecond)
 		checkFind(t, r, 2, "t", "found")
-		if checkFind(t, r, 1, "t", "found"); !slices.Equal(starts, []int64{0, 1}) {
+		if checkFind(t, r, 1, "t", "found"); !slices.Equal(starts, []int64{0, 1, 1}) {
 			t.Errorf("read from the offsets %d", starts)
 		}
 	})

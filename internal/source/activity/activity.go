@@ -9,14 +9,6 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// Files of a mount.
-const (
-	// SampleFile is in the root, and has a Sample.
-	SampleFile = "activity.json"
-	// NewestFile is in the directory of a partition, and has a list of Records.
-	NewestFile = "newest.json"
-)
-
 // Unknown stands for a number that a store can't tell.
 const Unknown = -1
 

@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -32,7 +34,7 @@ func (c *fakeCluster) LogSizes(context.Context, cluster.Broker) (map[logstore.To
 	return nil, cluster.ErrDenied
 }
 
-func endOf(t *testing.T, p *Partition) End { return p.s.Ends(t.Context(), []*Partition{p})[0] }
+func endOf(t *testing.T, p *Partition) tree.End { return p.s.ends(t.Context(), []*Partition{p})[0] }
 
 func checkEnd(t *testing.T, p *Partition, offset int64, truncations ...int64) {
 	t.Helper()
@@ -67,7 +69,7 @@ func TestEndsAfterElections(t *testing.T) {
 	c.fill(9, 10) // now only the leader epoch shows the loss
 	checkEnd(t, p, 100, 30, 10)
 	header, batches, err := p.Fetch(t.Context(), 15, 1)
-	if want := (FetchHeader{layout.ParseUUID(c.topicID), 2, 20, int64(len(c.log[1])), 0}); err != nil || header != want || !slices.Equal(batches, c.log[1]) {
+	if want := (tree.FetchHeader{TopicID: layout.ParseUUID(c.topicID), Truncations: 2, Next: 20, Size: int64(len(c.log[1])), LogStart: 0}); err != nil || header != want || !slices.Equal(batches, c.log[1]) {
 		t.Errorf("Fetch = %+v, %d bytes, %v; want %+v", header, len(batches), err, want)
 	}
 }
@@ -96,8 +98,8 @@ func TestEndsWithOpenTransaction(t *testing.T) {
 	checkEnd(t, c.open(t, Options{}), 30)
 	p := c.open(t, Options{Committed: true})
 	checkEnd(t, p, 20)
-	if got := p.s.DescribeLogs(t.Context(), []*Partition{p})[0]; got.End != 30 {
-		t.Errorf("DescribeLogs = %+v, want the end 30", got)
+	if got := p.s.describeLogs(t.Context(), []*Partition{p})[0]; got.End != 30 {
+		t.Errorf("describeLogs = %+v, want the end 30", got)
 	}
 }
 
@@ -107,9 +109,9 @@ func TestTopicEndsOfRecreatedTopic(t *testing.T) {
 		c.fill(3, 10)
 		p := c.open(t, Options{})
 		checkEnd(t, p, 30)
-		sleep(t.Context(), metadataAge/2)
+		timelimit.Sleep(t.Context(), metadataAge/2)
 		c.topicID, c.log = layout.NewUUID(), c.log[:1]
-		if got, err := p.s.TopicEnds(t.Context(), "t"); err != nil || len(got) != 1 || got[0].TopicID != c.topicID || got[0].Offset != 10 {
+		if got, err := p.s.topicEnds(t.Context(), "t"); err != nil || len(got) != 1 || got[0].TopicID != c.topicID || got[0].Offset != 10 {
 			t.Errorf("got %+v, %v; want the new topic with the end 10", got, err)
 		}
 	})

@@ -76,7 +76,7 @@ func (s *Store) askAll(ctx context.Context, request func(context.Context, cluste
 func (s *Store) settle(ctx context.Context, lags func(context.Context, cluster.Broker) bool) {
 	s.askAll(ctx, func(ctx context.Context, b cluster.Broker) {
 		for pause := firstPause; ctx.Err() == nil && lags(ctx, b); pause = min(2*pause, lastPause) {
-			sleep(ctx, pause)
+			_ = timelimit.Sleep(ctx, pause)
 		}
 	})
 }

@@ -30,7 +30,7 @@ const (
 
 // catalog is what is known about the cluster.
 type catalog struct {
-	listed freshness
+	listed timelimit.Task
 
 	// mu also guards the partitions of the topics, and their leaders. Maps of brokers and slices are never changed,
 	// only replaced.
@@ -46,13 +46,15 @@ type catalog struct {
 
 // Topic is a topic of the cluster. One that is created again under its name is another Topic.
 type Topic struct {
+	nothingPending
+
 	s        *Store
 	name, id string
 	deleted  atomic.Bool
-	checked  freshness
+	checked  timelimit.Task
 	parts    []*Partition
 
-	configured freshness
+	configured timelimit.Task
 	config     atomic.Pointer[topicConfig]
 	// batchBytes is the size of new batches. It shrinks if the cluster refuses one.
 	batchBytes atomic.Int64
@@ -146,7 +148,7 @@ func (s *Store) forget(t *Topic) {
 	}
 	c.mu.Unlock()
 	t.deleted.Store(true)
-	for _, p := range t.Partitions() {
+	for _, p := range t.partitions() {
 		s.cache.drop(&p.cached)
 	}
 }
@@ -165,7 +167,7 @@ func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 		t.batchBytes.Store(mostBatchBytes)
 		c.topics[name] = t
 	}
-	t.checked.touch(asked)
+	t.checked.Touch(asked)
 	for i, leader := range found.Leaders {
 		if i == len(t.parts) {
 			c.lastID++
@@ -186,7 +188,7 @@ func (c *catalog) topic(name string) *Topic {
 // check finds out whether the topic has changed or was deleted, unless that was done within maxAge. If the cluster
 // doesn't answer, it doesn't wait: reading and writing do.
 func (t *Topic) check(ctx context.Context, maxAge time.Duration) {
-	t.checked.await(ctx, t.s, maxAge, topicPatience, func(ctx context.Context) {
+	t.s.keepFresh(ctx, &t.checked, maxAge, topicPatience, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
 		defer cancel()
 		_ = t.s.refresh(ctx, []string{t.name}) // the catalog has the result
@@ -206,16 +208,16 @@ func (t *Topic) verify(ctx context.Context) error {
 	return err
 }
 
-// Topic returns a topic by name, or ErrUnknownTopic.
-func (s *Store) Topic(ctx context.Context, name string) (*Topic, error) { return s.find(ctx, name, 0) }
+// topic returns a topic by name, or ErrUnknownTopic.
+func (s *Store) topic(ctx context.Context, name string) (*Topic, error) { return s.find(ctx, name, 0) }
 
-// Partition returns a partition, or ErrUnknownTopic.
-func (s *Store) Partition(ctx context.Context, tp logstore.TopicPartition) (*Partition, error) {
+// partition returns a partition, or ErrUnknownTopic.
+func (s *Store) partition(ctx context.Context, tp logstore.TopicPartition) (*Partition, error) {
 	t, err := s.find(ctx, tp.Topic, tp.Partition)
 	if err != nil {
 		return nil, err
 	}
-	return t.Partitions()[tp.Partition], nil
+	return t.partitions()[tp.Partition], nil
 }
 
 // find returns a topic that has a partition. It asks the cluster before it returns ErrUnknownTopic.
@@ -224,7 +226,7 @@ func (s *Store) find(ctx context.Context, name string, number int32) (*Topic, er
 	if layout.ValidateTopic(name) != nil || number < 0 {
 		return nil, unknown
 	}
-	if t := s.catalog.topic(name); t != nil && int(number) < len(t.Partitions()) {
+	if t := s.catalog.topic(name); t != nil && int(number) < len(t.partitions()) {
 		if t.check(ctx, metadataAge); !t.Deleted() {
 			return t, nil
 		}
@@ -232,15 +234,15 @@ func (s *Store) find(ctx context.Context, name string, number int32) (*Topic, er
 	if err := s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, []string{name}) }); err != nil {
 		return nil, err
 	}
-	if t := s.catalog.topic(name); t != nil && int(number) < len(t.Partitions()) {
+	if t := s.catalog.topic(name); t != nil && int(number) < len(t.partitions()) {
 		return t, nil
 	}
 	return nil, unknown
 }
 
-// Topics returns all topics, sorted by name. While the cluster doesn't answer, these are the ones it had before.
-func (s *Store) Topics(ctx context.Context) []*Topic {
-	s.catalog.listed.await(ctx, s, 0, listPatience, func(ctx context.Context) {
+// topics returns all topics, sorted by name. While the cluster doesn't answer, these are the ones it had before.
+func (s *Store) topics(ctx context.Context) []*Topic {
+	s.keepFresh(ctx, &s.catalog.listed, 0, listPatience, func(ctx context.Context) {
 		_ = s.refresh(ctx, nil) // the status and the log have the error
 	})
 	s.catalog.mu.Lock()
@@ -254,20 +256,8 @@ func (t *Topic) Name() string { return t.name }
 // Deleted reports whether the topic is known to be deleted.
 func (t *Topic) Deleted() bool { return t.deleted.Load() }
 
-// Partitions returns the topic's partitions in order.
-func (t *Topic) Partitions() []*Partition {
+func (t *Topic) partitions() []*Partition {
 	t.s.catalog.mu.Lock()
 	defer t.s.catalog.mu.Unlock()
 	return t.parts
-}
-
-// Describe describes the topic, without its configuration.
-func (t *Topic) Describe() logstore.Topic {
-	t.s.catalog.mu.Lock()
-	defer t.s.catalog.mu.Unlock()
-	described := logstore.Topic{Name: t.name, ID: t.id}
-	for _, p := range t.parts {
-		described.Partitions, described.Replicas = append(described.Partitions, p.tp.Partition), append(described.Replicas, p.replicas)
-	}
-	return described
 }

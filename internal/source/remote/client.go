@@ -11,6 +11,7 @@ import (
 // Client sends requests to a cluster. It is a *cluster.Client, except in tests.
 type Client interface {
 	ID() string
+	Close()
 	Seeds() []cluster.Broker
 	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
@@ -65,7 +66,7 @@ func (c *fakeCluster) open(t testing.TB, opts Options) *Partition {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	p, err := s.Partition(t.Context(), logstore.TopicPartition{Topic: "t"})
+	p, err := s.partition(t.Context(), logstore.TopicPartition{Topic: "t"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,6 +170,8 @@ func (c *fakeCluster) lock(r cluster.Replica) error {
 	return nil
 }
 
+func (c *fakeCluster) Close() {}
+
 func (c *fakeCluster) ID() string { return "fake" }
 
 func (c *fakeCluster) Seeds() []cluster.Broker { return []cluster.Broker{{ID: -1, Address: "fake:1"}} }
@@ -199,7 +202,7 @@ func (c *fakeCluster) Fetch(ctx context.Context, r cluster.Replica, offset int64
 	if err != nil || len(f.Batches) > 0 || wait == 0 {
 		return f, err
 	}
-	sleep(ctx, wait)
+	_ = timelimit.Sleep(ctx, wait)
 	return c.fetch(r, offset, maxBytes)
 }
 

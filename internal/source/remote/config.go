@@ -44,7 +44,7 @@ func (t *Topic) settings() *topicConfig {
 
 // freshSettings is like settings, but reads the configuration again if it is old.
 func (t *Topic) freshSettings(ctx context.Context) *topicConfig {
-	t.configured.await(ctx, t.s, configAge, configPatience, func(ctx context.Context) {
+	t.s.keepFresh(ctx, &t.configured, configAge, configPatience, func(ctx context.Context) {
 		_, _ = t.readConfig(ctx) // settings works without
 	})
 	return t.settings()
@@ -66,7 +66,7 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 	}
 	t.config.Store(settings)
 	t.batchBytes.Store(mostBatchBytes)
-	t.configured.touch(asked)
+	t.configured.Touch(asked)
 	return c, nil
 }
 
@@ -84,9 +84,17 @@ func (t *Topic) ask(ctx context.Context, request func(context.Context, cluster.B
 	})
 }
 
-// OwnConfig returns the keys that were set for the topic.
-func (t *Topic) OwnConfig(ctx context.Context) (map[string]string, error) {
-	c, err := t.readConfig(ctx)
+func (s *Store) configOf(ctx context.Context, name string) (cluster.TopicConfig, error) {
+	t, err := s.topic(ctx, name)
+	if err != nil {
+		return cluster.TopicConfig{}, err
+	}
+	return t.readConfig(ctx)
+}
+
+// TopicConfig returns the keys that were set for a topic.
+func (s *Store) TopicConfig(ctx context.Context, name string) (map[string]string, error) {
+	c, err := s.configOf(ctx, name)
 	if len(c.Own) == 0 {
 		return nil, err
 	}
@@ -94,8 +102,8 @@ func (t *Topic) OwnConfig(ctx context.Context) (map[string]string, error) {
 }
 
 // EffectiveConfig returns the value that applies for each key.
-func (t *Topic) EffectiveConfig(ctx context.Context) (map[string]config.Value, error) {
-	c, err := t.readConfig(ctx)
+func (s *Store) EffectiveConfig(ctx context.Context, name string) (map[string]config.Value, error) {
+	c, err := s.configOf(ctx, name)
 	all := map[string]config.Value{}
 	for key, value := range c.Inherited {
 		all[key] = config.Value{Value: value, Source: config.SourceStore}
@@ -109,9 +117,9 @@ func (t *Topic) EffectiveConfig(ctx context.Context) (map[string]config.Value, e
 	return all, err
 }
 
-// Defaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
-func (t *Topic) Defaults(ctx context.Context) (config.Server, error) {
-	c, err := t.readConfig(ctx)
+// topicDefaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
+func (s *Store) topicDefaults(ctx context.Context, name string) (config.Server, error) {
+	c, err := s.configOf(ctx, name)
 	defaults := config.Server{}
 	for key, value := range c.Broker {
 		if config.ValidateServer(config.Server{key: value}) == nil {
@@ -121,8 +129,12 @@ func (t *Topic) Defaults(ctx context.Context) (config.Server, error) {
 	return defaults, err
 }
 
-// Configure changes the topic's configuration.
-func (t *Topic) Configure(ctx context.Context, change config.Change) error {
+// Configure changes a topic's configuration.
+func (s *Store) Configure(ctx context.Context, name string, change config.Change) error {
+	t, err := s.topic(ctx, name)
+	if err != nil {
+		return err
+	}
 	values, err := t.alter(ctx, change, false)
 	if err != nil {
 		return err
@@ -137,8 +149,12 @@ func (t *Topic) Configure(ctx context.Context, change config.Change) error {
 }
 
 // CheckConfig returns the error that Configure would return. It changes nothing.
-func (t *Topic) CheckConfig(ctx context.Context, change config.Change) error {
-	_, err := t.alter(ctx, change, true)
+func (s *Store) CheckConfig(ctx context.Context, name string, change config.Change) error {
+	t, err := s.topic(ctx, name)
+	if err != nil {
+		return err
+	}
+	_, err = t.alter(ctx, change, true)
 	return err
 }
 

@@ -15,7 +15,7 @@ func TestSizeOfTieredLog(t *testing.T) {
 	c.add(batch.BuilderOptions{}, 1, strings.Repeat("x", valueBytes))
 	c.copies, c.localStart = batches, batches-1
 	p := c.open(t, Options{})
-	text := p.Select(logstore.FormatValues, logstore.Everything())
+	text := p.text(logstore.FormatValues, logstore.Everything())
 	size, err := text.Announce(t.Context())
 	if err != nil || size.Exact || size.Bytes < 2*batches*valueBytes {
 		t.Errorf("got %+v and %v, want more than twice the text's %d bytes", size, err, batches*valueBytes)

@@ -1,12 +1,12 @@
-// Package remote presents a Kafka cluster like a store in log directories: as topics, partitions, records, texts and
-// consumer groups. It fetches only what somebody reads, and returns the errors of package logstore.
+// Package remote is the source for a Kafka cluster. It fetches only what somebody reads.
 //
 //	store.go      opening a store; retry.go: waiting for the cluster
-//	catalog.go    the known brokers and topics; topics.go and config.go change them
+//	catalog.go    the known brokers and topics, for lookup.go; topics.go and config.go change them
 //	partition.go  requests to a leader, the ends of its log, and truncations
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
-//	batches.go    record batches and the ends of many logs, for searches
+//	batches.go    record batches and the ends of many logs, for watch.go
+//	sample.go     what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, disk.go), its readers (stream.go)
 //	              and what shows that it has shifted (numbering.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once

@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 )
 
 const (
@@ -131,7 +132,7 @@ func errReplaced(r cluster.Replica) error {
 func (p *Partition) outOfRange(ctx context.Context, offset int64) (extent, error) {
 	start, end, err := p.Bounds(ctx)
 	switch {
-	case errors.Is(err, ErrTimeout), err == nil && offset >= start && offset < end:
+	case errors.Is(err, source.ErrTimeout), err == nil && offset >= start && offset < end:
 		return extent{}, fmt.Errorf("offset %d is out of range: %w", offset, errAgain)
 	case err != nil:
 		return extent{}, err

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 )
 
@@ -38,8 +39,8 @@ func TestTieredStorageIsNoGap(t *testing.T) {
 		c := newCompactedCluster()
 		c.fill(5, 10)
 		c.localStart, c.tierDown = 40, true
-		if _, _, err := c.open(t, Options{}).Fetch(t.Context(), 10, 1); !errors.Is(err, ErrTimeout) {
-			t.Errorf("got %v, want %v", err, ErrTimeout)
+		if _, _, err := c.open(t, Options{}).Fetch(t.Context(), 10, 1); !errors.Is(err, source.ErrTimeout) {
+			t.Errorf("got %v, want %v", err, source.ErrTimeout)
 		}
 	})
 }

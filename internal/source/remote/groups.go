@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
@@ -20,13 +21,13 @@ import (
 // Groups returns the names of the consumer groups that have committed offsets, sorted. If some are denied, it returns
 // ErrDenied and the others.
 func (s *Store) Groups(ctx context.Context) ([]string, error) {
-	offsets, err := s.GroupOffsets(ctx)
+	offsets, err := s.groupOffsets(ctx)
 	return slices.Sorted(maps.Keys(offsets)), err
 }
 
-// GroupOffsets returns the offsets that all consumer groups have committed, by group. A user who may describe the
+// groupOffsets returns the offsets that all consumer groups have committed, by group. A user who may describe the
 // cluster sees the names of all groups. If the offsets of some are denied, it returns ErrDenied and the others.
-func (s *Store) GroupOffsets(ctx context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
+func (s *Store) groupOffsets(ctx context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
 	const atOnce = 100
 	var names []string
 	err := s.retry(ctx, func(ctx context.Context) (err error) {
@@ -57,10 +58,10 @@ func (s *Store) GroupOffsets(ctx context.Context) (map[string]map[logstore.Topic
 func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[logstore.TopicPartition]int64, names ...string) error {
 	all, err := s.commits(ctx, names...)
 	switch {
-	case errors.Is(err, ErrDenied) && len(names) == 1:
+	case errors.Is(err, source.ErrDenied) && len(names) == 1:
 		s.deniedGroups.add(names[0], err)
 		return nil
-	case errors.Is(err, ErrDenied):
+	case errors.Is(err, source.ErrDenied):
 		for _, name := range names {
 			if err := s.addOffsets(ctx, offsets, name); err != nil {
 				return err
@@ -140,8 +141,16 @@ func (s *Store) Members(ctx context.Context, group string) (members map[logstore
 	return members, err
 }
 
-// GroupPosition returns the position of a group in the partition.
-func (p *Partition) GroupPosition(ctx context.Context, group string) (groups.Position, error) {
+// GroupPosition returns the position of a group in a partition.
+func (s *Store) GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+	p, err := s.partition(ctx, tp)
+	if err != nil {
+		return groups.Position{}, err
+	}
+	return p.groupPosition(ctx, group)
+}
+
+func (p *Partition) groupPosition(ctx context.Context, group string) (groups.Position, error) {
 	all, err := p.s.Group(ctx, group)
 	if err != nil && !errors.Is(err, logstore.ErrUnknownGroup) || errors.Is(err, groups.ErrNotConsumerGroup) {
 		return groups.Position{}, err
@@ -151,12 +160,16 @@ func (p *Partition) GroupPosition(ctx context.Context, group string) (groups.Pos
 }
 
 // OpenGroup returns a reader of the records that a group hasn't read yet.
-func (p *Partition) OpenGroup(ctx context.Context, group string, f logstore.Format) (*groups.Reader, error) {
-	at, err := p.GroupPosition(ctx, group)
+func (s *Store) OpenGroup(ctx context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
+	p, err := s.partition(ctx, tp)
 	if err != nil {
 		return nil, err
 	}
-	return groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.Select(f, view.From(at.Next)))), nil
+	at, err := p.groupPosition(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	return source.NewGroupReader(groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.text(f, view.From(at.Next))))), nil
 }
 
 // subscription implements groups.Subscription.
@@ -174,14 +187,14 @@ func (s subscription) ReadableEnd() (int64, error) { return s.p.state().end, nil
 // Advance implements groups.Subscription. Kafka can't compare and commit in one step, so it misses a commit that is made
 // at the same moment.
 func (s subscription) Advance(ctx context.Context, from groups.Position, to int64) (groups.Position, error) {
-	now, err := s.p.GroupPosition(ctx, s.group)
+	now, err := s.p.groupPosition(ctx, s.group)
 	if err != nil || !now.SameCommit(from) {
 		return from, err
 	}
 	if err := s.p.s.commit(ctx, s.group, []cluster.GroupOffset{s.p.groupOffset(to)}); err != nil {
 		return from, err
 	}
-	return s.p.GroupPosition(ctx, s.group)
+	return s.p.groupPosition(ctx, s.group)
 }
 
 func (p *Partition) groupOffset(offset int64) cluster.GroupOffset {
@@ -196,7 +209,7 @@ func (s *Store) CommitOffsets(ctx context.Context, group string, offsets map[log
 	}
 	var all []cluster.GroupOffset
 	for tp, offset := range offsets {
-		p, err := s.Partition(ctx, tp)
+		p, err := s.partition(ctx, tp)
 		var end int64
 		if err == nil {
 			end, err = p.highWatermark(ctx)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -41,8 +42,8 @@ func TestDeniedGroupHidesNoOthers(t *testing.T) {
 	}
 	defer s.Close()
 	for range 3 {
-		offsets, err := s.GroupOffsets(t.Context())
-		if names := slices.Sorted(maps.Keys(offsets)); !errors.Is(err, ErrDenied) || !slices.Equal(names, []string{"a", "z"}) {
+		offsets, err := s.groupOffsets(t.Context())
+		if names := slices.Sorted(maps.Keys(offsets)); !errors.Is(err, source.ErrDenied) || !slices.Equal(names, []string{"a", "z"}) {
 			t.Errorf("got %v, %v", offsets, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/test/fixture"
 )
 
@@ -15,14 +16,14 @@ func TestWaitsWhileDown(t *testing.T) {
 		p := c.open(t, Options{})
 		checkEnd(t, p, 10)
 		c.change(func() { c.down = true })
-		sleep(t.Context(), time.Minute)
+		timelimit.Sleep(t.Context(), time.Minute)
 
 		begun := time.Now()
 		if st := p.Status(t.Context()); st.Offline == "" || time.Since(begun) != statusPatience {
 			t.Errorf("after %v, the status is %+v", time.Since(begun), st)
 		}
 		begun = time.Now()
-		if topics := p.s.Topics(t.Context()); len(topics) != 1 || time.Since(begun) > listPatience {
+		if topics := p.s.topics(t.Context()); len(topics) != 1 || time.Since(begun) > listPatience {
 			t.Errorf("after %v, there are %d topics", time.Since(begun), len(topics))
 		}
 	})

@@ -20,9 +20,9 @@ type Log struct {
 	Err error
 }
 
-// DescribeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
+// describeLogs returns a Log for each of some partitions, which must be sorted by topic. It sends two requests to each
 // leader, however many partitions that has, and doesn't repeat them.
-func (s *Store) DescribeLogs(ctx context.Context, parts []*Partition) []Log {
+func (s *Store) describeLogs(ctx context.Context, parts []*Partition) []Log {
 	return askLeaders(ctx, parts, false, func(ctx context.Context, l *leaderLogs) {
 		ends, err := s.askEnds(ctx, l, cluster.Latest)
 		for i, end := range ends {

@@ -52,7 +52,7 @@ func TestDescribeLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			got := s.DescribeLogs(t.Context(), s.Topics(t.Context())[0].Partitions())[0]
+			got := s.describeLogs(t.Context(), s.topics(t.Context())[0].partitions())[0]
 			if got.End != test.end || got.Bytes != test.bytes || (got.Err != nil) != (test.end < 0) {
 				t.Errorf("a broker that %s: %+v", name, got)
 			}

@@ -73,5 +73,5 @@ func (t *Text) Numbering(ctx context.Context) (uint64, error) {
 	return fingerprint.Of(x.first, removed, int64(x.truncations), max(int64(x.format.Edition())-1, 0)), nil
 }
 
-// TopicID returns the ID of the topic, or "" if the cluster has none.
-func (p *Partition) TopicID() string { return p.topic.id }
+// Identity returns the ID of the topic, or "" if the cluster has none.
+func (p *Partition) Identity() string { return p.topic.id }

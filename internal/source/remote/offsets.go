@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 )
 
 // Latest returns the offset of the last record, or ErrNoRecord.
@@ -51,7 +52,7 @@ type Offsets struct {
 }
 
 // Offsets returns an iterator over the records from an offset up to the end that the log had when it was last asked.
-func (p *Partition) Offsets(from int64) *Offsets {
+func (p *Partition) Offsets(from int64) source.Offsets {
 	return &Offsets{p: p, from: from, to: p.state().end}
 }
 

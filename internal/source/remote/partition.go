@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
@@ -27,6 +28,7 @@ const endAge = 100 * time.Millisecond
 // Partition is a partition of the cluster.
 type Partition struct {
 	format.Formatters
+	nothingPending
 
 	s     *Store
 	topic *Topic
@@ -150,7 +152,7 @@ func (p *Partition) attempts(request func(context.Context, cluster.Replica) erro
 	failed := false
 	return func(ctx context.Context) error {
 		if failed {
-			if err := p.s.refresh(ctx, []string{p.tp.Topic}); errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, ErrDenied) {
+			if err := p.s.refresh(ctx, []string{p.tp.Topic}); errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, source.ErrDenied) {
 				return err
 			}
 		}

@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
@@ -35,7 +37,7 @@ func TestExactlyOnce(t *testing.T) {
 		c := newFakeCluster()
 		fault := func(errs ...error) func([]byte) error {
 			return func([]byte) error {
-				sleep(t.Context(), time.Millisecond)
+				timelimit.Sleep(t.Context(), time.Millisecond)
 				if i := fixture.SharedRand.IntN(5 * len(errs)); i < len(errs) {
 					return errs[i]
 				}
@@ -107,7 +109,7 @@ func TestWriteAgain(t *testing.T) {
 				t.Errorf("%s: the first write: %v", name, err)
 			}
 			c.change(func() { c.after = nil })
-			sleep(t.Context(), test.pause)
+			timelimit.Sleep(t.Context(), test.pause)
 			if err := write(t.Context(), p, test.next+"\n"); err != nil || !slices.Equal(c.values(), test.want) {
 				t.Errorf("%s: %q, %v, want %q", name, c.values(), err, test.want)
 			}
@@ -137,8 +139,8 @@ func TestUnconfirmedPiece(t *testing.T) {
 
 func TestWriteErrors(t *testing.T) {
 	for answer, want := range map[error]error{
-		fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicas): ErrTooFewReplicas,
-		cluster.ErrDenied: ErrDenied, cluster.ErrTooLarge: logstore.ErrTooLarge, cluster.ErrInvalidRecord: logstore.ErrInvalidRecord,
+		fmt.Errorf("%w: %w", cluster.ErrTooFewReplicas, kerr.NotEnoughReplicas): source.ErrTooFewReplicas,
+		cluster.ErrDenied: source.ErrDenied, cluster.ErrTooLarge: logstore.ErrTooLarge, cluster.ErrInvalidRecord: logstore.ErrInvalidRecord,
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
@@ -155,7 +157,7 @@ func TestRefusedInSharedBatch(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c, shared := newFakeCluster(), false
 		c.before = func(b []byte) error {
-			sleep(t.Context(), time.Second)
+			timelimit.Sleep(t.Context(), time.Second)
 			if strings.Contains(string(b), "bad") {
 				shared = shared || header(b).Count > 1
 				return cluster.ErrInvalidRecord

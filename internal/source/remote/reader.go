@@ -9,6 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/view"
 )
@@ -125,7 +126,7 @@ type Follower struct {
 }
 
 // Follow returns a follower that starts after the last readable record.
-func (p *Partition) Follow(ctx context.Context, f logstore.Format) (*Follower, error) {
+func (p *Partition) Follow(ctx context.Context, f logstore.Format) (source.Follower, error) {
 	_, end, err := p.Bounds(ctx)
 	if err != nil {
 		return nil, err
@@ -135,12 +136,17 @@ func (p *Partition) Follow(ctx context.Context, f logstore.Format) (*Follower, e
 	return &Follower{turn: make(chan struct{}, 1), r: reader{text: text}}, nil
 }
 
-// Close closes the follower. No Read may be in progress.
+// Close closes the follower. No read may be in progress.
 func (f *Follower) Close() { f.r.Close() }
 
-// Read waits until there is text, and returns at most size bytes of it. If ctx is already done, it returns the text
+// ReadText implements source.Follower.
+func (f *Follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
+	return source.TextOf(f.read(ctx, size))
+}
+
+// read waits until there is text, and returns at most size bytes of it. If ctx is already done, it returns the text
 // that is there, without waiting for more.
-func (f *Follower) Read(ctx context.Context, size int) (*view.Bytes, error) {
+func (f *Follower) read(ctx context.Context, size int) (*view.Bytes, error) {
 	reading := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
@@ -160,7 +166,7 @@ func (f *Follower) Read(ctx context.Context, size int) (*view.Bytes, error) {
 			return b, nil
 		}
 		b.Release()
-		if ctx.Err() != nil && (err == nil || errors.Is(err, ErrTimeout)) {
+		if ctx.Err() != nil && (err == nil || errors.Is(err, source.ErrTimeout)) {
 			return nil, ctx.Err()
 		}
 		if err == nil {

@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
@@ -70,39 +70,8 @@ func (p *Partition) scan(ctx context.Context, from, to int64, f func(*batch.Head
 	return nil
 }
 
-// Records returns the records from one offset up to another. Instead of the records of a damaged batch, the loop gets an
-// error, and can go on.
-func (p *Partition) Records(ctx context.Context, from, to int64) iter.Seq2[record.Record, error] {
-	return func(yield func(record.Record, error) bool) {
-		for from < to {
-			c, err := p.read(ctx, from, scanBytes)
-			if err != nil {
-				yield(record.Record{}, err)
-			}
-			if err != nil || c.next == from {
-				return
-			}
-			for _, b := range batch.All(c.batches) {
-				more := true
-				_, err := p.visit(ctx, extent{batches: b}, from, to, func(h *batch.Header, r *batch.Record) bool {
-					if err := record.CheckCopy(r); err != nil {
-						more = yield(record.Record{}, err)
-					} else {
-						more = yield(record.Copy(h, r), nil)
-					}
-					return more
-				})
-				if !more || err != nil && !yield(record.Record{}, err) {
-					return
-				}
-			}
-			from = c.next
-		}
-	}
-}
-
 // Locate finds the record with an offset. It returns ErrNoRecord if the offset has no record.
-func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
+func (p *Partition) Locate(ctx context.Context, offset int64) (source.Record, error) {
 	// A fetch tells what has changed. Without one, the cluster must be asked, but not for each file of ls -l.
 	const validAge = 2 * time.Millisecond
 	if log := p.state(); time.Since(log.validated) >= validAge && (offset < log.start || p.s.cache.find(&p.cached, offset) != nil) {
@@ -120,15 +89,7 @@ func (p *Partition) Locate(ctx context.Context, offset int64) (*Record, error) {
 	return p.locateIn(ctx, c, offset)
 }
 
-// LocateNear is like Locate, for use right after r was found. If the offset is in the same batch, it sends no request.
-func (r *Record) LocateNear(ctx context.Context, offset int64) (*Record, error) {
-	if c, ok := r.p.s.located.Get(r.p.id); ok && c.has(offset) {
-		return r.p.locateIn(ctx, c, offset)
-	}
-	return r.p.Locate(ctx, offset)
-}
-
-func (p *Partition) locateIn(ctx context.Context, c extent, offset int64) (*Record, error) {
+func (p *Partition) locateIn(ctx context.Context, c extent, offset int64) (source.Record, error) {
 	found := &Record{p: p, offset: offset, json: format.Formatter{Format: format.JSONL, TopicPartition: p.tp}}
 	err := found.visit(ctx, c, func(h *batch.Header, r *batch.Record) {
 		found.timestamp = r.Timestamp
@@ -166,12 +127,15 @@ func (r *Record) read(ctx context.Context, f func(*batch.Header, *batch.Record))
 }
 
 // WithSchemas returns the same record, whose JSON is decoded with schemas.
-func (r *Record) WithSchemas(ctx context.Context, schemas format.Schemas) (*Record, error) {
+func (r *Record) WithSchemas(ctx context.Context, schemas format.Schemas) (source.Record, error) {
 	with := *r
 	with.json.Schemas = schemas
 	err := r.read(ctx, func(h *batch.Header, found *batch.Record) { with.sizes[record.PartJSON] = with.json.Size(h, found) })
 	return &with, err
 }
+
+// Stale implements source.Record. Each read finds the record again.
+func (*Record) Stale() bool { return false }
 
 // Offset returns the record's offset.
 func (r *Record) Offset() int64 { return r.offset }

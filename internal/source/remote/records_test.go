@@ -5,22 +5,20 @@ import (
 	"testing"
 )
 
-// TestLocateNear reads records backward without a cache, as klogfs top does.
-func TestLocateNear(t *testing.T) {
+// TestNewestFetchesEachBatchOnce reads records backward without a cache, as klogfs top does.
+func TestNewestFetchesEachBatchOnce(t *testing.T) {
 	const batches, lines = 2, 10
 	c := newFakeCluster()
 	c.fill(batches, lines)
 	p := c.open(t, Options{})
-	locate := p.Locate
-	for offset := int64(batches*lines - 1); offset >= 0; offset-- {
-		r, err := locate(t.Context(), offset)
-		if err != nil {
-			t.Fatal(err)
+	records, err := p.s.Newest(t.Context(), p.tp)
+	if err != nil || len(records) != batches*lines {
+		t.Fatal(records, err)
+	}
+	for i, r := range records {
+		if string(r.Value) != fmt.Sprintf("0/%097d", len(records)-1-i) {
+			t.Errorf("record %d: %+v", i, r)
 		}
-		if whole, err := r.ReadRecord(t.Context()); err != nil || string(whole.Value) != fmt.Sprintf("0/%097d", offset) {
-			t.Fatalf("offset %d: %+v, %v", offset, whole, err)
-		}
-		locate = r.LocateNear
 	}
 	if fetches := p.s.fetches.Load(); fetches != batches {
 		t.Errorf("%d fetches for %d batches", fetches, batches)

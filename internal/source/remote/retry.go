@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -60,7 +60,7 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 			return storeError(err)
 		}
 		cause = err
-		sleep(ctx, pause)
+		_ = timelimit.Sleep(ctx, pause)
 	}
 	return s.ended(ctx, cause)
 }
@@ -73,70 +73,24 @@ func (s *Store) ended(ctx context.Context, cause error) error {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return context.Canceled
 	case cause == nil:
-		return ErrTimeout
-	case errors.Is(cause, ErrTooFewReplicas):
-		return fmt.Errorf("%w: %s", ErrTooFewReplicas, cause.Error())
+		return source.ErrTimeout
+	case errors.Is(cause, source.ErrTooFewReplicas):
+		return fmt.Errorf("%w: %s", source.ErrTooFewReplicas, cause.Error())
 	}
-	return fmt.Errorf("%w: %s", ErrTimeout, cause.Error()) // not wrapped, because it may have an errno of its own
+	return fmt.Errorf("%w: %s", source.ErrTimeout, cause.Error()) // not wrapped, because it may have an errno of its own
 }
 
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+// keepFresh runs a task, unless that was done within maxAge. It is for what can also be used while the cluster doesn't
+// answer, so it waits only until the task has taken longer than patience.
+func (s *Store) keepFresh(ctx context.Context, task *timelimit.Task, maxAge, patience time.Duration, update func(context.Context)) {
+	run := func() {
+		ctx, cancel := s.limit(s.ctx)
+		defer cancel()
+		update(ctx)
 	}
-}
-
-// freshness keeps something up to date that can also be used while the cluster doesn't answer. The zero value is for
-// something that was never updated.
-type freshness struct {
-	mu      sync.Mutex
-	updated time.Time // when the last update began
-	running chan struct{}
-}
-
-// await calls update in the background, unless that was done within maxAge. It waits for the update, but only until
-// that has taken longer than patience.
-func (f *freshness) await(ctx context.Context, s *Store, maxAge, patience time.Duration, update func(context.Context)) {
-	for oldest := time.Now().Add(-maxAge); ; {
-		f.mu.Lock()
-		if f.running == nil && !f.updated.After(oldest) {
-			f.updated, f.running = time.Now(), make(chan struct{})
-			go f.run(s, update)
-		}
-		running, began := f.running, f.updated
-		f.mu.Unlock()
-		if running == nil || s.catalog.isUnreachable() && patience < listPatience {
-			return
-		}
-		select {
-		case <-running:
-			if !began.Before(oldest) { // else its answer may be too old
-				return
-			}
-		case <-ctx.Done():
-			return
-		case <-time.After(timelimit.Of(patience) - time.Since(began)):
-			return
-		}
+	if s.catalog.isUnreachable() && patience < listPatience {
+		task.Start(time.Now().Add(-maxAge), run)
+		return
 	}
-}
-
-func (f *freshness) run(s *Store, update func(context.Context)) {
-	ctx, cancel := s.limit(s.ctx)
-	defer cancel()
-	update(ctx)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	close(f.running)
-	f.running = nil
-}
-
-// touch notes an update that was made in another way, and began at a time.
-func (f *freshness) touch(began time.Time) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.running == nil && began.After(f.updated) {
-		f.updated = began
-	}
+	task.Await(ctx, maxAge, timelimit.Of(patience), run)
 }

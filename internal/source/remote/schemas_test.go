@@ -10,19 +10,19 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/source/remote"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 	"klogfs/logstore/record"
-	"klogfs/logstore/textfile"
 )
 
 // site is a cluster with a registry. The topic t has both the schemas and the records that use them.
 type site struct {
 	remote.FakeCluster
 	t        *testing.T
-	p        *remote.Partition
+	p        source.Partition
 	registry *registry.Registry
 }
 
@@ -30,7 +30,7 @@ func newSite(t *testing.T, opts remote.Options) *site {
 	s := &site{FakeCluster: remote.NewFakeCluster(t), t: t, registry: registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: "t"})}
 	opts.Schemas = s.registry
 	store := s.Open(opts)
-	s.registry.ReadFrom(registry.InCluster(store))
+	s.registry.ReadFrom(store)
 	t.Cleanup(s.registry.Close)
 	var err error
 	s.p, err = store.Partition(t.Context(), logstore.TopicPartition{Topic: "t"})
@@ -60,24 +60,24 @@ func value(id int, s string) logstore.ProducerRecord {
 func line(field, s string) string { return `{"` + field + `":"` + s + `"}` + "\n" }
 
 // open opens the text from an offset on.
-func (s *site) open(f format.Format, from int64) *textfile.Reader {
+func (s *site) open(f format.Format, from int64) source.TextReader {
 	only := logstore.Everything()
 	only.From = from
-	r := textfile.OpenText(s.p.Select(f, only))
+	r := s.p.Select(f, only).Open()
 	s.t.Cleanup(r.Close)
 	return r
 }
 
-func (s *site) read(r *textfile.Reader, pos int64, size int) string {
+func (s *site) read(r source.TextReader, pos int64, size int) string {
 	s.t.Helper()
-	b, err := r.ReadContext(s.t.Context(), pos, size)
+	text, buf, err := r.ReadText(s.t.Context(), pos, size)
 	s.must(err)
-	defer b.Release()
-	return string(b.B)
+	defer buf.Release()
+	return string(text)
 }
 
 // check checks the size of a text, its end, and all of it.
-func (s *site) check(r *textfile.Reader, want string) {
+func (s *site) check(r source.TextReader, want string) {
 	s.t.Helper()
 	size, err := r.SizeContext(s.t.Context())
 	if s.must(err); size != int64(len(want)) {

@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 )
 
 // sequence numbers the batches of an idempotent producer (KIP-98). A leader that gets a batch twice stores it once, and
@@ -63,7 +64,7 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 		s.restart()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)
 	case err != nil:
-		if errors.Is(err, ErrTooFewReplicas) {
+		if errors.Is(err, source.ErrTooFewReplicas) {
 			s.tooFew = time.Now()
 		}
 		s.unconfirmed = s.unconfirmed || !cluster.NotAppended(err)

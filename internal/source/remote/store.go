@@ -8,8 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/source/fetched"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/cache"
 	"klogfs/logstore/condition"
@@ -41,8 +47,12 @@ type Options struct {
 	CacheDir   string
 }
 
-// Store is a cluster.
+// Store is a cluster. It is a source.Source and a source.Store.
 type Store struct {
+	source.Mountable
+	*activity.Monitor
+	nothingPending
+
 	client  Client
 	opts    Options
 	started time.Time
@@ -66,6 +76,15 @@ type Store struct {
 	deniedGroups, deniedSizes denials
 }
 
+// Without these lines, a renamed method would silently change a mount.
+var (
+	_, _ source.PreparedTarget      = (*Topic)(nil), (*Partition)(nil)
+	_    source.FetchedPartition    = (*Partition)(nil)
+	_    source.IdentifiedPartition = (*Partition)(nil)
+	_    source.MeasurableText      = sourceText{}
+	_    source.NumberedText        = sourceText{}
+)
+
 // Limits of the memory of a store.
 const (
 	indexesMemory = 16 << 20
@@ -73,7 +92,7 @@ const (
 	mostReadAhead = 8
 )
 
-// Open reads the topics of a cluster. The caller must close the client after the store.
+// Open reads the topics of a cluster. It closes the client with the store, or if it fails.
 func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 	if opts.DecodeBudget == 0 {
 		opts.DecodeBudget = batch.DefaultMaxBytes
@@ -86,7 +105,13 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 	}
 	var err error
 	if s.cache, err = newRing(opts.CacheDir, opts.CacheBytes); err != nil {
+		client.Close()
 		return nil, err
+	}
+	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
+	s.Can = source.Abilities{
+		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: []prometheus.Collector{clusterCollector{s}},
+		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {
@@ -101,8 +126,19 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 // Close makes all operations fail with ErrClosed, and removes the cache.
 func (s *Store) Close() error {
 	s.close()
+	defer s.client.Close()
 	return s.cache.close()
 }
+
+// Info implements source.Source.
+func (s *Store) Info() source.Info {
+	return source.Info{
+		Name: s.Name(), Committed: s.opts.Committed, SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
+	}
+}
+
+// LogDirs returns none.
+func (*Store) LogDirs() []string { return nil }
 
 // Name returns the address of the cluster.
 func (s *Store) Name() string {
@@ -129,27 +165,9 @@ func (s *Store) checkWritable() error {
 	return nil
 }
 
-// Status describes a store in status.json.
-type Status struct {
-	Address string `json:"address"`
-	ID      string `json:"id"`
-	Brokers int    `json:"brokers"`
-	// TimeoutMs is how long an operation waits for the cluster.
-	TimeoutMs int64 `json:"timeoutMs"`
-	// These count since the store was opened.
-	Fetches         int64 `json:"fetches"`
-	FetchedBytes    int64 `json:"fetchedBytes"`
-	ProducedBatches int64 `json:"producedBatches"`
-	// CacheBytes is the size of the cache on disk, and CacheLimit the size up to which it grows.
-	CacheBytes int64 `json:"cacheBytes"`
-	CacheLimit int64 `json:"cacheLimit"`
-	// Error is the reason if no broker answered when they were last asked for metadata.
-	Error string `json:"error,omitempty"`
-}
-
-// Status describes the store. It doesn't ask the cluster.
-func (s *Store) Status() Status {
-	st := Status{
+// status describes the store. It doesn't ask the cluster.
+func (s *Store) status() tree.Cluster {
+	st := tree.Cluster{
 		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
 		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
 	}

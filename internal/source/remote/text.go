@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/textfile"
@@ -30,7 +31,23 @@ type Text struct {
 }
 
 // Select returns the selected records as text.
-func (p *Partition) Select(f logstore.Format, only logstore.Selection) *Text {
+func (p *Partition) Select(f logstore.Format, only logstore.Selection) source.Text {
+	return sourceText{p.text(f, only)}
+}
+
+// sourceText is a Text as a source.Text, which has two methods with the same names.
+type sourceText struct{ *Text }
+
+// Announce implements source.Text.
+func (t sourceText) Announce(ctx context.Context) (int64, bool, error) {
+	size, err := t.Text.Announce(ctx)
+	return size.Bytes, size.Exact, err
+}
+
+// Open implements source.Text.
+func (t sourceText) Open() source.TextReader { return source.NewTextReader(textfile.OpenText(t.Text)) }
+
+func (p *Partition) text(f logstore.Format, only logstore.Selection) *Text {
 	return &Text{p: p, key: indexKey{p.id, p.Formatter(f), only}}
 }
 

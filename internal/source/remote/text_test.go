@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -29,7 +31,7 @@ type file struct {
 }
 
 func openText(t *testing.T, p *Partition, only logstore.Selection) file {
-	r := textfile.OpenText(p.Select(logstore.FormatValues, only))
+	r := textfile.OpenText(p.text(logstore.FormatValues, only))
 	t.Cleanup(r.Close)
 	return file{r, t}
 }
@@ -139,7 +141,7 @@ func TestFetchesLittle(t *testing.T) {
 		p := c.open(t, Options{CacheBytes: 1 << 30})
 		for range 2 { // the second time, all is cached
 			checkText(t, name, test.read(p), test.want)
-			if st := p.s.Status(); st.Fetches > test.fetches || st.FetchedBytes > test.bytes {
+			if st := p.s.status(); st.Fetches > test.fetches || st.FetchedBytes > test.bytes {
 				t.Errorf("%s: %d fetches with %d bytes, want at most %d and %d", name, st.Fetches, st.FetchedBytes, test.fetches, test.bytes)
 			}
 		}
@@ -174,7 +176,7 @@ func TestTimeRange(t *testing.T) {
 	c.fill(200, 1000)
 	f, want := openText(t, p, only), text[500*lineSize:700*lineSize]+late
 	checkText(t, "range", f.rest(0), want)
-	if size, fetched := f.size(), p.s.Status().FetchedBytes; size != int64(len(want)) || fetched > 2*quietBytes {
+	if size, fetched := f.size(), p.s.status().FetchedBytes; size != int64(len(want)) || fetched > 2*quietBytes {
 		t.Errorf("the size is %d, and %d bytes were fetched", size, fetched)
 	}
 }
@@ -188,7 +190,7 @@ func TestHistoryChanges(t *testing.T) {
 		"deleted records":  func(c *fakeCluster, old string) string { c.change(func() { c.start = 55 }); return old[55*lineSize:] },
 		"compaction": func(c *fakeCluster, old string) string {
 			c.change(func() { c.config, c.log = map[string]string{"cleanup.policy": "compact"}, slices.Delete(c.log, 2, 7) })
-			sleep(context.Background(), configAge)
+			timelimit.Sleep(context.Background(), configAge)
 			return old[:20*lineSize] + old[70*lineSize:]
 		},
 	} {
@@ -198,7 +200,7 @@ func TestHistoryChanges(t *testing.T) {
 			p := c.open(t, Options{CacheBytes: 1 << 20})
 			checkText(t, name, openAll(t, p).rest(0), old)
 			want := change(c, old)
-			sleep(t.Context(), 5*time.Millisecond)
+			timelimit.Sleep(t.Context(), 5*time.Millisecond)
 			if _, err := p.Locate(t.Context(), 50); errors.Is(err, logstore.ErrNoRecord) == strings.Contains(want, "0000050\n") {
 				t.Errorf("%s: offset 50: %v", name, err)
 			}
@@ -215,13 +217,13 @@ func TestTopicCreatedAgain(t *testing.T) {
 		p := c.open(t, Options{CacheBytes: 1 << 20})
 		checkText(t, "old topic", openAll(t, p).rest(0), old)
 		c.change(func() { c.down = true })
-		p.s.Topics(t.Context()) // so that the cluster counts as unreachable
+		p.s.topics(t.Context()) // so that the cluster counts as unreachable
 		c.change(func() { c.down, c.topicID = false, layout.NewUUID() })
-		sleep(t.Context(), 5*time.Millisecond)
+		timelimit.Sleep(t.Context(), 5*time.Millisecond)
 		if _, err := p.Locate(t.Context(), 5); !errors.Is(err, logstore.ErrDeleted) {
 			t.Errorf("a cached record of the old topic: %v", err)
 		}
-		if again, err := p.s.Partition(t.Context(), p.tp); err != nil || again.ID() == p.ID() {
+		if again, err := p.s.partition(t.Context(), p.tp); err != nil || again.ID() == p.ID() {
 			t.Errorf("the new partition is the old one: %v", err)
 		}
 	})
@@ -248,7 +250,7 @@ func TestReadersAcrossTruncation(t *testing.T) {
 				t.Errorf("the file has grown by %d bytes, want at least %d", size-pos, len(want))
 			}
 			checkText(t, "tail -f", tail.rest(pos), want)
-			b, err := follower.Read(t.Context(), 1<<20)
+			b, err := follower.(*Follower).read(t.Context(), 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -266,7 +268,7 @@ func TestReadAfterOutage(t *testing.T) {
 		got := f.read(0, 50)
 		c.change(func() { c.down = true })
 		begun := time.Now()
-		if _, err := f.ReadContext(t.Context(), 50, 1<<20); !errors.Is(err, ErrTimeout) || time.Since(begun) != time.Minute {
+		if _, err := f.ReadContext(t.Context(), 50, 1<<20); !errors.Is(err, source.ErrTimeout) || time.Since(begun) != time.Minute {
 			t.Errorf("after a simulated %v: %v", time.Since(begun), err)
 		}
 		c.change(func() { c.down = false })

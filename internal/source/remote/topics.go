@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -70,7 +71,7 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 	})
 	return s.retry(ctx, func(ctx context.Context) error {
 		err := s.refresh(ctx, []string{name})
-		if t := s.catalog.topic(name); errors.Is(err, logstore.ErrUnknownTopic) || err == nil && (t == nil || len(t.Partitions()) < int(partitions)) {
+		if t := s.catalog.topic(name); errors.Is(err, logstore.ErrUnknownTopic) || err == nil && (t == nil || len(t.partitions()) < int(partitions)) {
 			return fmt.Errorf("%s was created, but the brokers don't show it yet: %w", name, errAgain)
 		}
 		return err
@@ -79,7 +80,7 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 
 // DeleteTopic deletes a topic with its records.
 func (s *Store) DeleteTopic(ctx context.Context, name string) error {
-	t, err := s.Topic(ctx, name)
+	t, err := s.topic(ctx, name)
 	if err = cmp.Or(s.checkWritable(), err); err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (s *Store) DeleteTopic(ctx context.Context, name string) error {
 func (s *Store) DeletePartition(ctx context.Context, tp logstore.TopicPartition) error {
 	switch _, err := s.find(ctx, tp.Topic, 1); {
 	case err == nil:
-		return fmt.Errorf("%s: %w: Kafka deletes only whole topics: use rmdir topics/%s", tp, ErrForbidden, tp.Topic)
+		return fmt.Errorf("%s: %w: Kafka deletes only whole topics: use rmdir topics/%s", tp, source.ErrForbidden, tp.Topic)
 	case tp.Partition != 0 || !errors.Is(err, logstore.ErrUnknownTopic):
 		return err
 	}

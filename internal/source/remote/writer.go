@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
@@ -25,7 +26,7 @@ func (t *Topic) Config() config.Topic { return t.settings().Topic }
 
 // Choose implements produce.Target.
 func (t *Topic) Choose(size int) ([]produce.Log, int, error) {
-	parts := t.Partitions()
+	parts := t.partitions()
 	logs := make([]produce.Log, len(parts))
 	for i, p := range parts {
 		logs[i] = p
@@ -36,6 +37,8 @@ func (t *Topic) Choose(size int) ([]produce.Log, int, error) {
 }
 
 // Single implements produce.Target.
+//
+// Deprecated: nothing calls it.
 func (t *Topic) Single() *produce.Producer { return nil }
 
 // Refuse implements produce.Target.
@@ -46,7 +49,7 @@ func (t *Topic) Refused() *partition.RefusedLine { return t.refused.Load() }
 
 // ModTime returns when the store last saw one of the logs grow.
 func (t *Topic) ModTime() (last time.Time) {
-	for _, p := range t.Partitions() {
+	for _, p := range t.partitions() {
 		if at := p.ModTime(); at.After(last) {
 			last = at
 		}
@@ -64,6 +67,8 @@ func (p *Partition) Config() config.Topic { return p.topic.Config() }
 func (p *Partition) Choose(int) ([]produce.Log, int, error) { return []produce.Log{p}, 0, nil }
 
 // Single implements produce.Target.
+//
+// Deprecated: nothing calls it.
 func (p *Partition) Single() *produce.Producer { return nil }
 
 // Refuse implements produce.Target.
@@ -87,4 +92,26 @@ func (p *Partition) StoreBatches(ctx context.Context, data []byte, batches []seg
 		return 0, nil
 	}
 	return p.producer.store(ctx, newRequest(data, batches, now))
+}
+
+// Writable implements source.Target.
+func (t *Topic) Writable() bool { return t.s.Writable() }
+
+// NewLineWriter implements source.Target.
+func (t *Topic) NewLineWriter(f logstore.Format) source.Writer { return produce.NewLineWriter(t, f) }
+
+// NewValueWriter implements source.Target.
+func (t *Topic) NewValueWriter(key []byte) source.ValueWriter { return produce.NewValueWriter(t, key) }
+
+// Writable implements source.Target.
+func (p *Partition) Writable() bool { return p.s.Writable() }
+
+// NewLineWriter implements source.Target.
+func (p *Partition) NewLineWriter(f logstore.Format) source.Writer {
+	return produce.NewLineWriter(p, f)
+}
+
+// NewValueWriter implements source.Target.
+func (p *Partition) NewValueWriter(key []byte) source.ValueWriter {
+	return produce.NewValueWriter(p, key)
 }

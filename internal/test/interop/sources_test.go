@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
+	"klogfs/internal/test/sourcetest"
 )
 
 // source is something that klogfs can mount, and its mounts.
@@ -64,6 +65,13 @@ func TestFourSources(t *testing.T) {
 			fixture.Long(t)
 			t.Parallel()
 			test(t, set)
+		})
+	}
+	cluster := set.sources[1]
+	for name, from := range map[string]string{"cluster": cluster.from, "mounted": cluster.mount.path()} {
+		t.Run("contract/"+name, func(t *testing.T) {
+			t.Parallel()
+			sourcetest.Run(t, from, "contract-"+name)
 		})
 	}
 	t.Run("schemas", func(t *testing.T) { testSchemas(t, set) })

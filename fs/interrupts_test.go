@@ -1,0 +1,24 @@
+package fs
+
+import (
+	"os"
+	"testing"
+)
+
+// TestWhenTerminated checks that only a signal that asks a process to end cancels its request to a cluster.
+func TestWhenTerminated(t *testing.T) {
+	interrupted := make(chan struct{})
+	close(interrupted)
+	running, stop := whenTerminated(interrupted, uint32(os.Getpid()))
+	defer stop()
+	for range 3 { // meanwhile the signals of this process are looked at, too
+		ended, stop := whenTerminated(interrupted, uint32(terminated(t)))
+		<-ended
+		stop()
+	}
+	select {
+	case <-running:
+		t.Error("the request of a process without a signal was canceled")
+	default:
+	}
+}

@@ -1,0 +1,183 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/open"
+	"klogfs/logstore"
+)
+
+// sourceForms is the placeholder for a source in ArgsUsage. A flag can name the source instead.
+const (
+	sourceForms    = "MOUNTPOINT|LOGDIR[,LOGDIR...]|kafka://HOST:PORT"
+	sourceArgument = "[" + sourceForms + "]"
+)
+
+// sourceFlags returns the flags of a command that works with any source.
+func sourceFlags() []cli.Flag {
+	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "use the cluster with the brokers `HOST:PORT[,HOST:PORT...]`, like the argument kafka://HOST:PORT"}
+	return slices.Concat(storeFlags(), []cli.Flag{server}, clientFlags())
+}
+
+// flaggedSources returns the sources that these flags name.
+func flaggedSources(value func(flag string) string) (all []open.Address) {
+	server := value("bootstrap-server")
+	if server != "" && !open.IsCluster(server) {
+		server = cluster.Scheme + server
+	}
+	for _, from := range []open.Address{{Cluster: server}, {Mount: value("mount")}, {LogDirs: usertext.SplitList(value("log-dirs"))}} {
+		if name := from.String(); open.IsCluster(name) {
+			all = append(all, open.Address{Cluster: name})
+		} else if name != "" {
+			all = append(all, from)
+		}
+	}
+	return all
+}
+
+// parseSource returns the source that a flag names, or else the first argument, and the other arguments.
+func parseSource(c *cli.Context) (from open.Address, rest []string, err error) {
+	switch flagged, rest := flaggedSources(c.String), c.Args().Slice(); {
+	case len(flagged) > 1, len(flagged) == 1 && slices.ContainsFunc(rest, open.IsCluster):
+		return from, nil, usage("give only one of --log-dirs and --mount, or one cluster")
+	case len(flagged) == 1:
+		return flagged[0], rest, cmp.Or(checkLogDirsFlag(flagged[0].LogDirs), checkClientFlags(c, flagged[0]))
+	case len(usertext.SplitList(c.Args().First())) == 0:
+		return from, nil, usage("give a log directory, a mount point or kafka://HOST:PORT")
+	}
+	if from, err = open.Parse(c.Args().First()); err != nil {
+		return from, nil, fmt.Errorf("%w: %w", errUsage, err)
+	}
+	return from, c.Args().Tail(), checkClientFlags(c, from)
+}
+
+func checkClientFlags(c *cli.Context, from open.Address) error {
+	if from.Cluster != "" {
+		return nil
+	}
+	return refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")
+}
+
+// parseOnlySource is like parseSource, for a command whose only argument is optional. A word that names nothing is
+// probably a value without its flag.
+func parseOnlySource(c *cli.Context) (open.Address, error) {
+	from, rest, err := parseSource(c)
+	if inside, ok := errors.AsType[*open.NotRootError](err); ok {
+		return from, fmt.Errorf("%w: give %s", err, usertext.ShellPath(inside.Point))
+	}
+	switch {
+	case err != nil:
+		return from, err
+	case len(rest) > 0:
+		return from, unexpected(rest[len(rest)-1])
+	case c.NArg() == 1 && from.LogDirs != nil:
+		if _, err := os.Stat(from.LogDirs[0]); errors.Is(err, os.ErrNotExist) {
+			return from, fmt.Errorf("%w: it is not a log directory, a mount point or kafka://HOST:PORT", unexpected(c.Args().First()))
+		}
+	}
+	return from, nil
+}
+
+// openSource opens a source, with the flags of clientFlags. advise adds advice to an error.
+func openSource(c *cli.Context, from open.Address, opts open.Options, advise func(error) error) (_ source.Source, err error) {
+	if from.Cluster != "" {
+		if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
+			return nil, usage("--timeout %v is not above 0", opts.Timeout)
+		}
+		if _, opts.Login, err = clusterFlags(c, from.Cluster); err != nil {
+			return nil, err
+		}
+	}
+	s, err := open.Source(c.Context, from, opts)
+	if err != nil && from.Mount == "" { // a mount has its own
+		err = advise(err)
+	}
+	return s, err
+}
+
+// openToRead opens a source for a command that changes nothing.
+func openToRead(c *cli.Context, from open.Address, opts open.Options) (source.Source, error) {
+	opts.ReadOnly, opts.MustExist = true, true
+	s, err := openSource(c, from, opts, hint)
+	if from.LogDirs != nil && (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
+		return nil, fmt.Errorf("%w; %s needs a log directory, a mount point or kafka://HOST:PORT", err, c.Command.Name)
+	}
+	return s, err
+}
+
+// closeSoon closes a source that was only read. It doesn't wait for one that hangs.
+func closeSoon(s source.Source) error {
+	const patience = 200 * time.Millisecond
+	closed := make(chan error, 1)
+	go func() { closed <- s.Close() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(patience):
+		return nil
+	}
+}
+
+// withSource opens a source, runs the action of a command, and closes the source.
+func withSource(c *cli.Context, from open.Address, opts open.Options, action func(source.Source) error) (err error) {
+	level := "warn"
+	if from.Cluster != "" {
+		level = "error" // its warnings are about what the command returns anyway
+	}
+	if opts.Log, err = newLogger(c.App.ErrWriter, level, "text"); err != nil {
+		return err
+	}
+	defer daemon.FlushLog(opts.Log)
+	for _, dir := range from.LogDirs {
+		if _, err := os.Stat(dir); err != nil {
+			return fmt.Errorf("open log directory: %w", err)
+		}
+	}
+	opts.ByHand = true
+	s, err := openSource(c, from, opts, hintUseMount)
+	if err != nil {
+		return err
+	}
+	if dirs, ok := s.(*local.Store); ok {
+		if !opts.ReadOnly && !dirs.Writable() {
+			return errors.Join(fmt.Errorf("%s belongs to %s: klogfs can only read it", from, owner(dirs.Store)), s.Close())
+		}
+		announceNew(c.App.ErrWriter, dirs.Store)
+	}
+	return errors.Join(action(s), s.Close())
+}
+
+// owner names the writer of a read-only store, for error messages.
+func owner(store *logstore.Store) string {
+	if store.IsMirror() {
+		return "the mirror of a cluster"
+	}
+	return "a Kafka broker"
+}
+
+// announceNew prints which log directories were created, so that users notice a wrong
+// path.
+func announceNew(stderr io.Writer, store *logstore.Store) {
+	created := strings.Join(store.Created(), ", ")
+	switch {
+	case created == "":
+	case len(store.Created()) == len(store.LogDirs()):
+		fmt.Fprintf(stderr, "klogfs: created a new store in %s\n", created)
+	default:
+		fmt.Fprintf(stderr, "klogfs: added the new log directory %s to the store\n", created)
+	}
+}

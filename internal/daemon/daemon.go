@@ -1,0 +1,70 @@
+// Package daemon has what a process needs that runs for long: the start in the background, signals, a log, and metrics.
+package daemon
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"strings"
+
+	systemd "github.com/coreos/go-systemd/v22/daemon"
+	"golang.org/x/sys/unix"
+)
+
+// MountedPrefix starts the line that a mount prints to standard error once it is mounted.
+const MountedPrefix = "klogfs: mounted on "
+
+// daemonVariable is in the environment of the process that Start starts.
+const daemonVariable = "KLOGFS_DAEMON"
+
+// InBackground reports whether Start has started this process.
+func InBackground() bool { return os.Getenv(daemonVariable) != "" }
+
+// Start runs a mount command in a background process. It returns 0 when the store is mounted, or an exit code when
+// the process exits before that. The line that reports the mount goes to success, and all others to stderr.
+func Start(args []string, stderr, success io.Writer) (code int, _ error) {
+	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: args, Env: append(os.Environ(), daemonVariable+"=1")}
+	output, err := cmd.StderrPipe()
+	if err != nil {
+		return 0, err
+	}
+	if err := cmd.Start(); err != nil {
+		return 0, fmt.Errorf("start in the background: %w", err)
+	}
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), MountedPrefix) {
+			fmt.Fprintln(success, lines.Text())
+			return 0, cmd.Process.Release()
+		}
+		fmt.Fprintln(stderr, lines.Text())
+	}
+	_ = cmd.Wait() // ProcessState has the exit code
+	return max(cmd.ProcessState.ExitCode(), 1), nil
+}
+
+// Detach separates a daemon from the terminal that it was started in. out is the output of its log.
+//
+// Call it only once the store is mounted. Until an automount is complete, the kernel blocks all processes outside the
+// automounter's process group that look at the mount point.
+func Detach(stderr, out io.Writer, log *slog.Logger) {
+	if _, err := unix.Setsid(); err != nil {
+		log.Warn("process not detached from its terminal", slog.Any("cause", err))
+	}
+	if out == stderr {
+		fmt.Fprintln(stderr, "klogfs: errors will not be logged from now on: use --log-file FILE to log them")
+	}
+}
+
+// NotifyReady tells systemd that a service with Type=notify has started. Outside of a service, it does nothing.
+func NotifyReady(log *slog.Logger) {
+	if _, err := systemd.SdNotify(true, systemd.SdNotifyReady); err != nil {
+		log.Warn("systemd not notified of the start", slog.Any("cause", err))
+	}
+}
+
+// NameProcess names this process klogfs for ps and pkill. Otherwise a process started by
+// Start would be named exe.
+func NameProcess() error { return os.WriteFile("/proc/self/comm", []byte("klogfs"), 0) }

@@ -1,0 +1,150 @@
+package source
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+	"klogfs/logstore/clean"
+	"klogfs/logstore/config"
+	"klogfs/logstore/keys"
+	"klogfs/logstore/raw"
+	"klogfs/logstore/record"
+	"klogfs/logstore/textfile"
+)
+
+// Abilities is what a mount uses beyond the methods of a Store. Only Source is always set. If a store lacks one of the
+// others, its mount lacks the files for it.
+type Abilities struct {
+	// Source is the store itself.
+	Source
+	// Describe adds what the store knows to the status of its mount.
+	Describe func(*tree.Status)
+	Metrics  []prometheus.Collector
+	// Mirror tells how far a mirror is behind its cluster.
+	Mirror func() *status.Status
+	// TopicDefaults returns the values that apply to a topic without its own.
+	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
+	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
+	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
+	// MeasureSizes measures the texts of all partitions, and returns how many bytes of logs it has read.
+	MeasureSizes func(ctx context.Context) (int64, error)
+	// RoomForConfig returns an error if the disk has no room for size more bytes of configuration.
+	RoomForConfig func(size int) error
+	Raw           RawStore
+	Maintained    MaintainedStore
+}
+
+// Mountable is embedded by each Store.
+type Mountable struct{ Can Abilities }
+
+func (m *Mountable) abilities() *Abilities { return &m.Can }
+
+// AbilitiesOf returns the abilities of a store.
+func AbilitiesOf(s Store) *Abilities { return s.abilities() }
+
+// RawStore shows the files of a store as those of a single log directory.
+type RawStore interface {
+	RootFiles() []string
+	RootFile(name string) (logstore.RootContent, error)
+}
+
+// MaintainedStore applies retention and compaction immediately.
+type MaintainedStore interface {
+	ApplyRetention() (logstore.RetentionPass, error)
+	Compact(ctx context.Context) (clean.Summary, error)
+}
+
+// The interfaces below are abilities of what a Store returns.
+
+// KeyedTopic is a TopicLog that finds the newest record of each key.
+type KeyedTopic interface {
+	TopicLog
+	Compacted() bool
+	// AwaitKeys returns when the other methods can be called.
+	AwaitKeys(ctx context.Context) error
+	// KeysStatus starts to read the keys, and returns the progress.
+	KeysStatus() *keys.Status
+	Keys() *keys.List
+	FindKey(key []byte) (Partition, Record, error)
+	DeleteKey(key []byte) error
+}
+
+// PreparedTarget is a Target that must learn its configuration from a cluster before each write.
+type PreparedTarget interface{ Prepare(ctx context.Context) }
+
+// BatchTarget is a Partition that takes record batches.
+type BatchTarget interface{ NewBatchWriter() Writer }
+
+// RawPartition is a Partition whose files can be shown.
+type RawPartition interface {
+	Partition
+	LogDir() string
+	RawFiles() ([]raw.File, error)
+	RawFile(name string) (raw.File, error)
+	OpenRaw(name string) (*raw.Reader, error)
+}
+
+// StoredPartition is a Partition in a log directory.
+type StoredPartition interface {
+	LogDir() string
+	SegmentCount() int
+	Bytes() int64
+	CorruptBatches() int
+	// ResidentBytes returns how much of the log is in the page cache, false if unknown.
+	ResidentBytes() (int64, bool)
+}
+
+// IdentifiedPartition is a Partition that can be told from an earlier one with its name.
+type IdentifiedPartition interface {
+	// Identity is the same in every mount.
+	Identity() string
+}
+
+// FetchedPartition is a Partition whose batches are fetched, and not in files.
+type FetchedPartition interface {
+	Partition
+	Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error)
+}
+
+// StoredRecord is a Record in a segment on a local disk. Large ones aren't copied to memory.
+type StoredRecord interface {
+	// Large reports whether the record must be read with Open.
+	Large() bool
+	Open(part record.Part) *record.Reader
+	// Span returns the value as a part of the segment's file, false if it is compressed.
+	Span() (*record.Span, bool, error)
+}
+
+// MeasurableText is a Text whose size may be an estimate.
+type MeasurableText interface {
+	// Unmeasured returns about how many bytes of the log SizeContext would read. A result over most is a rough one.
+	Unmeasured(ctx context.Context, most int64) (int64, error)
+	// SizeContext returns the length of the text.
+	SizeContext(ctx context.Context) (int64, error)
+}
+
+// NumberedText is a Text that can shift.
+type NumberedText interface {
+	// Numbering changes when records get other positions. It is the same in every mount.
+	Numbering(ctx context.Context) (uint64, error)
+}
+
+// StableText is a Text that never shifts without notice. Those of a cluster do, when its cleaner runs.
+type StableText interface {
+	// Generation changes when the text shifts.
+	Generation() uint64
+}
+
+// EstimatingReader is the TextReader of a MeasurableText.
+type EstimatingReader interface {
+	Text() textfile.Text
+	IsEstimate() bool
+	HasTail(ctx context.Context, bytes int64) (bool, error)
+	SetUpperHalf(textfile.UpperHalf)
+	// ReadPages is like ReadText, for reads with which the kernel fills its page cache.
+	ReadPages(ctx context.Context, pos int64, size int) (text []byte, buf Buffer, err error)
+}

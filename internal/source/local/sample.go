@@ -1,0 +1,100 @@
+package local
+
+import (
+	"context"
+	"time"
+
+	"klogfs/internal/mirror/status"
+	"klogfs/internal/source"
+	"klogfs/logstore/partition"
+
+	"klogfs/internal/source/activity"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+)
+
+func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {
+	sample.Kind = activity.LogDir
+	if s.Writable() {
+		c := s.Cleaner()
+		kept := c.KeptBytes.Load() // first, because the cleaner adds to it last
+		sample.Kind, sample.Cleaner = activity.Store, &activity.Cleaner{Passes: c.Passes.Load(), FreedBytes: c.ReadBytes.Load() - kept}
+	}
+	parts := s.Store.Partitions()
+	begun := time.Now()
+	sample.Partitions = make([]activity.Partition, 0, len(parts))
+	for _, p := range parts {
+		if ctx.Err() != nil {
+			break
+		}
+		sample.Partitions = append(sample.Partitions, samplePartition(p))
+	}
+	if s.Can.Mirror != nil {
+		addMirror(sample, s.Can.Mirror())
+	}
+	return begun
+}
+
+func samplePartition(p *logstore.Partition) activity.Partition {
+	tp, log := p.TopicPartition(), p.Files()
+	s := activity.Partition{Topic: tp.Topic, Number: tp.Partition, ID: p.ID(), End: activity.Unknown, Bytes: activity.Unknown, AddedBytes: activity.Unknown}
+	if !log.IsReady() {
+		s.Recovery = new(log.Progress())
+		return s
+	}
+	_ = log.Poll() // Offline has the error
+	if err := p.Offline(); err != nil {
+		s.Offline = err.Error()
+		return s
+	}
+	s.End, s.Bytes, s.AddedBytes, s.CorruptBatches = p.EndOffset(), p.Bytes(), log.AddedBytes(), p.CorruptBatches()
+	s.Cleaning = p.Cleaning()
+	s.CleanedTo, _ = log.Dir.Cleaned(tp)
+	if err := p.Uncleanable(); err != nil {
+		s.Uncleanable = err.Error()
+	}
+	return s
+}
+
+func (s *Store) allCommits(ctx context.Context) (map[string]map[logstore.TopicPartition]int64, error) {
+	if err := s.AwaitGroups(ctx); err != nil {
+		return nil, err
+	}
+	return s.GroupOffsets()
+}
+
+func addMirror(s *activity.Sample, mirror *status.Status) {
+	s.Kind, s.Mirror = activity.Mirror, &mirror.Summary
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		if copied, ok := mirror.Partitions[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()]; ok {
+			p.Mirror = &copied
+		}
+	}
+}
+
+// Newest implements source.Sampler.
+func (s *Store) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error) {
+	p, err := s.Partition(ctx, tp)
+	if err != nil {
+		return nil, err
+	}
+	return source.Newest(ctx, p, p.Locate)
+}
+
+func (s *Store) describe(st *tree.Status) {
+	for _, dir := range s.Usage() {
+		st.Segments += dir.Segments
+		st.Bytes += dir.Bytes
+		st.CorruptBatches += dir.CorruptBatches
+	}
+	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), s.LogDirs(), s.Ignored()
+	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
+	var read partition.Progress
+	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {
+		st.Recovery = &read
+	}
+	if s.Can.Mirror != nil {
+		st.Mirror = &s.Can.Mirror().Summary
+	}
+}

@@ -1,0 +1,164 @@
+// Package local is the source for log directories: an own store, a broker's disk or a mirror. Package logstore tells
+// them apart, and has most of the methods. The types here convert what the others return.
+//
+//nolint:revive // package source documents these methods
+package local
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/mirror/status"
+	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/groups"
+)
+
+// Store is a source.Source and a source.Store.
+type Store struct {
+	*logstore.Store
+	source.Mountable
+	*activity.Monitor
+	// justOpened is set until a watcher has looked at logs that Open has just read.
+	justOpened atomic.Bool
+}
+
+// Open opens log directories.
+func Open(dirs []string, opts logstore.Options) (*Store, error) {
+	store, err := logstore.Open(dirs, opts)
+	if err != nil {
+		return nil, err
+	}
+	s := New(store)
+	s.justOpened.Store(!opts.Background)
+	return s, nil
+}
+
+// New returns the source for a store that is open.
+func New(store *logstore.Store) *Store {
+	s := &Store{Store: store}
+	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
+	s.Can = source.Abilities{
+		Source: s, Describe: s.describe, Metrics: []prometheus.Collector{storeCollector{store}},
+		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
+		MeasureSizes:  store.MeasureSizes, RoomForConfig: store.RoomForConfig, Raw: store, Maintained: store,
+	}
+	if store.IsMirror() {
+		s.Can.Mirror = (&status.Reader{Dir: store.LogDirs()[0]}).Read
+		s.Can.Metrics = append(s.Can.Metrics, status.Collector(s.Can.Mirror))
+	}
+	return s
+}
+
+func (s *Store) Info() source.Info {
+	return source.Info{Name: s.Name(), LogDirs: s.LogDirs(), Committed: s.ReadsCommitted(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers()}
+}
+
+func (s *Store) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
+	p, err := s.Store.Partition(tp)
+	if err != nil {
+		return nil, err
+	}
+	return localPartition{p}, p.Offline()
+}
+
+func (s *Store) TopicNames(context.Context) (names []string, _ error) {
+	for _, t := range s.Topics() {
+		names = append(names, t.Name)
+	}
+	return names, nil
+}
+
+// Members returns none, because only a running broker has them.
+func (*Store) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
+	return nil, nil
+}
+
+func (s *Store) Name() string { return strings.Join(s.LogDirs(), ",") }
+
+func (s *Store) Partition(_ context.Context, tp logstore.TopicPartition) (source.Partition, error) {
+	p, err := s.FindPartition(tp)
+	return localPartition{p}, err
+}
+
+func (s *Store) Partitions(context.Context) []source.Partition {
+	return localPartitions(s.Store.Partitions())
+}
+
+func (s *Store) TopicLog(_ context.Context, name string) (source.TopicLog, error) {
+	t, err := s.Store.TopicLog(name)
+	return localTopic{t}, err
+}
+
+func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
+	r, err := s.Store.OpenGroup(group, tp, f)
+	return source.NewGroupReader(r), err
+}
+
+func (s *Store) Topic(_ context.Context, name string) (logstore.Topic, error) {
+	return s.Store.Topic(name)
+}
+
+func (s *Store) CreateTopic(_ context.Context, name string, partitions int32, config map[string]string) error {
+	return s.Store.CreateTopic(name, partitions, config)
+}
+
+func (s *Store) DeleteTopic(_ context.Context, name string) error {
+	return s.Store.DeleteTopic(name)
+}
+
+func (s *Store) AddPartition(_ context.Context, tp logstore.TopicPartition) error {
+	return s.Store.AddPartition(tp)
+}
+
+func (s *Store) GrowTopic(_ context.Context, name string, partitions int32) error {
+	return s.Store.GrowTopic(name, partitions)
+}
+
+func (s *Store) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
+	return s.Store.DeletePartition(tp)
+}
+
+func (s *Store) TopicConfig(_ context.Context, topic string) (map[string]string, error) {
+	return s.Store.TopicConfig(topic)
+}
+
+func (s *Store) EffectiveConfig(_ context.Context, topic string) (map[string]config.Value, error) {
+	return s.Store.EffectiveConfig(topic)
+}
+
+func (s *Store) Configure(_ context.Context, topic string, change config.Change) error {
+	if change.Replace {
+		return s.AlterTopic(topic, change.Values)
+	}
+	return s.AlterTopicConfig(topic, change.Values)
+}
+
+func (s *Store) CheckConfig(_ context.Context, _ string, change config.Change) error {
+	return change.Validate()
+}
+
+func (s *Store) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
+
+func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	return s.Store.Group(name)
+}
+
+func (s *Store) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+	return s.Store.GroupPosition(group, tp)
+}
+
+func (s *Store) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	return s.Store.CommitOffsets(group, offsets)
+}
+
+func (s *Store) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+	return s.Store.DeleteOffsets(group, partitions...)
+}

@@ -1,0 +1,162 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// Watch implements source.Source.
+func (s *Store) Watch(topics source.Topics) source.Watcher {
+	return &watcher{store: s, topics: topics}
+}
+
+// Readers returns how many parts of logs are read at a time: one more than there are cores, in case one waits for the disk.
+func Readers() int { return runtime.GOMAXPROCS(0) + 1 }
+
+type watcher struct {
+	store  *Store
+	topics source.Topics
+	// logs has the logs of the last call of Logs, by the ID of their partition.
+	logs map[uint32]*seenLog
+}
+
+// Logs implements source.Watcher.
+func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
+	parts, refresh := w.selected(), !w.store.justOpened.Swap(false)
+	for _, p := range parts {
+		if err := p.AwaitReady(ctx); err != nil {
+			return nil, err
+		}
+	}
+	all := make([]source.State, len(parts))
+	var g errgroup.Group
+	g.SetLimit(Readers()) // finding the last stable offset reads a log
+	logs := make(map[uint32]*seenLog, len(parts))
+	for i, p := range parts {
+		log, seen := p.Files(), cmp.Or(w.logs[p.ID()], new(seenLog))
+		logs[p.ID()] = seen
+		g.Go(func() error {
+			end, err := readableEnd(log, refresh)
+			seen.update(log, end)
+			all[i] = source.State{
+				Reader: dirLog{log}, TopicPartition: p.TopicPartition(), TopicID: seen.topicID, End: end, Err: err, Truncation: log.LastTruncation(),
+			}
+			return nil
+		})
+	}
+	w.logs = logs
+	err := cmp.Or(g.Wait(), w.checkPresent())
+	return w.addIgnored(all), err
+}
+
+// selected returns the partitions of the topics. For a single topic it doesn't look at the others: a mount asks for the
+// topic with the schemas each second.
+func (w *watcher) selected() (parts []*logstore.Partition) {
+	if len(w.topics) > 1 || slices.ContainsFunc(w.topics, source.IsPattern) {
+		return slices.DeleteFunc(w.store.Store.Partitions(), func(p *logstore.Partition) bool { return !w.topics.Has(p.TopicPartition().Topic) })
+	}
+	for _, name := range w.topics {
+		if t, err := w.store.Store.TopicLog(name); err == nil { // else it doesn't exist
+			parts = t.Partitions()
+		}
+	}
+	return parts
+}
+
+// addIgnored adds the partitions that the store doesn't show, such as symbolic links, with the reason as their error.
+func (w *watcher) addIgnored(all []source.State) []source.State {
+	for _, entry := range w.store.Ignored() {
+		tp, err := logstore.ParseTopicPartition(entry.Name)
+		i, shown := slices.BinarySearchFunc(all, tp, func(p source.State, tp logstore.TopicPartition) int {
+			return cmp.Or(cmp.Compare(p.Topic, tp.Topic), cmp.Compare(p.Partition, tp.Partition))
+		})
+		if err == nil && !shown && w.topics.Has(tp.Topic) {
+			err = fmt.Errorf("%s is not searched: %s", filepath.Join(entry.LogDir, entry.Name), entry.Reason)
+			all = slices.Insert(all, i, source.State{TopicPartition: tp, Err: err})
+		}
+	}
+	return all
+}
+
+// seenLog is the last end of a log that wasn't 0, and the topic ID of its records.
+type seenLog struct {
+	end     int64
+	topicID string
+}
+
+// update reads the topic ID if a log has new records. An empty log may not have one yet: a broker writes it before the
+// first record. And if the topic was created again, the log can show the new records before the store notices that.
+func (s *seenLog) update(log *partition.Log, end int64) {
+	if end == 0 || end == s.end {
+		return
+	}
+	if s.end == 0 || s.topicID != "" { // records without an ID stay the same when an upgraded broker gives them one
+		s.topicID = cmp.Or(log.TopicID(), s.topicID)
+	}
+	s.end = end
+}
+
+// checkPresent returns an error if a log directory is gone. The store would continue to show what it had, or
+// return an error for each partition.
+func (w *watcher) checkPresent() error {
+	for _, dir := range w.store.LogDirs() {
+		// The kernel answers stat(2) from its cache, even if the process of a mount has ended.
+		if err := syscall.Statfs(dir, new(syscall.Statfs_t)); err != nil {
+			return fmt.Errorf("%s was unmounted or removed: %w", dir, err)
+		}
+	}
+	return nil
+}
+
+// readableEnd returns the end of a log. A log that was just opened needs no refresh, unless that has failed: its
+// writer may have deleted or replaced a segment at that moment.
+func readableEnd(log *partition.Log, refresh bool) (end int64, err error) {
+	if refresh || log.Offline() != nil {
+		err = log.Poll()
+	}
+	if err = cmp.Or(err, log.Offline()); err == nil {
+		end, err = log.ReadableEnd()
+	}
+	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) { // the store hasn't noticed yet
+		err = fmt.Errorf("%w: %w", logstore.ErrDeleted, err)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", log.Name(), err)
+	}
+	return end, log.LostAt(end)
+}
+
+// dirLog implements source.Reader.
+type dirLog struct{ log *partition.Log }
+
+// LogStartOffset implements source.Reader.
+func (l dirLog) LogStartOffset(context.Context) (int64, error) { return l.log.LogStartOffset(), nil }
+
+// OffsetForTime implements source.Reader.
+func (l dirLog) OffsetForTime(_ context.Context, timestamp int64) (int64, error) {
+	found, err := l.log.OffsetForTime(timestamp)
+	return found.Offset, err
+}
+
+// Read implements source.Reader. It only looks at the indexes, so all cores can read one log.
+func (l dirLog) Read(_ context.Context, only logstore.Selection, size int) (source.Part, error) {
+	span, err := l.log.SpanFrom(only.From, only.Since, int64(size))
+	batches := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
+		return l.log.DecodeBatches(d, span.From, min(span.Next, only.To), only.ExcludesBatch)
+	}
+	return source.Part{Next: span.Next, LogStart: l.log.LogStartOffset(), Bytes: span.Bytes, Batches: batches}, err
+}

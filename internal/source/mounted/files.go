@@ -1,0 +1,144 @@
+package mounted
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+)
+
+func (m *Mount) path(elem ...string) string {
+	return filepath.Join(append([]string{m.point}, elem...)...)
+}
+
+// openFile avoids os.Open, which asks the mount whether the file can be polled. If the mount hung at that moment, the next
+// garbage collection would stop all goroutines.
+func openFile(path string, flags int) (*os.File, error) {
+	fd, err := syscall.Open(path, flags|syscall.O_CLOEXEC, 0o644)
+	if errors.Is(err, syscall.EINTR) {
+		return openFile(path, flags)
+	}
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	return os.NewFile(uintptr(fd), path), nil
+}
+
+func readFile(path string) ([]byte, error) {
+	f, err := openFile(path, os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	b, err := io.ReadAll(f)
+	return b, cmp.Or(err, f.Close())
+}
+
+func readJSON(path string, v any) error {
+	b, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(b, v); err != nil {
+		return fmt.Errorf("parse %s: %w", path, err)
+	}
+	return nil
+}
+
+func readNumber(path string) (int64, error) {
+	text, err := readFile(path)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+}
+
+func readNames(dir string) (names []string, _ error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+// write writes a text to a file of the mount.
+func (m *Mount) write(text string, flags int, elem ...string) error {
+	return m.change(func(path string) error {
+		f, err := openFile(path, flags)
+		if err != nil {
+			return err
+		}
+		_, err = f.WriteString(text)
+		return cmp.Or(err, f.Close())
+	}, elem...)
+}
+
+// change calls a function that changes a file, unless the source is read-only.
+func (m *Mount) change(change func(path string) error, elem ...string) error {
+	if m.opts.ReadOnly {
+		return logstore.ErrReadOnly
+	}
+	return change(m.path(elem...))
+}
+
+// hasEnded reports whether an error means that the process of the mount has ended.
+func hasEnded(err error) bool {
+	return errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ECONNABORTED)
+}
+
+func isGone(err error) bool { return errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) }
+
+// meanings has the error of a source for each of some errnos.
+type meanings map[syscall.Errno]error
+
+var usualMeanings = meanings{
+	syscall.ENOENT:    logstore.ErrUnknownTopic,
+	syscall.EEXIST:    logstore.ErrTopicExists,
+	syscall.EROFS:     logstore.ErrReadOnly,
+	syscall.EBUSY:     source.ErrActiveGroup,
+	syscall.ETIMEDOUT: source.ErrTimeout,
+}
+
+// translate returns the error of a source for that of a file. name is the topic, partition or group. own has the errnos
+// that mean something special for this file.
+func translate(err error, name string, own meanings) error {
+	errno, _ := errors.AsType[syscall.Errno](err)
+	if meaning := cmp.Or(own[errno], usualMeanings[errno]); meaning != nil {
+		return fmt.Errorf("%s: %w", name, meaning)
+	}
+	return err
+}
+
+var repeatCount = regexp.MustCompile(` \(\d+ times\)$`)
+
+// withReason gives the error of a write the text that the mount has for it. An errno says little.
+func (m *Mount) withReason(err error, file string) error {
+	refusals, _ := readFile(m.path(tree.ErrorsFile)) // without it, the errno must do
+	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
+		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {
+			return &refusal{repeatCount.ReplaceAllString(reason, ""), err}
+		}
+	}
+	return err
+}
+
+// refusal is an error with the reason that a mount gives for it.
+type refusal struct {
+	reason string
+	err    error
+}
+
+func (r *refusal) Error() string { return r.reason }
+
+func (r *refusal) Unwrap() error { return r.err }

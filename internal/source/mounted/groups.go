@@ -1,0 +1,109 @@
+package mounted
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+)
+
+const offsetFile = "offset"
+
+// groupDir returns the path of a group's directory within the mount.
+func groupDir(group string) (string, error) {
+	name, ok := tree.Escape(group)
+	if !ok {
+		return "", fmt.Errorf("group name %q is too long for a file name: give the log directories or the cluster instead of the mount: %w", group, logstore.ErrInvalidGroup)
+	}
+	return filepath.Join(tree.GroupsDir, name), nil
+}
+
+// Groups implements source.GroupAdmin.
+func (m *Mount) Groups(context.Context) (all []string, _ error) {
+	names, err := readNames(m.path(tree.GroupsDir))
+	for _, name := range names {
+		if group, ok := tree.Unescape(name); ok {
+			all = append(all, group)
+		}
+	}
+	slices.Sort(all)
+	return all, err
+}
+
+// Group implements source.GroupAdmin.
+func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartition]groups.Committed, error) {
+	dir, err := groupDir(group)
+	if err != nil {
+		return nil, err
+	}
+	names, err := readNames(m.path(dir))
+	if errors.Is(err, syscall.ENOTSUP) {
+		return nil, fmt.Errorf("%q: %w: %w: for a share group, use kafka-share-groups.sh", group, logstore.ErrUnknownGroup, groups.ErrNotConsumerGroup)
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	all := map[logstore.TopicPartition]groups.Committed{}
+	for _, name := range names {
+		offset, err := readNumber(m.path(dir, name, offsetFile))
+		if errors.Is(err, os.ErrNotExist) {
+			continue // deleted after it was listed
+		}
+		tp, invalid := logstore.ParseTopicPartition(name)
+		if err := cmp.Or(err, invalid); err != nil {
+			return nil, err
+		}
+		all[tp] = groups.Committed{Offset: offset}
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%q: %w", group, logstore.ErrUnknownGroup)
+	}
+	return all, nil
+}
+
+// Members implements source.GroupAdmin.
+func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
+	if m.isCluster() {
+		return nil, source.ErrMembersUnknown
+	}
+	return nil, nil
+}
+
+// CommitOffsets implements source.GroupAdmin. It commits one offset after the other.
+func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	dir, err := groupDir(group)
+	if err != nil {
+		return err
+	}
+	for _, tp := range source.SortedPartitions(offsets) {
+		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
+		if err != nil {
+			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
+		}
+	}
+	return nil
+}
+
+// DeleteOffsets implements source.GroupAdmin.
+func (m *Mount) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+	dir, err := groupDir(group)
+	if err == nil && len(partitions) == 0 {
+		err = m.change(os.Remove, dir)
+	}
+	for _, tp := range partitions {
+		if err == nil {
+			err = m.change(os.Remove, dir, tp.String(), offsetFile)
+		}
+	}
+	return translate(err, strconv.Quote(group), meanings{syscall.ENOENT: logstore.ErrUnknownGroup})
+}

@@ -1,0 +1,92 @@
+package mounted
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+)
+
+// partitionDir is the directory of a partition.
+type partitionDir struct {
+	m  *Mount
+	tp logstore.TopicPartition
+}
+
+// Log implements source.Source.
+func (m *Mount) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
+	if err := checkName(tp.Topic); err != nil {
+		return nil, err
+	}
+	_, err := os.Stat(m.path(tp.String()))
+	return partitionDir{m, tp}, translate(err, tp.String(), nil)
+}
+
+// Partitions returns all partitions, sorted by name.
+func (m *Mount) Partitions() (all []logstore.TopicPartition, _ error) {
+	names, err := readNames(m.point)
+	for _, name := range names {
+		if tp, err := logstore.ParseTopicPartition(name); err == nil {
+			all = append(all, tp)
+		}
+	}
+	return all, err
+}
+
+// PartitionStatus describes a partition.
+func (m *Mount) PartitionStatus(tp logstore.TopicPartition) (st tree.PartitionStatus, _ error) {
+	err := readJSON(m.path(tp.String(), tree.StatusFile), &st)
+	return st, translate(err, tp.String(), nil)
+}
+
+func (d partitionDir) path(elem ...string) string {
+	return d.m.path(append([]string{d.tp.String()}, elem...)...)
+}
+
+// Bounds implements source.Log.
+func (d partitionDir) Bounds(ctx context.Context) (start, end int64, err error) {
+	st, err := d.m.PartitionStatus(d.tp)
+	switch {
+	case err != nil:
+	case st.Recovery != nil: // the offsets aren't known yet, and this file waits for them
+		if _, err = readNumber(d.path(tree.LogStartFile)); err == nil {
+			return d.Bounds(ctx)
+		}
+	case st.Offline != "":
+		err = fmt.Errorf("%s is offline: %s", d.tp, st.Offline)
+	}
+	return st.LogStartOffset, st.LogEndOffset, err
+}
+
+// OffsetForTime implements source.Log.
+func (d partitionDir) OffsetForTime(_ context.Context, ms int64) (int64, error) {
+	target, err := os.Readlink(d.path("time", timestamp.Format(ms)))
+	if errors.Is(err, os.ErrNotExist) {
+		if _, err = os.Stat(d.path("time")); err == nil { // else the partition is gone
+			return 0, logstore.ErrNoRecord
+		}
+	}
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(filepath.Base(target), 10, 64)
+}
+
+// DeleteRecords implements source.Log.
+func (d partitionDir) DeleteRecords(_ context.Context, before int64) (int64, error) {
+	if err := d.m.write(fmt.Sprintln(before), os.O_WRONLY, d.tp.String(), tree.LogStartFile); err != nil {
+		return 0, translate(err, d.tp.String(), meanings{
+			syscall.EINVAL: fmt.Errorf("%w: the log ends before offset %d", logstore.ErrOffsetOutOfRange, before),
+			syscall.EPERM:  logstore.ErrNotDeletable,
+		})
+	}
+	return readNumber(d.path(tree.LogStartFile))
+}

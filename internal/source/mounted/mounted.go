@@ -1,0 +1,181 @@
+// Package mounted is the source for a mount. It uses only the files of the mount, so it needs no access to the log
+// directories or the cluster behind them. No other package opens these files.
+//
+//	mounted.go   opening a mount, and what it tells about itself; detect.go: recognizing one
+//	files.go     reading and writing files, and what their errnos mean
+//	topics.go    topics; log.go: partitions; groups.go: consumer groups
+//	raw.go       the batches of log directories; fetch.go: those of a cluster
+//	follower.go  follows a partition while mounts come and go
+//
+// A Mount keeps no file open, unless it is watched. So the store can be unmounted and mounted again.
+package mounted
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/schema"
+	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
+	"klogfs/internal/source/fetched"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+)
+
+// Options say how a mount is read.
+type Options struct {
+	// These apply to its logs. Isolation and SkipCorrupt do only if they are marked as given: else those of the mount do.
+	logstore.Options
+	IsolationGiven, SkipCorruptGiven bool
+	// Follow must be set if logs are watched for new records. Then the watcher ends with the mount.
+	Follow bool
+}
+
+// Mount is a source.Source.
+type Mount struct {
+	name, point string
+	opts        Options
+	// status is that of the time of Open.
+	status tree.Status
+
+	mu     sync.Mutex
+	stores []*local.Store // of watchers
+}
+
+var (
+	_ source.Source       = (*Mount)(nil)
+	_ source.SchemaFinder = (*Mount)(nil)
+)
+
+// Open opens the mount with a path.
+func Open(name string, opts Options) (*Mount, error) {
+	point, err := filepath.Abs(name) // this stays valid when the mount is restarted
+	if err != nil {
+		return nil, err
+	}
+	m := &Mount{name: name, point: point, opts: opts}
+	if m.status, err = m.Status(); err != nil {
+		return nil, err
+	}
+	if !opts.SkipCorruptGiven {
+		m.opts.SkipCorrupt = m.status.OnCorrupt == "skip"
+	}
+	if !opts.IsolationGiven && m.status.Isolation == logstore.ReadCommitted.String() {
+		m.opts.Isolation = logstore.ReadCommitted
+	}
+	if m.isCluster() && m.status.Isolation != m.opts.Isolation.String() {
+		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, m.status.Isolation, m.opts.Isolation, m.status.Cluster.Address)
+	}
+	m.opts.DecodeBudget = cmp.Or(opts.DecodeBudget, batch.DefaultMaxBytes)
+	return m, nil
+}
+
+// Status returns the state of the mount as it is now.
+func (m *Mount) Status() (st tree.Status, _ error) {
+	switch err := readJSON(m.path(tree.StatusFile), &st); {
+	case hasEnded(err):
+		return st, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", m.name)
+	case errors.Is(err, os.ErrPermission):
+		return st, fmt.Errorf("%w: only the user who mounted %s can access it, unless it was mounted with --allow-other", err, m.name)
+	case errors.Is(err, os.ErrNotExist), err == nil && st.PID == 0: // partitions and mirrors have such a file, too
+		return st, fmt.Errorf("%s is not a klogfs mount: give the directory where klogfs mount shows the files", m.name)
+	case err != nil:
+		return st, fmt.Errorf("%s is not a klogfs mount: %w", m.name, err)
+	}
+	return st, nil
+}
+
+func (m *Mount) isCluster() bool { return m.status.Cluster != nil }
+
+// Info implements source.Source.
+func (m *Mount) Info() source.Info {
+	info := source.Info{
+		Name: m.name, LogDirs: m.status.LogDirs, Committed: m.opts.Isolation == logstore.ReadCommitted, SkipCorrupt: m.opts.SkipCorrupt, Readers: local.Readers(),
+	}
+	if m.isCluster() {
+		info.Timeout, info.Volatile, info.Readers = time.Duration(m.status.Cluster.TimeoutMs)*time.Millisecond, true, fetched.Readers()
+	}
+	return info
+}
+
+// Watch implements source.Source.
+func (m *Mount) Watch(topics source.Topics) source.Watcher {
+	if m.isCluster() {
+		return &fetchWatcher{m, fetched.NewCatalog(topics, batch.NewBudget(m.opts.DecodeBudget))}
+	}
+	return &rawWatcher{m: m, topics: topics}
+}
+
+// Close implements source.Source.
+func (m *Mount) Close() (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range m.stores {
+		err = errors.Join(err, s.Close())
+	}
+	m.stores = nil
+	return err
+}
+
+// Sample implements source.Sampler.
+func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
+	var s activity.Sample
+	switch err := readJSON(m.path(tree.SampleFile), &s); {
+	case errors.Is(err, os.ErrNotExist):
+		return nil, fmt.Errorf("no store is mounted on %s", m.point)
+	case hasEnded(err):
+		return nil, fmt.Errorf("the process of the mount on %s has ended", m.point)
+	case err != nil:
+		return nil, err
+	}
+	return &s, nil
+}
+
+// Newest implements source.Sampler.
+func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records []activity.Record, err error) {
+	err = readJSON(m.path(tp.String(), tree.NewestFile), &records)
+	return records, translate(err, tp.String(), nil)
+}
+
+// FindSchema implements source.SchemaFinder.
+func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+	var file schema.File
+	if err := readJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
+		return nil, err
+	}
+	if file.Schema == nil {
+		return nil, errors.New(file.Error)
+	}
+	file.Key = file.ForKeys
+	return file.Schema, nil
+}
+
+// RunPass runs the pass clean or compact. Status has its result.
+func (m *Mount) RunPass(name string) error {
+	return translate(m.write(name+"\n", os.O_WRONLY, tree.ControlFile), m.name, nil)
+}
+
+// MeasureSizes lets the mount measure its views, and returns how many bytes of the logs it has read for that.
+func (m *Mount) MeasureSizes(ctx context.Context) (int64, error) {
+	done := make(chan struct{})
+	var n int64
+	var cause error
+	go func() { // a read can't be canceled
+		defer close(done)
+		n, cause = readNumber(m.path(tree.SizesFile))
+	}()
+	select {
+	case <-done:
+		return n, cause
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+}

@@ -1,0 +1,178 @@
+package mounted
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
+)
+
+// TopicNames implements source.TopicAdmin.
+func (m *Mount) TopicNames(context.Context) ([]string, error) {
+	return readNames(m.path(tree.TopicsDir))
+}
+
+// checkName keeps a name such as ".." from becoming a path.
+func checkName(topic string) error {
+	if err := logstore.ValidateTopic(topic); err != nil {
+		return fmt.Errorf("%w: %w", logstore.ErrUnknownTopic, err)
+	}
+	return nil
+}
+
+func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
+	if err := checkName(name); err != nil {
+		return st, err
+	}
+	err := readJSON(m.path(tree.TopicsDir, name, tree.StatusFile), &st)
+	return st, translate(err, name, nil)
+}
+
+// Topic implements source.TopicAdmin.
+func (m *Mount) Topic(_ context.Context, name string) (logstore.Topic, error) {
+	st, err := m.topicStatus(name)
+	return st.Topic, err
+}
+
+// configStatus is like topicStatus, but fails if a cluster hasn't told the configuration.
+func (m *Mount) configStatus(name string) (tree.TopicStatus, error) {
+	st, err := m.topicStatus(name)
+	if st.ConfigError != "" {
+		err = errors.New(st.ConfigError)
+	}
+	return st, err
+}
+
+// TopicConfig implements source.ConfigStore.
+func (m *Mount) TopicConfig(_ context.Context, name string) (map[string]string, error) {
+	st, err := m.configStatus(name)
+	return st.Config, err
+}
+
+// EffectiveConfig implements source.ConfigStore.
+func (m *Mount) EffectiveConfig(_ context.Context, name string) (map[string]config.Value, error) {
+	st, err := m.configStatus(name)
+	return st.Effective, err
+}
+
+// validate returns the reason if a change is invalid. A cluster may know more keys and values than klogfs.
+func (m *Mount) validate(change config.Change) error {
+	if m.isCluster() {
+		return nil
+	}
+	return change.Validate()
+}
+
+// CreateTopic implements source.TopicAdmin.
+func (m *Mount) CreateTopic(ctx context.Context, name string, partitions int32, settings map[string]string) error {
+	if err := cmp.Or(layout.ValidateNewTopic(name), m.validate(config.Change{Values: settings, Replace: true})); err != nil {
+		return err
+	}
+	if m.takes("create") {
+		return m.request(name, tree.TopicRequest{Create: name, Partitions: partitions, Config: settings})
+	}
+	err := m.addPartitions(name, 0, partitions)
+	if partitions == 0 {
+		err = translate(m.change(mkdir, tree.TopicsDir, name), name, nil)
+	}
+	if err == nil && len(settings) > 0 {
+		err = m.Configure(ctx, name, config.Change{Values: settings})
+	}
+	return err
+}
+
+// GrowTopic implements source.TopicAdmin.
+func (m *Mount) GrowTopic(ctx context.Context, name string, partitions int32) error {
+	t, err := m.Topic(ctx, name)
+	if err != nil {
+		return err
+	}
+	if m.takes("grow") {
+		return m.request(name, tree.TopicRequest{Grow: name, Partitions: partitions})
+	}
+	return m.addPartitions(name, int32(len(t.Partitions)), partitions)
+}
+
+// takes reports whether the mount takes a kind of request. It may have been running since before an upgrade.
+func (m *Mount) takes(request string) bool {
+	text, err := readFile(m.path(tree.RequestFile))
+	return !errors.Is(err, os.ErrNotExist) && slices.Contains(strings.Fields(cmp.Or(string(text), "create grow")), request)
+}
+
+func (m *Mount) request(topic string, r tree.TopicRequest) error {
+	line, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return m.writeForTopic(topic, string(line)+"\n", os.O_APPEND, tree.RequestFile)
+}
+
+// addPartitions is for a mount that takes no requests. If it is interrupted, it leaves only some of them.
+func (m *Mount) addPartitions(topic string, has, count int32) error {
+	for n := has; n < count; n++ {
+		if err := m.change(mkdir, logstore.TopicPartition{Topic: topic, Partition: n}.String()); err != nil {
+			return translate(err, topic, nil)
+		}
+	}
+	return nil
+}
+
+func mkdir(path string) error { return os.Mkdir(path, 0o755) }
+
+// writeForTopic writes to a file that changes a topic.
+func (m *Mount) writeForTopic(topic, text string, flags int, file string) error {
+	err := m.write(text, os.O_WRONLY|flags, file)
+	translated := translate(err, topic, meanings{syscall.EINVAL: logstore.ErrInvalidConfig})
+	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op != "open" && !errors.Is(err, os.ErrNotExist) {
+		return m.withReason(translated, file)
+	}
+	return translated
+}
+
+// Configure implements source.ConfigStore.
+func (m *Mount) Configure(_ context.Context, name string, change config.Change) error {
+	if err := cmp.Or(checkName(name), m.validate(change)); err != nil {
+		return err
+	}
+	var text strings.Builder
+	for _, key := range slices.Sorted(maps.Keys(change.Values)) {
+		text.WriteString(key + "=" + change.Values[key] + "\n")
+	}
+	flags := os.O_APPEND
+	if change.Replace {
+		flags = os.O_TRUNC
+	}
+	return m.writeForTopic(name, text.String(), flags, filepath.Join(tree.TopicsDir, name, tree.ConfigFile))
+}
+
+// CheckConfig implements source.ConfigStore.
+func (m *Mount) CheckConfig(_ context.Context, name string, change config.Change) error {
+	if err := cmp.Or(checkName(name), m.validate(change)); err != nil || !m.isCluster() || !m.takes("check") {
+		return err
+	}
+	return m.request(name, tree.TopicRequest{Check: name, Config: change.Values, Replace: change.Replace})
+}
+
+// DeleteTopic implements source.TopicAdmin.
+func (m *Mount) DeleteTopic(_ context.Context, name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	err := m.change(os.Remove, tree.TopicsDir, name)
+	if errors.Is(err, syscall.EPERM) {
+		return fmt.Errorf("%w: mount with --allow-delete to delete topics", err)
+	}
+	return translate(err, name, nil)
+}

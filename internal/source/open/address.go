@@ -1,0 +1,68 @@
+package open
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/mounted"
+)
+
+// An Address names a source. One of its fields is set.
+type Address struct {
+	LogDirs []string
+	Mount   string
+	// Cluster begins with kafka://.
+	Cluster string
+}
+
+// String returns the address as users write it.
+func (a Address) String() string { return cmp.Or(a.Cluster, a.Mount, strings.Join(a.LogDirs, ",")) }
+
+// Parse finds out what a name stands for: kafka://HOST:PORT, a mount point, or else log directories with commas between
+// them. An error means that no source can have this name.
+func Parse(name string) (Address, error) {
+	if IsCluster(name) {
+		return Address{Cluster: name}, nil
+	}
+	if mounted.MayBeMount(name) {
+		if point, topic := mounted.Root(name); point != "" {
+			return Address{}, &NotRootError{name, point, topic}
+		}
+		return Address{Mount: name}, nil
+	}
+	dirs := usertext.SplitList(name)
+	if slices.ContainsFunc(dirs, IsCluster) || slices.ContainsFunc(dirs, mounted.MayBeMount) {
+		return Address{}, errors.New("only log directories can be joined with commas, not mounts or clusters")
+	}
+	return Address{LogDirs: dirs}, CheckNotBroker(name)
+}
+
+// A NotRootError is returned for the directory of a partition or a topic in a mount.
+type NotRootError struct{ Name, Point, Topic string }
+
+// Error returns a message with the name.
+func (e *NotRootError) Error() string { return e.Name + " is not the root of its mount" }
+
+// IsCluster reports whether a word is meant as the address of a cluster.
+func IsCluster(word string) bool {
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/")
+}
+
+// brokerAddress matches addresses as Kafka's tools take them.
+var brokerAddress = regexp.MustCompile(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]):\d+(?:,[\w.:/\[\]-]+)*)$`)
+
+// CheckNotBroker returns an error if a word looks like the address of a broker, and no such file exists.
+func CheckNotBroker(word string) error {
+	match := brokerAddress.FindStringSubmatch(word)
+	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || IsCluster(word) {
+		return nil
+	}
+	return fmt.Errorf("%s looks like the address of a cluster: write it as %s%s, or as ./%s for a directory", word, cluster.Scheme, match[1], word)
+}

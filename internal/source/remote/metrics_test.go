@@ -1,0 +1,35 @@
+package remote
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"klogfs/internal/test/fixture"
+)
+
+// TestClusterMetricsAreDocumented compares docs/cluster.md with the metrics of a cluster's mount.
+func TestClusterMetricsAreDocumented(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(newFakeCluster().open(t, Options{}).s.Can.Metrics...)
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var exported []string
+	for _, family := range families {
+		exported = append(exported, family.GetName())
+	}
+	page, err := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "cluster.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	documented := regexp.MustCompile(`klogfs_\w+`).FindAllString(string(page), -1)
+	if slices.Sort(documented); !slices.Equal(documented, exported) {
+		t.Errorf("the page has %q, and the mount %q", documented, exported)
+	}
+}

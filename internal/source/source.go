@@ -1,0 +1,137 @@
+// Package source says what a source is: topics, their logs, and consumer groups. Three packages implement that, and
+// package open chooses one of them.
+//
+//	local     log directories: an own store, a broker's disk or a mirror
+//	remote    a cluster
+//	mounted   a mount of either, through its files
+//
+// Commands need only a Source. A mount needs more, which only local and remote have: see Store.
+//
+// The tests in internal/test/sourcetest hold all three to what is said here.
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/schema"
+	"klogfs/internal/source/activity"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+)
+
+// A Source is safe for concurrent use. It returns the errors of package logstore, and those of this package. If it is
+// read-only, each change returns logstore.ErrReadOnly.
+type Source interface {
+	Info() Info
+	// Log returns the log of a partition, or ErrUnknownTopic.
+	Log(ctx context.Context, tp logstore.TopicPartition) (Log, error)
+	// Watch returns a Watcher to read the logs of some topics, which needn't exist yet.
+	Watch(topics Topics) Watcher
+	Sampler
+	TopicAdmin
+	GroupAdmin
+	Close() error
+}
+
+// Info describes a source. It doesn't change while the source is open.
+type Info struct {
+	// Name is the source as users write it.
+	Name string
+	// LogDirs has the log directories, also those behind a mount. A cluster has none.
+	LogDirs []string
+	// Committed is set if readers get only committed records, and SkipCorrupt if they should skip damaged batches.
+	Committed, SkipCorrupt bool
+	// Timeout is how long a call waits for a network. It is 0 if no call does.
+	Timeout time.Duration
+	// Volatile is set if an offset may get another record without notice, as after an unclean election.
+	Volatile bool
+	// Readers is how many parts of logs should be read at a time.
+	Readers int
+}
+
+// Slow reports whether calls wait for a network.
+func (i Info) Slow() bool { return i.Timeout > 0 }
+
+// A Log is the log of one partition.
+type Log interface {
+	// Bounds returns the log start offset and the log end offset as they are now.
+	Bounds(ctx context.Context) (start, end int64, err error)
+	// OffsetForTime returns the offset of the first record at or after a time in milliseconds since 1970, or ErrNoRecord.
+	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
+	// DeleteRecords deletes the records below an offset, or all for −1, and returns the new log start offset. It returns
+	// ErrOffsetOutOfRange for an offset after the end, and ErrNotDeletable if the topic is only compacted.
+	DeleteRecords(ctx context.Context, before int64) (int64, error)
+}
+
+// A Sampler shows what happens in a source. It changes nothing. If a disk or a mount hangs, a call may never return.
+type Sampler interface {
+	// Sample returns the state of all partitions. What is wrong with them is part of the sample.
+	Sample(ctx context.Context) (*activity.Sample, error)
+	// Newest returns the beginnings of the last records of a partition, the newest first.
+	Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error)
+}
+
+// A TopicAdmin manages topics. For a topic that doesn't exist, its methods return ErrUnknownTopic.
+type TopicAdmin interface {
+	// TopicNames returns the names of all topics, sorted.
+	TopicNames(ctx context.Context) ([]string, error)
+	// Topic describes a topic. It may leave out the configuration.
+	Topic(ctx context.Context, name string) (logstore.Topic, error)
+	// CreateTopic creates a topic, with num.partitions partitions if partitions is 0. It returns ErrTopicExists,
+	// ErrInvalidTopic or ErrInvalidConfig, and creates nothing then.
+	CreateTopic(ctx context.Context, name string, partitions int32, config map[string]string) error
+	// GrowTopic adds partitions to a topic until it has a number of them.
+	GrowTopic(ctx context.Context, name string, partitions int32) error
+	DeleteTopic(ctx context.Context, name string) error
+	ConfigStore
+}
+
+// A GroupAdmin manages consumer groups.
+type GroupAdmin interface {
+	// Groups returns the names of the groups that have committed offsets, sorted.
+	Groups(ctx context.Context) ([]string, error)
+	// Group returns the offsets that a group has committed, or ErrUnknownGroup. For a group of another kind, the error
+	// also is groups.ErrNotConsumerGroup. A mount tells only the field Offset.
+	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
+	// Members returns which running consumer of a group reads each partition, or ErrMembersUnknown.
+	Members(ctx context.Context, group string) (map[logstore.TopicPartition]Member, error)
+	// CommitOffsets commits the next offset that a group will read in some partitions. It returns ErrOffsetOutOfRange
+	// for an offset after the end of a log.
+	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
+	// DeleteOffsets deletes the offsets that a group has committed for some partitions, or the group if none is given.
+	// It returns ErrUnknownGroup for an offset that wasn't committed.
+	DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error
+}
+
+// A Member is a running consumer.
+type Member = cluster.Member
+
+// CommittedOffsets is like GroupAdmin.Group. It returns ErrUnknownGroup only if a consumer group can get this name.
+func CommittedOffsets(ctx context.Context, s GroupAdmin, group string) (map[logstore.TopicPartition]int64, error) {
+	all, err := s.Group(ctx, group)
+	if errors.Is(err, groups.ErrNotConsumerGroup) {
+		return nil, errors.New(err.Error())
+	}
+	offsets := make(map[logstore.TopicPartition]int64, len(all))
+	for tp, c := range all {
+		offsets[tp] = c.Offset
+	}
+	return offsets, err
+}
+
+// Bounds is like Log.Bounds, for a partition of a source.
+func Bounds(ctx context.Context, s Source, tp logstore.TopicPartition) (start, end int64, err error) {
+	log, err := s.Log(ctx, tp)
+	if err != nil {
+		return 0, 0, err
+	}
+	return log.Bounds(ctx)
+}
+
+// A SchemaFinder is a Source that finds the schemas of its records itself, as a mount does.
+type SchemaFinder interface {
+	FindSchema(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+}

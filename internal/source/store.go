@@ -1,0 +1,231 @@
+package source
+
+import (
+	"context"
+	"time"
+
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/format"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/record"
+)
+
+// This file declares what a mount needs. Package fs has released these interfaces, so they must not gain or lose an
+// exported method: add to Abilities instead. Methods that may wait for a cluster take a context.
+
+// Store holds topic-partitions and consumer groups.
+type Store interface {
+	// Name is shown by mount and df.
+	Name() string
+	// LogDirs returns the store's log directories, none if it isn't on local disks.
+	LogDirs() []string
+	Writable() bool
+	// ReadsCommitted reports whether readers get only committed records, and SkipsCorrupt whether views skip damage.
+	ReadsCommitted() bool
+	SkipsCorrupt() bool
+	// Partition finds a partition. It doesn't look for new records, as Partition.Refresh does.
+	Partition(ctx context.Context, tp logstore.TopicPartition) (Partition, error)
+	// Partitions returns all partitions, sorted by topic and number.
+	Partitions(ctx context.Context) []Partition
+	TopicStore
+	ConfigStore
+	GroupStore
+	abilities() *Abilities
+}
+
+// TopicStore lists, creates and deletes topics.
+type TopicStore interface {
+	Topic(ctx context.Context, name string) (logstore.Topic, error)
+	// TopicLog returns the topic to produce to.
+	TopicLog(ctx context.Context, name string) (TopicLog, error)
+	// CreateTopic creates a topic, with num.partitions partitions if partitions is 0.
+	CreateTopic(ctx context.Context, name string, partitions int32, config map[string]string) error
+	DeleteTopic(ctx context.Context, name string) error
+	// AddPartition adds the next partition to a topic, or creates the topic.
+	AddPartition(ctx context.Context, tp logstore.TopicPartition) error
+	// DeletePartition deletes the last partition of a topic.
+	DeletePartition(ctx context.Context, tp logstore.TopicPartition) error
+}
+
+// ConfigStore holds the configuration of topics.
+type ConfigStore interface {
+	// TopicConfig returns the keys that were set for a topic.
+	TopicConfig(ctx context.Context, topic string) (map[string]string, error)
+	// EffectiveConfig returns the value that applies for each key, nil if unknown.
+	EffectiveConfig(ctx context.Context, topic string) (map[string]config.Value, error)
+	// Configure changes a topic's configuration.
+	Configure(ctx context.Context, topic string, change config.Change) error
+	// CheckConfig returns the error that Configure would return, as far as that can be known.
+	CheckConfig(ctx context.Context, topic string, change config.Change) error
+}
+
+// GroupStore holds the committed offsets of consumer groups.
+type GroupStore interface {
+	// AwaitGroups returns when the other methods can be called.
+	AwaitGroups(ctx context.Context) error
+	Groups(ctx context.Context) ([]string, error)
+	// Group returns the offsets that a group has committed, or logstore.ErrUnknownGroup.
+	Group(ctx context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error)
+	GroupPosition(ctx context.Context, group string, tp logstore.TopicPartition) (groups.Position, error)
+	// OpenGroup returns a reader of the records that a group hasn't read yet.
+	OpenGroup(ctx context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (GroupReader, error)
+	CommitOffsets(ctx context.Context, group string, offsets map[logstore.TopicPartition]int64) error
+	// DeleteOffsets deletes the offsets committed for some partitions, or for all if none is
+	// given.
+	DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error
+	// SyncOffsets makes the committed offsets durable.
+	SyncOffsets(group string) error
+}
+
+// Target is a partition or topic that records can be produced to.
+type Target interface {
+	Name() string
+	Writable() bool
+	Deleted() bool
+	ModTime() time.Time
+	// Sync makes all records durable that were produced before the call.
+	Sync() error
+	// NewLineWriter returns a Writer that produces a record from each line.
+	NewLineWriter(f logstore.Format) Writer
+	// NewValueWriter returns a writer that produces a single record with this key.
+	NewValueWriter(key []byte) ValueWriter
+}
+
+// TopicLog is a topic that records can be produced to.
+type TopicLog interface {
+	Target
+	Partitions() []Partition
+	// Refused returns the last line that was refused, or nil.
+	Refused() *partition.RefusedLine
+}
+
+// Partition is the log of a topic-partition.
+type Partition interface {
+	Target
+	RecordFinder
+	TopicPartition() logstore.TopicPartition
+	// ID is unique among all partitions of a store. A partition that is deleted and created again
+	// gets a new one.
+	ID() uint32
+	// AwaitReady waits until the partition can be read and written.
+	AwaitReady(ctx context.Context) error
+	// AwaitTransactions waits until it is known which records are committed, if that matters to readers.
+	AwaitTransactions(ctx context.Context) error
+	// Refresh looks for records that other processes have appended. If the log can't be
+	// read, it returns the reason.
+	Refresh() error
+	// Offline returns the reason why the partition can't be read or written, or nil.
+	Offline() error
+	Status(ctx context.Context) partition.Status
+	// Bounds returns the log start offset and the end of the log, after a Refresh.
+	Bounds(ctx context.Context) (start, end int64, err error)
+	// DeleteRecords deletes the records below an offset, and returns the new log start offset.
+	DeleteRecords(ctx context.Context, before int64) (int64, error)
+	// Formatter returns the formatter for a format, with the current schemas.
+	Formatter(f logstore.Format) format.Formatter
+	// Select returns the selected records as text.
+	Select(f logstore.Format, only logstore.Selection) Text
+	// Follow returns a reader of the records that are appended from now on.
+	Follow(ctx context.Context, f logstore.Format) (Follower, error)
+}
+
+// RecordFinder finds the records of a partition. If there is none, its methods return
+// logstore.ErrNoRecord.
+type RecordFinder interface {
+	Locate(ctx context.Context, offset int64) (Record, error)
+	// Earliest and Latest return the offset of the first and of the last record.
+	Earliest(ctx context.Context) (int64, error)
+	Latest(ctx context.Context) (int64, error)
+	// OffsetForTime returns the offset of the first record at or after a time in milliseconds
+	// since 1970.
+	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
+	// NewestOffsets returns the offset from which Offsets lists the newest n records. It returns
+	// the log start offset if n is 0.
+	NewestOffsets(ctx context.Context, n int) (int64, error)
+	Offsets(from int64) Offsets
+}
+
+// Offsets iterates over the offsets that have a record.
+type Offsets interface {
+	Next(ctx context.Context) bool
+	Offset() int64
+	Err() error
+	Close()
+}
+
+// Record is a record that was found.
+type Record interface {
+	Offset() int64
+	// Timestamp is in milliseconds since 1970, −1 for none.
+	Timestamp() int64
+	PartSize(part record.Part) (int64, error)
+	ReadPart(ctx context.Context, part record.Part) ([]byte, error)
+	ReadRecord(ctx context.Context) (*logstore.Record, error)
+	// WithSchemas returns the same record, whose JSON is decoded with schemas.
+	WithSchemas(ctx context.Context, schemas format.Schemas) (Record, error)
+	// Stale reports whether the record must be located again before it is read.
+	Stale() bool
+}
+
+// Text is records as text. It grows with the log.
+type Text interface {
+	// Announce returns a size at once. If the text would take long to measure, the size is not exact, but
+	// larger than the text.
+	Announce(ctx context.Context) (size int64, exact bool, err error)
+	// IsExact reports whether Announce returns the length of the text: no estimate, and no size with gaps.
+	IsExact(ctx context.Context) (bool, error)
+	Open() TextReader
+}
+
+// TextReader reads a Text. Its methods may be called by several goroutines at once.
+type TextReader interface {
+	// SizeContext returns the announced size, and how much the text has grown since.
+	SizeContext(ctx context.Context) (int64, error)
+	// ReadText returns size bytes from a position, or fewer if the text ends. The caller must
+	// release buf, if it isn't nil, when it no longer needs the text.
+	ReadText(ctx context.Context, pos int64, size int) (text []byte, buf Buffer, err error)
+	// Again opens the same file again, with the same size.
+	Again() TextReader
+	Close()
+}
+
+// Buffer is memory that can be used again after its release.
+type Buffer interface{ Release() }
+
+// Follower waits for new records, and returns them as text.
+type Follower interface {
+	// ReadText returns up to size bytes, as TextReader.ReadText does. It waits until there are some.
+	ReadText(ctx context.Context, size int) (text []byte, buf Buffer, err error)
+	Close()
+}
+
+// GroupReader reads what a consumer group hasn't read yet, and commits what was read.
+type GroupReader interface {
+	TextReader
+	// Position returns the group's position when the reader was opened, or after its last commit.
+	Position() groups.Position
+	// Pending reports whether CommitContext has anything to commit.
+	Pending() bool
+	CommitContext(ctx context.Context) error
+}
+
+// Writer produces records from what is written to it. It is used by one goroutine at a time.
+type Writer interface {
+	// WriteContext takes all of b, or returns how much it has taken and an error.
+	WriteContext(ctx context.Context, b []byte) (int, error)
+	// Pending reports whether there is an unfinished record, which FlushContext ends.
+	Pending() bool
+	FlushContext(ctx context.Context) error
+}
+
+// ValueWriter produces a single record. Until FlushContext, its value can be changed like a file.
+type ValueWriter interface {
+	Writer
+	// Begin sets the value to start from.
+	Begin(value []byte)
+	WriteAt(b []byte, off int64) (int, error)
+	ReadAt(b []byte, off int64) int
+	Truncate(size int64) error
+}

@@ -1,0 +1,59 @@
+// Package tree has the names and the formats of those files of a mount that commands use. Package fs serves them, and
+// package mounted uses them.
+package tree
+
+// Entries of the root.
+const (
+	// StatusFile has a Status. That of a topic has a TopicStatus, and that of a partition a PartitionStatus.
+	StatusFile = "status.json"
+	// SampleFile has an activity.Sample.
+	SampleFile = "activity.json"
+	// ErrorsFile has a line for each of the last requests that have failed: its time, the file, a colon and the reason.
+	ErrorsFile = "errors"
+	// ControlFile starts retention or compaction.
+	ControlFile = "control"
+	// SizesFile measures all views when it is read. It isn't listed, because programs that read a whole tree would wait
+	// for it. It can be read on every mount, also if nothing can be written there.
+	SizesFile = "sizes"
+	// RequestFile takes a TopicRequest in each line. It isn't listed. Its content is TopicRequests.
+	RequestFile = "topic-request"
+
+	RawDir    = "raw"
+	TopicsDir = "topics"
+	GroupsDir = "groups"
+)
+
+// Entries of a topic.
+const (
+	ConfigFile = "config"
+	// EndsFile has a list of Ends as JSON. Only the mount of a cluster has it.
+	EndsFile = "ends.json"
+)
+
+// Entries of a partition.
+const (
+	LogStartFile = "log-start-offset"
+	// NewestFile has a list of activity.Records.
+	NewestFile = "newest.json"
+	// FetchFile is in the mount of a cluster, which has no RawDir. The position of the first read is the offset to fetch.
+	// From there on, the open file has a FetchHeader in big-endian order, and the batches. A file for each offset would be
+	// simpler, but the kernel would remember millions of them.
+	FetchFile = "fetch"
+)
+
+// A TopicRequest changes a topic in one step, which mkdir can't. One of the first three fields names the topic.
+type TopicRequest struct {
+	// Create creates a topic with Partitions and Config.
+	Create string `json:"create,omitzero"`
+	// Grow adds partitions until it has Partitions.
+	Grow string `json:"grow,omitzero"`
+	// Check fails if the topic would refuse a change of its configuration. It changes nothing.
+	Check      string            `json:"check,omitzero"`
+	Partitions int32             `json:"partitions"`
+	Config     map[string]string `json:"config,omitempty"`
+	// Replace is for Check: Config is the whole configuration.
+	Replace bool `json:"replace,omitzero"`
+}
+
+// TopicRequests lists the requests that a mount takes. It may have been running since before an upgrade.
+const TopicRequests = "create grow check\n"

@@ -1,0 +1,117 @@
+package tree
+
+import (
+	"time"
+
+	"klogfs/internal/mirror/status"
+	"klogfs/logstore"
+	"klogfs/logstore/clean"
+	"klogfs/logstore/config"
+	"klogfs/logstore/keys"
+	"klogfs/logstore/partition"
+)
+
+// Status describes a mount.
+type Status struct {
+	PID      int       `json:"pid"`
+	NodeID   int       `json:"nodeId"`
+	LogDirs  []string  `json:"logDirs"`
+	Writable bool      `json:"writable"`
+	Started  time.Time `json:"started"`
+	// Isolation and OnCorrupt are the mount's flags with these names.
+	Isolation  string `json:"isolation"`
+	OnCorrupt  string `json:"onCorrupt"`
+	Topics     int    `json:"topics"`
+	Partitions int    `json:"partitions"`
+	Usage
+	// Recovering is the number of partitions that are still being read after a start,
+	// Recovery the progress.
+	Recovering int                 `json:"recovering"`
+	Recovery   *partition.Progress `json:"recovery,omitempty"`
+	// Warming is the progress of loading the logs into the page cache.
+	Warming *partition.Progress `json:"warming,omitempty"`
+	// Sizing is the progress of measuring the sizes of all views.
+	Sizing *partition.Progress `json:"sizing,omitempty"`
+	// Measuring lists the views that klogfs has been measuring for over a second.
+	Measuring []Measurement `json:"measuring,omitempty"`
+	// Ignored lists the entries of the log directories that the mount doesn't show.
+	Ignored []logstore.Ignored `json:"ignored"`
+	// Retention is the last retention pass.
+	Retention *logstore.RetentionPass `json:"retention,omitempty"`
+	// Compaction is the last compaction that was requested.
+	Compaction *clean.Summary `json:"compaction,omitempty"`
+	// Mirror tells how far a mirror is behind its cluster.
+	Mirror *status.Summary `json:"mirror,omitempty"`
+	// Cluster describes the cluster that is mounted.
+	Cluster *Cluster `json:"cluster,omitempty"`
+}
+
+// TopicStatus describes a topic.
+type TopicStatus struct {
+	logstore.Topic
+	Usage
+	// Effective is the value that applies for each key, and who set it. It is unknown for
+	// a broker's topic.
+	Effective map[string]config.Value `json:"effective,omitempty"`
+	// ConfigError is the reason if a cluster hasn't told the configuration.
+	ConfigError string `json:"configError,omitempty"`
+	// Refused is the last line that a writer to the topic refused.
+	Refused *partition.RefusedLine `json:"refused,omitempty"`
+	// Keys is the progress of reading the keys of a compacted topic.
+	Keys *keys.Status `json:"keys,omitempty"`
+}
+
+// PartitionStatus describes a partition.
+type PartitionStatus struct {
+	partition.Status
+	// ExactSizes tells which views have an exact size even for ls.
+	ExactSizes map[string]bool `json:"exactSizes,omitempty"`
+	// Measuring is like that of the root.
+	Measuring []Measurement `json:"measuring,omitempty"`
+	// Passthrough reports whether the kernel can read sealed segments without klogfs.
+	Passthrough bool `json:"passthrough"`
+	// ResidentBytes is how much of the log is in the page cache.
+	ResidentBytes *int64 `json:"residentBytes,omitempty"`
+	// Mirror tells how far the partition is behind its leader, if a mirror copies it.
+	Mirror *status.Partition `json:"mirror,omitempty"`
+}
+
+// Usage is the size and state of some partitions, taken together.
+type Usage struct {
+	Segments int64 `json:"segments"`
+	// Bytes is the length of their logs.
+	Bytes int64 `json:"bytes"`
+	// CorruptBatches is the number of damaged batches found since the mount.
+	CorruptBatches int `json:"corruptBatches"`
+	// Offline lists the partitions that can't be read or written.
+	Offline []string `json:"offline"`
+}
+
+// Cluster describes a mounted cluster.
+type Cluster struct {
+	Address string `json:"address"`
+	ID      string `json:"id"`
+	Brokers int    `json:"brokers"`
+	// TimeoutMs is how long an operation waits for the cluster.
+	TimeoutMs int64 `json:"timeoutMs"`
+	// These count since the store was opened.
+	Fetches         int64 `json:"fetches"`
+	FetchedBytes    int64 `json:"fetchedBytes"`
+	ProducedBatches int64 `json:"producedBatches"`
+	// CacheBytes is the size of the cache on disk, and CacheLimit the size up to which it grows.
+	CacheBytes int64 `json:"cacheBytes"`
+	CacheLimit int64 `json:"cacheLimit"`
+	// Error is the reason if no broker answered when they were last asked for metadata.
+	Error string `json:"error,omitempty"`
+}
+
+// A Measurement is a view that is being measured.
+type Measurement struct {
+	File string `json:"file"`
+	// Program is the first one that waits, "" if klogfs can't see it.
+	Program string    `json:"program"`
+	Started time.Time `json:"started"`
+	// LogBytes is about how much of the log must be read.
+	LogBytes int64 `json:"logBytes"`
+	Waiting  int   `json:"waiting"`
+}

@@ -1,0 +1,73 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// A Watcher finds out where the logs of some topics end. It is not safe for concurrent use.
+type Watcher interface {
+	// Logs returns the logs as they are now, sorted by topic and number. The first call for a source may show them as
+	// they were when it was opened. The logs of an earlier call must no longer be read. A cluster gets a fixed number
+	// of requests for each leader, however many logs it has.
+	Logs(ctx context.Context) ([]State, error)
+}
+
+// State is the state of a log at one moment.
+type State struct {
+	Reader
+	logstore.TopicPartition
+	// TopicID changes if the topic is deleted and created again.
+	TopicID string
+	// End is the end of what can be read. Err is the reason if there may be records after it that can't.
+	End int64
+	Err error
+	// Truncation is the last truncation of the log, or nil if the source doesn't tell them.
+	Truncation *partition.Truncation
+}
+
+// A Reader reads a log. It is comparable, and safe for concurrent use.
+type Reader interface {
+	// LogStartOffset returns the first offset.
+	LogStartOffset(ctx context.Context) (int64, error)
+	// OffsetForTime is like that of a Log.
+	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
+	// Read returns the first part of the selected records, with about size bytes. They must end at State.End or before.
+	// It leaves as much work as it can to Part.Batches, which can run beside the next call.
+	Read(ctx context.Context, only logstore.Selection, size int) (Part, error)
+}
+
+// A Part is a piece of a log. It may also have records that weren't selected.
+type Part struct {
+	// Next is the offset at which the next part begins. If it isn't above the offset that was asked for, the log ends there.
+	Next int64
+	// LogStart is the log start offset, as far as the source knows it.
+	LogStart int64
+	// Bytes is about how large the batches are in the log.
+	Bytes int64
+	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
+	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
+}
+
+// AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.
+func AwaitLogs(ctx context.Context, w Watcher, timeout time.Duration) ([]State, error) {
+	const pause = 250 * time.Millisecond
+	unavailable := func(s State) bool { return errors.Is(s.Err, ErrUnavailable) }
+	for begun := time.Now(); ; {
+		logs, err := w.Logs(ctx)
+		if err != nil || !slices.ContainsFunc(logs, unavailable) || time.Since(begun) >= timeout {
+			return logs, err
+		}
+		if err := timelimit.Sleep(ctx, pause); err != nil {
+			return nil, err
+		}
+	}
+}
