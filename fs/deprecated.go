@@ -1,5 +1,7 @@
 package fs
 
+import "klogfs/internal/source/remote"
+
 // ErrMountPoint is returned by New and CheckMountPoint for a file, for the mount point of another file system,
 // and for a path in or around a log directory. Unmount returns it for a path that isn't a klogfs mount.
 //
@@ -16,3 +18,8 @@ var ErrMountOption = errMountOption
 //
 // Deprecated: use [KernelOptions] to check options, and Options.AllowOther instead of allow_other.
 func CheckOptions(options []string) error { return checkOptions(options) }
+
+// Cluster returns its argument.
+//
+// Deprecated: no other module can open a cluster. Use the command klogfs mount.
+func Cluster(store *remote.Store) Store { return store }

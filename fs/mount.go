@@ -12,12 +12,12 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/source"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/source"
 )
 
 // ErrNoFUSE is returned if the machine has no FUSE device, or this user can't open it.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"syscall"
 
-	"klogfs/internal/source"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/source"
 )
 
 var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)

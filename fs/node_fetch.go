@@ -6,10 +6,10 @@ import (
 	"sync"
 	"syscall"
 
-	"klogfs/internal/source"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/source"
 )
 
 // klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.

@@ -21,7 +21,7 @@ func catSample(t *testing.T, log *fixture.Buffer, f func()) *exec.Cmd {
 	t.Helper()
 	fixture.Require(t, "/dev/fuse", "cat")
 	store := local.New(teststore.Open(t, t.TempDir(), logstore.Options{}))
-	store.Monitor.Logs = func(context.Context, *activity.Sample) time.Time {
+	store.Logs = func(context.Context, *activity.Sample) time.Time {
 		f()
 		return time.Now()
 	}

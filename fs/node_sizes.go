@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"syscall"
 
-	"klogfs/internal/source/tree"
-
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/source/tree"
 )
 
 var idSizes = inode(syscall.S_IFREG, 0, kindSizes, 0)

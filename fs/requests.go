@@ -5,11 +5,11 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/base/metric"
-
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/base/metric"
 )
 
 // operation is a kind of request from the kernel.

@@ -6,7 +6,6 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/local"
-	"klogfs/internal/source/remote"
 	"klogfs/logstore"
 )
 
@@ -66,8 +65,3 @@ func (m *Monitor) Sample(ctx context.Context) (*activity.Sample, error) { return
 func (m *Monitor) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error) {
 	return m.of.Newest(ctx, tp)
 }
-
-// Cluster returns its argument.
-//
-// Deprecated: no other module can open a cluster. Use the command klogfs mount.
-func Cluster(store *remote.Store) Store { return store }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/logstore/check" //nolint:depguard // only for the function Check, which no store calls
+	"klogfs/logstore/check" // only for the function Check, which no store calls
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"

@@ -9,9 +9,9 @@ import (
 	"time"
 	"unicode"
 
-	"klogfs/internal/source/open"
-
 	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/source/open"
 )
 
 // commandLine is the words after the program's name, sorted into the command, its flags and its

@@ -144,5 +144,5 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	s := search.New(in, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)
-	return found, explainUnknownTopic(err, in)
+	return found, explainUnknownTopic(err, from)
 }

@@ -36,12 +36,12 @@ func catArguments(c *cli.Context) (open.Address, source.Topics, error) {
 }
 
 // explainUnknownTopic adds advice to the error for an unknown topic.
-func explainUnknownTopic(err error, in source.Source) error {
+func explainUnknownTopic(err error, from open.Address) error {
 	unknown, ok := errors.AsType[*search.UnknownTopicError](err)
 	if !ok {
 		return err
 	}
-	list := "klogfs topic list " + usertext.ShellPath(in.Info().Name)
+	list := "klogfs topic list " + usertext.ShellPath(from.String())
 	tp, notPartition := logstore.ParseTopicPartition(strings.TrimSuffix(unknown.Name, "/"))
 	switch {
 	case strings.Contains(unknown.Name, ","):

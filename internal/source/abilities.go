@@ -38,6 +38,11 @@ type Abilities struct {
 	Maintained    MaintainedStore
 }
 
+// mountable keeps the abilities out of the methods that package fs has released.
+type mountable interface{ abilities() *Abilities }
+
+var _ mountable = (*Mountable)(nil)
+
 // Mountable is embedded by each Store.
 type Mountable struct{ Can Abilities }
 

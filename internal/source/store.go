@@ -32,7 +32,7 @@ type Store interface {
 	TopicStore
 	ConfigStore
 	GroupStore
-	abilities() *Abilities
+	mountable
 }
 
 // TopicStore lists, creates and deletes topics.

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/source"
-
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
+
+	"klogfs/internal/source"
 )
 
 // display drives a model as a program does, but it runs each command at once and keeps the time itself.

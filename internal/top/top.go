@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/source"
-
 	tea "charm.land/bubbletea/v2"
+
+	"klogfs/internal/source"
 )
 
 // Options say what to show. On a terminal, keys change them.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/kafka/login"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/login"
 )
 
 // Scheme begins the address of a cluster.

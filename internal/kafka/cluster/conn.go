@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/kafka/login"
-
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/kafka/login"
 )
 
 // errClosedIdle is the error of a write to a connection that the peer has closed since its last answer.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/kafka/login"
-
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/internal/kafka/login"
 )
 
 func TestAdviceQuotesNames(t *testing.T) {

@@ -6,11 +6,10 @@ import (
 
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
-	"klogfs/logstore/partition"
-
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {

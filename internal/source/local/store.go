@@ -10,12 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
-
-	"github.com/prometheus/client_golang/prometheus"
-
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"

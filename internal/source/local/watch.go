@@ -70,7 +70,8 @@ func (w *watcher) selected() (parts []*logstore.Partition) {
 		return slices.DeleteFunc(w.store.Store.Partitions(), func(p *logstore.Partition) bool { return !w.topics.Has(p.TopicPartition().Topic) })
 	}
 	for _, name := range w.topics {
-		if t, err := w.store.Store.TopicLog(name); err == nil { // else it doesn't exist
+		_, unknown := w.store.Store.Topic(name) // looks for new partitions
+		if t, err := w.store.Store.TopicLog(name); unknown == nil && err == nil {
 			parts = t.Partitions()
 		}
 	}

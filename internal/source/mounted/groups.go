@@ -86,6 +86,9 @@ func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logst
 		return err
 	}
 	for _, tp := range source.SortedPartitions(offsets) {
+		if err := checkName(tp.Topic); err != nil {
+			return err
+		}
 		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)
 		if err != nil {
 			return translate(err, tp.String(), meanings{syscall.EINVAL: logstore.ErrOffsetOutOfRange})
@@ -95,15 +98,22 @@ func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logst
 }
 
 // DeleteOffsets implements source.GroupAdmin.
-func (m *Mount) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+func (m *Mount) DeleteOffsets(ctx context.Context, group string, partitions ...logstore.TopicPartition) error {
+	committed, err := m.Group(ctx, group) // a mount has a directory for any group
+	if err != nil {
+		return err
+	}
+	for _, tp := range partitions {
+		if _, ok := committed[tp]; !ok {
+			return fmt.Errorf("%s of %q: %w", tp, group, logstore.ErrUnknownGroup)
+		}
+	}
 	dir, err := groupDir(group)
 	if err == nil && len(partitions) == 0 {
 		err = m.change(os.Remove, dir)
 	}
-	for _, tp := range partitions {
-		if err == nil {
-			err = m.change(os.Remove, dir, tp.String(), offsetFile)
-		}
+	for i := 0; i < len(partitions) && err == nil; i++ {
+		err = m.change(os.Remove, dir, partitions[i].String(), offsetFile)
 	}
 	return translate(err, strconv.Quote(group), meanings{syscall.ENOENT: logstore.ErrUnknownGroup})
 }

@@ -141,7 +141,9 @@ func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 
 // Newest implements source.Sampler.
 func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records []activity.Record, err error) {
-	err = readJSON(m.path(tp.String(), tree.NewestFile), &records)
+	if err = checkName(tp.Topic); err == nil {
+		err = readJSON(m.path(tp.String(), tree.NewestFile), &records)
+	}
 	return records, translate(err, tp.String(), nil)
 }
 

@@ -41,7 +41,8 @@ func (s *Store) AddPartition(ctx context.Context, tp logstore.TopicPartition) er
 
 // GrowTopic adds partitions to a topic until it has a number of them.
 func (s *Store) GrowTopic(ctx context.Context, name string, partitions int32) error {
-	if err := s.checkWritable(); err != nil {
+	_, err := s.topic(ctx, name) // the request would wait for it to appear
+	if err = cmp.Or(s.checkWritable(), err); err != nil {
 		return err
 	}
 	return s.create(ctx, name, partitions, func(ctx context.Context, b cluster.Broker) error {

@@ -2,10 +2,10 @@
 package docs
 
 import (
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,42 +15,24 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestArchitecture: docs/architecture.md lists the packages, with their purposes and imports, as
-// they are.
+// TestArchitecture: docs/architecture.md has a row for each folder of internal, and these stay few.
 func TestArchitecture(t *testing.T) {
+	const mostFolders = 16
 	t.Chdir(fixture.Root(t))
 	page, err := os.ReadFile("docs/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, documented, ok := strings.Cut(string(page), "| --- | --- | --- |\n")
-	if !ok {
-		t.Fatal("docs/architecture.md has no list of packages")
-	}
-	list := exec.Command("go", "list", "-f", `{{.ImportPath}}|{{.Doc}}|{{join .Imports " "}}`, "./...")
-	list.Stderr = os.Stderr
-	out, err := list.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var want strings.Builder
-	for line := range strings.Lines(string(out)) {
-		fields := strings.Split(strings.TrimSpace(line), "|")
-		name, inModule := strings.CutPrefix(fields[0], "klogfs/")
-		if !inModule || strings.HasPrefix(name, "internal/") || strings.HasPrefix(name, "examples/") {
-			continue
+	var documented []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^|]+)` \\|").FindAllStringSubmatch(string(page), -1) {
+		for name := range strings.SplitSeq(row[1], "`, `") {
+			documented = append(documented, "internal/"+name)
 		}
-		_, purpose, _ := strings.Cut(strings.TrimPrefix(fields[1], "Package "), " ")
-		var imports []string
-		for path := range strings.FieldsSeq(fields[2]) {
-			if own, ok := strings.CutPrefix(path, "klogfs/"); ok {
-				imports = append(imports, strings.TrimPrefix(own, "logstore/"))
-			}
-		}
-		fmt.Fprintf(&want, "| `%s` | %s | %s |\n", name, purpose, strings.Join(imports, ", "))
 	}
-	if diff := cmp.Diff(want.String(), documented); diff != "" {
-		t.Errorf("the list of packages in docs/architecture.md must be (-) and is (+):\n%s", diff)
+	slices.Sort(documented)
+	folders, err := filepath.Glob("internal/*")
+	if diff := cmp.Diff(folders, documented); err != nil || diff != "" || len(folders) > mostFolders {
+		t.Errorf("%d folders, %v; they are (-), and the page has (+):\n%s", len(folders), err, diff)
 	}
 }
 

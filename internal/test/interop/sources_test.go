@@ -74,6 +74,17 @@ func TestFourSources(t *testing.T) {
 			sourcetest.Run(t, from, "contract-"+name)
 		})
 	}
+	t.Run("forms", func(t *testing.T) {
+		runKlogfs(t, "topic", "create", "--bootstrap-server", set.server, "--topic", "forms")
+		cluster.mount.in(t).mustEcho("forms-0/write", "x")
+		for _, from := range [][]string{{cluster.from}, {"--bootstrap-server", set.server}, {cluster.mount.path()}, {"--mount", cluster.mount.path()}} {
+			for _, command := range []string{"cat # forms", "top -n 1 --interval 100ms #", "topic describe # --topic forms", "groups # --list"} {
+				words := strings.Fields(command)
+				i := slices.Index(words, "#")
+				runKlogfs(t, slices.Replace(words, i, i+1, from...)...)
+			}
+		}
+	})
 	t.Run("schemas", func(t *testing.T) { testSchemas(t, set) })
 	for _, s := range set.sources {
 		if slices.Contains(sourcePrompts["write"], s.name) {
