@@ -2,53 +2,88 @@ package fs
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"strings"
 	"syscall"
+
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-
-	"klogfs/internal/source"
 )
+
+// The files with which commands make a mount do something.
 
 var idControl = inode(syscall.S_IFREG, 0, kindControl, 0)
 
-// passes are what the store does from time to time, and immediately when their name is written to
-// the file control.
-var passes = []struct {
-	name, about string
-	run         func(context.Context, source.MaintainedStore) error
-}{
-	{"clean", "apply retention now", func(_ context.Context, s source.MaintainedStore) error {
-		_, err := s.ApplyRetention()
-		return err
-	}},
-	{"compact", "clean the logs of compacted topics", func(ctx context.Context, s source.MaintainedStore) error {
-		return untilTerminated(ctx, func(ctx context.Context) error {
-			_, err := s.Compact(ctx)
-			return err
-		})
-	}},
-}
-
 // enterControl looks up the file control. A write to it returns when the pass has ended. The
 // result is in status.json.
-func (n *rootNode) enterControl(ctx context.Context, store source.MaintainedStore, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	read := func(context.Context) (content, error) {
-		var text strings.Builder
-		for _, p := range passes {
-			fmt.Fprintf(&text, "%s\t%s\n", p.name, p.about)
-		}
-		return content{[]byte(text.String()), n.m.started}, nil
-	}
-	run := func(ctx context.Context, text string) error {
-		for _, p := range passes {
-			if strings.EqualFold(p.name, text) {
-				return p.run(ctx, store)
-			}
-		}
-		return fmt.Errorf("unknown command %q, use clean or compact: %w", text, syscall.EINVAL)
+func (n *rootNode) enterControl(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	read := func(context.Context) (content, error) { return content{[]byte(tree.Passes), n.m.started}, nil }
+	run := func(ctx context.Context, pass string) error {
+		return untilTerminated(ctx, func(ctx context.Context) error { return n.m.can.Keeper.RunPass(ctx, pass) })
 	}
 	return n.enterSmallFile(ctx, idControl, read, newCommandNode(n.m, "run", run), out)
+}
+
+var idSizes = inode(syscall.S_IFREG, 0, kindSizes, 0)
+
+// sizesNode is tree.SizesFile.
+type sizesNode struct{ sizelessNode }
+
+func (n *rootNode) enterSizes(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	n.m.fileAttr(&out.Attr, 0, n.m.started)
+	return n.NewInode(ctx, &sizesNode{sizelessNode{node{m: n.m}}}, idSizes), 0
+}
+
+// Open opens the file for reading.
+func (n *sizesNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		return nil, 0, n.denied()
+	}
+	return &sizesHandle{n}, fuse.FOPEN_DIRECT_IO, 0
+}
+
+type sizesHandle struct{ n *sizesNode }
+
+// Read measures all views, and returns how many bytes of the logs were measured.
+func (h *sizesHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	if off > 0 {
+		return slice(nil, dest, 0), 0
+	}
+	bytes, err := abandonable(ctx, h.n.m, h.n.m.can.Keeper.MeasureSizes)
+	if err != nil {
+		return nil, h.n.m.errno("measure", tree.SizesFile, err)
+	}
+	return slice(fmt.Appendf(nil, "%d\n", bytes), dest, 0), 0
+}
+
+var idTopicRequest = inode(syscall.S_IFREG, 0, kindTopicRequest, 0)
+
+// enterTopicRequest looks up tree.RequestFile.
+func (n *rootNode) enterTopicRequest(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	f := newCommandNode(n.m, "change a topic", func(ctx context.Context, line string) (err error) {
+		var r tree.TopicRequest
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			return fmt.Errorf("%w; use klogfs topic, which writes this file: %w", err, syscall.EINVAL)
+		}
+		switch {
+		case r.Grow != "":
+			err = n.m.can.GrowTopic(ctx, r.Grow, r.Partitions)
+		case r.Check != "":
+			err = n.m.store.CheckConfig(ctx, r.Check, config.Change{Values: r.Config, Replace: r.Replace})
+		default:
+			err = n.m.store.CreateTopic(ctx, r.Create, r.Partitions, r.Config)
+		}
+		if errors.Is(err, logstore.ErrTopicExists) { // errno is silent about it, but a directory may be in the way
+			n.m.refused(tree.RequestFile, err)
+		}
+		return err
+	})
+	f.maxLine = 128 << 10
+	read := func(context.Context) (content, error) { return content{[]byte(tree.TopicRequests), n.m.started}, nil }
+	return n.enterSmallFile(ctx, idTopicRequest, read, f, out)
 }

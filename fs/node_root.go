@@ -57,13 +57,13 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	case tree.GroupsDir:
 		return n.enterDir(ctx, &groupsNode{dirNode{node{m: n.m}, true}}, idGroups, out), 0
 	case tree.ControlFile:
-		if store := n.m.can.Maintained; store != nil {
-			return n.enterControl(ctx, store, out)
+		if n.m.can.Keeper != nil {
+			return n.enterControl(ctx, out)
 		}
 	case tree.RequestFile:
 		return n.enterTopicRequest(ctx, out)
 	case tree.SizesFile:
-		if n.m.can.MeasureSizes != nil {
+		if n.m.can.Keeper != nil {
 			return n.enterSizes(ctx, out)
 		}
 	case tree.TopicsDir:
@@ -89,7 +89,7 @@ func (m *Mount) partition(ctx context.Context, name string) (Partition, syscall.
 // Readdir lists the root.
 func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) {
 	entries := []fuse.DirEntry{entry(nameReadme, idReadme), entry(tree.StatusFile, idRootStatus), entry(tree.ErrorsFile, idErrors), entry(nameMetrics, idMetrics)}
-	if n.m.can.Maintained != nil {
+	if n.m.can.Keeper != nil {
 		entries = append(entries, entry(tree.ControlFile, idControl))
 	}
 	if n.m.can.Raw != nil {

@@ -181,32 +181,20 @@ func (r *requests) Unlink(cancel <-chan struct{}, header *fuse.InHeader, name st
 	return r.count(opUnlink, r.RawFileSystem.Unlink(cancel, header, name))
 }
 
-var (
-	descRequests    = prometheus.NewDesc("klogfs_requests_total", "Requests from the kernel.", []string{"operation"}, nil)
-	descErrors      = prometheus.NewDesc("klogfs_request_errors_total", "Requests that failed.", []string{"operation", "errno"}, nil)
-	descRead        = prometheus.NewDesc("klogfs_read_bytes_total", "Bytes read through the mount, except those that the kernel read without klogfs.", nil, nil)
-	descWritten     = prometheus.NewDesc("klogfs_written_bytes_total", "Bytes written through the mount.", nil, nil)
-	descOpen        = prometheus.NewDesc("klogfs_open_files", "Open files.", nil, nil)
-	descPassthrough = prometheus.NewDesc("klogfs_passthrough_opens_total", "Segments opened for the kernel to read without klogfs.", nil, nil)
-)
-
-// Describe does nothing: the metric of an errno only exists once it has occurred.
-func (r *requests) Describe(chan<- *prometheus.Desc) {}
-
-// Collect sends the counters.
-func (r *requests) Collect(ch chan<- prometheus.Metric) {
+// collect sends the counters.
+func (r *requests) collect(to metric.To) {
 	for op, name := range operationNames {
-		ch <- metric.Counter(descRequests, r.all[op].Load(), name)
+		to.Counter("klogfs_requests_total", "Requests from the kernel.", r.all[op].Load(), "operation", name)
 		for errno := range r.errors[op] {
 			if n := r.errors[op][errno].Load(); n > 0 {
-				ch <- metric.Counter(descErrors, n, name, unix.ErrnoName(syscall.Errno(errno)))
+				to.Counter("klogfs_request_errors_total", "Requests that failed.", n, "operation", name, "errno", unix.ErrnoName(syscall.Errno(errno)))
 			}
 		}
 	}
-	ch <- metric.Counter(descRead, r.read.Load())
-	ch <- metric.Counter(descWritten, r.written.Load())
-	ch <- metric.Counter(descPassthrough, r.passthrough.Load())
-	ch <- metric.Gauge(descOpen, r.open.Load())
-	r.appends.Collect(ch)
-	r.syncs.Collect(ch)
+	to.Counter("klogfs_read_bytes_total", "Bytes read through the mount, except those that the kernel read without klogfs.", r.read.Load())
+	to.Counter("klogfs_written_bytes_total", "Bytes written through the mount.", r.written.Load())
+	to.Counter("klogfs_passthrough_opens_total", "Segments opened for the kernel to read without klogfs.", r.passthrough.Load())
+	to.Gauge("klogfs_open_files", "Open files.", r.open.Load())
+	r.appends.Collect(to)
+	r.syncs.Collect(to)
 }

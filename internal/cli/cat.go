@@ -15,7 +15,7 @@ import (
 	"klogfs/internal/daemon"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
-	"klogfs/internal/source/open"
+	"klogfs/internal/source"
 )
 
 func catCommand() *cli.Command {
@@ -126,7 +126,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	}
 	schemasTopic := c.String("schemas-topic")
 	store.Topics = func(name string) bool { return name == schemasTopic || opts.Topics.Has(name) }
-	in, err := openToRead(c, from, open.Options{
+	in, err := openToRead(c, from, source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
 	})
 	if err != nil {

@@ -8,11 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/daemon"
 
 	"github.com/urfave/cli/v2"
 
@@ -172,4 +175,22 @@ func plural(n int, one, many string) string {
 // boolFlag returns a flag that is off by default. The help text doesn't repeat that.
 func boolFlag(name, usage string, aliases ...string) cli.Flag {
 	return &cli.BoolFlag{Name: name, Aliases: aliases, Usage: usage, DisableDefaultText: true}
+}
+
+// newLogger returns a logger for --log-level and --log-format. The caller must call daemon.FlushLog at the end.
+func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
+	log, err := daemon.NewLogger(w, level, format)
+	if err != nil {
+		return nil, usage("%v", err)
+	}
+	return log, nil
+}
+
+// startDaemon runs a mount command in the background.
+func startDaemon(args []string, stderr, success io.Writer) error {
+	code, err := daemon.Start(args, stderr, success)
+	if code != 0 {
+		return &reportedError{code}
+	}
+	return err
 }

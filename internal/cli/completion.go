@@ -110,10 +110,10 @@ func candidates(ctx context.Context, commands []*cli.Command, r *complete.Reques
 	}
 	l.arguments = before.arguments
 	i := len(l.arguments)
-	if strings.Contains(l.command.ArgsUsage, sourceForms) && len(flaggedSources(l.value)) > 0 {
+	if strings.Contains(l.command.ArgsUsage, storeForms) && len(flaggedSources(l.value)) > 0 {
 		i++
 	}
-	if l.command.ArgsUsage == sourceArgument && r.Word == "" && !before.flagsEnded { // flags are more useful than directories
+	if strings.HasPrefix(l.command.ArgsUsage, "["+storeForms) && r.Word == "" && !before.flagsEnded { // flags are more useful than directories
 		return l.flagNames()
 	}
 	values, _ := argumentCompleter(l.command, i) // a test checks that all arguments are known

@@ -46,7 +46,7 @@ func (l completion) ask(topics func(string) bool, find func(source.Source) []str
 			all = append(all, from)
 		}
 	}
-	opts, err := open.Options{Timeout: timelimit.Of(completionTime)}, error(nil)
+	opts, err := source.Options{Timeout: timelimit.Of(completionTime)}, error(nil)
 	opts.Options = logstore.Options{Topics: topics, ReadOnly: true, MustExist: true, ByHand: true, Background: true}
 	if file := l.value("command-config"); file != "" {
 		opts.Login, err = login.ReadConfig(file)

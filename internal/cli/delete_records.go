@@ -10,7 +10,6 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
-	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
@@ -58,7 +57,7 @@ func deleteRecordsAction(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("parse %s: %w", c.String("offset-json-file"), err)
 	}
-	opts := open.Options{Options: logstore.Options{MustExist: true}}
+	opts := source.Options{Options: logstore.Options{MustExist: true}}
 	return withSource(c, from, opts, func(s source.Source) error { return deleteRecords(c, s, deletions) })
 }
 

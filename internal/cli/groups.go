@@ -10,7 +10,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/source"
-	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
@@ -79,7 +78,7 @@ func groupsAction(c *cli.Context) error {
 		return err
 	}
 	writes := c.Bool("execute") || c.Bool("delete") || c.Bool("delete-offsets")
-	opts := open.Options{Options: logstore.Options{ReadOnly: !writes, MustExist: true}}
+	opts := source.Options{Options: logstore.Options{ReadOnly: !writes, MustExist: true}}
 	return withSource(c, from, opts, func(s source.Source) error { return action(c, s) })
 }
 

@@ -1,23 +1,25 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
-	"log/slog"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore"
+	"klogfs/internal/source"
 )
 
 func logDirsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "log-dirs",
 		Usage: "print the sizes of partitions, like kafka-log-dirs.sh",
-		Description: `  klogfs log-dirs --describe --log-dirs /var/lib/kafka/data
-  klogfs log-dirs --describe --mount /mnt/log --topic-list orders,audit | jq .`,
+		Description: `  klogfs log-dirs --describe /var/lib/kafka/data
+  klogfs log-dirs --describe /mnt/log --topic-list orders,audit | jq .`,
+		ArgsUsage:    storeArgument,
 		OnUsageError: usageError,
 		Action:       logDirsAction,
 		Flags: append(storeFlags(),
@@ -53,95 +55,39 @@ type partitionReport struct {
 }
 
 func logDirsAction(c *cli.Context) error {
-	mount, err := mountFlag(c)
+	from, err := parseStore(c)
 	if err != nil {
 		return err
 	}
 	if !c.Bool("describe") {
 		return usage("log-dirs needs --describe")
 	}
-	dirs, err := logDirsFlag(c)
+	s, err := openToRead(c, from, source.Options{})
 	if err != nil {
 		return err
 	}
-	wanted := topicFilter(c.String("topic-list"))
-	var report *logDirsReport
-	if mount != "" {
-		report, err = mountedLogDirs(c, mount, wanted)
-	} else {
-		report, err = openLogDirs(dirs, wanted)
-	}
+	defer closeSoon(s) //nolint:errcheck // it was only read
+	k, err := keeperOf(c, s)
 	if err != nil {
-		return hint(err)
+		return err
 	}
-	return json.NewEncoder(c.App.Writer).Encode(report)
-}
-
-// topicFilter returns a function that reports whether a topic is in the list. An empty list
-// has all topics. As in Kafka's tool, __cluster_metadata is never included.
-func topicFilter(list string) func(string) bool {
-	names := map[string]bool{}
-	for _, name := range usertext.SplitList(list) {
-		names[name] = true
+	topics := usertext.SplitList(c.String("topic-list"))
+	logs, err := k.LogSizes(func(topic string) bool { // as in Kafka's tool, __cluster_metadata is never included
+		return topic != "__cluster_metadata" && (len(topics) == 0 || slices.Contains(topics, topic))
+	})
+	st, gone := k.Status()
+	if err := cmp.Or(gone, err); err != nil {
+		return err
 	}
-	return func(topic string) bool {
-		return topic != "__cluster_metadata" && (len(names) == 0 || names[topic])
-	}
-}
-
-// openLogDirs opens log directories read-only and returns their report.
-func openLogDirs(dirs []string, wanted func(string) bool) (*logDirsReport, error) {
-	store, err := logstore.Open(dirs, logstore.Options{Log: slog.New(slog.DiscardHandler), ReadOnly: true, MustExist: true})
-	if err != nil {
-		return nil, err
-	}
-	report := newReport(store.NodeID(), store.LogDirs())
-	for _, p := range store.Partitions() {
-		if wanted(p.TopicPartition().Topic) {
-			report.add(p.LogDir(), p.Name(), p.Bytes())
+	b := brokerReport{Broker: st.NodeID}
+	for _, dir := range st.LogDirs {
+		d := logDirReport{LogDir: strings.TrimSuffix(dir, "/"), Partitions: []partitionReport{}}
+		for _, log := range logs {
+			if log.LogDir == d.LogDir {
+				d.Partitions = append(d.Partitions, partitionReport{Partition: fmt.Sprint(log.Topic, "-", log.Partition), Size: log.Bytes})
+			}
 		}
+		b.LogDirs = append(b.LogDirs, d)
 	}
-	return report, store.Close()
-}
-
-// mountedLogDirs returns the report of a mounted store, from the files of the mount.
-func mountedLogDirs(c *cli.Context, point string, wanted func(string) bool) (*logDirsReport, error) {
-	m, err := openMount(c, point)
-	if err != nil {
-		return nil, err
-	}
-	root, err := m.Status()
-	if err != nil {
-		return nil, err
-	}
-	partitions, err := m.Partitions()
-	report := newReport(root.NodeID, root.LogDirs)
-	for _, tp := range partitions {
-		if !wanted(tp.Topic) {
-			continue
-		}
-		switch p, err := m.PartitionStatus(tp); {
-		case err == nil:
-			report.add(p.LogDir, tp.String(), p.Bytes)
-		case !errors.Is(err, logstore.ErrUnknownTopic): // else it was deleted after it was listed
-			return nil, err
-		}
-	}
-	return report, err
-}
-
-func newReport(node int, dirs []string) *logDirsReport {
-	b := brokerReport{Broker: node}
-	for _, dir := range dirs {
-		b.LogDirs = append(b.LogDirs, logDirReport{LogDir: strings.TrimSuffix(dir, "/"), Partitions: []partitionReport{}})
-	}
-	return &logDirsReport{Brokers: []brokerReport{b}, Version: 1}
-}
-
-func (r *logDirsReport) add(dir, partition string, size int64) {
-	for i := range r.Brokers[0].LogDirs {
-		if d := &r.Brokers[0].LogDirs[i]; d.LogDir == dir {
-			d.Partitions = append(d.Partitions, partitionReport{Partition: partition, Size: size})
-		}
-	}
+	return json.NewEncoder(c.App.Writer).Encode(logDirsReport{Brokers: []brokerReport{b}, Version: 1})
 }

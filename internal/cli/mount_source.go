@@ -58,10 +58,10 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, err
 	}
 	opts.Background = true
-	opened, err := openSource(c, from, open.Options{Options: opts}, hint)
+	opened, err := openSource(c, from, source.Options{Options: opts}, hint)
 	for start := time.Now(); errors.Is(err, logstore.ErrLocked) && c.Bool("wait-for-lock") && time.Since(start) < timeout; {
 		time.Sleep(interval)
-		opened, err = openSource(c, from, open.Options{Options: opts}, hint)
+		opened, err = openSource(c, from, source.Options{Options: opts}, hint)
 	}
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, usage("--cache-size %q is not a size such as 1GB, or 0", c.String("cache-size"))
 	}
 	opts.CacheDir = cacheDir(opts.CacheDir)
-	s, err := openSource(c, from, open.Options{Options: opts, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
+	s, err := openSource(c, from, source.Options{Options: opts, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
 	if err != nil {
 		return nil, err
 	}

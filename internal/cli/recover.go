@@ -18,6 +18,7 @@ import (
 	"klogfs/internal/daemon"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/partition"
 )
 
 func recoverCommand() *cli.Command {
@@ -144,23 +145,14 @@ type recovered struct {
 
 // waitRecovered waits until all logs are open. It shows a progress bar on a terminal.
 func waitRecovered(ctx context.Context, c *cli.Context, s *logstore.Store) recovered {
-	progress, done := progressTo(ctx, c.App.ErrWriter, "recover")
-	defer done()
+	defer showProgress(ctx, c, "recover", func() *partition.Progress {
+		_, all := s.Recovery()
+		return &all
+	})()
 	parts := s.Partitions()
-	ticker := time.NewTicker(50 * time.Millisecond)
-	defer ticker.Stop()
 	for _, p := range parts {
-		for ready := false; !ready; {
-			select {
-			case <-p.Ready():
-				ready = true
-			case <-ctx.Done():
-				return recovered{}
-			case <-ticker.C:
-				if _, all := s.Recovery(); progress != nil && all.Total > 0 {
-					progress(all.Bytes, all.Total)
-				}
-			}
+		if p.AwaitReady(ctx) != nil {
+			return recovered{}
 		}
 	}
 	_, all := s.Recovery()

@@ -17,15 +17,23 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
+	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
 
-// sourceForms is the placeholder for a source in ArgsUsage. A flag can name the source instead.
+// The placeholders for a source, and for a store: log directories or their mount. A flag can name them instead.
 const (
-	sourceForms    = "MOUNTPOINT|LOGDIR[,LOGDIR...]|kafka://HOST:PORT"
-	sourceArgument = "[" + sourceForms + "]"
+	storeForms, storeArgument   = "MOUNTPOINT|LOGDIR[,LOGDIR...]", "[" + storeForms + "]"
+	sourceForms, sourceArgument = storeForms + "|kafka://HOST:PORT", "[" + sourceForms + "]"
 )
+
+func storeFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "log-dirs", Usage: "use the store in the log directories `DIRS`, separated by commas"},
+		&cli.StringFlag{Name: "mount", Usage: "use the store mounted on `MOUNTPOINT`"},
+	}
+}
 
 // sourceFlags returns the flags of a command that works with any source.
 func sourceFlags() []cli.Flag {
@@ -55,7 +63,11 @@ func parseSource(c *cli.Context) (from open.Address, rest []string, err error) {
 	case len(flagged) > 1, len(flagged) == 1 && slices.ContainsFunc(rest, open.IsCluster):
 		return from, nil, usage("give only one of --log-dirs and --mount, or one cluster")
 	case len(flagged) == 1:
-		return flagged[0], rest, cmp.Or(checkLogDirsFlag(flagged[0].LogDirs), checkClientFlags(c, flagged[0]))
+		from = flagged[0]
+		if i := slices.IndexFunc(from.LogDirs, mounted.IsMount); i >= 0 {
+			return from, nil, usage("%s is a klogfs mount: use --mount %s", from.LogDirs[i], usertext.ShellPath(from.LogDirs[i]))
+		}
+		return from, rest, cmp.Or(checkNotMounts(from.LogDirs), checkClientFlags(c, from))
 	case len(usertext.SplitList(c.Args().First())) == 0:
 		return from, nil, usage("give a log directory, a mount point or kafka://HOST:PORT")
 	}
@@ -92,8 +104,29 @@ func parseOnlySource(c *cli.Context) (open.Address, error) {
 	return from, nil
 }
 
+// parseStore is like parseOnlySource, but refuses a cluster.
+func parseStore(c *cli.Context) (open.Address, error) {
+	from, err := parseOnlySource(c)
+	if from.Cluster != "" {
+		err = errCluster
+	}
+	return from, err
+}
+
+// keeperOf returns an error for the mount of a cluster.
+func keeperOf(c *cli.Context, s source.Source) (source.Keeper, error) {
+	if len(s.Info().LogDirs) > 0 {
+		return s.(source.Keeper), nil
+	}
+	advice := "the brokers manage their logs"
+	if c.Bool("sizes") {
+		advice = "programs get sizes when they need them; mount with --exact-sizes to lift the limits for that"
+	}
+	return nil, fmt.Errorf("%s is the mount of a cluster, but %s needs log directories: %s", s.Info().Name, c.Command.Name, advice)
+}
+
 // openSource opens a source, with the flags of clientFlags. advise adds advice to an error.
-func openSource(c *cli.Context, from open.Address, opts open.Options, advise func(error) error) (_ source.Source, err error) {
+func openSource(c *cli.Context, from open.Address, opts source.Options, advise func(error) error) (_ source.Source, err error) {
 	if from.Cluster != "" {
 		if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
 			return nil, usage("--timeout %v is not above 0", opts.Timeout)
@@ -110,7 +143,7 @@ func openSource(c *cli.Context, from open.Address, opts open.Options, advise fun
 }
 
 // openToRead opens a source for a command that changes nothing.
-func openToRead(c *cli.Context, from open.Address, opts open.Options) (source.Source, error) {
+func openToRead(c *cli.Context, from open.Address, opts source.Options) (source.Source, error) {
 	opts.ReadOnly, opts.MustExist = true, true
 	s, err := openSource(c, from, opts, hint)
 	if from.LogDirs != nil && (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
@@ -133,7 +166,7 @@ func closeSoon(s source.Source) error {
 }
 
 // withSource opens a source, runs the action of a command, and closes the source.
-func withSource(c *cli.Context, from open.Address, opts open.Options, action func(source.Source) error) (err error) {
+func withSource(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) (err error) {
 	level := "warn"
 	if from.Cluster != "" {
 		level = "error" // its warnings are about what the command returns anyway

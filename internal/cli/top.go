@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/internal/top"
 	"klogfs/logstore"
@@ -66,7 +67,7 @@ func topAction(c *cli.Context) error {
 	if store.Isolation, err = clientIsolation(c); err != nil {
 		return err
 	}
-	s, err := openToRead(c, from, open.Options{Options: store})
+	s, err := openToRead(c, from, source.Options{Options: store})
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/source"
-	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
@@ -88,7 +87,7 @@ func withTopics(c *cli.Context, action func(source.Source) error) error {
 	case given && (replicas < 1 || replicas > math.MaxInt16):
 		return usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
 	}
-	opts := open.Options{Replicas: int16(replicas)}
+	opts := source.Options{Replicas: int16(replicas)}
 	opts.ReadOnly, opts.MustExist = c.Command.Name == "list" || c.Command.Name == "describe", c.Command.Name != "create"
 	return withSource(c, from, opts, func(s source.Source) error {
 		switch {

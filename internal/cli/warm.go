@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -27,9 +28,9 @@ func warmCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "warm",
 		Usage: "load the newest records into the page cache, or measure all files",
-		Description: `  klogfs warm --mount /mnt/log
-  klogfs warm --recent 12h --rate 50MB --log-dirs /var/lib/kafka/data
-  klogfs warm --sizes --mount /mnt/kafka
+		Description: `  klogfs warm /mnt/log
+  klogfs warm --recent 12h --rate 50MB /var/lib/kafka/data
+  klogfs warm --sizes /mnt/kafka
 
 After a restart of the machine the page cache is empty, and the first reads are slow.
 This command reads the newest data of all partitions, so that it is in memory when
@@ -38,8 +39,9 @@ somebody needs it.
 With --sizes, it measures values, records.jsonl, records.tsv and decoded.jsonl instead.
 Then no program waits for their sizes, and even ls shows exact ones. A klogfs store keeps the sizes with its logs. For a
 broker's logs, and with --isolation read_committed, klogfs mount keeps them in --cache-dir.
-With --log-dirs, the command also measures them for a later mount with the same
+For log directories, the command also measures them for a later mount with the same
 --cache-dir, --isolation and schemas.`,
+		ArgsUsage:    storeArgument,
 		OnUsageError: usageError,
 		Action:       warmAction,
 		Flags: append(slices.Concat(storeFlags(), schemaFlags()),
@@ -74,18 +76,14 @@ func warmOptions(c *cli.Context, prefix string) (logstore.WarmOptions, error) {
 }
 
 func warmAction(c *cli.Context) error {
-	mount, err := mountFlag(c)
-	if err != nil {
-		return err
-	}
-	dirs, err := logDirsFlag(c)
+	from, err := parseStore(c)
 	if err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if c.Bool("sizes") {
-		return warmSizes(ctx, c, mount, dirs)
+		return warmSizes(ctx, c, from)
 	}
 	if err := refuseFlags(c, "needs --sizes", schemaFlagNames()...); err != nil {
 		return err
@@ -94,14 +92,17 @@ func warmAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if mount != "" {
-		m, err := openMount(c, mount)
+	if from.Mount != "" {
+		s, err := openToRead(c, from, source.Options{})
+		if err == nil {
+			_, err = keeperOf(c, s)
+		}
 		if err != nil {
 			return err
 		}
-		dirs = m.Info().LogDirs
+		from.LogDirs = s.Info().LogDirs
 	}
-	store, err := logstore.Open(dirs, logstore.Options{ReadOnly: true, MustExist: true})
+	store, err := logstore.Open(from.LogDirs, logstore.Options{ReadOnly: true, MustExist: true})
 	if err != nil {
 		return hint(err)
 	}

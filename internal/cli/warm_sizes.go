@@ -12,23 +12,24 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/source/local"
+	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/txn"
 )
 
 // warmSizes measures all files of a store, so that their sizes are exact.
-func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string) error {
+func warmSizes(ctx context.Context, c *cli.Context, from open.Address) error {
 	if c.IsSet("rate") || c.IsSet("recent") {
 		return usage("--sizes can't be combined with --rate and --recent")
 	}
-	if mount != "" {
+	if from.Mount != "" {
 		reason := "can't be combined with --mount: the store uses the flags that it was mounted with"
 		if err := refuseFlags(c, reason, append(schemaFlagNames(), "cache-dir", "isolation")...); err != nil {
 			return err
 		}
-		return sizeMounted(ctx, c, mount)
 	}
 	isolation, err := txn.ParseIsolation(c.String("isolation"))
 	if err != nil {
@@ -44,43 +45,37 @@ func warmSizes(ctx context.Context, c *cli.Context, mount string, dirs []string)
 		return err
 	}
 	defer schemas.Close()
-	store, err := local.Open(dirs, logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation, Schemas: schemas})
-	if err != nil {
-		return hintUseMount(err)
-	}
-	schemas.ReadFrom(store)
-	if !store.Writable() && cache == "" {
-		return errors.Join(usage("--cache-dir is missing: klogfs can't keep the sizes in a directory that it only reads"), store.Close())
-	}
-	where := "the next mount"
-	if cache != "" {
-		where = fmt.Sprintf("a mount with --cache-dir %s --isolation %s", usertext.ShellPath(cache), isolation)
-	}
-	err = measure(ctx, c, store.Sizing, where, func() (int64, error) {
-		bytes, err := store.MeasureSizes(ctx)
-		return bytes, errors.Join(err, store.SaveSizes())
-	})
-	return errors.Join(err, store.Close())
-}
-
-// sizeMounted lets the process behind a mount measure its files.
-func sizeMounted(ctx context.Context, c *cli.Context, point string) error {
-	m, err := openMount(c, point)
+	opts := logstore.Options{MustExist: true, ByHand: true, CacheDir: cache, Isolation: isolation, Schemas: schemas}
+	s, err := openSource(c, from, source.Options{Options: opts}, hintUseMount)
 	if err != nil {
 		return err
 	}
-	progress := func() *partition.Progress {
-		st, _ := m.Status() // the command goes on without a bar
-		return st.Sizing
+	schemas.ReadFrom(s)
+	where, save := "the mount", func() error { return nil }
+	if dirs, ok := s.(*local.Store); ok {
+		where, save = "the next mount", dirs.SaveSizes
+		if cache != "" {
+			where = fmt.Sprintf("a mount with --cache-dir %s --isolation %s", usertext.ShellPath(cache), isolation)
+		} else if !dirs.Writable() {
+			return errors.Join(usage("--cache-dir is missing: klogfs can't keep the sizes in a directory that it only reads"), s.Close())
+		}
 	}
-	return measure(ctx, c, progress, "the mount", func() (int64, error) { return m.MeasureSizes(ctx) })
+	return errors.Join(measure(ctx, c, s, save, where), s.Close())
 }
 
-// measure calls run, shows its progress, and prints the result.
-func measure(ctx context.Context, c *cli.Context, progress func() *partition.Progress, where string, run func() (int64, error)) error {
+// measure measures and saves the sizes, shows the progress, and prints the result.
+func measure(ctx context.Context, c *cli.Context, s source.Source, save func() error, where string) error {
+	k, err := keeperOf(c, s)
+	if err != nil {
+		return err
+	}
 	start := time.Now()
-	end := showProgress(ctx, c, "measure", progress)
-	bytes, err := run()
+	end := showProgress(ctx, c, "measure", func() *partition.Progress {
+		st, _ := k.Status() // the command goes on without a bar
+		return st.Sizing
+	})
+	bytes, err := k.MeasureSizes(ctx)
+	err = errors.Join(err, save())
 	end()
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted: run the command again to measure the rest")
@@ -109,7 +104,7 @@ func showProgress(ctx context.Context, c *cli.Context, what string, current func
 			case <-ended:
 				return
 			case <-ticker.C:
-				if p := current(); p != nil {
+				if p := current(); p != nil && p.Total > 0 {
 					progress(p.Bytes, p.Total)
 				}
 			}

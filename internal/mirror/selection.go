@@ -1,10 +1,10 @@
 package mirror
 
 import (
-	"fmt"
 	"path"
 	"slices"
 
+	"klogfs/internal/source"
 	"klogfs/logstore/layout"
 )
 
@@ -13,12 +13,7 @@ type Selection struct{ Include, Exclude []string }
 
 // Validate returns an error for a malformed pattern.
 func (s Selection) Validate() error {
-	for _, pattern := range slices.Concat(s.Include, s.Exclude) {
-		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("%q is neither a topic nor a pattern such as 'orders-*'", pattern)
-		}
-	}
-	return nil
+	return source.Topics(slices.Concat(s.Include, s.Exclude)).Validate()
 }
 
 // Has reports whether a topic is selected.

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -160,4 +162,25 @@ func (s *Search) awaitPartitions(ctx context.Context) ([]source.State, error) {
 		return s.watcher.Logs(ctx)
 	}
 	return source.AwaitLogs(ctx, s.watcher, s.opts.Timeout)
+}
+
+// An UnknownTopicError is returned if a name or a pattern selects no partition.
+type UnknownTopicError struct{ Name string }
+
+// Error returns a message with the name.
+func (e *UnknownTopicError) Error() string {
+	if source.IsPattern(e.Name) {
+		return fmt.Sprintf("no topic matches %q", e.Name)
+	}
+	return fmt.Sprintf("topic %q does not exist", e.Name)
+}
+
+// checkFound returns an *UnknownTopicError if a name or a pattern selects none of some partitions.
+func checkFound(t source.Topics, parts []source.State) error {
+	for i, name := range t {
+		if !slices.ContainsFunc(parts, func(p source.State) bool { return t[i : i+1].Has(p.Topic) }) {
+			return &UnknownTopicError{name}
+		}
+	}
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/raw"
@@ -30,12 +29,10 @@ type Abilities struct {
 	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
-	// MeasureSizes measures the texts of all partitions, and returns how many bytes of logs it has read.
-	MeasureSizes func(ctx context.Context) (int64, error)
 	// RoomForConfig returns an error if the disk has no room for size more bytes of configuration.
 	RoomForConfig func(size int) error
 	Raw           RawStore
-	Maintained    MaintainedStore
+	Keeper        Keeper
 }
 
 // mountable keeps the abilities out of the methods that package fs has released.
@@ -55,12 +52,6 @@ func AbilitiesOf(s Store) *Abilities { return s.abilities() }
 type RawStore interface {
 	RootFiles() []string
 	RootFile(name string) (logstore.RootContent, error)
-}
-
-// MaintainedStore applies retention and compaction immediately.
-type MaintainedStore interface {
-	ApplyRetention() (logstore.RetentionPass, error)
-	Compact(ctx context.Context) (clean.Summary, error)
 }
 
 // The interfaces below are abilities of what a Store returns.

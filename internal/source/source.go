@@ -16,10 +16,13 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/partition"
 )
 
 // A Source is safe for concurrent use. It returns the errors of package logstore, and those of this package. If it is
@@ -34,6 +37,23 @@ type Source interface {
 	TopicAdmin
 	GroupAdmin
 	Close() error
+}
+
+// Options say how a source is opened. Each kind ignores those that don't apply to it.
+type Options struct {
+	logstore.Options
+	// A mount has its own Isolation and SkipCorrupt, unless these are marked as given.
+	IsolationGiven, SkipCorruptGiven bool
+	// Follow must be set if logs are watched for new records. Then a watcher of a mount ends with it.
+	Follow bool
+
+	// The rest is for a cluster. Timeout is how long an operation waits for it.
+	Login   login.Config
+	Timeout time.Duration
+	// Replicas is the replication factor of new topics. 0 means the cluster's default.
+	Replicas int16
+	// CacheBytes is how many bytes of fetched batches are kept in a file in CacheDir.
+	CacheBytes int64
 }
 
 // Info describes a source. It doesn't change while the source is open.
@@ -131,7 +151,38 @@ func Bounds(ctx context.Context, s Source, tp logstore.TopicPartition) (start, e
 	return log.Bounds(ctx)
 }
 
+// A Keeper is a Source with log directories, or their mount.
+type Keeper interface {
+	Source
+	// Status returns what a mount would tell about the log directories now.
+	Status() (tree.Status, error)
+	// RunPass runs one of tree.Passes at once. Status has its result.
+	RunPass(ctx context.Context, name string) error
+	// MeasureSizes measures the texts of all partitions, and returns how many bytes of logs it has read.
+	MeasureSizes(ctx context.Context) (int64, error)
+	// LogSizes returns the log directory and the size of each partition of some topics.
+	LogSizes(has func(topic string) bool) ([]partition.Status, error)
+}
+
 // A SchemaFinder is a Source that finds the schemas of its records itself, as a mount does.
 type SchemaFinder interface {
 	FindSchema(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
 }
+
+// Errors that only a cluster causes.
+var (
+	// ErrTimeout is returned if an operation hasn't succeeded within Info.Timeout.
+	ErrTimeout = errors.New("timed out")
+	// ErrTooFewReplicas is returned instead if a partition had fewer replicas in sync than min.insync.replicas.
+	ErrTooFewReplicas = cluster.ErrTooFewReplicas
+	// ErrUnavailable is returned by a Watcher and its logs if the cluster doesn't answer now, but may later.
+	ErrUnavailable = errors.New("not available")
+	// ErrDenied is returned if an ACL is missing, or the cluster rejects the login.
+	ErrDenied = cluster.ErrDenied
+	// ErrForbidden is returned if the cluster allows nobody to do something.
+	ErrForbidden = cluster.ErrPolicy
+	// ErrActiveGroup is returned for a change of a group's offsets while consumers use them.
+	ErrActiveGroup = cluster.ErrActiveGroup
+	// ErrMembersUnknown is returned for the members of a group in a mounted cluster.
+	ErrMembersUnknown = errors.New("a mount doesn't show a group's members: give kafka://HOST:PORT to see them")
+)

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
@@ -20,7 +21,7 @@ func TestInMount(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, "2"), []byte(`{"error":"the reason"}`))
 	fixture.WriteFile(t, filepath.Join(dir, "3"), []byte(`{"schema":"the text","references":1}`))
 	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1}`))
-	m, err := mounted.Open(point, mounted.Options{})
+	m, err := mounted.Open(point, source.Options{})
 	must(t, err)
 	r := registry.New(registry.Options{})
 	r.ReadFrom(m)

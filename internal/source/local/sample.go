@@ -7,9 +7,7 @@ import (
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
-	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/partition"
 )
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {
@@ -79,21 +77,4 @@ func (s *Store) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activ
 		return nil, err
 	}
 	return source.Newest(ctx, p, p.Locate)
-}
-
-func (s *Store) describe(st *tree.Status) {
-	for _, dir := range s.Usage() {
-		st.Segments += dir.Segments
-		st.Bytes += dir.Bytes
-		st.CorruptBatches += dir.CorruptBatches
-	}
-	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), s.LogDirs(), s.Ignored()
-	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
-	var read partition.Progress
-	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {
-		st.Recovery = &read
-	}
-	if s.Can.Mirror != nil {
-		st.Mirror = &s.Can.Mirror().Summary
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"klogfs/internal/base/metric"
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
@@ -45,9 +46,9 @@ func New(store *logstore.Store) *Store {
 	s := &Store{Store: store}
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
-		Source: s, Describe: s.describe, Metrics: []prometheus.Collector{storeCollector{store}},
+		Source: s, Describe: s.describe, Metrics: []prometheus.Collector{metric.Collector(s.collect)},
 		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
-		MeasureSizes:  store.MeasureSizes, RoomForConfig: store.RoomForConfig, Raw: store, Maintained: store,
+		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s,
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = (&status.Reader{Dir: store.LogDirs()[0]}).Read

@@ -122,8 +122,13 @@ func translate(err error, name string, own meanings) error {
 
 var repeatCount = regexp.MustCompile(` \(\d+ times\)$`)
 
-// withReason gives the error of a write the text that the mount has for it. An errno says little.
-func (m *Mount) withReason(err error, file string) error {
+// writeWithReason writes a text. An errno says little, so if the mount refuses the text, the error has its reason.
+func (m *Mount) writeWithReason(name, text string, flags int, file string, own meanings) error {
+	cause := m.write(text, os.O_WRONLY|flags, file)
+	err := translate(cause, name, own)
+	if failed, ok := errors.AsType[*os.PathError](cause); !ok || failed.Op == "open" || errors.Is(cause, os.ErrNotExist) {
+		return err
+	}
 	refusals, _ := readFile(m.path(tree.ErrorsFile)) // without it, the errno must do
 	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
 		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {

@@ -2,12 +2,16 @@ package mounted
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"syscall"
 	"time"
+
+	"klogfs/logstore/partition"
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source/tree"
@@ -156,3 +160,227 @@ func (f *follower) run(ctx context.Context) error {
 	}
 	return nil
 }
+
+const (
+	// followPoll is how long to wait for new records before the next look. It grows to mostFollowPoll while
+	// none come, so that a follower needs little CPU time.
+	followPoll, mostFollowPoll = 50 * time.Millisecond, 250 * time.Millisecond
+	// A range that is read at a time has at most followSpan offsets and, unless one record
+	// is larger, followBytes of text. The text is held in memory.
+	followSpan  = 10_000
+	followBytes = 4 << 20
+	// followRetries is how many reads in a row may fail before the records count as damaged.
+	followRetries = 30
+)
+
+// follower prints the records of a partition. It reads ranges of offsets from the mount, and
+// prints a range only after it has read all of it. So it knows the next offset even if the
+// mount disappears while it reads.
+type follower struct {
+	partitionDir
+	FollowOptions
+
+	next    int64 // the first offset to print
+	printed int64 // the offset after the last one that was printed or skipped
+	span    int64 // the number of offsets to read at a time
+	// topicID and dir identify the log. dir is nil after the store was unmounted.
+	topicID string
+	dir     os.FileInfo
+	last    printedRecord // the last record before next
+	failed  int           // failed reads since the last successful one
+}
+
+// printedRecord identifies a record that was printed or skipped. After a crash, its offset
+// may belong to another record.
+type printedRecord struct {
+	offset int64
+	sum    [sha256.Size]byte // of the record as JSON
+}
+
+// errLogReplaced is returned when the partition has another log than before.
+var errLogReplaced = errors.New("the log was replaced by another one")
+
+// step prints the next range, if there is one.
+func (f *follower) step() (printed bool, err error) {
+	same, err := f.sameDir()
+	if err == nil && !same {
+		err = f.identify()
+	}
+	if err != nil {
+		return false, err
+	}
+	last, err := f.latest()
+	if err != nil {
+		return false, err
+	}
+	if last < f.next {
+		f.failed = 0
+		return false, nil
+	}
+	text, end, err := f.read(min(last+1, f.next+f.span))
+	if err != nil {
+		return false, err
+	}
+	if same, err := f.sameDir(); err != nil || !same {
+		return false, err // the text may come from another log
+	}
+	err = f.print(text, end)
+	return err == nil, err
+}
+
+// print prints text, which has the records from next up to end. If some of them were
+// deleted, it prints nothing and continues at the log start offset.
+func (f *follower) print(text []byte, end int64) error {
+	if err := f.confirm(); err != nil {
+		return err
+	}
+	last, err := f.record(end - 1)
+	if err != nil {
+		return err
+	}
+	start, err := f.logStart()
+	if err != nil {
+		return err
+	}
+	if start > f.next {
+		f.Report("%s: offsets %d to %d were deleted before they were printed", f.tp, f.next, start-1)
+		f.next, f.printed = start, start
+		return nil // the text may contain deleted records
+	}
+	if _, err := f.Out.Write(text); err != nil {
+		return fmt.Errorf("%w: %w", errOutput, err)
+	}
+	f.next, f.printed, f.failed, f.span = end, end, 0, min(2*f.span, followSpan)
+	if last != (printedRecord{}) {
+		f.last = last
+	}
+	return nil
+}
+
+// errOutput is returned when writing the records fails.
+var errOutput = errors.New("write to standard output")
+
+// read returns the text of the records from next up to end, and end. If the text is too
+// long, it returns an earlier end.
+func (f *follower) read(end int64) ([]byte, int64, error) {
+	for {
+		name := f.path("offset", fmt.Sprintf("%d..%d%s", f.next, end, f.Format.Suffix()))
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, 0, err
+		}
+		if info.Size() > followBytes && end > f.next+1 {
+			end = f.next + (end-f.next)/2
+			continue
+		}
+		text, err := os.ReadFile(name)
+		return text, end, err
+	}
+}
+
+// record identifies the record at an offset. It returns the zero value if the
+// record was deleted, compacted away or damaged.
+func (f *follower) record(offset int64) (printedRecord, error) {
+	text, err := os.ReadFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
+		return printedRecord{}, nil
+	}
+	return printedRecord{offset, sha256.Sum256(text)}, err
+}
+
+// isTemporary reports whether to try again after an error: the store is unmounted, or it was
+// unmounted during a read. If reads from a mounted store keep failing, records are damaged.
+func (f *follower) isTemporary(err error) bool {
+	switch {
+	case errors.Is(err, errOutput), errors.Is(err, errLogReplaced):
+		return false
+	case hasEnded(err):
+		f.dir = nil
+		return true
+	case errors.Is(err, syscall.ETIMEDOUT): // a cluster is away
+		return true
+	case errors.Is(err, os.ErrNotExist):
+		f.dir = nil
+		_, mounted := os.Stat(f.m.path(tree.StatusFile))
+		_, gone := os.Stat(f.path())
+		return mounted != nil || gone == nil // else the topic was deleted
+	case errors.Is(err, syscall.EIO):
+		f.failed++
+		f.span = max(f.span/2, 1) // print all records before the damaged one
+		return f.failed < followRetries
+	}
+	return false
+}
+
+// identify returns an error if the log is not the one whose records were printed. Another
+// store or an older copy may be mounted now, or the topic may have been created again.
+func (f *follower) identify() error {
+	dir, err := os.Stat(f.path())
+	if err != nil {
+		return err
+	}
+	var topic logstore.Topic
+	if err := readJSON(f.m.path(tree.TopicsDir, f.tp.Topic, tree.StatusFile), &topic); err != nil {
+		return err
+	}
+	end, err := f.logEnd()
+	switch {
+	case err != nil:
+		return err
+	case f.topicID != "" && topic.ID != f.topicID:
+		return fmt.Errorf("%w: its topic ID is %s", errLogReplaced, topic.ID)
+	case end < f.printed:
+		return fmt.Errorf("the log has lost offsets %d to %d, which were already printed or skipped: continue with --from %d", end, f.printed-1, end)
+	}
+	f.topicID, f.dir = topic.ID, dir
+	return f.confirm()
+}
+
+// logEnd returns the log end offset. It waits until the log is recovered, because status.json
+// has a lower offset before that.
+func (f *follower) logEnd() (int64, error) {
+	if _, err := f.logStart(); err != nil { // this waits
+		return 0, err
+	}
+	var log partition.Status
+	err := readJSON(f.path(tree.StatusFile), &log)
+	return log.LogEndOffset, err
+}
+
+// sameDir reports whether the partition's directory is the one that was identified. A new
+// mount may use the same inode numbers, but its directories have another time.
+func (f *follower) sameDir() (bool, error) {
+	dir, err := os.Stat(f.path())
+	return err == nil && f.dir != nil && os.SameFile(f.dir, dir) && f.dir.ModTime().Equal(dir.ModTime()), err
+}
+
+// confirm returns an error if the last printed record was replaced by another one. This
+// happens when a broker truncates its replica. The record may have been deleted.
+func (f *follower) confirm() error {
+	if f.last == (printedRecord{}) {
+		return nil
+	}
+	now, err := f.record(f.last.offset)
+	if err != nil {
+		return err
+	}
+	if now != (printedRecord{}) && now != f.last {
+		return fmt.Errorf("%w: offset %d, which was already printed, has another record now", errLogReplaced, f.last.offset)
+	}
+	return nil
+}
+
+// latest returns the offset of the last record, or −1 if there is none.
+func (f *follower) latest() (int64, error) {
+	target, err := os.Readlink(f.path("offset", "latest"))
+	if errors.Is(err, os.ErrNotExist) {
+		_, err = os.Stat(f.path("offset")) // fails if the store is unmounted
+		return -1, err
+	}
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(target, 10, 64)
+}
+
+func (f *follower) logStart() (int64, error) { return readNumber(f.path(tree.LogStartFile)) }

@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 // partitionDir is the directory of a partition.
@@ -30,19 +31,25 @@ func (m *Mount) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, 
 	return partitionDir{m, tp}, translate(err, tp.String(), nil)
 }
 
-// Partitions returns all partitions, sorted by name.
-func (m *Mount) Partitions() (all []logstore.TopicPartition, _ error) {
+// LogSizes implements source.Keeper.
+func (m *Mount) LogSizes(has func(topic string) bool) (all []partition.Status, _ error) {
 	names, err := readNames(m.point)
 	for _, name := range names {
-		if tp, err := logstore.ParseTopicPartition(name); err == nil {
-			all = append(all, tp)
+		tp, invalid := logstore.ParseTopicPartition(name)
+		if invalid != nil || !has(tp.Topic) {
+			continue
+		}
+		switch st, err := m.partitionStatus(tp); {
+		case err == nil:
+			all = append(all, st.Status)
+		case !errors.Is(err, logstore.ErrUnknownTopic): // else it was deleted after it was listed
+			return nil, err
 		}
 	}
 	return all, err
 }
 
-// PartitionStatus describes a partition.
-func (m *Mount) PartitionStatus(tp logstore.TopicPartition) (st tree.PartitionStatus, _ error) {
+func (m *Mount) partitionStatus(tp logstore.TopicPartition) (st tree.PartitionStatus, _ error) {
 	err := readJSON(m.path(tp.String(), tree.StatusFile), &st)
 	return st, translate(err, tp.String(), nil)
 }
@@ -53,7 +60,7 @@ func (d partitionDir) path(elem ...string) string {
 
 // Bounds implements source.Log.
 func (d partitionDir) Bounds(ctx context.Context) (start, end int64, err error) {
-	st, err := d.m.PartitionStatus(d.tp)
+	st, err := d.m.partitionStatus(d.tp)
 	switch {
 	case err != nil:
 	case st.Recovery != nil: // the offsets aren't known yet, and this file waits for them

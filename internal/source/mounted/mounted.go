@@ -5,7 +5,7 @@
 //	files.go     reading and writing files, and what their errnos mean
 //	topics.go    topics; log.go: partitions; groups.go: consumer groups
 //	raw.go       the batches of log directories; fetch.go: those of a cluster
-//	follower.go  follows a partition while mounts come and go
+//	follow.go    follows a partition while mounts come and go
 //
 // A Mount keeps no file open, unless it is watched. So the store can be unmounted and mounted again.
 package mounted
@@ -30,19 +30,10 @@ import (
 	"klogfs/logstore"
 )
 
-// Options say how a mount is read.
-type Options struct {
-	// These apply to its logs. Isolation and SkipCorrupt do only if they are marked as given: else those of the mount do.
-	logstore.Options
-	IsolationGiven, SkipCorruptGiven bool
-	// Follow must be set if logs are watched for new records. Then the watcher ends with the mount.
-	Follow bool
-}
-
 // Mount is a source.Source.
 type Mount struct {
 	name, point string
-	opts        Options
+	opts        source.Options
 	// status is that of the time of Open.
 	status tree.Status
 
@@ -51,12 +42,12 @@ type Mount struct {
 }
 
 var (
-	_ source.Source       = (*Mount)(nil)
+	_ source.Keeper       = (*Mount)(nil)
 	_ source.SchemaFinder = (*Mount)(nil)
 )
 
 // Open opens the mount with a path.
-func Open(name string, opts Options) (*Mount, error) {
+func Open(name string, opts source.Options) (*Mount, error) {
 	point, err := filepath.Abs(name) // this stays valid when the mount is restarted
 	if err != nil {
 		return nil, err
@@ -160,12 +151,12 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPar
 	return file.Schema, nil
 }
 
-// RunPass runs the pass clean or compact. Status has its result.
-func (m *Mount) RunPass(name string) error {
-	return translate(m.write(name+"\n", os.O_WRONLY, tree.ControlFile), m.name, nil)
+// RunPass implements source.Keeper.
+func (m *Mount) RunPass(_ context.Context, name string) error {
+	return m.writeWithReason(m.name, name+"\n", 0, tree.ControlFile, nil)
 }
 
-// MeasureSizes lets the mount measure its views, and returns how many bytes of the logs it has read for that.
+// MeasureSizes implements source.Keeper.
 func (m *Mount) MeasureSizes(ctx context.Context) (int64, error) {
 	done := make(chan struct{})
 	var n int64

@@ -67,6 +67,8 @@ func (m *Mount) EffectiveConfig(_ context.Context, name string) (map[string]conf
 	return st.Effective, err
 }
 
+var configMeanings = meanings{syscall.EINVAL: logstore.ErrInvalidConfig}
+
 // validate returns the reason if a change is invalid. A cluster may know more keys and values than klogfs.
 func (m *Mount) validate(change config.Change) error {
 	if m.isCluster() {
@@ -116,7 +118,7 @@ func (m *Mount) request(topic string, r tree.TopicRequest) error {
 	if err != nil {
 		return err
 	}
-	return m.writeForTopic(topic, string(line)+"\n", os.O_APPEND, tree.RequestFile)
+	return m.writeWithReason(topic, string(line)+"\n", os.O_APPEND, tree.RequestFile, configMeanings)
 }
 
 // addPartitions is for a mount that takes no requests. If it is interrupted, it leaves only some of them.
@@ -131,16 +133,6 @@ func (m *Mount) addPartitions(topic string, has, count int32) error {
 
 func mkdir(path string) error { return os.Mkdir(path, 0o755) }
 
-// writeForTopic writes to a file that changes a topic.
-func (m *Mount) writeForTopic(topic, text string, flags int, file string) error {
-	err := m.write(text, os.O_WRONLY|flags, file)
-	translated := translate(err, topic, meanings{syscall.EINVAL: logstore.ErrInvalidConfig})
-	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op != "open" && !errors.Is(err, os.ErrNotExist) {
-		return m.withReason(translated, file)
-	}
-	return translated
-}
-
 // Configure implements source.ConfigStore.
 func (m *Mount) Configure(_ context.Context, name string, change config.Change) error {
 	if err := cmp.Or(checkName(name), m.validate(change)); err != nil {
@@ -154,7 +146,7 @@ func (m *Mount) Configure(_ context.Context, name string, change config.Change) 
 	if change.Replace {
 		flags = os.O_TRUNC
 	}
-	return m.writeForTopic(name, text.String(), flags, filepath.Join(tree.TopicsDir, name, tree.ConfigFile))
+	return m.writeWithReason(name, text.String(), flags, filepath.Join(tree.TopicsDir, name, tree.ConfigFile), configMeanings)
 }
 
 // CheckConfig implements source.ConfigStore.

@@ -4,43 +4,29 @@ package open
 import (
 	"cmp"
 	"context"
-	"log/slog"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
 	"slices"
-	"time"
+	"strings"
+
+	"klogfs/internal/base/usertext"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/login"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
-	"klogfs/logstore"
 )
 
-// Options say how a source is opened. Each kind ignores those that don't apply to it.
-type Options struct {
-	logstore.Options
-	// A mount has its own Isolation and SkipCorrupt, unless these are marked as given.
-	IsolationGiven, SkipCorruptGiven bool
-	// Follow must be set if logs are watched for new records.
-	Follow bool
-
-	// The rest is for a cluster: see remote.Options.
-	Login      login.Config
-	Timeout    time.Duration
-	Replicas   int16
-	CacheBytes int64
-}
-
 // Source opens a source. Unless it is a mount, it is a source.Store, too.
-func Source(ctx context.Context, from Address, opts Options) (source.Source, error) {
+func Source(ctx context.Context, from Address, opts source.Options) (source.Source, error) {
 	switch {
 	case from.Cluster != "":
 		return orNil(openCluster(ctx, from.Cluster, opts))
 	case from.Mount != "":
-		return orNil(mounted.Open(from.Mount, mounted.Options{
-			Options: opts.Options, IsolationGiven: opts.IsolationGiven, SkipCorruptGiven: opts.SkipCorruptGiven, Follow: opts.Follow,
-		}))
+		return orNil(mounted.Open(from.Mount, opts))
 	case opts.Follow && slices.ContainsFunc(from.LogDirs, mounted.IsFUSE):
 		opts.Disk = mounted.RawDisk{}
 	}
@@ -55,7 +41,7 @@ func orNil(s source.Source, err error) (source.Source, error) {
 	return s, nil
 }
 
-func openCluster(ctx context.Context, address string, opts Options) (*remote.Store, error) {
+func openCluster(ctx context.Context, address string, opts source.Options) (*remote.Store, error) {
 	brokers, err := cluster.ParseAddress(address)
 	if err != nil {
 		return nil, err
@@ -66,9 +52,58 @@ func openCluster(ctx context.Context, address string, opts Options) (*remote.Sto
 	if err != nil {
 		return nil, err
 	}
-	return remote.Open(ctx, client, remote.Options{
-		Log: cmp.Or(opts.Log, slog.New(slog.DiscardHandler)), Timeout: opts.Timeout, ReadOnly: opts.ReadOnly, Replicas: opts.Replicas,
-		Committed: opts.Isolation == logstore.ReadCommitted, SkipCorrupt: opts.SkipCorrupt, Schemas: opts.Schemas,
-		Compression: opts.Compression, DecodeBudget: opts.DecodeBudget, CacheBytes: opts.CacheBytes, CacheDir: opts.CacheDir,
-	})
+	return remote.Open(ctx, client, opts)
+}
+
+// An Address names a source. One of its fields is set.
+type Address struct {
+	LogDirs []string
+	Mount   string
+	// Cluster begins with kafka://.
+	Cluster string
+}
+
+// String returns the address as users write it.
+func (a Address) String() string { return cmp.Or(a.Cluster, a.Mount, strings.Join(a.LogDirs, ",")) }
+
+// Parse finds out what a name stands for: kafka://HOST:PORT, a mount point, or else log directories with commas between
+// them. An error means that no source can have this name.
+func Parse(name string) (Address, error) {
+	if IsCluster(name) {
+		return Address{Cluster: name}, nil
+	}
+	if mounted.MayBeMount(name) {
+		if point, topic := mounted.Root(name); point != "" {
+			return Address{}, &NotRootError{name, point, topic}
+		}
+		return Address{Mount: name}, nil
+	}
+	dirs := usertext.SplitList(name)
+	if slices.ContainsFunc(dirs, IsCluster) || slices.ContainsFunc(dirs, mounted.MayBeMount) {
+		return Address{}, errors.New("only log directories can be joined with commas, not mounts or clusters")
+	}
+	return Address{LogDirs: dirs}, CheckNotBroker(name)
+}
+
+// A NotRootError is returned for the directory of a partition or a topic in a mount.
+type NotRootError struct{ Name, Point, Topic string }
+
+// Error returns a message with the name.
+func (e *NotRootError) Error() string { return e.Name + " is not the root of its mount" }
+
+// IsCluster reports whether a word is meant as the address of a cluster.
+func IsCluster(word string) bool {
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/")
+}
+
+// brokerAddress matches addresses as Kafka's tools take them.
+var brokerAddress = regexp.MustCompile(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]):\d+(?:,[\w.:/\[\]-]+)*)$`)
+
+// CheckNotBroker returns an error if a word looks like the address of a broker, and no such file exists.
+func CheckNotBroker(word string) error {
+	match := brokerAddress.FindStringSubmatch(word)
+	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || IsCluster(word) {
+		return nil
+	}
+	return fmt.Errorf("%s looks like the address of a cluster: write it as %s%s, or as ./%s for a directory", word, cluster.Scheme, match[1], word)
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -58,9 +58,9 @@ func newFakeCluster() *fakeCluster {
 }
 
 // open returns the partition.
-func (c *fakeCluster) open(t testing.TB, opts Options) *Partition {
+func (c *fakeCluster) open(t testing.TB, opts source.Options) *Partition {
 	t.Helper()
-	opts.Log, opts.Timeout, opts.CacheDir = slog.New(slog.DiscardHandler), cmp.Or(opts.Timeout, time.Minute), t.TempDir()
+	opts.Timeout, opts.CacheDir = cmp.Or(opts.Timeout, time.Minute), t.TempDir()
 	s, err := Open(t.Context(), c, opts)
 	if err != nil {
 		t.Fatal(err)

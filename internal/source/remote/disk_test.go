@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -14,7 +15,7 @@ func TestSizeOfTieredLog(t *testing.T) {
 	c := newFakeCluster()
 	c.add(batch.BuilderOptions{}, 1, strings.Repeat("x", valueBytes))
 	c.copies, c.localStart = batches, batches-1
-	p := c.open(t, Options{})
+	p := c.open(t, source.Options{})
 	text := p.text(logstore.FormatValues, logstore.Everything())
 	size, err := text.Announce(t.Context())
 	if err != nil || size.Exact || size.Bytes < 2*batches*valueBytes {

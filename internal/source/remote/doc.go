@@ -5,8 +5,8 @@
 //	partition.go  requests to a leader, the ends of its log, and truncations
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
-//	batches.go    record batches and the ends of many logs, for watch.go
-//	sample.go     what top shows; logs.go: the sizes of many logs
+//	watch.go      record batches and the ends of many logs
+//	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, disk.go), its readers (stream.go)
 //	              and what shows that it has shifted (numbering.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once

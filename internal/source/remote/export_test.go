@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -18,7 +19,7 @@ type FakeCluster struct {
 func NewFakeCluster(t *testing.T) FakeCluster { return FakeCluster{newFakeCluster(), t} }
 
 // Open returns a store for the cluster.
-func (f FakeCluster) Open(opts Options) *Store { return f.c.open(f.t, opts).s }
+func (f FakeCluster) Open(opts source.Options) *Store { return f.c.open(f.t, opts).s }
 
 // Add appends a compressed batch to t-0.
 func (f FakeCluster) Add(records ...logstore.ProducerRecord) {

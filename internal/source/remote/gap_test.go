@@ -22,7 +22,7 @@ func TestEmptyAnswersOfCompactedLog(t *testing.T) {
 			fixture.Synctest(t, func(t *testing.T) {
 				c := newCompactedCluster()
 				want := c.add(batch.BuilderOptions{}, firstTimestamp, "first") + c.fill(5, 10)
-				p := c.open(t, Options{})
+				p := c.open(t, source.Options{})
 				if _, _, err := p.Bounds(t.Context()); err != nil {
 					t.Fatal(err)
 				}
@@ -39,7 +39,7 @@ func TestTieredStorageIsNoGap(t *testing.T) {
 		c := newCompactedCluster()
 		c.fill(5, 10)
 		c.localStart, c.tierDown = 40, true
-		if _, _, err := c.open(t, Options{}).Fetch(t.Context(), 10, 1); !errors.Is(err, source.ErrTimeout) {
+		if _, _, err := c.open(t, source.Options{}).Fetch(t.Context(), 10, 1); !errors.Is(err, source.ErrTimeout) {
 			t.Errorf("got %v, want %v", err, source.ErrTimeout)
 		}
 	})
@@ -52,7 +52,7 @@ func TestGapAtEndOfCompactedLog(t *testing.T) {
 			c := newCompactedCluster()
 			want := c.fill(batches, 10)
 			c.gap = 7
-			checkText(t, "all", openAll(t, c.open(t, Options{})).rest(0), want)
+			checkText(t, "all", openAll(t, c.open(t, source.Options{})).rest(0), want)
 		})
 	}
 }

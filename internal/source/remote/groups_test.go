@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"testing"
@@ -36,7 +35,7 @@ func (c *denying) Commits(_ context.Context, names ...string) (map[string]map[lo
 
 func TestDeniedGroupHidesNoOthers(t *testing.T) {
 	c := &denying{fakeCluster: newFakeCluster()}
-	s, err := Open(t.Context(), c, Options{Log: slog.New(slog.DiscardHandler), Timeout: time.Minute})
+	s, err := Open(t.Context(), c, source.Options{Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 )
 
@@ -13,7 +14,7 @@ func TestWaitsWhileDown(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		c.fill(1, 10)
-		p := c.open(t, Options{})
+		p := c.open(t, source.Options{})
 		checkEnd(t, p, 10)
 		c.change(func() { c.down = true })
 		timelimit.Sleep(t.Context(), time.Minute)

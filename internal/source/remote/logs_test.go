@@ -3,11 +3,11 @@ package remote
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"testing"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 )
 
@@ -47,7 +47,7 @@ func TestDescribeLogs(t *testing.T) {
 	} {
 		c := &test.cluster
 		c.fakeCluster = newFakeCluster()
-		s, err := Open(t.Context(), c, Options{Log: slog.New(slog.DiscardHandler), Timeout: time.Minute, CacheDir: t.TempDir()})
+		s, err := Open(t.Context(), c, source.Options{Timeout: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,3 +1,4 @@
+//nolint:revive // package source documents these methods
 package remote
 
 import (
@@ -7,7 +8,6 @@ import (
 	"klogfs/logstore"
 )
 
-// TopicNames implements source.TopicAdmin.
 func (s *Store) TopicNames(ctx context.Context) (names []string, _ error) {
 	for _, t := range s.topics(ctx) {
 		names = append(names, t.name)
@@ -30,22 +30,18 @@ func (s *Store) Topic(ctx context.Context, name string) (logstore.Topic, error) 
 	return described, nil
 }
 
-// TopicLog implements source.Store.
 func (s *Store) TopicLog(ctx context.Context, name string) (source.TopicLog, error) {
 	return s.topic(ctx, name)
 }
 
-// Log implements source.Source.
 func (s *Store) Log(ctx context.Context, tp logstore.TopicPartition) (source.Log, error) {
 	return s.partition(ctx, tp)
 }
 
-// Partition implements source.Store.
 func (s *Store) Partition(ctx context.Context, tp logstore.TopicPartition) (source.Partition, error) {
 	return s.partition(ctx, tp)
 }
 
-// Partitions implements source.Store.
 func (s *Store) Partitions(ctx context.Context) (all []source.Partition) {
 	for _, t := range s.topics(ctx) {
 		all = append(all, t.Partitions()...)
@@ -60,3 +56,13 @@ func (t *Topic) Partitions() (all []source.Partition) {
 	}
 	return all
 }
+
+// nothingPending has the methods that wait for a disk. In a cluster, each operation is complete when it returns.
+type nothingPending struct{}
+
+func (nothingPending) Sync() error                             { return nil }
+func (nothingPending) SyncOffsets(string) error                { return nil }
+func (nothingPending) Refresh() error                          { return nil }
+func (nothingPending) AwaitReady(context.Context) error        { return nil }
+func (nothingPending) AwaitGroups(context.Context) error       { return nil }
+func (nothingPending) AwaitTransactions(context.Context) error { return nil }

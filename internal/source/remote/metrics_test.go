@@ -9,13 +9,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 )
 
 // TestClusterMetricsAreDocumented compares docs/cluster.md with the metrics of a cluster's mount.
 func TestClusterMetricsAreDocumented(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(newFakeCluster().open(t, Options{}).s.Can.Metrics...)
+	registry.MustRegister(newFakeCluster().open(t, source.Options{}).s.Can.Metrics...)
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -138,7 +138,7 @@ func (p *Partition) replica() (cluster.Replica, error) {
 	}
 	return cluster.Replica{
 		Partition: cluster.Partition{TopicID: layout.ParseUUID(p.topic.id), Number: p.tp.Partition},
-		Topic:     p.tp.Topic, Broker: b, LeaderEpoch: p.leader.Epoch, Committed: p.s.opts.Committed,
+		Topic:     p.tp.Topic, Broker: b, LeaderEpoch: p.leader.Epoch, Committed: p.s.ReadsCommitted(),
 	}, nil
 }
 

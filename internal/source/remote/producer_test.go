@@ -45,7 +45,7 @@ func TestExactlyOnce(t *testing.T) {
 			}
 		}
 		c.before, c.after = fault(kerr.NetworkException, kerr.NotEnoughReplicas), fault(kerr.NetworkException, kerr.NotLeaderForPartition)
-		p := c.open(t, Options{})
+		p := c.open(t, source.Options{})
 		const writers, lines = 8, 300
 		var results [writers][lines]error
 		var wg sync.WaitGroup
@@ -104,7 +104,7 @@ func TestWriteAgain(t *testing.T) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.after = failWith(test.answer)
-			p := c.open(t, Options{})
+			p := c.open(t, source.Options{})
 			if err := write(t.Context(), p, "a\n"); !errors.Is(err, produce.ErrUnconfirmed) {
 				t.Errorf("%s: the first write: %v", name, err)
 			}
@@ -122,7 +122,7 @@ func TestWriteAgain(t *testing.T) {
 func TestUnconfirmedPiece(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
-		w := produce.NewLineWriter(c.open(t, Options{}), logstore.FormatValues)
+		w := produce.NewLineWriter(c.open(t, source.Options{}), logstore.FormatValues)
 		if _, err := w.Write([]byte(strings.Repeat("first\n", 20_000))); err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func TestWriteErrors(t *testing.T) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.before = failWith(answer)
-			if err := write(t.Context(), c.open(t, Options{}), "a\n"); !errors.Is(err, want) || errors.Is(err, produce.ErrUnconfirmed) {
+			if err := write(t.Context(), c.open(t, source.Options{}), "a\n"); !errors.Is(err, want) || errors.Is(err, produce.ErrUnconfirmed) {
 				t.Errorf("the answer %q gives %v, want %v", answer, err, want)
 			}
 		})
@@ -164,7 +164,7 @@ func TestRefusedInSharedBatch(t *testing.T) {
 			}
 			return nil
 		}
-		p := c.open(t, Options{})
+		p := c.open(t, source.Options{})
 		var wg sync.WaitGroup
 		for _, line := range []string{"a", "b", "bad", "c"} {
 			wg.Go(func() {
@@ -192,7 +192,7 @@ func TestUnknownLimit(t *testing.T) {
 			}
 			return nil
 		}
-		p := c.open(t, Options{Compression: codec})
+		p := c.open(t, source.Options{Options: logstore.Options{Compression: codec}})
 		var lines []string
 		for range 20_000 {
 			lines = append(lines, fmt.Sprint(fixture.SharedRand.Uint64()))
@@ -209,7 +209,7 @@ func TestUnknownLimit(t *testing.T) {
 // TestLostSequence writes after the leader has lost the producer's last batch.
 func TestLostSequence(t *testing.T) {
 	c := newFakeCluster()
-	p := c.open(t, Options{})
+	p := c.open(t, source.Options{})
 	err := errors.Join(write(t.Context(), p, "a\n"), write(t.Context(), p, "lost\n"))
 	c.elect(1)
 	c.change(func() { c.producers[0] = *header(c.log[0]) })

@@ -214,7 +214,7 @@ func (p *Partition) OffsetForTime(ctx context.Context, timestamp int64) (int64, 
 		return 0, err
 	case offset < 0:
 		return 0, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), logstore.ErrNoRecord)
-	case p.s.opts.Committed || timestamp < 0: // the leader may name an aborted record, or the start of an empty log
+	case p.s.ReadsCommitted() || timestamp < 0: // the leader may name an aborted record, or the start of an empty log
 		return p.first(ctx, offset, logstore.Everything().To, timestamp)
 	}
 	return offset, nil

@@ -3,6 +3,8 @@ package remote
 import (
 	"fmt"
 	"testing"
+
+	"klogfs/internal/source"
 )
 
 // TestNewestFetchesEachBatchOnce reads records backward without a cache, as klogfs top does.
@@ -10,7 +12,7 @@ func TestNewestFetchesEachBatchOnce(t *testing.T) {
 	const batches, lines = 2, 10
 	c := newFakeCluster()
 	c.fill(batches, lines)
-	p := c.open(t, Options{})
+	p := c.open(t, source.Options{})
 	records, err := p.s.Newest(t.Context(), p.tp)
 	if err != nil || len(records) != batches*lines {
 		t.Fatal(records, err)

@@ -26,7 +26,7 @@ type site struct {
 	registry *registry.Registry
 }
 
-func newSite(t *testing.T, opts remote.Options) *site {
+func newSite(t *testing.T, opts source.Options) *site {
 	s := &site{FakeCluster: remote.NewFakeCluster(t), t: t, registry: registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: "t"})}
 	opts.Schemas = s.registry
 	store := s.Open(opts)
@@ -95,7 +95,7 @@ func (s *site) check(r source.TextReader, want string) {
 
 // TestSchemaAppears checks that only new readers get a schema that was missing, and all get one with a new ID.
 func TestSchemaAppears(t *testing.T) {
-	s := newSite(t, remote.Options{CacheBytes: 1 << 20})
+	s := newSite(t, source.Options{CacheBytes: 1 << 20})
 	s.Add(value(1, "v"))
 	old, missing := s.open(format.Decoded, 0), `{"base64":"AAAAAAECdg==","error":"schema 1: not found in the topic t"}`+"\n"
 	s.check(old, missing)
@@ -129,7 +129,7 @@ func TestSchemasInCluster(t *testing.T) {
 		"created again":   {func(s *site) { s.Recreate(); s.register(2, "d"); s.register(3, "c") }, "-dc"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, remote.Options{CacheBytes: 1 << 20})
+			s := newSite(t, source.Options{CacheBytes: 1 << 20})
 			field := func(id int32) string {
 				found, err := s.registry.Find(schema.ID{Number: id}, logstore.TopicPartition{})
 				if err != nil {
@@ -152,7 +152,7 @@ func TestSchemasInCluster(t *testing.T) {
 
 // TestLongDecodedText reads a small batch with more than MaxBatchText of text, and a record whose line takes several steps.
 func TestLongDecodedText(t *testing.T) {
-	s, name := newSite(t, remote.Options{CacheBytes: 1 << 20}), strings.Repeat("n", 60_000)
+	s, name := newSite(t, source.Options{CacheBytes: 1 << 20}), strings.Repeat("n", 60_000)
 	s.register(1, name)
 	var records []logstore.ProducerRecord
 	var want strings.Builder
@@ -167,7 +167,7 @@ func TestLongDecodedText(t *testing.T) {
 
 // TestSchemasWithSmallBudget checks that a reader that holds all memory for decoding can wait for a large batch of schemas.
 func TestSchemasWithSmallBudget(t *testing.T) {
-	s, large := newSite(t, remote.Options{DecodeBudget: 4 << 20}), strings.Repeat("x", 3<<20)
+	s, large := newSite(t, source.Options{Options: logstore.Options{DecodeBudget: 4 << 20}}), strings.Repeat("x", 3<<20)
 	s.register(1, "a")
 	s.Add(value(1, large))
 	defer time.AfterFunc(time.Minute, s.registry.Close).Stop() // ends a deadlock

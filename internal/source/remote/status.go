@@ -49,7 +49,7 @@ func (p *Partition) addDetails(ctx context.Context, st *partition.Status) error 
 	stable := int64(-1)
 	list(cluster.Latest, true, &stable, new(int64))
 	list(cluster.Latest, false, &st.HighWatermark, new(int64))
-	list(0, p.s.opts.Committed, new(int64), &st.FirstTimestamp)
+	list(0, p.s.ReadsCommitted(), new(int64), &st.FirstTimestamp)
 	list(cluster.MaxTimestamp, false, new(int64), &st.MaxTimestamp)
 	st.Bytes = p.diskSize(ctx).bytes
 	err := g.Wait()

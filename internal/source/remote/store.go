@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"klogfs/batch"
+	"klogfs/internal/base/metric"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
@@ -19,33 +21,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/cache"
 	"klogfs/logstore/condition"
-	"klogfs/logstore/format"
 )
-
-// Options configure a Store.
-type Options struct {
-	// Log receives messages for operators.
-	Log *slog.Logger
-	// Timeout is how long an operation waits for the cluster.
-	Timeout time.Duration
-	// ReadOnly refuses all changes.
-	ReadOnly bool
-	// Committed hides the records of aborted and open transactions.
-	Committed bool
-	// SkipCorrupt makes texts skip damaged batches. Otherwise, reading stops there with an error.
-	SkipCorrupt bool
-	// Schemas, if not nil, decode keys and values with a schema ID.
-	Schemas format.Registry
-	// Compression compresses new batches in topics whose compression.type is producer.
-	Compression batch.Codec
-	// Replicas is the replication factor of new topics. 0 means the cluster's default.
-	Replicas int16
-	// DecodeBudget limits the memory that all readers together use to decompress batches, in bytes. 0 means 256 MiB.
-	DecodeBudget int64
-	// CacheBytes is how many bytes of fetched batches are kept in a file in CacheDir.
-	CacheBytes int64
-	CacheDir   string
-}
 
 // Store is a cluster. It is a source.Source and a source.Store.
 type Store struct {
@@ -54,7 +30,7 @@ type Store struct {
 	nothingPending
 
 	client  Client
-	opts    Options
+	opts    source.Options
 	started time.Time
 	// ctx ends when the store is closed.
 	ctx   context.Context
@@ -93,10 +69,8 @@ const (
 )
 
 // Open reads the topics of a cluster. It closes the client with the store, or if it fails.
-func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
-	if opts.DecodeBudget == 0 {
-		opts.DecodeBudget = batch.DefaultMaxBytes
-	}
+func Open(ctx context.Context, client Client, opts source.Options) (*Store, error) {
+	opts.Log, opts.DecodeBudget = cmp.Or(opts.Log, slog.New(slog.DiscardHandler)), cmp.Or(opts.DecodeBudget, batch.DefaultMaxBytes)
 	s := &Store{
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
@@ -110,7 +84,7 @@ func Open(ctx context.Context, client Client, opts Options) (*Store, error) {
 	}
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
 	s.Can = source.Abilities{
-		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: []prometheus.Collector{clusterCollector{s}},
+		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: []prometheus.Collector{metric.Collector(s.collect)},
 		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
@@ -133,7 +107,7 @@ func (s *Store) Close() error {
 // Info implements source.Source.
 func (s *Store) Info() source.Info {
 	return source.Info{
-		Name: s.Name(), Committed: s.opts.Committed, SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
+		Name: s.Name(), Committed: s.ReadsCommitted(), SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
 	}
 }
 
@@ -153,7 +127,7 @@ func (s *Store) Name() string {
 func (s *Store) Writable() bool { return !s.opts.ReadOnly }
 
 // ReadsCommitted reports whether readers get only committed records.
-func (s *Store) ReadsCommitted() bool { return s.opts.Committed }
+func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == logstore.ReadCommitted }
 
 // SkipsCorrupt reports whether views skip damaged batches.
 func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
@@ -163,21 +137,6 @@ func (s *Store) checkWritable() error {
 		return logstore.ErrReadOnly
 	}
 	return nil
-}
-
-// status describes the store. It doesn't ask the cluster.
-func (s *Store) status() tree.Cluster {
-	st := tree.Cluster{
-		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
-		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
-	}
-	s.catalog.mu.Lock()
-	defer s.catalog.mu.Unlock()
-	st.Brokers = len(s.catalog.brokers)
-	if s.catalog.unreachable != nil {
-		st.Error = s.catalog.unreachable.Error()
-	}
-	return st
 }
 
 // newDecoding returns memory to decode batches. The caller must release it.

@@ -2,13 +2,13 @@ package remote
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 )
 
 // containerCluster answers only at the address that the user knows, not at the one that it advertises.
@@ -22,7 +22,7 @@ func (c containerCluster) MetadataOf(ctx context.Context, b cluster.Broker, name
 }
 
 func TestWrongAdvertisedListener(t *testing.T) {
-	_, err := Open(t.Context(), containerCluster{newFakeCluster()}, Options{Log: slog.New(slog.DiscardHandler), Timeout: time.Minute})
+	_, err := Open(t.Context(), containerCluster{newFakeCluster()}, source.Options{Timeout: time.Minute})
 	if err == nil || !strings.Contains(err.Error(), "advertised.listeners") {
 		t.Errorf("Open returned %v", err)
 	}

@@ -92,7 +92,7 @@ func TestRandomReads(t *testing.T) {
 			only.From, only.To = int64(random.IntN(len(lines)/2+1)), int64(len(lines)/2+random.IntN(len(lines)))
 		}
 		want := strings.Join(lines[max(c.start, only.From):min(only.To, int64(len(lines)))], "")
-		p := c.open(t, Options{CacheBytes: []int64{0, 300 << 10, 1 << 30}[round%3]})
+		p := c.open(t, source.Options{CacheBytes: []int64{0, 300 << 10, 1 << 30}[round%3]})
 		f := openText(t, p, only)
 		size := f.size()
 		if size != int64(len(want)) && size <= 2*int64(len(want)) {
@@ -138,7 +138,7 @@ func TestFetchesLittle(t *testing.T) {
 		}, text[777*lineSize : 778*lineSize-1], 1, 17 << 10},
 		"all": {func(p *Partition) string { return openAll(t, p).rest(0) }, text, 20, 22 << 20},
 	} {
-		p := c.open(t, Options{CacheBytes: 1 << 30})
+		p := c.open(t, source.Options{CacheBytes: 1 << 30})
 		for range 2 { // the second time, all is cached
 			checkText(t, name, test.read(p), test.want)
 			if st := p.s.status(); st.Fetches > test.fetches || st.FetchedBytes > test.bytes {
@@ -159,7 +159,7 @@ func TestLargeRecords(t *testing.T) {
 	c := newFakeCluster()
 	large := strings.Repeat("0123456789", mostStepText/4)
 	want := c.add(batch.BuilderOptions{Codec: batch.CodecLZ4}, 1, slices.Concat([]string{"a", large, "b"}, slices.Repeat([]string{large[:500_000]}, 20))...) + c.fill(1, 1)
-	f := openAll(t, c.open(t, Options{}))
+	f := openAll(t, c.open(t, source.Options{}))
 	checkText(t, "all", f.rest(0), want)
 	checkText(t, "within the record", f.read(mostStepText+100_000, 50), want[mostStepText+100_000:][:50])
 }
@@ -169,7 +169,7 @@ func TestTimeRange(t *testing.T) {
 	c := newFakeCluster()
 	text := c.fill(20, 100)
 	late := c.add(batch.BuilderOptions{}, 550, "late")
-	p := c.open(t, Options{CacheBytes: 1 << 30})
+	p := c.open(t, source.Options{CacheBytes: 1 << 30})
 	only := logstore.Everything()
 	only.Since, only.Before = 500, 700
 	openText(t, p, only).rest(0) // while the log is too short to show where the range ends
@@ -197,7 +197,7 @@ func TestHistoryChanges(t *testing.T) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			old := c.fill(10, 10)
-			p := c.open(t, Options{CacheBytes: 1 << 20})
+			p := c.open(t, source.Options{CacheBytes: 1 << 20})
 			checkText(t, name, openAll(t, p).rest(0), old)
 			want := change(c, old)
 			timelimit.Sleep(t.Context(), 5*time.Millisecond)
@@ -214,7 +214,7 @@ func TestTopicCreatedAgain(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		old := c.fill(1, 10)
-		p := c.open(t, Options{CacheBytes: 1 << 20})
+		p := c.open(t, source.Options{CacheBytes: 1 << 20})
 		checkText(t, "old topic", openAll(t, p).rest(0), old)
 		c.change(func() { c.down = true })
 		p.s.topics(t.Context()) // so that the cluster counts as unreachable
@@ -235,7 +235,7 @@ func TestReadersAcrossTruncation(t *testing.T) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			c.fill(batches, 100)
-			p := c.open(t, Options{CacheBytes: 1 << 30})
+			p := c.open(t, source.Options{CacheBytes: 1 << 30})
 			tail := openAll(t, p)
 			pos := tail.size()
 			tail.rest(pos - 1000)
@@ -264,7 +264,7 @@ func TestReadAfterOutage(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		want := c.fill(400, 100)
-		f := openAll(t, c.open(t, Options{}))
+		f := openAll(t, c.open(t, source.Options{}))
 		got := f.read(0, 50)
 		c.change(func() { c.down = true })
 		begun := time.Now()
@@ -281,7 +281,7 @@ func TestEndOfBusyLog(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		c.fill(3, 1)
-		f, pos := openAll(t, c.open(t, Options{})), 0
+		f, pos := openAll(t, c.open(t, source.Options{})), 0
 		for reads, more := 0, "-"; more != ""; reads, pos = reads+1, pos+len(more) {
 			if c.fill(1, 1); reads > 10 {
 				t.Fatal("the text doesn't end")
@@ -305,7 +305,7 @@ func TestAbortedTransactions(t *testing.T) {
 	want += c.add(of(1, false), 3, "committed after")
 	c.add(of(1, true), 3, "commit")
 	c.aborted = []cluster.Aborted{{ProducerID: 1, FirstOffset: 2}}
-	p := c.open(t, Options{Committed: true, CacheBytes: 1 << 20})
+	p := c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadCommitted}, CacheBytes: 1 << 20})
 	checkText(t, "values", openAll(t, p).rest(0), want)
 	latest, err1 := p.Latest(t.Context())
 	since, err2 := p.OffsetForTime(t.Context(), 2)
@@ -318,17 +318,17 @@ func TestDamagedBatch(t *testing.T) {
 	c := newFakeCluster()
 	text := c.fill(3, 10)
 	c.log[1][100] ^= 1
-	f := openAll(t, c.open(t, Options{CacheBytes: 1 << 20}))
+	f := openAll(t, c.open(t, source.Options{CacheBytes: 1 << 20}))
 	checkText(t, "before the damage", f.read(0, 1<<20), text[:10*lineSize])
 	if _, err := f.ReadContext(t.Context(), 10*lineSize, 1<<20); !batch.IsCorruption(err) {
 		t.Errorf("at the damage: %v", err)
 	}
 	checkText(t, "after the damage", f.rest(10*lineSize+1), text[20*lineSize+1:])
-	p := c.open(t, Options{CacheBytes: 1 << 20})
+	p := c.open(t, source.Options{CacheBytes: 1 << 20})
 	if _, err := openText(t, p, offsets(10, 20)).ReadContext(t.Context(), 0, 1); !batch.IsCorruption(err) {
 		t.Errorf("a range with nothing but damage: %v", err)
 	}
-	checkText(t, "skipped", openAll(t, c.open(t, Options{SkipCorrupt: true})).rest(0), text[:10*lineSize]+text[20*lineSize:])
+	checkText(t, "skipped", openAll(t, c.open(t, source.Options{Options: logstore.Options{SkipCorrupt: true}})).rest(0), text[:10*lineSize]+text[20*lineSize:])
 	c.change(func() { c.log[1][100] ^= 1 }) // another replica leads
 	if size := openText(t, p, offsets(10, 20)).size(); size != 10*lineSize {
 		t.Errorf("without the damage, the size is %d", size)
@@ -342,7 +342,7 @@ func TestEmptyAnswers(t *testing.T) {
 			c := newFakeCluster()
 			c.config = nil
 			want := c.fill(400, 100)
-			f := openAll(t, c.open(t, Options{}))
+			f := openAll(t, c.open(t, source.Options{}))
 			got := f.read(0, 150_000)
 			c.change(func() { c.empty, c.lag = 5, lag })
 			checkText(t, name, got+f.read(150_000, len(want)), want)

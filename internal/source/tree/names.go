@@ -10,7 +10,7 @@ const (
 	SampleFile = "activity.json"
 	// ErrorsFile has a line for each of the last requests that have failed: its time, the file, a colon and the reason.
 	ErrorsFile = "errors"
-	// ControlFile starts retention or compaction.
+	// ControlFile starts one of Passes.
 	ControlFile = "control"
 	// SizesFile measures all views when it is read. It isn't listed, because programs that read a whole tree would wait
 	// for it. It can be read on every mount, also if nothing can be written there.
@@ -57,3 +57,6 @@ type TopicRequest struct {
 
 // TopicRequests lists the requests that a mount takes. It may have been running since before an upgrade.
 const TopicRequests = "create grow check\n"
+
+// Passes describes what a store does from time to time, and at once if its name is written to ControlFile.
+const Passes = "clean\tapply retention now\ncompact\tclean the logs of compacted topics\n"

@@ -14,7 +14,6 @@ import (
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
-	"klogfs/internal/test/sourcetest"
 )
 
 // source is something that klogfs can mount, and its mounts.
@@ -67,14 +66,8 @@ func TestFourSources(t *testing.T) {
 			test(t, set)
 		})
 	}
-	cluster := set.sources[1]
-	for name, from := range map[string]string{"cluster": cluster.from, "mounted": cluster.mount.path()} {
-		t.Run("contract/"+name, func(t *testing.T) {
-			t.Parallel()
-			sourcetest.Run(t, from, "contract-"+name)
-		})
-	}
 	t.Run("forms", func(t *testing.T) {
+		cluster := set.sources[1]
 		runKlogfs(t, "topic", "create", "--bootstrap-server", set.server, "--topic", "forms")
 		cluster.mount.in(t).mustEcho("forms-0/write", "x")
 		for _, from := range [][]string{{cluster.from}, {"--bootstrap-server", set.server}, {cluster.mount.path()}, {"--mount", cluster.mount.path()}} {

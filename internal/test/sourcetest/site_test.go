@@ -1,5 +1,3 @@
-// Package sourcetest holds a source to what package source says. Its own tests do that for log directories and their
-// mount, and those of package interop for a cluster and its mount.
 package sourcetest
 
 import (
@@ -19,17 +17,16 @@ import (
 	"klogfs/logstore"
 )
 
-// Run tests the writable source with a name. A mount must allow deletions. The names of the topics and groups begin
-// with prefix, and the source may have others.
-func Run(t *testing.T, name, prefix string) {
-	for test, run := range map[string]func(*site){
+// run tests the writable source with a name. A mount must allow deletions.
+func run(t *testing.T, name string) {
+	for test, check := range map[string]func(*site){
 		"topics": testTopics, "config": testConfig, "unknown": testUnknownTopic, "log": testLog, "groups": testGroups,
 		"watch": testWatch, "recreated": testRecreated, "sample": testSample, "read-only": testReadOnly,
 	} {
 		t.Run(test, func(t *testing.T) {
-			s := &site{t: t, ctx: t.Context(), name: name, topic: prefix + "-" + test}
+			s := &site{t: t, ctx: t.Context(), name: name, topic: test}
 			s.Source = s.open(false)
-			run(s)
+			check(s)
 		})
 	}
 }
@@ -46,7 +43,7 @@ func (s *site) open(readOnly bool) source.Source {
 	s.t.Helper()
 	from, err := open.Parse(s.name)
 	s.must(err)
-	opened, err := open.Source(s.ctx, from, open.Options{Options: logstore.Options{ReadOnly: readOnly, ByHand: true}, Timeout: time.Minute})
+	opened, err := open.Source(s.ctx, from, source.Options{Options: logstore.Options{ReadOnly: readOnly, ByHand: true}, Timeout: time.Minute})
 	s.must(err)
 	s.t.Cleanup(func() { s.must(opened.Close()) })
 	return opened

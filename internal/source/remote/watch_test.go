@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
@@ -45,7 +46,7 @@ func checkEnd(t *testing.T, p *Partition, offset int64, truncations ...int64) {
 
 func TestEndsAfterElections(t *testing.T) {
 	c := newFakeCluster()
-	p := c.open(t, Options{})
+	p := c.open(t, source.Options{})
 	checkEnd(t, p, 0)
 	c.fill(5, 10)
 	checkEnd(t, p, 50)
@@ -77,7 +78,7 @@ func TestEndsAfterElections(t *testing.T) {
 func TestEndsWithErrors(t *testing.T) {
 	c := newFakeCluster()
 	c.fill(1, 10)
-	p := c.open(t, Options{})
+	p := c.open(t, source.Options{})
 	for err, temporary := range map[error]bool{kerr.OffsetNotAvailable: true, kerr.NetworkException: true, cluster.ErrDenied: false} {
 		c.endErr = err
 		if got := endOf(t, p); got.Error != err.Error() || got.Temporary != temporary {
@@ -95,8 +96,8 @@ func TestEndsWithOpenTransaction(t *testing.T) {
 	c := newFakeCluster()
 	c.fill(3, 10)
 	c.unstable = 10
-	checkEnd(t, c.open(t, Options{}), 30)
-	p := c.open(t, Options{Committed: true})
+	checkEnd(t, c.open(t, source.Options{}), 30)
+	p := c.open(t, source.Options{Options: logstore.Options{Isolation: logstore.ReadCommitted}})
 	checkEnd(t, p, 20)
 	if got := p.s.describeLogs(t.Context(), []*Partition{p})[0]; got.End != 30 {
 		t.Errorf("describeLogs = %+v, want the end 30", got)
@@ -107,7 +108,7 @@ func TestTopicEndsOfRecreatedTopic(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
 		c.fill(3, 10)
-		p := c.open(t, Options{})
+		p := c.open(t, source.Options{})
 		checkEnd(t, p, 30)
 		timelimit.Sleep(t.Context(), metadataAge/2)
 		c.topicID, c.log = layout.NewUUID(), c.log[:1]

@@ -4,10 +4,40 @@ import (
 	"context"
 	"time"
 
+	"klogfs/internal/base/metric"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
+
+// status describes the store. It doesn't ask the cluster.
+func (s *Store) status() tree.Cluster {
+	st := tree.Cluster{
+		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
+		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
+	}
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	st.Brokers = len(s.catalog.brokers)
+	if s.catalog.unreachable != nil {
+		st.Error = s.catalog.unreachable.Error()
+	}
+	return st
+}
+
+// collect sends the metrics. It doesn't ask the cluster.
+func (s *Store) collect(to metric.To) {
+	st, reachable := s.status(), int64(0)
+	if st.Error == "" {
+		reachable = 1
+	}
+	to.Gauge("klogfs_cluster_reachable", "0 if no broker answered the last request for metadata, otherwise 1.", reachable)
+	to.Counter("klogfs_cluster_fetches_total", "Fetch requests sent to the cluster.", st.Fetches)
+	to.Counter("klogfs_cluster_fetched_bytes_total", "Bytes of record batches fetched from the cluster.", st.FetchedBytes)
+	to.Counter("klogfs_cluster_produced_batches_total", "Record batches that the cluster has acknowledged.", st.ProducedBatches)
+	to.Gauge("klogfs_cluster_cache_bytes", "Size of the cache of fetched batches on disk.", st.CacheBytes)
+}
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {
 	sample.Kind = activity.Cluster

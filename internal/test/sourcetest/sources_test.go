@@ -1,16 +1,18 @@
-package sourcetest_test
+// Package sourcetest holds all sources to what package source says. Only the tests with a cluster need Java.
+package sourcetest
 
 import (
 	"errors"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"syscall"
 	"testing"
 
 	"klogfs/internal/cli"
 	"klogfs/internal/daemon"
 	"klogfs/internal/test/fixture"
-	"klogfs/internal/test/sourcetest"
+	"klogfs/internal/test/kafkatest"
 )
 
 // asProgram is an environment variable that makes the test binary run as the klogfs command.
@@ -23,13 +25,25 @@ func TestMain(m *testing.M) {
 	fixture.Main(m)
 }
 
-func TestLogDirs(t *testing.T) { sourcetest.Run(t, t.TempDir()+","+t.TempDir(), "t") }
+func TestLogDirs(t *testing.T) { run(t, t.TempDir()+","+t.TempDir()) }
 
-func TestMount(t *testing.T) {
+func TestMountOfLogDirs(t *testing.T) { runMounted(t, t.TempDir()) }
+
+func TestCluster(t *testing.T) { run(t, startBroker(t)) }
+
+func TestMountOfCluster(t *testing.T) { runMounted(t, startBroker(t)) }
+
+func startBroker(t *testing.T) (address string) {
+	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
+	b.Start()
+	return "kafka://" + b.Addr()
+}
+
+func runMounted(t *testing.T, from string) {
 	fixture.Require(t, "/dev/fuse")
 	point := t.TempDir()
 	var log fixture.Buffer
-	cmd := exec.Command("/proc/self/exe", "mount", "--allow-delete", t.TempDir(), point)
+	cmd := exec.Command("/proc/self/exe", "mount", "--allow-delete", from, point)
 	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(os.Environ(), asProgram+"=1"), &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -40,5 +54,5 @@ func TestMount(t *testing.T) {
 		}
 	}()
 	fixture.Eventually(t, func() bool { return log.Count(daemon.MountedPrefix) > 0 })
-	sourcetest.Run(t, point, "t")
+	run(t, point)
 }
