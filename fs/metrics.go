@@ -6,18 +6,20 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/base/metric"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/common/expfmt"
+
+	"klogfs/internal/base/metric"
 )
 
 // newRegistry returns the metrics of a mount, of this process and of the store.
-func newRegistry(store []prometheus.Collector, r *requests) *prometheus.Registry {
+func newRegistry(store metric.Collector, r *requests) *prometheus.Registry {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), metric.Collector(r.collect))
-	registry.MustRegister(store...)
+	if store != nil {
+		registry.MustRegister(store)
+	}
 	return registry
 }
 

@@ -64,7 +64,7 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return n.enterTopicRequest(ctx, out)
 	case tree.SizesFile:
 		if n.m.can.Keeper != nil {
-			return n.enterSizes(ctx, out)
+			return n.enterQuery(ctx, idSizes, func(context.Context) (gofs.FileHandle, error) { return &sizesHandle{n.m}, nil }, out)
 		}
 	case tree.TopicsDir:
 		return n.enterDir(ctx, &topicsNode{dirNode{node{m: n.m}, true}}, idTopics, out), 0

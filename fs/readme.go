@@ -67,12 +67,12 @@ For them, copy the cluster with klogfs mirror, and mount the copy.
 
 // readme is the README of the mount.
 func (m *Mount) readme(context.Context) (content, error) {
-	what, has, end := "a Kafka log directory", logDirs, readmeEnd
+	has, end := logDirs, readmeEnd
 	if m.can.Raw == nil {
-		what, has, end = "a Kafka cluster", reads, readmeEnd+readmeCluster
+		has, end = reads, readmeEnd+readmeCluster
 	}
 	var b strings.Builder
-	b.WriteString("This is a klogfs mount. It shows the topics and records of " + what + " as files.\n")
+	b.WriteString("This is a klogfs mount. It shows the topics and records of " + m.info.What + " as files.\n")
 	if m.store.Writable() {
 		has |= writes
 	} else {

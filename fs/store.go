@@ -1,10 +1,7 @@
 package fs
 
 import (
-	"context"
-
 	"klogfs/internal/source"
-	"klogfs/internal/source/activity"
 	"klogfs/internal/source/local"
 	"klogfs/logstore"
 )
@@ -13,6 +10,7 @@ import (
 func Local(store *logstore.Store) Store { return local.New(store) }
 
 // What a mount needs from the store behind it. Methods that may wait for a cluster take a context.
+// go doc klogfs/internal/source shows them.
 type (
 	// Store holds topic-partitions and consumer groups.
 	Store = source.Store
@@ -52,16 +50,9 @@ type (
 
 // Monitor takes samples of a store, which needn't be mounted. It changes nothing, and measures no views. It is safe for
 // concurrent use.
-type Monitor struct{ of source.Sampler }
+type Monitor struct{ sampler }
+
+type sampler = source.Sampler
 
 // NewMonitor returns a Monitor of a store.
 func NewMonitor(store Store) *Monitor { return &Monitor{source.AbilitiesOf(store)} }
-
-// Sample returns the state of all partitions. It returns an error only if the context ends: what is wrong with the
-// store is part of the sample.
-func (m *Monitor) Sample(ctx context.Context) (*activity.Sample, error) { return m.of.Sample(ctx) }
-
-// Newest returns the beginnings of the records at the last offsets of a partition, the newest first.
-func (m *Monitor) Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error) {
-	return m.of.Newest(ctx, tp)
-}

@@ -132,7 +132,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if err != nil {
 		return 0, err
 	}
-	defer closeSoon(in) //nolint:errcheck // it was only read
+	defer closeSoon(in)
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}

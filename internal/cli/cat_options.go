@@ -10,17 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/base/usertext"
-	"klogfs/internal/source"
-	"klogfs/internal/source/open"
-	"klogfs/logstore"
-
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/search"
 	"klogfs/internal/search/match"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
+	"klogfs/logstore"
 )
 
 // catOptions checks the flags of cat. They come before the arguments: if one lacks its value, as in grep --color, it has
@@ -135,7 +134,7 @@ func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error)
 func catArguments(c *cli.Context) (open.Address, source.Topics, error) {
 	from, topics, err := parseSource(c)
 	if inside, ok := errors.AsType[*open.NotRootError](err); ok {
-		err = fmt.Errorf("%w: try klogfs cat %s %s", err, usertext.ShellPath(inside.Point), usertext.ShellWord(inside.Topic))
+		err = fmt.Errorf("%w: try klogfs cat %s %s", err, usertext.ShellPath(inside.Point), usertext.ShellWord(cmp.Or(inside.Topic, "*")))
 	}
 	switch invalid := source.Topics(topics).Validate(); {
 	case slices.ContainsFunc(topics, open.IsCluster):

@@ -58,12 +58,12 @@ func (l completion) ask(topics func(string) bool, find func(source.Source) []str
 	if err != nil {
 		return nil
 	}
-	defer closeSoon(s) //nolint:errcheck // it was only read
+	defer closeSoon(s)
 	return words("", find(s)...)
 }
 
-func topicNames(l completion, word string) []complete.Candidate {
-	return l.ask(func(topic string) bool { return strings.HasPrefix(topic, word) }, func(s source.Source) []string {
+func topicNames(l completion, _ string) []complete.Candidate {
+	return l.ask(func(string) bool { return false }, func(s source.Source) []string {
 		names, _ := s.TopicNames(l.ctx)
 		return names
 	})

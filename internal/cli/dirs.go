@@ -12,8 +12,6 @@ import (
 	"klogfs/internal/source/tree"
 )
 
-func unexpectedArgument(c *cli.Context) error { return unexpected(c.Args().First()) }
-
 func unexpected(argument string) error {
 	if strings.Contains(argument, "@") { // what comes before may be a password
 		argument = "…" + argument[strings.LastIndex(argument, "@"):]

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os/signal"
 	"path/filepath"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
@@ -67,20 +70,11 @@ func followAction(c *cli.Context) error {
 	opts.Report = func(format string, a ...any) { fmt.Fprintf(c.App.ErrWriter, "klogfs: "+format+"\n", a...) }
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- mounted.Follow(ctx, filepath.Dir(dir), tp, opts) }()
-	select {
-	case err := <-ended:
-		return err
-	case <-ctx.Done():
-	}
-	const grace = time.Second // Follow may be waiting for the mount
-	select {
-	case err := <-ended:
-		return err
-	case <-time.After(grace):
+	err = timelimit.Abandon(ctx, time.Second, func() error { return mounted.Follow(ctx, filepath.Dir(dir), tp, opts) })
+	if errors.Is(err, context.Canceled) {
 		return nil
 	}
+	return err
 }
 
 // parseFrom parses --from.

@@ -87,7 +87,13 @@ func selectedGroups(c *cli.Context, s source.Source) ([]string, error) {
 	if c.Bool("all-groups") {
 		return s.Groups(c.Context)
 	}
-	return c.StringSlice("group"), nil
+	var groups []string
+	for _, group := range c.StringSlice("group") {
+		if !slices.Contains(groups, group) {
+			groups = append(groups, group)
+		}
+	}
+	return groups, nil
 }
 
 func groupsList(c *cli.Context, s source.Source) error {
@@ -137,7 +143,11 @@ func describeGroup(c *cli.Context, s source.Source, group string, members map[lo
 	fmt.Fprintf(w, "\n"+format, "GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, tp := range partitions {
 		current, end, lag := "-", "-", "-"
-		_, last, err := source.Bounds(c.Context, s, tp)
+		var last int64
+		log, err := s.Log(c.Context, tp)
+		if err == nil {
+			_, last, err = log.Bounds(c.Context)
+		}
 		if err != nil && !errors.Is(err, logstore.ErrUnknownTopic) {
 			return err
 		}
@@ -183,16 +193,12 @@ func groupsDelete(c *cli.Context, s source.Source) error {
 			return fmt.Errorf("delete group %s: %w", group, err)
 		}
 	}
-	fmt.Fprintf(c.App.Writer, "Deletion of requested consumer groups (%s) was successful.\n", quoted(groups))
-	return nil
-}
-
-func quoted(names []string) string {
-	all := make([]string, 0, len(names))
-	for _, name := range names {
-		all = append(all, "'"+name+"'")
+	quoted := ""
+	if len(groups) > 0 {
+		quoted = "'" + strings.Join(groups, "', '") + "'"
 	}
-	return strings.Join(all, ", ")
+	fmt.Fprintf(c.App.Writer, "Deletion of requested consumer groups (%s) was successful.\n", quoted)
+	return nil
 }
 
 func groupsDeleteOffsets(c *cli.Context, s source.Source) error {

@@ -66,22 +66,15 @@ func planReset(c *cli.Context, s source.Source) (*reset.Plan, error) {
 }
 
 // parseResetFlags returns the names of all given flags that choose new offsets, and the
-// rule of the last one. It returns no rule for --from-file.
+// rule of one of them. It returns no rule for --from-file.
 func parseResetFlags(c *cli.Context) (names []string, rule reset.Rule, err error) {
-	if c.Bool("to-earliest") {
-		names, rule = append(names, "to-earliest"), reset.ToEarliest
-	}
-	if c.Bool("to-latest") {
-		names, rule = append(names, "to-latest"), reset.ToLatest
-	}
-	if c.Bool("to-current") {
-		names, rule = append(names, "to-current"), reset.ShiftBy(0)
-	}
-	if c.IsSet("to-offset") {
-		names, rule = append(names, "to-offset"), reset.ToOffset(c.Int64("to-offset"))
-	}
-	if c.IsSet("shift-by") {
-		names, rule = append(names, "shift-by"), reset.ShiftBy(c.Int64("shift-by"))
+	for name, r := range map[string]reset.Rule{
+		"to-earliest": reset.ToEarliest, "to-latest": reset.ToLatest, "to-current": reset.ShiftBy(0), "from-file": nil,
+		"to-offset": reset.ToOffset(c.Int64("to-offset")), "shift-by": reset.ShiftBy(c.Int64("shift-by")),
+	} {
+		if c.IsSet(name) && c.Value(name) != false {
+			names, rule = append(names, name), r
+		}
 	}
 	if c.IsSet("to-datetime") {
 		ms, err := timeFlag(c, "to-datetime", time.Now().UTC()) // UTC as in Kafka's tool
@@ -96,9 +89,6 @@ func parseResetFlags(c *cli.Context) (names []string, rule reset.Rule, err error
 			return nil, nil, err
 		}
 		names, rule = append(names, "by-duration"), reset.ToTime(time.Now().Add(-d))
-	}
-	if c.IsSet("from-file") {
-		names = append(names, "from-file")
 	}
 	return names, rule, nil
 }

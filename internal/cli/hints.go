@@ -62,6 +62,9 @@ func userName(id uint32) string {
 
 // hintUseMount is like hint, for commands that have the flag --mount.
 func hintUseMount(err error) error {
+	if errors.Is(err, logstore.ErrNotLogDir) {
+		return fmt.Errorf("%w; if it is a mount point, mount it first; klogfs topic create --log-dirs creates a store", err)
+	}
 	if errors.Is(err, logstore.ErrLocked) {
 		return fmt.Errorf("%w: if it is mounted, use --mount MOUNTPOINT", err)
 	}

@@ -66,7 +66,7 @@ func logDirsAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer closeSoon(s) //nolint:errcheck // it was only read
+	defer closeSoon(s)
 	k, err := keeperOf(c, s)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,12 +18,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/metric"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror"
-	"klogfs/internal/mirror/status"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -105,6 +107,12 @@ func mirrorAction(c *cli.Context) error {
 	defer client.Close()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	var running atomic.Pointer[mirror.Mirror]
+	registry.MustRegister(metric.Collector(func(to metric.To) {
+		if m := running.Load(); m != nil {
+			m.Status().Collect(to)
+		}
+	}))
 	metrics.Serve(registry, opts.Log)
 	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
 		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
@@ -113,8 +121,8 @@ func mirrorAction(c *cli.Context) error {
 		}
 		daemon.NotifyReady(opts.Log)
 		m := mirror.New(client, store, opts)
-		registry.MustRegister(status.Collector(m.Status))
-		defer registry.Unregister(status.Collector(m.Status))
+		running.Store(m)
+		defer running.Store(nil)
 		return showMirror(out, m, opts.Once, func() error {
 			err, closing := m.Run(ctx), store.Close()
 			if errors.Is(err, context.Canceled) {
@@ -172,10 +180,8 @@ func retryIfFull(ctx context.Context, log *slog.Logger, run func() error) error 
 		}
 		log.Warn(mirror.ErrFull.Error())
 		daemon.NotifyReady(log) // systemctl start must not wait for space
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
+		if err := timelimit.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -54,7 +53,7 @@ func topAction(c *cli.Context) error {
 	}
 	from, rest, err := parseSource(c)
 	if inside, ok := errors.AsType[*open.NotRootError](err); ok {
-		return fmt.Errorf("%w: try klogfs top --partitions --filter %s %s", err, usertext.ShellWord(filepath.Base(inside.Name)), usertext.ShellPath(inside.Point))
+		return fmt.Errorf("%w: try klogfs top --partitions --filter %s %s", err, usertext.ShellWord(inside.Topic), usertext.ShellPath(inside.Point))
 	} else if err != nil {
 		return err
 	}
@@ -71,12 +70,11 @@ func topAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	defer closeSoon(s)
 	if display {
-		err = top.Show(c.Context, s, opts, rawOutput(c.App.Writer).(*os.File))
-	} else {
-		err = top.Print(c.Context, s, opts, c.Int("count"), c.App.Writer, c.App.ErrWriter)
+		return top.Show(c.Context, s, opts, rawOutput(c.App.Writer).(*os.File))
 	}
-	return errors.Join(err, closeSoon(s))
+	return top.Print(c.Context, s, opts, c.Int("count"), c.App.Writer, c.App.ErrWriter)
 }
 
 func topOptions(c *cli.Context) (top.Options, error) {

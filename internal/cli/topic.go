@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -23,7 +22,7 @@ func topicCommand() *cli.Command {
 		Usage:     "create, list, describe, alter and delete topics",
 		UsageText: "klogfs topic create|list|describe|alter|delete [command options] " + sourceArgument,
 		Description: `  klogfs topic create /mnt/log --topic orders --partitions 3
-  klogfs topic create data --topic audit --config segment.bytes=1048576
+  klogfs topic create --log-dirs data --topic audit --config segment.bytes=1048576
   klogfs topic alter /mnt/log --topic orders --config retention.ms=3600000
   klogfs topic alter /mnt/log --topic orders --partitions 6
   klogfs topic describe /mnt/log --topic orders --all
@@ -88,7 +87,8 @@ func withTopics(c *cli.Context, action func(source.Source) error) error {
 		return usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
 	}
 	opts := source.Options{Replicas: int16(replicas)}
-	opts.ReadOnly, opts.MustExist = c.Command.Name == "list" || c.Command.Name == "describe", c.Command.Name != "create"
+	// Only --log-dirs creates a store: an empty directory as the argument may be a mount point whose mount is down.
+	opts.ReadOnly, opts.MustExist = c.Command.Name == "list" || c.Command.Name == "describe", c.Command.Name != "create" || c.NArg() > 0
 	return withSource(c, from, opts, func(s source.Source) error {
 		switch {
 		case given && from.Mount != "" && len(s.Info().LogDirs) == 0:
@@ -154,7 +154,7 @@ func topicDescribe(c *cli.Context, s source.Source) error {
 	}
 	for _, name := range names {
 		t, err := s.Topic(c.Context, name)
-		if err == nil {
+		if err == nil && t.Config == nil {
 			t.Config, err = s.TopicConfig(c.Context, name)
 		}
 		if errors.Is(err, logstore.ErrUnknownTopic) && c.String("topic") == "" {
@@ -189,7 +189,7 @@ func describeTopic(w io.Writer, t logstore.Topic) {
 	for key, value := range t.Config {
 		configs = append(configs, key+"="+value)
 	}
-	sort.Strings(configs)
+	slices.Sort(configs)
 	factor := ""
 	if len(t.Replicas) > 0 {
 		factor = fmt.Sprintf("\tReplicationFactor: %d", len(t.Replicas[0].All))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore/layout"
@@ -119,10 +120,8 @@ func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 		if upToDateAt(s).After(begun) {
 			return true, nil
 		}
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case <-time.After(pause):
+		if err := timelimit.Sleep(ctx, pause); err != nil {
+			return false, err
 		}
 	}
 	b.warn("the mirror doesn't catch up, so it is restored as it is")

@@ -3,8 +3,7 @@ package source
 import (
 	"context"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"klogfs/internal/base/metric"
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -22,7 +21,8 @@ type Abilities struct {
 	Source
 	// Describe adds what the store knows to the status of its mount.
 	Describe func(*tree.Status)
-	Metrics  []prometheus.Collector
+	// Metrics sends the metrics of the store.
+	Metrics metric.Collector
 	// Mirror tells how far a mirror is behind its cluster.
 	Mirror func() *status.Status
 	// TopicDefaults returns the values that apply to a topic without its own.
@@ -45,8 +45,13 @@ type Mountable struct{ Can Abilities }
 
 func (m *Mountable) abilities() *Abilities { return &m.Can }
 
-// AbilitiesOf returns the abilities of a store.
-func AbilitiesOf(s Store) *Abilities { return s.abilities() }
+// AbilitiesOf returns the abilities of a store. A type that wraps one gets none, because they would bypass its methods.
+func AbilitiesOf(s Store) *Abilities {
+	if can := s.abilities(); any(s) == any(can.Source) {
+		return can
+	}
+	return &Abilities{Source: s.abilities().Source}
+}
 
 // RawStore shows the files of a store as those of a single log directory.
 type RawStore interface {

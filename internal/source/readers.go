@@ -3,11 +3,73 @@ package source
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
+	"klogfs/internal/source/activity"
+	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/record"
 	"klogfs/logstore/textfile"
 	"klogfs/logstore/view"
 )
+
+// Limits of the work for the newest records. A search for a number of records could read a whole log, because
+// offsets may have no record.
+const (
+	NewestOffsets = 20
+	NewestBytes   = 4 << 20
+)
+
+// Newest implements Sampler.Newest for a partition. It finds the records with locate, from the last offset down.
+func Newest(ctx context.Context, p Partition, locate func(context.Context, int64) (Record, error)) ([]activity.Record, error) {
+	start, end, err := p.Bounds(ctx)
+	if err == nil {
+		err = p.AwaitTransactions(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	records, left := []activity.Record{}, int64(NewestBytes)
+	for offset := end - 1; offset >= max(start, end-NewestOffsets) && left > 0; offset-- {
+		r := activity.Record{Offset: offset, Timestamp: -1}
+		found, err := locate(ctx, offset)
+		if err == nil {
+			err = preview(ctx, p, found, &r)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.Is(err, logstore.ErrNoRecord):
+			continue
+		case err != nil: // the next offsets probably have the same error, which may take long
+			r.Error = err.Error()
+			return append(records, r), nil //nolint:nilerr // the record has the error
+		}
+		records, left = append(records, r), left-r.ValueBytes
+	}
+	return records, nil
+}
+
+// preview fills in r from a record that was found.
+func preview(ctx context.Context, p Partition, found Record, r *activity.Record) (err error) {
+	r.Timestamp = found.Timestamp()
+	if r.ValueBytes, err = found.PartSize(record.PartValue); err != nil {
+		return err
+	}
+	if r.ValueBytes > NewestBytes {
+		r.Error = fmt.Sprintf("too large to show: read %s/offset/%d in a mount", p.Name(), r.Offset)
+		return nil
+	}
+	whole, err := found.ReadRecord(ctx)
+	if err != nil {
+		return err
+	}
+	head := func(b []byte) []byte { return slices.Clone(b[:min(len(b), activity.MaxPreview)]) }
+	r.Key, r.Value = head(whole.Key), head(whole.Value)
+	return nil
+}
 
 // The readers of all stores return a *view.Bytes. The types in this file convert that.
 

@@ -58,12 +58,12 @@ type Options struct {
 
 // Info describes a source. It doesn't change while the source is open.
 type Info struct {
-	// Name is the source as users write it.
-	Name string
+	// Name is the source as users write it. What describes it in a sentence.
+	Name, What string
 	// LogDirs has the log directories, also those behind a mount. A cluster has none.
 	LogDirs []string
-	// Committed is set if readers get only committed records, and SkipCorrupt if they should skip damaged batches.
-	Committed, SkipCorrupt bool
+	// SkipCorrupt is set if readers should skip damaged batches.
+	SkipCorrupt bool
 	// Timeout is how long a call waits for a network. It is 0 if no call does.
 	Timeout time.Duration
 	// Volatile is set if an offset may get another record without notice, as after an unclean election.
@@ -94,9 +94,10 @@ type Sampler interface {
 	Newest(ctx context.Context, tp logstore.TopicPartition) ([]activity.Record, error)
 }
 
-// A TopicAdmin manages topics. For a topic that doesn't exist, its methods return ErrUnknownTopic.
+// A TopicAdmin manages topics. For a topic that doesn't exist, its methods return ErrUnknownTopic. If no topic
+// can have the name, they may return ErrInvalidTopic instead.
 type TopicAdmin interface {
-	// TopicNames returns the names of all topics, sorted.
+	// TopicNames returns the names of all topics, sorted. Options.Topics doesn't limit them.
 	TopicNames(ctx context.Context) ([]string, error)
 	// Topic describes a topic. It may leave out the configuration.
 	Topic(ctx context.Context, name string) (logstore.Topic, error)
@@ -140,15 +141,6 @@ func CommittedOffsets(ctx context.Context, s GroupAdmin, group string) (map[logs
 		offsets[tp] = c.Offset
 	}
 	return offsets, err
-}
-
-// Bounds is like Log.Bounds, for a partition of a source.
-func Bounds(ctx context.Context, s Source, tp logstore.TopicPartition) (start, end int64, err error) {
-	log, err := s.Log(ctx, tp)
-	if err != nil {
-		return 0, 0, err
-	}
-	return log.Bounds(ctx)
 }
 
 // A Keeper is a Source with log directories, or their mount.

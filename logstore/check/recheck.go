@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/disk"
 )
 
@@ -25,10 +26,8 @@ type place struct {
 // damage that was found each time.
 func recheck(ctx context.Context, d disk.FS, dirs []*directory, suspects []Finding) ([]Finding, error) {
 	for pause := firstPause; len(suspects) > 0 && pause <= lastPause; pause *= 2 {
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(pause):
+		if err := timelimit.Sleep(ctx, pause); err != nil {
+			return nil, err
 		}
 		only := map[place]bool{}
 		for _, f := range suspects {

@@ -22,23 +22,24 @@ type To chan<- prometheus.Metric
 
 // Gauge sends a value that can fall.
 func (to To) Gauge(name, help string, v int64, labels ...string) {
-	to.send(prometheus.GaugeValue, name, help, float64(v), labels)
+	to.Send(prometheus.GaugeValue, name, help, float64(v), labels)
 }
 
 // Counter sends a value that only rises.
 func (to To) Counter(name, help string, v int64, labels ...string) {
-	to.send(prometheus.CounterValue, name, help, float64(v), labels)
+	to.Send(prometheus.CounterValue, name, help, float64(v), labels)
 }
 
 // Seconds sends a counter of time.
 func (to To) Seconds(name, help string, nanoseconds int64) {
-	to.send(prometheus.CounterValue, name, help, float64(nanoseconds)/1e9, nil)
+	to.Send(prometheus.CounterValue, name, help, float64(nanoseconds)/1e9, nil)
 }
 
 // descriptions has a *prometheus.Desc for each name.
 var descriptions sync.Map
 
-func (to To) send(kind prometheus.ValueType, name, help string, v float64, labels []string) {
+// Send sends any value.
+func (to To) Send(kind prometheus.ValueType, name, help string, v float64, labels []string) {
 	var names, values []string
 	for label := range slices.Chunk(labels, 2) {
 		names, values = append(names, label[0]), append(values, label[1])

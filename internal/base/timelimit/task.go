@@ -15,16 +15,16 @@ type Task struct {
 }
 
 // Await waits for a run that has begun within maxAge before the call, and starts one if necessary. It returns false if the
-// context ends, or if a run has taken longer than patience, unless that is 0.
-func (t *Task) Await(ctx context.Context, maxAge, patience time.Duration, run func()) bool {
+// context ends, or if a run has taken longer than maxWait, unless that is 0.
+func (t *Task) Await(ctx context.Context, maxAge, maxWait time.Duration, run func()) bool {
 	for since := time.Now().Add(-maxAge); ; {
 		running, begun := t.Start(since, run)
 		if running == nil {
 			return true
 		}
 		var late <-chan time.Time
-		if patience > 0 {
-			late = time.After(patience - time.Since(begun))
+		if maxWait > 0 {
+			late = time.After(maxWait - time.Since(begun))
 		}
 		select {
 		case <-running:

@@ -46,3 +46,12 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 }
+
+// Abandon calls a function that may hang. If that still runs some time after the context has ended, Abandon returns the
+// context's error.
+func Abandon(ctx context.Context, after time.Duration, f func() error) error {
+	done := make(chan error, 2)
+	go func() { done <- f() }()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(after, func() { done <- ctx.Err() }) })()
+	return <-done
+}

@@ -40,3 +40,14 @@ func LineOfKey(text []byte, key string) (found int) {
 	}
 	return found
 }
+
+// SplitList splits a list at its commas. It omits empty elements.
+func SplitList(s string) []string {
+	var all []string
+	for _, element := range strings.Split(s, ",") {
+		if element = strings.TrimSpace(element); element != "" {
+			all = append(all, element)
+		}
+	}
+	return all
+}

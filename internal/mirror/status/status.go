@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"klogfs/internal/base/metric"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -114,4 +118,28 @@ func read(dir string) (*Status, error) {
 		s.Partitions[name] = p
 	}
 	return &s, nil
+}
+
+// Collect sends the metrics of a mirror.
+func (s *Status) Collect(to metric.To) {
+	running := int64(0)
+	if s.Running {
+		running = 1
+	}
+	to.Gauge("klogfs_mirror_running", "1 if the mirror runs, otherwise 0.", running)
+	to.Gauge("klogfs_mirror_problems", "Problems that keep the mirror from copying.", int64(len(s.Problems)))
+	to.Counter("klogfs_mirror_copied_bytes_total", "Copied bytes.", s.CopiedBytes)
+	to.Counter("klogfs_mirror_missed_offsets_total", "Offsets that the cluster deleted before they were copied.", s.MissedOffsets)
+	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
+	for name, p := range s.Partitions {
+		tp, err := layout.ParseTopicPartition(name)
+		if err != nil {
+			to <- prometheus.NewInvalidMetric(prometheus.NewInvalidDesc(err), err)
+			continue
+		}
+		labels := []string{"topic", tp.Topic, "partition", strconv.Itoa(int(tp.Partition))}
+		to.Gauge("klogfs_mirror_lag_records", "Offsets of a partition that aren't copied yet.", p.Records, labels...)
+		to.Gauge("klogfs_mirror_lag_bytes", "Estimated size of the records that aren't copied yet.", p.Bytes, labels...)
+		to.Send(prometheus.GaugeValue, "klogfs_mirror_lag_seconds", "Age from which on all records of a partition are copied.", p.Seconds, labels)
+	}
 }

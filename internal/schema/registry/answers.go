@@ -112,7 +112,7 @@ func (all *answers) add(id schema.ID, a *answer) *answer {
 	} else {
 		all.missing.Add(1)
 	}
-	if all.frozen == nil && (all.missing.Load() == all.mostMissing || all.size > mostAsked && len(all.e.r.opts.Finders) > 0) {
+	if all.frozen == nil && (all.missing.Load() == all.mostMissing || all.size > mostAsked && len(all.e.r.asked.finders) > 0) {
 		all.frozen = all.e.r.topic.known.Load()
 	}
 	return a
@@ -123,7 +123,7 @@ var errNotAsked = errors.New("not looked up, because too many others are missing
 // frozenAnswer returns the answer of the frozen contents. The caller must hold mu.
 func (all *answers) frozenAnswer(id schema.ID) *answer {
 	s, err := all.pick(all.frozen.find(id, all.e.tp))
-	if err != nil && len(all.e.r.opts.Finders) > 0 {
+	if err != nil && len(all.e.r.asked.finders) > 0 {
 		err = errNotAsked
 	}
 	return newAnswer(id, s, err)

@@ -1,6 +1,7 @@
 package registry_test
 
 import (
+	"log/slog"
 	"path/filepath"
 	"testing"
 
@@ -10,10 +11,11 @@ import (
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/tree"
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
 )
 
-// TestInMount checks each kind of file that a mount can have for an ID.
-func TestInMount(t *testing.T) {
+// TestSchemasOfMount checks each kind of file that a mount can have for an ID.
+func TestSchemasOfMount(t *testing.T) {
 	point := t.TempDir()
 	dir := filepath.Join(point, "t-0", schema.Dir)
 	fixture.MkdirAll(t, dir)
@@ -23,10 +25,15 @@ func TestInMount(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(point, tree.StatusFile), []byte(`{"pid":1}`))
 	m, err := mounted.Open(point, source.Options{})
 	must(t, err)
-	r := registry.New(registry.Options{})
+	r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})
 	r.ReadFrom(m)
 	defer r.Close()
 	for i, want := range []string{"the text", "the reason", "cannot unmarshal", "no such file"} {
 		checkFind(t, r, int32(i+1), "t", want)
 	}
+	schemas := r.For(logstore.TopicPartition{Topic: "t"})()
+	for id := 10; id < 200; id++ {
+		checkValue(t, schemas, id, "schema")
+	}
+	checkValue(t, schemas, 200, "not looked up") // which is not the same as not found
 }

@@ -28,6 +28,9 @@ func (s *Store) collect(to metric.To) {
 	}
 	_, read := s.Recovery()
 	to.Gauge("klogfs_recovery_remaining_bytes", "Bytes of the logs that recovery still has to read after a start.", max(0, read.Total-read.Bytes))
+	if s.Can.Mirror != nil {
+		s.Can.Mirror().Collect(to)
+	}
 	s.collectLags(to)
 	s.collectRetention(to)
 	s.collectCleaner(to)

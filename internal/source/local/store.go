@@ -6,13 +6,12 @@ package local
 
 import (
 	"context"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"klogfs/internal/base/metric"
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
@@ -28,37 +27,46 @@ type Store struct {
 	*activity.Monitor
 	// justOpened is set until a watcher has looked at logs that Open has just read.
 	justOpened atomic.Bool
+	// seen has the topics that Options.Topics was asked about. Listing them needs none of their logs.
+	seen *sync.Map
 }
 
 // Open opens log directories.
 func Open(dirs []string, opts logstore.Options) (*Store, error) {
+	seen := new(sync.Map)
+	if has := opts.Topics; has != nil {
+		opts.Topics = func(topic string) bool {
+			seen.Store(topic, nil)
+			return has(topic)
+		}
+	}
 	store, err := logstore.Open(dirs, opts)
 	if err != nil {
 		return nil, err
 	}
 	s := New(store)
+	s.seen = seen
 	s.justOpened.Store(!opts.Background)
 	return s, nil
 }
 
 // New returns the source for a store that is open.
 func New(store *logstore.Store) *Store {
-	s := &Store{Store: store}
+	s := &Store{Store: store, seen: new(sync.Map)}
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
-		Source: s, Describe: s.describe, Metrics: []prometheus.Collector{metric.Collector(s.collect)},
+		Source: s, Describe: s.describe, Metrics: s.collect,
 		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s,
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = (&status.Reader{Dir: store.LogDirs()[0]}).Read
-		s.Can.Metrics = append(s.Can.Metrics, status.Collector(s.Can.Mirror))
 	}
 	return s
 }
 
 func (s *Store) Info() source.Info {
-	return source.Info{Name: s.Name(), LogDirs: s.LogDirs(), Committed: s.ReadsCommitted(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers()}
+	return source.Info{Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers()}
 }
 
 func (s *Store) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
@@ -73,7 +81,11 @@ func (s *Store) TopicNames(context.Context) (names []string, _ error) {
 	for _, t := range s.Topics() {
 		names = append(names, t.Name)
 	}
-	return names, nil
+	for name := range s.seen.Range {
+		names = append(names, name.(string))
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
 // Members returns none, because only a running broker has them.

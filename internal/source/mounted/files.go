@@ -86,8 +86,8 @@ func (m *Mount) write(text string, flags int, elem ...string) error {
 
 // change calls a function that changes a file, unless the source is read-only.
 func (m *Mount) change(change func(path string) error, elem ...string) error {
-	if m.opts.ReadOnly {
-		return logstore.ErrReadOnly
+	if m.opts.ReadOnly || !m.status.Writable {
+		return fmt.Errorf("%s: %w", m.name, logstore.ErrReadOnly)
 	}
 	return change(m.path(elem...))
 }
@@ -105,7 +105,6 @@ type meanings map[syscall.Errno]error
 var usualMeanings = meanings{
 	syscall.ENOENT:    logstore.ErrUnknownTopic,
 	syscall.EEXIST:    logstore.ErrTopicExists,
-	syscall.EROFS:     logstore.ErrReadOnly,
 	syscall.EBUSY:     source.ErrActiveGroup,
 	syscall.ETIMEDOUT: source.ErrTimeout,
 }

@@ -1,6 +1,7 @@
 package mounted
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -10,8 +11,6 @@ import (
 	"strconv"
 	"syscall"
 	"time"
-
-	"klogfs/logstore/partition"
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source/tree"
@@ -273,7 +272,7 @@ func (f *follower) read(end int64) ([]byte, int64, error) {
 			end = f.next + (end-f.next)/2
 			continue
 		}
-		text, err := os.ReadFile(name)
+		text, err := readFile(name)
 		return text, end, err
 	}
 }
@@ -281,7 +280,7 @@ func (f *follower) read(end int64) ([]byte, int64, error) {
 // record identifies the record at an offset. It returns the zero value if the
 // record was deleted, compacted away or damaged.
 func (f *follower) record(offset int64) (printedRecord, error) {
-	text, err := os.ReadFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
+	text, err := readFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
 		return printedRecord{}, nil
 	}
@@ -336,15 +335,12 @@ func (f *follower) identify() error {
 	return f.confirm()
 }
 
-// logEnd returns the log end offset. It waits until the log is recovered, because status.json
-// has a lower offset before that.
+// logEnd returns the log end offset. It waits until the log is recovered, because the status has a lower offset before that.
 func (f *follower) logEnd() (int64, error) {
-	if _, err := f.logStart(); err != nil { // this waits
-		return 0, err
-	}
-	var log partition.Status
-	err := readJSON(f.path(tree.StatusFile), &log)
-	return log.LogEndOffset, err
+	var st tree.PartitionStatus
+	_, err := f.logStart() // this waits
+	err = cmp.Or(err, readJSON(f.path(tree.StatusFile), &st))
+	return st.LogEndOffset, err
 }
 
 // sameDir reports whether the partition's directory is the one that was identified. A new

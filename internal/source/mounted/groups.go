@@ -86,7 +86,7 @@ func (m *Mount) CommitOffsets(_ context.Context, group string, offsets map[logst
 		return err
 	}
 	for _, tp := range source.SortedPartitions(offsets) {
-		if err := checkName(tp.Topic); err != nil {
+		if err := logstore.ValidateTopic(tp.Topic); err != nil {
 			return err
 		}
 		err := m.write(fmt.Sprintln(offsets[tp]), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, dir, tp.String(), offsetFile)

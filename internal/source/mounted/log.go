@@ -24,7 +24,7 @@ type partitionDir struct {
 
 // Log implements source.Source.
 func (m *Mount) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {
-	if err := checkName(tp.Topic); err != nil {
+	if err := logstore.ValidateTopic(tp.Topic); err != nil {
 		return nil, err
 	}
 	_, err := os.Stat(m.path(tp.String()))
@@ -59,15 +59,13 @@ func (d partitionDir) path(elem ...string) string {
 }
 
 // Bounds implements source.Log.
-func (d partitionDir) Bounds(ctx context.Context) (start, end int64, err error) {
+func (d partitionDir) Bounds(context.Context) (start, end int64, err error) {
 	st, err := d.m.partitionStatus(d.tp)
-	switch {
-	case err != nil:
-	case st.Recovery != nil: // the offsets aren't known yet, and this file waits for them
-		if _, err = readNumber(d.path(tree.LogStartFile)); err == nil {
-			return d.Bounds(ctx)
-		}
-	case st.Offline != "":
+	if err == nil && st.Recovery != nil {
+		_, _ = readNumber(d.path(tree.LogStartFile)) // waits for the offsets; the status has the error
+		st, err = d.m.partitionStatus(d.tp)
+	}
+	if err == nil && st.Offline != "" {
 		err = fmt.Errorf("%s is offline: %s", d.tp, st.Offline)
 	}
 	return st.LogStartOffset, st.LogEndOffset, err

@@ -1,7 +1,7 @@
 // Package mounted is the source for a mount. It uses only the files of the mount, so it needs no access to the log
 // directories or the cluster behind them. No other package opens these files.
 //
-//	mounted.go   opening a mount, and what it tells about itself; detect.go: recognizing one
+//	mounted.go   recognizing and opening a mount, and what it tells about itself
 //	files.go     reading and writing files, and what their errnos mean
 //	topics.go    topics; log.go: partitions; groups.go: consumer groups
 //	raw.go       the batches of log directories; fetch.go: those of a cluster
@@ -18,9 +18,13 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
@@ -28,6 +32,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/logdir"
 )
 
 // Mount is a source.Source.
@@ -76,7 +81,7 @@ func (m *Mount) Status() (st tree.Status, _ error) {
 		return st, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", m.name)
 	case errors.Is(err, os.ErrPermission):
 		return st, fmt.Errorf("%w: only the user who mounted %s can access it, unless it was mounted with --allow-other", err, m.name)
-	case errors.Is(err, os.ErrNotExist), err == nil && st.PID == 0: // partitions and mirrors have such a file, too
+	case errors.Is(err, os.ErrNotExist), st.PID == 0 && !errors.As(err, new(*os.PathError)): // topics and mirrors have such a file, too
 		return st, fmt.Errorf("%s is not a klogfs mount: give the directory where klogfs mount shows the files", m.name)
 	case err != nil:
 		return st, fmt.Errorf("%s is not a klogfs mount: %w", m.name, err)
@@ -89,7 +94,7 @@ func (m *Mount) isCluster() bool { return m.status.Cluster != nil }
 // Info implements source.Source.
 func (m *Mount) Info() source.Info {
 	info := source.Info{
-		Name: m.name, LogDirs: m.status.LogDirs, Committed: m.opts.Isolation == logstore.ReadCommitted, SkipCorrupt: m.opts.SkipCorrupt, Readers: local.Readers(),
+		Name: m.name, What: "a mount", LogDirs: m.status.LogDirs, SkipCorrupt: m.opts.SkipCorrupt, Readers: local.Readers(),
 	}
 	if m.isCluster() {
 		info.Timeout, info.Volatile, info.Readers = time.Duration(m.status.Cluster.TimeoutMs)*time.Millisecond, true, fetched.Readers()
@@ -132,7 +137,7 @@ func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 
 // Newest implements source.Sampler.
 func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records []activity.Record, err error) {
-	if err = checkName(tp.Topic); err == nil {
+	if err = logstore.ValidateTopic(tp.Topic); err == nil {
 		err = readJSON(m.path(tp.String(), tree.NewestFile), &records)
 	}
 	return records, translate(err, tp.String(), nil)
@@ -158,17 +163,49 @@ func (m *Mount) RunPass(_ context.Context, name string) error {
 
 // MeasureSizes implements source.Keeper.
 func (m *Mount) MeasureSizes(ctx context.Context) (int64, error) {
-	done := make(chan struct{})
-	var n int64
-	var cause error
-	go func() { // a read can't be canceled
-		defer close(done)
-		n, cause = readNumber(m.path(tree.SizesFile))
-	}()
-	select {
-	case <-done:
-		return n, cause
-	case <-ctx.Done():
-		return 0, ctx.Err()
+	var bytes atomic.Int64
+	err := timelimit.Abandon(ctx, 0, func() error {
+		n, err := readNumber(m.path(tree.SizesFile))
+		bytes.Store(n)
+		return err
+	})
+	return bytes.Load(), err
+}
+
+// IsMount reports whether dir is the root of a klogfs mount, or a partition or a topic there.
+func IsMount(dir string) bool {
+	if !IsFUSE(dir) {
+		return false
 	}
+	_, err := os.Stat(filepath.Join(dir, tree.StatusFile))
+	return err == nil && !logdir.IsLogDir(dir) // a mirror has such a file, too
+}
+
+// IsFUSE reports whether dir is in any FUSE mount.
+func IsFUSE(dir string) bool {
+	var info unix.Statfs_t
+	return unix.Statfs(dir, &info) == nil && info.Type == unix.FUSE_SUPER_MAGIC
+}
+
+// MayBeMount is like IsMount, but also true for a mount whose process has ended, or that this user can't access.
+func MayBeMount(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, tree.StatusFile))
+	return hasEnded(err) || errors.Is(err, os.ErrPermission) && IsFUSE(dir) || IsMount(dir)
+}
+
+// Root returns the mount point that a path is in, and the topic that the path belongs to, if any. It returns neither for
+// other paths, and for raw/, which is a log directory.
+func Root(path string) (point, topic string) {
+	path, err := filepath.Abs(path)
+	for point = path; err == nil && point != "/" && IsFUSE(point) && !logdir.IsLogDir(point); point = filepath.Dir(point) {
+		if _, err := os.Stat(filepath.Join(point, tree.SampleFile)); err == nil {
+			return point, topic
+		}
+		if filepath.Base(filepath.Dir(point)) == tree.TopicsDir {
+			topic = filepath.Base(point)
+		} else if tp, err := logstore.ParseTopicPartition(filepath.Base(point)); err == nil {
+			topic = tp.Topic
+		}
+	}
+	return "", ""
 }

@@ -24,16 +24,8 @@ func (m *Mount) TopicNames(context.Context) ([]string, error) {
 	return readNames(m.path(tree.TopicsDir))
 }
 
-// checkName keeps a name such as ".." from becoming a path.
-func checkName(topic string) error {
-	if err := logstore.ValidateTopic(topic); err != nil {
-		return fmt.Errorf("%w: %w", logstore.ErrUnknownTopic, err)
-	}
-	return nil
-}
-
 func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
-	if err := checkName(name); err != nil {
+	if err := logstore.ValidateTopic(name); err != nil {
 		return st, err
 	}
 	err := readJSON(m.path(tree.TopicsDir, name, tree.StatusFile), &st)
@@ -135,7 +127,7 @@ func mkdir(path string) error { return os.Mkdir(path, 0o755) }
 
 // Configure implements source.ConfigStore.
 func (m *Mount) Configure(_ context.Context, name string, change config.Change) error {
-	if err := cmp.Or(checkName(name), m.validate(change)); err != nil {
+	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(change)); err != nil {
 		return err
 	}
 	var text strings.Builder
@@ -151,7 +143,7 @@ func (m *Mount) Configure(_ context.Context, name string, change config.Change) 
 
 // CheckConfig implements source.ConfigStore.
 func (m *Mount) CheckConfig(_ context.Context, name string, change config.Change) error {
-	if err := cmp.Or(checkName(name), m.validate(change)); err != nil || !m.isCluster() || !m.takes("check") {
+	if err := cmp.Or(logstore.ValidateTopic(name), m.validate(change)); err != nil || !m.isCluster() || !m.takes("check") {
 		return err
 	}
 	return m.request(name, tree.TopicRequest{Check: name, Config: change.Values, Replace: change.Replace})
@@ -159,7 +151,7 @@ func (m *Mount) CheckConfig(_ context.Context, name string, change config.Change
 
 // DeleteTopic implements source.TopicAdmin.
 func (m *Mount) DeleteTopic(_ context.Context, name string) error {
-	if err := checkName(name); err != nil {
+	if err := logstore.ValidateTopic(name); err != nil {
 		return err
 	}
 	err := m.change(os.Remove, tree.TopicsDir, name)

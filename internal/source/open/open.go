@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"klogfs/internal/base/usertext"
-
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
@@ -72,10 +72,12 @@ func Parse(name string) (Address, error) {
 	if IsCluster(name) {
 		return Address{Cluster: name}, nil
 	}
-	if mounted.MayBeMount(name) {
-		if point, topic := mounted.Root(name); point != "" {
+	if point, topic := mounted.Root(name); point != "" {
+		if path, _ := filepath.Abs(name); path != point { // Root has succeeded with it
 			return Address{}, &NotRootError{name, point, topic}
 		}
+	}
+	if mounted.MayBeMount(name) {
 		return Address{Mount: name}, nil
 	}
 	dirs := usertext.SplitList(name)
@@ -85,7 +87,7 @@ func Parse(name string) (Address, error) {
 	return Address{LogDirs: dirs}, CheckNotBroker(name)
 }
 
-// A NotRootError is returned for the directory of a partition or a topic in a mount.
+// A NotRootError is returned for a path within a mount. Topic is empty unless the path belongs to one.
 type NotRootError struct{ Name, Point, Topic string }
 
 // Error returns a message with the name.

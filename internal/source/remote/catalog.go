@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -260,4 +261,58 @@ func (t *Topic) partitions() []*Partition {
 	t.s.catalog.mu.Lock()
 	defer t.s.catalog.mu.Unlock()
 	return t.parts
+}
+
+// TopicNames implements source.Source.
+func (s *Store) TopicNames(ctx context.Context) (names []string, _ error) {
+	for _, t := range s.topics(ctx) {
+		names = append(names, t.name)
+	}
+	return names, nil
+}
+
+// Topic describes a topic, without its configuration.
+func (s *Store) Topic(ctx context.Context, name string) (logstore.Topic, error) {
+	t, err := s.topic(ctx, name)
+	if err != nil {
+		return logstore.Topic{}, err
+	}
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	described := logstore.Topic{Name: t.name, ID: t.id}
+	for _, p := range t.parts {
+		described.Partitions, described.Replicas = append(described.Partitions, p.tp.Partition), append(described.Replicas, p.replicas)
+	}
+	return described, nil
+}
+
+// TopicLog implements source.Store.
+func (s *Store) TopicLog(ctx context.Context, name string) (source.TopicLog, error) {
+	return s.topic(ctx, name)
+}
+
+// Log implements source.Source.
+func (s *Store) Log(ctx context.Context, tp logstore.TopicPartition) (source.Log, error) {
+	return s.partition(ctx, tp)
+}
+
+// Partition implements source.Store.
+func (s *Store) Partition(ctx context.Context, tp logstore.TopicPartition) (source.Partition, error) {
+	return s.partition(ctx, tp)
+}
+
+// Partitions implements source.Store.
+func (s *Store) Partitions(ctx context.Context) (all []source.Partition) {
+	for _, t := range s.topics(ctx) {
+		all = append(all, t.Partitions()...)
+	}
+	return all
+}
+
+// Partitions returns the topic's partitions in order.
+func (t *Topic) Partitions() (all []source.Partition) {
+	for _, p := range t.partitions() {
+		all = append(all, p)
+	}
+	return all
 }

@@ -1,7 +1,7 @@
 // Package remote is the source for a Kafka cluster. It fetches only what somebody reads.
 //
 //	store.go      opening a store; retry.go: waiting for the cluster
-//	catalog.go    the known brokers and topics, for lookup.go; topics.go and config.go change them
+//	catalog.go    the known brokers and topics; topics.go and config.go change them
 //	partition.go  requests to a leader, the ends of its log, and truncations
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time

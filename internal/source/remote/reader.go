@@ -139,14 +139,9 @@ func (p *Partition) Follow(ctx context.Context, f logstore.Format) (source.Follo
 // Close closes the follower. No read may be in progress.
 func (f *Follower) Close() { f.r.Close() }
 
-// ReadText implements source.Follower.
-func (f *Follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
-	return source.TextOf(f.read(ctx, size))
-}
-
-// read waits until there is text, and returns at most size bytes of it. If ctx is already done, it returns the text
+// ReadText waits until there is text, and returns at most size bytes of it. If ctx is already done, it returns the text
 // that is there, without waiting for more.
-func (f *Follower) read(ctx context.Context, size int) (*view.Bytes, error) {
+func (f *Follower) ReadText(ctx context.Context, size int) ([]byte, source.Buffer, error) {
 	reading := ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
@@ -157,23 +152,23 @@ func (f *Follower) read(ctx context.Context, size int) (*view.Bytes, error) {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
 	case <-reading.Done():
-		return nil, ctx.Err()
+		return nil, nil, ctx.Err()
 	}
 	for {
 		b, err := f.r.read(reading, f.pos, size)
 		if len(b.B) > 0 {
 			f.pos += int64(len(b.B))
-			return b, nil
+			return b.B, b, nil
 		}
 		b.Release()
 		if ctx.Err() != nil && (err == nil || errors.Is(err, source.ErrTimeout)) {
-			return nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		}
 		if err == nil {
 			err = f.poll(ctx)
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 }

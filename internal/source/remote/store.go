@@ -9,10 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"klogfs/batch"
-	"klogfs/internal/base/metric"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
@@ -84,7 +81,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	}
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
 	s.Can = source.Abilities{
-		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: []prometheus.Collector{metric.Collector(s.collect)},
+		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
 		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
@@ -107,7 +104,7 @@ func (s *Store) Close() error {
 // Info implements source.Source.
 func (s *Store) Info() source.Info {
 	return source.Info{
-		Name: s.Name(), Committed: s.ReadsCommitted(), SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
+		Name: s.Name(), What: "a Kafka cluster", SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
 	}
 }
 

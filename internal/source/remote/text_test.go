@@ -250,11 +250,11 @@ func TestReadersAcrossTruncation(t *testing.T) {
 				t.Errorf("the file has grown by %d bytes, want at least %d", size-pos, len(want))
 			}
 			checkText(t, "tail -f", tail.rest(pos), want)
-			b, err := follower.(*Follower).read(t.Context(), 1<<20)
+			b, _, err := follower.ReadText(t.Context(), 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkText(t, "follow", string(b.B), want)
+			checkText(t, "follow", string(b), want)
 		})
 	}
 }

@@ -12,12 +12,11 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
-
 	"klogfs/internal/source"
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // Watch implements source.Source.
@@ -46,7 +45,11 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	var parts []*Partition
 	for _, name := range names {
-		switch t, err := w.topic(ctx, name); {
+		t, err := w.listed[name], error(nil)
+		if t == nil || t.Deleted() {
+			t, err = w.s.topic(ctx, name)
+		}
+		switch {
 		case err == nil:
 			parts = append(parts, t.partitions()...)
 		case !errors.Is(err, logstore.ErrUnknownTopic):
@@ -58,13 +61,6 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 		all[i] = w.catalog.State(parts[i].tp.Topic, end, fetcher{parts[i]})
 	}
 	return all, nil
-}
-
-func (w *watcher) topic(ctx context.Context, name string) (*Topic, error) {
-	if t := w.listed[name]; t != nil && !t.Deleted() {
-		return t, nil
-	}
-	return w.s.topic(ctx, name)
 }
 
 type fetcher struct{ p *Partition }

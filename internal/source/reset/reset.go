@@ -92,7 +92,7 @@ func (p *Plan) AddGroup(ctx context.Context, group string, partitions []logstore
 			at.Committed = &offset
 		}
 		if err := p.add(ctx, group, tp, at, rule); err != nil {
-			return fmt.Errorf("reset offsets of group %s: %s: %w", group, tp, err)
+			return fmt.Errorf("reset offsets of group %s: %w", group, err)
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func (p *Plan) add(ctx context.Context, group string, tp logstore.TopicPartition
 	}
 	chosen, err := rule(ctx, at)
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", tp, err)
 	}
 	nearest := min(max(chosen, at.Start), at.End)
 	if nearest != chosen {

@@ -56,7 +56,7 @@ func testUnknownTopic(s *site) {
 	s.create(1)
 	s.fails(errorOf(s.Log(s.ctx, s.tp(1))), logstore.ErrUnknownTopic)
 	change := config.Change{Values: map[string]string{"flush.ms": "7"}}
-	for _, name := range []string{s.topic + "-missing", "..", "../" + s.topic} {
+	for i, name := range []string{s.topic + "-missing", "..", "../" + s.topic} {
 		tp := logstore.TopicPartition{Topic: name}
 		for call, err := range map[string]error{
 			"Topic":           errorOf(s.Topic(s.ctx, name)),
@@ -69,7 +69,7 @@ func testUnknownTopic(s *site) {
 			"Newest":          errorOf(s.Newest(s.ctx, tp)),
 			"CommitOffsets":   s.CommitOffsets(s.ctx, s.topic, offsets{tp: 0}),
 		} {
-			if !errors.Is(err, logstore.ErrUnknownTopic) {
+			if !errors.Is(err, logstore.ErrUnknownTopic) && (i == 0 || !errors.Is(err, logstore.ErrInvalidTopic)) {
 				s.t.Errorf("%s of %s: %v", call, name, err)
 			}
 		}

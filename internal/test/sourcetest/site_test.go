@@ -114,7 +114,7 @@ func (s *site) log(partition int32) source.Log {
 }
 
 func (s *site) bounds(partition int32) ([2]int64, error) {
-	start, end, err := source.Bounds(s.ctx, s, s.tp(partition))
+	start, end, err := s.log(partition).Bounds(s.ctx)
 	return [2]int64{start, end}, err
 }
 

@@ -1,0 +1,157 @@
+package fs
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"sync"
+	"syscall"
+
+	gofs "github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// queryNode is a file for commands. Unlike a contentNode, it gets its content when it is opened: that may take long, and
+// during a lookup the kernel makes other programs wait. So it has no size, and it isn't listed.
+type queryNode struct {
+	sizelessNode
+	open func(context.Context) (gofs.FileHandle, error)
+}
+
+func (n *node) enterQuery(ctx context.Context, id gofs.StableAttr, open func(context.Context) (gofs.FileHandle, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	n.m.fileAttr(&out.Attr, 0, n.m.started)
+	return n.NewInode(ctx, &queryNode{sizelessNode{node{m: n.m}}, open}, id), 0
+}
+
+// Open opens the file for reading. There is nothing to flush, so a program can exit with it open even if the mount hangs.
+func (n *queryNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		return nil, 0, n.denied()
+	}
+	h, err := n.open(ctx)
+	if err != nil {
+		return nil, 0, n.m.errno("open", n.Path(nil), err)
+	}
+	return h, fuse.FOPEN_DIRECT_IO | fuse.FOPEN_NOFLUSH, 0
+}
+
+// enterReport looks up a queryNode with JSON. It doesn't wait for the report once the caller is terminated: that may be
+// stuck in a call to a disk.
+func (n *node) enterReport(ctx context.Context, id gofs.StableAttr, report func(context.Context) (any, error), out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	return n.enterQuery(ctx, id, func(request context.Context) (gofs.FileHandle, error) {
+		data, err := abandonable(request, n.m, func(ctx context.Context) ([]byte, error) {
+			v, err := report(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return json.Marshal(v)
+		})
+		return &contentHandle{content{data: append(data, '\n')}}, err
+	}, out)
+}
+
+// sample returns the content of tree.SampleFile.
+func (m *Mount) sample(ctx context.Context) (any, error) {
+	s, err := m.can.Sample(ctx)
+	if err == nil {
+		m.traffic.addTo(s)
+	}
+	return s, err
+}
+
+// klogfs cat reads record batches. The mount of a cluster has no raw/, so it has the files below instead.
+
+// enterEnds looks up tree.EndsFile.
+func (n *topicNode) enterEnds(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	if n.m.can.TopicEnds == nil {
+		return nil, syscall.ENOENT
+	}
+	return n.enterQuery(ctx, n.fileID(kindEnds), func(ctx context.Context) (gofs.FileHandle, error) {
+		var c content
+		ends, err := n.m.can.TopicEnds(ctx, n.topic)
+		if err == nil {
+			c, err = n.m.json(ends, n.m.started)
+		}
+		return &contentHandle{c}, err
+	}, out)
+}
+
+// enterFetch looks up tree.FetchFile.
+func (n *partitionNode) enterFetch(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	p, ok := n.p.(source.FetchedPartition)
+	if !ok {
+		return nil, syscall.ENOENT
+	}
+	return n.enterQuery(ctx, n.id(syscall.S_IFREG, kindFetch), func(context.Context) (gofs.FileHandle, error) {
+		return &fetchHandle{m: n.m, p: p}, nil
+	}, out)
+}
+
+// fetchHandle is a tree.FetchFile that is open.
+type fetchHandle struct {
+	m *Mount
+	p source.FetchedPartition
+
+	mu sync.Mutex
+	// data is the content from the position start on, or nil before the first read.
+	start int64
+	data  []byte
+}
+
+// Read reads the content. The first call fetches it.
+func (h *fetchHandle) Read(ctx context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	const maxBytes = 1 << 20
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.data == nil {
+		header, batches, err := h.p.Fetch(ctx, off, maxBytes)
+		if err == nil {
+			h.data, err = binary.Append(nil, binary.BigEndian, header)
+		}
+		if err != nil {
+			return nil, h.m.errno("fetch", h.p.Name(), err)
+		}
+		h.start, h.data = off, append(h.data, batches...)
+	}
+	if off < h.start {
+		return nil, syscall.ESPIPE
+	}
+	return slice(h.data, b, off-h.start), 0
+}
+
+// SchemaFinder finds the schema for a record of a partition.
+type SchemaFinder interface {
+	Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+}
+
+// schemasNode is the directory schema.Dir of a partition. klogfs cat decodes with it, and so needs no access to the
+// mount's registry.
+type schemasNode struct {
+	dirNode
+	p Partition
+}
+
+// Readdir lists nothing, because only reading the records would show which schemas they use.
+func (n *schemasNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno) { return listEntries() }
+
+// Lookup returns the file for an ID. The schema is looked up when the file is opened, because that may take long.
+func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	id, ok := schema.ParseID(name)
+	if !ok {
+		return nil, syscall.ENOENT
+	}
+	return n.enterReport(ctx, namedInode(syscall.S_IFREG, n.p.ID(), kindSchema, name), func(context.Context) (any, error) {
+		s, err := n.m.opts.Schemas.Find(id, n.p.TopicPartition())
+		file := schema.File{Schema: s}
+		if err != nil {
+			file.Error = err.Error()
+		} else {
+			file.ForKeys = s.Key
+		}
+		return file, nil
+	}, out)
+}
