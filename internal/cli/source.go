@@ -71,12 +71,19 @@ func parseSource(c *cli.Context) (from open.Address, rest []string, err error) {
 		}
 		return from, rest, cmp.Or(checkNotMounts(from.LogDirs), checkClientFlags(c, from))
 	case len(usertext.SplitList(c.Args().First())) == 0:
-		return from, nil, usage("give a log directory, a mount point or kafka://HOST:PORT")
+		return from, nil, usage("give %s", formsOf(c))
 	}
 	if from, err = open.Parse(c.Args().First()); err != nil {
 		return from, nil, fmt.Errorf("%w: %w", errUsage, err)
 	}
 	return from, c.Args().Tail(), checkClientFlags(c, from)
+}
+
+func formsOf(c *cli.Context) string {
+	if c.Command.ArgsUsage == storeArgument {
+		return "a log directory or a mount point"
+	}
+	return "a log directory, a mount point or kafka://HOST:PORT"
 }
 
 func checkClientFlags(c *cli.Context, from open.Address) error {
@@ -100,7 +107,7 @@ func parseOnlySource(c *cli.Context) (open.Address, error) {
 		return from, unexpected(rest[len(rest)-1])
 	case c.NArg() == 1 && from.LogDirs != nil:
 		if _, err := os.Stat(from.LogDirs[0]); errors.Is(err, os.ErrNotExist) {
-			return from, fmt.Errorf("%w: it is not a log directory, a mount point or kafka://HOST:PORT", unexpected(c.Args().First()))
+			return from, fmt.Errorf("%w: it is not %s", unexpected(c.Args().First()), formsOf(c))
 		}
 	}
 	return from, nil
@@ -149,7 +156,7 @@ func openToRead(c *cli.Context, from open.Address, opts source.Options) (source.
 	opts.ReadOnly, opts.MustExist = true, true
 	s, err := openSource(c, from, opts, hint)
 	if from.LogDirs != nil && (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
-		return nil, fmt.Errorf("%w; %s needs a log directory, a mount point or kafka://HOST:PORT", err, c.Command.Name)
+		return nil, fmt.Errorf("%w; %s needs %s", err, c.Command.Name, formsOf(c))
 	}
 	return s, err
 }

@@ -197,9 +197,12 @@ func MayBeMount(dir string) bool {
 // other paths, and for raw/, which is a log directory.
 func Root(path string) (point, topic string) {
 	path, err := filepath.Abs(path)
-	for point = path; err == nil && point != "/" && IsFUSE(point) && !logdir.IsLogDir(point); point = filepath.Dir(point) {
-		if _, err := os.Stat(filepath.Join(point, tree.SampleFile)); err == nil {
+	for point = path; err == nil && point != "/" && IsFUSE(point); point = filepath.Dir(point) {
+		if info, err := os.Stat(filepath.Join(point, tree.SampleFile)); err == nil && !info.IsDir() { // a group can have any name
 			return point, topic
+		}
+		if filepath.Base(point) == tree.RawDir {
+			break
 		}
 		if filepath.Base(filepath.Dir(point)) == tree.TopicsDir {
 			topic = filepath.Base(point)
