@@ -131,7 +131,7 @@ type Partition interface {
 	Follow(ctx context.Context, f logstore.Format) (Follower, error)
 }
 
-// RecordFinder finds the records of a partition. If there is none, its methods return
+// RecordFinder finds the records of a partition. Without a matching record, its methods return
 // logstore.ErrNoRecord.
 type RecordFinder interface {
 	Locate(ctx context.Context, offset int64) (Record, error)

@@ -40,7 +40,7 @@ func (t *Task) Await(ctx context.Context, maxAge, maxWait time.Duration, run fun
 }
 
 // Start starts a run, unless one is running or has begun after a time. It returns a channel that is closed when the current
-// run ends, or nil if there is none, and when the last one began.
+// run ends, or nil between runs. It also returns when the last run began.
 func (t *Task) Start(since time.Time, run func()) (running <-chan struct{}, begun time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

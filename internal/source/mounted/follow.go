@@ -89,8 +89,7 @@ func (f *follower) seekEnd() error {
 	return err
 }
 
-// seekTime starts at the first record at or after a time, or at the log end offset if
-// there is none.
+// seekTime starts at the first record at or after a time, or else at the log end offset.
 func (f *follower) seekTime(ctx context.Context, ms int64) error {
 	if err := f.seekEnd(); err != nil {
 		return err
