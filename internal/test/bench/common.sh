@@ -8,9 +8,9 @@ kafka_version=4.4.0
 kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kafka_version}
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
-mnt=$work/mnt data=$work/data floor=$work/floor input=$work/lines results=$work/results
+mnt=$work/mnt data=$work/data cluster=$work/cluster floor=$work/floor input=$work/lines results=$work/results
 daemon='' floor_pid='' broker=''
-mkdir "$mnt" "$floor" "$results" "$work/bin"
+mkdir "$mnt" "$cluster" "$floor" "$results" "$work/bin"
 
 say() { echo "${0##*/}: $*" >&2; }
 die() { say "$*"; exit 1; }
@@ -21,10 +21,10 @@ cleanup() {
 	# The servers unmount their file systems. Detach those that are still mounted.
 	for pid in $daemon $floor_pid $broker; do kill "$pid" 2>/dev/null || true; done
 	for pid in $daemon $floor_pid $broker; do wait "$pid" 2>/dev/null || true; done
-	for dir in "$mnt" "$floor"; do
+	for dir in "$mnt" "$cluster" "$floor"; do
 		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
 	done
-	if mountpoint -q "$mnt" || mountpoint -q "$floor"; then
+	if mountpoint -q "$mnt" || mountpoint -q "$cluster" || mountpoint -q "$floor"; then
 		say "not deleted, because it still has a mount: $work"
 	else
 		rm -rf "$work"
@@ -119,6 +119,13 @@ start_klogfs() {
 
 klogfs_topic() { "$klogfs" topic create --mount "$mnt" --topic "$1" --partitions 1 "${@:2}" >/dev/null; }
 
+# The peers: a franz-go client, and kcat. By default, kcat pauses when it has fetched 100,000 records ahead, and waits
+# half a second at the end.
+client() { "$work/bin/client" "$addr" "$@"; }
+kcat_consume() {
+	kcat -C -b "$addr" -e -q -X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10 -t "$@"
+}
+
 # timed NAME COMMAND...: runs a command and adds its time in ms to the results of NAME.
 timed() {
 	local name=$1 from to
@@ -131,6 +138,9 @@ timed() {
 
 median() { sort -n "$results/$1" | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
 
+# fastest NAME...: prints the lowest median.
+fastest() { for name; do median "$name"; done | sort -n | sed -n 1p; }
+
 # both A B: runs both commands. The order changes with every round.
 both() {
 	if ((round % 2)); then $1; $2; else $2; $1; fi
@@ -141,6 +151,7 @@ prepare() {
 	cd "$repo"
 	klogfs=${KLOGFS:-$work/bin/klogfs}
 	[ -n "${KLOGFS:-}" ] || CGO_ENABLED=0 go build -o "$klogfs" .
+	go build -o "$work/bin/" ./internal/test/bench/client
 	fetch_kafka
 	say "$lines lines, $rounds rounds"
 	"$here/lines.py" "$lines" >"$input"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares the speed of klogfs with that of alternatives, and prints a Markdown table.
+# Compares the speed of klogfs with that of alternatives, and prints Markdown tables.
 #
 #   internal/test/bench/peers.sh            run it as root, to measure passthrough of sealed segments
 #
@@ -16,7 +16,7 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 lookups=${LOOKUPS:-20000} repeat=${REPEAT:-20} large=${LARGE:-10} topics=${TOPICS:-10000}
 views='values records.tsv records.jsonl decoded.jsonl'
-seed=0 codecs='none lz4 zstd' # values of kcat -z
+seed=0 codecs='none lz4 zstd' writers='kcat client mount'
 
 [ "$(id -u)" = 0 ] || say "not running as root: sealed segments are read without passthrough"
 
@@ -34,39 +34,47 @@ warm() {
 
 # --- tests ------------------------------------------------------------------
 
-append() { cat "$input" >"$mnt/$1-0/write"; }
-read_values() { cat "$mnt/$1-0/values" >/dev/null; }
-produce() { kcat -P -b "$addr" -t "$1" -p 0 "${@:2}" -l "$input"; }
-consume() { kcat -C -b "$addr" -t "$1" -p 0 -o beginning -e -q "${@:2}" >/dev/null; }
-read_jsonl() { cat "$mnt/$1-0/records.jsonl" >/dev/null; }
+append() { cat "$input" >"$1-0/write"; }
+kcat_produce() { kcat -P -b "$addr" -t "$1" -p 0 "${@:2}" -l "$input"; }
 cat_often() { for ((i = 0; i < repeat; i++)); do cat "$1" >/dev/null; done; }
 
-# look NAME ARGS...: measures look-ups and stores the median and the 99th percentile. It first
+# look NAME ARGS...: measures look-ups and stores their median. It first
 # warms up with some look-ups that don't count. Each run uses new random numbers.
 look() {
-	local name=$1 p50 p99
+	local name=$1 p50
 	"$work/bin/lookup" -n $((lookups / 10 + 1)) -seed $((seed += 1)) "${@:2}" >/dev/null
-	read -r p50 p99 < <("$work/bin/lookup" -n "$lookups" -seed $((seed += 1)) "${@:2}")
+	read -r p50 _ < <("$work/bin/lookup" -n "$lookups" -seed $((seed += 1)) "${@:2}")
 	echo "$p50" >>"$results/$name"
-	echo "$p99" >>"$results/$name.p99"
 }
 
 stream_klogfs() {
 	for codec in $codecs; do
 		warm
-		timed "k_write.$codec" append "$codec"
-		timed "k_values.$codec" read_values "$codec"
+		timed "store_write.$codec" append "$mnt/$codec"
+		timed "store_read.$codec" cat "$mnt/$codec-0/values" >/dev/null
+		warm
+		"$klogfs" mount --daemon --compression "$codec" "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
+		timed "cluster_write.$codec" append "$cluster/mount.$codec$round"
+		"$klogfs" umount "$cluster"
+		# A new mount has nothing in its cache.
+		"$klogfs" mount --daemon "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
+		timed "cluster_read.$codec" cat "$cluster/mount.$codec$round-0/values" >/dev/null
+		if [ "$round" = 1 ]; then cmp "$input" "$cluster/mount.$codec$round-0/values"; fi
+		"$klogfs" umount "$cluster"
 	done
-	timed k_jsonl read_jsonl none
+	timed k_jsonl cat "$mnt/none-0/records.jsonl" >/dev/null
 }
 
-stream_broker() {
+stream_peers() {
 	for codec in $codecs; do
 		warm
-		timed "b_write.$codec" produce "$codec$round" -z "$codec"
-		timed "b_values.$codec" consume "$codec$round"
+		timed "kcat_write.$codec" kcat_produce "kcat.$codec$round" -z "$codec"
+		timed "kcat_read.$codec" kcat_consume "kcat.$codec$round" >/dev/null
+		warm
+		timed "client_write.$codec" client "client.$codec$round" produce "$codec" <"$input"
+		timed "client_read.$codec" client "client.$codec$round" consume "$lines" >/dev/null
 	done
-	timed b_jsonl consume "none$round" -J
+	timed b_jsonl kcat_consume "kcat.none$round" -J >/dev/null
 }
 
 # Each round creates new topics, so their files are not cached yet. cat fills a topic within a
@@ -87,16 +95,19 @@ check() {
 	for codec in $codecs; do
 		cmp "$input" "$mnt/$codec-0/values" || die "klogfs: values differ from the input, with compression.type=$codec"
 	done
-	kcat -C -b "$addr" -t "none$round" -p 0 -o beginning -e -q | cmp - "$input" || die "the broker's records differ from the input"
+	kcat_consume "kcat.none$round" | cmp - "$input" || die "kcat: the records differ from the input"
+	client "client.none$round" consume "$lines" | cmp - "$input" || die "franz-go: the records differ from the input"
 	cmp "$mnt/raw/none-0/$segment" "$data/none-0/$segment" || die "the segment in raw/ differs from the file"
 }
 
 run_round() {
 	for codec in $codecs; do
 		klogfs_topic "$codec" --config "compression.type=$codec"
-		broker_topics --create --topic "$codec$round" --partitions 1 --config segment.bytes=67108864
+		for writer in $writers; do
+			"$klogfs" topic create "kafka://$addr" --topic "$writer.$codec$round" --config segment.bytes=67108864 >/dev/null
+		done
 	done
-	both stream_klogfs stream_broker
+	both stream_klogfs stream_peers
 	segment=$(basename "$(find "$data/none-0" -name '*.log' | sort | head -n 1)")
 	[ "$(find "$data/none-0" -name '*.log' | wc -l)" -gt 1 ] || die "there is no sealed segment: use more LINES"
 	cat_often "$data/none-0/$segment"
@@ -108,7 +119,7 @@ run_round() {
 	if [ "$round" = 1 ]; then check; fi
 	for codec in $codecs; do
 		rmdir "$mnt/topics/$codec"
-		broker_topics --delete --topic "$codec$round"
+		for writer in $writers; do "$klogfs" topic delete "kafka://$addr" --topic "$writer.$codec$round" >/dev/null; done
 	done
 }
 
@@ -165,57 +176,48 @@ list_floor() { timed floor_list ls -l "$floor/dirs" >/dev/null; }
 # Copies a partition with six times the input from the broker, and syncs it.
 mirror_large() {
 	broker_topics --create --topic large --partitions 1
-	for i in 1 2 3 4 5 6; do produce large; done
-	for ((round = 1; round <= rounds; round++)); do both mirror_klogfs mirror_kcat; done
+	for i in 1 2 3 4 5 6; do kcat_produce large; done
+	for ((round = 1; round <= rounds; round++)); do both mirror_klogfs mirror_client; done
 }
 mirror_klogfs() {
 	rm -rf "$work/mirror"
 	timed k_mirror "$klogfs" mirror --once --topic large "kafka://$addr" "$work/mirror"
 }
-mirror_kcat() { timed b_mirror consume large; }
+mirror_client() { timed b_mirror client large consume $((6 * lines)) >/dev/null; }
 
 # --- output -----------------------------------------------------------------
 
-# speed TEST KLOGFS PEER BYTES PEERNAME TARGET: prints a row with the speeds and their ratio.
-speed() {
-	awk -v w="$1" -v k="$(median "$2")" -v p="$(median "$3")" -v n="$4" -v peer="$5" -v t="$6" 'BEGIN {
-		printf "| %s | %.0f MB/s (%.2f s) | %s: %.0f MB/s (%.2f s) | %.1f × as fast | %s |\n",
-			w, n / 1000 / k, k / 1000, peer, n / 1000 / p, p / 1000, p / k, t }'
+# stream WORK NAME: prints a row of the first table. Its ratios say how many times as fast klogfs is as the faster peer.
+stream() {
+	awk -v w="$1" -v kcat="$(median "kcat_$2")" -v client="$(median "client_$2")" -v p="$(fastest "kcat_$2" "client_$2")" \
+		-v cluster="$(median "cluster_$2")" -v store="$(median "store_$2")" 'BEGIN {
+		printf "| %s | %d ms | %d ms | %d ms, %.1f × | %d ms, %.1f × |\n", w, kcat, client, cluster, p / cluster, store, p / store }'
 }
 
-# latency TEST KLOGFS PEER PEERNAME TARGET: prints a row with the latencies and the ratio of their medians.
-latency() {
-	awk -v w="$1" -v k="$(median "$2")" -v k9="$(median "$2.p99")" -v p="$(median "$3")" -v p9="$(median "$3.p99")" -v peer="$4" -v t="$5" 'BEGIN {
-		printf "| %s | %.0f µs (p99 %.0f) | %s: %.0f µs (p99 %.0f) | %.2f × the time | %s |\n", w, k, k9, peer, p, p9, k / p, t }'
-}
+# pair WORK KLOGFS PEERNAME PEER [UNIT]: prints a row of the second table.
+pair() { echo "| $1 | $(median "$2") ${5:-ms} | $3: $(median "$4") ${5:-ms} |"; }
 
-table() {
-	local bytes
-	bytes=$(stat -c %s "$input")
-	echo "| work | klogfs | peer | ratio | target |"
+tables() {
+	echo "| work | kcat | franz-go | mount of the cluster | mount of a store |"
 	echo "| --- | --- | --- | --- | --- |"
-	speed "\`cat lines > write\`" k_write.none b_write.none "$bytes" "\`kcat -P -l\`" "≥ 10 × as fast"
-	speed "\`cat values\`" k_values.none b_values.none "$bytes" "\`kcat -C -e\`" "≥ 10 × as fast"
-	speed "\`cat records.jsonl\`" k_jsonl b_jsonl "$bytes" "\`kcat -C -e -J\`" "≥ 15 × as fast"
-	speed "\`cat lines > write\`, lz4" k_write.lz4 b_write.lz4 "$bytes" "\`kcat -P -l -z lz4\`" ""
-	speed "\`cat values\`, lz4" k_values.lz4 b_values.lz4 "$bytes" "\`kcat -C -e\`" "≥ 8 × as fast"
-	speed "\`cat lines > write\`, zstd" k_write.zstd b_write.zstd "$bytes" "\`kcat -P -l -z zstd\`" ""
-	speed "\`cat values\`, zstd" k_values.zstd b_values.zstd "$bytes" "\`kcat -C -e\`" "≥ 5 × as fast"
-	speed "\`klogfs mirror --once\`, to disk" k_mirror b_mirror $((6 * bytes)) "\`kcat -C -e\`" "≥ 2.5 × as fast"
-	latency "\`offset/<n>\`" k_offset floor "a bare go-fuse file" "≤ 1.1 × the time"
-	latency "\`time/<t>\`" k_time k_offset2 "\`offset/<n>\`" "≤ 1.5 × the time"
-	awk -v k="$(median k_raw)" -v p="$(median n_raw)" -v n="$repeat" 'BEGIN {
-		printf "| `cat` of a sealed segment of 64 MiB, %d times | %.3f s | the file itself: %.3f s | %.2f × the time | ≤ 1.05 × the time |\n",
-			n, k / 1000, p / 1000, k / p }'
-	awk -v k="$(median k_look)" -v t="$(median k_tail)" -v h="$(median k_head)" -v g="$(median k_grep)" -v n="$large" 'BEGIN {
-		printf "| first `ls -l` of a partition of %d GB on a broker'"'"'s disk, cold cache | %d ms; then `tail`: %d ms, `head`: %d ms, `grep -m 1`: %d ms | | | ≤ 100 ms |\n", n, k, t, h, g }'
+	for codec in $codecs; do stream "read, $codec" "read.$codec"; done
+	for codec in $codecs; do stream "write, $codec" "write.$codec"; done
+	echo
+	echo "| work | klogfs | beside it |"
+	echo "| --- | --- | --- |"
+	pair '`cat records.jsonl`' k_jsonl '`kcat -J`' b_jsonl
+	pair "\`klogfs mirror --once\` of $((6 * lines)) lines, with the sync" k_mirror 'franz-go to `/dev/null`' b_mirror
+	pair '`offset/<n>`' k_offset 'a bare go-fuse file' floor µs
+	pair '`time/<t>`' k_time '`offset/<n>`' k_offset2 µs
+	pair "\`cat\` of a sealed segment of 64 MiB, $repeat times" k_raw 'the file itself' n_raw
+	pair "\`ls -l topics\`, $topics topics" k_list 'a bare go-fuse directory' floor_list
 	for view in $views; do
-		speed "first \`wc -c\` of \`$view\`, 1 GiB of a broker's log" "k_size.$view" wc_size $((1 << 30)) "\`wc -l\` of the log" "≥ 1000 MB/s"
+		pair "first \`wc -c\` of \`$view\`, 1 GiB of a broker's log" "k_size.$view" '`wc -l` of the log' wc_size
 	done
-	awk -v k="$(median k_list)" -v p="$(median floor_list)" -v n="$topics" 'BEGIN {
-		printf "| `ls -l topics`, %d topics | %.2f s | a bare go-fuse directory: %.2f s | %.2f × the time | ≤ 1.3 × the time |\n", n, k / 1000, p / 1000, k / p }'
-	printf '| idle mount and `klogfs follow` beside a busy broker with %d partitions | %s | | | < 1 %% of a core |\n' "$topics" "$idle"
-	printf '| peak memory of the daemon | %s MiB | broker: %s MiB | | |\n' "$(sort -n "$results/hwm" | tail -n 1)" "$(sort -n "$results/b_hwm" | tail -n 1)"
+	echo "| first \`ls -l\` of $large GB on a broker's disk, cold cache | $(median k_look) ms |" \
+		"then \`tail\`: $(median k_tail) ms, \`head\`: $(median k_head) ms, \`grep -m 1\`: $(median k_grep) ms |"
+	echo "| idle mount and \`klogfs follow\` beside a busy broker with $topics partitions | $idle | |"
+	echo "| peak memory | $(sort -n "$results/hwm" | tail -n 1) MiB | the broker: $(sort -n "$results/b_hwm" | tail -n 1) MiB |"
 }
 
 # --- main -------------------------------------------------------------------
@@ -240,6 +242,6 @@ for ((round = 1; round <= rounds; round++)); do first_size >/dev/null; done
 look_topics
 mirror_large
 idle=$("$work/bin/idle" -partitions "$topics" "$klogfs" | sort | paste -sd,)
-table
+tables
 # Also print the warnings and errors of klogfs.
 sed -n '/level=WARN\|level=ERROR/s/^/klogfs: /p' "$work/klogfs.log" >&2

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares the speed of klogfs cat with that of kcat | grep and of ripgrep, and prints Markdown tables.
+# Compares the speed of klogfs cat with that of a client piped to grep and of ripgrep, and prints Markdown tables.
 #
 # ROUNDS, LINES and KLOGFS are as for peers.sh. Each result is the median of all rounds. In each round, all commands
 # of a row run one after the other, and must print the same lines.
@@ -10,8 +10,6 @@ command -v rg >/dev/null || die "rg is missing"
 export LC_ALL=C # the fastest locale for grep
 
 pattern=SKU-0042
-# By default, kcat pauses when it has fetched 100,000 records ahead, and waits half a second at the end.
-tuned=(-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10)
 
 # fill CODEC PARTITIONS: creates a topic with the input in the store and in the broker.
 fill() {
@@ -34,7 +32,8 @@ search() {
 	sort "$work/got" | cmp -s - "$work/want" || die "$1 finds other lines than grep"
 }
 
-kcat_grep() { kcat -C -b "$addr" -t "$1" -e -q "${@:2}" | grep "$pattern"; }
+kcat_grep() { kcat_consume "$1" | grep "$pattern"; }
+client_grep() { client "$1" consume "$lines" | grep "$pattern"; }
 
 # measure_sources TOPIC prints a row of the first table.
 measure_sources() {
@@ -42,15 +41,15 @@ measure_sources() {
 	grep "$pattern" "$input" | sort >"$work/want"
 	for ((round = 1; round <= rounds; round++)); do
 		search "$t.kcat" kcat_grep "$t"
-		search "$t.tuned" kcat_grep "$t" "${tuned[@]}"
+		search "$t.client" client_grep "$t"
 		search "$t.cluster" "$klogfs" cat --grep "$pattern" "kafka://$addr" "$t"
 		search "$t.disk" "$klogfs" cat --grep "$pattern" "$work/kafka" "$t"
 		search "$t.store" "$klogfs" cat --grep "$pattern" "$data" "$t"
 		search "$t.mount" "$klogfs" cat --grep "$pattern" "$mnt" "$t"
 	done
-	printf '| %s | %s | %s ms | %s ms |' "${t%.*}" "${t#*.}" "$(median "$t.kcat")" "$(median "$t.tuned")"
+	printf '| %s | %s | %s ms | %s ms |' "${t%.*}" "${t#*.}" "$(median "$t.kcat")" "$(median "$t.client")"
 	for name in cluster disk store mount; do
-		awk -v k="$(median "$t.$name")" -v p="$(median "$t.kcat")" 'BEGIN { printf " %d ms, %.1f × |", k, p / k }'
+		awk -v k="$(median "$t.$name")" -v p="$(fastest "$t.kcat" "$t.client")" 'BEGIN { printf " %d ms, %.1f × |", k, p / k }'
 	done
 	echo
 }
@@ -78,7 +77,7 @@ awk -F '"' '{ print $6 "\t" $0 }' "$input" >"$work/keyed" # the customer is the 
 all=(none.1 none.64 zstd.1 zstd.64 lz4.64 snappy.64 gzip.64)
 for topic in "${all[@]}"; do fill "${topic%.*}" "${topic#*.}"; done
 
-echo "| codec | partitions | \`kcat -C \\| grep\` | kcat, tuned | cluster | broker's disk | store | mount of the store |"
+echo "| codec | partitions | kcat | franz-go | cluster | broker's disk | store | mount of the store |"
 echo "| --- | --- | --- | --- | --- | --- | --- | --- |"
 for topic in "${all[@]}"; do measure_sources "$topic"; done
 echo

@@ -1,0 +1,78 @@
+// Command client prints or produces the lines of a topic with franz-go. It is the fastest peer of klogfs that we know.
+//
+//	client BROKER TOPIC consume COUNT
+//	client BROKER TOPIC produce none|lz4|zstd < lines
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func main() {
+	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce}
+	if len(os.Args) != 5 || actions[os.Args[3]] == nil {
+		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC")
+	}
+	if err := actions[os.Args[3]](kgo.SeedBrokers(os.Args[1]), os.Args[2], os.Args[4]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// consume prints values until it has count of them. Knowing the count saves it the wait at the end of the log.
+func consume(seed kgo.Opt, topic, count string) error {
+	left, err := strconv.Atoi(count)
+	if err != nil {
+		return err
+	}
+	client, err := kgo.NewClient(seed, kgo.ConsumeTopics(topic), kgo.FetchMaxPartitionBytes(8<<20))
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(os.Stdout, 64<<10)
+	for left > 0 {
+		fetches := client.PollFetches(context.Background())
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		for record := range fetches.RecordsAll() {
+			// Flush returns the errors of these writes.
+			_, _ = out.Write(record.Value)
+			_ = out.WriteByte('\n')
+		}
+		left -= fetches.NumRecords()
+	}
+	return out.Flush()
+}
+
+// produce sends each line of standard input as a value, idempotently and with acks=all.
+func produce(seed kgo.Opt, topic, codecName string) error {
+	codec, ok := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}[codecName]
+	if !ok {
+		return fmt.Errorf("unknown codec %q", codecName)
+	}
+	client, err := kgo.NewClient(seed, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec), kgo.MaxBufferedRecords(200_000))
+	if err != nil {
+		return err
+	}
+	check := func(_ *kgo.Record, err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(make([]byte, 1<<20), 1<<20)
+	for lines.Scan() {
+		client.Produce(context.Background(), kgo.StringRecord(lines.Text()), check)
+	}
+	return errors.Join(lines.Err(), client.Flush(context.Background()))
+}
