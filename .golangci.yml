@@ -30,7 +30,7 @@ linters:
     - usetesting
     - whitespace
   settings:
-    # The layers of docs/architecture.md. Within a layer, Go itself refuses cycles.
+    # The layers of docs/internals/architecture.md. Within a layer, Go itself refuses cycles.
     depguard:
       rules:
         leaves:

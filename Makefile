@@ -43,7 +43,7 @@ dist:
 deps:
 	@internal/tools/deps.sh
 
-# The three tiers of tests; see docs/testing.md. Each skips tests whose requirements are missing on this machine, and
+# The three tiers of tests; see docs/internals/testing.md. Each skips tests whose requirements are missing on this machine, and
 # lists these at the end.
 test:
 	@echo "Compiling and running the short tests. The first results take a minute or two."

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -11,7 +10,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// goldenBatch returns the example of docs/format/batch.md.
+// goldenBatch returns the example of testdata/batch.golden: two records, at offsets 42 and 43.
 func goldenBatch(t *testing.T) []byte {
 	t.Helper()
 	var b Builder
@@ -79,9 +78,9 @@ func annotate(t *testing.T, b []byte) string {
 	return out.String()
 }
 
-// TestGoldenBatch compares the example with the golden file and with the document.
+// TestGoldenBatch compares the example with the golden file.
 func TestGoldenBatch(t *testing.T) {
-	const golden, document = "testdata/batch.golden", "../docs/format/batch.md"
+	const golden = "testdata/batch.golden"
 	got := annotate(t, goldenBatch(t))
 	if *update {
 		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
@@ -91,9 +90,5 @@ func TestGoldenBatch(t *testing.T) {
 	want, err := os.ReadFile(golden)
 	if err != nil || got != string(want) {
 		t.Errorf("%v\n%s", err, got)
-	}
-	text, err := os.ReadFile(document)
-	if err != nil || !bytes.Contains(text, want) {
-		t.Errorf("%s does not show the golden batch: %v", document, err)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"math"
 	"os"
@@ -243,14 +242,19 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestLegacyDocument checks the example of docs/format/messages.md.
-func TestLegacyDocument(t *testing.T) {
-	want := fmt.Sprintf("% x", legacyMessage(1, 5, 1300000000326, 0, []byte("k"), []byte("v")))
-	text, err := os.ReadFile("../docs/format/messages.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := fixture.Hex(string(text)); got != want {
-		t.Errorf("the document has %s, want %s", got, want)
+// TestLegacyExample shows a message of format 1, byte by byte.
+func TestLegacyExample(t *testing.T) {
+	want := fixture.Hex(`
+00 00 00 00 00 00 00 05                         offset 5
+00 00 00 18                                     length 24
+34 bc ff ab                                     CRC-32
+01                                              magic 1
+00                                              attributes
+00 00 01 2e ae 09 c9 46                         timestamp 1300000000326
+00 00 00 01 6b                                  key "k"
+00 00 00 01 76                                  value "v"
+`)
+	if got := legacyMessage(1, 5, 1300000000326, 0, []byte("k"), []byte("v")); !bytes.Equal(got, want) {
+		t.Errorf("got % x, want % x", got, want)
 	}
 }

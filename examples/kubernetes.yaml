@@ -1,17 +1,20 @@
-# A pod in which klogfs mounts a cluster for another container. See docs/containers.md.
+# A pod in which klogfs mounts a cluster for another container. See docs/service.md.
+#
+# Both containers start at once, so the application waits for the file README. They also stop at once. If the application
+# writes while it stops, make klogfs a sidecar: move it to initContainers, with restartPolicy: Always.
 apiVersion: v1
 kind: Pod
 metadata:
   name: orders
 spec:
-  shareProcessNamespace: true
+  shareProcessNamespace: true # lets klogfs see the programs that use the mount
   containers:
     - name: klogfs
       image: localhost/klogfs
       imagePullPolicy: IfNotPresent
       args: [mount, --allow-other, "kafka://broker:9092", /mnt/kafka]
       securityContext:
-        privileged: true
+        privileged: true # for /dev/fuse, and Bidirectional needs it
       volumeMounts:
         - {name: mounts, mountPath: /mnt, mountPropagation: Bidirectional}
     - name: app

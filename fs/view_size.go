@@ -16,7 +16,7 @@ import (
 )
 
 // This file decides which size a program gets for a view that isn't measured. It is the exact one, unless the program is
-// known to work with an estimate, or measuring would cost too much. docs/semantics/sizes.md has the rules.
+// known to work with an estimate, or measuring would cost too much. docs/limits.md has the rules.
 
 // Special names in Options.EstimateFor.
 const (

@@ -2,13 +2,12 @@ package index_test
 
 import (
 	"bytes"
-	"fmt"
 	"math/rand/v2"
-	"os"
-	"strings"
+	"slices"
 	"testing"
 
 	"klogfs/index"
+	"klogfs/internal/test/fixture"
 )
 
 // batchInfo has the arguments of Builder.Add.
@@ -164,44 +163,49 @@ func TestFullReservesFinalEntry(t *testing.T) {
 	}
 }
 
-// documented checks that a document in docs/format contains the bytes as hex, in groups
-// separated by spaces.
-func documented(t *testing.T, document string, b []byte) {
-	t.Helper()
-	text, err := os.ReadFile("../docs/format/" + document)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if want := fmt.Sprintf("% x", b); !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
-		t.Errorf("%s does not show %s", document, want)
-	}
-}
-
-// TestDocumentedExamples encodes the examples of the documents.
-func TestDocumentedExamples(t *testing.T) {
+// TestIndexExample shows both indexes of three batches of 70 bytes. Only the third comes after more than 100 bytes, so only it
+// gets entries. Closing adds no time entry, because that time is already there.
+func TestIndexExample(t *testing.T) {
 	b := index.NewBuilder(0, 100)
 	for i := range int64(3) {
 		b.Add(i*10+9, 1000+i, i*70, 70)
 	}
 	b.Close()
-	if b.Offsets().Len() != 1 || b.Times().Len() != 1 {
-		t.Errorf("%d and %d entries", b.Offsets().Len(), b.Times().Len())
+	want := fixture.Hex(`
+00 00 00 1d 00 00 00 8c                .index: offset 29, position 140
+00 00 00 00 00 00 03 ea 00 00 00 1d    .timeindex: time 1002, offset 29
+`)
+	if got := slices.Concat([]byte(b.Offsets()), b.Times()); !bytes.Equal(got, want) {
+		t.Errorf("got % x, want % x", got, want)
 	}
-	documented(t, "index.md", b.Offsets())
-	documented(t, "index.md", b.Times())
+}
 
+// TestTextExample shows the text index of four batches. The second is a control batch, which has no text. The third has an
+// entry, because its text starts after 64 KiB. The fourth is too close to it.
+func TestTextExample(t *testing.T) {
 	text := index.Text{Interval: 64 << 10}
 	text.Add(70000, 69000)
 	text.Add(78, 0)
 	text.Add(300, 200)
 	text.Add(300, 200)
 	text.Last = index.TextBatch{70378, 0x8d41c6f2}
-	file := text.Append(nil, index.TextLog{70678, 1796108196321000000, 1000, 0x5e0c2f7a91d3b846, ""})
-	for at := 0; at < len(file)-4; at += 8 {
-		documented(t, "checkpoints.md", file[at:at+8])
-	}
-	documented(t, "checkpoints.md", file[len(file)-4:])
-	if len(file) != 108 {
-		t.Errorf("%d bytes\n% x", len(file), file)
+	want := fixture.Hex(`
+6b 6c 6f 67 74 78 74 33                 "klogtxt3"
+00 00 00 00 00 01 14 16                 log size 70678
+18 ed 0e e3 6b e1 7a 40                 log mtime 1796108196321000000
+00 00 00 00 00 00 03 e8                 next offset 1000
+5e 0c 2f 7a 91 d3 b8 46                 format
+00 00 00 00 00 01 12 ea                 last batch at position 70378
+00 00 00 00 8d 41 c6 f2                 its CRC
+00 00 00 00 00 01 0f 18                 text size 69400
+00 00 00 00 00 00 00 00                 first batch at position 0
+00 00 00 00 00 00 00 00                 text 0
+00 00 00 00 00 00 00 00                 at position 0
+00 00 00 00 00 01 0d 88                 text 69000
+00 00 00 00 00 01 11 be                 at position 70078
+f0 ac 70 49                             CRC-32C
+`)
+	if got := text.Append(nil, index.TextLog{70678, 1796108196321000000, 1000, 0x5e0c2f7a91d3b846, ""}); !bytes.Equal(got, want) {
+		t.Errorf("got % x, want % x", got, want)
 	}
 }

@@ -2,12 +2,9 @@ package index
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"hash/crc32"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -89,27 +86,6 @@ func FuzzProducers(f *testing.F) {
 	})
 }
 
-// TestTransactionsDocument decodes the examples of docs/format/transactions.md.
-func TestTransactionsDocument(t *testing.T) {
-	text, err := os.ReadFile("../docs/format/transactions.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := hex.DecodeString(strings.ReplaceAll(fixture.Hex(string(text)), " ", ""))
-	if err != nil || len(b) != AbortedTxnSize+producerHeader+producerEntrySize {
-		t.Fatalf("%d bytes, %v", len(b), err)
-	}
-	txn, err := ParseAbortedTxn(b)
-	if want := (AbortedTxn{8, 0, 16, 1}); err != nil || txn != want {
-		t.Errorf("%+v, %v", txn, err)
-	}
-	producers, err := ParseProducers(b[AbortedTxnSize:])
-	want := ProducerEntry{ProducerID: 8, LastSequence: 7, LastOffset: 14, Timestamp: 1750000000075, CoordinatorEpoch: -1}
-	if err != nil || len(producers) != 1 || producers[0] != want {
-		t.Errorf("%+v, %v", producers, err)
-	}
-}
-
 // TestProducersAreWritten encodes and decodes producers.
 func TestProducersAreWritten(t *testing.T) {
 	for _, want := range [][]ProducerEntry{
@@ -124,5 +100,41 @@ func TestProducersAreWritten(t *testing.T) {
 		if len(want) == 0 && len(file) != EmptySnapshotSize {
 			t.Errorf("a snapshot without producers has %d bytes", len(file))
 		}
+	}
+}
+
+// TestAbortedTxnExample shows an entry of a .txnindex. Producer 8 began a transaction at offset 0, and aborts it with a marker
+// at offset 16. Then the first open transaction begins at offset 1.
+func TestAbortedTxnExample(t *testing.T) {
+	txn, err := ParseAbortedTxn(fixture.Hex(`
+00 00                                           version 0
+00 00 00 00 00 00 00 08                         producerId 8
+00 00 00 00 00 00 00 00                         firstOffset 0
+00 00 00 00 00 00 00 10                         lastOffset 16
+00 00 00 00 00 00 00 01                         lastStableOffset 1
+`))
+	if want := (AbortedTxn{8, 0, 16, 1}); err != nil || txn != want {
+		t.Errorf("%+v, %v", txn, err)
+	}
+}
+
+// TestSnapshotExample shows a .snapshot. The last batch of producer 8 was one record, in a transaction that began at offset 0.
+func TestSnapshotExample(t *testing.T) {
+	producers, err := ParseProducers(fixture.Hex(`
+00 01                                           version 1
+dd 09 9c ca                                     CRC-32C
+00 00 00 01                                     one entry
+00 00 00 00 00 00 00 08                         producerId 8
+00 00                                           producerEpoch 0
+00 00 00 07                                     lastSequence 7
+00 00 00 00 00 00 00 0e                         lastOffset 14
+00 00 00 00                                     offsetDelta 0
+00 00 01 97 74 20 dc 4b                         timestamp 1750000000075
+ff ff ff ff                                     coordinatorEpoch -1
+00 00 00 00 00 00 00 00                         currentTxnFirstOffset 0
+`))
+	want := ProducerEntry{ProducerID: 8, LastSequence: 7, LastOffset: 14, Timestamp: 1750000000075, CoordinatorEpoch: -1}
+	if err != nil || len(producers) != 1 || producers[0] != want {
+		t.Errorf("%+v, %v", producers, err)
 	}
 }

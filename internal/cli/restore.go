@@ -44,7 +44,7 @@ The new cluster has the backup's topics, offsets, consumer groups, ACLs and quot
 transactions are aborted. Retention and the expiry of offsets are off. The command prints
 the script that turns them on, and saves it in each TARGET.
 
-docs/backup.md has the details.` + exitHelp("restore"),
+docs/restore.md has the details.` + exitHelp("restore"),
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},
 			&cli.StringSliceFlag{Name: "topic", Usage: "restore the topics that match `GLOB`, and their groups; may be repeated (default: all)"},
@@ -164,7 +164,7 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 		case node.Dir == "":
 			return nil, nil, usage("a TARGET is empty")
 		case strings.HasPrefix(node.Dir, cluster.Scheme):
-			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/backup.md shows how to restore into a cluster that exists", node.Dir)
+			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: see --into-existing to restore into a cluster that exists", node.Dir)
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
 		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.Dir == node.Dir }):

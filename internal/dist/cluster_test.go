@@ -23,12 +23,12 @@ func startBroker(t *testing.T) *kafkatest.Broker {
 func testClusterServices(t *testing.T, dist string, broker *kafkatest.Broker) {
 	s := bootContainer(t, dist)
 	s.run(t, "dpkg -i dist/*.deb")
-	s.follow(t, console.Load(t, "docs/boot.md", "Mount a cluster as a service", "Run a mirror as a service", "Keep the mirror on another disk",
-		"Mount a cluster with fstab"), "broker:9092", broker.Addr())
+	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "A cluster in fstab"),
+		"broker:9092", broker.Addr())
 	s.steps(t, "cluster.sh", "broker:9092", broker.Addr())
 }
 
-// testContainers runs docs/containers.md and the example of a pod, with a Podman that shares nothing with the user's.
+// testContainers runs the section on containers of docs/service.md and the example of a pod, with a Podman that shares nothing with the user's.
 func testContainers(t *testing.T, source string, broker *kafkatest.Broker) {
 	fixture.Require(t, "/dev/fuse", "root", "podman", "runc", "catatonit", "busybox", "ldd")
 	dir := t.TempDir()
@@ -42,7 +42,12 @@ func testContainers(t *testing.T, source string, broker *kafkatest.Broker) {
 		host(t, "", `podman pod rm --all --force --time 0; podman rm --all --force --time 0; umount --recursive --lazy "$0/mnt"`, dir)
 	})
 	shell := console.NewShell(t, source, os.Environ(), "/srv/klogfs", dir+"/srv", "/mnt/klogfs", dir+"/mnt")
-	shell.MustRun(t, console.Load(t, "docs/containers.md")...)
+	shell.MustRun(t, console.Load(t, "docs/service.md", "Containers")...)
+	shell.MustRun(t,
+		// klogfs sees the programs of the host, so two of them can write one record.
+		console.Example{Command: "(echo a | cat; echo b) > /mnt/klogfs/log/orders-0/write.blob"},
+		console.Example{Command: "cat /mnt/klogfs/log/orders-0/offset/0", Want: "a\nb\n"},
+		console.Example{Command: "podman stop klogfs && podman rm klogfs", Want: "…\n"})
 	host(t, dir, `[ -e srv/.kafka_cleanshutdown ] && [ -z "$(ls mnt/log)" ]`)
 	host(t, dir, `bash -euo pipefail "$0/internal/dist/testdata/pod.sh" "$0" "$1"`, fixture.Root(t), broker.Addr())
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # dist.sh DIR: builds the binaries, archives and packages of a release in DIR. The same source gives the same bytes.
 #
-# The first heading of CHANGELOG.md has the version and the date. VERSION overrides the version, and ARCHES the list of
+# The newest release in CHANGELOG.md has the version and the date. VERSION overrides the version, and ARCHES the list of
 # architectures.
 set -euo pipefail
 # Settings of the user must not change the result.

@@ -13,13 +13,14 @@ func testDebian(t *testing.T, dist string) {
 	s.steps(t, "before.sh")
 	s.follow(t, console.Load(t, "docs/install.md", "Debian and Ubuntu"))
 	s.steps(t, "installed.sh")
-	s.follow(t, console.Load(t, "docs/boot.md", "Run a mount as a service", "Share a mount with a group", "Mount with fstab", "Rotate log files"))
+	s.follow(t, console.Load(t, "docs/service.md", "Run as a service", "Share a mount with a group", "Mount with fstab"))
+	s.steps(t, "logrotate.sh")
 	s.steps(t, "service.sh")
 	s.steps(t, "mount.sh")
 
 	host(t, fixture.Root(t), `VERSION=99.0.0 ARCHES=amd64 internal/dist/dist.sh "$0/root/next"`, s.root)
 	s.steps(t, "upgrade.sh")
-	s.follow(t, console.Load(t, "docs/install.md", "Remove"))
+	s.run(t, "apt-get purge -y klogfs")
 	s.steps(t, "purged.sh")
 }
 
@@ -28,7 +29,7 @@ func testRPMAndArchive(t *testing.T, dist string) {
 	s.steps(t, "before.sh")
 	s.follow(t, console.Load(t, "docs/install.md", "Fedora, RHEL and SUSE"))
 	s.steps(t, "installed.sh")
-	s.follow(t, console.Load(t, "docs/install.md", "Remove an RPM package"))
+	s.run(t, "rpm --erase klogfs")
 	s.steps(t, "unchanged.sh")
 
 	s.follow(t, console.Load(t, "docs/install.md", "Other systems"))
@@ -39,7 +40,7 @@ func testRPMAndArchive(t *testing.T, dist string) {
 func testReboot(t *testing.T, dist string) {
 	fixture.Soak(t)
 	s := bootMachine(t, dist, "dpkg -i /root/dist/*.deb")
-	s.follow(t, console.Load(t, "docs/boot.md", "Mount on first use"))
+	s.follow(t, console.Load(t, "docs/service.md", "Mount on first use"))
 	s.steps(t, "before-reboot.sh")
 	s.send(t, "systemctl reboot")
 	s.awaitBoot(t)

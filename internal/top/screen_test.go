@@ -2,6 +2,7 @@ package top
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -105,20 +106,12 @@ func TestScreens(t *testing.T) {
 	}
 }
 
-// TestScreensInDocs checks that docs/top.md shows the golden screens.
-func TestScreensInDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "top.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"testdata/topics.txt", "testdata/details.txt"} {
-		screen, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(string(page), "```text\n"+string(screen)+"```\n") {
-			t.Errorf("docs/top.md has no text block that is equal to %s", name)
-		}
+// TestScreenInDocs checks that docs/monitoring.md shows a golden screen.
+func TestScreenInDocs(t *testing.T) {
+	page, err1 := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "monitoring.md"))
+	screen, err2 := os.ReadFile("testdata/topics.txt")
+	if err := errors.Join(err1, err2); err != nil || !strings.Contains(string(page), "```text\n"+string(screen)+"```\n") {
+		t.Errorf("docs/monitoring.md has no text block that is equal to testdata/topics.txt: %v", err)
 	}
 }
 

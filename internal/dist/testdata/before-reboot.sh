@@ -1,4 +1,4 @@
-# Continues after the section of docs/boot.md on automounts.
+# Continues after the section of docs/service.md on automounts.
 echo automount > /mnt/audit/logins-0/write
 cat >> /etc/fstab <<END
 /srv/fstab /mnt/fstab fuse.klogfs defaults,nofail 0 0

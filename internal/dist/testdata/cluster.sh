@@ -1,4 +1,4 @@
-# Continues after the sections of docs/boot.md on clusters.
+# Continues after the sections of docs/service.md on clusters.
 mirrored() { grep -qx "$1" /mnt/prod/orders-0/values && grep -qa "$1" /backup/kafka/orders-0/*.log; }
 main() { systemctl show --value -p MainPID "$1"; }
 grep -x first /mnt/kafka/orders-0/values

@@ -1,4 +1,4 @@
-# Continues after the section of docs/boot.md on fstab.
+# Continues after the section of docs/service.md on fstab.
 mount -a # skips what is mounted
 [ "$(grep -c ' /mnt/events ' /proc/self/mounts)" = 1 ]
 mkdir /mnt/events/topics/t

@@ -1,4 +1,4 @@
-# Continues after the sections of docs/boot.md on services.
+# Continues after the sections of docs/service.md on services.
 refused 2 'Permission denied' setpriv --reuid nobody --regid nogroup --clear-groups ls /mnt/log
 grep -x 'CapEff:.0*28000e' /proc/$(pid /mnt/log)/status
 grep -x 'Seccomp:.2' /proc/$(pid /mnt/log)/status

@@ -46,7 +46,7 @@ func TestSamples(t *testing.T) {
 		}
 	}
 	for _, topic := range []string{"_schemas", "payments", "shipments", "reviews"} {
-		text, err := os.ReadFile(filepath.Join(fixture.Root(t), "internal/test/e2e/testdata/schemas", topic+".jsonl"))
+		text, err := os.ReadFile(filepath.Join(fixture.Root(t), "examples/schemas", topic+".jsonl"))
 		must(t, err)
 		if write(topic, string(text)); topic == registry.DefaultTopic {
 			continue

@@ -13,7 +13,7 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestClusterMetricsAreDocumented compares docs/cluster.md with the metrics of a cluster's mount.
+// TestClusterMetricsAreDocumented compares docs/monitoring.md with the metrics of a cluster's mount.
 func TestClusterMetricsAreDocumented(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(newFakeCluster().open(t, source.Options{}).s.Can.Metrics)
@@ -25,11 +25,11 @@ func TestClusterMetricsAreDocumented(t *testing.T) {
 	for _, family := range families {
 		exported = append(exported, family.GetName())
 	}
-	page, err := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "cluster.md"))
+	page, err := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "monitoring.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	documented := regexp.MustCompile(`klogfs_\w+`).FindAllString(string(page), -1)
+	documented := regexp.MustCompile(`klogfs_cluster_\w+`).FindAllString(string(page), -1)
 	if slices.Sort(documented); !slices.Equal(documented, exported) {
 		t.Errorf("the page has %q, and the mount %q", documented, exported)
 	}

@@ -56,7 +56,8 @@ stream_klogfs() {
 		"$klogfs" mount --daemon --compression "$codec" "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
 		timed "cluster_write.$codec" append "$cluster/mount.$codec$round"
 		"$klogfs" umount "$cluster"
-		# A new mount has nothing in its cache.
+		# A new mount has nothing in its cache, and writes what it fetches there.
+		warm
 		"$klogfs" mount --daemon "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
 		timed "cluster_read.$codec" cat "$cluster/mount.$codec$round-0/values" >/dev/null
 		if [ "$round" = 1 ]; then cmp "$input" "$cluster/mount.$codec$round-0/values"; fi

@@ -6,7 +6,7 @@
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
-samples=$repo/internal/test/e2e/testdata/schemas
+samples=$repo/examples/schemas
 
 # repeat FILE prints the lines of a file again and again.
 repeat() { awk -v n="$lines" '{ l[NR] = $0 } END { for (i = 0; i < n; i++) print l[i % NR + 1] }' "$1"; }

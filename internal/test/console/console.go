@@ -35,7 +35,7 @@
 // and a Go test with
 //
 //	shell := console.NewShell(t, dir, env, "broker:9092", addr, "/mnt/kafka", point)
-//	shell.MustRun(t, console.Load(t, "docs/cluster.md", "Mount a cluster", "Topics and groups")...)
+//	shell.MustRun(t, console.Load(t, "docs/sources.md", "A cluster", "TLS and SASL")...)
 //
 // Both replace example addresses and paths in the commands and in their output. Without headings, they run
 // the whole page. A heading selects the text up to the next heading of any level, so the title of a page

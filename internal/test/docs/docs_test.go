@@ -15,11 +15,11 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestArchitecture: docs/architecture.md has a row for each folder of internal, and these stay few.
+// TestArchitecture: docs/internals/architecture.md has a row for each folder of internal, and these stay few.
 func TestArchitecture(t *testing.T) {
 	const mostFolders = 16
 	t.Chdir(fixture.Root(t))
-	page, err := os.ReadFile("docs/architecture.md")
+	page, err := os.ReadFile("docs/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,25 +36,11 @@ func TestArchitecture(t *testing.T) {
 	}
 }
 
-// TestLibraryPage: docs/library.md shows examples/library/main.go, and its commands run that program.
+// TestLibraryPage: the commands in docs/store.md build and run examples/library as a module of its own.
 func TestLibraryPage(t *testing.T) {
-	t.Chdir(fixture.Root(t))
-	page, err := os.ReadFile("docs/library.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	program, err := os.ReadFile("examples/library/main.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(page), "```go\n"+string(program)+"```\n") {
-		t.Error("the program in docs/library.md is not that in examples/library/main.go")
-	}
-
 	fixture.Require(t, "bash")
 	dir := t.TempDir()
-	fixture.WriteFile(t, filepath.Join(dir, "main.go"), program)
 	// go get may need modules that building this test hasn't downloaded. With the project's sums, it asks for nothing else.
 	fixture.WriteFile(t, filepath.Join(dir, "go.sum"), []byte(readFiles(t, "go.sum")["go.sum"]))
-	console.NewShell(t, dir, os.Environ(), "../klogfs", fixture.Root(t)).MustRun(t, console.Load(t, "docs/library.md")...)
+	console.NewShell(t, dir, os.Environ(), "../klogfs", fixture.Root(t)).MustRun(t, console.Load(t, "docs/store.md", "Use it from Go")...)
 }

@@ -13,7 +13,7 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestFigures: the figures in docs/testing.md are those of the tests.
+// TestFigures: the figures in docs/internals/testing.md are those of the tests.
 func TestFigures(t *testing.T) {
 	truth := fixture.Unpack(t, "truth")
 	t.Chdir(fixture.Root(t))
@@ -26,7 +26,7 @@ func TestFigures(t *testing.T) {
 		figureIn(t, "internal/test/e2e/powercut_test.go", `crashes\(t, (\d+),`) + " power failures",
 		figureIn(t, "Makefile", `FUZZTIME \?= (\d+)x`) + " inputs",
 	}
-	page, err := os.ReadFile("docs/testing.md")
+	page, err := os.ReadFile("docs/internals/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestFigures(t *testing.T) {
 	text := strings.Join(strings.Fields(strings.ReplaceAll(string(page), ",", "")), " ")
 	for _, figure := range figures {
 		if !strings.Contains(text, " "+figure) {
-			t.Errorf("docs/testing.md must say %q", figure)
+			t.Errorf("docs/internals/testing.md must say %q", figure)
 		}
 	}
 }

@@ -74,24 +74,27 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// indexes are the pages that lead readers to the others.
-var indexes = []string{"docs/README.md", "docs/semantics.md", "docs/format/directory.md"}
-
-// TestPagesAreIndexed checks that readers can find each page in docs.
+// TestPagesAreIndexed checks that the README has a link to each page in docs.
 func TestPagesAreIndexed(t *testing.T) {
-	pages, linked := readPages(t), map[string]bool{indexes[0]: true}
-	for _, index := range indexes {
-		p, ok := pages[index]
-		if !ok || !linked[index] {
-			t.Fatalf("%s is missing, or %s has no link to it", index, indexes[0])
-		}
-		for _, l := range p.links(index) {
-			linked[l.file] = true
+	pages := readPages(t)
+	links := pages["README.md"].links("README.md")
+	for name := range pages {
+		if strings.HasPrefix(name, "docs/") && !slices.Contains(links, link{file: name}) {
+			t.Errorf("%s: add it to the table of pages in README.md", name)
 		}
 	}
-	for name := range pages {
-		if strings.HasPrefix(name, "docs/") && !linked[name] {
-			t.Errorf("%s: add a link to it in one of %v", name, indexes)
+}
+
+// TestCodeNamesPages checks that the pages exist which help texts, comments and scripts name.
+func TestCodeNamesPages(t *testing.T) {
+	pages, pageName := readPages(t), regexp.MustCompile(`\bdocs/[\w/-]+\.md\b`)
+	for _, suffix := range []string{".go", ".sh", ".txtar", ".yml", ".yaml", "Makefile", "Containerfile"} {
+		for name, content := range readFiles(t, suffix) {
+			for _, named := range pageName.FindAllString(content, -1) {
+				if _, ok := pages[named]; !ok {
+					t.Errorf("%s: %s doesn't exist", name, named)
+				}
+			}
 		}
 	}
 }

@@ -24,13 +24,13 @@ const (
 // TestCookbook runs the examples in docs/cookbook.md, and compares their output with the
 // page. It does so with the commands of GNU, busybox and uutils coreutils.
 func TestCookbook(t *testing.T) {
-	require(t, "/dev/fuse", "bash", "rsync", "busybox", "jq", "python3")
+	require(t, "/dev/fuse", "bash", "jq")
 	for _, kind := range toolKinds {
 		t.Run(kind, func(t *testing.T) {
 			if kind != "gnu" {
 				fixture.Long(t)
 			}
-			first, broker := toolPath(t, kind, fileTools), fixture.Unpack(t, "logs")
+			first := toolPath(t, kind, fileTools)
 			testscript.Run(t, testscript.Params{
 				Files: []string{"testdata/cookbook.txtar", "testdata/cookbook_sql.txtar"},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -38,7 +38,7 @@ func TestCookbook(t *testing.T) {
 				},
 				Setup: func(env *testscript.Env) error {
 					env.Setenv("PATH", first+env.Getenv("PATH"))
-					env.Setenv("BROKER", broker)
+					env.Setenv("KIND", kind)
 					env.Setenv("ROOT", fixture.Root(t))
 					env.Values[scriptTest{}] = env.T()
 					env.Defer(func() { detachAll(t, env.WorkDir) })

@@ -75,22 +75,24 @@ func readProject(t *testing.T, name string) []byte {
 	return text
 }
 
-// TestMetricsAreDocumented checks that docs/metrics.md has all metrics, and that it, the dashboard
+// TestMetricsAreDocumented checks that docs/monitoring.md has all metrics, and that it, the dashboard
 // and the alerting rules only use existing ones.
 func TestMetricsAreDocumented(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	text := scrape(t)
 	exported := metricNames(text)
-	page := readProject(t, "docs/metrics.md")
+	page := readProject(t, "docs/monitoring.md")
 	documented := metricNames(page)
 	for name := range exported {
 		if strings.HasPrefix(name, "klogfs_") && !documented[name] {
-			t.Errorf("docs/metrics.md doesn't describe %s", name)
+			t.Errorf("docs/monitoring.md doesn't describe %s", name)
 		}
 	}
 	board, _ := dashboard(t)
 	rules := readProject(t, "examples/prometheus-rules.yml")
 	used := metricNames(append(board, rules...))
+	// TestClusterMetricsAreDocumented checks those of a cluster.
+	maps.DeleteFunc(documented, func(name string, _ bool) bool { return strings.HasPrefix(name, "klogfs_cluster_") })
 	maps.Copy(used, documented)
 	for name := range used {
 		if !exported[name] {
@@ -126,12 +128,12 @@ func TestPromtool(t *testing.T) {
 	}
 }
 
-// TestMetricsPage runs the commands in docs/metrics.md.
-func TestMetricsPage(t *testing.T) {
+// TestMonitoringPage runs the commands in docs/monitoring.md.
+func TestMonitoringPage(t *testing.T) {
 	t.Parallel()
 	require(t, "/dev/fuse", "bash", "curl")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
 	shell := console.NewShell(t, dir, append(os.Environ(), "no_proxy=*"), "localhost:9308", kafkatest.ReserveAddr(t))
-	shell.MustRun(t, console.Load(t, "docs/metrics.md")...)
+	shell.MustRun(t, console.Load(t, "docs/monitoring.md")...)
 }

@@ -14,7 +14,7 @@ func TestStatus(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	point := mount(t, "-c", "log.segment.bytes=4096", t.TempDir())
 	mustRun(t, point, "mkdir topics/a && seq 1000 > a-0/write && seq 1000 > a-0/write")
-	page := string(readProject(t, "docs/semantics/status.md"))
+	page := string(readProject(t, "docs/monitoring.md"))
 	status := map[string]map[string]any{}
 	for _, dir := range []string{"", "topics/a", "a-0"} {
 		text, err := os.ReadFile(filepath.Join(point, dir, "status.json"))
@@ -27,7 +27,7 @@ func TestStatus(t *testing.T) {
 		}
 		for name := range fields {
 			if !strings.Contains(page, "`"+name+"`") {
-				t.Errorf("docs/semantics/status.md doesn't describe %s of %s/status.json", name, dir)
+				t.Errorf("docs/monitoring.md doesn't describe %s of %s/status.json", name, dir)
 			}
 		}
 		if n, _ := fields["segments"].(float64); n < 2 || fields["bytes"].(float64) < 4096 || fields["corruptBatches"] != 0.0 {

@@ -70,7 +70,7 @@ Tests skipped because something is missing: 3
      1 need rsync: not installed
 "make deps" installs the programs.
 
-Longer tests that "make test-all" runs \(see docs/testing.md\): 1
+Longer tests that "make test-all" runs \(see docs/internals/testing.md\): 1
 1 passed, 0 failed, 5 skipped
 `},
 		{"./bad", 1, `    m_test.go:4: expected

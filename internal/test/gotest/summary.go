@@ -72,7 +72,7 @@ func (s *summary) print(out io.Writer) {
 	}
 	fmt.Fprintln(out)
 	for _, tier := range slices.Sorted(maps.Keys(s.left)) {
-		fmt.Fprintf(out, "Longer tests that %q runs (see docs/testing.md): %d\n", tier, s.left[tier])
+		fmt.Fprintf(out, "Longer tests that %q runs (see docs/internals/testing.md): %d\n", tier, s.left[tier])
 	}
 	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", s.results["pass"], s.results["fail"], s.results["skip"])
 }

@@ -69,9 +69,8 @@ func TestPages(t *testing.T) {
 		name string
 		run  func(*testing.T, *kafkaClient)
 	}{
-		{"README", func(t *testing.T, c *kafkaClient) { testREADME(t, c, b.LogDir()) }},
 		{"mirror", testMirrorPage},
-		{"backup", testBackupPage},
+		{"restore", testRestorePage},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			c := newKafkaClient(t, b.Addr())
@@ -79,11 +78,11 @@ func TestPages(t *testing.T) {
 			page.run(t, c)
 		})
 	}
-	t.Run("dead broker", func(t *testing.T) { testDeadBrokerRecipe(t, b) })
+	t.Run("dead broker", func(t *testing.T) { testDeadBroker(t, b) })
 }
 
-// testDeadBrokerRecipe kills the broker.
-func testDeadBrokerRecipe(t *testing.T, b *kafkatest.Broker) {
+// testDeadBroker kills the broker, and runs the sections that use its disk.
+func testDeadBroker(t *testing.T, b *kafkatest.Broker) {
 	c := newKafkaClient(t, b.Addr())
 	c.createTopic("app-logs", 2, 1, nil)
 	line := func(partition int32, age time.Duration, text string) *kgo.Record {
@@ -94,25 +93,18 @@ func testDeadBrokerRecipe(t *testing.T, b *kafkatest.Broker) {
 		line(0, 20*time.Minute, "INFO payment 18 done"), line(0, time.Minute, "java.io.IOException: No space left on device"),
 	})
 	cluster := c.mountWithTimeout(endlessTimeout)
-	for _, topic := range []string{"_schemas", "payments", "shipments", "reviews"} {
+	for _, topic := range []string{"_schemas", "payments"} {
 		c.createTopic(topic, 1, 1, nil)
 		cluster.waitForTopic(topic)
 		fixture.WriteFile(t, cluster.path(topic+"-0", "write.jsonl"), readFile(t, filepath.Join(schemaSamples, topic+".jsonl")))
 	}
+	fixture.WriteFile(t, cluster.path("groups", "billing", "payments-0", "offset"), []byte("2\n"))
 	cluster.umount()
 	b.Kill()
 	shell := c.newPageShell(t.TempDir(), "/var/lib/kafka/data", b.LogDir())
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "The last hour of a dead broker", "Decoded values of a dead broker")...)
-	t.Run("SQL", func(t *testing.T) {
-		fixture.Require(t, "duckdb")
-		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL on a dead broker")...)
-	})
-}
-
-func testREADME(t *testing.T, c *kafkaClient, logDir string) {
-	c.createOrders()
-	shell := c.newPageShell(t.TempDir(), "/var/lib/kafka/data", logDir)
-	shell.MustRun(t, console.Load(t, "README.md", "Mount a cluster", "Search topics", "Read a broker's disk", "Mirror a cluster")...)
+	shell.MustRun(t, console.Load(t, "docs/sources.md", "A broker's disk")...)
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Search the last hour of a dead broker")...)
+	shell.MustRun(t, console.Load(t, "docs/store.md", "Adopt a broker's directory")...)
 }
 
 func testMirrorPage(t *testing.T, c *kafkaClient) {
@@ -121,7 +113,7 @@ func testMirrorPage(t *testing.T, c *kafkaClient) {
 	dir := t.TempDir()
 	shell := c.newPageShell(dir, "other:/backup/kafka/", "rsync/")
 	shell.MustRun(t, console.Example{Command: "export RESTIC_REPOSITORY=restic RESTIC_PASSWORD=x RCLONE_CONFIG_REMOTE_TYPE=local; restic init >&2"})
-	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Mirror a cluster", "Watch the lag")...)
+	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Mirror a cluster", "Take the copy off the machine")...)
 	shell.MustRun(t, console.Example{Command: "restic restore latest --target restored >&2"})
 	for _, copied := range []string{"restored" + dir + "/mnt/kafka/raw", "rsync", "kafka"} {
 		checkEqual(t, "values in "+copied, newMount(t, filepath.Join(dir, copied)).read("orders-0", "values"), c.kcat("orders", 0))
@@ -137,7 +129,7 @@ func testMirrorPage(t *testing.T, c *kafkaClient) {
 	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Records that were set aside")...)
 }
 
-func testBackupPage(t *testing.T, c *kafkaClient) {
+func testRestorePage(t *testing.T, c *kafkaClient) {
 	c.createTopic("orders", 1, 1, nil)
 	now := time.Now()
 	c.produce([]*kgo.Record{
@@ -152,7 +144,9 @@ func testBackupPage(t *testing.T, c *kafkaClient) {
 		"2026-12-17T14:00", now.Add(-time.Minute).Format("2006-01-02T15:04"),
 		"localhost:19092", kafkatest.ReserveAddr(t), "localhost:19093", kafkatest.ReserveAddr(t))
 	shell.MustRun(t, console.Example{Command: "mkdir disk1 disk2 disk3"})
-	shell.MustRun(t, console.Load(t, "docs/backup.md", "From nothing to a tested restore", "A new cluster", "An earlier state", "Into a running cluster")...)
+	shell.MustRun(t, console.Load(t, "docs/restore.md", "Restore a cluster", "A new cluster", "An earlier state")...)
+	shell.MustRun(t, console.Example{Command: `klogfs mount --daemon backup mnt && klogfs mount --daemon kafka://broker:9092 cluster &&
+		cat mnt/orders-0/records.jsonl > cluster/orders-0/write.jsonl`})
 
 	checkEqual(t, "values of the earlier state", newMount(t, dir+"/earlier").read("orders-0", "values"), []byte(`{"a":"\t"}`+"\n\xff\n\n"))
 	records := fmt.Sprintf("%d 1 k 10 {\"a\":\"\\t\"} \n%d -1  2 \xff\n h=1\n%d 2 k\t -1  \n",
@@ -162,19 +156,22 @@ func testBackupPage(t *testing.T, c *kafkaClient) {
 
 func testClusterPage(t *testing.T, c *testCluster) {
 	c.createOrders()
-	c.newPageShell(t.TempDir()).MustRun(t, console.Load(t, "docs/cluster.md", "Mount a cluster", "Topics and groups")...)
+	shell := c.newPageShell(t.TempDir())
+	shell.MustRun(t, console.Load(t, "docs/sources.md", "A cluster")...)
+	shell.MustRun(t, console.Load(t, "docs/commands.md", "Commands")...)
 }
 
 // runsPages runs the sections about TLS, SASL and ACLs.
 func (s *secureBroker) runsPages(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "bash")
-	steps := console.Load(t, "docs/cluster.md", "TLS, SASL and ACLs")
-	shell := s.newPageShell(t, "ana", steps[0].Want)
+	steps := console.Load(t, "docs/sources.md", "TLS and SASL")
+	config := steps[0].Want
+	shell := s.newPageShell(t, "ana", config)
 	s.grant(t, secureACL("ana", kadm.OpRead, "orders"))
 	shell.MustRun(t, steps...)
 
-	steps = console.Load(t, "docs/mirror.md", "TLS, SASL and ACLs")
-	shell = s.newPageShell(t, "backup", steps[0].Want)
+	steps = console.Load(t, "docs/mirror.md", "ACLs")
+	shell = s.newPageShell(t, "backup", strings.ReplaceAll(config, `"ana"`, `"backup"`))
 	shell.MustRun(t, steps[:len(steps)-1]...)
 	s.waitForACL(t, secureACL("backup", kadm.OpDescribeConfigs, ""), 1)
 	shell.MustRun(t, steps[len(steps)-1])

@@ -98,7 +98,7 @@ func TestRestoreOfStore(t *testing.T) {
 		t.Errorf("printed:\n%s\nsaved:\n%s", r.stdout, saved)
 	}
 	r.waitForEmptyGroup("billing")
-	r.newPageShell(t.TempDir(), "/mnt/disk1/data", r.dirs[0]).MustRun(t, console.Load(t, "docs/backup.md", "Retention is off at first")...)
+	r.newPageShell(t.TempDir(), "/mnt/disk1/data", r.dirs[0]).MustRun(t, console.Load(t, "docs/restore.md", "Retention is off at first")...)
 	(&testCluster{kafkaClient: r.kafkaClient}).waitForRetention("old", 299)
 	if diff := cmp.Diff(map[string]string{"retention.ms": "864000000"}, r.config("old")); diff != "" {
 		t.Errorf("configuration of old:\n%s", diff)
@@ -171,7 +171,7 @@ func (r *restored) checkOldStore() {
 	checkEqual(t, "later records for the group", []byte(r.consume("old", 31, "--group billing")), numbers(270, 301))
 }
 
-// TestRestoreIntoExistingCluster follows the steps in docs/backup.md.
+// TestRestoreIntoExistingCluster follows the steps in docs/restore.md.
 func TestRestoreIntoExistingCluster(t *testing.T) {
 	k, props := kafkatest.Require(t), maps.Clone(eagerRetention)
 	delete(props, "offsets.retention.minutes") // the script makes ordinary commits
@@ -180,7 +180,7 @@ func TestRestoreIntoExistingCluster(t *testing.T) {
 	r := &restored{kafkaClient: newKafkaClient(t, c.Addrs()...), scripts: k.Scripts(t)}
 	r.createTopic("other", 1, 3, nil)
 	other := r.produce(randomRecords("other", 1, 100, 10), kgo.DisableIdempotentWrite())
-	steps := console.Load(t, "docs/backup.md", "Into an existing cluster")
+	steps := console.Load(t, "docs/restore.md", "An existing cluster")
 	create, restore, commit, enableRetention := steps[:2], steps[2], steps[3], steps[4]
 	onNode := func(b *kafkatest.Broker) *console.Shell {
 		return r.newPageShell(t.TempDir(), "/backup/kafka", backup, "/var/lib/kafka/data", b.LogDir(), "orders*", "*")

@@ -14,7 +14,7 @@ import (
 )
 
 // schemaSamples is the directory with sample records for the documentation.
-const schemaSamples = "../e2e/testdata/schemas"
+const schemaSamples = "../../../examples/schemas"
 
 var update = flag.Bool("update", false, "rewrite the files in "+schemaSamples)
 

@@ -3,7 +3,6 @@ package interop
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -151,45 +150,23 @@ func testSourceTransactions(t *testing.T, set *sourceSet) {
 	set.runScript(t, "testdata/sources/transactions/ended.txt")
 }
 
-// sourceIsLocal matches the examples that need what a cluster's mount doesn't have: raw/ and the backup made
-// from it, segments, keys/, or the mount of a broker's disk. It also matches the commands that mount.
-var sourceIsLocal = regexp.MustCompile(`/raw\b|\bbackup\b|/segments\b|/keys\b| kafka/|/var/lib/kafka/|^klogfs mount`)
-
-// TestCookbookOnCluster runs the examples in docs/cookbook.md with a cluster in place of the store.
+// TestCookbookOnCluster runs the recipes in docs/cookbook.md with a cluster in place of the store.
 func TestCookbookOnCluster(t *testing.T) {
 	t.Parallel()
-	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq", "python3")
+	fixture.Require(t, "/dev/fuse", "bash", "cmp", "jq")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	b.Start()
-	shell := newKafkaClient(t, b.Addr()).newPageShell(t.TempDir(), "~/klogfs", fixture.Root(t))
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "With a cluster")...)
+	shell := newKafkaClient(t, b.Addr()).newPageShell(t.TempDir(), " data log", " kafka://"+b.Addr()+" log")
+	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Cookbook", "Instead of kcat and Kafka's scripts",
+		"Produce JSON with a field as the key", "Produce headers, tombstones and binary values", "Find the newest record of a topic",
+		"Replay a range into another topic")...)
+	t.Run("SQL", func(t *testing.T) {
+		fixture.Require(t, "duckdb")
+		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB")...)
 
-	ran := 0
-	for _, e := range console.Examples(string(readFile(t, filepath.Join(fixture.Root(t), "docs", "cookbook.md")))) {
-		if !sourceIsLocal.MatchString(e.Command) && !slices.Contains(otherHeadings, e.Heading) {
-			shell.MustRun(t, e)
-			ran++
-		}
-	}
-	if want := 51; ran < want {
-		t.Errorf("%d examples ran, want at least %d", ran, want)
-	}
-	t.Run("SQL", func(t *testing.T) { testCookbookSQL(t, shell) })
-}
-
-// otherHeadings are the sections of the cookbook that need DuckDB or a dead broker.
-var otherHeadings = []string{
-	"SQL and Parquet", "SQL through a pipe", "SQL on decoded values",
-	"Decoded values of a dead broker", "SQL on a dead broker",
-}
-
-// testCookbookSQL runs the sections that need DuckDB in a shell that has a cluster mounted on log.
-func testCookbookSQL(t *testing.T, shell *console.Shell) {
-	fixture.Require(t, "duckdb")
-	shell.MustRun(t, console.Load(t, "docs/cookbook.md", "SQL and Parquet", "SQL through a pipe", "SQL on decoded values")...)
-
-	// The files of the recipes are measured at once. This one isn't.
-	shell.MustRun(t,
-		console.Example{Command: "mkdir log/topics/large && cat orders.jsonl orders.jsonl orders.jsonl >> log/large-0/write"},
-		console.Example{Command: `duckdb -csv -noheader sql.db "SELECT count(*) FROM records('log/large-0/records.jsonl')"`, Want: "60000\n"})
+		// The files of the recipes are measured at once. This one isn't.
+		shell.MustRun(t,
+			console.Example{Command: "mkdir log/topics/large && seq 1000000 >> log/large-0/write"},
+			console.Example{Command: `duckdb -csv -noheader -c "SELECT count(*) FROM 'log/large-0/records.jsonl'"`, Want: "1000000\n"})
+	})
 }
