@@ -99,6 +99,9 @@ func checkPartition(t *testing.T, dir string, records []fixture.Record) {
 
 // checkLegacy compares logs of formats 0 and 1 with the records that were written to them. For
 // format 1, the expected records have no timestamp type.
+//
+// klogfs reads both formats like format 2, also if they are compressed. Format 0 has no timestamps: the timestamp is -1,
+// its type is NoTimestampType, and the mtime is in 1970.
 func checkLegacy(t *testing.T, truth, point string) {
 	files, err := filepath.Glob(filepath.Join(truth, "legacy-*.jsonl"))
 	if err != nil || len(files) != 8 {
