@@ -18,7 +18,8 @@ import (
 )
 
 // After a kill or a power failure at any step, a topic has all of its new partitions and its configuration, or nothing of
-// them. Readers see the same before the store is opened again.
+// them. Readers see the same before the store is opened again. This holds for a new topic and for one that grows, as with
+// klogfs topic create and alter --partitions.
 func TestCreationIsAtomic(t *testing.T) {
 	settings := map[string]string{"retention.ms": "-1"}
 	create := func(n int32) func(*logstore.Store) error {

@@ -63,8 +63,8 @@ func TestCommitsOfDeletedTopic(t *testing.T) {
 	}
 }
 
-// TestDeleteDuringStart: while a start reads __consumer_offsets, a topic can be deleted. Its
-// commits are deleted at the end of the start. A partition can't be added yet.
+// TestDeleteDuringStart: while a start reads __consumer_offsets, a topic can be deleted. Its commits are deleted at the end
+// of the start. A partition can't be added yet. That fails with ErrRecovering, which is EAGAIN in a mount.
 func TestDeleteDuringStart(t *testing.T) {
 	dir := t.TempDir()
 	s := teststore.Open(t, dir, logstore.Options{Config: teststore.FewOffsets})

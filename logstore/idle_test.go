@@ -16,6 +16,10 @@ import (
 
 // TestDeletedFilesAreClosed checks that a store that nobody uses doesn't keep the disk space of files that a broker
 // has deleted.
+//
+// It closes such a file at the next look at its partition, or within 30 seconds, or within log.retention.check.interval.ms if
+// that is shorter. The file stays open while a program has it open in raw/ or segments/, or has one of its large records
+// open.
 func TestDeletedFilesAreClosed(t *testing.T) {
 	for name, change := range map[string]func(path string) error{
 		"retention":         os.Remove,

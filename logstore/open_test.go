@@ -168,6 +168,9 @@ func TestMarkerIsChecked(t *testing.T) {
 }
 
 // TestIgnored checks that ignored entries of log directories are reported, as long as they exist.
+//
+// These are entries that aren't partitions, symbolic links, and a partition that an earlier log directory already has.
+// "ignored" in the root's status has the "logDir", "name" and "reason" of each.
 func TestIgnored(t *testing.T) {
 	first, second := teststore.NewBroker(t, testbatch.Log(t, 0, 10, "a")), teststore.NewBroker(t, testbatch.Log(t, 0, 20, "b"))
 	if err := os.Symlink(filepath.Join(second.Dir, "p-0"), filepath.Join(first.Dir, "link-0")); err != nil {

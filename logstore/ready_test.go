@@ -69,8 +69,9 @@ func crashedStore(t *testing.T) string {
 	return dir
 }
 
-// TestOpenInBackground opens a store in the background. Each partition can be used as soon as its
-// own log was read.
+// TestOpenInBackground opens a store in the background. Each partition can be used as soon as its own log was read. Until
+// then, operations fail with ErrRecovering, and a mount waits. "recovery" in the status tells how many "bytes" of "total"
+// have been read.
 func TestOpenInBackground(t *testing.T) {
 	dir := crashedStore(t)
 	gate := make(chan struct{})
@@ -116,7 +117,8 @@ func TestOpenInBackground(t *testing.T) {
 	}
 }
 
-// TestSizingProgress checks that the progress of MeasureSizes exists only while that runs.
+// TestSizingProgress checks that the progress of MeasureSizes exists only while that runs. It is "sizing" in the root's
+// status, and tells how many "bytes" of "total" have been measured.
 func TestSizingProgress(t *testing.T) {
 	dir := crashedStore(t)
 	// If the sizes were saved, MeasureSizes would read the log to check them, before it has a progress.

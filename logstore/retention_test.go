@@ -89,8 +89,8 @@ func TestDayOfTraffic(t *testing.T) {
 	}
 }
 
-// TestIdleLogEnds checks that retention also deletes the active segment of an idle log. The next
-// record gets the next offset.
+// TestIdleLogEnds checks that retention also deletes the active segment of an idle log. The next record gets the next offset.
+// If all segments can be deleted, retention first begins a new one.
 func TestIdleLogEnds(t *testing.T) {
 	t.Parallel()
 	c := &clock{1_800_000_000_000}

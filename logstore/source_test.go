@@ -17,6 +17,9 @@ import (
 )
 
 // TestFollowBroker reads a log while a broker appends, rolls, and truncates it.
+//
+// A follower looks for new records every 20 to 100 ms in a broker's directory, less often if the last one is old, and every
+// 20 ms in a mirror. klogfs follow looks every 50 to 250 ms.
 func TestFollowBroker(t *testing.T) {
 	b := teststore.NewBroker(t, testbatch.Log(t, 0, 10, "a"))
 	s := teststore.Open(t, b.Dir, logstore.Options{})

@@ -155,8 +155,8 @@ func TestKeysOfPartialTopic(t *testing.T) {
 	}
 }
 
-// TestKeyInSeveralPartitions checks that a key is first looked up in the partition of its hash, and
-// that it is deleted in all partitions.
+// TestKeyInSeveralPartitions checks that a key is first looked up in the partition of its hash, and that it is deleted in all
+// partitions. If the partition of its hash doesn't have the key, the first one that has it counts.
 func TestKeyInSeveralPartitions(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New()})
 	if err := s.CreateTopic("t", 3, map[string]string{"cleanup.policy": "compact"}); err != nil {

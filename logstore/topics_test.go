@@ -49,6 +49,8 @@ func TestTopicsAfterReopening(t *testing.T) {
 	}
 }
 
+// TestTopicErrors checks the errors of invalid changes of topics. Kafka reserves the name __cluster_metadata, so it is
+// invalid.
 func TestTopicErrors(t *testing.T) {
 	s := teststore.Open(t, "/logs", logstore.Options{Disk: memdisk.New()})
 	teststore.NewTopic(t, s, "t", nil)

@@ -56,6 +56,9 @@ func TestCompactDeadline(t *testing.T) {
 
 // TestDirtiestFirst: the cleaner cleans the dirtiest log first. It skips a damaged log for a while
 // and cleans the others.
+//
+// A log needs cleaning if more than min.cleanable.dirty.ratio of it was never cleaned. A log that can't be cleaned stays as
+// it is, and the cleaner tries again after 10 minutes. Meanwhile, "uncleanable" in its status has the reason.
 func TestDirtiestFirst(t *testing.T) {
 	t.Parallel()
 	s := memStore(t)

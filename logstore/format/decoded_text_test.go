@@ -98,6 +98,13 @@ var fieldKinds = []fieldKind{
 func nested(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 
 // TestDecodedFields checks each kind of key with each kind of value.
+//
+// In the format Decoded, JSON without an ID is unchanged, except that line breaks become spaces and the space around it is
+// left out. Other text becomes a string, binary data {"base64":"…"}, and null stays null. JSON that is nested more than 100
+// levels deep becomes a string, too.
+//
+// JSONL has the field "decoded" if the key or the value has an ID. A part without an ID is shown there as in the format
+// Decoded. A part that can't be decoded is left out, and "decoded.error" says why.
 func TestDecodedFields(t *testing.T) {
 	long, wide := strings.Repeat("a", 20*pieceSize), "["+strings.Repeat(`"[\"[",[],`, 200)+"0]"
 	kinds := append([]fieldKind{

@@ -26,6 +26,8 @@ func parsed(f Format, line string) (ProducerRecord, error) {
 
 const noTime = -7 // the timestamp of a record if its line has none
 
+// TestParseJSONLine checks valid lines. The parser ignores the other fields of records.jsonl, so that its lines can be
+// written again. LineWriter lets a line with "decoded" be 64 MiB longer than others.
 func TestParseJSONLine(t *testing.T) {
 	h := func(nameAndValue ...[]byte) (headers []batch.RecordHeader) {
 		for i := 0; i < len(nameAndValue); i += 2 {

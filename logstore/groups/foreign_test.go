@@ -24,6 +24,8 @@ func (s *testStore) appendForeign(group string, key, value []byte) {
 	}
 }
 
+// TestImpossibleCommits checks that klogfs ignores a commit with an invalid topic name, a negative partition or a negative
+// offset. So klogfs groups, top and the metrics don't show it. Deleting the whole group removes it.
 func TestImpossibleCommits(t *testing.T) {
 	s := newStore(t, t.TempDir(), true)
 	s.createTopic("t", 1, nil)
@@ -54,6 +56,8 @@ func TestImpossibleCommits(t *testing.T) {
 	}
 }
 
+// TestShareGroup checks that each operation on a share group fails. Such a group has no committed offsets, so it isn't
+// listed, and has no lag in top or the metrics.
 func TestShareGroup(t *testing.T) {
 	s, tp := newStore(t, t.TempDir(), true), layout.TopicPartition{Topic: "t"}
 	s.createTopic("t", 1, nil)

@@ -29,6 +29,9 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 
 // TestLeaderEpochs checks that a log gets a new leader epoch each time that it is opened and
 // written to, in its batches, in the checkpoint and in answers.
+//
+// The epoch is one higher than the last, and its first record adds it to the checkpoint. A recovery cuts off records of an
+// older epoch that a crash has left after that record.
 func TestLeaderEpochs(t *testing.T) {
 	dir := t.TempDir()
 	for range 3 {

@@ -12,8 +12,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestFutureSegments checks that the status names segments with a timestamp in the future.
-// Retention never deletes them.
+// TestFutureSegments checks that the status names segments with a timestamp in the future. Retention never deletes them.
+// "future" has the base offset of each as "segment", and its "maxTimestamp".
 func TestFutureSegments(t *testing.T) {
 	const future = 4102444800000
 	dir := testbatch.Broker(t, map[int64][]byte{

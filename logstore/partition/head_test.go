@@ -48,6 +48,10 @@ func TestDeletionInRetention(t *testing.T) {
 }
 
 // TestRetainedSegments checks that retention deletes the same segments as Kafka.
+//
+// retention.ms deletes a segment whose newest record is older. Without timestamps, the age of the file counts.
+// retention.bytes deletes a segment if the log has that size even without it. A segment below the log start is always
+// deleted. Without delete in cleanup.policy, only that rule applies.
 func TestRetainedSegments(t *testing.T) {
 	t.Parallel()
 	const now = testNow

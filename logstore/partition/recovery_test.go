@@ -19,6 +19,10 @@ import (
 
 // TestTornTailAtEveryByte truncates a log within its last batch. The log must end before that
 // batch, even if the shutdown marker and the checkpoints are wrong.
+//
+// After a clean stop, a start checks only the end of the last segment, from its last index entry on. A file that ends early,
+// as in an older copy, is not damaged: new records follow at its end. Unless the bytes that are cut off are zeros, klogfs
+// keeps them as <segment>.log.cut-<position>. It keeps later segments as <segment>.log.unreachable.
 func TestTornTailAtEveryByte(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir, options{})

@@ -9,7 +9,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestRollByTime checks that segments roll by the timestamps of their records, not by the clock.
+// TestRollByTime checks that segments roll by the timestamps of their records, not by the clock. A record begins a new
+// segment if it is more than segment.ms younger than the segment's first batch.
 func TestRollByTime(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -37,7 +38,8 @@ func TestRollByTime(t *testing.T) {
 	}
 }
 
-// TestRollJitter checks that logs that begin at the same time roll at different times.
+// TestRollJitter checks that logs that begin at the same time roll at different times. Each segment subtracts its own random
+// part of segment.jitter.ms from segment.ms.
 func TestRollJitter(t *testing.T) {
 	s := openStore(t, "/log", options{disk: memdisk.New(), topic: map[string]string{"segment.ms": "1000000", "segment.jitter.ms": "500000"}})
 	ages := map[int64]bool{}
@@ -58,8 +60,8 @@ func TestRollJitter(t *testing.T) {
 	}
 }
 
-// TestPreallocate checks that a segment's log file has the size of a full segment while it grows,
-// and afterwards the size of its batches.
+// TestPreallocate checks that a segment's log file has the size of a full segment while it grows, and afterwards the size of
+// its batches. The unused part is removed when the segment is sealed or the store is closed.
 func TestPreallocate(t *testing.T) {
 	s := openStore(t, "/log", options{disk: memdisk.New(), topic: map[string]string{"preallocate": "true", "segment.bytes": "1000"}})
 	p := s.log(t, "t-0")

@@ -17,8 +17,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestDivergesAt checks that a follower gets to the log of its leader by asking for its newest
-// epoch until the leader knows it.
+// TestDivergesAt checks that a follower gets to the log of its leader by asking for its newest epoch until the leader knows
+// it. For each answer, DivergesAt returns the offset from which on the follower must drop its records.
 func TestDivergesAt(t *testing.T) {
 	s := openStore(t, t.TempDir(), options{})
 	follower := s.log(t, "follower-0")

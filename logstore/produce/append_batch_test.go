@@ -28,7 +28,8 @@ func patched(raw []byte, at int, with ...byte) []byte {
 	return raw
 }
 
-// An invalid batch is refused with the reason. It is not stored and uses no offset.
+// An invalid batch is refused with the reason. It is not stored and uses no offset. In write.batch, it gives EINVAL, and the
+// batches before it are stored.
 func TestRefusedBatches(t *testing.T) {
 	const attributes, lastOffsetDelta, producerID, count, records = 21, 23, 43, 57, 61
 	good := testbatch.New(t, batch.BuilderOptions{}, testbatch.Keyed(1000, "one", "two"))
@@ -72,8 +73,8 @@ func TestRefusedBatches(t *testing.T) {
 	}
 }
 
-// The topic's configuration determines which records are valid. It doesn't matter who has encoded
-// them.
+// The topic's configuration determines which records are valid. It doesn't matter who has encoded them. The limits for
+// timestamps apply only with CreateTime. A compacted topic refuses all plain lines, because they have no key.
 func TestRecordRules(t *testing.T) {
 	const now = testNow
 	for _, c := range []struct {
@@ -150,7 +151,8 @@ func TestBatchesInPieces(t *testing.T) {
 	})
 }
 
-// Flush returns an error for an incomplete batch and doesn't store it.
+// Flush returns an error for an incomplete batch and doesn't store it. Write refuses a batch over max.message.bytes as soon
+// as it has the header.
 func TestIncompleteBatch(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"max.message.bytes": "1000"})
 	raw := testbatch.New(t, batch.BuilderOptions{}, testbatch.Keyed(1000, "one"))
@@ -167,8 +169,8 @@ func TestIncompleteBatch(t *testing.T) {
 	}
 }
 
-// The log assigns the offset, the codec and, with LogAppendTime, the timestamps of a batch. The rest
-// stays unchanged.
+// The log assigns the offset, the codec and, with LogAppendTime, the timestamps of a batch. The rest stays unchanged. If
+// compression.type is a codec, a batch with another codec is compressed again. With producer, it keeps its codec.
 func TestProducedBatchIsStored(t *testing.T) {
 	headers := []batch.RecordHeader{{Key: []byte("h")}, {Key: []byte("h"), Value: []byte("v")}}
 	raw := testbatch.New(t, batch.BuilderOptions{Codec: batch.CodecGzip, Producer: &batch.Producer{ID: 7, Epoch: 2, BaseSequence: 3}, Transactional: true},

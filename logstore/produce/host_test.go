@@ -44,6 +44,7 @@ func writeInPieces(w *LineWriter, text string, size int) error {
 	return w.Flush()
 }
 
+// A byte order mark, CRLF and blank lines make no difference in TSV and JSONL. Lines keep their numbers in messages.
 func TestSavedFilesAreLikeCleanOnes(t *testing.T) {
 	for f, lines := range map[format.Format][2]string{
 		format.TSV: {"a\tone", "b\ttwo"}, format.JSONL: {`{"key":"a","value":"one"}`, `{"key":"b","value":"two"}`},
@@ -77,6 +78,8 @@ func TestKeyWithByteOrderMarkIsCopied(t *testing.T) {
 	}
 }
 
+// TSV and JSONL refuse UTF-16 and UTF-32, and the error has the iconv command that converts the text. Plain lines are stored,
+// with one warning.
 func TestUTF16(t *testing.T) {
 	for _, input := range []string{"\xff\xfek\x00\t\x00v\x00\n\x00l\x00\t\x00w\x00\n\x00", "\x00k\x00\t\x00v\x00\n\x00l\x00\t\x00w\x00\n"} {
 		p, _ := newProducer(t, nil)
@@ -98,6 +101,8 @@ func TestUTF16(t *testing.T) {
 	}
 }
 
+// A timestamp that looks like seconds or a date, or is older than retention.ms, is stored as it is, because a copy must be
+// exact. The first one of a writer gets a warning.
 func TestOddTimestamps(t *testing.T) {
 	for _, c := range []struct {
 		timestamp       int64

@@ -12,6 +12,11 @@ import (
 
 // TestProducerSequence checks which batches of producers are accepted, which are duplicates, and
 // which are refused. Kafka's ProducerAppendInfo has the same rules.
+//
+// A batch is appended if it continues its producer's sequence, or if the producer is unknown. A repeat of one of the
+// producer's last five batches isn't stored again, and AppendBatch returns the offsets of the stored batch. The log refuses a
+// gap in the sequence, a part of a stored batch, a new epoch that doesn't begin with 0, an older epoch, a batch outside the
+// producer's open transaction, and a marker of an older coordinator.
 func TestProducerSequence(t *testing.T) {
 	const id = 7
 	data := func(epoch int16, sequence int32, records int) []byte {
@@ -77,8 +82,9 @@ func TestProducerSequence(t *testing.T) {
 	}
 }
 
-// TestExpiredProducers checks that old producers are forgotten unless they have an open
-// transaction.
+// TestExpiredProducers checks that old producers are forgotten unless they have an open transaction. A producer is old after
+// producer.id.expiration.ms without a record. Beyond 100,000 producers, a log first forgets those that have been idle for
+// longest.
 func TestExpiredProducers(t *testing.T) {
 	p, _ := newProducer(t, nil)
 	for _, raw := range [][]byte{testbatch.Sent(t, 1000, false, 1, 0, 0, 1), testbatch.Sent(t, 1000, true, 2, 0, 0, 1)} {

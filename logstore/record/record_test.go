@@ -13,8 +13,9 @@ import (
 
 func TestMain(m *testing.M) { fixture.Main(m) }
 
-// TestDecodedRecords checks that the JSON of each record in the internal topics has the decoded key
-// and value.
+// TestDecodedRecords checks that the JSON of each record in the internal topics has the decoded key and value. They are as
+// Kafka's dump tool prints them. The internal topics are __consumer_offsets, __transaction_state, __share_group_state and
+// __cluster_metadata.
 func TestDecodedRecords(t *testing.T) {
 	dir := fixture.Unpack(t, "logs")
 	d := testlog.NewDir(dir, false)

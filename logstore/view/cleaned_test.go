@@ -141,8 +141,9 @@ func TestCleanedAfterTransaction(t *testing.T) {
 	}
 }
 
-// TestCleanedWithinLargeBatch has a reader that pauses in a large batch, and leaves its memory to others. Then the
-// text moves. The reader must get the rest of its line, or an error if a large record was removed.
+// TestCleanedWithinLargeBatch has a reader that pauses in a large batch, and leaves its memory to others. Then the text
+// moves. The reader must get the rest of its line, or an error if a large record was removed. That error is ESTALE, and a
+// large record has more than 1 MiB.
 func TestCleanedWithinLargeBatch(t *testing.T) {
 	const large = 2 << 20
 	for _, c := range []struct {

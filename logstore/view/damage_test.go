@@ -43,8 +43,8 @@ func damagedDisk(t *testing.T, offset int64) disk.FS {
 	return d
 }
 
-// TestStopsAtDamage checks that a reader stops at a damaged batch at the start or end of a segment,
-// and at an entry of the text index. A reader that starts after the damage doesn't notice it.
+// TestStopsAtDamage checks that a reader stops at a damaged batch at the start or end of a segment, and at an entry of the
+// text index. A reader that starts after the damage doesn't notice it. A damaged batch takes up no bytes in a view.
 func TestStopsAtDamage(t *testing.T) {
 	for damaged := range int64(12) {
 		d := damagedDisk(t, damaged)

@@ -16,8 +16,8 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// TestCacheDir checks that the text indexes of a broker's log are saved in the cache directory, and
-// used until the log changes.
+// TestCacheDir checks that the text indexes of a broker's log are saved in the cache directory, and used until the log
+// changes. With read_committed, the directory also has those of a store.
 func TestCacheDir(t *testing.T) {
 	for _, isolation := range []txn.Isolation{txn.ReadUncommitted, txn.ReadCommitted} {
 		t.Run(isolation.String(), func(t *testing.T) { checkCacheDir(t, isolation) })
@@ -180,7 +180,8 @@ func TestIndexOfGrownLog(t *testing.T) {
 	}
 }
 
-// TestIndexIsSavedAgain checks that an index that couldn't be written is saved later.
+// TestIndexIsSavedAgain checks that an index that couldn't be written is saved later. Meanwhile, a mount only logs a warning,
+// but SaveTexts fails, and so does klogfs warm --sizes.
 func TestIndexIsSavedAgain(t *testing.T) {
 	d := memdisk.New()
 	s := newStore(d)

@@ -25,9 +25,9 @@ type modelLog struct {
 	starts []int // the position of each record in text
 }
 
-// TestReadersShareMemory has readers, lookups and writers of several logs. Their batches need
-// between nothing and most of the memory for decoding. Some calls are canceled. No call may hang,
-// and each must return the right bytes.
+// TestReadersShareMemory has readers, lookups and writers of several logs. Their batches need between nothing and most of the
+// memory for decoding. Some calls are canceled. No call may hang, and each must return the right bytes. Readers take turns:
+// an idle one gives its memory to others, and a waiting one can be interrupted.
 func TestReadersShareMemory(t *testing.T) {
 	s := newStore(memdisk.New())
 	s.env.Segments.Budget = batch.NewBudget(4 << 20)

@@ -90,7 +90,8 @@ func TestSelections(t *testing.T) {
 	}
 }
 
-// TestSelectionGrows checks selections of records that are appended later.
+// TestSelectionGrows checks selections of records that are appended later. A range without an end, or with one past the end
+// of the log, grows with the log.
 func TestSelectionGrows(t *testing.T) {
 	l := newLog(t, map[string]string{"segment.bytes": "200"})
 	for i := range 10 {

@@ -20,8 +20,9 @@ import (
 	"klogfs/internal/test/testbatch"
 )
 
-// TestForeignGroups has groups that aren't consumer groups, and commits for partitions that can't exist. It looks at them
-// in the cluster, on the broker's disk, and in a store that has adopted that.
+// TestForeignGroups has groups that aren't consumer groups, and commits for partitions that can't exist. It looks at them in
+// the cluster, on the broker's disk, and in a store that has adopted that. A streams group is shown like a consumer group. A
+// group whose members aren't consumers, such as the workers of Kafka Connect, is refused like a share group.
 func TestForeignGroups(t *testing.T) {
 	fixture.Require(t, "/dev/fuse")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{

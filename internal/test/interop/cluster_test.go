@@ -26,6 +26,15 @@ const (
 
 // TestMountOfCluster mounts a cluster of three nodes. The subtests share the cluster, but each has
 // its own topics and mounts, and can run alone.
+//
+// With --follow, klogfs cat waits for a partition without a leader, or for a cluster that is down, and says so after 5
+// seconds. It fails if it can't reach the cluster at the start (MissingNode, Outage). It prints each record once while
+// leaders change (Kills). It prints a new partition, a new topic that matches, and a topic that is created again from their
+// first record (CatFollow).
+//
+// A topic's status.json has "replicas": the "leader", "all" and "inSync" brokers of each partition (MissingNode). In that of
+// the root, "cluster" has "address", "id", the number of "brokers", and --timeout as "timeoutMs". It counts "fetches",
+// "fetchedBytes" and "producedBatches" since the mount (OnDemand), and has "cacheBytes" of "cacheLimit" (SmallCache).
 func TestMountOfCluster(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "bash", "cat", "grep", "head", "sleep", "tail")
 	nodes := kafkatest.Require(t).NewCluster(t, map[string]string{

@@ -11,9 +11,9 @@ import (
 	"klogfs/logstore/produce"
 )
 
-// TestKeysOfRunningBroker reads a compacted topic while its broker runs. Kafka's producer must
-// send each key to the partition that klogfs computes. klogfs must find the newest value of each
-// key, although no cleaner has run yet.
+// TestKeysOfRunningBroker reads a compacted topic while its broker runs. Kafka's producer must send each key to the partition
+// that klogfs computes. klogfs must find the newest value of each key, although no cleaner has run yet. The partition is
+// murmur2 of the key, made positive, modulo the number of partitions.
 func TestKeysOfRunningBroker(t *testing.T) {
 	t.Parallel()
 	k := kafkatest.Require(t)

@@ -21,6 +21,9 @@ import (
 const secureTimeout = 2 * time.Minute
 
 // TestSecureBroker runs klogfs mirror and klogfs mount with a broker that has TLS, SASL and ACLs.
+//
+// On the mount of a cluster, klogfs cat needs no --command-config, and the mount's --timeout applies. A topic that the user
+// may not read is an error that asks for an ACL. A pattern leaves out the topics that the user may not describe.
 func TestSecureBroker(t *testing.T) {
 	t.Parallel()
 	s := secureStart(t)

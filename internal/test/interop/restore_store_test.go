@@ -75,7 +75,8 @@ var eagerRetention = map[string]string{
 	"offsets.retention.check.interval.ms": "200", "offsets.retention.minutes": "1",
 }
 
-// TestRestoreOfStore starts a broker on a copy of raw/ of a store. It is the test to run with each release of Kafka.
+// TestRestoreOfStore starts a broker on a copy of raw/ of a store. It is the test to run with each release of Kafka. The copy
+// needs klogfs restore, because a broker looks up its topics in the metadata log, which a store doesn't have.
 func TestRestoreOfStore(t *testing.T) {
 	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "rsync")

@@ -28,9 +28,9 @@ type fileState struct {
 	sum   [sha256.Size]byte
 }
 
-// TestMountOfRunningBroker mounts the log directory of a running broker that receives records.
-// The mount must show the records that a consumer receives, and new topics. It must not change
-// the directory.
+// TestMountOfRunningBroker mounts the log directory of a running broker that receives records. The mount must show the
+// records that a consumer receives, and new topics. It must not change the directory. A directory is a broker's if it has
+// meta.properties or partitions, but no klogfs.json. klogfs mounts it read-only, and takes no lock.
 func TestMountOfRunningBroker(t *testing.T) {
 	t.Parallel()
 	fixture.Require(t, "/dev/fuse")

@@ -39,6 +39,9 @@ var shortScripts = []string{"values", "groups", "follow"}
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
 // of a running broker, on a mirror of that broker, and on a mount of kafka://. The scripts are in
 // testdata/sources, and its README explains their format. Each script has its own topics.
+//
+// klogfs cat prints the same bytes for a cluster, its broker's disk, its mirror and their mounts, with the records that kcat
+// gets. It doesn't create a topic that is missing.
 func TestFourSources(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "bash", "busybox", "cmp", "flock", "getfattr", "jq")
 	set := startSources(t)

@@ -16,6 +16,9 @@ import (
 
 // TestAppendAgainstModel appends random lines to a log with a random configuration, sometimes
 // reopens it, and compares it with a list.
+//
+// A new segment begins if the active one would exceed segment.bytes. It also begins if an index has reached
+// segment.index.bytes, or if the segment's offsets would span more than 2³¹ − 1.
 func TestAppendAgainstModel(t *testing.T) {
 	t.Parallel()
 	fixture.Check(t, func(rt *rapid.T) {

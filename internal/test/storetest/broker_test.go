@@ -252,6 +252,9 @@ func TestCleanerIsFaster(t *testing.T) {
 
 // TestGarbageTailIsReadOnce checks that garbage after the last batch of a broker's log is read only
 // once.
+//
+// The log ends with its last complete batch. "torn" in the status has the "segment", "position" and "bytes" of the data after
+// it, which the broker is writing or a crash has left. Preallocated space is not torn.
 func TestGarbageTailIsReadOnce(t *testing.T) {
 	noise := make([]byte, 4<<20)
 	random := rand.New(rand.NewPCG(1, 2))

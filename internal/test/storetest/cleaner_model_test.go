@@ -97,6 +97,11 @@ func stored(t *rapid.T, p *logstore.Partition) []modelRecord {
 
 // TestCompactAgainstModel: after any sequence of appends, transactions, rolls and passes, a log has
 // exactly the expected records, also after a restart.
+//
+// A pass cleans the sealed segments, up to the first one that has the last stable offset or a record younger than
+// min.compaction.lag.ms. It merges segments that have shrunk, up to segment.bytes, and removes the records of aborted
+// transactions. Tombstones and markers stay for delete.retention.ms after the first pass that saw them. A marker also stays
+// as long as its transaction has a record.
 func TestCompactAgainstModel(t *testing.T) {
 	t.Parallel()
 	fixture.Check(t, func(rt *rapid.T) {

@@ -33,9 +33,9 @@ func markerBatch(t *testing.T, base, producer int64, version, kind int16) []byte
 	return testbatch.At(t, base, opts, func(b *batch.Builder) { b.Append(1000, key, make([]byte, 6), nil) })
 }
 
-// TestReadCommitted checks that a reader of committed records gets no record of an aborted
-// transaction, and none after the start of the first open one. The log has several segments and
-// markers of unknown types.
+// TestReadCommitted checks that a reader of committed records gets no record of an aborted transaction, and none after the
+// start of the first open one. The log has several segments and markers of unknown types. As in Kafka, a marker of an unknown
+// type ends no transaction, and a later version is read as the first one.
 func TestReadCommitted(t *testing.T) {
 	const abort, commit, unknown = 0, 1, 9
 	first := slices.Concat(

@@ -79,6 +79,9 @@ var places = regexp.MustCompile(`(?m)^{"topic":"[^"]*","partition":\d+,"offset":
 
 // TestReplayedLogs writes the batches that a broker has received to a new store. The segments with
 // their indexes, aborted transactions and producers must be equal to the broker's files.
+//
+// Transactional batches and markers move the last stable offset, and an aborted transaction gets an entry in .txnindex. A new
+// segment, a clean stop and a recovery each write a snapshot of the producers. klogfs keeps the same snapshots as Kafka.
 func TestReplayedLogs(t *testing.T) {
 	t.Parallel()
 	logs, own, files := fixture.Unpack(t, "logs"), t.TempDir(), 0

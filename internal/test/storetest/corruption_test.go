@@ -125,9 +125,9 @@ func (s *sample) positions() []int {
 	return all
 }
 
-// TestCorruptionMatrix changes bytes of a log. All records of the other batches can still be read.
-// Each record of the batch itself can be read or is an error, unless the byte is in the base offset
-// or the leader epoch, which no checksum covers.
+// TestCorruptionMatrix changes bytes of a log. All records of the other batches can still be read. Each record of the batch
+// itself can be read or is an error, unless the byte is in the base offset or the leader epoch, which no checksum covers.
+// After the damage, reading resumes at the next batch whose checksum is right.
 func TestCorruptionMatrix(t *testing.T) {
 	for name, s := range samples(t) {
 		t.Run(name, func(t *testing.T) {

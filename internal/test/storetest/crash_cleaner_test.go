@@ -96,8 +96,8 @@ func eachRecovery(t *testing.T, make func(d *memdisk.Disk) *logstore.Store, veri
 	}
 }
 
-// TestCrashInCleaning interrupts a pass at each of its calls, and the following starts. No key
-// loses its newest value, and the next pass finishes the work.
+// TestCrashInCleaning interrupts a pass at each of its calls, and the following starts. No key loses its newest value, and
+// the next pass finishes the work. If the pass was replacing segments, the next start finishes that.
 func TestCrashInCleaning(t *testing.T) {
 	t.Parallel()
 	const records, keys = 60, 5

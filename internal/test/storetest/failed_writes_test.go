@@ -177,8 +177,8 @@ func TestTopicWriteError(t *testing.T) {
 	}
 }
 
-// TestUnreadablePartition checks that a partition that can't be opened is offline, and others are
-// not.
+// TestUnreadablePartition checks that a partition that can't be opened is offline, and others are not. Its reads and writes
+// fail with ErrOffline, which is EIO in a mount, and its status has the reason.
 func TestUnreadablePartition(t *testing.T) {
 	running := t.TempDir()
 	s := openStore(t, running, logstore.Options{})

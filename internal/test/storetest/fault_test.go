@@ -98,8 +98,9 @@ func (w *world) readAll() {
 	}
 }
 
-// TestFaultInCleaning makes one call of a pass of the cleaner fail. No key loses its newest value:
-// not then, not in the next passes, and not at the next start.
+// TestFaultInCleaning makes one call of a pass of the cleaner fail. No key loses its newest value: not then, not in the next
+// passes, and not at the next start. After an error while segments are replaced, the log stays usable. The next start
+// finishes the replacement, and then the log can be cleaned again.
 func TestFaultInCleaning(t *testing.T) {
 	t.Parallel()
 	const keys = 5

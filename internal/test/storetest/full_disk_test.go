@@ -64,8 +64,9 @@ func checkpoint(t *testing.T, p *logstore.Partition) {
 	}
 }
 
-// TestDeleteRecordsOnFullDisk deletes records on a full disk. If removing segments frees the space
-// for the checkpoint, it succeeds. Otherwise, the records are still there, also after a restart.
+// TestDeleteRecordsOnFullDisk deletes records on a full disk. If removing segments frees the space for the checkpoint, it
+// succeeds. Otherwise, the records are still there, also after a restart. After such an error, the log starts at its first
+// remaining segment, or where it started before.
 func TestDeleteRecordsOnFullDisk(t *testing.T) {
 	t.Parallel()
 	var d faultDisk
@@ -158,8 +159,8 @@ func TestCrashWhileDeletingOnFullDisk(t *testing.T) {
 	}
 }
 
-// TestTornTailOnFullDisk: a start on a full disk can't save the torn tail that a crash has left.
-// The log can be read, and accepts writes as soon as there is space.
+// TestTornTailOnFullDisk: a start on a full disk can't save the torn tail that a crash has left. The log can be read, and
+// accepts writes as soon as there is space. The first write that finds space cuts the tail off.
 func TestTornTailOnFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir, logstore.Options{})

@@ -84,8 +84,8 @@ func garbageDir(t testing.TB, random *rand.Rand) string {
 	return dir
 }
 
-// TestGarbage opens a directory of garbage. The valid logs in it can be read, nothing hangs, and
-// nothing is changed.
+// TestGarbage opens a directory of garbage. The valid logs in it can be read, nothing hangs, and nothing is changed. A
+// partition that can't be read is still listed. It is offline: its status has the reason, and each read fails.
 func TestGarbage(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {

@@ -45,6 +45,10 @@ func (l *flippedLog) mustRead() bool {
 // TestFlippedHeaderBits changes each bit in the header of a durable batch. The records of the other
 // batches don't change. Those of the batch itself don't change or are damaged. The log ends at the
 // same offset, and new records are appended there.
+//
+// Damage below the recovery point comes from the disk, not from an incomplete write, so nothing is cut off. No checksum
+// covers the length, the format version or the base offset. klogfs reads a batch despite a wrong length or version if the
+// checksum is right for all bytes up to the next batch. A wrong base offset makes the batch's offsets damaged.
 func TestFlippedHeaderBits(t *testing.T) {
 	for _, compressed := range []bool{false, true} {
 		for damaged := range 3 {

@@ -150,6 +150,10 @@ func TestDamageAtSegmentEnds(t *testing.T) {
 }
 
 // TestLostRecords checks that a log that ends before its recovery point reports lost records.
+//
+// The log opens, and "lost" in its status has the missing offsets as "from" and "to". In a broker's directory, these offsets
+// and the end of a view give ErrLost, which is EIO in a mount. A store logs an error, and appends new records at the log's
+// end.
 func TestLostRecords(t *testing.T) {
 	b := teststore.NewBroker(t, testbatch.Log(t, 0, 10, "a"))
 	fixture.WriteFile(t, filepath.Join(b.Dir, layout.RecoveryPointFile), []byte("0\n1\np 0 25\n"))

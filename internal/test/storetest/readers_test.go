@@ -120,6 +120,9 @@ func positionLine(offset int64, key int) string {
 // TestReadersThroughEverything keeps readers open while segments roll, records are deleted, and the
 // log is cleaned. They get each record that still exists when they reach it, once, complete and in
 // order. A view never becomes shorter for them.
+//
+// Removed records leave gaps in an open view. Its size includes them, and a sequential reader skips them. The remaining
+// records of a cleaned segment get later positions, in the same order.
 func TestReadersThroughEverything(t *testing.T) {
 	for seed := range fixture.Size[uint64](1, 6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

@@ -110,9 +110,9 @@ func TestReplacedWhileOpened(t *testing.T) {
 	}
 }
 
-// TestInterruptedCleaning reads logs after their cleaning was interrupted, in the directory of a
-// broker and in a writable store. A complete swap file replaces the segments that it covers.
-// Incomplete ones, and files that were being created or deleted, are ignored.
+// TestInterruptedCleaning reads logs after their cleaning was interrupted, in the directory of a broker and in a writable
+// store. A complete swap file replaces the segments that it covers. Incomplete ones, and files that were being created or
+// deleted, are ignored. So is a swap file of an unfinished split. A writable store also renames a complete swap file.
 func TestInterruptedCleaning(t *testing.T) {
 	t.Parallel()
 	old := testbatch.Log(t, 0, 100, "old")

@@ -71,6 +71,10 @@ var topicChanges = map[string]topicChange{
 // TestTopicChangesMeetFaults makes each call of the disk fail in each change of topics, once or
 // from then on. The store's answers are consistent, and still true after a restart. No acknowledged
 // record is lost, and every name can be used again.
+//
+// After a failed creation, the topic doesn't exist. After a failed deletion, it is unchanged, or gone if a part of it was
+// already deleted. Then the next start, or creating the same name, finishes the deletion. On a full disk, a deletion fails
+// with ENOSPC if there is no room for klogfs.json.
 func TestTopicChangesMeetFaults(t *testing.T) {
 	t.Parallel()
 	for name, change := range topicChanges {

@@ -25,6 +25,11 @@ import (
 
 // TestTruncateAgainstModel truncates a log repeatedly, with open readers, and compares it with a
 // list.
+//
+// TruncateTo removes the records from an offset on, including the whole batch that contains it. It updates the indexes, the
+// snapshots, the epochs and the cleaner's checkpoint. An open view continues with the records after the new end, and returns
+// them once. With read_committed, it can return a transaction's records again if their marker was removed and another one
+// commits them.
 func TestTruncateAgainstModel(t *testing.T) {
 	t.Parallel()
 	fixture.Check(t, func(rt *rapid.T) {
