@@ -5,6 +5,9 @@ import "github.com/hanwen/go-fuse/v2/fuse"
 // interrupts cancels a request only if a signal asks its caller to end. The kernel does so at any signal, but a
 // request that waits for a cluster can't simply be repeated: records might be stored twice. Reads are left alone. They
 // can be repeated, and one that waits for new records must end at any signal.
+//
+// No signal ends a program that the kernel has queued behind another one: if both share an open file, or look up the same
+// group or unknown topic. It can be ended once the first one goes on. Closing a shared file can wait like that, too.
 type interrupts struct{ fuse.RawFileSystem }
 
 // Lookup filters interrupts.

@@ -31,7 +31,7 @@ func (m *Mount) changesOwner(in *fuse.SetAttrIn) bool {
 	return hasUID && uid != m.opts.UID || hasGID && gid != m.opts.GID
 }
 
-// Fsync calls Fsync of the open file, if it has one.
+// Fsync calls Fsync of the open file, if it has one. Otherwise it succeeds, although it makes no records durable.
 func (n *node) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) syscall.Errno {
 	if h, ok := f.(gofs.FileFsyncer); ok {
 		return h.Fsync(ctx, flags)

@@ -18,7 +18,8 @@ import (
 
 const nameKeys = "keys"
 
-// compacted returns a topic as a source.KeyedTopic. It returns false if the topic isn't compacted.
+// compacted returns a topic as a source.KeyedTopic. It returns false if the topic isn't compacted. Such a topic has no
+// keys/, because retention may delete the newest value of a key while older values of other keys stay.
 func compacted(t TopicLog) (source.KeyedTopic, bool) {
 	keyed, ok := t.(source.KeyedTopic)
 	return keyed, ok && keyed.Compacted()

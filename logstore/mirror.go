@@ -203,7 +203,8 @@ func (m *Mirror) Sync() error {
 	return m.s.writeCheckpoints(m.s.dirs[0])
 }
 
-// FollowLogStarts deletes the records below the log start offsets of the leaders, as far as Keep allows.
+// FollowLogStarts deletes the records below the log start offsets of the leaders, as far as Keep allows. So a duration is a
+// minimum: what the cluster still has stays at any age, and so does a segment with one recent timestamp.
 func (m *Mirror) FollowLogStarts(leaders map[*partition.Log]int64) error {
 	keepSince := m.s.now() - time.Duration(m.Keep()).Milliseconds()
 	switch m.Keep() {

@@ -94,7 +94,8 @@ func (d *dumper) offsetIndexOf(name string, base int64, file offsetEntries) erro
 	return err
 }
 
-// truncatedEntry reports bytes at the end of an index that are not a complete entry.
+// truncatedEntry reports bytes at the end of an index that are not a complete entry. Kafka's tool doesn't mention them, so
+// they count as damage, but don't change the dump.
 func (d *dumper) truncatedEntry(name string, size, entrySize int) {
 	if rest := size % entrySize; rest > 0 {
 		d.damage.found(name, "the last %d bytes, from position %d, are not a complete entry", rest, size-rest)

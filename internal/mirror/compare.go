@@ -11,6 +11,10 @@ import (
 // comparison tells how far the last batch of a copy was compared with the leader's, which is done before anything
 // from that leader is appended. Leader epochs aren't enough: a cluster that was restored from snapshots of its disks
 // uses them again, for other records.
+//
+// This keeps two histories out of one log, but doesn't notice every restore. A shorter log looks like an unclean election,
+// and nothing is compared until the leader has records beyond the copy. If the leader has deleted or compacted the batch,
+// only the epochs are checked.
 type comparison int
 
 const (

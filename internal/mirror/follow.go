@@ -119,11 +119,14 @@ func (r *replica) mayLackTombstones() bool {
 	return r.followsKeys() && !r.isEmpty() && !r.isRefilling() && time.Since(r.complete) > r.deleteRetention()
 }
 
-// followsKeys reports whether the log should have the same keys as the leader's compacted log.
+// followsKeys reports whether the log should have the same keys as the leader's compacted log. An archive may have more than
+// the cluster, so it isn't copied again. It can therefore lack tombstones and markers. For readers of committed records, a
+// transaction without its marker stays open until its producer ends another one.
 func (r *replica) followsKeys() bool { return r.log.Env.Config.Load().Compact && !r.isArchive() }
 
 // isRefilling reports whether the log is being copied from its start without a break. However long that takes, another
-// attempt wouldn't be faster.
+// attempt wouldn't be faster. So, like any consumer, it can miss a tombstone if it takes longer than delete.retention.ms, or
+// if a replica takes over that has cleaned its log that much earlier.
 func (r *replica) isRefilling() bool {
 	return time.Since(r.refilled) < max(r.deleteRetention(), time.Hour)
 }

@@ -119,7 +119,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 }
 
 // checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded by its
-// name. It returns another error as long as that is in doubt.
+// name. It returns another error as long as that is in doubt. Without an ACL on that topic it can't tell, and returns nil.
 func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metadata) error {
 	const name = layout.GroupsTopic
 	id, current := f.store.GroupsTopicID(), meta.Topics[name].ID

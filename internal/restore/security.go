@@ -10,7 +10,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// addACLs adds the ACLs of a mirror.
+// addACLs adds the ACLs of a mirror. They have no effect unless the new nodes have an authorizer.class.name.
 func (b *backup) addACLs(d *mirror.Description) {
 	var incomplete, newer []string
 	for _, a := range d.ACLs {

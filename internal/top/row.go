@@ -68,7 +68,8 @@ type group struct {
 const commitPause = 6
 
 // advance sets the rate of a group from its growth in the last seconds. The growth is spread over the time since the previous
-// commit, and its rate lasts until the next one. Otherwise a steady consumer would jump between 0 and too much.
+// commit, and its rate lasts until the next one. Otherwise a steady consumer would jump between 0 and too much. The first
+// commit after a pause of over commitPause isn't spread, so its rate is too high.
 func (g *group) advance(last group, rate, seconds float64) {
 	switch {
 	case rate > 0 && last.quiet <= commitPause:
@@ -89,7 +90,8 @@ func newRow(tp layout.TopicPartition) *row {
 	return &row{TopicPartition: tp, name: tp.String()}
 }
 
-// measure sets the figures of a partition.
+// measure sets the figures of a partition. The rate of records is that of offsets, so the marker of a transaction counts as
+// one.
 func (r *row) measure(now *activity.Partition, s step) {
 	before := r.part
 	if before == nil || before.ID != now.ID || !known(s.seconds) {

@@ -33,7 +33,8 @@ type Options struct {
 }
 
 // Show runs the display on a terminal until the user quits. It doesn't wait for calls of the source that are in
-// progress then. It returns an error if the first sample fails.
+// progress then. It returns an error if the first sample fails. If the process of a mount is stopped during such a call, the
+// kernel keeps this one from exiting until that process continues or is killed.
 func Show(ctx context.Context, from source.Sampler, opts Options, terminal io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

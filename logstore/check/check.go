@@ -26,7 +26,7 @@ type Finding struct {
 	Problem string `json:"problem"`
 	// Recovery says what the next start of klogfs or the broker will do about it.
 	Recovery string `json:"recovery"`
-	// Damage is set if records are lost, or if the next start doesn't repair the problem.
+	// Damage is set for what should never happen, such as lost records, or a wrong index that no crash explains.
 	Damage bool `json:"damage"`
 }
 

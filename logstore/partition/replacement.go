@@ -140,7 +140,8 @@ type cleanedSegment struct {
 	files   []string
 }
 
-// createCleaned creates a segment with SuffixCleaned. Starts delete such files.
+// createCleaned creates a segment with SuffixCleaned. Starts delete such files. It keeps its new modification time when it
+// replaces the old segment, so rsync copies it again.
 func (p *Log) createCleaned(base int64) (*cleanedSegment, error) {
 	s := &cleanedSegment{p: p, base: base, builder: index.NewBuilder(base, p.Env.IndexInterval())}
 	var err error

@@ -18,6 +18,9 @@ import (
 // first ones. Readers continue with records that are appended at the new end. Possible errors are
 // ErrReadOnly, ErrOffline, ErrDeleted, ErrOffsetOutOfRange for an offset below 0, and errors of the
 // disk. After an error of the disk, the partition may be offline until it is opened again.
+//
+// A known limit: if it removes the marker of a transaction that then ends the other way, views of committed records can
+// miss its records or report damage until the store is opened again. The log itself is right.
 func (p *Log) TruncateTo(offset int64) (int64, error) {
 	switch {
 	case !p.Env.Own:

@@ -46,7 +46,8 @@ func (c coldParts) drop(todo *measureTask) {
 	}
 }
 
-// notResident returns the parts of a range that are mostly not in the page cache, none if that is unknown.
+// notResident returns the parts of a range that are mostly not in the page cache, none if that is unknown. The kernel tells
+// that only to root, the owner of a file, and users who may write to it.
 func notResident(f disk.File, from, to int64) (parts []fileRange) {
 	const step = 2 << 20 // the kernel keeps or drops pages in groups of up to this size
 	if n, err := disk.Resident(f, from, to-from); err != nil || n >= to-from {

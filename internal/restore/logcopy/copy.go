@@ -81,7 +81,7 @@ func newCopier(l *Log, opts Options) *copier {
 	return c
 }
 
-// rewrites reports whether the batches are written one by one.
+// rewrites reports whether the batches are written one by one. Then the copy can't share the blocks of its source.
 func (c *copier) rewrites() bool { return c.rewrite || c.opts.Existing }
 
 // producerID returns the ID that a producer of the source has in the copy.

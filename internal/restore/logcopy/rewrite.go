@@ -74,7 +74,8 @@ func (c *copier) rewriteBatch(w *segment.Walker) error {
 }
 
 // replaceAborts writes the abort markers that damage has destroyed, between the last batch and an offset. Without them,
-// the producer's next marker could commit aborted records.
+// the producer's next marker could commit aborted records. No index lists commit markers, so a transaction whose commit
+// marker is damaged ends as the producer's next one does.
 func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
 	first, _ := slices.BinarySearchFunc(s.aborted, c.next, func(e index.AbortedTxn, next int64) int { return cmp.Compare(e.LastOffset, next) })
 	for _, e := range s.aborted[first:] {

@@ -39,7 +39,8 @@ func (s *Store) limit(ctx context.Context) (context.Context, context.CancelFunc)
 	}
 }
 
-// retry calls attempt until it succeeds, fails for good, or the timeout is over.
+// retry calls attempt until it succeeds, fails for good, or the timeout is over. Each operation has the whole timeout, so
+// during an outage a command that looks at several files, such as ls -l, takes several times as long.
 func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) error {
 	ctx, cancel := s.limit(ctx)
 	defer cancel()

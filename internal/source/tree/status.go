@@ -11,7 +11,7 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// Status describes a mount.
+// Status describes a mount. In a container, PID is the number inside it.
 type Status struct {
 	PID      int       `json:"pid"`
 	NodeID   int       `json:"nodeId"`
