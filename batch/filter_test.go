@@ -12,8 +12,10 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestFilter checks that a filtered batch has the records that were kept, unchanged, and
-// the same producer and offsets.
+// TestFilter checks that a filtered batch has the records that were kept, unchanged, and the same producer and offsets. A
+// changed batch also keeps its codec and timestamps, and an unchanged one keeps its bytes. The cleaner keeps a batch without
+// records if its producer's sequence, or the end of the compacted part, depends on it. Messages of formats 0 and 1 become
+// batches of format 2.
 func TestFilter(t *testing.T) {
 	var f batch.Filter
 	fixture.Check(t, func(rt *rapid.T) {

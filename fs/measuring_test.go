@@ -61,7 +61,9 @@ func (s *slowText) SizeContext(ctx context.Context) (int64, error) {
 	return 77, nil
 }
 
-// TestSharedWait checks that programs wait for one measurement, that it shows, and that each wait can be interrupted.
+// TestSharedWait checks that programs wait for one measurement, that it shows, and that each wait can be interrupted. After a
+// second, the view is in "measuring" of the root's and the partition's status.json, with its file, the first program, the
+// start, the logBytes to read, and how many are waiting.
 func TestSharedWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log fixture.Buffer

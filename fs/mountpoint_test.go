@@ -35,6 +35,7 @@ func TestCheckPlace(t *testing.T) {
 	}
 }
 
+// TestCanonical checks that klogfs follows a mount point that is a symbolic link, even if its target is missing.
 func TestCanonical(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {

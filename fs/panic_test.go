@@ -35,7 +35,8 @@ func (h *panickingLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// TestFaultFailsOneRequest checks that a panic in a request fails only that request.
+// TestFaultFailsOneRequest checks that a panic in a request fails only that request. The request returns EIO, klogfs logs an
+// error with the stack, and the mount continues.
 func TestFaultFailsOneRequest(t *testing.T) {
 	fixture.Require(t, "/dev/fuse")
 	dir := t.TempDir()

@@ -29,6 +29,8 @@ func runWords(words ...string) (output string, code int) {
 	return out.String(), code
 }
 
+// TestFlagsFirst checks how a command line is split. Words after -- are never flags. Flags with one letter can be joined, and
+// the last one can have a value: -iv, -ie PATTERN, -n5.
 func TestFlagsFirst(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                                  "--",

@@ -30,6 +30,10 @@ func optionsOf(words ...string) (text string, _ error) {
 	return strings.TrimSpace(text), err
 }
 
+// TestApplyOptions checks -o. An option sets the flag with its name, or a server property if the name has a dot; ro stands for
+// read_only. The kernel gets default_permissions, sync and dirsync, and dev, suid and exec with or without "no". Options such
+// as nofail, noauto, _netdev, user, rw, noatime and x-… are ignored. klogfs refuses remount, an unknown option, and two values
+// for one flag, before it changes anything.
 func TestApplyOptions(t *testing.T) {
 	for _, test := range []struct{ line, want string }{
 		{"-o ro", "read-only=true"},

@@ -49,8 +49,8 @@ func (m stuckMount) Point() string { return "/mnt/log" }
 func (m stuckMount) Wait()         { select {} }
 func (m stuckMount) Detach() error { return m.cause }
 
-// TestUnmountFails checks that the store is closed even if unmounting fails, and that the
-// error names the dead mount.
+// TestUnmountFails checks that the store is closed even if unmounting fails, and that the error names the dead mount. So
+// klogfs ends even if fusermount3 is not installed.
 func TestUnmountFails(t *testing.T) {
 	s := &Signals{received: make(chan os.Signal, 1), log: slog.New(slog.DiscardHandler)}
 	s.received <- syscall.SIGTERM

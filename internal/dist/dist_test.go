@@ -13,7 +13,10 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// TestRelease builds the packages as docs/install.md says, and tries them.
+// TestRelease builds the packages as docs/install.md says, and tries them. mount -t fuse.klogfs and /etc/fstab mount like
+// --daemon --syslog --wait-for-lock, and report success only with -v. Their exit code is 1 for a wrong option, and 32 for
+// other errors. --syslog logs to /dev/log with the severity of each message; if nothing listens there, klogfs says so and
+// mounts anyway. umount(8) may return before the store is closed, but systemd waits for that.
 func TestRelease(t *testing.T) {
 	fixture.Long(t)
 	fixture.Require(t, "make", "bash", "tar", "gzip", "sha256sum")

@@ -23,7 +23,9 @@ func record(t *testing.T, key, value []byte, headers ...string) *batch.Record {
 	return &r
 }
 
-// TestSplit checks all places and forms of an ID, for keys and for values.
+// TestSplit checks all places and forms of an ID, for keys and for values. The data begins with the byte 0 and a positive ID
+// of four bytes, or with the byte 1 and a GUID. The header __key_schema_id or __value_schema_id can have the ID instead, and
+// for Protobuf the message indexes. The last such header counts.
 func TestSplit(t *testing.T) {
 	const seven, guid, guidText = "\x00\x00\x00\x00\x07", "\x010123456789abcdef", "30313233-3435-3637-3839-616263646566"
 	for _, c := range []struct {

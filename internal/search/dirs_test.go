@@ -98,6 +98,8 @@ func TestFollowBrokersDir(t *testing.T) {
 	}
 }
 
+// TestTruncationDuringSearch checks that it is an error if a log is truncated before the search reaches its end. With
+// --follow, it is not.
 func TestTruncationDuringSearch(t *testing.T) {
 	d := brokerDir{t, writeDir(t, evenLog(t, 0, 3, 1, 0, "a"))}
 	src := openDirs(t, d.path, logstore.Options{})

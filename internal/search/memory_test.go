@@ -96,7 +96,8 @@ func TestLimitEndsReading(t *testing.T) {
 	})
 }
 
-// With Grace, a line doesn't wait for partitions that have no match.
+// With Grace, a line doesn't wait for partitions that have no match. It is enough that they were searched up to Grace beyond
+// the line's timestamp. If timestamps are further out of order, the order across partitions can differ from run to run.
 func TestGraceEndsWaiting(t *testing.T) {
 	const size = 20_000_000
 	logs := []testLog{evenLog(t, 0, 1, 1, 1000, "match"), evenLog(t, 1, 2000, 10, 1000, strings.Repeat("x", 1000))}

@@ -38,7 +38,9 @@ func registerColors(t *testing.T, store *logstore.Store) {
 
 const red, blue, unknownID = "\x00\x00\x00\x00\x01\x00", "\x00\x00\x00\x00\x01\x02", "\x00\x00\x00\x00\x09RED"
 
-// TestDecodedFilters checks that patterns match decoded text in the formats that have it, and the stored bytes otherwise.
+// TestDecodedFilters checks that patterns match decoded text in the formats that have it, and the stored bytes otherwise. A
+// decoded string is matched without its quotes. Records that can't be decoded are matched by their bytes, and don't change the
+// exit code.
 func TestDecodedFilters(t *testing.T) {
 	store, opts := schemaStore(t)
 	registerColors(t, store)

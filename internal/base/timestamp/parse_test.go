@@ -106,6 +106,7 @@ func TestAmbiguousNumber(t *testing.T) {
 	}
 }
 
+// TestWarning checks that a number that counts as milliseconds gets a warning, unless it has 13 digits or is 0.
 func TestWarning(t *testing.T) {
 	for text, warns := range map[string]bool{
 		"1400": true, "140000": true, "17500000000": true, "175000000000000": true, "9999999999999999": true,

@@ -74,6 +74,8 @@ func TestReadConfigErrors(t *testing.T) {
 	}
 }
 
+// TestKeysThatChangeWhatIsRead checks that such keys are used or refused, but never ignored. isolation.level is the default of
+// --isolation for mount and cat, and applies to top. A mirror still copies all records.
 func TestKeysThatChangeWhatIsRead(t *testing.T) {
 	for text, want := range map[string]bool{
 		"isolation.level=read_committed": true, "isolation.level = READ_COMMITTED \r\n": true, "acks=1\risolation.level=read_committed\r": true,
@@ -88,6 +90,8 @@ func TestKeysThatChangeWhatIsRead(t *testing.T) {
 	checkConfigError(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=a.B", "sasl.client.callback.handler.class: ")
 }
 
+// TestNearMisses checks that a key gets a warning if it resembles one that klogfs uses. So do interceptor.classes, and an
+// auto.offset.reset other than earliest, because they have no effect.
 func TestNearMisses(t *testing.T) {
 	for key, want := range map[string]string{
 		"Security.Protocol": "security.protocol?", "security_protocol": "security.protocol?", "secruity.protocol": "security.protocol?",

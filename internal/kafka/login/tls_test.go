@@ -179,6 +179,8 @@ func TestTLSVerification(t *testing.T) {
 	}
 }
 
+// TestTLSLimits checks the keys that restrict TLS. Cipher suites have Java's names, and versions before 1.2 are never used.
+// Java's classes and providers are refused.
 func TestTLSLimits(t *testing.T) {
 	const v12, v13 = tls.VersionTLS12, tls.VersionTLS13
 	for text, want := range map[string][2]uint16{

@@ -164,6 +164,8 @@ var decodeTests = []struct{ name, schema, hex, want string }{
 	{"big-decimal without a scale", record("R", big), "00 04 020c", "error: field a: invalid big-decimal"},
 }
 
+// TestDecode checks the JSON of each type. Bytes after the value are an error, because the schema is probably the wrong one. A
+// time outside the years 0 to 9999 stays a number.
 func TestDecode(t *testing.T) {
 	for _, test := range decodeTests {
 		t.Run(test.name, func(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
+// TestHistories checks what an ID means after a series of changes. A deleted version or subject is found as long as compaction
+// has left its record. A reference means the version that had its number when the schema was registered.
 func TestHistories(t *testing.T) {
 	a1, a2, b := register("a", 1, 1, "A1"), register("a", 2, 2, "A2"), register("b", 1, 9, "B", "a@1")
 	newA1, latest := register("a", 1, 3, "new"), register("b", 1, 9, "B", "a@-1")
@@ -72,6 +74,9 @@ func TestContexts(t *testing.T) {
 	}
 }
 
+// TestOneIDForTwoSubjects checks which schema wins if several have one ID. Keys get that of the subject TOPIC-key, and values
+// that of TOPIC-value. Next come TOPIC-RECORD, the subject of the source of a copy named CLUSTER.TOPIC, and the other of the
+// first two. Without such a subject, the default context counts. If subjects still disagree, the lookup fails.
 func TestOneIDForTwoSubjects(t *testing.T) {
 	s := mustAdd(t, New(), register("orders-value", 1, 1, "order"), register("orders-key", 1, 1, "number"), register("logins-value", 1, 1, "login"),
 		register("orders-eu-value", 1, 1, "european"), register("users-a.User", 1, 1, "user"))
@@ -167,6 +172,8 @@ func heapSize() int {
 	return int(m.HeapAlloc)
 }
 
+// TestMemoryLimit checks that a full catalog skips further schemas. The real limit of 256 MiB is enough for about 175,000
+// schemas of 500 bytes.
 func TestMemoryLimit(t *testing.T) {
 	const limit = 1 << 20
 	large := strings.Repeat("x", 20_000)

@@ -9,7 +9,9 @@ import (
 	"klogfs/internal/schema"
 )
 
-// A registry has given one ID to four subjects, and answers with the last one.
+// A registry has given one ID to four subjects, and answers with the last one. klogfs asks for the subjects of the ID, and
+// prefers the topic's own. Otherwise the registry's answer counts, which is from the default context unless the URL ends in
+// /contexts/.NAME.
 func TestFindForPrefersOwnSubject(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/schemas/ids/7", respond(http.StatusOK, `{"schema":"login"}`))

@@ -203,6 +203,8 @@ func TestWire(t *testing.T) {
 	}
 }
 
+// TestIndexes checks which message the indexes select. Java's and Python's serializers give different indexes to a nested
+// message that is declared after a map field. klogfs takes Java's, unless only Python's message has all fields of the record.
 func TestIndexes(t *testing.T) {
 	const rest = `message C { int32 c = 1; } message D { int32 d = 1; } } enum E { Z = 0; } message B { int32 b = 1; }`
 	text := proto3 + `message A { map<int32, int32> m = 1;` + rest

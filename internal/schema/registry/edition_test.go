@@ -35,7 +35,8 @@ func (s *site) fill(topic string, id, segments int) string {
 	return text.String()
 }
 
-// TestSamples decodes what Confluent's serializers have written, and writes the result to another topic.
+// TestSamples decodes what Confluent's serializers have written, and writes the result to another topic. klogfs reads _schemas
+// when a record first needs a schema, and its new records whenever an ID is unknown.
 func TestSamples(t *testing.T) {
 	s := newSite(t)
 	write := func(topic, text string) {
@@ -60,7 +61,8 @@ func TestSamples(t *testing.T) {
 	checkCount(t, readAll(t, s.topic("payments").View(format.JSONL)), `"decoded":{"key":{"id":1001},"value":{"id":1001,"customer":"anna","amount":"12.50",`, 1)
 }
 
-// TestOpenReaderKeepsText checks that a schema that appears changes the text only for new readers.
+// TestOpenReaderKeepsText checks that a schema that appears changes the text only for new readers. An open file keeps its
+// text, its size and its positions. If it has shown that a schema is missing, so do its later records with that ID.
 func TestOpenReaderKeepsText(t *testing.T) {
 	for name, viewOf := range map[string]func(*logstore.Partition) *view.View{
 		"decoded":   func(p *logstore.Partition) *view.View { return p.View(format.Decoded) },
@@ -159,7 +161,8 @@ func TestOtherPartitionsKeepSizes(t *testing.T) {
 	}
 }
 
-// TestOneWarningPerSchema checks the log for many records in several partitions, formats and editions.
+// TestOneWarningPerSchema checks the log for many records in several partitions, formats and editions. It gets one warning for
+// each schema that is missing, and one for each that doesn't fit a record, up to 100 of each kind.
 func TestOneWarningPerSchema(t *testing.T) {
 	s := newSite(t)
 	s.register(1, "a")

@@ -17,7 +17,8 @@ import (
 	"klogfs/logstore/format"
 )
 
-// TestManyMissingIDs checks binary data that looks like many IDs. Few of them are remembered, but the text is stable.
+// TestManyMissingIDs checks binary data that looks like many IDs. Few of them are remembered, but the text is stable. After
+// the limit, an open file uses only the schemas that _schemas had at that time.
 func TestManyMissingIDs(t *testing.T) {
 	const ids = 3000
 	s := newSite(t)
@@ -99,7 +100,8 @@ func TestManyMissingIDsAtOnce(t *testing.T) {
 	checkReader(t, openView(t, v), strings.Join(texts, ""))
 }
 
-// TestLongKeys checks that keys of Kafka's LongSerializer aren't errors, and that keys with their length still are decoded.
+// TestLongKeys checks that keys of Kafka's LongSerializer aren't errors, and that keys with their length still are decoded. A
+// key of eight bytes counts as such a number if it can't be decoded, or if its ID belongs only to other topics or to values.
 func TestLongKeys(t *testing.T) {
 	s := newSite(t)
 	s.register(1, "a")

@@ -64,7 +64,8 @@ func TestLargeRecords(t *testing.T) {
 	}
 }
 
-// TestLargestPayload checks the limit for the size of a value.
+// TestLargestPayload checks the limit for the size of a value. Within all limits, decoding one key or value takes up to about
+// 160 MB.
 func TestLargestPayload(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		schemas := bubbleRegistry(t, registry.Options{}, func(context.Context) ([]logstore.ProducerRecord, error) {

@@ -14,7 +14,9 @@ import (
 	"klogfs/logstore"
 )
 
-// TestSchemasOfMount checks each kind of file that a mount can have for an ID.
+// TestSchemasOfMount checks each kind of file that a mount can have for an ID. The file has schemaType, schema and references,
+// or error if the schema is missing. Its field key is the schema for keys if that differs, and foreignToKeys is set if no
+// subject is meant for the topic's keys.
 func TestSchemasOfMount(t *testing.T) {
 	point := t.TempDir()
 	dir := filepath.Join(point, "t-0", schema.Dir)

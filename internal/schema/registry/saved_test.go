@@ -9,7 +9,9 @@ import (
 	"klogfs/logstore/format"
 )
 
-// TestSavedSizes checks after which changes the sizes of the last start are used, and that all sizes are right.
+// TestSavedSizes checks after which changes the sizes of the last start are used, and that all sizes are right. They are used
+// only if all schemas are the same, and the same ones are missing. After an update of klogfs, partitions with schemas are
+// measured again.
 func TestSavedSizes(t *testing.T) {
 	again := func(field string) func(*site) {
 		return func(s *site) {

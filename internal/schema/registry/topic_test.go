@@ -20,7 +20,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestTopicChanges checks what new readers get after something has happened to the topic. Open ones keep their text.
+// TestTopicChanges checks what new readers get after something has happened to the topic. Open ones keep their text. If the
+// topic is deleted and created again, files that are opened a second later use its new schemas.
 func TestTopicChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*site)
@@ -68,7 +69,8 @@ func TestTopicChanges(t *testing.T) {
 	}
 }
 
-// TestDamagedTopic checks that the schemas after a damaged batch or an invalid record are found.
+// TestDamagedTopic checks that the schemas after a damaged batch or an invalid record are found. Those records are skipped
+// with a warning.
 func TestDamagedTopic(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, logstore.Options{})
@@ -113,7 +115,10 @@ func checkFind(t *testing.T, r *registry.Registry, id int32, topic, want string)
 // pass lets time pass on a fake clock.
 func pass(d time.Duration) { <-time.After(d) }
 
-// TestSlowTopic checks that only the first lookup waits for a topic that hangs, and that its answer doesn't last.
+// TestSlowTopic checks that only the first lookup waits for a topic that hangs, and that its answer doesn't last. In a mount,
+// a read waits up to 10 s for the topic, and as long for a registry for each new ID. Then the records have an error. The
+// program can be terminated meanwhile; a group's file then commits nothing. klogfs cat waits for a cluster until --timeout. If
+// finding a new schema takes more than 0.25 s, a file that is opened meanwhile still shows that it is missing.
 func TestSlowTopic(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		const patience = 10 * time.Second
@@ -218,7 +223,8 @@ func TestFailureWithinTopic(t *testing.T) {
 	})
 }
 
-// TestFinders checks their order, that the topic comes last, and that only errors are asked again.
+// TestFinders checks their order, that the topic comes last, and that only errors are asked again. A finder, such as
+// --schema-registry, is asked once for each topic and ID, and again after a second if it had no schema.
 func TestFinders(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		var asked []string

@@ -143,6 +143,8 @@ func TestErrors(t *testing.T) {
 	}
 }
 
+// TestOperatorsOfGrep checks that operators which RE2 lacks are errors. For grep's \<, \> and {,N}, the message suggests \b
+// and {0,N}.
 func TestOperatorsOfGrep(t *testing.T) {
 	for expression, want := range map[string]string{`\<error`: `write \b`, `[a-z]\>`: `write \b`, "ab{,2}": "write {0,2}", "(?<=x)a": "lookbehind", "a(?!b)": "lookahead"} {
 		if _, err := Compile(list(expression), Options{}); err == nil || !strings.Contains(err.Error(), want) {

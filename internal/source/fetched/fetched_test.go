@@ -21,7 +21,8 @@ func (f fixedFetcher) Fetch(context.Context, int64, int) (tree.FetchHeader, []by
 	return f.header, nil, nil
 }
 
-// A log may change between the request for its end and a fetch.
+// A log may change between the request for its end and a fetch. After an unclean election, a search therefore fails. klogfs
+// cat --follow reports the lost offsets, and prints the records that replace them.
 func TestFetchFromChangedLog(t *testing.T) {
 	end := tree.End{TopicID: layout.NewUUID(), Offset: 10, Truncations: []int64{5}}
 	id := layout.ParseUUID(end.TopicID)

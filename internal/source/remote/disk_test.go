@@ -9,7 +9,8 @@ import (
 	"klogfs/logstore"
 )
 
-// TestSizeOfTieredLog has a log of 1 GB, of which the leader's disk has only the last batch.
+// TestSizeOfTieredLog has a log of 1 GB, of which the leader's disk has only the last batch. Records that are only in tiered
+// storage count for the estimated size of a view, but not for "bytes" in status.json.
 func TestSizeOfTieredLog(t *testing.T) {
 	const batches, valueBytes = 2000, 512 << 10
 	c := newFakeCluster()

@@ -15,7 +15,9 @@ func newCompactedCluster() *fakeCluster {
 	return c
 }
 
-// TestEmptyAnswersOfCompactedLog checks that no number of empty answers makes a reader skip records.
+// TestEmptyAnswersOfCompactedLog checks that no number of empty answers makes a reader skip records. klogfs asks the leader
+// again until --timeout. It skips offsets only at the end of a compacted log on the leader's disk, while the leader sends
+// earlier records and knows of no later one.
 func TestEmptyAnswersOfCompactedLog(t *testing.T) {
 	for _, firstTimestamp := range []int64{0, 1 << 40} { // the record with the largest one comes last, or first
 		for empty := range int64(8) {

@@ -18,7 +18,10 @@ func startCat(t *testing.T, env, args string) *terminal {
 	return startTerminal(t, fmt.Sprintf(`TZ=UTC NO_COLOR= %s klogfs cat %s; echo "exit $?"`, env, args))
 }
 
-// TestCatInTerminal checks the prefix, the colors, and that a record can't send commands to the terminal.
+// TestCatInTerminal checks the prefix, the colors, and that a record can't send commands to the terminal. Each line begins
+// with the local time, the partition and the offset. Matches in values and keys are highlighted, unless NO_COLOR or TERM=dumb
+// turns off that default. On a terminal or with --color always, control characters other than tabs and newlines are shown as
+// \xHH.
 func TestCatInTerminal(t *testing.T) {
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()
@@ -46,7 +49,8 @@ func TestCatInTerminal(t *testing.T) {
 	}
 }
 
-// TestCatProgress makes searches slow, first by a mount that hangs, and then by an expression that takes minutes.
+// TestCatProgress makes searches slow, first by a mount that hangs, and then by an expression that takes minutes. A search
+// that takes over a second shows its progress if standard error is a terminal, and erases it at the end.
 func TestCatProgress(t *testing.T) {
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()

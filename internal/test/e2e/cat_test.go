@@ -137,7 +137,7 @@ func TestCatOutOfOrder(t *testing.T) {
 }
 
 // TestCatAsOtherUser searches without root: a directory that the user can only read, and a mount whose directory the user
-// can't read at all.
+// can't read at all. klogfs then reads the mount's raw/, which is slower. So does --follow.
 func TestCatAsOtherUser(t *testing.T) {
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
@@ -171,8 +171,8 @@ func TestCatAsOtherUser(t *testing.T) {
 	check("data", "klogfs: t-0: .*permission denied\n0\nexit 2")
 }
 
-// TestCatChangesNothing compares the content and all three times of each file, in a store that wasn't closed and has lost
-// an index.
+// TestCatChangesNothing compares the content and all three times of each file, in a store that wasn't closed and has lost an
+// index. The search takes no lock, and doesn't write the missing index.
 func TestCatChangesNothing(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "find", "sha256sum")
 	t.Parallel()

@@ -111,7 +111,8 @@ func checkCat(t *testing.T, partitions [][]consumed, keep func(consumed) bool, a
 	}
 }
 
-// TestCatBrokerTruth compares klogfs cat on a broker's directories with what consumers got from that broker.
+// TestCatBrokerTruth compares klogfs cat on a broker's directories with what consumers got from that broker. Records of
+// message format 0 have no timestamps, so --since leaves them out, and --until doesn't.
 func TestCatBrokerTruth(t *testing.T) {
 	t.Parallel()
 	truth, logs, killed := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs"), fixture.Unpack(t, "killed")

@@ -21,8 +21,9 @@ const (
 	uutils = "/usr/lib/cargo/bin/coreutils"
 )
 
-// TestCookbook runs the examples in docs/cookbook.md, and compares their output with the
-// page. It does so with the commands of GNU, busybox and uutils coreutils.
+// TestCookbook runs the examples in docs/cookbook.md, and compares their output with the page. It does so with the commands of
+// GNU, busybox and uutils coreutils. The cp of uutils opens write.blob twice, and changes its mode while it is open. That
+// stores one value, and the mode stays.
 func TestCookbook(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "jq")
 	for _, kind := range toolKinds {

@@ -38,11 +38,10 @@ func crowdSize(n int) int {
 	return 90
 }
 
-// TestCrowd has 50 writers and 200 readers of 20 partitions. The daemon has few file descriptors,
-// and memory for decoding only two of the large record batches. In addition, 20 readers have
-// stopped at the start of a large batch, and 110 wait for records that are never written. Each of
-// the 200 readers must get all lines of its partition, complete, once, and in the order of their
-// writer.
+// TestCrowd has 50 writers and 200 readers of 20 partitions. The daemon has few file descriptors, and memory for decoding only
+// two of the large record batches. In addition, 20 readers have stopped at the start of a large batch, and 110 wait for
+// records that are never written. Each of the 200 readers must get all lines of its partition, complete, once, and in the
+// order of their writer. Readers and writers never block others, even if they stop or wait for records.
 func TestCrowd(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()

@@ -28,9 +28,10 @@ func mustRun(t *testing.T, dir, line string) string {
 	return out
 }
 
-// TestFailingDisk simulates the failure of a disk with one of two log directories. ext4 then
-// becomes read-only. Only the partitions on this disk may fail. They must be writable again after
-// the disk was repaired and klogfs restarted.
+// TestFailingDisk simulates the failure of a disk with one of two log directories. ext4 then becomes read-only. Only the
+// partitions on this disk may fail. They must be writable again after the disk was repaired and klogfs restarted. After EIO or
+// EROFS from a disk, all partitions of its log directory are offline in status.json and metrics until a write succeeds again.
+// After a failed sync, closing the store returns an error, and doesn't count as a clean stop.
 func TestFailingDisk(t *testing.T) {
 	require(t, "/dev/fuse", "root", "mkfs.ext4", "bash", "jq")
 	if out, err := run(t, ".", "losetup -f"); err != nil {
@@ -79,8 +80,9 @@ func TestFailingDisk(t *testing.T) {
 	mustRun(t, dir, "klogfs check disk/a other && umount disk")
 }
 
-// TestFullDisk checks that writers get an error if the disk is full, and that the next records
-// follow without a gap when there is space again. klogfs must also start on a full disk.
+// TestFullDisk checks that writers get an error if the disk is full, and that the next records follow without a gap when there
+// is space again. klogfs must also start on a full disk. config, write.blob and keys/<key> are stored when they are closed,
+// but write(2) already fails if there is no space for them, because a shell would not notice an error of close(2).
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash", "jq")

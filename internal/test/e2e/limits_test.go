@@ -107,7 +107,8 @@ func checkOpen(point string) error {
 	return err
 }
 
-// TestFewDescriptors uses a log with many more segments than the daemon can have file descriptors.
+// TestFewDescriptors uses a log with many more segments than the daemon can have file descriptors. ulimit -n 256 is enough for
+// any number of segments. Each open raw file or large record takes one more descriptor.
 func TestFewDescriptors(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "rsync")

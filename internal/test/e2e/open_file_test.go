@@ -73,8 +73,10 @@ func (f *openedFile) check() (err error) {
 	return nil
 }
 
-// TestOpenFilesKeepTheirContent checks that an open file keeps its content when the file changes,
-// even if other versions of the file are open at the same time.
+// TestOpenFilesKeepTheirContent checks that an open file keeps its content when the file changes, even if other versions of
+// the file are open at the same time. That applies to small files: a key, config, status.json and a group's offset. The next
+// open returns the new content, with the same inode number. So a lock (flock, fcntl) on such a file doesn't affect programs
+// that open it after a change.
 func TestOpenFilesKeepTheirContent(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()

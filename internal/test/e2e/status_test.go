@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// TestStatus checks status.json of the store, a topic and a partition. All fields must be
-// documented.
+// TestStatus checks status.json of the store, a topic and a partition. All fields must be documented. A topic's segments,
+// bytes, corruptBatches and offline are those of the root, for its own partitions. If a broker's log over 64 MiB has no usable
+// time indexes, only a later status has all timestamps, also those of "future".
 func TestStatus(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	point := mount(t, "-c", "log.segment.bytes=4096", t.TempDir())
