@@ -13,7 +13,7 @@ func testDebian(t *testing.T, dist string) {
 	s.steps(t, "before.sh")
 	s.follow(t, console.Load(t, "docs/install.md", "Debian and Ubuntu"))
 	s.steps(t, "installed.sh")
-	s.follow(t, console.Load(t, "docs/service.md", "Run as a service", "Share a mount with a group", "Mount with fstab"))
+	s.follow(t, console.Load(t, "docs/service.md", "Run as a service", "Let other users see the mount", "Mount with fstab"))
 	s.steps(t, "logrotate.sh")
 	s.steps(t, "service.sh")
 	s.steps(t, "mount.sh")

@@ -135,5 +135,5 @@ func TestMonitoringPage(t *testing.T) {
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
 	shell := console.NewShell(t, dir, append(os.Environ(), "no_proxy=*"), "localhost:9308", kafkatest.ReserveAddr(t))
-	shell.MustRun(t, console.Load(t, "docs/monitoring.md")...)
+	shell.MustRun(t, console.Load(t, "docs/monitoring.md", "klogfs top", "Metrics")...)
 }

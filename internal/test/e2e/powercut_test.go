@@ -20,9 +20,7 @@ import (
 // TestPowerCut records what klogfs writes to a disk, and simulates power failures at many moments of the recording. After each
 // one, the store must have all records that were synced before, at their offsets, and none that were deleted. The first disk
 // is new. Each later recording starts with the disk after a power failure, so that later failures can interrupt the recovery.
-// A write with O_DSYNC or RWF_DSYNC syncs as fsync(2) does. If the power fails before mkdir has returned, the topic may exist
-// with fewer partitions, and a later start may find more of them. The user must add the others with mkdir <topic>-<n> before
-// writing keys.
+// A write with O_DSYNC or RWF_DSYNC syncs as fsync(2) does.
 func TestPowerCut(t *testing.T) {
 	require(t, powercut.Needs...)
 	const cutsPerRecording = 5

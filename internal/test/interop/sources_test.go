@@ -165,7 +165,7 @@ func TestCookbookOnCluster(t *testing.T) {
 		"Replay a range into another topic")...)
 	t.Run("SQL", func(t *testing.T) {
 		fixture.Require(t, "duckdb")
-		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB")...)
+		shell.MustRun(t, console.Load(t, "docs/cookbook.md", "Query with DuckDB, and export to Parquet")...)
 
 		// The files of the recipes are measured at once. This one isn't.
 		shell.MustRun(t,
