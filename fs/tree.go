@@ -36,7 +36,8 @@ func Tree() []Part {
 				"One record: its value, all of it, or its key. The first file also has the key, the headers and the timestamp as attributes: `getfattr -d`."),
 			file("<p>/offset/earliest <p>/offset/latest", "Links to the first and the last record."),
 			file("<p>/time/<t>", "A link to the first record at or after a time: `2026-12-17T14:00`, `14:00`, `-15m`, or what `date -Is` prints."),
-			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>", "The records of a range, without its end. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`."),
+			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>",
+				"The records from the first offset or time up to, but not including, the second. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`."),
 			file("<p>/schema/<id>", "The schema with an ID or a GUID, and its references, as JSON. `ls` does not show these files."),
 		}},
 		{"Writing", []File{

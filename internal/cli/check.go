@@ -34,7 +34,10 @@ Reads every record batch, index and checkpoint. LOGDIR may belong to klogfs or t
 broker, and may be in use. For each problem, the command prints a line with the file, the
 position, the cause, and what the next start of klogfs or the broker will do about it.
 Lines that begin with "note" are harmless: a killed process or a copy leaves such files,
-and the next start repairs or ignores them.` + exitHelp("check"),
+and the next start repairs or ignores them.
+
+In JSON, a problem has the fields logDir, partition, file, segment, position, problem,
+recovery and damage. segment and position are -1 if there is none.` + exitHelp("check"),
 		OnUsageError: usageError,
 		Action:       checkAction,
 		Flags: []cli.Flag{

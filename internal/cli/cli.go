@@ -44,7 +44,8 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 			completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand(),
 		},
 		Description: `Mount a directory, then read the file README in it: it has commands to try.
-A store is one or more log directories that klogfs can write to.
+A store is one or more log directories that klogfs can write to. The manual begins with
+README.md in the source.
 
 Results are printed to standard output, messages and errors to standard error.
 The exit codes of cat are those of grep.` + exitHelp(""),

@@ -21,7 +21,11 @@ func dumpLogCommand() *cli.Command {
   klogfs dump-log --files 00000000000000000000.index --verify-index-only
   klogfs dump-log --files 00000000000000000000.log --json --from 500 | jq .value
 
-Without --json, the output is the same as that of Kafka's tool.` + exitHelp("dump-log"),
+Without --json, the output is the same as that of Kafka's tool.
+
+With --json, each record or index entry is an object. A record also has the fields of its
+batch. Its headers are pairs of name and value, and bytes that aren't UTF-8 are
+{"base64":"..."}. A batch without records has no line.` + exitHelp("dump-log"),
 		OnUsageError: usageError,
 		Action:       dumpLog,
 		Flags: []cli.Flag{

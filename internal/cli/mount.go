@@ -44,7 +44,7 @@ Set server properties:
 
 Read the logs of a Kafka broker:
 
-  klogfs mount /var/lib/kafka/data /mnt/kafka
+  klogfs mount --read-only /var/lib/kafka/data /mnt/kafka
 
 Read and write the topics of a running cluster, from any machine:
 

@@ -32,8 +32,8 @@ const (
 
 func storeFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "log-dirs", Usage: "use the store in the log directories `DIRS`, separated by commas"},
-		&cli.StringFlag{Name: "mount", Usage: "use the store mounted on `MOUNTPOINT`"},
+		&cli.StringFlag{Name: "log-dirs", Usage: "use the log directories `DIRS`, separated by commas"},
+		&cli.StringFlag{Name: "mount", Usage: "use the klogfs mount on `MOUNTPOINT`"},
 	}
 }
 

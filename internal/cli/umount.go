@@ -21,7 +21,7 @@ func umountCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "umount",
 		Aliases:   []string{"unmount"},
-		Usage:     "unmount a store",
+		Usage:     "end a mount",
 		ArgsUsage: "MOUNTPOINT",
 		Description: `  klogfs umount /mnt/log
   klogfs umount --force /mnt/log
