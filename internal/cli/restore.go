@@ -164,7 +164,7 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 		case node.Dir == "":
 			return nil, nil, usage("a TARGET is empty")
 		case strings.HasPrefix(node.Dir, cluster.Scheme):
-			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: see --into-existing to restore into a cluster that exists", node.Dir)
+			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/restore.md shows how to restore into a cluster that exists", node.Dir)
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
 		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.Dir == node.Dir }):

@@ -12,7 +12,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestFutureSegments checks that the status names segments with a timestamp in the future. Retention never deletes them.
+// TestFutureSegments checks that the status names segments with a timestamp in the future. retention.ms keeps them.
 // "future" has the base offset of each as "segment", and its "maxTimestamp".
 func TestFutureSegments(t *testing.T) {
 	const future = 4102444800000

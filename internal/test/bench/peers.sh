@@ -24,7 +24,7 @@ seed=0 codecs='none lz4 zstd' writers='kcat client mount'
 
 # On a virtual machine, writing to new pages of the page cache is several times slower than
 # writing to reused ones (0.5 s instead of 0.07 s for 200 MB), because the host must allocate
-# memory. So before each write test, write as much data and delete it. Then sync, so that
+# memory. So before each test, write as much data and delete it. Then sync, so that
 # a test doesn't have to write data of the previous one.
 warm() {
 	for i in 1 2 3; do cat "$input" >"$work/warm.$i"; done
@@ -47,36 +47,38 @@ look() {
 	echo "$p50" >>"$results/$name"
 }
 
-stream_klogfs() {
-	for codec in $codecs; do
-		warm
-		timed "store_write.$codec" append "$mnt/$codec"
-		timed "store_read.$codec" cat "$mnt/$codec-0/values" >/dev/null
-		warm
-		"$klogfs" mount --daemon --compression "$codec" "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
-		timed "cluster_write.$codec" append "$cluster/mount.$codec$round"
-		"$klogfs" umount "$cluster"
-		# A new mount has nothing in its cache, and writes what it fetches there.
-		warm
-		"$klogfs" mount --daemon "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
-		timed "cluster_read.$codec" cat "$cluster/mount.$codec$round-0/values" >/dev/null
-		if [ "$round" = 1 ]; then cmp "$input" "$cluster/mount.$codec$round-0/values"; fi
-		"$klogfs" umount "$cluster"
-	done
-	timed k_jsonl cat "$mnt/none-0/records.jsonl" >/dev/null
+# on_cluster NAME COMMAND...: times a command in a new mount of the cluster, which has nothing in its cache.
+on_cluster() {
+	"$klogfs" mount --daemon --compression "$codec" "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
+	warmed "$@"
+	"$klogfs" umount "$cluster"
 }
 
-stream_peers() {
-	for codec in $codecs; do
-		warm
-		timed "kcat_write.$codec" kcat_produce "kcat.$codec$round" -z "$codec"
-		timed "kcat_read.$codec" kcat_consume "kcat.$codec$round" >/dev/null
-		warm
-		timed "client_write.$codec" client "client.$codec$round" produce "$codec" <"$input"
-		timed "client_read.$codec" client "client.$codec$round" consume "$lines" >/dev/null
-	done
-	timed b_jsonl kcat_consume "kcat.none$round" -J >/dev/null
+warmed() { warm; timed "$@"; }
+
+write_klogfs() {
+	warmed "store_write.$codec" append "$mnt/$codec"
+	on_cluster "cluster_write.$codec" append "$cluster/mount.$codec$round"
 }
+
+write_peers() {
+	warmed "kcat_write.$codec" kcat_produce "kcat.$codec$round" -z "$codec"
+	warmed "client_write.$codec" client "client.$codec$round" produce "$codec" <"$input"
+}
+
+# All clients of the broker read the same topic.
+read_klogfs() {
+	warmed "store_read.$codec" cat "$mnt/$codec-0/values"
+	on_cluster "cluster_read.$codec" cat "$cluster/kcat.$codec$round-0/values"
+}
+
+read_peers() {
+	warmed "kcat_read.$codec" kcat_consume "kcat.$codec$round"
+	warmed "client_read.$codec" client "kcat.$codec$round" consume "$lines"
+}
+
+jsonl_klogfs() { timed k_jsonl cat "$mnt/none-0/records.jsonl"; }
+jsonl_kcat() { timed b_jsonl kcat_consume "kcat.none$round" -J; }
 
 # Each round creates new topics, so their files are not cached yet. cat fills a topic within a
 # second, so many records have the same timestamp.
@@ -96,6 +98,7 @@ check() {
 	for codec in $codecs; do
 		cmp "$input" "$mnt/$codec-0/values" || die "klogfs: values differ from the input, with compression.type=$codec"
 	done
+	kcat_consume "mount.zstd$round" | cmp - "$input" || die "the mount of the cluster: the records differ from the input"
 	kcat_consume "kcat.none$round" | cmp - "$input" || die "kcat: the records differ from the input"
 	client "client.none$round" consume "$lines" | cmp - "$input" || die "franz-go: the records differ from the input"
 	cmp "$mnt/raw/none-0/$segment" "$data/none-0/$segment" || die "the segment in raw/ differs from the file"
@@ -108,7 +111,11 @@ run_round() {
 			"$klogfs" topic create "kafka://$addr" --topic "$writer.$codec$round" --config segment.bytes=67108864 >/dev/null
 		done
 	done
-	both stream_klogfs stream_peers
+	for codec in $codecs; do
+		both write_klogfs write_peers
+		both read_klogfs read_peers >/dev/null
+	done
+	both jsonl_klogfs jsonl_kcat >/dev/null
 	segment=$(basename "$(find "$data/none-0" -name '*.log' | sort | head -n 1)")
 	[ "$(find "$data/none-0" -name '*.log' | wc -l)" -gt 1 ] || die "there is no sealed segment: use more LINES"
 	cat_often "$data/none-0/$segment"

@@ -66,7 +66,7 @@ measure_pattern() {
 	done
 	printf '| `%s` | %s | %s ms |' "$(echo "$*" | sed 's/-e //; s/|/\\|/g')" "$(wc -l <"$work/want")" "$(median "$n.rg")"
 	for name in store disk wide; do
-		awk -v k="$(median "$n.$name")" -v p="$(median "$n.rg")" 'BEGIN { printf " %d ms, %.1f × |", k, k / p }'
+		awk -v k="$(median "$n.$name")" -v p="$(median "$n.rg")" 'BEGIN { printf " %d ms, %.2g × |", k, p / k }'
 	done
 	echo
 }

@@ -155,8 +155,9 @@ func (r *clusterBench) stream(round int) {
 		r.add("one record by franz-go, without a mount", "warm", r.produceSingly(topic, echoes))
 	}, func() {
 		r.add(write, "kcat", r.run(kcatProducer+" -t "+topic+" -l lines"))
-		// With -e instead of -c, kcat would wait for an empty fetch.
-		r.add(read, "kcat", r.run(fmt.Sprintf(`kcat -C -b "$brokers" -t %s -p 0 -q -o 1 -c %d`, topic, r.lines)))
+		// With -e instead of -c, kcat would wait for an empty fetch. With its default queue, it would pause.
+		const queue = "-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151"
+		r.add(read, "kcat", r.run(fmt.Sprintf(`kcat -C -b "$brokers" %s -t %s -p 0 -q -o 1 -c %d`, queue, topic, r.lines)))
 		r.add("one `echo`", "kcat", r.run("echo line | "+kcatProducer+" -t "+topic))
 	}}
 	for i := range turns {
