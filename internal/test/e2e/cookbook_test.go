@@ -39,7 +39,6 @@ func TestCookbook(t *testing.T) {
 				},
 				Setup: func(env *testscript.Env) error {
 					env.Setenv("PATH", first+env.Getenv("PATH"))
-					env.Setenv("KIND", kind)
 					env.Setenv("ROOT", fixture.Root(t))
 					env.Values[scriptTest{}] = env.T()
 					env.Defer(func() { detachAll(t, env.WorkDir) })
