@@ -49,7 +49,8 @@ look() {
 
 # on_cluster NAME COMMAND...: times a command in a new mount of the cluster, which has nothing in its cache.
 on_cluster() {
-	"$klogfs" mount --daemon --compression "$codec" "kafka://$addr" "$cluster" 2>>"$work/cluster.log"
+	"$klogfs" mount --daemon --log-file "$work/cluster.log" --compression "$codec" "kafka://$addr" "$cluster" 2>"$work/mount.log" ||
+		die "mounting failed: $(cat "$work/mount.log")"
 	warmed "$@"
 	"$klogfs" umount "$cluster"
 }
@@ -97,6 +98,7 @@ segment_native() { timed n_raw cat_often "$data/none-0/$segment"; }
 check() {
 	for codec in $codecs; do
 		cmp "$input" "$mnt/$codec-0/values" || die "klogfs: values differ from the input, with compression.type=$codec"
+		on_cluster check cmp "$input" "$cluster/kcat.$codec$round-0/values"
 	done
 	kcat_consume "mount.zstd$round" | cmp - "$input" || die "the mount of the cluster: the records differ from the input"
 	kcat_consume "kcat.none$round" | cmp - "$input" || die "kcat: the records differ from the input"
@@ -252,4 +254,4 @@ mirror_large
 idle=$("$work/bin/idle" -partitions "$topics" "$klogfs" | sort | paste -sd,)
 tables
 # Also print the warnings and errors of klogfs.
-sed -n '/level=WARN\|level=ERROR/s/^/klogfs: /p' "$work/klogfs.log" >&2
+sed -n '/level=WARN\|level=ERROR/s/^/klogfs: /p' "$work/klogfs.log" "$work/cluster.log" >&2
