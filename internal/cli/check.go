@@ -36,8 +36,8 @@ position, the cause, and what the next start of klogfs or the broker will do abo
 Lines that begin with "note" are harmless: a killed process or a copy leaves such files,
 and the next start repairs or ignores them.
 
-In JSON, a problem has the fields logDir, partition, file, segment, position, problem,
-recovery and damage. segment and position are -1 if there is none.` + exitHelp("check"),
+With --json, each object has the fields logDir, partition, file, segment, position,
+problem, recovery and damage. An unknown segment or position is -1.` + exitHelp("check"),
 		OnUsageError: usageError,
 		Action:       checkAction,
 		Flags: []cli.Flag{

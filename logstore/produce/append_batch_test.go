@@ -73,7 +73,7 @@ func TestRefusedBatches(t *testing.T) {
 	}
 }
 
-// The topic's configuration determines which records are valid. It doesn't matter who has encoded them. The limits for
+// The topic's configuration determines which records are valid, in a producer's batches and in lines alike. The limits for
 // timestamps apply only with CreateTime. A compacted topic refuses all plain lines, because they have no key.
 func TestRecordRules(t *testing.T) {
 	const now = testNow

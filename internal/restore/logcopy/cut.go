@@ -9,7 +9,7 @@ import (
 )
 
 // Cut ends the log before its first batch with a timestamp after a time, in milliseconds since 1970. It returns the header
-// of that batch, or nil if there is none. Batches stay whole, so the copy also lacks the earlier records of that one.
+// of that batch, or nil if no batch is that late. Cut drops the whole batch, even if some of its records are earlier.
 func (l *Log) Cut(ctx context.Context, until int64) (*batch.Header, error) {
 	return l.cutFirst(ctx, until, l.Start, func(*batch.Header) bool { return true })
 }
