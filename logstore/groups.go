@@ -76,6 +76,12 @@ func (s *Store) CommitOffsets(group string, offsets map[layout.TopicPartition]in
 	return s.groups.Commit(group, offsets)
 }
 
+// RecordCommits is like CommitOffsets, but stores commits as a broker does: with their leader epochs and metadata, and also
+// for offsets that the logs don't have.
+func (s *Store) RecordCommits(group string, commits map[layout.TopicPartition]groups.Committed) error {
+	return s.groups.Record(group, commits)
+}
+
 // DeleteOffsets deletes the offsets that a consumer group has committed for some partitions, or for
 // all if none is given. If there is no offset for one of them, it returns ErrUnknownGroup and
 // deletes nothing.

@@ -29,6 +29,17 @@ func ValidateName(group string) error {
 // error, none is committed. The group needn't exist. Commit returns ErrInvalidGroup, ErrShareGroup,
 // ErrOffsetOutOfRange, or an error of finding a partition or appending to __consumer_offsets.
 func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) error {
+	return g.change(group, func() error { return g.commit(group, offsets) })
+}
+
+// Record is like Commit, but stores commits as a broker does: with their leader epochs and metadata, and without looking
+// at the logs. It sets their timestamps.
+func (g *Groups) Record(group string, commits map[layout.TopicPartition]Committed) error {
+	return g.change(group, func() error { return g.record(group, commits) })
+}
+
+// change calls commit with committing held, if the group can commit offsets now.
+func (g *Groups) change(group string, commit func() error) error {
 	if err := g.checkWritable(); err != nil {
 		return err
 	}
@@ -38,7 +49,10 @@ func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) e
 	if _, err := g.Get(group); errors.Is(err, ErrShareGroup) {
 		return fmt.Errorf("commit for group %q: %w", group, ErrShareGroup)
 	}
-	return g.commit(group, offsets)
+	if err := ValidateName(group); err != nil {
+		return err
+	}
+	return commit()
 }
 
 // checkWritable returns the reason if callers can't change commits now.
@@ -59,16 +73,25 @@ func (g *Groups) commit(group string, offsets map[layout.TopicPartition]int64) e
 	if err := ValidateName(group); err != nil {
 		return err
 	}
-	now := g.env.Logs.Now()
-	commits := make([]coordinator.OffsetCommit, 0, len(offsets))
+	commits := make(map[layout.TopicPartition]Committed, len(offsets))
 	for tp, offset := range offsets {
 		if err := g.checkOffset(tp, offset); err != nil {
 			return err
 		}
+		commits[tp] = Committed{Offset: offset, LeaderEpoch: -1}
+	}
+	return g.record(group, commits)
+}
+
+// record is like Record, but the caller must hold committing.
+func (g *Groups) record(group string, all map[layout.TopicPartition]Committed) error {
+	now := g.env.Logs.Now()
+	commits := make([]coordinator.OffsetCommit, 0, len(all))
+	for tp, c := range all {
 		topic, _ := g.env.Logs.Topic(tp.Topic)
 		commits = append(commits, coordinator.OffsetCommit{
 			Group: group, Topic: tp.Topic, Partition: tp.Partition, TopicID: layout.ParseUUID(topic.ID),
-			Offset: offset, LeaderEpoch: -1, CommitTimestamp: now,
+			Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata, CommitTimestamp: now,
 		})
 	}
 	p, err := g.openLog(group)

@@ -34,11 +34,27 @@ type TopicConfigs struct {
 func (c *TopicConfigs) Get(log *partition.Log, topic string) (map[string]string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	err := c.refresh(log)
+	return maps.Clone(c.reader.image.Configs[topic]), err
+}
+
+// Topics is like Get, but returns the cluster's topics by their IDs.
+func (c *TopicConfigs) Topics(log *partition.Log) (map[string]Topic, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.refresh(log)
+	topics := make(map[string]Topic, len(c.reader.image.Topics))
+	for id, t := range c.reader.image.Topics {
+		topics[id] = *t
+	}
+	return topics, err
+}
+
+func (c *TopicConfigs) refresh(log *partition.Log) error {
 	if shortened := log.TimesShortened(); c.reader == nil || c.reader.log != log || shortened != c.shortened {
 		c.reader, c.shortened = newReader(log), shortened
 	}
-	err := c.reader.refresh()
-	return maps.Clone(c.reader.image.Configs[topic]), err
+	return c.reader.refresh()
 }
 
 // reader applies the records of a metadata log to an image.

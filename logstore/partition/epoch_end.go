@@ -53,6 +53,16 @@ func endOfEpoch(epochs []layout.Epoch, epoch int32, end int64) EpochEnd {
 	return EpochEnd{epochs[higher-1].Epoch, epochs[higher].StartOffset}
 }
 
+// LeaderEpoch returns the newest leader epoch, or 0 if the log has none. No batch below the end has a higher one.
+func (p *Log) LeaderEpoch() (int32, error) {
+	if !p.Env.Own {
+		return p.brokerLeaderEpoch()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.leaderEpoch(), nil
+}
+
 // LastEpoch returns the leader epoch of the last record of our own log, or −1 if it has none.
 func (p *Log) LastEpoch() int32 {
 	p.mu.Lock()

@@ -118,13 +118,11 @@ func (p *Log) Status() Status {
 		}
 	}
 	p.readTimestamps(unread)
-	if !p.Env.Own {
-		st.LeaderEpoch, _ = p.brokerLeaderEpoch() // an error is in Offline
-	}
+	st.LeaderEpoch, _ = p.LeaderEpoch() // an error is in Offline
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.Env.Own {
-		st.LeaderEpoch, st.Cut = p.leaderEpoch(), p.cuts
+		st.Cut = p.cuts
 	}
 	if cause := p.Offline(); cause != nil {
 		st.Offline = cause.Error()
