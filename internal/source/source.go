@@ -5,7 +5,8 @@
 //	remote    a cluster
 //	mounted   a mount of either, through its files
 //
-// Commands need only a Source. A mount needs more, which only local and remote have: see Store.
+// Commands need only a Source. A mount needs more, which only local and remote have: see Store. Kafka's clients
+// need the batches as they were written, which package replicas has: see Stored.
 //
 // The tests in internal/test/sourcetest hold all three to what is said here.
 package source

@@ -18,6 +18,8 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
+	"klogfs/internal/source/replicas"
+	"klogfs/logstore"
 )
 
 // Source opens a source. Unless it is a mount, it is a source.Store, too.
@@ -31,6 +33,15 @@ func Source(ctx context.Context, from Address, opts source.Options) (source.Sour
 		opts.Disk = mounted.RawDisk{}
 	}
 	return orNil(local.Open(from.LogDirs, opts.Options))
+}
+
+// Stored opens log directories for Kafka's clients. If they are only read, new commits go to stateDir, or else to memory.
+func Stored(dirs []string, stateDir string, opts logstore.Options) (source.Stored, error) {
+	s, err := replicas.Open(dirs, stateDir, opts)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // orNil keeps a nil pointer from becoming a Source that isn't nil.

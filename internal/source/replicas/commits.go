@@ -1,0 +1,73 @@
+//nolint:revive // package source documents these methods
+package replicas
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// bestGroups returns the groups in the best replicas of __consumer_offsets. Merging the groups of all disks would bring
+// back commits that only an outdated replica still has.
+func (s *Set) bestGroups() *groups.Groups {
+	return groups.New(groups.Env{
+		Logs:     &partition.Env{Topic: func(string) (layout.Topic, bool) { return layout.Topic{}, false }},
+		Writable: func() bool { return false },
+		Partitions: func(topic string) (logs []*partition.Log) {
+			if t := s.Catalog(false).ByName[topic]; t != nil {
+				for _, log := range t.Logs {
+					if l, ok := log.(*Log); ok {
+						r, _ := l.refresh(recent) // reading it returns the error
+						logs = append(logs, r.log)
+					}
+				}
+			}
+			return logs
+		},
+	})
+}
+
+func (s *Set) Groups() ([]string, error) {
+	list := s.stores[0].Groups
+	if s.stored != nil {
+		list = s.stored.List
+	}
+	names, err := list()
+	if s.overlay != nil {
+		names = append(names, s.overlay.groups()...)
+		slices.Sort(names)
+	}
+	return slices.Compact(names), err
+}
+
+func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	get := s.stores[0].Group
+	if s.stored != nil {
+		get = s.stored.Get
+	}
+	commits, err := get(name)
+	if errors.Is(err, groups.ErrUnknownGroup) {
+		commits, err = map[logstore.TopicPartition]groups.Committed{}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the offsets of group %q: %w", name, err)
+	}
+	if s.overlay != nil {
+		s.overlay.apply(name, s.Catalog(false), commits)
+	}
+	maps.DeleteFunc(commits, func(_ logstore.TopicPartition, c groups.Committed) bool { return c.Offset < 0 })
+	return commits, nil
+}
+
+func (s *Set) Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error {
+	if s.overlay == nil {
+		return s.stores[0].RecordCommits(group, commits)
+	}
+	return s.overlay.commit(group, s.Catalog(false), commits)
+}

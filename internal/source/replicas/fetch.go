@@ -1,0 +1,211 @@
+//nolint:revive // package source documents these methods
+package replicas
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"sort"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/segment"
+)
+
+func (l *Log) Fetch(want source.FetchRange) (source.Fetched, error) {
+	r, err := l.refresh(recent)
+	if err == nil && want.Offset > r.End {
+		r, err = l.refresh(0)
+	}
+	f := source.Fetched{LogState: r.LogState, Stable: -1, Next: want.Offset}
+	if err != nil {
+		return f, err
+	}
+	const mostUnread = 16 << 20
+	if want.Committed || !r.log.Txns.IsStableBehind(mostUnread) {
+		if f.Stable, err = r.stableOffset(); err != nil {
+			return f, err
+		}
+	}
+	to := r.End
+	if want.Committed {
+		to = f.Stable
+	}
+	if want.Offset >= r.End && !l.set.skipCorrupt {
+		if err := r.log.LostAt(want.Offset); err != nil {
+			r.log.CountCorruption(err)
+			return f, err
+		}
+	}
+	if want.Offset < r.Start || want.Offset > r.End {
+		return f, fmt.Errorf("%d of %s: %w", want.Offset, r.log.Name(), logstore.ErrOffsetOutOfRange)
+	}
+	if want.Offset >= to || want.MaxBytes <= 0 && !want.AtLeastOne {
+		return f, nil
+	}
+	return partition.Retry(r.log, func() (source.Fetched, error) {
+		g := getter{Log: l, log: r.log, FetchRange: want, to: to, result: f}
+		err := g.get()
+		r.log.CountCorruption(err)
+		return g.result, err
+	})
+}
+
+// A getter finds the batches for one fetch. They are all from one segment.
+type getter struct {
+	*Log
+	log *partition.Log
+	source.FetchRange
+	// to is the offset at which the batches must end.
+	to     int64
+	result source.Fetched
+	// transactional is false if no batch of the result belongs to a transaction.
+	transactional bool
+	// tooLarge is set if there is a batch, but it exceeds MaxBytes.
+	tooLarge bool
+}
+
+func (g *getter) get() error {
+	if g.Offset < g.log.LogStartOffset() { // retention has just deleted it
+		return fmt.Errorf("%d of %s: %w", g.Offset, g.log.Name(), logstore.ErrOffsetOutOfRange)
+	}
+	segments := g.log.Segments()
+	first := sort.Search(len(segments), func(i int) bool { return segments[i].Next() > g.Offset })
+	end := g.Offset
+	for _, s := range segments[first:] {
+		if s.Base >= g.to {
+			break
+		}
+		end = min(s.Next(), g.to)
+		if err := g.getFrom(s); err != nil || g.tooLarge {
+			return err
+		}
+		if g.result.Size() > 0 {
+			return g.addAborted(s)
+		}
+	}
+	g.passOver(end) // the cleaner has removed the last records, or they are damaged and skipped
+	return nil
+}
+
+// passOver makes the result a batch without records that ends at an offset. Clients then continue there.
+func (g *getter) passOver(next int64) {
+	g.result.File, g.result.Bytes, g.result.Next = source.FileRange{}, nil, g.Offset
+	if n := min(next-g.Offset, math.MaxInt32); n > 0 {
+		g.result.Next += n
+		g.result.Bytes = batch.AppendEmpty(nil, &batch.Header{
+			Magic: batch.Magic, BaseOffset: g.Offset, LastOffsetDelta: int32(n - 1), PartitionLeaderEpoch: g.EpochAt(g.result.Next - 1),
+			MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+		})
+	}
+}
+
+// addAborted adds the aborted transactions to a result from a segment.
+func (g *getter) addAborted(s *segment.Segment) (err error) {
+	if !g.Committed || !g.transactional {
+		return nil
+	}
+	g.result.Aborted, err = g.windows.aborted(g.log, s, g.Offset, g.result.Next)
+	switch {
+	case !batch.IsCorruption(err):
+	case g.MaxBytes > 0: // only the batches of that transaction must fail
+		g.MaxBytes, g.AtLeastOne, g.transactional = 0, true, false
+		g.result.File, g.result.Bytes = source.FileRange{}, nil
+		return g.get()
+	case g.set.skipCorrupt:
+		g.log.CountCorruption(err)
+		g.passOver(g.result.Next)
+		return nil
+	}
+	return err
+}
+
+// getFrom takes the batches of a segment. It takes none if all are below the offset.
+func (g *getter) getFrom(s *segment.Segment) error {
+	if err := g.verified.check(s); err != nil {
+		return err
+	}
+	pos, err := s.SeekOffset(g.Offset)
+	if err != nil {
+		return err
+	}
+	known := g.verified.at(s, pos)
+	if known.next > g.Offset && g.MaxBytes > 0 {
+		return g.takeVerified(s, pos, known)
+	}
+	g.set.verifying <- struct{}{}
+	defer func() { <-g.set.verifying }()
+	return g.verify(s, pos, known.stop)
+}
+
+// takeVerified takes batches of a span that has the offset. It reads only the headers near their beginning and their end.
+func (g *getter) takeVerified(s *segment.Segment, pos int64, known span) error {
+	first, h, err := findHeader(s, pos, known.stop, g.Offset)
+	if err != nil || first == known.stop || h.BaseOffset >= g.to {
+		return err
+	}
+	least := first + int64(h.Size())
+	if g.tooLarge = least-first > g.MaxBytes && !g.AtLeastOne; g.tooLarge {
+		return nil
+	}
+	stop, next := known.stop, known.next
+	if limit := first + g.MaxBytes; limit < stop {
+		if stop, err = s.SeekPosition(limit); err != nil {
+			return err
+		}
+		// The index may be too sparse. Then the headers tell what fits.
+		if stop, next, err = lastFitting(s, max(stop, least), limit, known); err != nil {
+			return err
+		}
+	}
+	if next > g.to {
+		if pos, err = s.SeekOffset(g.to); err != nil {
+			return err
+		}
+		if stop, _, err = findHeader(s, min(max(pos, least), stop), stop, g.to); err != nil {
+			return err
+		}
+		next = g.to
+	}
+	g.result.File, g.result.Next = source.FileRange{Segment: segmentFile{s}, Pos: first, Size: stop - first}, next
+	g.transactional = known.transactional
+	return nil
+}
+
+// findHeader returns the first batch between two verified positions that ends after an offset, or end if there is none.
+func findHeader(s *segment.Segment, pos, end, offset int64) (int64, batch.Header, error) {
+	w := s.WalkTo(pos, end, 0)
+	defer w.Close()
+	for w.Next() && w.Err == nil {
+		if w.Header.NextOffset() > offset {
+			return w.Pos, w.Header, nil
+		}
+	}
+	return end, batch.Header{}, cmp.Or(w.IOErr, w.Err)
+}
+
+// lastFitting returns the position of the first batch from pos on that ends after limit, and its base offset.
+func lastFitting(s *segment.Segment, pos, limit int64, known span) (stop, next int64, err error) {
+	w := s.WalkTo(pos, known.stop, 0)
+	defer w.Close()
+	for w.Next() && w.Err == nil {
+		if w.Stop > limit {
+			return w.Pos, w.Header.BaseOffset, nil
+		}
+	}
+	return known.stop, known.next, cmp.Or(w.IOErr, w.Err)
+}
+
+// segmentFile is a source.SegmentFile.
+type segmentFile struct{ *segment.Segment }
+
+func (s segmentFile) WithFd(use func(fd int) error) error {
+	f, err := s.File.Acquire()
+	if err != nil {
+		return err
+	}
+	defer s.File.Release()
+	return use(f.Fd())
+}

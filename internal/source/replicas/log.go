@@ -1,0 +1,191 @@
+//nolint:revive // package source documents these methods
+package replicas
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/partition"
+)
+
+// Log is a source.StoredLog.
+type Log struct {
+	set *Set
+	// best is the replica that is read, as the last refresh has found it.
+	best atomic.Pointer[replica]
+
+	mu       sync.Mutex // held during a refresh
+	replicas []*replica
+	// checked is the time of the last refresh, and changed that of the last one that found another end.
+	checked, changed time.Time
+
+	verified verified
+	windows  windows
+	// epochEnd is the last result of EpochEnd. A mirror asks with each fetch.
+	epochEnd atomic.Pointer[knownEpochEnd]
+}
+
+// replica is the state of one copy of a log. Nobody changes it.
+type replica struct {
+	source.LogState
+	log *partition.Log
+	// shortened is TimesShortened of the log, or −1 before the first refresh.
+	shortened int64
+	err       error
+}
+
+// recent is the age up to which the state of a log counts as current.
+const recent = 10 * time.Millisecond
+
+// setReplicas sets the copies of the log, of which there is at least one.
+func (l *Log) setReplicas(parts []*logstore.Partition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if slices.EqualFunc(parts, l.replicas, func(p *logstore.Partition, r *replica) bool { return p.Files() == r.log }) {
+		return
+	}
+	l.replicas, l.checked = make([]*replica, len(parts)), time.Time{}
+	for i, p := range parts {
+		l.replicas[i] = &replica{log: p.Files(), shortened: -1}
+	}
+	l.best.CompareAndSwap(nil, l.replicas[0])
+}
+
+// files returns the replica that is read.
+func (l *Log) files() *partition.Log { return l.best.Load().log }
+
+// refresh returns the best replica. Unless it was found within maxAge, it first looks for changes.
+func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	old, now := l.best.Load(), time.Now()
+	if now.Sub(l.checked) < maxAge && !old.log.Writable() {
+		return old, old.err
+	}
+	for i, r := range l.replicas {
+		l.replicas[i] = r.refreshed()
+	}
+	best := slices.MaxFunc(l.replicas, compareReplicas)
+	l.best.Store(best)
+	l.checked = now
+	if best.End != old.End && old.shortened >= 0 {
+		l.changed = now
+		l.set.poller.notify()
+	}
+	return best, best.err
+}
+
+// compareReplicas orders replicas as an election does: by leader epoch, and then by length. A replica with an older
+// epoch may be longer, but then its last records were never committed.
+func compareReplicas(a, b *replica) int {
+	usable := func(r *replica) int {
+		if r.err != nil {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.End, b.End),
+		cmp.Compare(b.Start, a.Start))
+}
+
+// refreshed returns the current state of the replica.
+func (r *replica) refreshed() *replica {
+	log := r.log
+	poll := log.Poll
+	if log.Dir.Checkpoints().LogStarts[log.TopicPartition()] > r.Start && r.Start < r.End {
+		poll = log.Refresh // deleting records changes only the checkpoint
+	}
+	now := replica{log: log, err: cmp.Or(poll(), log.CheckUsable())}
+	now.shortened = log.TimesShortened()
+	now.Start, now.End, now.Epoch = log.LogStartOffset(), log.EndOffset(), r.Epoch
+	if now.err == nil && (now.End != r.End || now.shortened != r.shortened || r.err != nil) {
+		var epoch int32
+		epoch, now.err = log.LeaderEpoch() // after the end, so that it covers all batches below
+		now.Epoch = max(now.Epoch, epoch)  // clients ignore metadata with a lower one
+	}
+	if now.err != nil {
+		now.err = fmt.Errorf("%s: %w: %w", log.Name(), partition.ErrOffline, now.err)
+	} else if r.err == nil && now.LogState == r.LogState && now.shortened == r.shortened {
+		return r
+	}
+	return &now
+}
+
+func (l *Log) State(fresh bool) (source.LogState, error) {
+	maxAge := recent
+	if fresh {
+		maxAge = 0
+	}
+	r, err := l.refresh(maxAge)
+	return r.LogState, err
+}
+
+func (l *Log) StableOffset() (int64, error) { return l.best.Load().stableOffset() }
+
+func (r *replica) stableOffset() (int64, error) {
+	stable, err := partition.Retry(r.log, r.log.StableOffset)
+	return min(stable, r.End), err
+}
+
+func (l *Log) OffsetForTime(at int64) (offset, timestamp int64, err error) {
+	found, err := l.files().OffsetForTime(at)
+	return found.Offset, found.Timestamp, err
+}
+
+func (l *Log) MaxTimestamp() (int64, error) {
+	log := l.files()
+	return partition.Retry(log, func() (int64, error) {
+		latest := int64(-1)
+		for _, s := range log.LiveSegments() {
+			t, err := s.MaxTimestamp()
+			if err != nil {
+				return 0, err
+			}
+			latest = max(latest, t)
+		}
+		return latest, nil
+	})
+}
+
+func (l *Log) EpochAt(offset int64) int32 {
+	r := l.best.Load()
+	if r.Epoch == 0 || offset >= r.End {
+		return r.Epoch
+	}
+	epochs, _ := r.log.ReadEpochs() // without them, the epoch is unknown
+	return min(partition.EpochAt(epochs, offset), r.Epoch)
+}
+
+type knownEpochEnd struct {
+	of    *replica
+	epoch int32
+	end   partition.EpochEnd
+}
+
+func (l *Log) EpochEnd(epoch int32) partition.EpochEnd {
+	r := l.best.Load()
+	if epoch == r.Epoch {
+		return partition.EpochEnd{LeaderEpoch: epoch, EndOffset: r.End}
+	}
+	if known := l.epochEnd.Load(); known != nil && known.of == r && known.epoch == epoch {
+		return known.end
+	}
+	end := r.log.OffsetForLeaderEpoch(epoch)
+	if end == partition.UnknownEpochEnd && epoch >= 0 && epoch < r.Epoch {
+		// The log has nothing of a later epoch. A store writes its epoch with the first record.
+		end = partition.EpochEnd{LeaderEpoch: epoch, EndOffset: r.End}
+	}
+	l.epochEnd.Store(&knownEpochEnd{r, epoch, end})
+	return end
+}
+
+func (l *Log) Usage() source.LogUsage {
+	log := l.files()
+	return source.LogUsage{LogDir: log.LogDir(), Bytes: log.Bytes(), CorruptBatches: log.CorruptBatches(), Offline: log.Offline() != nil}
+}

@@ -1,0 +1,184 @@
+// Package replicas is the source.Stored for log directories: a store, a mirror, or the disks of some brokers of one
+// cluster. If several disks have a partition, it reads the best replica.
+//
+//	set.go       opening the directories
+//	catalog.go   topics, and which disks have their partitions
+//	log.go       the choice of a replica, and lookups in it
+//	fetch.go     whole batches between two offsets
+//	verify.go    checking them before they are first sent, and converting old formats
+//	verified.go  the parts of segments whose checksums are known to be right
+//	aborted.go   aborted transactions
+//	wait.go      waiting for records
+//	commits.go   consumer groups; overlay.go keeps new commits for directories that are only read
+//
+//nolint:revive // package source documents these methods
+package replicas
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"klogfs/internal/base/metric"
+	"klogfs/internal/source"
+	"klogfs/internal/source/local"
+	"klogfs/logstore"
+	"klogfs/logstore/condition"
+	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+)
+
+// Set is a source.Stored.
+type Set struct {
+	// stores has one element for each disk of a broker and each mirror, or else a single own store.
+	stores     []*logstore.Store
+	info       source.StoredInfo
+	log        *slog.Logger
+	conditions condition.Tracker
+	// skipCorrupt makes fetches pass over damage.
+	skipCorrupt bool
+	// verifying has an element for each fetch that reads batches, which takes memory.
+	verifying chan struct{}
+
+	catalog catalog
+	poller  poller
+	// stored reads the commits in the directories. overlay has newer ones, and is nil if the store is writable.
+	stored  *groups.Groups
+	overlay *overlay
+	metrics metric.Collector
+}
+
+// Open opens log directories. If they are only read, new commits go to stateDir, or to memory if that is empty.
+func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err error) {
+	opts.Log, opts.MustExist = cmp.Or(opts.Log, slog.New(slog.DiscardHandler)), true
+	s := &Set{log: opts.Log, skipCorrupt: opts.SkipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
+	stores, err := s.identify(dirs)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, s.Close())
+		}
+	}()
+	opts.IndexMemory = max(32<<20/int64(len(stores)), 4<<20)
+	for _, dirs := range stores {
+		store, err := logstore.Open(dirs, opts)
+		if err != nil {
+			return nil, err
+		}
+		s.stores = append(s.stores, store)
+	}
+	s.Catalog(true)
+	return s, s.openCommits(stateDir)
+}
+
+// identify checks that the directories belong together, and returns those of each store.
+func (s *Set) identify(dirs []string) (stores [][]string, _ error) {
+	var own, ids []string
+	for _, dir := range dirs {
+		dir, err := filepath.Abs(dir)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(s.info.LogDirs, dir) {
+			return nil, config.Invalidf("log directory %s is given twice", dir)
+		}
+		kind, err := logdir.Identify(disk.OS{}, dir)
+		if err != nil {
+			return nil, err
+		}
+		id, err := clusterID(dir, kind)
+		if err != nil {
+			return nil, err
+		}
+		s.info.LogDirs, ids = append(s.info.LogDirs, dir), append(ids, id)
+		if kind == logdir.Own {
+			own = append(own, dir)
+		} else {
+			stores = append(stores, []string{dir})
+		}
+	}
+	if len(own) > 0 && len(stores) > 0 {
+		return nil, fmt.Errorf("%s is a klogfs store, but %s is not a part of it: serve them separately", own[0], stores[0][0])
+	}
+	// Each directory of a store has an ID of its own. The result must not depend on their order.
+	s.info.ClusterID = slices.Max(ids)
+	if len(own) > 0 {
+		stores = [][]string{own}
+	} else if i := slices.IndexFunc(ids, func(id string) bool { return id != "" && id != s.info.ClusterID }); i >= 0 {
+		return nil, fmt.Errorf("%s belongs to the cluster %s, but %s to %s: serve them separately",
+			s.info.LogDirs[i], ids[i], s.info.LogDirs[slices.Index(ids, s.info.ClusterID)], s.info.ClusterID)
+	}
+	if s.info.ClusterID == "" {
+		s.info.ClusterID = layout.FormatUUID(derivedID(strings.Join(slices.Sorted(slices.Values(s.info.LogDirs)), "\x00")))
+	}
+	return stores, nil
+}
+
+// clusterID returns the ID of a directory's cluster. It is empty for an old broker, or a copy of only the logs.
+func clusterID(dir string, kind logdir.Kind) (string, error) {
+	if kind == logdir.Mirror {
+		file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MirrorFile))
+		if err != nil {
+			return "", err
+		}
+		mirror, err := layout.ParseMirror(file)
+		return mirror.ClusterID, err
+	}
+	file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MetaPropertiesFile))
+	return layout.Property(file, "cluster.id="), layout.IgnoreMissing(err)
+}
+
+// derivedID stands in for an ID that the directories lack. It is the same at each start.
+func derivedID(name string) [16]byte {
+	sum := sha256.Sum256([]byte(name))
+	sum[0] &= 0x7f // its text must not begin with a dash
+	return [16]byte(sum[:16])
+}
+
+func (s *Set) Info() source.StoredInfo { return s.info }
+
+func (s *Set) writable() bool { return s.stores[0].Writable() }
+
+// openCommits prepares the consumer groups.
+func (s *Set) openCommits(stateDir string) (err error) {
+	if s.writable() {
+		s.info.Commits, s.metrics = s.info.LogDirs[0], local.New(s.stores[0]).Can.Metrics
+		return nil
+	}
+	if len(s.stores) > 1 {
+		s.stored = s.bestGroups()
+	}
+	s.overlay = newOverlay()
+	if stateDir != "" {
+		s.info.Commits, err = s.overlay.open(stateDir, s.info.ClusterID, s.log)
+	}
+	return err
+}
+
+func (s *Set) Collect(to metric.To) {
+	if s.metrics != nil {
+		s.metrics(to)
+	}
+}
+
+func (s *Set) Close() error {
+	var errs []error
+	if s.overlay != nil {
+		errs = append(errs, s.overlay.close())
+	}
+	for _, store := range s.stores {
+		errs = append(errs, store.Close())
+	}
+	return errors.Join(errs...)
+}
