@@ -46,11 +46,12 @@ linters:
             - {pkg: "klogfs/internal", desc: "the engine and Kafka's protocol know nothing of sources, features or commands"}
         sources:
           list-mode: lax
-          files: ["$all", "!**/internal/source/{local,remote,mounted,open}/*.go", "!**/internal/cli/*.go", "!**/fs/{store,deprecated}.go", "!**/internal/test/**", "!$test"]
+          files: ["$all", "!**/internal/source/{local,remote,mounted,replicas,open}/*.go", "!**/internal/cli/*.go", "!**/fs/{store,deprecated}.go", "!**/internal/test/**", "!$test"]
           deny:
             - {pkg: "klogfs/internal/source/local", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/remote", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/mounted", desc: "use package source; package open chooses the implementation"}
+            - {pkg: "klogfs/internal/source/replicas", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/open", desc: "use package source; package open chooses the implementation"}
         commands:
           list-mode: lax
@@ -61,6 +62,7 @@ linters:
             - {pkg: "klogfs/internal/cli", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/daemon", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/search$", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/serve$", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/top", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/dump", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/restore$", desc: "only cli puts fs, the daemon and the features together"}
@@ -71,10 +73,10 @@ linters:
             - {pkg: "klogfs/internal/test", desc: "no product code imports tests or their support"}
         protocol:
           list-mode: lax
-          files: ["$all", "!**/internal/kafka/**", "!**/internal/test/**", "!$test"]
+          files: ["$all", "!**/internal/kafka/**", "!**/internal/serve/**", "!**/internal/test/**", "!$test"]
           allow: ["github.com/twmb/franz-go/pkg/sr"]
           deny:
-            - {pkg: "github.com/twmb/franz-go", desc: "only internal/kafka speaks Kafka's protocol"}
+            - {pkg: "github.com/twmb/franz-go", desc: "only internal/kafka and internal/serve speak Kafka's protocol"}
         fuse:
           list-mode: lax
           files: ["$all", "!**/fs/*.go", "!**/internal/test/**"]

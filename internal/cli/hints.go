@@ -24,15 +24,15 @@ func hint(err error) error {
 	case errors.Is(err, logstore.ErrCacheDir):
 		return fmt.Errorf("%w: choose a directory you own for --cache-dir", err)
 	case errors.Is(err, os.ErrPermission):
-		return hintPermission(err)
+		return hintPermission(err, "mount with --read-only")
 	case errors.Is(err, syscall.ENOTDIR):
 		return fmt.Errorf("%w: give the directory that contains the topic-partitions", err)
 	}
 	return err
 }
 
-// hintPermission adds the owner of the path that this user may not access.
-func hintPermission(err error) error {
+// hintPermission adds the owner of the path that this user may not access. readOnly says how to do without writing.
+func hintPermission(err error, readOnly string) error {
 	denied := (*fs.PathError)(nil)
 	if !errors.As(err, &denied) {
 		return err
@@ -49,7 +49,7 @@ func hintPermission(err error) error {
 	if denied.Op == "open" && unix.Access(denied.Path, unix.R_OK) != nil {
 		return fmt.Errorf("%w: run as %s, or let this user read it", err, owner)
 	}
-	return fmt.Errorf("%w: run as %s, or mount with --read-only", err, owner)
+	return fmt.Errorf("%w: run as %s, or %s", err, owner, readOnly)
 }
 
 func userName(id uint32) string {

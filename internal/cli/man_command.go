@@ -148,7 +148,7 @@ var environment = []used{
 	{"mount cat warm", "HTTPS_PROXY, HTTP_PROXY, NO_PROXY", "The proxy for a schema registry, and the hosts that need no proxy."},
 	{"mount cat", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},
 	{"cat", "NO_COLOR", "If it is not empty, matches are not highlighted, unless --color=always is given."},
-	{"mount mirror", "NOTIFY_SOCKET", "The socket on which klogfs tells systemd that it is ready. See sd_notify(3)."},
+	{"mount mirror serve", "NOTIFY_SOCKET", "The socket on which klogfs tells systemd that it is ready. See sd_notify(3)."},
 	{"man", "SOURCE_DATE_EPOCH", "The date of the pages, in seconds since 1970. The default is today."},
 }
 
@@ -159,6 +159,7 @@ var systemFiles = []used{
 	{"mount", "/etc/klogfs/NAME.conf", "The settings of the systemd service klogfs@NAME."},
 	{"mirror", "/etc/klogfs/mirror-NAME.conf", "The settings of the systemd service klogfs-mirror@NAME."},
 	{"mirror", "/etc/klogfs/mirror-NAME.properties", "The settings of that service for TLS and SASL."},
+	{"serve", "/etc/klogfs/serve-NAME.conf", "The settings of the systemd service klogfs-serve@NAME."},
 }
 
 func writeUsed(p *manpage.Page, title string, all []used, command *cli.Command) {

@@ -57,7 +57,7 @@ func TestManPagesAreReproducible(t *testing.T) {
 
 // TestManPagesNameFilesOfUnits checks that the systemd units read the files that the pages list.
 func TestManPagesNameFilesOfUnits(t *testing.T) {
-	units := map[string]string{"mount": "klogfs@.service", "mirror": "klogfs-mirror@.service"}
+	units := map[string]string{"mount": "klogfs@.service", "mirror": "klogfs-mirror@.service", "serve": "klogfs-serve@.service"}
 	for _, file := range systemFiles {
 		if !strings.HasPrefix(file.name, "/etc/klogfs/") {
 			continue

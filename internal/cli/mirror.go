@@ -7,15 +7,12 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"os/signal"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/metric"
@@ -90,11 +87,8 @@ func mirrorAction(c *cli.Context) error {
 		return err
 	}
 	defer metrics.Close()
-	signal.Ignore(syscall.SIGPIPE) // the mirror outlives the reader of its output
-	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := daemon.UntilSignal(c.Context)
 	defer stop()
-	// A later signal kills the process, which is safe. Some programs, such as timeout, send two at once.
-	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) })
 
 	brokers, config, err := clusterFlags(c, c.Args().First())
 	if err != nil {
@@ -105,15 +99,12 @@ func mirrorAction(c *cli.Context) error {
 		return mirrorError(err, opts.Once)
 	}
 	defer client.Close()
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	var running atomic.Pointer[mirror.Mirror]
-	registry.MustRegister(metric.Collector(func(to metric.To) {
+	metrics.Serve(daemon.Registry(func(to metric.To) {
 		if m := running.Load(); m != nil {
 			m.Status().Collect(to)
 		}
-	}))
-	metrics.Serve(registry, opts.Log)
+	}), opts.Log)
 	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
 		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
 		if err != nil {

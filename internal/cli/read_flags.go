@@ -25,6 +25,14 @@ func onCorruptFlag() cli.Flag {
 	return &cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what to do at a damaged record batch: stop with an error, or skip the batch"}
 }
 
+func skipsCorrupt(c *cli.Context) (bool, error) {
+	v := c.String("on-corrupt")
+	if v != "stop" && v != "skip" {
+		return false, usage("--on-corrupt %q is not one of stop, skip", v)
+	}
+	return v == "skip", nil
+}
+
 func decodeMemoryFlag() cli.Flag {
 	return &cli.StringFlag{Name: "decode-memory", Value: "256MiB", Usage: "the most memory that all readers together use for decompressed data, in `BYTES`"}
 }
@@ -40,15 +48,16 @@ func readOptions(c *cli.Context) (logstore.Options, error) {
 			return logstore.Options{}, err
 		}
 	}
-	if v := c.String("on-corrupt"); v != "stop" && v != "skip" {
-		return logstore.Options{}, usage("--on-corrupt %q is not one of stop, skip", v)
+	skip, err := skipsCorrupt(c)
+	if err != nil {
+		return logstore.Options{}, err
 	}
 	const least = 1 << 20
 	decodeMemory, err := humanize.ParseBytes(c.String("decode-memory"))
 	if err != nil || decodeMemory < least {
 		return logstore.Options{}, usage("--decode-memory %q must be a size of at least 1MiB, such as 256MiB", c.String("decode-memory"))
 	}
-	return logstore.Options{Isolation: isolation, SkipCorrupt: c.String("on-corrupt") == "skip", DecodeBudget: int64(decodeMemory)}, nil
+	return logstore.Options{Isolation: isolation, SkipCorrupt: skip, DecodeBudget: int64(decodeMemory)}, nil
 }
 
 // parseFormat returns the format that --format names.

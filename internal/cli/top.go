@@ -30,8 +30,9 @@ Shows records and bytes a second, size, consumer lag and state of each topic and
 Press ? for the keys. If standard output is not a terminal, the command prints plain lines.
 It changes nothing, and log directories may be in use.
 
-In a mount, OUT is what programs read through that mount. Otherwise it is what consumer
-groups commit. A dash stands for a figure that is unknown.`,
+In a mount, OUT is what programs read through that mount. For the address of klogfs serve
+it is what clients fetch. Otherwise it is what consumer groups commit. A dash stands for
+a figure that is unknown.`,
 		OnUsageError: usageError,
 		Action:       topAction,
 		Flags: append([]cli.Flag{

@@ -9,12 +9,16 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"klogfs/internal/base/metric"
 )
 
 // MetricsServer serves metrics over HTTP. It is nil without --metrics-listen.
 type MetricsServer struct {
 	listener net.Listener
+	mux      http.ServeMux
 	server   http.Server
 }
 
@@ -31,15 +35,37 @@ func ListenMetrics(addr string) (*MetricsServer, error) {
 	return &MetricsServer{listener: l}, nil
 }
 
+// Registry returns some metrics together with those of the process.
+func Registry(collect metric.Collector) prometheus.Gatherer {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collect)
+	return registry
+}
+
+// HandleJSON adds a document beside the metrics.
+func (s *MetricsServer) HandleJSON(path string, document func() ([]byte, error)) {
+	if s == nil {
+		return
+	}
+	s.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
+		b, err := document()
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(b) // the client has gone
+	})
+}
+
 // Serve serves requests in the background until Close is called.
 func (s *MetricsServer) Serve(metrics prometheus.Gatherer, log *slog.Logger) {
 	if s == nil {
 		return
 	}
 	const timeout = 10 * time.Second
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
-	s.server = http.Server{Handler: mux, ReadHeaderTimeout: timeout, WriteTimeout: 6 * timeout}
+	s.mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	s.server = http.Server{Handler: &s.mux, ReadHeaderTimeout: timeout, WriteTimeout: 6 * timeout}
 	log.Info("serving metrics", slog.String("url", fmt.Sprintf("http://%s/metrics", s.listener.Addr())))
 	go func() {
 		if err := s.server.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {

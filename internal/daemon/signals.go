@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -131,4 +132,12 @@ func (s *Signals) closeStore(closeFunc func() error) error {
 			}
 		}
 	}
+}
+
+// UntilSignal returns a context that SIGINT and SIGTERM end, for a service without a mount. A later signal kills the process.
+func UntilSignal(parent context.Context) (context.Context, context.CancelFunc) {
+	signal.Ignore(syscall.SIGPIPE) // a service outlives the reader of its output
+	ctx, stop := signal.NotifyContext(parent, syscall.SIGINT, syscall.SIGTERM)
+	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) }) // some programs, such as timeout, send two at once
+	return ctx, stop
 }

@@ -45,11 +45,11 @@ const (
 	mostSparkline       = 32
 )
 
-// has reports whether the source has figures for a column. Without a mount, commits are in the column OUT.
+// has reports whether the source has figures for a column. If it doesn't count reads, commits are in the column OUT.
 func (m *model) has(o Order) bool {
 	switch s := m.table.sample; o {
 	case byOutBytes, byCommits:
-		return s != nil && s.Mounted
+		return s != nil && s.CountsReads()
 	case byMirrorLag:
 		return s != nil && s.Mirror != nil
 	default:

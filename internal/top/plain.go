@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"klogfs/internal/base/timelimit"
@@ -112,6 +113,9 @@ func (p *printer) report(problems []string) {
 
 func (p *printer) printRows() {
 	now := p.table.sample.Started.Add(p.table.sample.Elapsed).UTC().Format(time.RFC3339)
+	if e := p.table.sample.Endpoint; e != nil { // scripts read the fields of stdout
+		fmt.Fprintf(p.stderr, "klogfs: %s\n", strings.Join(endpointStatus(e), ", "))
+	}
 	for _, r := range p.table.list(&p.opts, nil) {
 		partition := "all"
 		if r.part != nil {

@@ -107,7 +107,10 @@ func (r *row) measure(now *activity.Partition, s step) {
 	}
 	r.measureGroups(before, s.ofCommits())
 	r.out = r.commits
-	if s.to.Mounted {
+	if s.to.CountsReads() {
+		if !s.from.CountsReads() {
+			s.seconds = unknown
+		}
 		r.out, r.outBytes = s.rate(before.ReadRecords, now.ReadRecords), s.rate(before.ReadBytes, now.ReadBytes)
 	}
 	r.finish()

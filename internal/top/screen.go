@@ -95,8 +95,10 @@ func (m *model) keys(width int, keys ...string) (line string) {
 
 func (m *model) help() (lines []string) {
 	out := "records that consumer groups commit; bytes are known only in a mount"
-	if m.has(byOutBytes) {
+	if m.has(byOutBytes) && m.table.sample.Mounted {
 		out = "records and bytes that programs read through this mount"
+	} else if m.has(byOutBytes) {
+		out = "records and bytes that clients fetch"
 	}
 	for _, entry := range [][2]string{
 		{m.arrows, "choose a row; also PgUp, PgDn, Home, End"},

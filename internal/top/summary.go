@@ -78,6 +78,9 @@ func (m *model) status(s *activity.Sample) (parts []string) {
 	if s.Mirror != nil {
 		parts = append(parts, "mirror lag "+mirrorLag(s.Mirror.Records, s.Mirror.Seconds))
 	}
+	if s.Endpoint != nil {
+		parts = append(parts, endpointStatus(s.Endpoint)...)
+	}
 	parts = append(parts, plural(len(m.table.total.children), "topic", "topics"), plural(len(s.Partitions), "partition", "partitions"))
 	if known(m.table.total.size) {
 		parts = append(parts, longBytes(m.table.total.size))
@@ -102,6 +105,10 @@ func (s state) style() lipgloss.Style {
 		return styleQuiet
 	}
 	return styleNotice
+}
+
+func endpointStatus(e *activity.Endpoint) []string {
+	return []string{plural(e.Connections, "connection", "connections"), plural(len(e.Groups), "active group", "active groups"), longBytes(figure(e.SentBytes)) + " sent"}
 }
 
 func mirrorLag(records int64, seconds float64) string {

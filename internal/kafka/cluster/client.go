@@ -1,5 +1,5 @@
 // Package cluster is a client of a Kafka cluster. It fetches and produces record batches as the brokers store
-// them, and manages topics and consumer groups. No other package speaks Kafka's protocol.
+// them, and manages topics and consumer groups.
 package cluster
 
 import (

@@ -30,12 +30,14 @@ const (
 	LogDir  Kind = "log directory"
 	Mirror  Kind = "mirror"
 	Cluster Kind = "cluster"
+	// Serve is klogfs serve, seen as a cluster.
+	Serve Kind = "klogfs serve"
 )
 
 // Sample is the state of a store.
 type Sample struct {
 	Kind Kind `json:"kind"`
-	// Mounted reports whether the sample comes from a mount. Only a mount counts reads.
+	// Mounted reports whether the sample comes from a mount.
 	Mounted bool `json:"mounted"`
 	// Started tells processes apart: counters and IDs can be compared only if it is equal. Elapsed is the time
 	// since then on a clock that is never set.
@@ -47,11 +49,15 @@ type Sample struct {
 	CommitsAge time.Duration   `json:"commitsAgeNanoseconds"`
 	Cleaner    *Cleaner        `json:"cleaner,omitempty"`
 	Mirror     *status.Summary `json:"mirror,omitempty"`
+	Endpoint   *Endpoint       `json:"endpoint,omitempty"`
 	// Problems has what is wrong with the store as a whole.
 	Problems []string `json:"problems,omitempty"`
 	// Partitions is sorted by topic and number.
 	Partitions []Partition `json:"partitions"`
 }
+
+// CountsReads reports whether the partitions have ReadRecords and ReadBytes.
+func (s *Sample) CountsReads() bool { return s.Mounted || s.Endpoint != nil }
 
 // Cleaner is what the cleaner of a Store has done since the start.
 type Cleaner struct {
@@ -70,7 +76,8 @@ type Partition struct {
 	End        int64 `json:"end,omitzero"`
 	Bytes      int64 `json:"bytes,omitzero"`
 	AddedBytes int64 `json:"addedBytes,omitzero"`
-	// ReadRecords and ReadBytes count what programs have read through the mount since the first sample.
+	// ReadRecords and ReadBytes count what programs have read through the mount since the first sample, or from
+	// klogfs serve since its start.
 	ReadRecords int64    `json:"readRecords,omitzero"`
 	ReadBytes   int64    `json:"readBytes,omitzero"`
 	Commits     []Commit `json:"commits,omitempty"`

@@ -13,6 +13,7 @@ type Client interface {
 	ID() string
 	Close()
 	Seeds() []cluster.Broker
+	ServeState(ctx context.Context, b cluster.Broker) ([]byte, error)
 	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
 
 	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)

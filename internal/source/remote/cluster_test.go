@@ -176,6 +176,8 @@ func (c *fakeCluster) ID() string { return "fake" }
 
 func (c *fakeCluster) Seeds() []cluster.Broker { return []cluster.Broker{{ID: -1, Address: "fake:1"}} }
 
+func (*fakeCluster) ServeState(context.Context, cluster.Broker) ([]byte, error) { return nil, nil }
+
 func (c *fakeCluster) MetadataOf(context.Context, cluster.Broker, []string) (cluster.Metadata, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -2,6 +2,10 @@ package remote
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"klogfs/internal/base/metric"
@@ -56,8 +60,33 @@ func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Ti
 	}
 	if cause := s.status().Error; cause != "" {
 		sample.Problems = append(sample.Problems, cause)
+	} else if err := s.sampleEndpoint(ctx, sample); err != nil {
+		sample.Problems = append(sample.Problems, err.Error())
 	}
 	return begun
+}
+
+// sampleEndpoint adds what the cluster has sent, if it is klogfs serve.
+func (s *Store) sampleEndpoint(ctx context.Context, sample *activity.Sample) error {
+	s.catalog.mu.Lock()
+	brokers := slices.Collect(maps.Values(s.catalog.brokers))
+	s.catalog.mu.Unlock()
+	if len(brokers) != 1 || s.isKafka.Load() {
+		return nil
+	}
+	ctx, cancel := s.limit(ctx)
+	defer cancel()
+	state, err := s.client.ServeState(ctx, brokers[0])
+	if err != nil || state == nil {
+		s.isKafka.Store(err == nil)
+		return err
+	}
+	var served activity.Served
+	if err := json.Unmarshal(state, &served); err != nil {
+		return fmt.Errorf("the state of klogfs serve: %w", err)
+	}
+	served.AddTo(sample)
+	return nil
 }
 
 // Newest implements source.Sampler.

@@ -45,6 +45,8 @@ type Store struct {
 	readAhead chan struct{}
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
+	// isKafka is set once the only broker has turned out not to be klogfs serve.
+	isKafka atomic.Bool
 	// deniedGroups has the groups whose offsets were denied, and deniedSizes the brokers that denied their logs' sizes.
 	deniedGroups, deniedSizes denials
 }

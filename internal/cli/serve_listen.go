@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/serve"
+	"klogfs/internal/serve/sasl"
+)
+
+// listenForClients checks the flags that say who may connect, and only then opens the port.
+func listenForClients(c *cli.Context) (_ *net.TCPListener, opts serve.Options, err error) {
+	if opts.Host, _, err = hostAndPort(c, "listen"); err != nil {
+		return nil, opts, err
+	}
+	// The name is resolved only once, so the address that is checked is the one that is used.
+	address, err := net.ResolveTCPAddr("tcp", strings.TrimSpace(c.String("listen")))
+	if err != nil {
+		return nil, opts, fmt.Errorf("--listen: %w", err)
+	}
+	if !address.IP.IsLoopback() && !c.Bool("insecure") && (c.String("tls-cert") == "" || c.String("users") == "") {
+		return nil, opts, usage("other machines can reach --listen %s: give --tls-cert and --users, or --insecure to do without", c.String("listen"))
+	}
+	if c.String("advertise") != "" {
+		if opts.Host, opts.Port, err = hostAndPort(c, "advertise"); err != nil {
+			return nil, opts, err
+		}
+		if opts.Port == 0 || isWildcard(opts.Host) {
+			return nil, opts, usage("clients can't connect to --advertise %s: give this machine's name and the port", c.String("advertise"))
+		}
+	} else if isWildcard(opts.Host) {
+		return nil, opts, usage("--listen %s doesn't say where clients find this machine: add --advertise HOST:PORT", c.String("listen"))
+	}
+	if opts.Limits, err = serveLimits(c); err != nil {
+		return nil, opts, err
+	}
+	if opts.TLS, err = serveTLS(c); err != nil {
+		return nil, opts, err
+	}
+	if opts.Users, err = serveUsers(c); err != nil {
+		return nil, opts, err
+	}
+	listener, err := net.ListenTCP("tcp", address)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		err = fmt.Errorf("%w: choose another port, or a free one with --listen %s", err, &net.TCPAddr{IP: address.IP})
+	}
+	if err != nil {
+		return nil, opts, err
+	}
+	opts.Port = cmp.Or(opts.Port, int32(listener.Addr().(*net.TCPAddr).Port))
+	return listener, opts, nil
+}
+
+func hostAndPort(c *cli.Context, flag string) (string, int32, error) {
+	host, digits, err := net.SplitHostPort(strings.TrimSpace(c.String(flag)))
+	port, notPort := strconv.ParseUint(digits, 10, 16)
+	if err != nil || notPort != nil || len(host) > 255 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,@", r) }) {
+		return "", 0, usage("--%s %q is not HOST:PORT, such as 127.0.0.1:9092 or [::1]:9092", flag, c.String(flag))
+	}
+	return host, int32(port), nil
+}
+
+func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+
+func serveLimits(c *cli.Context) (serve.Limits, error) {
+	limits := serve.Limits{Connections: c.Int("max-connections"), Idle: c.Duration("idle-timeout")}
+	if limits.Connections < 1 {
+		return limits, usage("--max-connections %d is not above 0", limits.Connections)
+	}
+	if limits.Idle <= 0 {
+		return limits, usage("--idle-timeout %v is not above 0", limits.Idle)
+	}
+	for _, size := range []struct {
+		flag  string
+		least uint64
+		to    *int64
+	}{{"max-request-size", 1 << 10, &limits.RequestBytes}, {"request-memory", 1 << 20, &limits.Memory}} {
+		bytes, err := humanize.ParseBytes(c.String(size.flag))
+		if err != nil || bytes < size.least {
+			return limits, usage("--%s %q must be a size of at least %s", size.flag, c.String(size.flag), humanize.IBytes(size.least))
+		}
+		*size.to = int64(min(bytes, math.MaxInt64/2))
+	}
+	var files unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
+		return limits, fmt.Errorf("get the limit of open files: %w", err)
+	}
+	// A connection has a socket, and a segment while it sends. The rest is for the logs.
+	most := int(min(files.Cur-min(files.Cur/2, 1024), math.MaxInt32) / 2)
+	if limits.Connections > most && c.IsSet("max-connections") {
+		return limits, fmt.Errorf("--max-connections %d: %d open files are only enough for %d: raise ulimit -n", limits.Connections, files.Cur, most)
+	}
+	limits.Connections = min(limits.Connections, most)
+	return limits, nil
+}
+
+func serveTLS(c *cli.Context) (*tls.Config, error) {
+	certFile := c.String("tls-cert")
+	if certFile == "" {
+		return nil, refuseFlags(c, "needs the name of a certificate's file in --tls-cert", "tls-cert", "tls-key")
+	}
+	cert, err := usertext.ReadFile(certFile, usertext.MaxSettings)
+	if err != nil {
+		return nil, fmt.Errorf("--tls-cert: %w", err)
+	}
+	keyFile := cmp.Or(c.String("tls-key"), certFile)
+	key, err := usertext.ReadFile(keyFile, usertext.MaxSettings)
+	if err != nil {
+		return nil, fmt.Errorf("--tls-key: %w", err)
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, fmt.Errorf("the certificate in %s and the key in %s: %w: --tls-cert and --tls-key take PEM files without a password", certFile, keyFile, err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
+}
+
+func serveUsers(c *cli.Context) (*sasl.Users, error) {
+	path := c.String("users")
+	if path == "" { // an unset variable must not turn the login off
+		return nil, refuseFlags(c, "needs the name of a file", "users")
+	}
+	users, err := sasl.ReadUsers(path)
+	if err != nil {
+		return nil, fmt.Errorf("--users: %w", err)
+	}
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Mode()&0o004 != 0 {
+		warn(c, "every user of this machine can read the passwords: chmod o-r %s", usertext.ShellPath(path))
+	}
+	return users, nil
+}

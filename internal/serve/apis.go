@@ -1,0 +1,213 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/cluster"
+)
+
+// An api is a kind of request.
+type api struct {
+	key, least, most int16
+	kind             apiKind
+	// handle returns the response. It returns nil if it has sent one itself, or if the client expects none.
+	handle func(*conn, kmsg.Request) kmsg.Response
+}
+
+type apiKind int
+
+const (
+	usual apiKind = iota
+	// open is for requests that a client may send before it has logged in.
+	open
+	// listing is for requests whose responses can be large. Only a few are built at a time.
+	listing
+)
+
+func handler[Req kmsg.Request](least, most int16, kind apiKind, handle func(*conn, Req) kmsg.Response) api {
+	var req Req
+	return api{req.Key(), least, most, kind, func(c *conn, req kmsg.Request) kmsg.Response { return handle(c, req.(Req)) }}
+}
+
+const (
+	produceKey     = int16(kmsg.Produce)
+	apiVersionsKey = int16(kmsg.ApiVersions)
+)
+
+// apis has the requests that the server answers, by key. It leaves out the group protocol of KIP-848, and so clients say
+// that it is missing.
+var apis = map[int16]api{}
+
+func init() {
+	for _, a := range []api{
+		handler(0, 4, open, (*conn).apiVersions),
+		handler(0, 1, open, (*conn).saslHandshake),
+		handler(0, 2, open, (*conn).saslAuthenticate),
+
+		handler(0, 12, listing, (*conn).metadata),
+		handler(4, 16, usual, (*conn).fetch),
+		handler(1, 7, usual, (*conn).listOffsets),
+		handler(2, 4, usual, (*conn).offsetForLeaderEpoch),
+
+		handler(0, 4, usual, (*conn).findCoordinator),
+		handler(0, 9, usual, (*conn).joinGroup),
+		handler(0, 5, usual, (*conn).syncGroup),
+		handler(0, 4, usual, (*conn).heartbeat),
+		handler(0, 5, usual, (*conn).leaveGroup),
+		handler(2, 8, usual, (*conn).offsetCommit),
+		handler(1, 7, usual, (*conn).offsetFetch),
+		handler(0, 5, usual, (*conn).describeGroups),
+		handler(0, 5, usual, (*conn).listGroups),
+
+		handler(1, 4, listing, (*conn).describeConfigs),
+		handler(1, 4, listing, (*conn).describeLogDirs),
+		handler(0, 1, usual, (*conn).describeCluster),
+		handler(1, 3, usual, (*conn).describeACLs),
+		handler(0, 1, usual, (*conn).describeClientQuotas),
+		handler(0, 0, usual, (*conn).describeUserSCRAMCredentials),
+
+		handler(0, 11, usual, (*conn).produce), // librdkafka compresses only if version 0 is listed
+		handler(0, 4, usual, (*conn).initProducerID),
+		handler(2, 7, usual, (*conn).createTopics),
+		handler(1, 5, usual, (*conn).deleteTopics),
+		handler(0, 3, usual, (*conn).createPartitions),
+		handler(0, 2, usual, (*conn).deleteRecords),
+		handler(0, 2, usual, (*conn).alterConfigs),
+		handler(0, 1, usual, (*conn).incrementalAlterConfigs),
+		handler(0, 2, usual, (*conn).deleteGroups),
+		handler(0, 0, usual, (*conn).offsetDelete),
+	} {
+		apis[a.key] = a
+	}
+}
+
+// header is the header of a request.
+type header struct {
+	key, version int16
+	correlation  int32
+	clientID     string
+}
+
+// parseRequest decodes a request. Its byte slices point into b. With errUnsupported, the header is valid.
+func parseRequest(b []byte) (h header, req kmsg.Request, _ error) {
+	r := kbin.Reader{Src: b}
+	h = header{r.Int16(), r.Int16(), r.Int32(), text(r.NullableString())}
+	if !r.Ok() {
+		return h, nil, fmt.Errorf("%w: its header is incomplete", errMalformed)
+	}
+	a, known := apis[h.key]
+	if !known {
+		return h, nil, fmt.Errorf("%w: %s (key %d)", errUnsupported, kmsg.NameForKey(h.key), h.key)
+	}
+	if h.version < a.least || h.version > a.most {
+		return h, nil, fmt.Errorf("%w: version %d of %s, not %d to %d", errUnsupported, h.version, kmsg.NameForKey(h.key), a.least, a.most)
+	}
+	req = kmsg.RequestForKey(h.key)
+	if req.SetVersion(h.version); req.IsFlexible() {
+		kmsg.SkipTags(&r)
+	}
+	if !r.Ok() || req.ReadFrom(r.Src) != nil {
+		return h, nil, fmt.Errorf("%w: version %d of %s", errMalformed, h.version, kmsg.NameForKey(h.key))
+	}
+	return h, req, nil
+}
+
+// answer answers a request. After an error, the connection must be closed.
+func (c *conn) answer(b []byte) error {
+	if c.login.bare {
+		return c.answerBareLogin(b)
+	}
+	h, req, err := parseRequest(b)
+	c.client.ID = h.clientID
+	c.head = kbin.AppendInt32(append(c.head[:0], 0, 0, 0, 0), h.correlation)
+	a := apis[h.key]
+	switch {
+	case h.key == apiVersionsKey && h.version > a.most: // the client asks again, with a version that the answer lists
+		resp := &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: a.key, MaxVersion: a.most}}}
+		return c.write(c.encode(resp))
+	case err != nil:
+		return err
+	case a.kind != open && !c.login.done:
+		return errNoLogin
+	}
+	c.counted.requests[h.key].Add(1)
+	if req.IsFlexible() && h.key != apiVersionsKey {
+		c.head = append(c.head, 0) // no tags
+	}
+	response, err := c.respond(a, req)
+	c.working.Store(c.login.done)
+	if err == nil {
+		err = c.write(response)
+	}
+	return cmp.Or(err, c.login.failure, context.Cause(c.ctx))
+}
+
+// respond returns the encoded response to a request, which may be empty.
+func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
+	if a.kind == listing {
+		c.listing <- struct{}{}
+		defer func() { <-c.listing }()
+	}
+	version := req.GetVersion()
+	resp := a.handle(c, req)
+	if err := context.Cause(c.ctx); resp == nil || err != nil {
+		return nil, err
+	}
+	resp.SetVersion(version)
+	b := c.encode(resp)
+	if len(b) > smallMessage {
+		return b, c.memory.take(c, int64(cap(b)))
+	}
+	return b, nil
+}
+
+func (c *conn) encode(resp kmsg.Response) []byte {
+	b := resp.AppendTo(append(make([]byte, 0, 128), c.head...))
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
+	return b
+}
+
+func (c *conn) apiVersions(*kmsg.ApiVersionsRequest) kmsg.Response {
+	resp := kmsg.NewPtrApiVersionsResponse()
+	for _, key := range slices.Sorted(maps.Keys(apis)) {
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apis[key].least, MaxVersion: apis[key].most})
+	}
+	resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: cluster.ServeKey, MinVersion: 1, MaxVersion: 1}}
+	return resp
+}
+
+// text returns a string of the protocol, or "" for null.
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+// distinct leaves out repeated elements. Otherwise a small request could ask for a huge response.
+func distinct[E any, K comparable](all []E, key func(E) K) []E {
+	seen := map[K]bool{}
+	return slices.DeleteFunc(all, func(e E) bool {
+		k := key(e)
+		repeated := seen[k]
+		seen[k] = true
+		return repeated
+	})
+}
+
+func itself[E any](e E) E { return e }
+
+// passes reports whether a value passes a filter of names, which is empty for all.
+func passes(filter []string, value string) bool {
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(name string) bool { return strings.EqualFold(name, value) })
+}

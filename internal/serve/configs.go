@@ -1,0 +1,112 @@
+package serve
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore/config"
+)
+
+var configSources = map[config.Source]kmsg.ConfigSource{
+	config.SourceTopic: kmsg.ConfigSourceDynamicTopicConfig, config.SourceStore: kmsg.ConfigSourceStaticBrokerConfig,
+	config.SourceDefault: kmsg.ConfigSourceDefaultConfig,
+}
+
+func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDescribeConfigsResponse()
+	for _, want := range distinct(req.Resources, func(r kmsg.DescribeConfigsRequestResource) [2]any { return [2]any{r.ResourceType, r.ResourceName} }) {
+		values, err := c.configOf(&want)
+		described := kmsg.DescribeConfigsResponseResource{ResourceType: want.ResourceType, ResourceName: want.ResourceName, ErrorCode: c.code(err)}
+		for _, name := range slices.Sorted(maps.Keys(values)) {
+			if len(want.ConfigNames) > 0 && !slices.Contains(want.ConfigNames, name) {
+				continue
+			}
+			key := kmsg.DescribeConfigsResponseResourceConfig{Name: name, Value: new(values[name].Value), Source: configSources[values[name].Source]}
+			if req.IncludeSynonyms {
+				synonym := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: key.Value, Source: key.Source}
+				if key.Source != kmsg.ConfigSourceDynamicTopicConfig {
+					synonym.Name = cmp.Or(config.ServerKeyFor(name), name)
+				}
+				key.ConfigSynonyms = append(key.ConfigSynonyms, synonym)
+			}
+			described.Configs = append(described.Configs, key)
+		}
+		resp.Resources = append(resp.Resources, described)
+	}
+	return resp
+}
+
+func (c *conn) configOf(want *kmsg.DescribeConfigsRequestResource) (map[string]config.Value, error) {
+	switch ofBroker := want.ResourceType == kmsg.ConfigResourceTypeBroker; {
+	case want.ResourceType == kmsg.ConfigResourceTypeTopic:
+		if t := c.source.Catalog(false).ByName[want.ResourceName]; t != nil {
+			return c.source.TopicConfig(t), nil
+		}
+		return nil, kerr.UnknownTopicOrPartition
+	case ofBroker && want.ResourceName == "": // what was set for all brokers while they ran
+		return nil, nil
+	case ofBroker && want.ResourceName == strconv.Itoa(nodeID) && slices.Contains(want.ConfigNames, cluster.ServeKey):
+		served, err := json.Marshal(c.served())
+		return map[string]config.Value{cluster.ServeKey: {Value: string(served), Source: config.SourceStore}}, err
+	case ofBroker && want.ResourceName == strconv.Itoa(nodeID):
+		return c.brokerConfig(), nil
+	}
+	return nil, kerr.InvalidRequest
+}
+
+// brokerConfig describes the server in a broker's terms. Web interfaces read that to learn what they can offer.
+func (s *Server) brokerConfig() map[string]config.Value {
+	values := map[string]config.Value{}
+	for key, value := range map[string]any{
+		"node.id": nodeID, "broker.id": nodeID, "advertised.listeners": s.Protocol() + "://" + s.Address(),
+		"log.dirs": strings.Join(s.source.Info().LogDirs, ","), "auto.create.topics.enable": false, "delete.topic.enable": false,
+		"max.connections": s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
+		"connections.max.idle.ms": s.Idle.Milliseconds(), "fetch.max.bytes": mostFetched, "offset.metadata.max.bytes": mostMetadata,
+	} {
+		values[key] = config.Value{Value: fmt.Sprint(value), Source: config.SourceStore}
+	}
+	return values
+}
+
+// Address returns the address that clients are told.
+func (o *Options) Address() string { return net.JoinHostPort(o.Host, strconv.Itoa(int(o.Port))) }
+
+// Protocol returns the security.protocol that clients need.
+func (o *Options) Protocol() string {
+	protocol := "PLAINTEXT"
+	if o.TLS != nil {
+		protocol = "SSL"
+	}
+	if o.Users != nil {
+		protocol = "SASL_" + protocol
+	}
+	return protocol
+}
+
+// The server has no ACLs, quotas or stored users. MirrorMaker and klogfs mirror ask for them.
+
+func (*conn) describeACLs(*kmsg.DescribeACLsRequest) kmsg.Response {
+	return &kmsg.DescribeACLsResponse{ErrorCode: kerr.SecurityDisabled.Code, ErrorMessage: new("klogfs serve has no ACLs")}
+}
+
+func (*conn) describeClientQuotas(*kmsg.DescribeClientQuotasRequest) kmsg.Response {
+	return &kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}}
+}
+
+func (*conn) describeUserSCRAMCredentials(req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
+	for _, user := range req.Users {
+		resp.Results = append(resp.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{User: user.Name, ErrorCode: kerr.ResourceNotFound.Code})
+	}
+	return resp
+}

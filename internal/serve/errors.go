@@ -1,0 +1,103 @@
+package serve
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/batch"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+)
+
+// A closing is a reason for the server to close a connection.
+type closing struct {
+	// label names it in metrics.
+	label, message string
+	level          slog.Level
+}
+
+// Error returns the message.
+func (c *closing) Error() string { return c.message }
+
+var (
+	errTooMany       = &closing{"connections", "too many connections: raise --max-connections", slog.LevelWarn}
+	errNoMemory      = &closing{"memory", "others need the memory of its request: raise --request-memory", slog.LevelWarn}
+	errTooLarge      = &closing{"size", "the request is too large", slog.LevelWarn}
+	errIdle          = &closing{"idle", "no request within --idle-timeout", slog.LevelDebug}
+	errStalled       = &closing{"stalled", "the client has stopped in the middle of a request or a response", slog.LevelInfo}
+	errMalformed     = &closing{"protocol", "malformed request", slog.LevelWarn}
+	errUnsupported   = &closing{"protocol", "unsupported request", slog.LevelWarn}
+	errHTTP          = &closing{"protocol", "the client speaks HTTP, but this port is for Kafka's protocol", slog.LevelWarn}
+	errUnexpectedTLS = &closing{"tls", "the client speaks TLS: change its security.protocol, or give --tls-cert", slog.LevelWarn}
+	errTLS           = &closing{"tls", "TLS handshake", slog.LevelWarn}
+	errNoLogin       = &closing{"login", "the client doesn't log in: give it a security.protocol with SASL", slog.LevelWarn}
+	errLogin         = &closing{"login", "login refused", slog.LevelWarn}
+	errRefusedWrite  = &closing{"write", "the client writes with acks=0, but " + readOnly, slog.LevelWarn}
+	errSegment       = &closing{"segment", "a segment has changed or failed while it was sent", slog.LevelWarn}
+	errBug           = &closing{"bug", "bug in klogfs", slog.LevelError}
+)
+
+// handshakeError explains an error of a TLS handshake. A client that just disconnects needs no message.
+func handshakeError(err error) error {
+	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
+		return fmt.Errorf("%w: the client doesn't speak TLS: give it a security.protocol with SSL", errTLS)
+	}
+	if _, known := errors.AsType[*closing](err); known || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errTLS, err)
+}
+
+// codes has Kafka's codes for the errors of a source. The first match counts.
+var codes = []struct {
+	err  error
+	code *kerr.Error
+}{
+	{logstore.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
+	{logstore.ErrDeleted, kerr.UnknownTopicOrPartition},
+	{logstore.ErrClosed, kerr.NotLeaderForPartition},
+	{logstore.ErrOffline, kerr.KafkaStorageError},
+}
+
+// code returns Kafka's code for an error. A client learns nothing but that code, so it logs an error that the source hasn't.
+func (c *conn) code(err error) int16 {
+	if err == nil {
+		return 0
+	}
+	if known, ok := err.(*kerr.Error); ok { //nolint:errorlint // this package never wraps them
+		return known.Code
+	}
+	for _, known := range codes {
+		if errors.Is(err, known.err) {
+			return known.code.Code
+		}
+	}
+	if batch.IsCorruption(err) {
+		return kerr.CorruptMessage.Code
+	}
+	c.Log.Error("request failed", slog.String("client", c.client.Host), slog.Any("cause", err))
+	return kerr.UnknownServerError.Code
+}
+
+// groupCode is like code, for an error of reading or storing commits. Clients expect other codes there.
+func (c *conn) groupCode(err error) int16 {
+	code := kerr.UnknownServerError
+	switch {
+	case err == nil:
+		return 0
+	case errors.Is(err, groups.ErrInvalidGroup):
+		return kerr.InvalidGroupID.Code
+	case errors.Is(err, groups.ErrNotConsumerGroup):
+		return kerr.GroupIDNotFound.Code
+	case errors.Is(err, logstore.ErrTooLarge):
+		code = kerr.InvalidCommitOffsetSize
+	}
+	c.Log.Error("offsets of groups can't be read or stored", slog.String("client", c.client.Host), slog.Any("cause", err))
+	return code.Code
+}

@@ -1,0 +1,152 @@
+// Package group coordinates the members of consumer groups, in Kafka's classic protocol
+// (org.apache.kafka.coordinator.group.GroupMetadataManager). It knows nothing of commits, and stores nothing: after a
+// restart, members join again.
+//
+//	           a member joins, leaves or times out
+//	   ┌──────────────────┬───────────────────────────────────────────┐
+//	   ▼                  │                                           │
+//	PreparingRebalance ──► CompletingRebalance ────────────────────► Stable
+//	          all have joined           the leader has sent the assignment
+//
+// A group without members doesn't exist here.
+package group
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Coordinator has all groups. It is safe for concurrent use.
+type Coordinator struct {
+	log *slog.Logger
+	// bytes is about how much memory the members take.
+	bytes atomic.Int64
+
+	mu     sync.Mutex // locked after that of a group, if both are held
+	groups map[string]*group
+}
+
+// mostBytes limits the memory of all members, with their subscriptions and assignments.
+const mostBytes = 128 << 20
+
+// New returns a coordinator without groups.
+func New(log *slog.Logger) *Coordinator { return &Coordinator{log: log, groups: map[string]*group{}} }
+
+// with calls a function with a locked group, which may be new. If that leaves it without members, it is dropped.
+func (c *Coordinator) with(name string, use func(*group)) {
+	for {
+		c.mu.Lock()
+		g := c.groups[name]
+		if g == nil {
+			g = &group{coordinator: c, name: name, state: Empty}
+			c.groups[name] = g
+		}
+		c.mu.Unlock()
+		if g.locked(func() { use(g) }) {
+			return
+		}
+	}
+}
+
+// locked calls a function with the lock held, unless the group was dropped.
+func (g *group) locked(use func()) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.dropped {
+		return false
+	}
+	use()
+	if g.dropped = len(g.members) == 0 && len(g.invited) == 0; g.dropped {
+		g.coordinator.mu.Lock()
+		delete(g.coordinator.groups, g.name)
+		g.coordinator.mu.Unlock()
+	}
+	return true
+}
+
+// Heartbeat keeps a member alive, and returns an error code.
+func (c *Coordinator) Heartbeat(req *kmsg.HeartbeatRequest) (code int16) {
+	c.with(req.Group, func(g *group) {
+		if _, code = g.check(req.MemberID, req.InstanceID, req.Generation); code == 0 && g.state == preparing {
+			code = kerr.RebalanceInProgress.Code
+		}
+	})
+	return code
+}
+
+// Leave removes a member, and returns an error code. An administrator names a static member only by its instance ID.
+func (c *Coordinator) Leave(name, memberID string, instanceID *string) (code int16) {
+	c.with(name, func(g *group) {
+		if g.uninvite(memberID) {
+			return
+		}
+		var m *member
+		if m, code = g.find(memberID, instanceID); m != nil && (code == 0 || memberID == "") {
+			code = 0
+			g.remove(m, "it has left")
+		}
+	})
+	return code
+}
+
+// Commit calls commit if the sender of a request may commit offsets, and otherwise returns an error code. No rebalance
+// ends meanwhile, so the commit can't overwrite that of a partition's next owner.
+func (c *Coordinator) Commit(req *kmsg.OffsetCommitRequest, commit func()) (code int16) {
+	c.with(req.Group, func(g *group) {
+		if alone := req.Generation < 0 && len(g.members) == 0; !alone {
+			_, code = g.check(req.MemberID, req.InstanceID, req.Generation)
+		}
+		if code == 0 && g.state == completing {
+			code = kerr.RebalanceInProgress.Code
+		}
+		if code == 0 {
+			commit()
+		}
+	})
+	return code
+}
+
+// Describe describes a group. It returns false if the group has no members.
+func (c *Coordinator) Describe(name string) (d kmsg.DescribeGroupsResponseGroup, ok bool) {
+	d.Default()
+	c.with(name, func(g *group) {
+		d.Group, d.State, d.ProtocolType, ok = name, g.state, g.protocolType, len(g.members) > 0
+		for _, m := range g.members {
+			described := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instanceID, ClientID: m.client.ID, ClientHost: "/" + m.client.Host}
+			if g.state == stable {
+				d.Protocol, described.MemberAssignment = g.protocol, m.assignment
+				described.ProtocolMetadata, _ = m.metadata(g.protocol)
+			}
+			d.Members = append(d.Members, described)
+		}
+	})
+	return d, ok
+}
+
+// A Summary describes a group that has members.
+type Summary struct {
+	Name, State, ProtocolType string
+	Generation                int32
+	Members                   int
+}
+
+// List returns the groups that have members, sorted by name.
+func (c *Coordinator) List() (all []Summary) {
+	c.mu.Lock()
+	names := slices.Sorted(maps.Keys(c.groups))
+	c.mu.Unlock()
+	for _, name := range names {
+		c.with(name, func(g *group) {
+			if len(g.members) > 0 {
+				all = append(all, Summary{name, g.state, g.protocolType, g.generation, len(g.members)})
+			}
+		})
+	}
+	return all
+}

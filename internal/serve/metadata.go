@@ -1,0 +1,158 @@
+package serve
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"golang.org/x/sys/unix"
+
+	"klogfs/internal/source"
+	"klogfs/logstore/layout"
+)
+
+var onlyNode = []int32{nodeID}
+
+func (c *conn) metadata(req *kmsg.MetadataRequest) kmsg.Response {
+	resp := kmsg.NewPtrMetadataResponse()
+	resp.Brokers = []kmsg.MetadataResponseBroker{{NodeID: nodeID, Host: c.Host, Port: c.Port}}
+	resp.ControllerID, resp.ClusterID = nodeID, new(c.source.Info().ClusterID)
+	if req.Topics == nil || req.Version == 0 && len(req.Topics) == 0 {
+		for _, t := range c.source.Catalog(true).Topics {
+			resp.Topics = append(resp.Topics, describeTopic(t))
+		}
+		return resp
+	}
+	topics := c.source.Catalog(false)
+	find := func(want kmsg.MetadataRequestTopic) *source.StoredTopic {
+		if want.TopicID != [16]byte{} {
+			return topics.ByID[want.TopicID]
+		}
+		return topics.ByName[text(want.Topic)]
+	}
+	if slices.ContainsFunc(req.Topics, func(want kmsg.MetadataRequestTopic) bool { return find(want) == nil }) {
+		topics = c.source.Catalog(true)
+	}
+	described := map[*source.StoredTopic]bool{}
+	for _, want := range req.Topics {
+		if t := find(want); t == nil {
+			resp.Topics = append(resp.Topics, unknownTopic(want))
+		} else if !described[t] {
+			resp.Topics, described[t] = append(resp.Topics, describeTopic(t)), true
+		}
+	}
+	return resp
+}
+
+func unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
+	t := kmsg.NewMetadataResponseTopic()
+	t.Topic, t.TopicID, t.ErrorCode = new(text(want.Topic)), want.TopicID, kerr.UnknownTopicOrPartition.Code
+	if want.TopicID != [16]byte{} {
+		t.ErrorCode = kerr.UnknownTopicID.Code
+	} else if layout.ValidateTopic(*t.Topic) != nil {
+		t.ErrorCode = kerr.InvalidTopicException.Code
+	}
+	return t
+}
+
+// describeTopic describes a topic. A partition has no leader if the disks lack it, or if it can't be read.
+func describeTopic(t *source.StoredTopic) kmsg.MetadataResponseTopic {
+	described := kmsg.NewMetadataResponseTopic()
+	described.Topic, described.TopicID = &t.Name, t.ID
+	described.IsInternal = t.Name == layout.GroupsTopic || t.Name == layout.TransactionsTopic || t.Name == layout.SharesTopic
+	described.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Logs))
+	for i, log := range t.Logs {
+		p := &described.Partitions[i]
+		p.Partition, p.Replicas = int32(i), onlyNode
+		if state, err := stateOf(log, -1, false); err == nil {
+			p.Leader, p.LeaderEpoch, p.ISR = nodeID, state.Epoch, onlyNode
+		} else {
+			p.ErrorCode, p.Leader, p.LeaderEpoch, p.OfflineReplicas = kerr.LeaderNotAvailable.Code, -1, -1, onlyNode
+		}
+	}
+	return described
+}
+
+// findLog returns the log of a partition. The topic may be nil.
+func findLog(t *source.StoredTopic, partition int32) (source.StoredLog, error) {
+	switch {
+	case t == nil || partition < 0 || int(partition) >= len(t.Logs):
+		return nil, kerr.UnknownTopicOrPartition
+	case t.Logs[partition] == nil:
+		return nil, kerr.NotLeaderForPartition
+	}
+	return t.Logs[partition], nil
+}
+
+// stateOf returns the state of a log, which may be nil, for a client that knows a leader epoch.
+func stateOf(log source.StoredLog, epoch int32, fresh bool) (source.LogState, error) {
+	if log == nil {
+		return source.LogState{}, kerr.NotLeaderForPartition
+	}
+	state, err := log.State(fresh)
+	if err == nil {
+		err = checkEpoch(epoch, state)
+	}
+	return state, err
+}
+
+// checkEpoch makes a client get new metadata if it has another leader epoch. With −1, it has none.
+func checkEpoch(epoch int32, state source.LogState) error {
+	switch {
+	case epoch < 0 || epoch == state.Epoch:
+		return nil
+	case epoch < state.Epoch:
+		return kerr.FencedLeaderEpoch
+	}
+	return kerr.UnknownLeaderEpoch
+}
+
+func (c *conn) describeCluster(req *kmsg.DescribeClusterRequest) kmsg.Response {
+	const ofBrokers = 1
+	resp := kmsg.NewPtrDescribeClusterResponse()
+	if req.Version >= 1 && req.EndpointType != ofBrokers {
+		resp.ErrorCode, resp.ErrorMessage = kerr.MismatchedEndpointType.Code, new("klogfs serve is no controller: use --bootstrap-server")
+		return resp
+	}
+	resp.ClusterID, resp.ControllerID = c.source.Info().ClusterID, nodeID
+	resp.Brokers = []kmsg.DescribeClusterResponseBroker{{NodeID: nodeID, Host: c.Host, Port: c.Port}}
+	return resp
+}
+
+func (c *conn) describeLogDirs(req *kmsg.DescribeLogDirsRequest) kmsg.Response {
+	wanted := map[layout.TopicPartition]bool{}
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			wanted[layout.TopicPartition{Topic: t.Topic, Partition: p}] = true
+		}
+	}
+	resp, paths := kmsg.NewPtrDescribeLogDirsResponse(), c.source.Info().LogDirs
+	for _, path := range paths {
+		dir := kmsg.NewDescribeLogDirsResponseDir()
+		dir.Dir = path
+		var st unix.Statfs_t
+		if unix.Statfs(path, &st) == nil { // otherwise they are unknown
+			dir.TotalBytes, dir.UsableBytes = int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize
+		}
+		resp.Dirs = append(resp.Dirs, dir)
+	}
+	for _, t := range c.source.Catalog(false).Topics {
+		for i, log := range t.Logs {
+			if req.Topics != nil && !wanted[layout.TopicPartition{Topic: t.Name, Partition: int32(i)}] {
+				continue
+			}
+			if _, err := stateOf(log, -1, false); err != nil {
+				continue
+			}
+			usage := log.Usage()
+			dir := &resp.Dirs[slices.Index(paths, usage.LogDir)]
+			if n := len(dir.Topics); n == 0 || dir.Topics[n-1].Topic != t.Name {
+				dir.Topics = append(dir.Topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: t.Name})
+			}
+			last := &dir.Topics[len(dir.Topics)-1]
+			last.Partitions = append(last.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(i), Size: usage.Bytes})
+		}
+	}
+	return resp
+}

@@ -1,0 +1,90 @@
+package serve
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+const readCommitted = 1
+
+func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
+	resp, topics := kmsg.NewPtrListOffsetsResponse(), c.source.Catalog(false)
+	for _, t := range req.Topics {
+		answered := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
+		for _, want := range distinct(t.Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) int32 { return p.Partition }) {
+			p := kmsg.ListOffsetsResponseTopicPartition{Partition: want.Partition, Offset: -1, Timestamp: -1, LeaderEpoch: -1}
+			log, err := findLog(topics.ByName[t.Topic], want.Partition)
+			if err == nil {
+				err = listOffset(log, &want, req.IsolationLevel == readCommitted, &p)
+			}
+			p.ErrorCode = c.code(err)
+			answered.Partitions = append(answered.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, answered)
+	}
+	return resp
+}
+
+// listOffset fills in the answer for a partition. It leaves it as it is if no record is late enough.
+func listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTopicPartition, committed bool, p *kmsg.ListOffsetsResponseTopicPartition) error {
+	state, err := stateOf(log, want.CurrentLeaderEpoch, true)
+	if err != nil {
+		return err
+	}
+	at, end := want.Timestamp, state.End
+	if at == cluster.Earliest {
+		p.Offset, p.LeaderEpoch = state.Start, log.EpochAt(state.Start)
+		return nil
+	}
+	if committed {
+		if end, err = log.StableOffset(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case at == cluster.Latest:
+		p.Offset, p.LeaderEpoch = end, state.Epoch
+		return nil
+	case at == cluster.MaxTimestamp:
+		if at, err = log.MaxTimestamp(); err != nil || at < 0 {
+			return err
+		}
+	case at < 0:
+		return kerr.UnsupportedVersion
+	}
+	offset, timestamp, err := log.OffsetForTime(at)
+	if err == nil && offset < end {
+		p.Offset, p.Timestamp, p.LeaderEpoch = offset, timestamp, log.EpochAt(offset)
+	}
+	if errors.Is(err, logstore.ErrNoRecord) {
+		return nil
+	}
+	return err
+}
+
+func (c *conn) offsetForLeaderEpoch(req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	resp, topics := kmsg.NewPtrOffsetForLeaderEpochResponse(), c.source.Catalog(false)
+	for _, t := range req.Topics {
+		answered := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for _, want := range t.Partitions {
+			p := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: want.Partition, LeaderEpoch: -1, EndOffset: -1}
+			log, err := findLog(topics.ByName[t.Topic], want.Partition)
+			if err == nil {
+				_, err = stateOf(log, want.CurrentLeaderEpoch, true)
+			}
+			if p.ErrorCode = c.code(err); err == nil {
+				end := log.EpochEnd(want.LeaderEpoch)
+				p.LeaderEpoch, p.EndOffset = end.LeaderEpoch, end.EndOffset
+			}
+			answered.Partitions = append(answered.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, answered)
+	}
+	return resp
+}

@@ -1,0 +1,133 @@
+// Package serve answers Kafka's clients from a source. It is one node, which leads every partition and coordinates every group.
+//
+// One goroutine for each connection reads a request, answers it, and then reads the next one. apis.go lists the requests.
+// Package kmsg encodes all responses except that of Fetch, whose batches go from the page cache to the socket.
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync"
+	"time"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/serve/group"
+	"klogfs/internal/serve/sasl"
+	"klogfs/internal/source"
+)
+
+// Options configure a server.
+type Options struct {
+	// Host and Port are the address that clients are told to connect to.
+	Host string
+	Port int32
+	// TLS is nil without encryption, and Users without a login.
+	TLS   *tls.Config
+	Users *sasl.Users
+	Limits
+	Log *slog.Logger
+}
+
+// Limits bound what clients can take. All must be above 0.
+type Limits struct {
+	// Connections is how many connections can be open.
+	Connections int
+	// RequestBytes is the size of the largest request. Only Produce may exceed mostOtherRequest.
+	RequestBytes int64
+	// Memory is how many bytes all large requests and responses take together.
+	Memory int64
+	// Idle is how long a connection stays open without a request.
+	Idle time.Duration
+}
+
+// DefaultLimits has a broker's defaults for the size of requests and the idle time.
+var DefaultLimits = Limits{Connections: 10_000, RequestBytes: 100 << 20, Memory: 256 << 20, Idle: 10 * time.Minute}
+
+// nodeID is the ID of the only broker.
+const nodeID = 1
+
+// Server answers Kafka's clients.
+type Server struct {
+	Options
+	source  source.Stored
+	groups  *group.Coordinator
+	memory  memory
+	counted counters
+	started time.Time
+	// listing has an element for each request whose response grows with the number of partitions.
+	listing chan struct{}
+
+	mu    sync.Mutex
+	conns map[*conn]struct{}
+}
+
+// New returns a server for a source.
+func New(from source.Stored, opts Options) *Server {
+	return &Server{
+		Options: opts, source: from, groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
+		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), conns: map[*conn]struct{}{},
+	}
+}
+
+// Serve accepts connections until the context ends. Then it closes them and the listener, and waits for their requests.
+func (s *Server) Serve(ctx context.Context, l *net.TCPListener) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
+	for {
+		tcp, err := l.AcceptTCP()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			s.Log.Error("can't accept a connection", slog.Any("cause", err))
+			_ = timelimit.Sleep(ctx, 100*time.Millisecond) // the next call notices the end
+			continue
+		}
+		c := newConn(ctx, s, tcp)
+		if !s.admit(c) {
+			c.end(errTooMany)
+			continue
+		}
+		running.Go(func() {
+			defer s.forget(c)
+			c.end(c.serve())
+		})
+	}
+}
+
+// admit adds a connection. At the limit, it closes the oldest one that hasn't begun to work, so that silent clients can't
+// keep others out. If all are working, it returns false.
+func (s *Server) admit(c *conn) bool {
+	s.counted.accepted.Add(1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) >= s.Connections {
+		var oldest *conn
+		for other := range s.conns {
+			if !other.working.Load() && (oldest == nil || other.opened.Before(oldest.opened)) {
+				oldest = other
+			}
+		}
+		if oldest == nil {
+			return false
+		}
+		delete(s.conns, oldest)
+		oldest.cancel(errTooMany)
+	}
+	s.conns[c] = struct{}{}
+	return true
+}
+
+func (s *Server) forget(c *conn) {
+	s.memory.release(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c)
+}

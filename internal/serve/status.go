@@ -1,0 +1,139 @@
+package serve
+
+import (
+	"maps"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/base/metric"
+	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
+	"klogfs/logstore"
+)
+
+// counters count what has happened since the start.
+type counters struct {
+	accepted, sent atomic.Int64
+	requests       [kmsg.MaxKey + 1]atomic.Int64
+
+	mu sync.Mutex
+	// closed counts the connections that the server has closed, by the label of the reason.
+	closed  map[string]int64
+	fetched map[logstore.TopicPartition]activity.Traffic
+	records int64 // the sum of those in fetched
+}
+
+func (c *counters) close(reason string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed == nil {
+		c.closed = map[string]int64{}
+	}
+	c.closed[reason]++
+}
+
+func (c *counters) addFetched(all []fetched) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.fetched == nil {
+		c.fetched = map[logstore.TopicPartition]activity.Traffic{}
+	}
+	for i := range all {
+		if f := &all[i]; f.Size() > 0 {
+			records, old := f.Next-f.from, c.fetched[f.tp]
+			c.fetched[f.tp] = activity.Traffic{Records: old.Records + records, Bytes: old.Bytes + f.Size()}
+			c.records += records
+		}
+	}
+}
+
+// Status is the content of status.json.
+type Status struct {
+	PID     int       `json:"pid"`
+	Updated time.Time `json:"updated"`
+	// Address and Protocol are what clients need.
+	Address  string `json:"address"`
+	Protocol string `json:"securityProtocol"`
+	source.StoredInfo
+	Topics     int `json:"topics"`
+	Partitions int `json:"partitions"`
+	// Leaderless lists the partitions that the disks lack, or that can't be read.
+	Leaderless []string `json:"leaderless"`
+	// CorruptBatches is the number of damaged batches that were found since the start.
+	CorruptBatches int `json:"corruptBatches"`
+	activity.Endpoint
+}
+
+// Status returns the state of the server. It reads no log.
+func (s *Server) Status() Status {
+	topics := s.source.Catalog(false).Topics
+	st := Status{
+		PID: os.Getpid(), Updated: time.Now(), Address: s.Address(), Protocol: s.Protocol(), StoredInfo: s.source.Info(),
+		Topics: len(topics), Leaderless: []string{}, Endpoint: s.endpoint(),
+	}
+	for _, t := range topics {
+		st.Partitions += len(t.Logs)
+		for i, log := range t.Logs {
+			usage := source.LogUsage{Offline: true}
+			if log != nil {
+				usage = log.Usage()
+			}
+			if st.CorruptBatches += usage.CorruptBatches; usage.Offline {
+				st.Leaderless = append(st.Leaderless, logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String())
+			}
+		}
+	}
+	return st
+}
+
+func (s *Server) endpoint() activity.Endpoint {
+	s.mu.Lock()
+	e := activity.Endpoint{Connections: len(s.conns), SentBytes: s.counted.sent.Load(), Groups: []activity.Group{}, Started: s.started}
+	s.mu.Unlock()
+	for _, g := range s.groups.List() {
+		e.Groups = append(e.Groups, activity.Group{Name: g.Name, State: g.State, Generation: g.Generation, Members: g.Members})
+	}
+	return e
+}
+
+// served returns what klogfs top shows.
+func (s *Server) served() activity.Served {
+	served := activity.Served{Endpoint: s.endpoint(), Fetched: map[string]activity.Traffic{}}
+	s.counted.mu.Lock()
+	defer s.counted.mu.Unlock()
+	for tp, traffic := range s.counted.fetched {
+		served.Fetched[tp.String()] = traffic
+	}
+	return served
+}
+
+// Collect sends the metrics. No label has a client's text.
+func (s *Server) Collect(to metric.To) {
+	s.source.Collect(to)
+	st, members := s.Status(), 0
+	for _, g := range st.Groups {
+		members += g.Members
+	}
+	to.Gauge("klogfs_serve_connections", "Open connections.", int64(st.Connections))
+	to.Gauge("klogfs_serve_groups", "Consumer groups that have members.", int64(len(st.Groups)))
+	to.Gauge("klogfs_serve_members", "Members of consumer groups.", int64(members))
+	to.Gauge("klogfs_serve_request_memory_bytes", "Memory that counts against --request-memory.", s.memory.inUse())
+	to.Gauge("klogfs_serve_leaderless_partitions", "Partitions that the disks lack, or that can't be read.", int64(len(st.Leaderless)))
+	to.Gauge("klogfs_serve_corrupt_batches", "Damaged batches found since the start.", int64(st.CorruptBatches))
+	to.Counter("klogfs_serve_connections_total", "Connections that clients have opened.", s.counted.accepted.Load())
+	to.Counter("klogfs_serve_sent_bytes_total", "Bytes of all responses.", st.SentBytes)
+	for key := range apis {
+		to.Counter("klogfs_serve_requests_total", "Requests by their kind.", s.counted.requests[key].Load(), "request", kmsg.NameForKey(key))
+	}
+	s.counted.mu.Lock()
+	closed, records := maps.Clone(s.counted.closed), s.counted.records
+	s.counted.mu.Unlock()
+	to.Counter("klogfs_serve_fetched_records_total", "Offsets in the responses to fetches.", records)
+	for reason, n := range closed {
+		to.Counter("klogfs_serve_closed_connections_total", "Connections that the server has closed, by reason.", n, "reason", reason)
+	}
+}
