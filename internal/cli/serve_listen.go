@@ -87,7 +87,7 @@ func serveLimits(c *cli.Context) (serve.Limits, error) {
 		flag  string
 		least uint64
 		to    *int64
-	}{{"max-request-size", 1 << 10, &limits.RequestBytes}, {"request-memory", 1 << 20, &limits.Memory}} {
+	}{{"max-request-size", 1 << 10, &limits.RequestBytes}, {"request-memory", 16 << 20, &limits.Memory}} {
 		bytes, err := humanize.ParseBytes(c.String(size.flag))
 		if err != nil || bytes < size.least {
 			return limits, usage("--%s %q must be a size of at least %s", size.flag, c.String(size.flag), humanize.IBytes(size.least))

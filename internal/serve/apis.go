@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -28,8 +27,8 @@ type apiKind int
 
 const (
 	usual apiKind = iota
-	// open is for requests that a client may send before it has logged in.
-	open
+	// beforeLogin is for requests that a client may send before it has logged in.
+	beforeLogin
 	// listing is for requests whose responses can be large. Only a few are built at a time.
 	listing
 )
@@ -50,9 +49,9 @@ var apis = map[int16]api{}
 
 func init() {
 	for _, a := range []api{
-		handler(0, 4, open, (*conn).apiVersions),
-		handler(0, 1, open, (*conn).saslHandshake),
-		handler(0, 2, open, (*conn).saslAuthenticate),
+		handler(0, 4, beforeLogin, (*conn).apiVersions),
+		handler(0, 1, beforeLogin, (*conn).saslHandshake),
+		handler(0, 2, beforeLogin, (*conn).saslAuthenticate),
 
 		handler(0, 12, listing, (*conn).metadata),
 		handler(4, 16, usual, (*conn).fetch),
@@ -91,43 +90,12 @@ func init() {
 	}
 }
 
-// header is the header of a request.
-type header struct {
-	key, version int16
-	correlation  int32
-	clientID     string
-}
-
-// parseRequest decodes a request. Its byte slices point into b. With errUnsupported, the header is valid.
-func parseRequest(b []byte) (h header, req kmsg.Request, _ error) {
-	r := kbin.Reader{Src: b}
-	h = header{r.Int16(), r.Int16(), r.Int32(), text(r.NullableString())}
-	if !r.Ok() {
-		return h, nil, fmt.Errorf("%w: its header is incomplete", errMalformed)
-	}
-	a, known := apis[h.key]
-	if !known {
-		return h, nil, fmt.Errorf("%w: %s (key %d)", errUnsupported, kmsg.NameForKey(h.key), h.key)
-	}
-	if h.version < a.least || h.version > a.most {
-		return h, nil, fmt.Errorf("%w: version %d of %s, not %d to %d", errUnsupported, h.version, kmsg.NameForKey(h.key), a.least, a.most)
-	}
-	req = kmsg.RequestForKey(h.key)
-	if req.SetVersion(h.version); req.IsFlexible() {
-		kmsg.SkipTags(&r)
-	}
-	if !r.Ok() || req.ReadFrom(r.Src) != nil {
-		return h, nil, fmt.Errorf("%w: version %d of %s", errMalformed, h.version, kmsg.NameForKey(h.key))
-	}
-	return h, req, nil
-}
-
 // answer answers a request. After an error, the connection must be closed.
 func (c *conn) answer(b []byte) error {
 	if c.login.bare {
 		return c.answerBareLogin(b)
 	}
-	h, req, err := parseRequest(b)
+	h, body, err := parseHeader(b)
 	c.client.ID = h.clientID
 	c.head = kbin.AppendInt32(append(c.head[:0], 0, 0, 0, 0), h.correlation)
 	a := apis[h.key]
@@ -137,8 +105,12 @@ func (c *conn) answer(b []byte) error {
 		return c.write(c.encode(resp))
 	case err != nil:
 		return err
-	case a.kind != open && !c.login.done:
+	case a.kind != beforeLogin && !c.login.done:
 		return errNoLogin
+	}
+	req, err := c.decode(h, body)
+	if err != nil {
+		return err
 	}
 	c.counted.requests[h.key].Add(1)
 	if req.IsFlexible() && h.key != apiVersionsKey {

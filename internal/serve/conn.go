@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -68,7 +67,7 @@ func (c *conn) serve() (err error) {
 		if err == nil {
 			err = c.answer(request)
 		}
-		if c.memory.release(c); err != nil {
+		if c.memory.release(c, 0); err != nil {
 			return err
 		}
 	}
@@ -87,91 +86,8 @@ func (c *conn) end(err error) {
 	c.Log.Log(c.ctx, reason.level, "connection closed", slog.String("client", c.client.Host), slog.String("client-id", c.client.ID), slog.Any("cause", err))
 }
 
-const (
-	// smallMessage is the size up to which a request or a response doesn't count against Limits.Memory. It is also the
-	// limit before a login.
-	smallMessage = 16 << 10
-	// mostOtherRequest limits requests without records. It is enough to fetch 100,000 partitions.
-	mostOtherRequest = 4 << 20
-	// decodedFactor is how many times larger a request without records is in memory, with its response.
-	decodedFactor = 16
-)
-
 // stallTime returns how long a client may take to log in, or to continue a request or a response.
 func (c *conn) stallTime() time.Duration { return min(c.Idle, timelimit.Of(30*time.Second)) }
-
-// readRequest reads the next request, without its size.
-func (c *conn) readRequest() ([]byte, error) {
-	deadline, late := time.Now().Add(c.Idle), errIdle
-	if !c.login.done {
-		deadline, late = c.opened.Add(c.stallTime()), errNoLogin
-	}
-	if err := c.tcp.SetDeadline(deadline); err != nil { // a TLS handshake also writes
-		return nil, err
-	}
-	if secure, ok := c.stream.(*tls.Conn); ok {
-		if err := secure.Handshake(); err != nil {
-			return nil, handshakeError(timeoutAs(err, late))
-		}
-	}
-	const sizeAndKey = 6
-	head, err := c.in.Peek(sizeAndKey)
-	if err != nil {
-		return nil, timeoutAs(err, late)
-	}
-	size, key := int64(binary.BigEndian.Uint32(head)), int16(binary.BigEndian.Uint16(head[4:]))
-	if err := c.checkSize(head, size, key); err != nil {
-		return nil, err
-	}
-	_, _ = c.in.Discard(4) // these bytes are buffered
-	request, err := c.readBody(size)
-	if err == nil && size > smallMessage && key != produceKey {
-		err = c.memory.take(c, (decodedFactor-1)*size)
-	}
-	return request, timeoutAs(err, errStalled)
-}
-
-func (c *conn) checkSize(head []byte, size int64, key int16) error {
-	most := c.RequestBytes
-	switch {
-	case !c.login.done:
-		most = min(most, smallMessage)
-	case key != produceKey:
-		most = min(most, mostOtherRequest)
-	}
-	switch {
-	case size <= most:
-		return nil
-	case head[0] == 22 && head[1] == 3:
-		return errUnexpectedTLS
-	case string(head[:4]) == "GET ":
-		return errHTTP
-	}
-	return fmt.Errorf("%w: %d bytes, but the limit is %d", errTooLarge, size, most)
-}
-
-// readBody takes memory as the bytes arrive. So a client that only announces a large request takes little.
-func (c *conn) readBody(size int64) ([]byte, error) {
-	var body []byte
-	for have := int64(0); have < size; have = int64(len(body)) {
-		more := min(size-have, max(have, smallMessage))
-		if size > smallMessage {
-			if err := c.memory.take(c, more); err != nil {
-				return nil, err
-			}
-		}
-		if c.login.done && int64(c.in.Buffered()) < more {
-			if err := c.tcp.SetReadDeadline(time.Now().Add(c.stallTime())); err != nil {
-				return nil, err
-			}
-		}
-		body = slices.Grow(body, int(more))[:have+more]
-		if _, err := io.ReadFull(c.in, body[have:]); err != nil {
-			return nil, err
-		}
-	}
-	return body, nil
-}
 
 // timeoutAs replaces the error for a deadline.
 func timeoutAs(err, reason error) error {
@@ -200,7 +116,7 @@ func (c *conn) write(b []byte) error {
 
 // await waits for the answer of a group. That can take minutes, so it also looks whether the client is still there.
 func await[T any](c *conn, answer <-chan *T) *T {
-	c.memory.release(c) // the group has copied what it needs
+	c.memory.release(c, 0) // the group has copied what it needs
 	look := time.NewTicker(5 * time.Second)
 	defer look.Stop()
 	for {

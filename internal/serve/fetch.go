@@ -39,6 +39,7 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 	if req.SessionEpoch > 0 {
 		return &kmsg.FetchResponse{ErrorCode: kerr.FetchSessionIDNotFound.Code}
 	}
+	c.memory.release(c, trim(req))
 	deadline := time.Now().Add(min(time.Duration(req.MaxWaitMillis)*time.Millisecond, longestPoll))
 	all, complete := c.collect(req, nil)
 	for !complete && time.Now().Before(deadline) && c.ctx.Err() == nil {
@@ -55,6 +56,20 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 		c.cancel(err)
 	}
 	return nil
+}
+
+// trim drops what a long poll doesn't need of a request, and returns about how much memory the rest takes.
+func trim(req *kmsg.FetchRequest) int64 {
+	req.ForgottenTopics, req.UnknownTags = nil, kmsg.Tags{}
+	bytes := elementBytes
+	for i := range req.Topics {
+		t := &req.Topics[i]
+		t.UnknownTags, bytes = kmsg.Tags{}, bytes+len(t.Topic)+elementBytes*(1+len(t.Partitions))
+		for j := range t.Partitions {
+			t.Partitions[j].UnknownTags = kmsg.Tags{}
+		}
+	}
+	return int64(bytes)
 }
 
 // collect appends the answers for all partitions. complete is set if the client must not wait for more.

@@ -65,7 +65,7 @@ func (m *memory) tryTake(c *conn, bytes int64) (freed <-chan struct{}, retry tim
 	}
 	if retry = longestHold - time.Since(m.holders[oldest].since); retry <= 0 {
 		oldest.cancel(errNoMemory)
-		m.drop(oldest) // its goroutine may be waiting for a disk
+		m.drop(oldest, 0) // its goroutine may be waiting for a disk
 		return m.next(), 0
 	}
 	return m.next(), retry
@@ -78,20 +78,23 @@ func (m *memory) next() <-chan struct{} {
 	return m.freed
 }
 
-// release returns all that a connection has taken.
-func (m *memory) release(c *conn) {
+// release returns what a connection has taken beyond some bytes.
+func (m *memory) release(c *conn, keep int64) {
 	if !c.holdsMemory {
 		return
 	}
-	c.holdsMemory = false
+	c.holdsMemory = keep > 0
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.drop(c)
+	m.drop(c, keep)
 }
 
-func (m *memory) drop(c *conn) {
-	m.used -= m.holders[c].bytes
-	delete(m.holders, c)
+func (m *memory) drop(c *conn, keep int64) {
+	own := m.holders[c]
+	keep = min(keep, own.bytes)
+	if m.used, m.holders[c] = m.used-own.bytes+keep, (hold{keep, own.since}); keep == 0 {
+		delete(m.holders, c)
+	}
 	if m.freed != nil {
 		close(m.freed)
 		m.freed = nil

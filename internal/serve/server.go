@@ -36,9 +36,9 @@ type Options struct {
 type Limits struct {
 	// Connections is how many connections can be open.
 	Connections int
-	// RequestBytes is the size of the largest request. Only Produce may exceed mostOtherRequest.
+	// RequestBytes is the size of the largest request.
 	RequestBytes int64
-	// Memory is how many bytes all large requests and responses take together.
+	// Memory is how many bytes all large requests and responses take together. Decoded, one request may take half of them.
 	Memory int64
 	// Idle is how long a connection stays open without a request.
 	Idle time.Duration
@@ -126,7 +126,7 @@ func (s *Server) admit(c *conn) bool {
 }
 
 func (s *Server) forget(c *conn) {
-	s.memory.release(c)
+	s.memory.release(c, 0)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)

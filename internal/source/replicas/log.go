@@ -74,8 +74,10 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 	best := slices.MaxFunc(l.replicas, compareReplicas)
 	l.best.Store(best)
 	l.checked = now
-	if best.End != old.End && old.shortened >= 0 {
-		l.changed = now
+	if best.End != old.End {
+		if old.shortened >= 0 { // the first look doesn't tell when the log grew
+			l.changed = now
+		}
 		l.set.poller.notify()
 	}
 	return best, best.err

@@ -1,0 +1,191 @@
+package serve
+
+import (
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// smallRequest and smallMessage don't count against Limits.Memory: the former as it is decoded, and the latter as
+	// bytes of a request or a response. smallMessage is also the limit before a login.
+	smallRequest, smallMessage = 1 << 10, 16 << 10
+	// decodedFactor is how many times larger a request can get as it is decoded.
+	decodedFactor = 128
+	// elementBytes is about how much memory a topic, a partition or a tag of a request takes, with its answer.
+	elementBytes = 512
+)
+
+// readRequest reads the next request, without its size.
+func (c *conn) readRequest() ([]byte, error) {
+	deadline, late := time.Now().Add(c.Idle), errIdle
+	if !c.login.done {
+		deadline, late = c.opened.Add(c.stallTime()), errNoLogin
+	}
+	if err := c.tcp.SetDeadline(deadline); err != nil { // a TLS handshake also writes
+		return nil, err
+	}
+	if secure, ok := c.stream.(*tls.Conn); ok {
+		if err := secure.Handshake(); err != nil {
+			return nil, handshakeError(timeoutAs(err, late))
+		}
+	}
+	const sizeAndKey = 6
+	head, err := c.in.Peek(sizeAndKey)
+	if err != nil {
+		return nil, timeoutAs(err, late)
+	}
+	size, key := int64(binary.BigEndian.Uint32(head)), int16(binary.BigEndian.Uint16(head[4:]))
+	if err := c.checkSize(head, size, key); err != nil {
+		return nil, err
+	}
+	_, _ = c.in.Discard(4) // these bytes are buffered
+	request, err := c.readBody(size)
+	return request, timeoutAs(err, errStalled)
+}
+
+func (c *conn) checkSize(head []byte, size int64, key int16) error {
+	most, advice := c.RequestBytes, "raise --max-request-size"
+	fits := c.Memory / 2
+	if key != produceKey {
+		fits /= decodedFactor
+	}
+	if fits < most {
+		most, advice = fits, "raise --request-memory"
+	}
+	if !c.login.done {
+		most, advice = min(most, smallMessage), "the client hasn't logged in"
+	}
+	switch {
+	case size <= most:
+		return nil
+	case head[0] == 22 && head[1] == 3:
+		return errUnexpectedTLS
+	case string(head[:4]) == "GET ":
+		return errHTTP
+	}
+	return fmt.Errorf("%w: %d bytes, but the limit is %d: %s", errTooLarge, size, most, advice)
+}
+
+// readBody takes memory as the bytes arrive. So a client that only announces a large request takes little.
+func (c *conn) readBody(size int64) ([]byte, error) {
+	var body []byte
+	for have := int64(0); have < size; have = int64(len(body)) {
+		more := min(size-have, max(have, smallMessage))
+		if size > smallMessage {
+			if err := c.memory.take(c, more); err != nil {
+				return nil, err
+			}
+		}
+		if c.login.done && int64(c.in.Buffered()) < more {
+			if err := c.tcp.SetReadDeadline(time.Now().Add(c.stallTime())); err != nil {
+				return nil, err
+			}
+		}
+		body = slices.Grow(body, int(more))[:have+more]
+		if _, err := io.ReadFull(c.in, body[have:]); err != nil {
+			return nil, err
+		}
+	}
+	return body, nil
+}
+
+// header is the header of a request.
+type header struct {
+	key, version int16
+	correlation  int32
+	clientID     string
+}
+
+// parseHeader returns the header of a request, and its body. With errUnsupported, the header is valid.
+func parseHeader(b []byte) (h header, body []byte, _ error) {
+	r := kbin.Reader{Src: b}
+	h = header{r.Int16(), r.Int16(), r.Int32(), text(r.NullableString())}
+	a, known := apis[h.key]
+	switch {
+	case !r.Ok():
+	case !known:
+		return h, nil, fmt.Errorf("%w: %s (key %d)", errUnsupported, kmsg.NameForKey(h.key), h.key)
+	case h.version < a.least || h.version > a.most:
+		return h, nil, fmt.Errorf("%w: version %d of %s, not %d to %d", errUnsupported, h.version, kmsg.NameForKey(h.key), a.least, a.most)
+	case h.request().IsFlexible():
+		kmsg.SkipTags(&r)
+	}
+	if !r.Ok() {
+		return h, nil, fmt.Errorf("%w: its header is incomplete", errMalformed)
+	}
+	return h, r.Src, nil
+}
+
+// request returns an empty request of the header's kind and version.
+func (h header) request() kmsg.Request {
+	req := kmsg.RequestForKey(h.key)
+	req.SetVersion(h.version)
+	return req
+}
+
+// decode decodes the body of a request. The byte slices of the result point into it.
+func (c *conn) decode(h header, body []byte) (kmsg.Request, error) {
+	if err := c.reserve(h, body); err != nil {
+		return nil, err
+	}
+	req := h.request()
+	if req.ReadFrom(body) != nil {
+		return nil, fmt.Errorf("%w: version %d of %s", errMalformed, h.version, kmsg.NameForKey(h.key))
+	}
+	return req, nil
+}
+
+// reserve takes the memory for decoding a request.
+func (c *conn) reserve(h header, body []byte) error {
+	if len(body) <= smallRequest || !c.login.done {
+		return nil
+	}
+	bytes := decodedFactor * int64(len(body))
+	if h.key == produceKey { // its records aren't copied
+		bytes = elementBytes * produceElements(h.version, body)
+	}
+	if bytes > c.Memory/2 {
+		return fmt.Errorf("%w: it has too many partitions: raise --request-memory", errTooLarge)
+	}
+	return c.memory.take(c, bytes)
+}
+
+// produceElements counts the topics, partitions and tags that the body of a Produce announces.
+func produceElements(version int16, body []byte) (count int64) {
+	const withTransaction, flexible = 3, 9
+	r := kbin.Reader{Src: body}
+	text, bytes, length, tags := func() { r.NullableString() }, r.NullableBytes, r.ArrayLen, func() {}
+	if version >= flexible {
+		text, bytes, length = func() { r.CompactNullableBytes() }, r.CompactNullableBytes, r.CompactArrayLen
+		tags = func() {
+			for n := r.Uvarint(); n > 0 && r.Ok(); n, count = n-1, count+1 {
+				r.Uvarint()
+				r.Span(int(r.Uvarint()))
+			}
+		}
+	}
+	each := func(read func()) {
+		n := length()
+		for count += int64(max(n, 0)); n > 0 && r.Ok(); n-- {
+			read()
+			tags()
+		}
+	}
+	if version >= withTransaction {
+		text()
+	}
+	r.Span(2 + 4) // acks and timeout
+	each(func() {
+		text()
+		each(func() { r.Int32(); bytes() })
+	})
+	tags()
+	return count
+}
