@@ -51,7 +51,7 @@ the commits, unless --read-only is given.
 
 Without --users, every user of this machine can read all topics, whoever owns the files.
 
-The command runs until it receives SIGINT or SIGTERM, and then exits with 0.`,
+The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits with 0.`,
 		Flags: append([]cli.Flag{
 			boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:9092", Usage: "accept clients on `HOST:PORT`; port 0 takes a free one"},

@@ -134,10 +134,14 @@ func (s *Signals) closeStore(closeFunc func() error) error {
 	}
 }
 
-// UntilSignal returns a context that SIGINT and SIGTERM end, for a service without a mount. A later signal kills the process.
+// UntilSignal returns a context that SIGINT, SIGTERM and SIGHUP end, for a service without a mount. A later signal kills the process.
 func UntilSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGPIPE) // a service outlives the reader of its output
-	ctx, stop := signal.NotifyContext(parent, syscall.SIGINT, syscall.SIGTERM)
+	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(parent, signals...)
 	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) }) // some programs, such as timeout, send two at once
 	return ctx, stop
 }

@@ -23,9 +23,10 @@ func startBroker(t *testing.T) *kafkatest.Broker {
 func testClusterServices(t *testing.T, dist string, broker *kafkatest.Broker) {
 	s := bootContainer(t, dist)
 	s.run(t, "dpkg -i dist/*.deb")
-	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "A cluster in fstab"),
-		"broker:9092", broker.Addr())
-	s.steps(t, "cluster.sh", "broker:9092", broker.Addr())
+	addresses := []string{"broker:9092", broker.Addr(), "127.0.0.1:19092", kafkatest.ReserveAddr(t)}
+	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "Serve clients as a service", "A cluster in fstab"),
+		addresses...)
+	s.steps(t, "cluster.sh", addresses...)
 }
 
 // testContainers runs the section on containers of docs/service.md and the example of a pod, with a Podman that shares nothing with the user's.

@@ -10,12 +10,22 @@ useradd --groups klogfs app
 su app -c 'echo second >> /mnt/cluster/orders-0/write'
 await mirrored second
 
-# An upgrade restarts mirrors.
-old=$(main klogfs-mirror@prod)
+# The mirror is served by another user, and keeps a commit across the upgrade.
+served() { klogfs cat kafka://127.0.0.1:19092 orders | grep -x "$1"; }
+await served second
+[ "$(ps -o uid= -p $(main klogfs-serve@prod))" -gt 0 ]
+klogfs groups kafka://127.0.0.1:19092 --reset-offsets --group reader --topic orders --to-offset 1 --execute
+grep '"sentBytes"' /var/lib/klogfs-serve/prod/status.json
+
+# An upgrade restarts both.
+old=$(main klogfs-mirror@prod) old_serve=$(main klogfs-serve@prod)
 dpkg -i dist/*.deb
 [ "$(main klogfs-mirror@prod)" != "$old" ]
+[ "$(main klogfs-serve@prod)" != "$old_serve" ]
+klogfs groups kafka://127.0.0.1:19092 --describe --group reader | grep -E 'orders +0 +1 '
 echo third >> /mnt/cluster/orders-0/write
 await mirrored third
+await served third
 umount /mnt/cluster
 
 # The mirror gets the settings that only root can read. Its start fails if it can't work.

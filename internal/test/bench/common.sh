@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What peers.sh, search.sh and schemas.sh share: a directory to work in, a broker, a store, and a clock.
+# What peers.sh, search.sh, schemas.sh and serve.sh share: a directory to work in, a broker, a store, and a clock.
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 repo=$(cd "$here/../../.." && pwd)
@@ -90,13 +90,17 @@ start_broker() {
 	END
 	java_main kafka.tools.StorageTool format --standalone -t "$(java_main kafka.tools.StorageTool random-uuid)" \
 		-c "$work/server.properties" >"$work/broker.log" 2>&1 || die "$(tail -20 "$work/broker.log")"
-	java -Xms1g -Xmx1g -XX:+UseG1GC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" \
-		kafka.Kafka "$work/server.properties" >>"$work/broker.log" 2>&1 &
-	broker=$!
+	launch_broker
 	until kcat -L -m 2 -b "$addr" >/dev/null 2>&1; do
 		kill -0 "$broker" 2>/dev/null || die "the broker exited: $(tail -20 "$work/broker.log")"
 		sleep 0.2
 	done
+}
+
+launch_broker() {
+	java -Xms1g -Xmx1g -XX:+UseG1GC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" \
+		kafka.Kafka "$work/server.properties" >>"$work/broker.log" 2>&1 &
+	broker=$!
 }
 
 broker_topics() {

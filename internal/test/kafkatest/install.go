@@ -13,21 +13,24 @@ import (
 // installTimeout limits the time for a download.
 const installTimeout = 10 * time.Minute
 
-// pom is a Maven project with a release and its dependencies. No test needs Kafka Connect.
+// pom is a Maven project with some dependencies and a logger.
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>klogfs</groupId>
   <artifactId>kafkatest</artifactId>
   <version>1</version>
-  <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version>
-      <exclusions><exclusion><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId></exclusion></exclusions>
-    </dependency>
+  <dependencies>%s
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
   </dependencies>
 </project>
 `
+
+// release has the dependencies for the broker and the tools, without Kafka Connect.
+const release = `
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version>
+      <exclusions><exclusion><groupId>org.apache.kafka</groupId><artifactId>connect-runtime</artifactId></exclusion></exclusions>
+    </dependency>`
 
 // mainJar is the jar with the broker.
 var mainJar = "kafka_2.13-" + Version + ".jar"
@@ -47,20 +50,22 @@ func install() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return dir, download(dir, mainJar, fetchJars)
+	return dir, download(dir, mainJar, fetchJars(fmt.Sprintf(release, Version)))
 }
 
-// fetchJars downloads the release to the directory jars. It uses the parent directory for other files.
-func fetchJars(ctx context.Context, jars string) error {
-	file := filepath.Join(filepath.Dir(jars), "pom.xml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, pom, Version), 0o644); err != nil {
-		return err
+// fetchJars returns a function that downloads dependencies to the directory jars. It uses the parent directory for other files.
+func fetchJars(dependencies string) func(ctx context.Context, jars string) error {
+	return func(ctx context.Context, jars string) error {
+		file := filepath.Join(filepath.Dir(jars), "pom.xml")
+		if err := os.WriteFile(file, fmt.Appendf(nil, pom, dependencies), 0o644); err != nil {
+			return err
+		}
+		out, stderr, err := run(ctx, "mvn", "-B", "-q", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+jars)
+		if err != nil {
+			return fmt.Errorf("download Kafka with mvn: %w\n%s%s", err, tail(out), tail(stderr))
+		}
+		return nil
 	}
-	out, stderr, err := run(ctx, "mvn", "-B", "-q", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+jars)
-	if err != nil {
-		return fmt.Errorf("download Kafka %s with mvn: %w\n%s%s", Version, err, tail(out), tail(stderr))
-	}
-	return nil
 }
 
 // download creates dir with fetch, unless dir already has the file marker. The directory has a temporary name until it
