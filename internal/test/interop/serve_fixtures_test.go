@@ -135,7 +135,7 @@ func checkMountOfEndpoint(t *testing.T, addr, isolation string, all []answer) {
 
 func checkMirrorOfEndpoint(t *testing.T, addr, isolation string, all []answer) {
 	dir := filepath.Join(t.TempDir(), "mirror")
-	runKlogfs(t, "mirror", "--once", "kafka://"+addr, dir)
+	runKlogfs(t, "mirror", "--once", "--keep", "forever", "kafka://"+addr, dir) // or it removes old tombstones
 	runKlogfs(t, "check", dir)
 	checkMountedValues(t, dir, isolation, all)
 }
@@ -148,6 +148,10 @@ func checkMountedValues(t *testing.T, source, isolation string, all []answer) {
 		for _, r := range a.records {
 			want = append(append(want, fixture.Bytes(t, r.Value)...), '\n')
 		}
-		checkEqual(t, a.String(), m.read("topics", a.Topic, fmt.Sprint(a.Partition), "values"), want)
+		view := "values"
+		if a.Topic == "trimmed" { // the mirror also keeps the deleted records of the first batch
+			view = fmt.Sprintf("offset/%d..", a.records[0].Offset)
+		}
+		checkEqual(t, a.String(), m.read("topics", a.Topic, fmt.Sprint(a.Partition), view), want)
 	}
 }
