@@ -49,7 +49,10 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 		}
 		ctx, cancel := context.WithDeadline(c.ctx, deadline)
 		c.source.Await(ctx, seen)
-		cancel()
+		expired := ctx.Err() != nil
+		if cancel(); expired && !slices.ContainsFunc(all, func(f fetched) bool { return f.Size() > 0 }) {
+			break // another look at thousands of idle logs can wait for the next fetch
+		}
 		all, complete = c.collect(req, all[:0])
 	}
 	if err := c.sendFetched(req, all); err != nil {
