@@ -24,7 +24,8 @@ def main(address: str, isolation: str, *names: str) -> None:
         while consumer.position(partition) < end:
             for record in consumer.poll(timeout_ms=100).get(partition, []):
                 print(json.dumps({
-                    "offset": record.offset, "timestamp": record.timestamp, "key": encode(record.key), "value": encode(record.value),
+                    "offset": record.offset, "timestamp": record.timestamp,
+                    "key": encode(record.key), "value": encode(record.value),
                     "headers": [[key, encode(value)] for key, value in record.headers],
                 }))
     consumer.close()
