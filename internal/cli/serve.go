@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,6 +22,7 @@ import (
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
 
@@ -177,10 +179,7 @@ func serveHint(err error) error {
 func announceServer(c *cli.Context, server *serve.Server, listening *net.TCPAddr) {
 	st, out := server.Status(), c.App.ErrWriter
 	server.Log.Debug("serving", slog.String("listen", listening.String()), slog.String("version", version()))
-	if n := len(st.Leaderless); n > 0 {
-		warn(c, "the directories lack %s, such as %s; clients wait for them: add the disks of the other brokers",
-			plural(n, "partition", "partitions"), st.Leaderless[0])
-	}
+	warnOfLeaderless(c, &st)
 	switch {
 	case !listening.IP.IsLoopback() && server.Users == nil:
 		warn(c, "everybody who reaches %s can read all topics; --users demands a login", listening)
@@ -206,4 +205,25 @@ func announceServer(c *cli.Context, server *serve.Server, listening *net.TCPAddr
 	fmt.Fprintf(out, "klogfs: serving on %s (%s, %s); try %s -L\n",
 		st.Address, plural(st.Topics, "topic", "topics"), plural(st.Partitions, "partition", "partitions"), try)
 	daemon.NotifyReady(server.Log)
+}
+
+func warnOfLeaderless(c *cli.Context, st *serve.Status) {
+	const canNotRead, lackCommits, lackRecords = "can't read %s, such as %s: the log above says why",
+		"the directories lack %s with commits, such as %s; their groups begin where auto.offset.reset says: add the disks of the other brokers",
+		"the directories lack %s, such as %s; consumers wait for them: add the disks of the other brokers"
+	found := map[string][]string{}
+	for _, name := range st.Leaderless {
+		message := lackRecords
+		if slices.Contains(st.Offline, name) {
+			message = canNotRead
+		} else if strings.HasPrefix(name, layout.GroupsTopic+"-") {
+			message = lackCommits
+		}
+		found[message] = append(found[message], name)
+	}
+	for _, message := range []string{canNotRead, lackRecords, lackCommits} {
+		if names := found[message]; len(names) > 0 {
+			warn(c, message, plural(len(names), "partition", "partitions"), names[0])
+		}
+	}
 }

@@ -110,7 +110,7 @@ func serveLimits(c *cli.Context) (serve.Limits, error) {
 func serveTLS(c *cli.Context) (*tls.Config, error) {
 	certFile := c.String("tls-cert")
 	if certFile == "" {
-		return nil, refuseFlags(c, "needs the name of a certificate's file in --tls-cert", "tls-cert", "tls-key")
+		return nil, cmp.Or(refuseFlags(c, "needs the name of a file", "tls-cert"), refuseFlags(c, "needs --tls-cert", "tls-key"))
 	}
 	cert, err := usertext.ReadFile(certFile, usertext.MaxSettings)
 	if err != nil {

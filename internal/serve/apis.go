@@ -29,7 +29,7 @@ const (
 	usual apiKind = iota
 	// beforeLogin is for requests that a client may send before it has logged in.
 	beforeLogin
-	// listing is for requests whose responses can be large. Only a few are built at a time.
+	// listing is for requests that change nothing, and whose responses can be large. Only a few are built at a time.
 	listing
 )
 
@@ -64,9 +64,9 @@ func init() {
 		handler(0, 4, usual, (*conn).heartbeat),
 		handler(0, 5, usual, (*conn).leaveGroup),
 		handler(2, 8, usual, (*conn).offsetCommit),
-		handler(1, 7, usual, (*conn).offsetFetch),
-		handler(0, 5, usual, (*conn).describeGroups),
-		handler(0, 5, usual, (*conn).listGroups),
+		handler(1, 7, listing, (*conn).offsetFetch),
+		handler(0, 5, listing, (*conn).describeGroups),
+		handler(0, 5, listing, (*conn).listGroups),
 
 		handler(1, 4, listing, (*conn).describeConfigs),
 		handler(1, 4, listing, (*conn).describeLogDirs),
@@ -126,21 +126,23 @@ func (c *conn) answer(b []byte) error {
 
 // respond returns the encoded response to a request, which may be empty.
 func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
-	if a.kind == listing {
-		c.listing <- struct{}{}
-		defer func() { <-c.listing }()
+	var resp kmsg.Response
+	if a.kind != listing {
+		if resp = a.handle(c, req); resp == nil || c.ctx.Err() != nil {
+			return nil, context.Cause(c.ctx)
+		}
 	}
-	version := req.GetVersion()
-	resp := a.handle(c, req)
-	if err := context.Cause(c.ctx); resp == nil || err != nil {
-		return nil, err
-	}
-	resp.SetVersion(version)
-	b := c.encode(resp)
-	if len(b) > smallMessage {
-		return b, c.memory.take(c, int64(cap(b)))
-	}
-	return b, nil
+	return build(c, func() ([]byte, int) {
+		resp := resp
+		if a.kind == listing {
+			c.listing <- struct{}{}
+			defer func() { <-c.listing }()
+			resp = a.handle(c, req)
+		}
+		resp.SetVersion(req.GetVersion())
+		b := c.encode(resp)
+		return b, cap(b)
+	})
 }
 
 func (c *conn) encode(resp kmsg.Response) []byte {
@@ -169,7 +171,7 @@ func text(s *string) string {
 // distinct leaves out repeated elements. Otherwise a small request could ask for a huge response.
 func distinct[E any, K comparable](all []E, key func(E) K) []E {
 	seen := map[K]bool{}
-	return slices.DeleteFunc(all, func(e E) bool {
+	return slices.DeleteFunc(slices.Clone(all), func(e E) bool {
 		k := key(e)
 		repeated := seen[k]
 		seen[k] = true

@@ -40,25 +40,47 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 		return &kmsg.FetchResponse{ErrorCode: kerr.FetchSessionIDNotFound.Code}
 	}
 	c.memory.release(c, trim(req))
-	deadline := time.Now().Add(min(time.Duration(req.MaxWaitMillis)*time.Millisecond, longestPoll))
-	all, complete := c.collect(req, nil)
-	for !complete && time.Now().Before(deadline) && c.ctx.Err() == nil {
-		seen := make([]source.SeenEnd, len(all))
-		for i := range all {
-			seen[i] = source.SeenEnd{Log: all[i].log, End: all[i].End}
+	all := c.poll(req)
+	r, err := build(c, func() (*fetchResponse, int) {
+		if all == nil {
+			all, _ = c.collect(req, nil)
 		}
-		ctx, cancel := context.WithDeadline(c.ctx, deadline)
-		c.source.Await(ctx, seen)
-		expired := ctx.Err() != nil
-		if cancel(); expired && !slices.ContainsFunc(all, func(f fetched) bool { return f.Size() > 0 }) {
+		r := encodeFetched(c.head, req, all)
+		r.traffic, all = traffic(all), nil
+		return r, cap(r.b)
+	})
+	if err == nil {
+		c.counted.addFetched(r.traffic)
+		err = c.sendFetched(r)
+	}
+	if err != nil {
+		c.cancel(err)
+	}
+	return nil
+}
+
+// poll returns the answers for all partitions once they have enough bytes, or when the client's time is over.
+func (c *conn) poll(req *kmsg.FetchRequest) []fetched {
+	all, complete := c.collect(req, nil)
+	if complete || req.MaxWaitMillis <= 0 {
+		return all
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, min(time.Duration(req.MaxWaitMillis)*time.Millisecond, longestPoll))
+	defer cancel()
+	c.memory.polling(c, cancel)
+	defer c.memory.polling(c, nil)
+	for !complete && ctx.Err() == nil {
+		seen, empty := make([]source.SeenEnd, len(all)), true
+		for i := range all {
+			seen[i], empty = source.SeenEnd{Log: all[i].log, End: all[i].End}, empty && all[i].Size() == 0
+			all[i].Bytes = nil // they don't count against the limit yet
+		}
+		if c.source.Await(ctx, seen); ctx.Err() != nil && empty {
 			break // another look at thousands of idle logs can wait for the next fetch
 		}
 		all, complete = c.collect(req, all[:0])
 	}
-	if err := c.sendFetched(req, all); err != nil {
-		c.cancel(err)
-	}
-	return nil
+	return all
 }
 
 // trim drops what a long poll doesn't need of a request, and returns about how much memory the rest takes.

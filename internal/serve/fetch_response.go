@@ -11,6 +11,8 @@ import (
 
 // A fetchResponse is encoded by hand, because kmsg needs the batches in memory.
 type fetchResponse struct {
+	// traffic has an element for each partition with batches.
+	traffic []partitionTraffic
 	version int16
 	// b has all bytes except those of the files.
 	b     []byte

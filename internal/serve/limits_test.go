@@ -2,6 +2,7 @@ package serve
 
 import (
 	"encoding/binary"
+	"fmt"
 	"net"
 	"reflect"
 	"runtime"
@@ -207,4 +208,74 @@ func TestLongPollsKeepLittleMemory(t *testing.T) {
 	fixture.Eventually(t, func() bool {
 		return s.counted.requests[kmsg.Fetch].Load() == 1 && s.memory.inUse()/1000 == elementBytes+1
 	})
+}
+
+// TestLongPollsSurviveShortages lets stalled requests use up the memory. Waiting consumers must keep their connections.
+func TestLongPollsSurviveShortages(t *testing.T) {
+	s := start(t, Options{Limits: Limits{Memory: 16 << 20}}, testbatch.Broker(t, map[int64][]byte{0: nil}))
+	req := fetchRequest("p", 0)
+	req.MaxWaitMillis, req.Topics[0].Partitions = 30_000, slices.Repeat(req.Topics[0].Partitions, 40)
+	const polls = 20
+	for range polls {
+		s.dial().send(encodeRequest(req))
+	}
+	fixture.Eventually(t, func() bool { return s.counted.requests[kmsg.Fetch].Load() == polls && s.memory.inUse() < 1<<20 })
+	var sending sync.WaitGroup
+	for range 3 {
+		w := s.dial()
+		sending.Go(func() { w.Write(append(announce(8<<20, kmsg.Produce), make([]byte, 7<<20)...)) })
+	}
+	fixture.Eventually(t, func() bool { return s.log.Count(errNoMemory.message) >= 2 })
+	if s.stop(); s.log.Count("client-id=test cause=\""+errNoMemory.message) > 0 {
+		t.Errorf("a consumer was disconnected:\n%s", s.log.String())
+	}
+	sending.Wait()
+}
+
+// TestLongPollsGiveWay lets a long poll hold the memory that another request needs. It must get its answer early.
+func TestLongPollsGiveWay(t *testing.T) {
+	s := start(t, Options{Limits: Limits{Memory: 16 << 20}}, testbatch.Broker(t, map[int64][]byte{0: nil}))
+	req, w := fetchRequest("p", 0), s.dial()
+	req.MaxWaitMillis, req.Topics[0].Partitions = 30_000, slices.Repeat(req.Topics[0].Partitions, 100)
+	w.send(encodeRequest(req))
+	fixture.Eventually(t, func() bool { return s.counted.requests[kmsg.Fetch].Load() == 1 && s.memory.inUse() < 100_000 })
+	other := &conn{ctx: t.Context()}
+	if err := s.memory.take(other, s.Memory); err != nil {
+		t.Fatal(err)
+	}
+	s.memory.release(other, 0)
+	receive[*kmsg.FetchResponse](w, req)
+}
+
+// TestWaitingResponsesTakeNoMemory lets clients ask for large responses, and never read them.
+func TestWaitingResponsesTakeNoMemory(t *testing.T) {
+	s := start(t, Options{Limits: Limits{Memory: 16 << 20}}, testbatch.Broker(t, map[int64][]byte{0: nil}))
+	w, describe := s.dial(), &kmsg.DescribeGroupsRequest{}
+	for i := range 120 {
+		name := fmt.Sprint("g", i)
+		joined := ask[*kmsg.JoinGroupResponse](w, &kmsg.JoinGroupRequest{
+			Group: name, SessionTimeoutMillis: 600_000, ProtocolType: "consumer",
+			Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 50<<10)}},
+		})
+		ask[*kmsg.SyncGroupResponse](w, &kmsg.SyncGroupRequest{Group: name, Generation: joined.Generation, MemberID: joined.MemberID})
+		describe.Groups = append(describe.Groups, name)
+	}
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	const deaf = 40
+	before := heap()
+	for range deaf {
+		w := s.dial()
+		w.Conn.(*net.TCPConn).SetReadBuffer(4 << 10)
+		w.send(encodeRequest(describe))
+	}
+	fixture.Eventually(t, func() bool { return s.counted.requests[kmsg.DescribeGroups].Load() == deaf && len(s.listing) == 0 })
+	w.checkWorks()
+	if grown := heap() - before; grown > 4*s.Memory { // all responses have 240 MiB
+		t.Errorf("the heap has grown by %d MiB", grown>>20)
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
 	"klogfs/internal/source"
@@ -20,14 +19,7 @@ const leastSendfile = 16 << 10
 var buffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
 // sendFetched sends the response to a fetch. It keeps only one file open at a time.
-func (c *conn) sendFetched(req *kmsg.FetchRequest, all []fetched) error {
-	r := encodeFetched(c.head, req, all)
-	if cap(r.b) > smallMessage {
-		if err := c.memory.take(c, int64(cap(r.b))); err != nil {
-			return err
-		}
-	}
-	c.counted.addFetched(all)
+func (c *conn) sendFetched(r *fetchResponse) error {
 	if len(r.files) == 0 {
 		return c.write(r.b)
 	}

@@ -36,18 +36,30 @@ func (c *counters) close(reason string) {
 	c.closed[reason]++
 }
 
-func (c *counters) addFetched(all []fetched) {
+type partitionTraffic struct {
+	tp logstore.TopicPartition
+	activity.Traffic
+}
+
+func traffic(all []fetched) (sent []partitionTraffic) {
+	for i := range all {
+		if f := &all[i]; f.Size() > 0 {
+			sent = append(sent, partitionTraffic{f.tp, activity.Traffic{Records: f.Next - f.from, Bytes: f.Size()}})
+		}
+	}
+	return sent
+}
+
+func (c *counters) addFetched(sent []partitionTraffic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fetched == nil {
 		c.fetched = map[logstore.TopicPartition]activity.Traffic{}
 	}
-	for i := range all {
-		if f := &all[i]; f.Size() > 0 {
-			records, old := f.Next-f.from, c.fetched[f.tp]
-			c.fetched[f.tp] = activity.Traffic{Records: old.Records + records, Bytes: old.Bytes + f.Size()}
-			c.records += records
-		}
+	for _, t := range sent {
+		old := c.fetched[t.tp]
+		c.fetched[t.tp] = activity.Traffic{Records: old.Records + t.Records, Bytes: old.Bytes + t.Bytes}
+		c.records += t.Records
 	}
 }
 
@@ -63,6 +75,8 @@ type Status struct {
 	Partitions int `json:"partitions"`
 	// Leaderless lists the partitions that the disks lack, or that can't be read.
 	Leaderless []string `json:"leaderless"`
+	// Offline has those of them that can't be read.
+	Offline []string `json:"offline,omitzero"`
 	// CorruptBatches is the number of damaged batches that were found since the start.
 	CorruptBatches int `json:"corruptBatches"`
 	activity.Endpoint
@@ -83,7 +97,10 @@ func (s *Server) Status() Status {
 				usage = log.Usage()
 			}
 			if st.CorruptBatches += usage.CorruptBatches; usage.Offline {
-				st.Leaderless = append(st.Leaderless, logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String())
+				name := logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()
+				if st.Leaderless = append(st.Leaderless, name); log != nil {
+					st.Offline = append(st.Offline, name)
+				}
 			}
 		}
 	}
@@ -102,7 +119,14 @@ func (s *Server) endpoint() activity.Endpoint {
 
 // served returns what klogfs top shows.
 func (s *Server) served() activity.Served {
-	served := activity.Served{Endpoint: s.endpoint(), Fetched: map[string]activity.Traffic{}}
+	served := activity.Served{Endpoint: s.endpoint(), Fetched: map[string]activity.Traffic{}, Damaged: map[string]int{}}
+	for _, t := range s.source.Catalog(false).Topics {
+		for i, log := range t.Logs {
+			if log != nil && log.Usage().CorruptBatches > 0 {
+				served.Damaged[logstore.TopicPartition{Topic: t.Name, Partition: int32(i)}.String()] = log.Usage().CorruptBatches
+			}
+		}
+	}
 	s.counted.mu.Lock()
 	defer s.counted.mu.Unlock()
 	for tp, traffic := range s.counted.fetched {

@@ -69,6 +69,17 @@ func troubled() *scripted {
 	})
 }
 
+func served() *scripted {
+	return changed(func(_ int, s *activity.Sample) {
+		endpoint := activity.Served{
+			Endpoint: activity.Endpoint{Connections: 12, SentBytes: 3 << 30, Groups: []activity.Group{{Name: "billing"}}},
+			Damaged:  map[string]int{"orders-1": 1},
+		}
+		s.Mounted, s.Cleaner = false, nil
+		endpoint.AddTo(s)
+	})
+}
+
 // hostile has control characters wherever a source can put them.
 func hostile() *scripted {
 	const evil = "\x1b]0;x\a\x1b[2J\r\n\u009b\u202e\xff日本"
@@ -100,6 +111,7 @@ func TestScreens(t *testing.T) {
 		"no_match":         newDisplay(t, unchanged(), Options{}, 80, 12).refresh(2).press("/ q"),
 		"troubled":         newDisplay(t, troubled(), Options{}, 120, 14).refresh(70),
 		"troubled_details": newDisplay(t, troubled(), Options{Filter: "app"}, 80, 18).refresh(70).press("enter"),
+		"served":           newDisplay(t, served(), Options{}, 100, 13).refresh(2),
 		"hostile":          newDisplay(t, hostile(), Options{}, 120, 22).refresh(2).press("enter"),
 	} {
 		t.Run(name, func(t *testing.T) { checkGolden(t, name, d.text()) })

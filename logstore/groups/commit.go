@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"klogfs/internal/kafka/coordinator"
@@ -202,18 +201,5 @@ func (g *Groups) coordinator(group string) (layout.TopicPartition, bool) {
 	if topic.Deleting || topic.Partitions == 0 {
 		return layout.TopicPartition{}, false
 	}
-	return layout.TopicPartition{Topic: layout.GroupsTopic, Partition: partitionFor(group, topic.Partitions)}, true
-}
-
-// partitionFor returns the number of the partition, out of n, for the commits of a group. It
-// depends on Java's hash of the name (GroupCoordinatorService.partitionFor).
-func partitionFor(group string, n int32) int32 {
-	var hash int32
-	for _, unit := range utf16.Encode([]rune(group)) {
-		hash = 31*hash + int32(unit)
-	}
-	if hash < 0 {
-		hash = -hash
-	}
-	return max(hash, 0) % n // -math.MinInt32 is negative, too
+	return layout.TopicPartition{Topic: layout.GroupsTopic, Partition: coordinator.PartitionFor(group, topic.Partitions)}, true
 }

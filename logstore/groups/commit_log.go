@@ -29,31 +29,39 @@ func (c *Committed) mayBeFor(topicID string) bool {
 type commitLog struct {
 	next      int64 // the offset of the next record to read
 	shortened int64 // TimesShortened of the partition when it was read
-	commits   map[string]map[layout.TopicPartition]Committed
+	// open has the first offsets of the transactions that were open, by producer. Their commits were left out.
+	open    map[int64]int64
+	commits map[string]map[layout.TopicPartition]Committed
 	// shareGroups has the keys of the records that describe each share group.
 	shareGroups map[string]map[string]bool
 }
 
 // read reads the new records of a partition of __consumer_offsets. Commits of transactions are
-// valid once the transaction is committed. The caller must hold mu.
+// valid once the transaction is committed. An open one hides no other commits. The caller must hold mu.
 func (g *Groups) read(p *partition.Log) error {
 	shortened := p.TimesShortened() // first, because a broker may truncate its log meanwhile
-	stable, err := p.LastStableOffset()
-	if err != nil {
+	end := p.EndOffset()
+	if _, err := p.LastStableOffset(); err != nil {
 		return err
 	}
-	l := g.logs[p]
-	if l == nil || stable < l.next || shortened != l.shortened {
+	l, open := g.logs[p], p.Txns.Open()
+	if l == nil || end < l.next || shortened != l.shortened {
 		l = &commitLog{next: p.LogStartOffset(), shortened: shortened, commits: map[string]map[layout.TopicPartition]Committed{}}
 		l.shareGroups = map[string]map[string]bool{}
 		g.logs[p] = l
 	}
-	c := partition.Cursor{Log: p, Offset: l.next, End: stable, Committed: true}
+	for producer, first := range l.open {
+		if now, ok := open[producer]; !ok || now != first { // the later commits follow again, so that the newest one wins
+			l.next = min(l.next, first)
+		}
+	}
+	l.open = open
+	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open}
 	defer c.Close()
 	for c.Next(l.apply) {
 	}
 	if c.Err == nil {
-		l.next = max(l.next, stable)
+		l.next = max(l.next, end)
 	}
 	return c.Err
 }

@@ -69,7 +69,7 @@ func TestBroker(t *testing.T) {
 	n := int32(len(s.partitions))
 	for p, l := range s.logs {
 		for group := range l.commits {
-			if got := partitionFor(group, n); got != p.TopicPartition().Partition {
+			if got := coordinator.PartitionFor(group, n); got != p.TopicPartition().Partition {
 				t.Errorf("%q is in %s, not in partition %d", group, p.Name(), got)
 			}
 		}
@@ -83,7 +83,7 @@ func TestBroker(t *testing.T) {
 // and 𝄞 has two UTF-16 code units.
 func TestPartitionFor(t *testing.T) {
 	for group, want := range map[string]int32{"polygenelubricants": 0, "𝄞": 1_772_394 % 50, "g": 'g' % 50} {
-		if got := partitionFor(group, 50); got != want {
+		if got := coordinator.PartitionFor(group, 50); got != want {
 			t.Errorf("%q is in partition %d, want %d", group, got, want)
 		}
 	}
@@ -143,6 +143,16 @@ func TestGroupsFollow(t *testing.T) {
 	s.checkCommitted("")
 	commit(plain, 50)
 	s.checkCommitted("g t-3 50")
+	commit(transaction, 60)
+	commit(plain, 70)
+	s.checkCommitted("g t-3 70")
+	endTransaction(batch.ControlCommit)
+	s.checkCommitted("g t-3 70")
+	commit(transaction, 80)
+	s.checkCommitted("g t-3 70")
+	endTransaction(batch.ControlCommit)
+	commit(transaction, 90)
+	s.checkCommitted("g t-3 80")
 }
 
 // TestLag: the lag counts from the committed offset, even if the records from there on were

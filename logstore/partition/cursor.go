@@ -20,6 +20,8 @@ type Cursor struct {
 	Offset, End int64
 	// Set Committed to skip the records of aborted transactions at any isolation level.
 	Committed bool
+	// Open has the first offsets of open transactions by producer. The cursor skips their records.
+	Open map[int64]int64
 	// Damaged, if not nil, is called with the error for each batch that can't be read.
 	Damaged func(error)
 	// Err is the error that stopped the cursor before End.
@@ -95,6 +97,9 @@ func (c *Cursor) shows(h *batch.Header) bool {
 	hidden, err := c.Log.Hidden(h)
 	if c.Committed && !hidden {
 		hidden, err = c.Log.Txns.Hides(h)
+	}
+	if first, open := c.Open[h.ProducerID]; open && h.BaseOffset >= first {
+		hidden = true
 	}
 	if hidden && err == nil {
 		c.skipBatch()

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -138,6 +139,14 @@ func (t *Transactions) FirstOpen() (int64, error) {
 	st.mu.RLock()
 	defer st.mu.RUnlock()
 	return st.stable(end), nil
+}
+
+// Open returns the first offset of each open transaction by its producer, as of the last call of FirstOpen or later.
+func (t *Transactions) Open() map[int64]int64 {
+	st := t.state.Load()
+	st.mu.RLock()
+	defer st.mu.RUnlock()
+	return maps.Clone(st.Open)
 }
 
 // Refresh reads what is needed to know all transactions that ended, up to the end of the log.

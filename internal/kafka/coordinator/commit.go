@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/binary"
 	"math"
+	"unicode/utf16"
 )
 
 // Types and versions of the key and the value of a commit, as Kafka 4.4 writes them
@@ -129,4 +130,17 @@ func (r *reader) topicID() (id [16]byte) {
 		copy(id[:], r.take(len(id))) // Kafka ignores size, too
 	}
 	return id
+}
+
+// PartitionFor returns the number of the partition, out of n, for the commits of a group. It
+// depends on Java's hash of the name (GroupCoordinatorService.partitionFor).
+func PartitionFor(group string, n int32) int32 {
+	var hash int32
+	for _, unit := range utf16.Encode([]rune(group)) {
+		hash = 31*hash + int32(unit)
+	}
+	if hash < 0 {
+		hash = -hash
+	}
+	return max(hash, 0) % n // -math.MinInt32 is negative, too
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -211,6 +212,7 @@ func TestProtocolThatAllHave(t *testing.T) {
 			kerr.InconsistentGroupProtocol: func(r *kmsg.JoinGroupRequest) { r.Protocols = r.Protocols[:1] },
 			kerr.InvalidSessionTimeout:     func(r *kmsg.JoinGroupRequest) { r.SessionTimeoutMillis = 100 },
 			kerr.InvalidGroupID:            func(r *kmsg.JoinGroupRequest) { r.Group = "" },
+			kerr.InvalidRequest:            func(r *kmsg.JoinGroupRequest) { r.InstanceID = new(strings.Repeat("i", 1<<15)) },
 			kerr.UnknownMemberID:           func(r *kmsg.JoinGroupRequest) { r.MemberID = "invented" },
 			kerr.GroupMaxSizeReached:       func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Metadata = make([]byte, mostBytes) },
 		} {
@@ -230,5 +232,17 @@ func TestCommitWithoutMembership(t *testing.T) {
 		tool.commit(nil)
 		settle(1, newConsumer().join())
 		tool.commit(kerr.UnknownMemberID)
+	})
+}
+
+// TestMembersStayWhenMemoryIsFull checks that only new members are refused.
+func TestMembersStayWhenMemoryIsFull(t *testing.T) {
+	run(t, func(_ *testing.T, newConsumer func(...string) *consumer) {
+		a := newConsumer().join()
+		a.last = *<-a.joining
+		a.c.bytes.Add(mostBytes)
+		defer a.c.bytes.Add(-mostBytes)
+		a.check((<-a.join().joining).ErrorCode, nil)
+		a.check((<-a.c.Join(Client{}, newConsumer().request())).ErrorCode, kerr.GroupMaxSizeReached)
 	})
 }

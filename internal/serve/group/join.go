@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"log/slog"
+	"math"
 	"slices"
 	"time"
 
@@ -38,13 +39,16 @@ func (g *group) join(client Client, req *kmsg.JoinGroupRequest, answer chan<- *k
 	m, unknown := g.find(id, req.InstanceID)
 	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
 	switch {
-	case req.Group == "":
+	case req.Group == "" || tooLong(req.Group):
 		return id, kerr.InvalidGroupID.Code
+	case tooLong(req.ProtocolType) || req.InstanceID != nil && tooLong(*req.InstanceID) ||
+		slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return tooLong(p.Name) }):
+		return id, kerr.InvalidRequest.Code
 	case session < leastSession || session > mostSession:
 		return id, kerr.InvalidSessionTimeout.Code
 	case !g.accepts(req, m):
 		return id, kerr.InconsistentGroupProtocol.Code
-	case !g.hasRoom(memberBytes + protocolBytes(req.Protocols)):
+	case !g.hasRoom(g.growth(m, client, req)):
 		return id, kerr.GroupMaxSizeReached.Code
 	case isNew:
 		id = usertext.Clip(client.ID, 255) + "-" + rand.Text()
@@ -80,6 +84,19 @@ func (g *group) join(client Client, req *kmsg.JoinGroupRequest, answer chan<- *k
 		g.rebalance()
 	}
 	return id, 0
+}
+
+// tooLong reports whether a name doesn't fit into the responses for older clients.
+func tooLong(name string) bool { return len(name) > math.MaxInt16 }
+
+// growth returns how much more memory a member takes after a request. m is nil for a new one.
+func (g *group) growth(m *member, client Client, req *kmsg.JoinGroupRequest) int64 {
+	after := member{instanceID: req.InstanceID, client: client, protocols: req.Protocols}
+	if m == nil {
+		return after.size(g.name, req.ProtocolType)
+	}
+	after.assignment = m.assignment
+	return after.size(g.name, req.ProtocolType) - m.bytes
 }
 
 // update takes over what a member has sent.
@@ -120,7 +137,7 @@ func (g *group) allHave(protocol string, except *member) bool {
 }
 
 func (g *group) hasRoom(bytes int64) bool {
-	if g.coordinator.bytes.Load()+bytes+int64(len(g.name)) <= mostBytes {
+	if bytes <= 0 || g.coordinator.bytes.Load()+bytes <= mostBytes {
 		return true
 	}
 	g.coordinator.log.Warn("the members of all groups take too much memory, refusing more", slog.String("group", g.name), slog.Int("limit", mostBytes))

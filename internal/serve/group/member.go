@@ -30,7 +30,7 @@ type member struct {
 	synced  bool
 }
 
-// memberBytes is about how much memory a member takes without its protocols and its assignment.
+// memberBytes is about how much memory a member takes without what it has sent.
 const memberBytes = 1 << 10
 
 // metadata returns what the member has sent for a protocol, and whether it has that protocol.
@@ -43,16 +43,21 @@ func (m *member) metadata(protocol string) ([]byte, bool) {
 	return nil, false
 }
 
-func protocolBytes(protocols []kmsg.JoinGroupRequestProtocol) (n int64) {
-	for _, p := range protocols {
-		n += int64(64 + len(p.Name) + len(p.Metadata))
+// size returns about how much memory the member takes, with the names of its group.
+func (m *member) size(group, protocolType string) int64 {
+	n := memberBytes + len(group) + len(protocolType) + len(m.client.ID) + len(m.assignment)
+	if m.instanceID != nil {
+		n += len(*m.instanceID)
 	}
-	return n
+	for _, p := range m.protocols {
+		n += 64 + len(p.Name) + len(p.Metadata)
+	}
+	return int64(n)
 }
 
 // account updates the memory of all members.
 func (g *group) account(m *member) {
-	now := memberBytes + int64(len(g.name)+2*len(m.id)+len(m.assignment)) + protocolBytes(m.protocols)
+	now := m.size(g.name, g.protocolType)
 	g.coordinator.bytes.Add(now - m.bytes)
 	m.bytes = now
 }

@@ -189,7 +189,10 @@ func (g *group) sync(req *kmsg.SyncGroupRequest, answer chan<- *kmsg.SyncGroupRe
 func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) bool {
 	byID, size := map[string][]byte{}, 0
 	for _, a := range assignments {
-		byID[a.MemberID], size = a.MemberAssignment, size+len(a.MemberAssignment)
+		byID[a.MemberID] = a.MemberAssignment
+	}
+	for _, m := range g.members {
+		size += len(byID[m.id]) - len(m.assignment)
 	}
 	if !g.hasRoom(int64(size)) {
 		return false

@@ -31,6 +31,8 @@ type Served struct {
 	Endpoint
 	// Fetched has what clients have fetched from each partition, by its name. It lacks those that nobody has read.
 	Fetched map[string]Traffic `json:"fetched"`
+	// Damaged has the number of damaged batches for the partitions that have any.
+	Damaged map[string]int `json:"damaged"`
 }
 
 // Traffic counts offsets, and the bytes of their batches.
@@ -44,7 +46,7 @@ func (s *Served) AddTo(sample *Sample) {
 	sample.Kind, sample.Endpoint = Serve, &s.Endpoint
 	for i := range sample.Partitions {
 		p := &sample.Partitions[i]
-		fetched := s.Fetched[logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()]
-		p.ReadRecords, p.ReadBytes = fetched.Records, fetched.Bytes
+		name := logstore.TopicPartition{Topic: p.Topic, Partition: p.Number}.String()
+		p.ReadRecords, p.ReadBytes, p.CorruptBatches = s.Fetched[name].Records, s.Fetched[name].Bytes, s.Damaged[name]
 	}
 }

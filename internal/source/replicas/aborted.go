@@ -1,11 +1,15 @@
 package replicas
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
+	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -16,11 +20,11 @@ import (
 // segment without aborts. And it doesn't read the log from its beginning, which takes longer the longer the log is.
 type windows struct {
 	mu sync.Mutex
-	// recent has the windows that were used last, the newest one first.
-	recent []*window
+	of map[*segment.Segment]*window
 }
 
-const mostWindows = 4
+// windowLife is how long a window is kept after its last use. Building it reads the headers of its segments.
+const windowLife = time.Minute
 
 // A window is a segment, and as many later ones as it takes to see the transactions of the segment end. It is a txn.Log
 // that begins there. A transaction that began earlier begins with its first batch in the window.
@@ -29,30 +33,54 @@ type window struct {
 	first *segment.Segment
 	// shortened is TimesShortened of the log.
 	shortened int64
+	used      time.Time // guarded by windows.mu
 
 	mu   sync.Mutex
 	last int64 // the base offset of the last segment
 	txns txn.Transactions
 }
 
-// aborted returns the aborted transactions that have batches from one offset of a segment up to another. That must not be
-// above the last stable offset. If damage hides the end of a transaction there, the error is a *batch.CorruptionError.
-func (ws *windows) aborted(log *partition.Log, s *segment.Segment, from, to int64) ([]index.AbortedTxn, error) {
-	w := ws.window(log, s)
+// abortedIn returns the aborted transactions that have batches in the result, which is from a segment. If damage hides the
+// end of a transaction there, the error is a *batch.CorruptionError.
+func (g *getter) abortedIn(s *segment.Segment) ([]index.AbortedTxn, error) {
+	w := g.windows.window(g.log, s)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err := g.widen(w); err != nil {
+		return nil, err
+	}
+	return w.txns.AbortedBetween(g.Offset, g.result.Next)
+}
+
+// abortOfFirst is like abortedIn, for a result with one batch. Damage to the transactions of other producers doesn't matter.
+func (g *getter) abortOfFirst(s *segment.Segment) ([]index.AbortedTxn, error) {
+	w, h := g.windows.window(g.log, s), &g.first
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	err := g.widen(w)
+	if first, open := w.txns.Open()[h.ProducerID]; err != nil && (!batch.IsCorruption(err) || open && first <= h.BaseOffset) {
+		return nil, err
+	}
+	if aborted, err := w.txns.Hides(h); err != nil || !aborted {
+		return nil, err
+	}
+	return []index.AbortedTxn{{ProducerID: h.ProducerID, FirstOffset: h.BaseOffset}}, nil
+}
+
+// widen adds segments to a window until it has the ends of the transactions in the result.
+func (g *getter) widen(w *window) error {
 	for {
 		open, err := w.txns.FirstOpen()
-		if err != nil {
-			return nil, err
+		if err != nil || open >= g.result.Next {
+			return err
 		}
-		if open >= to {
-			return w.txns.AbortedBetween(from, to)
-		}
-		segments := log.Segments()
+		segments := g.log.Segments()
 		i := slices.IndexFunc(segments, func(s *segment.Segment) bool { return s.Base > w.last })
-		if i < 0 {
-			return nil, s.Corruption(0, fmt.Errorf("offset %d: %w", open, errNoMarker))
+		if i < 1 {
+			return w.first.Corruption(0, fmt.Errorf("offset %d: %w", open, errNoMarker))
+		}
+		if err := g.missingAfter(segments[i-1]); err != nil { // the producer's next marker may be for another transaction
+			return err
 		}
 		w.last = segments[i].Base
 	}
@@ -60,18 +88,33 @@ func (ws *windows) aborted(log *partition.Log, s *segment.Segment, from, to int6
 
 var errNoMarker = errors.New("its transaction has ended, but the log lacks the marker")
 
+// missingAfter is like missing, for the end of a segment.
+func (g *getter) missingAfter(s *segment.Segment) error {
+	pos, err := s.SeekOffset(s.Next())
+	if err != nil {
+		return err
+	}
+	w := s.Walk(pos)
+	defer w.Close()
+	for w.Next() {
+	}
+	return cmp.Or(w.IOErr, g.missing(w))
+}
+
 func (ws *windows) window(log *partition.Log, s *segment.Segment) *window {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	w := &window{log: log, first: s, shortened: log.TimesShortened(), last: s.Base}
-	if i := slices.IndexFunc(ws.recent, func(old *window) bool { return old.first == s && old.shortened == w.shortened }); i >= 0 {
-		w = ws.recent[i]
-		ws.recent = slices.Delete(ws.recent, i, i+1)
-	} else {
-		w.txns.Log = w
+	w, shortened := ws.of[s], log.TimesShortened()
+	if w == nil || w.shortened != shortened {
+		if ws.of == nil {
+			ws.of = map[*segment.Segment]*window{}
+		}
+		maps.DeleteFunc(ws.of, func(_ *segment.Segment, w *window) bool { return time.Since(w.used) > windowLife })
+		w = &window{log: log, first: s, shortened: shortened, last: s.Base}
+		w.txns.Log, ws.of[s] = w, w
 		w.txns.Track(txn.NewProducers(nil, s.Base))
 	}
-	ws.recent = slices.Insert(ws.recent[:min(len(ws.recent), mostWindows-1)], 0, w)
+	w.used = time.Now()
 	return w
 }
 

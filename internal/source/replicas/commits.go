@@ -4,9 +4,11 @@ package replicas
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/layout"
@@ -51,7 +53,13 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 	if s.stored != nil {
 		get = s.stored.Get
 	}
+	log, complete := s.groupLog(name)
+	before := log.damage()
 	commits, err := get(name)
+	if log.damage() > before && s.stored != nil {
+		_, _ = log.refresh(0) // it may choose another replica; reading that returns the error
+		commits, err = get(name)
+	}
 	if errors.Is(err, groups.ErrUnknownGroup) {
 		commits, err = map[logstore.TopicPartition]groups.Committed{}, nil
 	}
@@ -61,8 +69,30 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 	if s.overlay != nil {
 		s.overlay.apply(name, s.Catalog(false), commits)
 	}
+	if !complete && len(commits) == 0 || log.damage() > 0 {
+		s.log.Warn("a group's commits may be lost, because its partition of "+layout.GroupsTopic+" is missing or damaged: add another broker's disk",
+			slog.String("group", name))
+	}
 	maps.DeleteFunc(commits, func(_ logstore.TopicPartition, c groups.Committed) bool { return c.Offset < 0 })
 	return commits, nil
+}
+
+// groupLog returns the partition of __consumer_offsets that has a group's commits, or nil. complete is false if the disks lack it.
+func (s *Set) groupLog(group string) (_ *Log, complete bool) {
+	t := s.Catalog(false).ByName[layout.GroupsTopic]
+	if t == nil {
+		return nil, true
+	}
+	log, ok := t.Logs[coordinator.PartitionFor(group, int32(len(t.Logs)))].(*Log)
+	return log, ok
+}
+
+// damage returns the number of damaged batches that were found in the best replica. The log may be nil.
+func (l *Log) damage() int {
+	if l == nil {
+		return 0
+	}
+	return l.files().CorruptBatches()
 }
 
 func (s *Set) Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error {

@@ -3,7 +3,9 @@ package replicas
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sort"
 
@@ -45,11 +47,44 @@ func (l *Log) Fetch(want source.FetchRange) (source.Fetched, error) {
 	if want.Offset >= to || want.MaxBytes <= 0 && !want.AtLeastOne {
 		return f, nil
 	}
+	return getter{Log: l, FetchRange: want, to: to, result: f}.fromAny(r)
+}
+
+// fromAny returns the batches of the best replica. If they are damaged or can't be read, it tries the others.
+func (g getter) fromAny(best *replica) (source.Fetched, error) {
+	f, err := g.from(best)
+	if err == nil || errors.Is(err, logstore.ErrOffsetOutOfRange) {
+		return f, err
+	}
+	for _, other := range g.others(best) {
+		shared := g
+		shared.to = min(g.to, best.sharedEnd(other, g.Offset))
+		if g.Committed {
+			stable, _ := other.stableOffset() // with an error it is 0, and the next replica is tried
+			shared.to = min(shared.to, stable)
+		}
+		if shared.to <= g.Offset {
+			continue
+		}
+		if f, otherErr := shared.from(other); otherErr == nil {
+			g.set.conditions.Report(g.set.log, slog.LevelWarn, "clients get a part of "+best.log.Name()+" from another replica",
+				fmt.Errorf("it is damaged in %s, but not in %s", best.log.LogDir(), other.log.LogDir()))
+			return f, nil
+		}
+	}
+	if g.skip = g.set.skipCorrupt; g.skip && batch.IsCorruption(err) {
+		return g.from(best)
+	}
+	return f, err
+}
+
+func (g getter) from(r *replica) (source.Fetched, error) {
+	g.log = r.log
 	return partition.Retry(r.log, func() (source.Fetched, error) {
-		g := getter{Log: l, log: r.log, FetchRange: want, to: to, result: f}
-		err := g.get()
+		attempt := g
+		err := attempt.get()
 		r.log.CountCorruption(err)
-		return g.result, err
+		return attempt.result, err
 	})
 }
 
@@ -59,8 +94,12 @@ type getter struct {
 	log *partition.Log
 	source.FetchRange
 	// to is the offset at which the batches must end.
-	to     int64
+	to int64
+	// skip makes it pass over damage.
+	skip   bool
 	result source.Fetched
+	// first is the header of the result's first batch.
+	first batch.Header
 	// transactional is false if no batch of the result belongs to a transaction.
 	transactional bool
 	// tooLarge is set if there is a batch, but it exceeds MaxBytes.
@@ -107,14 +146,16 @@ func (g *getter) addAborted(s *segment.Segment) (err error) {
 	if !g.Committed || !g.transactional {
 		return nil
 	}
-	g.result.Aborted, err = g.windows.aborted(g.log, s, g.Offset, g.result.Next)
-	switch {
-	case !batch.IsCorruption(err):
-	case g.MaxBytes > 0: // only the batches of that transaction must fail
+	if g.MaxBytes > 0 {
+		if g.result.Aborted, err = g.abortedIn(s); !batch.IsCorruption(err) {
+			return err
+		}
+		// Only the batches of a transaction whose end is damaged must fail.
 		g.MaxBytes, g.AtLeastOne, g.transactional = 0, true, false
 		g.result.File, g.result.Bytes = source.FileRange{}, nil
 		return g.get()
-	case g.set.skipCorrupt:
+	}
+	if g.result.Aborted, err = g.abortOfFirst(s); g.skip && batch.IsCorruption(err) {
 		g.log.CountCorruption(err)
 		g.passOver(g.result.Next)
 		return nil
@@ -170,7 +211,7 @@ func (g *getter) takeVerified(s *segment.Segment, pos int64, known span) error {
 		next = g.to
 	}
 	g.result.File, g.result.Next = source.FileRange{Segment: segmentFile{s}, Pos: first, Size: stop - first}, next
-	g.transactional = known.transactional
+	g.first, g.transactional = h, known.transactional
 	return nil
 }
 

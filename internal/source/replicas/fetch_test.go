@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/segment"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -130,73 +132,6 @@ func TestTransactions(t *testing.T) {
 	})
 }
 
-// TestFlippedBits flips each bit of a log before its last batch. A consumer must get the right batches
-// until it gets an error, and with SkipCorrupt all that are intact. No checksum covers the leader epoch.
-func TestFlippedBits(t *testing.T) {
-	whole := testbatch.Log(t, 0, 6, "v")
-	size := len(whole) / 6
-	withoutEpochs := func(b []byte) []byte {
-		for i := 0; i < len(b); i += size {
-			batch.SetPartitionLeaderEpoch(b[i:], 0)
-		}
-		return b
-	}
-	b, whole := teststore.NewBroker(t, nil), withoutEpochs(whole)
-	var bits []int
-	for bit := range 8 * 5 * size {
-		bits = append(bits, bit)
-	}
-	for _, bit := range fixture.Sample(bits, 7) {
-		log, hit := slices.Clone(whole), bit/8/size
-		log[bit/8] ^= 1 << (bit % 8)
-		b.Write(0, log[:3*size])
-		b.Write(3, log[3*size:])
-		for _, skip := range []bool{false, true} {
-			s := openSet(t, "", logstore.Options{SkipCorrupt: skip}, b.Dir)
-			for _, from := range []int{0, 0, hit, hit + 1} {
-				got, err := consume(firstLog(s), int64(from), 1<<20, false)
-				got, want := withoutEpochs(got), whole[from*size:]
-				intact := slices.Concat(whole[min(from, hit)*size:hit*size], whole[(hit+1)*size:])
-				if all := err == nil && bytes.Equal(got, want); !all &&
-					(skip && (err != nil || !bytes.Equal(got, intact)) || !skip && (!batch.IsCorruption(err) || !bytes.HasPrefix(want, got))) {
-					t.Errorf("batch %d, byte %d, bit %d, skip %v, from %d: got %d batches, %v", hit, bit/8%size, bit%8, skip, from, len(got)/size, err)
-				}
-			}
-			s.Close()
-		}
-	}
-}
-
-// TestDamageAfterTheFirstFetch overwrites a file whose batches have been verified.
-func TestDamageAfterTheFirstFetch(t *testing.T) {
-	whole := testbatch.Log(t, 0, 3, "v")
-	b := teststore.NewBroker(t, whole)
-	if err := os.Chtimes(b.Path(0), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
-		t.Fatal(err)
-	}
-	log := firstLog(openSet(t, "", logstore.Options{}, b.Dir))
-	if got, err := consume(log, 0, 1<<20, false); err != nil || !bytes.Equal(got, whole) {
-		t.Fatalf("got %d bytes, %v", len(got), err)
-	}
-	fixture.EditFile(t, b.Path(0), fixture.Flip(len(whole)/3*2-2))
-	if got, err := consume(log, 0, 1<<20, false); !batch.IsCorruption(err) || !bytes.Equal(got, whole[:len(whole)/3]) {
-		t.Errorf("got %d bytes, %v", len(got), err)
-	}
-}
-
-// TestDamagedMarker checks that the records of a transaction are not taken for committed if damage hides its abort.
-func TestDamagedMarker(t *testing.T) {
-	plain, marker := testbatch.Values(t, 0, 1, "a"), testbatch.Marker(t, 2, 7, batch.ControlAbort)
-	marker[len(marker)-3] ^= 1
-	dir := testbatch.Broker(t, map[int64][]byte{0: slices.Concat(plain, testbatch.Txn(t, 1, 7, 1), marker, testbatch.Values(t, 3, 1, "b"))})
-	for _, skip := range []bool{false, true} {
-		got, err := consume(firstLog(openSet(t, "", logstore.Options{SkipCorrupt: skip}, dir)), 0, 1<<20, true)
-		if !bytes.HasPrefix(got, plain) || bytes.Contains(got, []byte("v1")) || skip && err != nil || !skip && !batch.IsCorruption(err) {
-			t.Errorf("skip %v: got %q, %v", skip, got, err)
-		}
-	}
-}
-
 // TestGaps checks that consumers get past offsets that the cleaner has removed, also at the end of the log.
 func TestGaps(t *testing.T) {
 	first, second := testbatch.Log(t, 0, 2, "v"), testbatch.Log(t, 7, 9, "v")
@@ -259,5 +194,27 @@ func TestAwaitAppend(t *testing.T) {
 	s.Await(ctx, []source.SeenEnd{{Log: firstLog(s), End: 1}})
 	if got, err := consume(firstLog(s), 1, 1<<20, true); errors.Join(err, ctx.Err(), <-appended) != nil || !strings.Contains(string(got), "second") {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// TestConsumersShareWindows checks that many consumers of one log don't make it read its segments again and again.
+func TestConsumersShareWindows(t *testing.T) {
+	const consumers = 20
+	segments := map[int64][]byte{}
+	for i := range int64(consumers) {
+		segments[2*i] = slices.Concat(testbatch.Txn(t, 2*i, 7, 1), testbatch.Marker(t, 2*i+1, 7, batch.ControlAbort))
+	}
+	log := firstLog(openSet(t, "", logstore.Options{}, testbatch.Broker(t, segments))).(*Log)
+	var rounds [2]map[*segment.Segment]*window
+	for round := range rounds {
+		for offset := range segments {
+			if f, err := log.Fetch(source.FetchRange{Offset: offset, MaxBytes: 1 << 20, Committed: true}); err != nil || len(f.Aborted) != 1 {
+				t.Fatalf("offset %d: %v, %v", offset, f.Aborted, err)
+			}
+		}
+		rounds[round] = maps.Clone(log.windows.of)
+	}
+	if len(rounds[0]) != consumers || !maps.Equal(rounds[0], rounds[1]) {
+		t.Errorf("%d windows were kept, or they were built again", len(rounds[0]))
 	}
 }

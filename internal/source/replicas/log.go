@@ -27,6 +27,8 @@ type Log struct {
 
 	verified verified
 	windows  windows
+	// compacted is set once it is known that a cleaner may have removed records.
+	compacted atomic.Bool
 	// epochEnd is the last result of EpochEnd. A mirror asks with each fetch.
 	epochEnd atomic.Pointer[knownEpochEnd]
 }
@@ -35,6 +37,8 @@ type Log struct {
 type replica struct {
 	source.LogState
 	log *partition.Log
+	// elected is the newest epoch of the checkpoint. Unlike Epoch, a flipped bit in a batch doesn't change it.
+	elected int32
 	// shortened is TimesShortened of the log, or −1 before the first refresh.
 	shortened int64
 	err       error
@@ -83,8 +87,32 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 	return best, best.err
 }
 
+// others returns the usable replicas beside one.
+func (l *Log) others(r *replica) []*replica {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(l.replicas), func(other *replica) bool { return other.log == r.log || other.err != nil })
+}
+
+// sharedEnd returns the offset up to which another replica has the same records as this one, from an offset on. One
+// leader writes all records of an epoch, so two replicas agree as long as both are in the same epoch.
+func (r *replica) sharedEnd(other *replica, offset int64) int64 {
+	ours, err := r.log.ReadEpochs()
+	theirs, otherErr := other.log.ReadEpochs()
+	if err != nil || otherErr != nil || offset < other.Start || partition.EpochAt(ours, offset) != partition.EpochAt(theirs, offset) {
+		return offset
+	}
+	end := min(r.End, other.End)
+	for _, e := range slices.Concat(ours, theirs) {
+		if e.StartOffset > offset {
+			end = min(end, e.StartOffset)
+		}
+	}
+	return end
+}
+
 // compareReplicas orders replicas as an election does: by leader epoch, and then by length. A replica with an older
-// epoch may be longer, but then its last records were never committed.
+// epoch may be longer, but then its last records were never committed. Of equal ones, that with less damage wins.
 func compareReplicas(a, b *replica) int {
 	usable := func(r *replica) int {
 		if r.err != nil {
@@ -92,8 +120,8 @@ func compareReplicas(a, b *replica) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.End, b.End),
-		cmp.Compare(b.Start, a.Start))
+	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.elected, b.elected), cmp.Compare(a.End, b.End),
+		cmp.Compare(b.Start, a.Start), cmp.Compare(b.log.CorruptBatches(), a.log.CorruptBatches()))
 }
 
 // refreshed returns the current state of the replica.
@@ -105,11 +133,14 @@ func (r *replica) refreshed() *replica {
 	}
 	now := replica{log: log, err: cmp.Or(poll(), log.CheckUsable())}
 	now.shortened = log.TimesShortened()
-	now.Start, now.End, now.Epoch = log.LogStartOffset(), log.EndOffset(), r.Epoch
+	now.Start, now.End, now.Epoch, now.elected = log.LogStartOffset(), log.EndOffset(), r.Epoch, r.elected
 	if now.err == nil && (now.End != r.End || now.shortened != r.shortened || r.err != nil) {
 		var epoch int32
-		epoch, now.err = log.LeaderEpoch() // after the end, so that it covers all batches below
-		now.Epoch = max(now.Epoch, epoch)  // clients ignore metadata with a lower one
+		epoch, now.err = log.LeaderEpoch()                    // after the end, so that it covers all batches below
+		now.Epoch, now.elected = max(now.Epoch, epoch), epoch // clients ignore metadata with a lower one
+		if epochs, _ := log.ReadEpochs(); len(epochs) > 0 {   // without them, only the batches tell
+			now.elected = partition.EpochAt(epochs, now.End)
+		}
 	}
 	if now.err != nil {
 		now.err = fmt.Errorf("%s: %w: %w", log.Name(), partition.ErrOffline, now.err)

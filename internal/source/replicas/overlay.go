@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -49,7 +50,7 @@ func (o *overlay) open(stateDir, clusterID string, log *slog.Logger) (dir string
 		err = os.MkdirAll(stateDir, 0o700)
 	}
 	if err == nil {
-		o.store, err = logstore.Open([]string{dir}, logstore.Options{Log: log.With(slog.String("state-dir", stateDir)), Config: config.Server{
+		o.store, err = logstore.Open([]string{dir}, logstore.Options{Log: slog.New(problems{log.Handler()}).With(slog.String("state-dir", stateDir)), Config: config.Server{
 			config.OffsetsPartitions: "1", config.OffsetsSegmentBytes: "4194304", config.CleanerDedupeBuffer: "4194304",
 		}})
 	}
@@ -60,6 +61,19 @@ func (o *overlay) open(stateDir, clusterID string, log *slog.Logger) (dir string
 		return "", fmt.Errorf("%w: %w", source.ErrStateDir, err)
 	}
 	return dir, nil
+}
+
+// problems passes on only warnings and errors. That a topic was created or cleaned would seem to be about the served directories.
+type problems struct{ slog.Handler }
+
+// Enabled implements slog.Handler.
+func (p problems) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn && p.Handler.Enabled(ctx, level)
+}
+
+// WithAttrs implements slog.Handler.
+func (p problems) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return problems{p.Handler.WithAttrs(attrs)}
 }
 
 func (o *overlay) load() (err error) {

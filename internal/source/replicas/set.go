@@ -72,6 +72,9 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 	}()
 	opts.IndexMemory = max(32<<20/int64(len(stores)), 4<<20)
 	for _, dirs := range stores {
+		if len(stores) > 1 {
+			opts.Log = s.log.With(slog.String("log-dir", dirs[0]))
+		}
 		store, err := logstore.Open(dirs, opts)
 		if err != nil {
 			return nil, err

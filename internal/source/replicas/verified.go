@@ -21,7 +21,7 @@ type verified struct {
 type verifiedFile struct {
 	// spans are in order, and don't touch each other.
 	spans []span
-	// file describes the file at the last look, and since is when the first span was added.
+	// file describes the file at the time since, before the first span was added.
 	file  disk.Info
 	since time.Time
 }
@@ -41,7 +41,8 @@ const (
 	mostSpans   = 64
 )
 
-// check forgets the spans of a segment if they are old, or if somebody has overwritten the file. Call it before the other methods.
+// check forgets the spans of a segment if they are old, or if the file has changed. Even one that has grown may have been overwritten.
+// Call it before the other methods.
 func (v *verified) check(s *segment.Segment) error {
 	f, err := s.File.Acquire()
 	if err != nil {
@@ -54,15 +55,13 @@ func (v *verified) check(s *segment.Segment) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	known := v.of[s]
-	if known == nil || time.Since(known.since) > verifiedFor || now.Size <= known.file.Size && !now.ModTime.Equal(known.file.ModTime) {
+	if known == nil || time.Since(known.since) > verifiedFor || now.Size != known.file.Size || !now.ModTime.Equal(known.file.ModTime) {
 		if v.of == nil {
 			v.of = map[*segment.Segment]*verifiedFile{}
 		}
 		maps.DeleteFunc(v.of, func(s *segment.Segment, f *verifiedFile) bool { return s.Gone() || time.Since(f.since) > verifiedFor })
-		known = &verifiedFile{since: time.Now()}
-		v.of[s] = known
+		v.of[s] = &verifiedFile{file: now, since: time.Now()}
 	}
-	known.file = now
 	return nil
 }
 

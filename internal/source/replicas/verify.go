@@ -1,8 +1,14 @@
 package replicas
 
 import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
 	"klogfs/batch"
 	"klogfs/internal/source"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
 
@@ -38,7 +44,7 @@ func (g *getter) verify(s *segment.Segment, pos, trusted int64) error {
 			damage = w.Err
 			continue
 		}
-		if below := !h.Wrapper() && w.Before < h.BaseOffset && h.BaseOffset <= g.Offset; damage != nil && !below && !g.set.skipCorrupt {
+		if below := !h.Wrapper() && w.Before < h.BaseOffset && h.BaseOffset <= g.Offset; damage != nil && !below && !g.skip {
 			if !h.Wrapper() || h.LastOffset() >= g.Offset {
 				return damage
 			}
@@ -61,12 +67,43 @@ func (g *getter) verify(s *segment.Segment, pos, trusted int64) error {
 		return w.IOErr
 	}
 	if damage == nil {
-		damage = g.log.Missing(w)
+		damage = g.missing(w)
 	}
-	if g.log.CountCorruption(damage); g.set.skipCorrupt {
+	if g.log.CountCorruption(damage); g.skip {
 		return nil
 	}
 	return damage
+}
+
+// missing returns an error if offsets are missing between a finished walk and the next segment, unless a cleaner may have
+// removed them.
+func (g *getter) missing(w *segment.Walker) error {
+	if err := g.log.Missing(w); err != nil {
+		return err
+	}
+	s, from := w.Segment, max(w.NextOffset, g.log.LogStartOffset())
+	if complete, _ := w.Complete(); !complete || from >= s.Next() || g.mayBeCompacted() {
+		return nil
+	}
+	return s.Corruption(w.Stop, fmt.Errorf("offsets %d to %d are missing after it, and the topic isn't compacted", from, s.Next()-1))
+}
+
+// mayBeCompacted looks at the topic's policy and at the cleaner's checkpoint. A copy that has neither may be compacted.
+func (g *getter) mayBeCompacted() bool {
+	if g.compacted.Load() {
+		return true
+	}
+	tp := g.log.TopicPartition()
+	file, err := layout.ReadFile(disk.OS{}, filepath.Join(g.log.LogDir(), layout.CleanerFile)) // a broker may have changed it
+	offsets, malformed := layout.ParseOffsets(file)
+	_, may := offsets[tp]
+	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || strings.Contains(g.set.TopicConfig(t)["cleanup.policy"].Value, "compact") {
+		may = true
+	} else if err != nil || malformed != nil {
+		may = !g.log.Dir.Marked() && !g.log.Dir.Mirror
+	}
+	g.compacted.CompareAndSwap(false, may)
+	return may
 }
 
 // mostConverted limits the bytes of a fetch that are in memory.
@@ -88,10 +125,13 @@ func (g *getter) take(w *segment.Walker) (more bool, err error) {
 		g.tooLarge = true
 		return false, nil
 	}
+	if r.Size() == 0 {
+		g.first = *h
+	}
 	switch {
 	case h.Magic < batch.Magic || w.Restored:
 		converted, err := appendConverted(r.Bytes, w)
-		if batch.IsCorruption(err) && (r.Size() > 0 || g.set.skipCorrupt) {
+		if batch.IsCorruption(err) && (r.Size() > 0 || g.skip) {
 			g.log.CountCorruption(err)
 			return r.Size() == 0, nil
 		}

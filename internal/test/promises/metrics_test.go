@@ -3,7 +3,10 @@ package promises
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,23 +24,47 @@ func TestMetrics(t *testing.T) {
 		if err := reading(m.path("missing")); !errors.Is(err, fs.ErrNotExist) {
 			t.Fatalf("read a missing file: %v", err)
 		}
-		parser := expfmt.NewTextParser(model.UTF8Validation)
-		families, err := parser.TextToMetricFamilies(bytes.NewReader(m.read("metrics")))
-		check(t, err)
+		addMetrics(t, now, s.name, m.read("metrics"))
 		m.stop()
-		for name, family := range families {
-			if !strings.HasPrefix(name, "klogfs_") {
-				continue
+	}
+	addMetrics(t, now, "serve", getFromServe(t, dir, "/metrics"))
+	hold(t, "metrics.txt", now)
+}
+
+func addMetrics(t *testing.T, now facts, source string, text []byte) {
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
+	check(t, err)
+	for name, family := range families {
+		if !strings.HasPrefix(name, "klogfs_") {
+			continue
+		}
+		for _, metric := range family.GetMetric() {
+			var labels []string
+			for _, label := range metric.GetLabel() {
+				labels = append(labels, label.GetName())
 			}
-			for _, metric := range family.GetMetric() {
-				var labels []string
-				for _, label := range metric.GetLabel() {
-					labels = append(labels, label.GetName())
-				}
-				slices.Sort(labels)
-				now.add("%s: %s{%s} %s", s.name, name, strings.Join(labels, ","), strings.ToLower(family.GetType().String()))
-			}
+			slices.Sort(labels)
+			now.add("%s: %s{%s} %s", source, name, strings.Join(labels, ","), strings.ToLower(family.GetType().String()))
 		}
 	}
-	hold(t, "metrics.txt", now)
+}
+
+// getFromServe runs klogfs serve, and returns a page of its HTTP server.
+func getFromServe(t *testing.T, dir, path string) (page []byte) {
+	p := current.start(t, dir, "klogfs serve --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0 "+brokerMount.arguments)
+	p.until(func() error {
+		url := regexp.MustCompile(`url=(http://\S+)/metrics`).FindStringSubmatch(p.log.String())
+		if url == nil {
+			return errors.New("the log has no address")
+		}
+		resp, err := http.Get(url[1] + path)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		page, err = io.ReadAll(resp.Body)
+		return err
+	})
+	return page
 }
