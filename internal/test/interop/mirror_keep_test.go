@@ -32,6 +32,7 @@ func testMirrorMissedOffsets(t *testing.T, c *testCluster) {
 	if got := newMount(t, archive.dir).read(partition, "values"); !bytes.HasPrefix(got, first) || !bytes.HasSuffix(got, last) {
 		t.Errorf("the archive lacks values before or after the gap:\n%s", got)
 	}
+	checkEqual(t, "values that klogfs serve sends of the archive", newEndpoint(t, archive.dir).kcat(topic, 0), newMount(t, archive.dir).read(partition, "values"))
 }
 
 // testMirrorKeepForever checks that an archive keeps what the cluster deletes or compacts.

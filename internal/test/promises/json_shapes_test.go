@@ -29,6 +29,7 @@ var declaredDocuments = map[string]struct {
 	"mirror: status.json":        {fields: "caughtUp partitions"},
 	"mirror: cluster.json":       {fields: "outdated acls"},
 	"mirror: mirror.json":        {fields: "groupsTopicId keep"},
+	"serve: status.json":         {fields: "securityProtocol leaderless"},
 	"klogfs check --json":        {fields: "problem damage"},
 	"klogfs log-dirs --describe": {fields: "brokers version"},
 }

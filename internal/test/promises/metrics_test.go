@@ -27,7 +27,7 @@ func TestMetrics(t *testing.T) {
 		addMetrics(t, now, s.name, m.read("metrics"))
 		m.stop()
 	}
-	addMetrics(t, now, "serve", getFromServe(t, dir, "/metrics"))
+	addMetrics(t, now, "serve", metricsOfServe(t, dir))
 	hold(t, "metrics.txt", now)
 }
 
@@ -50,15 +50,14 @@ func addMetrics(t *testing.T, now facts, source string, text []byte) {
 	}
 }
 
-// getFromServe runs klogfs serve, and returns a page of its HTTP server.
-func getFromServe(t *testing.T, dir, path string) (page []byte) {
+func metricsOfServe(t *testing.T, dir string) (page []byte) {
 	p := current.start(t, dir, "klogfs serve --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0 "+brokerMount.arguments)
 	p.until(func() error {
-		url := regexp.MustCompile(`url=(http://\S+)/metrics`).FindStringSubmatch(p.log.String())
+		url := regexp.MustCompile(`url=(http://\S+/metrics)`).FindStringSubmatch(p.log.String())
 		if url == nil {
 			return errors.New("the log has no address")
 		}
-		resp, err := http.Get(url[1] + path)
+		resp, err := http.Get(url[1])
 		if err != nil {
 			return err
 		}
