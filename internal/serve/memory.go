@@ -103,7 +103,7 @@ func build[R any](c *conn, response func() (_ R, bytes int)) (R, error) {
 	return r, nil
 }
 
-// polling says how to end the long poll of a connection, or with nil that it has ended.
+// polling sets the function that ends the long poll of a connection. Call it with nil after the poll.
 func (m *memory) polling(c *conn, end func()) {
 	if !c.holdsMemory {
 		return

@@ -60,7 +60,7 @@ func (g getter) fromAny(best *replica) (source.Fetched, error) {
 		shared := g
 		shared.to = min(g.to, best.sharedEnd(other, g.Offset))
 		if g.Committed {
-			stable, _ := other.stableOffset() // with an error it is 0, and the next replica is tried
+			stable, _ := other.stableOffset() // after an error it is 0, so the next replica is tried
 			shared.to = min(shared.to, stable)
 		}
 		if shared.to <= g.Offset {

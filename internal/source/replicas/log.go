@@ -112,7 +112,7 @@ func (r *replica) sharedEnd(other *replica, offset int64) int64 {
 }
 
 // compareReplicas orders replicas as an election does: by leader epoch, and then by length. A replica with an older
-// epoch may be longer, but then its last records were never committed. Of equal ones, that with less damage wins.
+// epoch may be longer, but then its last records were never committed. Less damage breaks a tie.
 func compareReplicas(a, b *replica) int {
 	usable := func(r *replica) int {
 		if r.err != nil {

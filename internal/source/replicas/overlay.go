@@ -63,7 +63,7 @@ func (o *overlay) open(stateDir, clusterID string, log *slog.Logger) (dir string
 	return dir, nil
 }
 
-// problems passes on only warnings and errors. That a topic was created or cleaned would seem to be about the served directories.
+// problems passes on only warnings and errors. A message such as "topic created" would seem to be about a served directory.
 type problems struct{ slog.Handler }
 
 // Enabled implements slog.Handler.

@@ -41,8 +41,8 @@ const (
 	mostSpans   = 64
 )
 
-// check forgets the spans of a segment if they are old, or if the file has changed. Even one that has grown may have been overwritten.
-// Call it before the other methods.
+// check forgets the spans of a segment if they are old, or if the file has changed. A file that has grown may also have been
+// overwritten. Call it before the other methods.
 func (v *verified) check(s *segment.Segment) error {
 	f, err := s.File.Acquire()
 	if err != nil {

@@ -88,7 +88,7 @@ func (g *getter) missing(w *segment.Walker) error {
 	return s.Corruption(w.Stop, fmt.Errorf("offsets %d to %d are missing after it, and the topic isn't compacted", from, s.Next()-1))
 }
 
-// mayBeCompacted looks at the topic's policy and at the cleaner's checkpoint. A copy that has neither may be compacted.
+// mayBeCompacted looks at the topic's policy and at the cleaner's checkpoint. A broker's log without that file may be compacted.
 func (g *getter) mayBeCompacted() bool {
 	if g.compacted.Load() {
 		return true

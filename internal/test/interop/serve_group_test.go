@@ -56,7 +56,7 @@ func TestServedGroup(t *testing.T) {
 	work(2)
 	e.kill()
 	e = newEndpointAt(t, addr, e.stateDir, "--read-only", dir)
-	e.awaitStatus(hasMembers(1)) // what it gets before, it can't commit
+	e.awaitStatus(hasMembers(1)) // it can't commit records that it gets before it has joined again
 	work(3)
 	members[1].end(syscall.SIGTERM)
 
