@@ -22,25 +22,33 @@ type closing struct {
 	level          slog.Level
 }
 
+// closingLabels has the labels of all reasons, so that each counter exists before it first grows.
+var closingLabels = map[string]bool{}
+
+func newClosing(label, message string, level slog.Level) *closing {
+	closingLabels[label] = true
+	return &closing{label, message, level}
+}
+
 // Error returns the message.
 func (c *closing) Error() string { return c.message }
 
 var (
-	errTooMany       = &closing{"connections", "too many connections: raise --max-connections", slog.LevelWarn}
-	errNoMemory      = &closing{"memory", "others need the memory of its request: raise --request-memory", slog.LevelWarn}
-	errTooLarge      = &closing{"size", "the request is too large", slog.LevelWarn}
-	errIdle          = &closing{"idle", "no request within --idle-timeout", slog.LevelDebug}
-	errStalled       = &closing{"stalled", "the client has stopped in the middle of a request or a response", slog.LevelInfo}
-	errMalformed     = &closing{"protocol", "malformed request", slog.LevelWarn}
-	errUnsupported   = &closing{"protocol", "unsupported request", slog.LevelWarn}
-	errHTTP          = &closing{"protocol", "the client speaks HTTP, but this port is for Kafka's protocol", slog.LevelWarn}
-	errUnexpectedTLS = &closing{"tls", "the client speaks TLS: change its security.protocol, or give --tls-cert", slog.LevelWarn}
-	errTLS           = &closing{"tls", "TLS handshake", slog.LevelWarn}
-	errNoLogin       = &closing{"login", "the client doesn't log in: give it a security.protocol with SASL", slog.LevelWarn}
-	errLogin         = &closing{"login", "login refused", slog.LevelWarn}
-	errRefusedWrite  = &closing{"write", "the client writes with acks=0, but " + readOnly, slog.LevelWarn}
-	errSegment       = &closing{"segment", "a segment has changed or failed while it was sent", slog.LevelWarn}
-	errBug           = &closing{"bug", "bug in klogfs", slog.LevelError}
+	errTooMany       = newClosing("connections", "too many connections: raise --max-connections", slog.LevelWarn)
+	errNoMemory      = newClosing("memory", "others need the memory of its request: raise --request-memory", slog.LevelWarn)
+	errTooLarge      = newClosing("size", "the request is too large", slog.LevelWarn)
+	errIdle          = newClosing("idle", "no request within --idle-timeout", slog.LevelDebug)
+	errStalled       = newClosing("stalled", "the client has stopped in the middle of a request or a response", slog.LevelInfo)
+	errMalformed     = newClosing("protocol", "malformed request", slog.LevelWarn)
+	errUnsupported   = newClosing("protocol", "unsupported request", slog.LevelWarn)
+	errHTTP          = newClosing("protocol", "the client speaks HTTP, but this port is for Kafka's protocol", slog.LevelWarn)
+	errUnexpectedTLS = newClosing("tls", "the client speaks TLS: change its security.protocol, or give --tls-cert", slog.LevelWarn)
+	errTLS           = newClosing("tls", "TLS handshake", slog.LevelWarn)
+	errNoLogin       = newClosing("login", "the client doesn't log in: give it a security.protocol with SASL", slog.LevelWarn)
+	errLogin         = newClosing("login", "login refused", slog.LevelWarn)
+	errRefusedWrite  = newClosing("write", "the client writes with acks=0, but "+readOnly, slog.LevelWarn)
+	errSegment       = newClosing("segment", "a segment has changed or failed while it was sent", slog.LevelWarn)
+	errBug           = newClosing("bug", "bug in klogfs", slog.LevelError)
 )
 
 // handshakeError explains an error of a TLS handshake. A client that just disconnects needs no message.

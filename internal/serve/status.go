@@ -157,7 +157,7 @@ func (s *Server) Collect(to metric.To) {
 	closed, records := maps.Clone(s.counted.closed), s.counted.records
 	s.counted.mu.Unlock()
 	to.Counter("klogfs_serve_fetched_records_total", "Offsets in the responses to fetches.", records)
-	for reason, n := range closed {
-		to.Counter("klogfs_serve_closed_connections_total", "Connections that the server has closed, by reason.", n, "reason", reason)
+	for reason := range closingLabels {
+		to.Counter("klogfs_serve_closed_connections_total", "Connections that the server has closed, by reason.", closed[reason], "reason", reason)
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 	"testing"
 
 	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 )
 
@@ -75,11 +78,30 @@ func readProject(t *testing.T, name string) []byte {
 	return text
 }
 
+// scrapeServe returns the metrics of klogfs serve.
+func scrapeServe(t *testing.T) []byte {
+	addr := kafkatest.ReserveAddr(t)
+	console.NewShell(t, t.TempDir(), os.Environ()).MustRun(t, console.Example{
+		Command: "klogfs serve --listen 127.0.0.1:0 --metrics-listen " + addr + " " + fixture.Unpack(t, "killed") + " &",
+		Want:    "…\nklogfs: serving on …\n",
+	})
+	resp, err := http.Get("http://" + addr + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
 // TestMetricsAreDocumented checks that docs/monitoring.md has all metrics, and that it, the dashboard
 // and the alerting rules only use existing ones.
 func TestMetricsAreDocumented(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
-	text := scrape(t)
+	text := append(scrape(t), scrapeServe(t)...)
 	exported := metricNames(text)
 	page := readProject(t, "docs/monitoring.md")
 	documented := metricNames(page)
@@ -107,10 +129,12 @@ func TestMetricsAreDocumented(t *testing.T) {
 // TestPromtool checks the metrics, the rules and all queries of the dashboard with promtool.
 func TestPromtool(t *testing.T) {
 	require(t, "/dev/fuse", "bash", "promtool")
-	cmd := exec.Command("promtool", "check", "metrics")
-	cmd.Stdin = bytes.NewReader(scrape(t))
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("check metrics: %v\n%s", err, out)
+	for _, text := range [][]byte{scrape(t), scrapeServe(t)} {
+		cmd := exec.Command("promtool", "check", "metrics")
+		cmd.Stdin = bytes.NewReader(text)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("check metrics: %v\n%s", err, out)
+		}
 	}
 	_, expressions := dashboard(t)
 	var rules strings.Builder
