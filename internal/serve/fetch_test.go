@@ -76,9 +76,8 @@ func TestLongPoll(t *testing.T) {
 	req.MaxWaitMillis, req.MinBytes = 30_000, int32(len(want))
 	w.send(encodeRequest(req))
 	fixture.Eventually(t, func() bool { return s.counted.requests[kmsg.Fetch].Load() == 1 })
-	for _, end := range []int64{3, 4} {
-		b.Write(0, testbatch.Log(t, 0, end, "v"))
-	}
+	b.Append(0, want[:len(want)/2])
+	b.Append(0, want[len(want)/2:])
 	if got := receive[*kmsg.FetchResponse](w, req).Topics[0].Partitions[0]; !bytes.Equal(got.RecordBatches, want) || got.HighWatermark != 4 {
 		t.Errorf("got %d bytes up to offset %d, want %d bytes", len(got.RecordBatches), got.HighWatermark, len(want))
 	}

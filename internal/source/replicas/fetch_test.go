@@ -163,13 +163,17 @@ func TestGrowingLog(t *testing.T) {
 		seen = state.End
 	}
 	two := testbatch.Log(t, 0, 2, "v")
-	b.Write(0, two[:len(two)-5])
+	b.Append(0, two[:len(two)-5])
 	check(0, two[:len(two)/2])
-	b.Write(0, two)
+	b.Append(0, two[len(two)-5:])
 	check(0, two)
-	b.Write(2, testbatch.Log(t, 2, 5, "v"))
+	b.Append(2, testbatch.Log(t, 2, 5, "v"))
 	check(1, testbatch.Log(t, 1, 5, "v"))
-	b.Write(2, testbatch.Log(t, 2, 4, "other"))
+	if err := os.Truncate(b.Path(2), 0); err != nil {
+		t.Fatal(err)
+	}
+	check(0, two)
+	b.Append(2, testbatch.Log(t, 2, 4, "other"))
 	check(2, testbatch.Log(t, 2, 4, "other"))
 	if err := os.Remove(b.Path(0)); err != nil {
 		t.Fatal(err)

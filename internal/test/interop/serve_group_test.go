@@ -41,6 +41,8 @@ func TestServedGroup(t *testing.T) {
 			want = append(want, fmt.Sprintf("round-%d-of-%d", round, p))
 			teststore.Produce(t, teststore.Partition(t, store, fmt.Sprint("jobs-", p)), want[len(want)-1])
 		}
+		// kcat may commit a record before it has printed it.
+		fixture.Eventually(t, func() bool { return members[0].stdout.Count("\n")+members[1].stdout.Count("\n") >= len(want) })
 		retry(t, func(ctx context.Context) error {
 			commits, err := e.admin.FetchOffsets(ctx, "workers")
 			for p := range int32(partitions) {

@@ -1,6 +1,8 @@
 package teststore
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -32,6 +34,19 @@ func (b *Broker) Path(base int64) string {
 func (b *Broker) Write(base int64, log []byte) {
 	b.tb.Helper()
 	fixture.WriteFile(b.tb, b.Path(base), log)
+}
+
+// Append appends to the log of a segment. Unlike with Write, a concurrent reader never finds the file empty.
+func (b *Broker) Append(base int64, log []byte) {
+	b.tb.Helper()
+	f, err := os.OpenFile(b.Path(base), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err == nil {
+		_, err = f.Write(log)
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		b.tb.Fatal(err)
+	}
 }
 
 // Values returns the values that a store reads.
