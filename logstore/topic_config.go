@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -34,11 +35,14 @@ func (s *Store) TopicConfig(topic string) (map[string]string, error) {
 }
 
 // clusterConfig returns the configuration of a topic in the cluster's metadata log, or nil if it is
-// unknown.
+// unknown. It waits until that log is open.
 func (s *Store) clusterConfig(topic string) map[string]string {
 	p, err := s.Partition(layout.TopicPartition{Topic: layout.MetadataTopic, Partition: 0})
 	if err != nil {
 		return nil // the cluster's controllers are on other machines, or it uses ZooKeeper
+	}
+	if p.log.AwaitReady(context.Background()) != nil { // until then, it seems empty
+		return nil // the store is closed
 	}
 	config, err := s.clusterConfigs.Get(p.log, topic)
 	if !s.logs.Closed.Load() {

@@ -115,3 +115,13 @@ func TestConfigOfPartlyDeletedTopic(t *testing.T) {
 		t.Errorf("%v, %v, want ErrUnknownTopic", config, err)
 	}
 }
+
+// TestClusterConfigDuringStart asks for a configuration before the metadata log is open.
+func TestClusterConfigDuringStart(t *testing.T) {
+	gate := make(chan struct{})
+	s := teststore.Open(t, fixture.Unpack(t, "logs"), logstore.Options{Background: true, Disk: &slowDisk{partition: layout.MetadataTopic, gate: gate}})
+	time.AfterFunc(100*time.Millisecond, func() { close(gate) })
+	if config, err := s.TopicConfig("compacted"); err != nil || config["cleanup.policy"] != "compact" {
+		t.Errorf("got %v, %v", config, err)
+	}
+}
