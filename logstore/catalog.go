@@ -24,12 +24,14 @@ type catalog struct {
 	topicLogs      map[string]*TopicLog // created by Store.TopicLog
 	// ignored has the entries of the log directories that aren't shown, with the reasons.
 	ignored map[*logdir.Dir]map[string]string
+	// changed is the function of Store.OnTopicChange.
+	changed func(topic string)
 }
 
 func newCatalog() *catalog {
 	return &catalog{
 		topics: map[string]layout.Topic{}, partitions: map[string]map[int32]*Partition{}, topicLogs: map[string]*TopicLog{},
-		byCollisionKey: map[string][]string{}, byDir: map[*logdir.Dir]int{}, ignored: map[*logdir.Dir]map[string]string{},
+		byCollisionKey: map[string][]string{}, byDir: map[*logdir.Dir]int{}, ignored: map[*logdir.Dir]map[string]string{}, changed: func(string) {},
 	}
 }
 
@@ -156,6 +158,7 @@ func (c *catalog) add(parts ...*Partition) {
 		c.partitions[tp.Topic][tp.Partition] = p
 		c.byDir[p.log.Dir]++
 		delete(c.ignored[p.log.Dir], tp.String())
+		c.changed(tp.Topic)
 	}
 }
 
@@ -170,6 +173,7 @@ func (c *catalog) remove(parts ...*Partition) {
 		}
 		delete(c.partitions[tp.Topic], tp.Partition)
 		c.byDir[p.log.Dir]--
+		c.changed(tp.Topic)
 		if len(c.partitions[tp.Topic]) == 0 {
 			delete(c.partitions, tp.Topic)
 			delete(c.topicLogs, tp.Topic)

@@ -82,6 +82,9 @@ func (s *Store) RecordCommits(group string, commits map[layout.TopicPartition]gr
 	return s.groups.Record(group, commits)
 }
 
+// GroupCoordinator returns the consumer groups, for a program that commits offsets in transactions.
+func (s *Store) GroupCoordinator() *groups.Groups { return s.groups }
+
 // DeleteOffsets deletes the offsets that a consumer group has committed for some partitions, or for
 // all if none is given. If there is no offset for one of them, it returns ErrUnknownGroup and
 // deletes nothing.

@@ -32,7 +32,7 @@ func (p *Partition) OpenRaw(name string) (*raw.Reader, error) { return raw.Open(
 
 // RootFileNames are the names of the files that the root of a log directory can have.
 var RootFileNames = []string{
-	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.MarkerFile, layout.LogStartFile,
+	layout.CleanShutdownFile, layout.BootstrapFile, layout.CleanerFile, layout.ClusterFile, layout.ProducersFile, layout.MarkerFile, layout.LogStartFile,
 	layout.MetaPropertiesFile, layout.MirrorFile, layout.RecoveryPointFile, layout.HighWatermarkFile, layout.MirrorStatusFile,
 }
 
@@ -56,7 +56,8 @@ func (s *Store) RootFile(name string) (f RootContent, err error) {
 	switch {
 	case name == layout.MarkerFile && len(s.dirs) > 1:
 		return s.mergedMarker()
-	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile:
+	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile,
+		name == layout.ProducersFile:
 		return s.readRootFile(s.dirs[0], name)
 	case name == layout.CleanShutdownFile: // exists only if every log directory has it
 		for _, d := range s.dirs {

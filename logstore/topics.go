@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -64,6 +65,33 @@ func (s *Store) Topic(name string) (Topic, error) {
 	return t, nil
 }
 
+// OnTopicChange sets a function that is called whenever a topic gains or loses partitions. It must return at once, and
+// must not use the store.
+func (s *Store) OnTopicChange(changed func(topic string)) {
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	s.catalog.changed = changed
+}
+
+// CheckNewTopic returns the error that CreateTopic would return for a name and a configuration. It creates nothing.
+func (s *Store) CheckNewTopic(name string, settings map[string]string) error {
+	if err := cmp.Or(layout.ValidateNewTopic(name), config.ValidateTopic(settings), s.checkWritable()); err != nil {
+		return err
+	}
+	if _, ok := s.catalog.topic(name); ok {
+		return fmt.Errorf("%s: %w", name, ErrTopicExists)
+	}
+	return s.checkCollision(name)
+}
+
+func (s *Store) checkCollision(name string) error {
+	if other := s.catalog.colliding(name); other != "" {
+		return fmt.Errorf("%s: %w: it differs from the topic %s only in '.' and '_', which Kafka doesn't allow: choose another name",
+			name, layout.ErrInvalidTopic, other)
+	}
+	return nil
+}
+
 // CreateTopic creates a topic and makes it durable. If partitions is 0, the number of partitions is
 // num.partitions of Options.Config, or offsets.topic.num.partitions. settings is the topic's own configuration;
 // __consumer_offsets gets Kafka's unless settings has another. CreateTopic returns
@@ -103,9 +131,8 @@ func (s *Store) CreateTopic(name string, partitions int32, settings map[string]s
 // createTopic is like CreateTopic, but the caller must hold changing and must have checked the
 // arguments.
 func (s *Store) createTopic(name string, partitions int32, settings map[string]string) error {
-	if other := s.catalog.colliding(name); other != "" {
-		return fmt.Errorf("%s: %w: it differs from the topic %s only in '.' and '_', which Kafka doesn't allow: choose another name",
-			name, layout.ErrInvalidTopic, other)
+	if err := s.checkCollision(name); err != nil {
+		return err
 	}
 	if name == layout.GroupsTopic {
 		all := groups.TopicConfig(s.opts.Config)

@@ -42,6 +42,10 @@ Set server properties:
 
   klogfs mount -c log.segment.bytes=1048576 -c num.partitions=3 data /mnt/log
 
+Let applications produce and consume with their Kafka clients, too:
+
+  klogfs mount --listen 127.0.0.1:9092 /srv/klogfs /mnt/log
+
 Read the logs of a Kafka broker:
 
   klogfs mount --read-only /var/lib/kafka/data /mnt/kafka
@@ -67,38 +71,43 @@ background, and logs to syslog unless it has the option log_file:
 A line for /etc/fstab:
 
   kafka://broker:9092 /mnt/kafka fuse.klogfs ro,_netdev,nofail 0 0`,
-		Flags: append(slices.Concat(configFlags(), clientFlags(), schemaFlags()),
-			&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
-			boolFlag("read-only", "never write to the log directories or the cluster"),
-			boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
-			boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
-			boolFlag("allow-delete", "allow rmdir to delete topics and partitions, and an emptied config to shorten retention"),
-			boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
-			&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list only the newest `N` offsets in offset/, or all if N is 0"},
-			isolationFlag(),
-			decodeMemoryFlag(),
-			&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
-			&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
-			boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
-			&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get; only for those that don't compute with it: their `NAMES` with commas, or all; none takes the estimate from ls and the others"},
-			onCorruptFlag(),
-			&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
-			&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "the group of that user", Usage: "the `GROUP` of all files, by name or number"},
-			&cli.StringFlag{Name: "umask", Value: "022", Usage: "the permission bits to remove from all files, in octal; with 0, all users who can access the mount can also write"},
-			&cli.StringSliceFlag{Name: "o", Usage: "mount `OPTIONS`, separated by commas, as for mount(8): any flag, such as read_only or cache_size=2GB"},
-			boolFlag("warm", "load the newest records into the page cache"),
-			&cli.StringFlag{Name: "warm-recent", Value: warmRecent, Usage: "--warm loads the newest `BYTES|DURATION`, for example 10GB or 12h"},
-			&cli.StringFlag{Name: "warm-rate", Value: warmRate, Usage: "the most `BYTES` that --warm reads per second"},
-			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9308"},
-			boolFlag("daemon", "run in the background once the store is mounted; later messages go only to --log-file or --syslog"),
-			&cli.StringFlag{Name: "log-file", Usage: "append log messages to `FILE` instead of printing them to standard error"},
-			boolFlag("syslog", "without --log-file: send log messages to syslog or systemd's journal"),
-			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
-			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
-			boolFlag("debug-fuse", "log every FUSE request"),
-		),
+		Flags:        slices.Concat(configFlags(), clientFlags(), schemaFlags(), mountFlags(), listenFlags()),
 		OnUsageError: usageError,
 		Action:       mountAction,
+	}
+}
+
+func mountFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
+		boolFlag("read-only", "never write to the log directories or the cluster"),
+		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
+		boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
+		boolFlag("allow-delete", "allow rmdir to delete topics and partitions, an emptied config to shorten retention, and clients of --listen to delete topics, records and groups"),
+		boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
+		&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list only the newest `N` offsets in offset/, or all if N is 0"},
+		isolationFlag(),
+		decodeMemoryFlag(),
+		&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
+		&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
+		boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
+		&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get; only for those that don't compute with it: their `NAMES` with commas, or all; none takes the estimate from ls and the others"},
+		onCorruptFlag(),
+		&cli.StringFlag{Name: "uid", Value: strconv.Itoa(os.Getuid()), DefaultText: "the user who mounts", Usage: "the `USER` who owns all files, by name or number"},
+		&cli.StringFlag{Name: "gid", Value: strconv.Itoa(os.Getgid()), DefaultText: "the group of that user", Usage: "the `GROUP` of all files, by name or number"},
+		&cli.StringFlag{Name: "umask", Value: "022", Usage: "the permission bits to remove from all files, in octal; with 0, all users who can access the mount can also write"},
+		&cli.StringSliceFlag{Name: "o", Usage: "mount `OPTIONS`, separated by commas, as for mount(8): any flag, such as read_only or cache_size=2GB"},
+		boolFlag("warm", "load the newest records into the page cache"),
+		&cli.StringFlag{Name: "warm-recent", Value: warmRecent, Usage: "--warm loads the newest `BYTES|DURATION`, for example 10GB or 12h"},
+		&cli.StringFlag{Name: "warm-rate", Value: warmRate, Usage: "the most `BYTES` that --warm reads per second"},
+		&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9308"},
+		boolFlag("daemon", "run in the background once the store is mounted; later messages go only to --log-file or --syslog"),
+		&cli.StringFlag{Name: "log-file", Usage: "append log messages to `FILE` instead of printing them to standard error"},
+		boolFlag("syslog", "without --log-file: send log messages to syslog or systemd's journal"),
+		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
+		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
+		boolFlag("debug-fuse", "log every FUSE request"),
+		&cli.StringFlag{Name: "listen", Usage: "also accept Kafka's clients on `HOST:PORT`, as klogfs serve does; port 0 takes a free one"},
 	}
 }
 
@@ -117,11 +126,15 @@ func mountAction(c *cli.Context) error {
 	if c.Bool("daemon") && !daemon.InBackground() {
 		return startDaemon(os.Args, c.App.ErrWriter, c.App.ErrWriter)
 	}
-	return mount(c, from, kernelOptions)
+	endpoint, err := parseMountEndpoint(c)
+	if err != nil {
+		return err
+	}
+	return mount(c, from, kernelOptions, endpoint)
 }
 
 // mount serves a source until it is unmounted.
-func mount(c *cli.Context, from open.Address, kernelOptions []string) error {
+func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *mountEndpoint) error {
 	out, err := daemon.OpenLog(c.String("log-file"), c.Bool("syslog"), c.App.ErrWriter)
 	if err != nil {
 		return err
@@ -174,7 +187,7 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string) error {
 	signals := daemon.HandleSignals(log, out)
 	defer signals.Stop()
 	if from.Cluster == "" {
-		if opened, err = openLogDirsToMount(c, from, storeOpts); err != nil {
+		if opened, err = openLogDirsToMount(c, from, storeOpts, endpoint); err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 		return open.Address{}, usage("the cluster must come first: klogfs mount kafka://HOST:PORT MOUNTPOINT")
 	}
 	if open.IsCluster(name) {
-		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate")
+		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
 	}
 	from := open.Address{LogDirs: usertext.SplitList(name)}
 	if len(from.LogDirs) == 0 {
@@ -51,7 +51,7 @@ type mountSource struct {
 }
 
 // openLogDirsToMount opens a store in log directories. With --wait-for-lock, it tries again while another process has it open.
-func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options) (*mountSource, error) {
+func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
 	const timeout, interval = 30 * time.Second, 50 * time.Millisecond
 	warmth, err := warmOptions(c, "warm-")
 	if err := cmp.Or(err, checkParents(from.LogDirs)); err != nil {
@@ -77,6 +77,9 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	}
 	if c.Bool("warm") {
 		s.mounted = func() { go warmMounted(store, warmth, opts.Log) }
+	}
+	if err := s.serveClients(c, endpoint, opts.Log); err != nil {
+		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
 }

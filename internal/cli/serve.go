@@ -7,33 +7,31 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/serve"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
 
 func serveCommand() *cli.Command {
-	limits := serve.DefaultLimits
-	size := func(n int64) string { return strings.ReplaceAll(humanize.IBytes(uint64(n)), " ", "") }
 	return &cli.Command{
 		Name:      "serve",
-		Usage:     "let Kafka's clients read a broker's disk, a mirror or a store",
+		Usage:     "let Kafka's clients use a store, or read a broker's disk or a mirror",
 		ArgsUsage: "LOGDIR...",
-		Description: `Read the disk of a dead broker with any of Kafka's clients:
+		Description: `Give an application a store in place of a broker:
+
+  klogfs serve --create /srv/klogfs &
+  echo hello | kcat -b 127.0.0.1:9092 -t greetings -P
+
+Read the disk of a dead broker with any of Kafka's clients:
 
   klogfs serve /var/lib/kafka/data &
   kcat -b 127.0.0.1:9092 -t orders -e
@@ -47,31 +45,26 @@ Let other machines in:
   klogfs serve --listen backup.example:9093 --tls-cert cert.pem --tls-key key.pem \
     --users users.txt /backup/kafka
 
-Consumers and their groups work as with a broker. Producers are refused. A broker's
-directory or a mirror is never changed, and may be in use. A store is locked and gets
-the commits, unless --read-only is given.
+Consumers and their groups work as with a broker. A store is locked, and also takes
+producers, transactions and new topics, unless --read-only is given. To see it as files
+meanwhile, use klogfs mount --listen instead. A broker's directory or a mirror is never
+changed, and may be in use.
 
-Without --users, every user of this machine can read all topics, whoever owns the files.
+Without --users, every user of this machine can use all topics, whoever owns the files.
 
 The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits with 0.`,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:9092", Usage: "accept clients on `HOST:PORT`; port 0 takes a free one"},
-			&cli.StringFlag{Name: "advertise", DefaultText: "the address of --listen", Usage: "tell clients to connect to `HOST:PORT`"},
+		}, listenFlags(), []cli.Flag{
+			boolFlag("create", "create a new store if LOGDIR is missing or empty"),
+			boolFlag("allow-delete", "let clients delete topics, records and groups of a store"),
 			&cli.StringFlag{Name: "state-dir", Usage: "keep status.json in `DIR`, and the commits for directories that are only read; without it, these commits end with the process"},
-			&cli.StringFlag{Name: "users", Usage: "demand a login with PLAIN or SCRAM; `FILE` has a line NAME=PASSWORD for each user"},
-			&cli.StringFlag{Name: "tls-cert", Usage: "speak TLS, with the PEM certificates in `FILE`"},
-			&cli.StringFlag{Name: "tls-key", DefaultText: "the file of --tls-cert", Usage: "read the certificate's private key from `FILE`"},
-			boolFlag("insecure", "let other machines in without TLS or without a login"),
 			onCorruptFlag(),
-			&cli.IntFlag{Name: "max-connections", Value: limits.Connections, Usage: "keep at most `N` connections open"},
-			&cli.StringFlag{Name: "max-request-size", Value: size(limits.RequestBytes), Usage: "close a connection whose request has more than `BYTES`"},
-			&cli.StringFlag{Name: "request-memory", Value: size(limits.Memory), Usage: "the most memory for all large requests and responses together, in `BYTES`"},
-			&cli.DurationFlag{Name: "idle-timeout", Value: limits.Idle, Usage: "close a connection after `DURATION` without a request"},
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics and status.json over HTTP on `ADDRESS`, for example localhost:9310"},
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
-		}, configFlags()...),
+		}, configFlags()),
 		OnUsageError: usageError,
 		Action:       serveAction,
 	}
@@ -99,8 +92,12 @@ func serveAction(c *cli.Context) error {
 	}
 	ctx, stop := daemon.UntilSignal(c.Context)
 	defer stop()
+	address, opts, err := listenOptions(c)
+	if err != nil {
+		return err
+	}
 	// Clients that come while the directories are opened wait, and aren't refused.
-	listener, opts, err := listenForClients(c)
+	listener, err := listenForClients(address, &opts)
 	if err != nil {
 		return err
 	}
@@ -110,15 +107,52 @@ func serveAction(c *cli.Context) error {
 		return err
 	}
 	defer metrics.Close()
+	if err := createStore(c, dirs, log); err != nil {
+		return serveHint(err)
+	}
 	stored, err := open.Stored(dirs, c.String("state-dir"), store)
 	if err != nil {
-		return serveHint(err)
+		return serveHint(hintCreate(err, dirs))
 	}
 	opts.Log = log
 	server := serve.New(stored, opts)
 	metrics.HandleJSON("/"+serve.StatusFile, server.StatusJSON)
 	metrics.Serve(daemon.Registry(server.Collect), log)
 	return errors.Join(runServer(ctx, c, server, listener), stored.Close())
+}
+
+// createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't
+// mounted doesn't become an empty store.
+func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
+	if c.Bool("create") && c.Bool("read-only") {
+		return usage("--create writes a store: don't use it with --read-only")
+	}
+	if !c.Bool("create") || !slices.ContainsFunc(dirs, isUnused) {
+		return nil
+	}
+	if err := checkParents(dirs); err != nil {
+		return err
+	}
+	store, err := logstore.Open(dirs, logstore.Options{Log: log, ByHand: true})
+	if err != nil {
+		return err
+	}
+	announceNew(c.App.ErrWriter, store)
+	return store.Close()
+}
+
+// isUnused reports whether a directory is missing or empty.
+func isUnused(dir string) bool {
+	names, err := os.ReadDir(dir)
+	names = slices.DeleteFunc(names, func(name os.DirEntry) bool { return name.Name() == "lost+found" })
+	return errors.Is(err, os.ErrNotExist) || err == nil && len(names) == 0
+}
+
+func hintCreate(err error, dirs []string) error {
+	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, isUnused) {
+		return fmt.Errorf("%w; --create makes a new store there", err)
+	}
+	return err
 }
 
 // runServer announces the server, and returns once it has stopped.
@@ -134,6 +168,7 @@ func runServer(ctx context.Context, c *cli.Context, server *serve.Server, listen
 		writing.Go(func() { server.KeepStatus(served, dir) })
 	}
 	announceServer(c, server, listener.Addr().(*net.TCPAddr))
+	daemon.NotifyReady(server.Log)
 	server.Serve(ctx, listener)
 	server.Log.Info("stopped")
 	return nil
@@ -173,57 +208,4 @@ func serveHint(err error) error {
 		return hintPermission(err, "add --read-only")
 	}
 	return hint(err)
-}
-
-// announceServer reports that the server is ready: to stderr and to systemd.
-func announceServer(c *cli.Context, server *serve.Server, listening *net.TCPAddr) {
-	st, out := server.Status(), c.App.ErrWriter
-	server.Log.Debug("serving", slog.String("listen", listening.String()), slog.String("version", version()))
-	warnOfLeaderless(c, &st)
-	switch {
-	case !listening.IP.IsLoopback() && server.Users == nil:
-		warn(c, "everybody who reaches %s can read all topics; --users demands a login", listening)
-	case !listening.IP.IsLoopback() && server.TLS == nil:
-		warn(c, "passwords and records cross the network in the clear; --tls-cert encrypts them")
-	case server.Users == nil:
-		fmt.Fprintln(out, "klogfs: every user of this machine can read all topics; --users demands a login")
-	}
-	if st.Commits == "" {
-		fmt.Fprintln(out, "klogfs: new commits of consumer groups end with this process; --state-dir keeps them")
-	}
-	try := "kcat -b " + usertext.ShellWord(st.Address)
-	if server.TLS != nil || server.Users != nil {
-		try += " -X security.protocol=" + st.Protocol
-	}
-	if server.TLS != nil {
-		path, _ := filepath.Abs(c.String("tls-cert")) // it has been read
-		try += " -X " + usertext.ShellWord("ssl.ca.location="+path)
-	}
-	if server.Users != nil {
-		try += " -X sasl.mechanism=SCRAM-SHA-256 -X sasl.username=NAME -X sasl.password=PASSWORD"
-	}
-	fmt.Fprintf(out, "klogfs: serving on %s (%s, %s); try %s -L\n",
-		st.Address, plural(st.Topics, "topic", "topics"), plural(st.Partitions, "partition", "partitions"), try)
-	daemon.NotifyReady(server.Log)
-}
-
-func warnOfLeaderless(c *cli.Context, st *serve.Status) {
-	const canNotRead, lackCommits, lackRecords = "can't read %s, such as %s: the log above says why",
-		"the directories lack %s with commits, such as %s; their groups begin where auto.offset.reset says: add the disks of the other brokers",
-		"the directories lack %s, such as %s; consumers wait for them: add the disks of the other brokers"
-	found := map[string][]string{}
-	for _, name := range st.Leaderless {
-		message := lackRecords
-		if slices.Contains(st.Offline, name) {
-			message = canNotRead
-		} else if strings.HasPrefix(name, layout.GroupsTopic+"-") {
-			message = lackCommits
-		}
-		found[message] = append(found[message], name)
-	}
-	for _, message := range []string{canNotRead, lackRecords, lackCommits} {
-		if names := found[message]; len(names) > 0 {
-			warn(c, message, plural(len(names), "partition", "partitions"), names[0])
-		}
-	}
 }

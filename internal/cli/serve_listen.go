@@ -21,8 +21,25 @@ import (
 	"klogfs/internal/serve/sasl"
 )
 
-// listenForClients checks the flags that say who may connect, and only then opens the port.
-func listenForClients(c *cli.Context) (_ *net.TCPListener, opts serve.Options, err error) {
+// listenFlags returns the flags beside --listen that say who may connect.
+func listenFlags() []cli.Flag {
+	limits := serve.DefaultLimits
+	size := func(n int64) string { return strings.ReplaceAll(humanize.IBytes(uint64(n)), " ", "") }
+	return []cli.Flag{
+		&cli.StringFlag{Name: "advertise", DefaultText: "the address of --listen", Usage: "tell clients to connect to `HOST:PORT`"},
+		&cli.StringFlag{Name: "users", Usage: "demand a login with PLAIN or SCRAM; `FILE` has a line NAME=PASSWORD for each user"},
+		&cli.StringFlag{Name: "tls-cert", Usage: "speak TLS, with the PEM certificates in `FILE`"},
+		&cli.StringFlag{Name: "tls-key", DefaultText: "the file of --tls-cert", Usage: "read the certificate's private key from `FILE`"},
+		boolFlag("insecure", "let other machines in without TLS or without a login"),
+		&cli.IntFlag{Name: "max-connections", Value: limits.Connections, Usage: "keep at most `N` connections open"},
+		&cli.StringFlag{Name: "max-request-size", Value: size(limits.RequestBytes), Usage: "close a connection whose request has more than `BYTES`"},
+		&cli.StringFlag{Name: "request-memory", Value: size(limits.Memory), Usage: "the most memory for all large requests and responses together, in `BYTES`"},
+		&cli.DurationFlag{Name: "idle-timeout", Value: limits.Idle, Usage: "close a connection after `DURATION` without a request"},
+	}
+}
+
+// listenOptions checks these flags, and returns the address to listen on.
+func listenOptions(c *cli.Context) (_ *net.TCPAddr, opts serve.Options, err error) {
 	if opts.Host, _, err = hostAndPort(c, "listen"); err != nil {
 		return nil, opts, err
 	}
@@ -53,15 +70,21 @@ func listenForClients(c *cli.Context) (_ *net.TCPListener, opts serve.Options, e
 	if opts.Users, err = serveUsers(c); err != nil {
 		return nil, opts, err
 	}
+	opts.AllowDelete = c.Bool("allow-delete")
+	return address, opts, nil
+}
+
+// listenForClients opens the port. Unless another one is advertised, it sets that in the options.
+func listenForClients(address *net.TCPAddr, opts *serve.Options) (*net.TCPListener, error) {
 	listener, err := net.ListenTCP("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		err = fmt.Errorf("%w: choose another port, or a free one with --listen %s", err, &net.TCPAddr{IP: address.IP})
 	}
 	if err != nil {
-		return nil, opts, err
+		return nil, err
 	}
 	opts.Port = cmp.Or(opts.Port, int32(listener.Addr().(*net.TCPAddr).Port))
-	return listener, opts, nil
+	return listener, nil
 }
 
 func hostAndPort(c *cli.Context, flag string) (string, int32, error) {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore"
@@ -39,6 +40,9 @@ type backup struct {
 	unselected map[string]bool
 	// recoveryPoints tell where logs ended that are lost.
 	recoveryPoints map[layout.TopicPartition]int64
+	// transactions has the states in a store that isn't in use, and unmarked the outcomes of those that aren't complete.
+	transactions map[string]coordinator.TransactionState
+	unmarked     map[int64]logcopy.Outcome
 	// damage has what was found wrong before the logs were checked.
 	damage []problem
 }
@@ -105,6 +109,7 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 	if file, err := b.store.RootFile(layout.RecoveryPointFile); err == nil {
 		b.recoveryPoints, _ = layout.ParseOffsets(file.Content) // verify reports errors of the file
 	}
+	b.readTransactions()
 	// The groups come first, so that they aren't ahead of the records.
 	for _, internal := range []bool{true, false} {
 		parts := slices.DeleteFunc(slices.Clone(b.parts), func(p *part) bool { return isInternal(p.Topic) != internal })
@@ -159,7 +164,9 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	case p.source == nil || p.source.Offline() != nil && !b.inUse: // verify reports both
 		p.log = logcopy.Empty(b.recoveryPoints[p.TopicPartition])
 	default:
-		p.log, err = logcopy.Freeze(p.source, b.inUse)
+		if p.log, err = logcopy.Freeze(p.source, b.inUse); err == nil {
+			p.log.Unmarked = b.unmarked
+		}
 	}
 	if errors.Is(err, syscall.EMFILE) {
 		return fmt.Errorf("%w: all segments of a backup that is in use stay open: raise ulimit -n, or stop the process that writes it", err)

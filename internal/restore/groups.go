@@ -135,11 +135,11 @@ func (r *restore) readGroups(ctx context.Context) error {
 }
 
 // restoreGroups writes __consumer_offsets with the offsets of the groups, but without their members: new ones needn't
-// wait until the old ones have timed out. It writes __transaction_state without records, because no transaction is open.
-// Each transactional.id gets a new producer ID.
+// wait until the old ones have timed out. It also writes __transaction_state, in which no transaction is open.
 func (r *restore) restoreGroups(ctx context.Context) error {
+	states := r.transactionRecords(time.Now().UnixMilli())
 	for _, p := range r.partsOf(layout.TransactionsTopic) {
-		if err := p.create(nil); err != nil {
+		if err := p.create(states[p.Partition]); err != nil {
 			return fmt.Errorf("restore %s: %w", p, err)
 		}
 	}

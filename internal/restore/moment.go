@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/transactions"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -26,7 +27,7 @@ const StepWait = "wait"
 type moment struct {
 	// until is in milliseconds since 1970. If it is nil, the logs are restored up to their ends.
 	until *int64
-	// ends is set if the moment was taken of a running mirror. Only markers after these offsets can end a log then.
+	// ends is set if the moment was taken of a running mirror or store. Only markers after these offsets can end a log then.
 	ends map[layout.TopicPartition]int64
 	// complete is the time up to which a mirror has everything. It is zero if that is unknown.
 	complete time.Time
@@ -37,12 +38,19 @@ type moment struct {
 // chooseMoment decides where the logs end.
 func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	b.until, b.committing = opts.Until, sync.OnceValues(b.readCommitting)
+	if b.inUse && transactions.IsUsed(b.store) && len(b.transactionLogs()) > 0 {
+		// The logs of a store aren't behind anything, but they are taken one after the other.
+		return b.takeMoment(func() (bool, error) {
+			err := timelimit.Sleep(ctx, 200*time.Millisecond)
+			return err == nil, err
+		})
+	}
 	if !b.store.IsMirror() {
 		return nil
 	}
 	s := b.mirrorStatus()
 	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running {
-		err = b.takeMoment(ctx, opts)
+		err = b.takeMoment(func() (bool, error) { return b.awaitMirror(ctx, opts) })
 		s = b.mirrorStatus()
 	}
 	b.warnOfLag(s)
@@ -61,12 +69,12 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 // its records in another. After a first wait, __transaction_state has the decision for each marker that was there. Its
 // newest timestamp is the moment, by the brokers' clocks. Once the coordinators have written the markers of those
 // decisions, a last wait brings them into the mirror. Whatever the clocks say, nothing is cut that the mirror had at the start.
-func (b *backup) takeMoment(ctx context.Context, opts Options) error {
+func (b *backup) takeMoment(await func() (complete bool, _ error)) error {
 	ends := map[layout.TopicPartition]int64{}
 	for _, p := range b.store.Partitions() {
 		ends[p.TopicPartition()] = p.EndOffset()
 	}
-	if complete, err := b.awaitMirror(ctx, opts); !complete || b.until != nil {
+	if complete, err := await(); !complete || b.until != nil {
 		return err
 	}
 	newest, err := b.newestTransaction()
@@ -81,7 +89,7 @@ func (b *backup) takeMoment(ctx context.Context, opts Options) error {
 			return err
 		}
 		unfinished = slices.Contains(slices.Collect(maps.Values(commits)), stillCommitting)
-		if complete, err := b.awaitMirror(ctx, opts); !complete {
+		if complete, err := await(); !complete {
 			return err
 		}
 	}

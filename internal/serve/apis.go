@@ -72,13 +72,22 @@ func init() {
 		handler(1, 4, listing, (*conn).describeLogDirs),
 		handler(0, 1, usual, (*conn).describeCluster),
 		handler(1, 3, usual, (*conn).describeACLs),
+		handler(1, 3, usual, (*conn).createACLs),
+		handler(1, 3, usual, (*conn).deleteACLs),
 		handler(0, 1, usual, (*conn).describeClientQuotas),
 		handler(0, 0, usual, (*conn).describeUserSCRAMCredentials),
 
 		handler(0, 11, usual, (*conn).produce), // librdkafka compresses only if version 0 is listed
 		handler(0, 4, usual, (*conn).initProducerID),
+		handler(0, 3, usual, (*conn).addPartitionsToTxn),
+		handler(0, 3, usual, (*conn).addOffsetsToTxn),
+		handler(0, 3, usual, (*conn).txnOffsetCommit),
+		handler(0, 3, usual, (*conn).endTxn),
+		handler(0, 1, listing, (*conn).listTransactions),
+		handler(0, 0, listing, (*conn).describeTransactions),
+
 		handler(2, 7, usual, (*conn).createTopics),
-		handler(1, 5, usual, (*conn).deleteTopics),
+		handler(1, 6, usual, (*conn).deleteTopics),
 		handler(0, 3, usual, (*conn).createPartitions),
 		handler(0, 2, usual, (*conn).deleteRecords),
 		handler(0, 2, usual, (*conn).alterConfigs),
@@ -127,6 +136,9 @@ func (c *conn) answer(b []byte) error {
 // respond returns the encoded response to a request, which may be empty.
 func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
 	var resp kmsg.Response
+	if metadata, ok := req.(*kmsg.MetadataRequest); ok { // the only listing with an effect
+		c.createUnknown(metadata)
+	}
 	if a.kind != listing {
 		if resp = a.handle(c, req); resp == nil || c.ctx.Err() != nil {
 			return nil, context.Cause(c.ctx)

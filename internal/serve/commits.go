@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,30 +16,43 @@ import (
 // mostMetadata limits the text beside a commit, as a broker's offset.metadata.max.bytes does.
 const mostMetadata = 4096
 
+// newCommits collects the commits of a request.
+type newCommits struct {
+	topics *source.Catalog
+	valid  map[logstore.TopicPartition]groups.Committed
+}
+
+func (c *conn) newCommits() newCommits {
+	return newCommits{c.source.Catalog(false), map[logstore.TopicPartition]groups.Committed{}}
+}
+
+// add adds a commit, or returns the code for what is wrong with it.
+func (n newCommits) add(topic string, partition int32, commit groups.Committed) int16 {
+	// A consumer also commits for its partitions without a leader.
+	if _, err := findLog(n.topics.ByName[topic], partition); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return kerr.UnknownTopicOrPartition.Code
+	}
+	if len(commit.Metadata) > mostMetadata {
+		return kerr.OffsetMetadataTooLarge.Code
+	}
+	n.valid[logstore.TopicPartition{Topic: topic, Partition: partition}] = commit
+	return 0
+}
+
 func (c *conn) offsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
-	resp, topics := kmsg.NewPtrOffsetCommitResponse(), c.source.Catalog(false)
-	commits := map[logstore.TopicPartition]groups.Committed{}
+	resp, commits := kmsg.NewPtrOffsetCommitResponse(), c.newCommits()
 	for _, t := range req.Topics {
 		answered := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
 		for _, want := range t.Partitions {
-			p := kmsg.OffsetCommitResponseTopicPartition{Partition: want.Partition}
-			// A consumer also commits for its partitions without a leader.
-			if _, err := findLog(topics.ByName[t.Topic], want.Partition); errors.Is(err, kerr.UnknownTopicOrPartition) {
-				p.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			} else if len(text(want.Metadata)) > mostMetadata {
-				p.ErrorCode = kerr.OffsetMetadataTooLarge.Code
-			} else {
-				tp := logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}
-				commits[tp] = groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)}
-			}
-			answered.Partitions = append(answered.Partitions, p)
+			code := commits.add(t.Topic, want.Partition, groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)})
+			answered.Partitions = append(answered.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: want.Partition, ErrorCode: code})
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
 	var err error
 	code := c.groups.Commit(req, func() {
-		if len(commits) > 0 {
-			err = c.source.Commit(req.Group, commits)
+		if len(commits.valid) > 0 {
+			err = c.source.Commit(req.Group, commits.valid)
 		}
 	})
 	code = cmp.Or(code, c.groupCode(err))
@@ -51,8 +65,13 @@ func (c *conn) offsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
 }
 
 func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
+	var pending map[logstore.TopicPartition]bool
+	var unread error
+	if req.RequireStable { // before the commits, because a transaction may end in between
+		pending, unread = c.source.Pending(req.Group)
+	}
 	commits, err := c.source.Group(req.Group)
-	resp, topics := &kmsg.OffsetFetchResponse{ErrorCode: c.groupCode(err)}, c.source.Catalog(false)
+	resp, topics := &kmsg.OffsetFetchResponse{ErrorCode: c.groupCode(cmp.Or(unread, err))}, c.source.Catalog(false)
 	var wanted []logstore.TopicPartition
 	if req.Topics == nil {
 		wanted = source.SortedPartitions(commits)
@@ -64,7 +83,9 @@ func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
 	}
 	for _, tp := range distinct(wanted, itself) {
 		p := kmsg.OffsetFetchResponseTopicPartition{Partition: tp.Partition, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: resp.ErrorCode}
-		if commit, ok := commits[tp]; ok {
+		if commit, ok := commits[tp]; pending[tp] {
+			p.ErrorCode = kerr.UnstableOffsetCommit.Code
+		} else if ok {
 			p.Offset, p.Metadata = commit.Offset, &commit.Metadata
 			// The disk may have an older replica than the group has read. With a later epoch than the log's, Java's consumer
 			// would take all metadata for outdated, and wait forever.
@@ -80,4 +101,79 @@ func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
 		last.Partitions = append(last.Partitions, p)
 	}
 	return resp
+}
+
+// mayDeleteOffsets returns an error if clients can't delete groups or their offsets.
+func (c *conn) mayDeleteOffsets() error {
+	if c.writer == nil {
+		return &refusal{kerr.GroupAuthorizationFailed, readOnly}
+	}
+	return c.mayDelete(kerr.GroupAuthorizationFailed)
+}
+
+func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDeleteGroupsResponse()
+	for _, name := range distinct(req.Groups, itself) {
+		err := c.mayDeleteOffsets()
+		if err == nil {
+			err = c.WithoutMembers(name, func() error { return c.writer.DeleteOffsets(name) })
+		}
+		code, _ := c.outcome(req, err)
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: code})
+	}
+	return resp
+}
+
+// offsetDelete deletes commits of a group, except for the topics that its members read.
+func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
+	resp, err := kmsg.NewPtrOffsetDeleteResponse(), c.mayDeleteOffsets()
+	if err == nil {
+		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
+			if err = source.ErrActiveGroup; known {
+				resp.Topics, err = c.deleteOffsets(req, topics, members)
+			}
+		})
+	}
+	resp.ErrorCode, _ = c.outcome(req, err)
+	return resp
+}
+
+func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[string]bool, members bool) (answers []kmsg.OffsetDeleteResponseTopic, _ error) {
+	commits, err := c.source.Group(req.Group)
+	if err == nil && len(commits) == 0 && !members {
+		err = kerr.GroupIDNotFound
+	}
+	if err != nil {
+		return nil, err
+	}
+	var deleted []logstore.TopicPartition
+	topics := c.source.Catalog(false)
+	for _, t := range req.Topics {
+		answered := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
+		for _, want := range t.Partitions {
+			tp := logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}
+			_, err := findLog(topics.ByName[t.Topic], want.Partition)
+			if _, committed := commits[tp]; subscribed[t.Topic] {
+				err = kerr.GroupSubscribedToTopic
+			} else if committed {
+				deleted, err = append(deleted, tp), nil
+			}
+			answered.Partitions = append(answered.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: want.Partition, ErrorCode: c.code(err)})
+		}
+		answers = append(answers, answered)
+	}
+	if len(deleted) == 0 { // DeleteOffsets would delete all
+		return answers, nil
+	}
+	return answers, c.writer.DeleteOffsets(req.Group, distinct(deleted, itself)...)
+}
+
+// WithoutMembers implements source.Endpoint.
+func (s *Server) WithoutMembers(group string, change func() error) (err error) {
+	s.groups.WithSubscriptions(group, func(_ map[string]bool, members, _ bool) {
+		if err = fmt.Errorf("%q: %w", group, source.ErrActiveGroup); !members {
+			err = change()
+		}
+	})
+	return err
 }

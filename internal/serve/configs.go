@@ -32,6 +32,7 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 				continue
 			}
 			key := kmsg.DescribeConfigsResponseResourceConfig{Name: name, Value: new(values[name].Value), Source: configSources[values[name].Source]}
+			key.ConfigType, key.ReadOnly = configType(name, *key.Value), c.writer == nil || want.ResourceType != kmsg.ConfigResourceTypeTopic
 			if req.IncludeSynonyms {
 				synonym := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: key.Value, Source: key.Source}
 				if key.Source != kmsg.ConfigSourceDynamicTopicConfig {
@@ -44,6 +45,30 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		resp.Resources = append(resp.Resources, described)
 	}
 	return resp
+}
+
+// intKeys are the numbers of a topic's configuration that have 32 bits in Kafka.
+var intKeys = []string{
+	"compression.gzip.level", "compression.lz4.level", "compression.zstd.level", "index.interval.bytes", "max.message.bytes", "min.insync.replicas",
+	"segment.bytes", "segment.index.bytes",
+}
+
+// configType returns the type of a key, by which web interfaces choose how to show and edit its value.
+func configType(key, value string) kmsg.ConfigType {
+	_, notInteger := strconv.ParseInt(value, 10, 64)
+	switch {
+	case key == "cleanup.policy":
+		return kmsg.ConfigTypeList
+	case key == "min.cleanable.dirty.ratio":
+		return kmsg.ConfigTypeDouble
+	case slices.Contains(intKeys, key):
+		return kmsg.ConfigTypeInt
+	case value == "true" || value == "false":
+		return kmsg.ConfigTypeBoolean
+	case notInteger == nil:
+		return kmsg.ConfigTypeLong
+	}
+	return kmsg.ConfigTypeString
 }
 
 func (c *conn) configOf(want *kmsg.DescribeConfigsRequestResource) (map[string]config.Value, error) {
@@ -69,11 +94,31 @@ func (s *Server) brokerConfig() map[string]config.Value {
 	values := map[string]config.Value{}
 	for key, value := range map[string]any{
 		"node.id": nodeID, "broker.id": nodeID, "advertised.listeners": s.Protocol() + "://" + s.Address(),
-		"log.dirs": strings.Join(s.source.Info().LogDirs, ","), "auto.create.topics.enable": false, "delete.topic.enable": false,
-		"max.connections": s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
+		"log.dirs": strings.Join(s.source.Info().LogDirs, ","), config.AutoCreateTopics: false, "delete.topic.enable": s.writer != nil && s.AllowDelete,
+		"default.replication.factor": 1,
+		"max.connections":            s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
 		"connections.max.idle.ms": s.Idle.Milliseconds(), "fetch.max.bytes": mostFetched, "offset.metadata.max.bytes": mostMetadata,
 	} {
 		values[key] = config.Value{Value: fmt.Sprint(value), Source: config.SourceStore}
+	}
+	if s.writer == nil {
+		return values
+	}
+	server := s.writer.TopicDefaults()
+	add := func(key string, v config.Value) {
+		if key != "" && v.Value != "" {
+			values[key] = v
+		}
+	}
+	for key, v := range config.Effective(server, nil) {
+		add(config.ServerKeyFor(key), v)
+	}
+	for _, key := range config.ServerKeys() {
+		if _, given := server[key]; given {
+			add(key, config.Value{Value: server[key], Source: config.SourceStore})
+		} else {
+			add(key, config.Value{Value: server.Get(key), Source: config.SourceDefault})
+		}
 	}
 	return values
 }
@@ -95,8 +140,20 @@ func (o *Options) Protocol() string {
 
 // The server has no ACLs, quotas or stored users. MirrorMaker and klogfs mirror ask for them.
 
+const noACLs = "klogfs has no ACLs"
+
 func (*conn) describeACLs(*kmsg.DescribeACLsRequest) kmsg.Response {
-	return &kmsg.DescribeACLsResponse{ErrorCode: kerr.SecurityDisabled.Code, ErrorMessage: new("klogfs serve has no ACLs")}
+	return &kmsg.DescribeACLsResponse{ErrorCode: kerr.SecurityDisabled.Code, ErrorMessage: new(noACLs)}
+}
+
+func (*conn) createACLs(req *kmsg.CreateACLsRequest) kmsg.Response {
+	refused := []kmsg.CreateACLsResponseResult{{ErrorCode: kerr.SecurityDisabled.Code, ErrorMessage: new(noACLs)}}
+	return &kmsg.CreateACLsResponse{Results: slices.Repeat(refused, len(req.Creations))}
+}
+
+func (*conn) deleteACLs(req *kmsg.DeleteACLsRequest) kmsg.Response {
+	refused := []kmsg.DeleteACLsResponseResult{{ErrorCode: kerr.SecurityDisabled.Code, ErrorMessage: new(noACLs)}}
+	return &kmsg.DeleteACLsResponse{Results: slices.Repeat(refused, len(req.Filters))}
 }
 
 func (*conn) describeClientQuotas(*kmsg.DescribeClientQuotasRequest) kmsg.Response {

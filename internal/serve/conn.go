@@ -40,6 +40,8 @@ type conn struct {
 	login       login
 	// head has the header of the response to the current request, with room for its size.
 	head []byte
+	// listedRecords counts the refused records of the current Produce.
+	listedRecords atomic.Int32
 }
 
 func newConn(ctx context.Context, s *Server, tcp *net.TCPConn) *conn {

@@ -7,12 +7,17 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/txn"
 )
 
 // A closing is a reason for the server to close a connection.
@@ -46,7 +51,7 @@ var (
 	errTLS           = newClosing("tls", "TLS handshake", slog.LevelWarn)
 	errNoLogin       = newClosing("login", "the client doesn't log in: give it a security.protocol with SASL", slog.LevelWarn)
 	errLogin         = newClosing("login", "login refused", slog.LevelWarn)
-	errRefusedWrite  = newClosing("write", "the client writes with acks=0, but "+readOnly, slog.LevelWarn)
+	errRefusedWrite  = newClosing("write", "records with acks=0 were refused", slog.LevelWarn)
 	errSegment       = newClosing("segment", "a segment has changed or failed while it was sent", slog.LevelWarn)
 	errBug           = newClosing("bug", "bug in klogfs", slog.LevelError)
 )
@@ -70,6 +75,33 @@ var codes = []struct {
 	{logstore.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
 	{logstore.ErrDeleted, kerr.UnknownTopicOrPartition},
 	{logstore.ErrClosed, kerr.NotLeaderForPartition},
+	{logstore.ErrUnknownTopic, kerr.UnknownTopicOrPartition},
+
+	{txn.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
+	{txn.ErrProducerFenced, kerr.InvalidProducerEpoch},
+	{txn.ErrInvalidTxnState, kerr.InvalidTxnState},
+	{config.ErrInvalidTimestamp, kerr.InvalidTimestamp},
+	{logstore.ErrInvalidRecord, kerr.InvalidRecord},
+	{logstore.ErrInvalidBatch, kerr.InvalidRecord},
+	{logstore.ErrTooLarge, kerr.MessageTooLarge},
+
+	{logstore.ErrTopicExists, kerr.TopicAlreadyExists},
+	{logstore.ErrInvalidTopic, kerr.InvalidTopicException},
+	{logstore.ErrNameTooLong, kerr.InvalidTopicException},
+	{logstore.ErrInvalidConfig, kerr.InvalidConfig},
+	{logstore.ErrNotDeletable, kerr.PolicyViolation},
+	{logstore.ErrInvalidGroup, kerr.InvalidGroupID},
+	{logstore.ErrUnknownGroup, kerr.GroupIDNotFound},
+	{groups.ErrNotConsumerGroup, kerr.GroupIDNotFound},
+	{source.ErrActiveGroup, kerr.NonEmptyGroup},
+
+	{transactions.ErrInvalidID, kerr.InvalidRequest},
+	{transactions.ErrInvalidTimeout, kerr.InvalidTransactionTimeout},
+	{transactions.ErrTooManyIDs, kerr.TransactionalIDAuthorizationFailed},
+	{transactions.ErrUnknownProducer, kerr.InvalidProducerIDMapping},
+	{transactions.ErrFenced, kerr.InvalidProducerEpoch},
+	{transactions.ErrInvalidState, kerr.InvalidTxnState},
+
 	{logstore.ErrOffline, kerr.KafkaStorageError},
 }
 
@@ -81,6 +113,9 @@ func (c *conn) code(err error) int16 {
 	if known, ok := err.(*kerr.Error); ok { //nolint:errorlint // this package never wraps them
 		return known.Code
 	}
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return refused.code.Code
+	}
 	for _, known := range codes {
 		if errors.Is(err, known.err) {
 			return known.code.Code
@@ -90,7 +125,15 @@ func (c *conn) code(err error) int16 {
 		return kerr.CorruptMessage.Code
 	}
 	c.Log.Error("request failed", slog.String("client", c.client.Host), slog.Any("cause", err))
+	if _, ofDisk := errors.AsType[syscall.Errno](err); ofDisk { // clients try again, for example until the disk has room
+		return kerr.KafkaStorageError.Code
+	}
 	return kerr.UnknownServerError.Code
+}
+
+// isFailure reports whether a code says that the server has failed, and not the client.
+func isFailure(code int16) bool {
+	return code == kerr.UnknownServerError.Code || code == kerr.KafkaStorageError.Code || code == kerr.NotLeaderForPartition.Code
 }
 
 // groupCode is like code, for an error of reading or storing commits. Clients expect other codes there.

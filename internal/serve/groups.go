@@ -12,12 +12,12 @@ import (
 func (c *conn) findCoordinator(req *kmsg.FindCoordinatorRequest) kmsg.Response {
 	const ofGroup, ofTransaction = 0, 1
 	resp := &kmsg.FindCoordinatorResponse{NodeID: nodeID, Host: c.Host, Port: c.Port}
-	switch req.CoordinatorType {
-	case ofGroup:
-	case ofTransaction:
+	switch {
+	case req.CoordinatorType == ofGroup, req.CoordinatorType == ofTransaction && c.writer != nil:
+	case req.CoordinatorType == ofTransaction:
 		resp = &kmsg.FindCoordinatorResponse{NodeID: -1, Port: -1, ErrorCode: kerr.TransactionalIDAuthorizationFailed.Code, ErrorMessage: new(readOnly)}
 	default:
-		resp = &kmsg.FindCoordinatorResponse{NodeID: -1, Port: -1, ErrorCode: kerr.InvalidRequest.Code}
+		resp = &kmsg.FindCoordinatorResponse{NodeID: -1, Port: -1, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: new("klogfs has no share groups")}
 	}
 	for _, key := range distinct(req.CoordinatorKeys, itself) {
 		resp.Coordinators = append(resp.Coordinators, kmsg.FindCoordinatorResponseCoordinator{

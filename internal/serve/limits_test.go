@@ -101,15 +101,15 @@ func TestBadRequestsCloseTheConnection(t *testing.T) {
 	for message, request := range map[string][]byte{
 		"5242881 bytes, but the limit is 5242880: raise --max-request-size": announce(5<<20+1, kmsg.Produce),
 		"65537 bytes, but the limit is 65536: raise --request-memory":       announce(64<<10+1, kmsg.Metadata),
-		"4294967295 bytes":              announce(-1, kmsg.Metadata),
-		"too many partitions":           encodeRequest(filled(&kmsg.ProduceRequest{Version: 9}, ".Topics", 100_000, false)),
-		"the client speaks HTTP":        []byte("GET /metrics HTTP/1.1\r\n\r\n"),
-		"the client speaks TLS":         {22, 3, 1, 2, 0, 1, 0},
-		"its header is incomplete":      announce(2, kmsg.Metadata),
-		"malformed request: version 12": cut,
-		"version 3 of Fetch, not 4 to":  encodeRequest(&kmsg.FetchRequest{Version: 3}),
-		"ConsumerGroupHeartbeat":        encodeRequest(&kmsg.ConsumerGroupHeartbeatRequest{}),
-		"writes with acks=0":            encodeRequest(&kmsg.ProduceRequest{Version: 7}),
+		"4294967295 bytes":                       announce(-1, kmsg.Metadata),
+		"too many partitions":                    encodeRequest(filled(&kmsg.ProduceRequest{Version: 9}, ".Topics", 100_000, false)),
+		"the client speaks HTTP":                 []byte("GET /metrics HTTP/1.1\r\n\r\n"),
+		"the client speaks TLS":                  {22, 3, 1, 2, 0, 1, 0},
+		"its header is incomplete":               announce(2, kmsg.Metadata),
+		"malformed request: version 12":          cut,
+		"version 3 of Fetch, not 4 to":           encodeRequest(&kmsg.FetchRequest{Version: 3}),
+		"ConsumerGroupHeartbeat":                 encodeRequest(&kmsg.ConsumerGroupHeartbeatRequest{}),
+		"acks=0 were refused: klogfs only reads": encodeRequest(produceRequest("killed", 0, nil)),
 	} {
 		w := s.dial()
 		w.send(request)

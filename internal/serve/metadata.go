@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +37,7 @@ func (c *conn) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 	described := map[*source.StoredTopic]bool{}
 	for _, want := range req.Topics {
 		if t := find(want); t == nil {
-			resp.Topics = append(resp.Topics, unknownTopic(want))
+			resp.Topics = append(resp.Topics, c.unknownTopic(want))
 		} else if !described[t] {
 			resp.Topics, described[t] = append(resp.Topics, describeTopic(t)), true
 		}
@@ -44,12 +45,12 @@ func (c *conn) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 	return resp
 }
 
-func unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
+func (c *conn) unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID, t.ErrorCode = new(text(want.Topic)), want.TopicID, kerr.UnknownTopicOrPartition.Code
 	if want.TopicID != [16]byte{} {
 		t.ErrorCode = kerr.UnknownTopicID.Code
-	} else if layout.ValidateTopic(*t.Topic) != nil {
+	} else if layout.ValidateTopic(*t.Topic) != nil || c.writer != nil && errors.Is(c.writer.CheckNewTopic(*t.Topic, nil), layout.ErrInvalidTopic) {
 		t.ErrorCode = kerr.InvalidTopicException.Code
 	}
 	return t
@@ -59,7 +60,7 @@ func unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
 func describeTopic(t *source.StoredTopic) kmsg.MetadataResponseTopic {
 	described := kmsg.NewMetadataResponseTopic()
 	described.Topic, described.TopicID = &t.Name, t.ID
-	described.IsInternal = t.Name == layout.GroupsTopic || t.Name == layout.TransactionsTopic || t.Name == layout.SharesTopic
+	described.IsInternal = isInternal(t.Name)
 	described.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Logs))
 	for i, log := range t.Logs {
 		p := &described.Partitions[i]

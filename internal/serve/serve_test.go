@@ -21,7 +21,9 @@ import (
 	"klogfs/internal/serve/group"
 	"klogfs/internal/source/open"
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -31,15 +33,40 @@ type testServer struct {
 	*Server
 	tb  testing.TB
 	log fixture.Buffer
-	// stop ends the server, and waits for it.
-	stop func()
+	// stop ends the server, and waits for it. close also closes its source.
+	stop, close func()
 }
 
-// start serves log directories until the test ends. Limits that are 0 get their defaults.
+// start serves log directories for reading until the test ends. Limits that are 0 get their defaults.
 func start(tb testing.TB, opts Options, dirs ...string) *testServer {
 	tb.Helper()
+	return startWith(tb, opts, logstore.Options{ReadOnly: true}, dirs...)
+}
+
+// startStore is like start, for a new store that clients can write to. Each property is key=value.
+func startStore(tb testing.TB, opts Options, properties ...string) *testServer {
+	tb.Helper()
+	dir, server := tb.TempDir(), config.Server{config.OffsetsPartitions: "1", config.TransactionsPartitions: "2"}
+	for _, property := range properties {
+		key, value, _ := strings.Cut(property, "=")
+		server[key] = value
+	}
+	teststore.Close(tb, teststore.Open(tb, dir, logstore.Options{}))
+	return startWith(tb, opts, logstore.Options{Config: server}, dir)
+}
+
+// restart stops the server cleanly, and starts another one on its store.
+func (s *testServer) restart() *testServer {
+	s.tb.Helper()
+	s.close()
+	return startWith(s.tb, s.Options, logstore.Options{Config: s.writer.TopicDefaults()}, s.source.Info().LogDirs...)
+}
+
+func startWith(tb testing.TB, opts Options, store logstore.Options, dirs ...string) *testServer {
+	tb.Helper()
 	s := &testServer{tb: tb}
-	stored, err := open.Stored(dirs, "", logstore.Options{Log: s.log.Logger(), ReadOnly: true})
+	store.Log = s.log.Logger()
+	stored, err := open.Stored(dirs, "", store)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -55,7 +82,7 @@ func start(tb testing.TB, opts Options, dirs ...string) *testServer {
 	var running sync.WaitGroup
 	running.Go(func() { s.Serve(ctx, l) })
 	s.stop = func() { cancel(); running.Wait() }
-	tb.Cleanup(func() {
+	s.close = sync.OnceFunc(func() {
 		s.stop()
 		if err := stored.Close(); err != nil {
 			tb.Error(err)
@@ -64,6 +91,7 @@ func start(tb testing.TB, opts Options, dirs ...string) *testServer {
 			tb.Errorf("%d bytes of memory are still taken; the log ends with\n%s", s.memory.inUse(), log[max(0, len(log)-4000):])
 		}
 	})
+	tb.Cleanup(s.close)
 	return s
 }
 
@@ -209,7 +237,12 @@ func consume(tb testing.TB, client *kgo.Client, n int) (records []*kgo.Record) {
 
 // TestEveryVersion sends an empty request of each version that the server lists.
 func TestEveryVersion(t *testing.T) {
-	s := start(t, Options{}, fixture.Unpack(t, "killed"))
+	checkEveryVersion(t, start(t, Options{}, fixture.Unpack(t, "killed")))
+	checkEveryVersion(t, startStore(t, Options{AllowDelete: true}))
+}
+
+func checkEveryVersion(t *testing.T, s *testServer) {
+	t.Helper()
 	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3}).ApiKeys
 	if len(listed) != len(apis) {
 		t.Fatalf("%d kinds of requests are listed, want %d", len(listed), len(apis))
@@ -263,7 +296,20 @@ func TestStopEndsWaitingRequests(t *testing.T) {
 
 // FuzzRequest sends any bytes as a request. The server must answer or close the connection, and must not panic.
 func FuzzRequest(f *testing.F) {
-	s := start(f, Options{Limits: Limits{Memory: 16 << 20}}, fixture.Unpack(f, "killed"))
+	fuzzRequests(f, start(f, Options{Limits: Limits{Memory: 16 << 20}}, fixture.Unpack(f, "killed")))
+}
+
+// FuzzStoreRequest is like FuzzRequest, for a store that clients can change.
+func FuzzStoreRequest(f *testing.F) {
+	s := startStore(f, Options{Limits: Limits{Memory: 16 << 20}, AllowDelete: true}, "auto.create.topics.enable=false")
+	s.createTopic("killed", 2)
+	f.Add(encodeRequest(produceRequest("killed", 1, sent(f, nil, false, "a", "b")))[4:])
+	f.Add(encodeRequest(&kmsg.InitProducerIDRequest{Version: 4, TransactionalID: new("a"), TransactionTimeoutMillis: 1, ProducerID: -1})[4:])
+	fuzzRequests(f, s)
+}
+
+func fuzzRequests(f *testing.F, s *testServer) {
+	f.Helper()
 	for _, a := range apis {
 		for _, version := range []int16{a.least, a.most} {
 			f.Add(encodeRequest(filled(header{key: a.key, version: version}.request(), "", 2, false))[4:])

@@ -1,4 +1,4 @@
-// Package serve answers Kafka's clients from a source. It is one node, which leads every partition and coordinates every group.
+// Package serve answers Kafka's clients from a source. It is one node, which leads every partition and coordinates every group and transaction.
 //
 // One goroutine for each connection reads a request, answers it, and then reads the next one. apis.go lists the requests.
 // Package kmsg encodes all responses except that of Fetch, whose batches go from the page cache to the socket.
@@ -28,6 +28,8 @@ type Options struct {
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
+	// AllowDelete lets clients delete topics, records and groups.
+	AllowDelete bool
 	Limits
 	Log *slog.Logger
 }
@@ -53,13 +55,17 @@ const nodeID = 1
 // Server answers Kafka's clients.
 type Server struct {
 	Options
-	source  source.Stored
+	source source.Stored
+	// writer is nil if clients can only read.
+	writer  source.StoredWriter
 	groups  *group.Coordinator
 	memory  memory
 	counted counters
 	started time.Time
 	// listing has an element for each request whose response grows with the number of partitions.
 	listing chan struct{}
+	// syncing has an element for each append that has a goroutine of its own.
+	syncing chan struct{}
 
 	mu    sync.Mutex
 	conns map[*conn]struct{}
@@ -68,18 +74,22 @@ type Server struct {
 // New returns a server for a source.
 func New(from source.Stored, opts Options) *Server {
 	return &Server{
-		Options: opts, source: from, groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
-		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), conns: map[*conn]struct{}{},
+		Options: opts, source: from, writer: from.Writer(), groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
+		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), syncing: make(chan struct{}, 256), conns: map[*conn]struct{}{},
 	}
 }
 
-// Serve accepts connections until the context ends. Then it closes them and the listener, and waits for their requests.
+// Serve accepts connections from when the source is ready until the context ends. Then it closes them and the listener, and waits for their requests.
 func (s *Server) Serve(ctx context.Context, l *net.TCPListener) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
+	if err := s.source.Ready(ctx); err != nil {
+		s.Log.Debug("stopped before the logs were open", slog.Any("cause", err))
+		return
+	}
 	for {
 		tcp, err := l.AcceptTCP()
 		if errors.Is(err, net.ErrClosed) {

@@ -12,13 +12,15 @@ import (
 	"klogfs/internal/base/metric"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
 
 // counters count what has happened since the start.
 type counters struct {
-	accepted, sent atomic.Int64
-	requests       [kmsg.MaxKey + 1]atomic.Int64
+	accepted, sent                  atomic.Int64
+	producedRecords, refusedBatches atomic.Int64
+	requests                        [kmsg.MaxKey + 1]atomic.Int64
 
 	mu sync.Mutex
 	// closed counts the connections that the server has closed, by the label of the reason.
@@ -71,8 +73,10 @@ type Status struct {
 	Address  string `json:"address"`
 	Protocol string `json:"securityProtocol"`
 	source.StoredInfo
-	Topics     int `json:"topics"`
-	Partitions int `json:"partitions"`
+	// Writable is set if clients can produce.
+	Writable   bool `json:"writable"`
+	Topics     int  `json:"topics"`
+	Partitions int  `json:"partitions"`
 	// Leaderless lists the partitions that the disks lack, or that can't be read.
 	Leaderless []string `json:"leaderless"`
 	// Offline has those of them that can't be read.
@@ -87,7 +91,7 @@ func (s *Server) Status() Status {
 	topics := s.source.Catalog(false).Topics
 	st := Status{
 		PID: os.Getpid(), Updated: time.Now(), Address: s.Address(), Protocol: s.Protocol(), StoredInfo: s.source.Info(),
-		Topics: len(topics), Leaderless: []string{}, Endpoint: s.endpoint(),
+		Writable: s.writer != nil, Topics: len(topics), Leaderless: []string{}, Endpoint: s.endpoint(),
 	}
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)
@@ -115,6 +119,11 @@ func (s *Server) endpoint() activity.Endpoint {
 		e.Groups = append(e.Groups, activity.Group{Name: g.Name, State: g.State, Generation: g.Generation, Members: g.Members})
 	}
 	return e
+}
+
+// Listening implements source.Endpoint.
+func (s *Server) Listening() *tree.Listening {
+	return &tree.Listening{Address: s.Address(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
 }
 
 // served returns what klogfs top shows.
@@ -150,6 +159,13 @@ func (s *Server) Collect(to metric.To) {
 	to.Gauge("klogfs_serve_corrupt_batches", "Damaged batches found since the start.", int64(st.CorruptBatches))
 	to.Counter("klogfs_serve_connections_total", "Connections that clients have opened.", s.counted.accepted.Load())
 	to.Counter("klogfs_serve_sent_bytes_total", "Bytes of all responses.", st.SentBytes)
+	to.Counter("klogfs_serve_produced_records_total", "Records that clients have appended.", s.counted.producedRecords.Load())
+	to.Counter("klogfs_serve_refused_batches_total", "Batches of producers that got an error.", s.counted.refusedBatches.Load())
+	var open int64
+	if s.writer != nil {
+		open = s.writer.Transactions().Open()
+	}
+	to.Gauge("klogfs_serve_open_transactions", "Transactions that have begun, and aren't complete.", open)
 	for key := range apis {
 		to.Counter("klogfs_serve_requests_total", "Requests by their kind.", s.counted.requests[key].Load(), "request", kmsg.NameForKey(key))
 	}

@@ -90,10 +90,22 @@ func (r textReader) ReadPages(ctx context.Context, pos int64, size int) ([]byte,
 	return TextOf(r.Reader.ReadPages(ctx, pos, size))
 }
 
-// NewGroupReader returns r as a GroupReader.
-func NewGroupReader(r *groups.Reader) GroupReader { return groupReader{r} }
+// NewGroupReader returns r as a GroupReader. Unless guard is nil, it makes or refuses each commit.
+func NewGroupReader(r *groups.Reader, guard func(commit func() error) error) GroupReader {
+	return groupReader{r, guard}
+}
 
-type groupReader struct{ *groups.Reader }
+type groupReader struct {
+	*groups.Reader
+	guard func(commit func() error) error
+}
+
+func (r groupReader) CommitContext(ctx context.Context) error {
+	if r.guard == nil {
+		return r.Reader.CommitContext(ctx)
+	}
+	return r.guard(func() error { return r.Reader.CommitContext(ctx) })
+}
 
 func (r groupReader) Again() TextReader { return textReader{r.Reader.Again()} }
 

@@ -176,6 +176,6 @@ var (
 	ErrForbidden = cluster.ErrPolicy
 	// ErrActiveGroup is returned for a change of a group's offsets while consumers use them.
 	ErrActiveGroup = cluster.ErrActiveGroup
-	// ErrMembersUnknown is returned for the members of a group in a mounted cluster.
+	// ErrMembersUnknown is returned for the members of a group in a mounted cluster, or in a mount that serves clients.
 	ErrMembersUnknown = errors.New("a mount doesn't show a group's members: give kafka://HOST:PORT to see them")
 )

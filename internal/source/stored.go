@@ -6,6 +6,8 @@ import (
 
 	"klogfs/index"
 	"klogfs/internal/base/metric"
+	"klogfs/internal/source/transactions"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
@@ -16,7 +18,11 @@ import (
 // implements it. It is safe for concurrent use.
 type Stored interface {
 	Info() StoredInfo
-	// Catalog returns the topics as they are now if fresh is set. Otherwise they may be a second old.
+	// Ready waits until the logs are open, which can take a while after a crash. Only Info and Catalog work before that.
+	Ready(ctx context.Context) error
+	// Writer returns nil unless the source is an own store that this process writes to.
+	Writer() StoredWriter
+	// Catalog returns the topics as they are now if fresh is set. Otherwise they may be a second old, unless there is a Writer.
 	Catalog(fresh bool) *Catalog
 	// TopicConfig returns each key of a topic's configuration. What the source doesn't know has Kafka's default.
 	TopicConfig(t *StoredTopic) map[string]config.Value
@@ -26,12 +32,38 @@ type Stored interface {
 	// Groups and Group are like those of a GroupAdmin, but an unknown group has no commits and is no error.
 	Groups() ([]string, error)
 	Group(name string) (map[logstore.TopicPartition]groups.Committed, error)
+	// Pending returns the partitions for which open transactions have commits of a group.
+	Pending(group string) (map[logstore.TopicPartition]bool, error)
 	// Commit stores commits as they are, also beyond the end of a log. With an error, it stores none.
 	Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error
 
 	// Collect sends the metrics of a store that this process writes to.
 	Collect(metric.To)
 	Close() error
+}
+
+// A StoredWriter changes an own store for Kafka's clients. Its methods are those of a logstore.Store.
+type StoredWriter interface {
+	FindPartition(tp logstore.TopicPartition) (*logstore.Partition, error)
+	// TopicDefaults returns the server properties.
+	TopicDefaults() config.Server
+	CheckNewTopic(name string, settings map[string]string) error
+	CreateTopic(name string, partitions int32, settings map[string]string) error
+	GrowTopic(name string, partitions int32) error
+	AlterTopic(name string, settings map[string]string) error
+	AlterTopicConfig(name string, changes map[string]string) error
+	DeleteTopic(name string) error
+	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
+	GroupCoordinator() *groups.Groups
+	Transactions() *transactions.Coordinator
+}
+
+// An Endpoint serves a mounted store to Kafka's clients.
+type Endpoint interface {
+	// WithoutMembers calls change unless a group has members, and then returns ErrActiveGroup. None joins meanwhile.
+	WithoutMembers(group string, change func() error) error
+	// Listening describes the endpoint.
+	Listening() *tree.Listening
 }
 
 // ErrStateDir is returned if the directory for new commits can't be used.

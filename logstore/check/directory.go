@@ -167,7 +167,7 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 // isRootFile reports whether a name is that of a file of a log directory itself.
 func isRootFile(name string) bool {
 	switch name {
-	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile:
+	case layout.MetaPropertiesFile, layout.MarkerFile, layout.BootstrapFile, layout.CleanShutdownFile, layout.MirrorFile, layout.ClusterFile, layout.ProducersFile:
 		return true
 	}
 	return strings.HasSuffix(name, "-checkpoint")
@@ -196,7 +196,7 @@ func (d *directory) fileProblem(name string) (problem, recovery string) {
 		_, err = layout.ParseStoreMetadata(file)
 	case name == layout.MirrorFile:
 		_, err = layout.ParseMirror(file)
-	case name == layout.ClusterFile:
+	case name == layout.ClusterFile, name == layout.ProducersFile:
 		err, recovery = json.Unmarshal(file, &struct{}{}), recoverFile
 	case layout.Property(file, "version=") == "":
 		err = errors.New("it has no version")

@@ -12,6 +12,8 @@ var (
 	// ErrInvalidRecord is returned for a record that its topic's configuration rejects: a
 	// record without a key in a compacted topic, or with a timestamp out of range.
 	ErrInvalidRecord = errors.New("invalid record")
+	// ErrInvalidTimestamp is the ErrInvalidRecord for a timestamp out of range.
+	ErrInvalidTimestamp = fmt.Errorf("%w: its timestamp", ErrInvalidRecord)
 )
 
 // Invalidf returns an ErrInvalidConfig whose text is only the formatted message.

@@ -38,9 +38,9 @@ func (r *Rules) Check(timestamp int64, hasKey bool) error {
 	case timestamp == index.NoTimestamp:
 		return nil
 	case timestamp < r.minTimestamp:
-		return fmt.Errorf("%w: its timestamp %d is older than message.timestamp.before.max.ms allows", ErrInvalidRecord, timestamp)
+		return fmt.Errorf("%w %d is older than message.timestamp.before.max.ms allows", ErrInvalidTimestamp, timestamp)
 	case timestamp > r.maxTimestamp:
-		return fmt.Errorf("%w: its timestamp %d is further in the future than message.timestamp.after.max.ms allows", ErrInvalidRecord, timestamp)
+		return fmt.Errorf("%w %d is further in the future than message.timestamp.after.max.ms allows", ErrInvalidTimestamp, timestamp)
 	}
 	return nil
 }

@@ -28,6 +28,12 @@ const (
 	ProducerIDCheck      = "producer.id.expiration.check.interval.ms"
 	OffsetsPartitions    = "offsets.topic.num.partitions"
 	OffsetsSegmentBytes  = "offsets.topic.segment.bytes"
+
+	AutoCreateTopics          = "auto.create.topics.enable"
+	TransactionMaxTimeout     = "transaction.max.timeout.ms"
+	TransactionalIDExpiration = "transactional.id.expiration.ms"
+	TransactionsPartitions    = "transaction.state.log.num.partitions"
+	TransactionsSegmentBytes  = "transaction.state.log.segment.bytes"
 )
 
 // storeKeys are the store's own keys with Kafka's defaults
@@ -49,6 +55,12 @@ var storeKeys = map[string]struct {
 	ProducerIDCheck:      {"600000", between(1, math.MaxInt32)},
 	OffsetsPartitions:    {"50", between(1, math.MaxInt32)},
 	OffsetsSegmentBytes:  {"104857600", between(1, math.MaxInt32)},
+
+	AutoCreateTopics:          {"true", oneOf("true", "false")},
+	TransactionMaxTimeout:     {"900000", between(1, math.MaxInt32)},
+	TransactionalIDExpiration: {"604800000", between(1, math.MaxInt32)},
+	TransactionsPartitions:    {"50", between(1, math.MaxInt32)},
+	TransactionsSegmentBytes:  {"104857600", between(1, math.MaxInt32)},
 }
 
 // coarseKeys are older keys for some topic defaults, in minutes or hours. The key in

@@ -84,6 +84,15 @@ func (g *Groups) commit(group string, offsets map[layout.TopicPartition]int64) e
 
 // record is like Record, but the caller must hold committing.
 func (g *Groups) record(group string, all map[layout.TopicPartition]Committed) error {
+	p, err := g.openLog(group)
+	if err != nil {
+		return fmt.Errorf("commit for group %q: %w", group, err)
+	}
+	return appendCommits(p, g.toRecords(group, all))
+}
+
+// toRecords returns commits as they are stored.
+func (g *Groups) toRecords(group string, all map[layout.TopicPartition]Committed) []coordinator.OffsetCommit {
 	now := g.env.Logs.Now()
 	commits := make([]coordinator.OffsetCommit, 0, len(all))
 	for tp, c := range all {
@@ -93,11 +102,7 @@ func (g *Groups) record(group string, all map[layout.TopicPartition]Committed) e
 			Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata, CommitTimestamp: now,
 		})
 	}
-	p, err := g.openLog(group)
-	if err != nil {
-		return fmt.Errorf("commit for group %q: %w", group, err)
-	}
-	return appendCommits(p, commits)
+	return commits
 }
 
 // checkOffset returns the reason if an offset can't be committed for a partition.

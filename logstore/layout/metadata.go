@@ -25,6 +25,8 @@ const (
 	// MarkerFile marks a log directory that a store may write. It is a file because a broker
 	// refuses to start if it finds an unknown directory.
 	MarkerFile = "klogfs.json"
+	// ProducersFile is in each log directory of a store that has given IDs to the producers of Kafka's clients.
+	ProducersFile = "klogfs-producers.json"
 	// MarkerVersion is the version of MarkerFile that this code reads and writes.
 	MarkerVersion = 1
 )

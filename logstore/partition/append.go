@@ -17,12 +17,30 @@ import (
 // how many batches it has appended: all or, with an error, those that were written to segments
 // before the error.
 func (p *Log) AppendBatches(data []byte, batches []segment.Batch, now int64) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.appendLocked(data, batches, now, func() {})
+	var done int
+	err := p.appending(func() (err error) {
+		done, err = p.appendLocked(data, batches, now, func() {})
+		return err
+	})
+	return done, err
 }
 
-// appendLocked is like AppendBatches, but the caller must hold mu. It calls written after each
+// appending calls a function with mu held, and then syncs the log if flush.messages says so. Others append during that
+// sync, and share the next one.
+func (p *Log) appending(write func() error) error {
+	due, err := func() (bool, error) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		err := write()
+		return err == nil && p.isFlushDue(), err
+	}()
+	if due {
+		return p.Sync()
+	}
+	return err
+}
+
+// appendLocked is like AppendBatches, but doesn't sync, and the caller must hold mu. It calls written after each
 // write, before readers see the new records.
 func (p *Log) appendLocked(data []byte, batches []segment.Batch, now int64, written func()) (int, error) {
 	if err := p.checkWritable(); err != nil {
@@ -32,11 +50,10 @@ func (p *Log) appendLocked(data []byte, batches []segment.Batch, now int64, writ
 	if !errors.Is(err, ErrOffline) {
 		p.Dir.RecordWriteResult(err)
 	}
-	if err != nil {
-		return done, err
+	if err == nil {
+		p.scheduleFlush()
 	}
-	p.scheduleFlush()
-	return done, p.flushIfDue()
+	return done, err
 }
 
 // writeBatches writes batches to the active segment, and rolls the log when necessary.
@@ -143,11 +160,14 @@ func (p *Log) setOffline(cause error) {
 	p.Env.Log.Error("partition is offline", slog.Any("cause", cause))
 }
 
-func (p *Log) flushIfDue() error {
-	if p.unflushed < p.Env.Config.Load().FlushMessages {
-		return nil
+// isFlushDue reports whether the caller must sync the log, and then counts anew. With flush.messages=1, that is so even
+// for a duplicate, whose original may still wait for its sync. The caller must hold mu.
+func (p *Log) isFlushDue() bool {
+	if max(p.unflushed, 1) < p.Env.Config.Load().FlushMessages {
+		return false
 	}
-	return p.syncLocked()
+	p.unflushed = 0
+	return true
 }
 
 // Sync makes all records durable that were appended before the call. It returns ErrOffline after a

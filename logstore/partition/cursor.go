@@ -52,6 +52,9 @@ func (c *Cursor) Next(visit func(*batch.Record)) bool {
 	return false
 }
 
+// ProducerID returns the producer of the record that is being visited, or −1.
+func (c *Cursor) ProducerID() int64 { return c.w.Header.ProducerID }
+
 // nextBatch moves to the next batch that has records for readers. The caller then reads the batch,
 // and calls passBatch if it could.
 func (c *Cursor) nextBatch() bool {

@@ -14,7 +14,7 @@ import (
 // topic's configuration determines the codec and the timestamps. AppendBatch doesn't change raw.
 //
 // If it returns an error, nothing was stored. The error wraps txn.ErrInvalidBatch,
-// config.ErrInvalidRecord, ErrTooLarge, or one of the errors of Append.
+// RecordErrors with config.ErrInvalidRecord, ErrTooLarge, or one of the errors of Append.
 func (p *Producer) AppendBatch(raw []byte) (partition.AppendInfo, error) {
 	config := p.Env.Config.Load()
 	e := newEncoder(config, p.Shared.Now())

@@ -89,6 +89,7 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) err
 	b.maxTimestamp = -1
 	next := b.header.BaseOffset
 	var r batch.Record
+	var refused RecordErrors
 	for d.Records.Next(&r) {
 		if r.Offset != next {
 			return invalidBatch(batch.ErrOffsetOrder)
@@ -96,8 +97,8 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) err
 		if r.HeaderCount() > batch.MaxHeaders {
 			return invalidBatch(batch.ErrTooManyHeaders)
 		}
-		if err := rules.Check(r.Timestamp, r.Key != nil); err != nil {
-			return fmt.Errorf("record %d of the batch: %w", next-b.header.BaseOffset, explainTimestamp(err, r.Timestamp))
+		if err := rules.Check(r.Timestamp, r.Key != nil); err != nil && len(refused) < mostRecordErrors {
+			refused = append(refused, RecordError{int32(next - b.header.BaseOffset), explainTimestamp(err, r.Timestamp)})
 		}
 		next++
 		b.text += int64(len(r.Value)) + 1
@@ -105,6 +106,9 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) err
 	}
 	if err := d.Records.Err(); err != nil {
 		return invalidBatch(err)
+	}
+	if len(refused) > 0 {
+		return refused
 	}
 	d.Records.Reset()
 	return nil

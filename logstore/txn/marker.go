@@ -77,8 +77,19 @@ func markerIn(recs *batch.Records) *Marker {
 // written it. It has the timestamp of the producer's last batch.
 func (ps *Producers) EncodeMarker(producer int64, kind batch.ControlType) ([]byte, error) {
 	s := ps.ByID[producer]
+	b, _, err := ps.NextMarker(producer, s.Epoch, kind, max(s.timestamp, 0))
+	return b, err
+}
+
+// NextMarker is like EncodeMarker, with a timestamp, and for any producer. The marker has at least an epoch.
+func (ps *Producers) NextMarker(producer int64, epoch int16, kind batch.ControlType, timestamp int64) ([]byte, *Marker, error) {
+	m := &Marker{kind: kind}
+	if s := ps.ByID[producer]; s != nil {
+		epoch, m.coordinatorEpoch = max(epoch, s.Epoch), max(s.coordinatorEpoch, 0)
+	}
 	var b batch.Builder
-	b.Begin(nil, batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: s.Epoch, BaseSequence: -1}, Transactional: true, Control: true})
-	b.Append(max(s.timestamp, 0), kind.Key(), binary.BigEndian.AppendUint32([]byte{0, 0}, uint32(max(s.coordinatorEpoch, 0))), nil)
-	return b.Finish()
+	b.Begin(nil, batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: epoch, BaseSequence: -1}, Transactional: true, Control: true})
+	b.Append(timestamp, kind.Key(), binary.BigEndian.AppendUint32([]byte{0, 0}, uint32(m.coordinatorEpoch)), nil)
+	encoded, err := b.Finish()
+	return encoded, m, err
 }

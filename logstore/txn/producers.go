@@ -28,6 +28,8 @@ type producerState struct {
 	// recent has the last batches of this epoch, the newest one last.
 	recent [keptBatches]SequencedBatch
 	count  int
+	// restored is set if recent begins with the only batch that a snapshot has.
+	restored bool
 }
 
 // keptBatches is the number of batches of each producer that are recognized if they are sent again
@@ -43,6 +45,7 @@ type SequencedBatch struct {
 	lastSequence int32
 	OffsetDelta  int32
 	LastOffset   int64
+	MaxTimestamp int64
 }
 
 // NewProducers returns the state from a snapshot at an offset.
@@ -51,7 +54,8 @@ func NewProducers(entries []index.ProducerEntry, offset int64) *Producers {
 	for _, e := range entries {
 		s := &producerState{Epoch: e.ProducerEpoch, coordinatorEpoch: e.CoordinatorEpoch, timestamp: e.Timestamp}
 		if e.LastOffset >= 0 {
-			s.add(SequencedBatch{e.LastSequence, e.OffsetDelta, e.LastOffset})
+			s.add(SequencedBatch{e.LastSequence, e.OffsetDelta, e.LastOffset, e.Timestamp})
+			s.restored = true
 		}
 		ps.ByID[e.ProducerID] = s
 	}
@@ -122,6 +126,17 @@ func (ps *Producers) Check(h *batch.Header, marker *Marker) (*SequencedBatch, er
 	return nil, nil
 }
 
+// MayHaveForgotten reports whether a batch may be one of its producer's last ones although Check doesn't know it, because
+// the state is from a snapshot. The log then has it below an offset.
+func (ps *Producers) MayHaveForgotten(h *batch.Header) (below int64, may bool) {
+	s := ps.ByID[h.ProducerID]
+	if s == nil || !s.restored || s.count == keptBatches || s.Epoch != h.ProducerEpoch {
+		return 0, false
+	}
+	oldest := &s.recent[0]
+	return oldest.LastOffset - int64(oldest.OffsetDelta), sequenceAfter(oldest.lastSequence, -h.BaseSequence) < math.MaxInt32/2
+}
+
 // Next returns the sequence number of the producer's next record, which is 0 in a new epoch.
 func (s *producerState) Next(epoch int16) int32 {
 	if epoch != s.Epoch || s.count == 0 {
@@ -155,13 +170,13 @@ func (ps *Producers) Add(h *batch.Header, marker *Marker) (index.AbortedTxn, boo
 		ps.ByID[h.ProducerID] = s
 	}
 	if s.Epoch != h.ProducerEpoch {
-		s.Epoch, s.count = h.ProducerEpoch, 0
+		s.Epoch, s.count, s.restored = h.ProducerEpoch, 0, false
 	}
 	s.timestamp = h.MaxTimestamp
 	if marker != nil {
 		s.coordinatorEpoch = marker.coordinatorEpoch
 	} else {
-		s.add(SequencedBatch{sequenceAfter(h.BaseSequence, h.LastOffsetDelta), h.LastOffsetDelta, h.LastOffset()})
+		s.add(SequencedBatch{sequenceAfter(h.BaseSequence, h.LastOffsetDelta), h.LastOffsetDelta, h.LastOffset(), h.MaxTimestamp})
 	}
 	return ps.add(h, marker)
 }

@@ -1,13 +1,74 @@
 package coordinator
 
-// TransactionState is the value of a record of __transaction_state (TransactionLogValue).
+import "encoding/binary"
+
+// TransactionState is the value of a record of __transaction_state (TransactionLogValue). Times are in milliseconds.
 type TransactionState struct {
 	ProducerID int64 `json:"producerId"`
+	Epoch      int16 `json:"producerEpoch"`
+	Timeout    int32 `json:"transactionTimeoutMs"`
 	Status     int8  `json:"transactionStatus"`
+	// Topics has the partitions of the transaction until it is complete.
+	Topics  []TransactionTopic `json:"transactionPartitions"`
+	Updated int64              `json:"transactionLastUpdateTimestampMs"`
+	// Started is −1 before the first transaction.
+	Started int64 `json:"transactionStartTimestampMs"`
 }
 
-// PrepareCommit is the Status of a transaction that is committed, while the coordinator writes its markers.
-const PrepareCommit = 2
+// TransactionTopic has the partitions of one topic in a transaction.
+type TransactionTopic struct {
+	Topic      string  `json:"topic"`
+	Partitions []int32 `json:"partitionIds"`
+}
+
+// The values of Status. In PrepareCommit and PrepareAbort, the transaction is decided, and the coordinator writes its markers.
+const (
+	Empty = iota
+	Ongoing
+	PrepareCommit
+	PrepareAbort
+	CompleteCommit
+	CompleteAbort
+)
+
+// StatusName returns Kafka's name for the status.
+func (s *TransactionState) StatusName() string {
+	if s.Status < 0 || int(s.Status) >= len(stateNames) {
+		return "Unknown"
+	}
+	return stateNames[s.Status]
+}
+
+// TransactionalIDKey returns the key for a transactional ID, which must not be longer than MaxGroupLength.
+func TransactionalIDKey(id string) []byte { return appendName([]byte{0, 0}, id) }
+
+// ParseTransactionalID decodes a key of __transaction_state.
+func ParseTransactionalID(key []byte) (id string, ok bool) {
+	if typ, ok := prefix(key); !ok || typ != 0 {
+		return "", false
+	}
+	r := reader{b: key[2:]}
+	id = r.string(&field{kind: kindString})
+	return id, !r.bad
+}
+
+// Value encodes the state in version 0, which every broker reads.
+func (s *TransactionState) Value() []byte {
+	be := binary.BigEndian
+	b := be.AppendUint16(be.AppendUint64([]byte{0, 0}, uint64(s.ProducerID)), uint16(s.Epoch))
+	b, count := append(be.AppendUint32(b, uint32(s.Timeout)), byte(s.Status)), int32(len(s.Topics))
+	if s.Status == Empty {
+		count = -1 // null
+	}
+	b = be.AppendUint32(b, uint32(count))
+	for _, t := range s.Topics[:max(count, 0)] {
+		b = be.AppendUint32(appendName(b, t.Topic), uint32(len(t.Partitions)))
+		for _, p := range t.Partitions {
+			b = be.AppendUint32(b, uint32(p))
+		}
+	}
+	return be.AppendUint64(be.AppendUint64(b, uint64(s.Updated)), uint64(s.Started))
+}
 
 // ParseTransactionState decodes a record of __transaction_state. It returns false for a tombstone, and if the record is
 // invalid.

@@ -121,14 +121,24 @@ func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all 
 	for _, producer := range open {
 		all[producer] = Unknown
 	}
+	continued, lost := map[int64]bool{}, false
+	defer func() {
+		for _, producer := range open {
+			if known, ok := l.Unmarked[producer]; ok && all[producer] == Unknown && !lost {
+				if all[producer] = known; known == Committed && continued[producer] {
+					all[producer], torn = Torn, true
+				}
+			}
+		}
+	}()
 	if l.cut == nil {
 		return all, false, nil
 	}
-	continued, left, glance, next := map[int64]bool{}, len(open), 1000, l.End
+	left, glance, next := len(open), 1000, l.End
 	d := batch.NewDecoding()
 	defer d.Release()
 	err := l.walk(ctx, *l.cut, len(l.segs), func(at place, w *segment.Walker) (_ bool, err error) {
-		if !intact(w) || at.pos == 0 && next < w.Segment.Base && !l.source.EverCleaned() {
+		if lost = !intact(w) || at.pos == 0 && next < w.Segment.Base && !l.source.EverCleaned(); lost {
 			return false, nil // what is lost may have had a marker
 		}
 		h, marker := &w.Header, txn.ReadMarker(w, d)

@@ -20,9 +20,11 @@ import (
 
 // Log is a log as it was at one moment. It is not safe for concurrent use, and nobody may refresh its source.
 type Log struct {
-	source *partition.Log
-	segs   []frozenSegment
-	held   bool // whether the files of segs are kept open
+	// Unmarked has the outcomes of transactions whose coordinator has ended before it wrote their markers, by producer.
+	Unmarked map[int64]Outcome
+	source   *partition.Log
+	segs     []frozenSegment
+	held     bool // whether the files of segs are kept open
 	// Start is the log start offset. End is the offset after the last batch to copy.
 	Start, End int64
 	// durable is the recovery point of the source.

@@ -23,7 +23,7 @@ func (l *Log) Records(ctx context.Context, decided Decided, visit func(Record)) 
 	open := map[int64][]Record{}
 	d := batch.NewDecoding()
 	defer d.Release()
-	return l.walk(ctx, place{}, len(l.segs), func(at place, w *segment.Walker) (bool, error) {
+	err := l.walk(ctx, place{}, len(l.segs), func(at place, w *segment.Walker) (bool, error) {
 		late := !l.Includes(w.Segment.Base, at.pos)
 		records, marker, err := l.readRecords(w, d, late)
 		h := &w.Header
@@ -55,6 +55,14 @@ func (l *Log) Records(ctx context.Context, decided Decided, visit func(Record)) 
 		}
 		return true, nil
 	})
+	for producer, records := range open {
+		if outcome, known := l.Unmarked[producer]; known && outcome == Committed && err == nil {
+			for _, r := range records {
+				visit(r)
+			}
+		}
+	}
+	return err
 }
 
 // readRecords returns the records of the current batch, or its marker.

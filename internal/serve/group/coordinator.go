@@ -18,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -110,6 +111,40 @@ func (c *Coordinator) Commit(req *kmsg.OffsetCommitRequest, commit func()) (code
 		}
 	})
 	return code
+}
+
+// CommitInTransaction is like Commit. A producer needn't name a member, and may commit during a rebalance: the next owner of
+// a partition waits for its transaction.
+func (c *Coordinator) CommitInTransaction(req *kmsg.TxnOffsetCommitRequest, commit func()) (code int16) {
+	c.with(req.Group, func(g *group) {
+		if req.Generation >= 0 || req.MemberID != "" || req.InstanceID != nil {
+			_, code = g.check(req.MemberID, req.InstanceID, req.Generation)
+		}
+		if code == 0 {
+			commit()
+		}
+	})
+	return code
+}
+
+// WithSubscriptions calls a function with the topics that the members of a group read, and whether it has members. known is
+// false if a member isn't a consumer. The members don't change meanwhile.
+func (c *Coordinator) WithSubscriptions(name string, use func(topics map[string]bool, members, known bool)) {
+	c.with(name, func(g *group) {
+		topics, known := map[string]bool{}, true
+		for _, m := range g.members {
+			for _, p := range m.protocols {
+				// All versions of a subscription begin with the topics.
+				r := kbin.Reader{Src: p.Metadata}
+				r.Int16()
+				for n := r.ArrayLen(); n > 0 && r.Ok(); n-- {
+					topics[r.String()] = true
+				}
+				known = known && g.protocolType == "consumer" && r.Ok()
+			}
+		}
+		use(topics, len(g.members) > 0, known)
+	})
 }
 
 // Describe describes a group. It returns false if the group has no members.

@@ -27,6 +27,9 @@ func (s *Store) describe(st *tree.Status) {
 	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {
 		st.Recovery = &read
 	}
+	if s.Endpoint != nil {
+		st.Listen = s.Endpoint.Listening()
+	}
 	if s.Can.Mirror != nil {
 		st.Mirror = &s.Can.Mirror().Summary
 	}

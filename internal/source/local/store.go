@@ -17,7 +17,6 @@ import (
 	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
-	"klogfs/logstore/groups"
 )
 
 // Store is a source.Source and a source.Store.
@@ -25,6 +24,8 @@ type Store struct {
 	*logstore.Store
 	source.Mountable
 	*activity.Monitor
+	// Endpoint is set before the store is mounted, if Kafka's clients use it too.
+	Endpoint source.Endpoint
 	// justOpened is set until a watcher has looked at logs that Open has just read.
 	justOpened atomic.Bool
 	// seen has the topics that Options.Topics was asked about. Listing them needs none of their logs.
@@ -88,11 +89,6 @@ func (s *Store) TopicNames(context.Context) (names []string, _ error) {
 	return slices.Compact(names), nil
 }
 
-// Members returns none, because only a running broker has them.
-func (*Store) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
-	return nil, nil
-}
-
 func (s *Store) Name() string { return strings.Join(s.LogDirs(), ",") }
 
 func (s *Store) Partition(_ context.Context, tp logstore.TopicPartition) (source.Partition, error) {
@@ -107,11 +103,6 @@ func (s *Store) Partitions(context.Context) []source.Partition {
 func (s *Store) TopicLog(_ context.Context, name string) (source.TopicLog, error) {
 	t, err := s.Store.TopicLog(name)
 	return localTopic{t}, err
-}
-
-func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
-	r, err := s.Store.OpenGroup(group, tp, f)
-	return source.NewGroupReader(r), err
 }
 
 func (s *Store) Topic(_ context.Context, name string) (logstore.Topic, error) {
@@ -155,22 +146,4 @@ func (s *Store) Configure(_ context.Context, topic string, change config.Change)
 
 func (s *Store) CheckConfig(_ context.Context, _ string, change config.Change) error {
 	return change.Validate()
-}
-
-func (s *Store) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
-
-func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
-	return s.Store.Group(name)
-}
-
-func (s *Store) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
-	return s.Store.GroupPosition(group, tp)
-}
-
-func (s *Store) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
-	return s.Store.CommitOffsets(group, offsets)
-}
-
-func (s *Store) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
-	return s.Store.DeleteOffsets(group, partitions...)
 }

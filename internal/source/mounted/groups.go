@@ -73,7 +73,7 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 
 // Members implements source.GroupAdmin.
 func (m *Mount) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
-	if m.isCluster() {
+	if m.isCluster() || m.status.Listen != nil {
 		return nil, source.ErrMembersUnknown
 	}
 	return nil, nil

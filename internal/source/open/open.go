@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -38,6 +39,15 @@ func Source(ctx context.Context, from Address, opts source.Options) (source.Sour
 // Stored opens log directories for Kafka's clients. If they are only read, new commits go to stateDir, or else to memory.
 func Stored(dirs []string, stateDir string, opts logstore.Options) (source.Stored, error) {
 	s, err := replicas.Open(dirs, stateDir, opts)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// StoredOf is like Stored, for a store that is already open. Closing the result leaves the store open.
+func StoredOf(store *logstore.Store, log *slog.Logger) (source.Stored, error) {
+	s, err := replicas.Borrow(store, log)
 	if err != nil {
 		return nil, err
 	}

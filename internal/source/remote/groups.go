@@ -169,7 +169,7 @@ func (s *Store) OpenGroup(ctx context.Context, group string, tp logstore.TopicPa
 	if err != nil {
 		return nil, err
 	}
-	return source.NewGroupReader(groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.text(f, view.From(at.Next))))), nil
+	return source.NewGroupReader(groups.NewReader(subscription{p, group}, at, textfile.OpenText(p.text(f, view.From(at.Next)))), nil), nil
 }
 
 // subscription implements groups.Subscription.

@@ -43,6 +43,9 @@ type listing struct {
 }
 
 func (s *Set) Catalog(fresh bool) *source.Catalog {
+	if s.own != nil {
+		return s.own.catalog()
+	}
 	const maxAge = time.Second
 	c, now := &s.catalog, time.Now()
 	last := c.current.Load()

@@ -95,6 +95,13 @@ func (l *Log) damage() int {
 	return l.files().CorruptBatches()
 }
 
+func (s *Set) Pending(group string) (map[logstore.TopicPartition]bool, error) {
+	if s.own == nil {
+		return nil, nil // nobody may ever end them, and consumers would wait forever
+	}
+	return s.own.GroupCoordinator().Pending(group)
+}
+
 func (s *Set) Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error {
 	if s.overlay == nil {
 		return s.stores[0].RecordCommits(group, commits)

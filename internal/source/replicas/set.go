@@ -3,6 +3,7 @@
 //
 //	set.go       opening the directories
 //	catalog.go   topics, and which disks have their partitions
+//	own.go       what is different for a store that this process writes to
 //	log.go       the choice of a replica, and lookups in it
 //	fetch.go     whole batches between two offsets
 //	verify.go    checking them before they are first sent, and converting old formats
@@ -16,6 +17,7 @@ package replicas
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -55,12 +57,30 @@ type Set struct {
 	stored  *groups.Groups
 	overlay *overlay
 	metrics metric.Collector
+	// own is nil unless the store is writable.
+	own *own
+	// borrowed is set if somebody else has opened the store, and closes it.
+	borrowed bool
+}
+
+func newSet(log *slog.Logger, skipCorrupt bool) *Set {
+	return &Set{log: cmp.Or(log, slog.New(slog.DiscardHandler)), skipCorrupt: skipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
+}
+
+// Borrow returns the source for a store that is open, such as that of a mount. Close leaves the store open.
+func Borrow(store *logstore.Store, log *slog.Logger) (*Set, error) {
+	s := newSet(log, store.SkipsCorrupt())
+	s.stores, s.borrowed = []*logstore.Store{store}, true
+	if _, err := s.identify(store.LogDirs()); err != nil {
+		return nil, err
+	}
+	return s, s.start("")
 }
 
 // Open opens log directories. If they are only read, new commits go to stateDir, or to memory if that is empty.
 func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err error) {
-	opts.Log, opts.MustExist = cmp.Or(opts.Log, slog.New(slog.DiscardHandler)), true
-	s := &Set{log: opts.Log, skipCorrupt: opts.SkipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
+	s := newSet(opts.Log, opts.SkipCorrupt)
+	opts.Log, opts.MustExist = s.log, true
 	stores, err := s.identify(dirs)
 	if err != nil {
 		return nil, err
@@ -81,8 +101,7 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 		}
 		s.stores = append(s.stores, store)
 	}
-	s.Catalog(true)
-	return s, s.openCommits(stateDir)
+	return s, s.start(stateDir)
 }
 
 // identify checks that the directories belong together, and returns those of each store.
@@ -153,12 +172,15 @@ func (s *Set) Info() source.StoredInfo { return s.info }
 
 func (s *Set) writable() bool { return s.stores[0].Writable() }
 
-// openCommits prepares the consumer groups.
-func (s *Set) openCommits(stateDir string) (err error) {
+// start finds the topics, and prepares the consumer groups.
+func (s *Set) start(stateDir string) (err error) {
 	if s.writable() {
-		s.info.Commits, s.metrics = s.info.LogDirs[0], local.New(s.stores[0]).Can.Metrics
+		if s.info.Commits, s.own = s.info.LogDirs[0], newOwn(s); !s.borrowed {
+			s.metrics = local.New(s.stores[0]).Can.Metrics
+		}
 		return nil
 	}
+	s.Catalog(true)
 	if len(s.stores) > 1 {
 		s.stored = s.bestGroups()
 	}
@@ -167,6 +189,13 @@ func (s *Set) openCommits(stateDir string) (err error) {
 		s.info.Commits, err = s.overlay.open(stateDir, s.info.ClusterID, s.log)
 	}
 	return err
+}
+
+func (s *Set) Ready(ctx context.Context) error {
+	if s.own != nil {
+		return s.own.transactions.Await(ctx)
+	}
+	return s.stores[0].AwaitGroups(ctx) // only a borrowed store is opened in the background
 }
 
 func (s *Set) Collect(to metric.To) {
@@ -180,8 +209,13 @@ func (s *Set) Close() error {
 	if s.overlay != nil {
 		errs = append(errs, s.overlay.close())
 	}
+	if s.own != nil {
+		s.own.transactions.Close()
+	}
 	for _, store := range s.stores {
-		errs = append(errs, store.Close())
+		if !s.borrowed {
+			errs = append(errs, store.Close())
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/activity"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
@@ -44,6 +45,15 @@ type Status struct {
 	Mirror *status.Summary `json:"mirror,omitempty"`
 	// Cluster describes the cluster that is mounted.
 	Cluster *Cluster `json:"cluster,omitempty"`
+	// Listen is set if the mount also serves Kafka's clients.
+	Listen *Listening `json:"listen,omitempty"`
+}
+
+// Listening describes where Kafka's clients connect, and those that have.
+type Listening struct {
+	Address  string `json:"address"`
+	Protocol string `json:"securityProtocol"`
+	activity.Endpoint
 }
 
 // TopicStatus describes a topic.

@@ -1,0 +1,74 @@
+package restore
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/source/transactions"
+	"klogfs/logstore/layout"
+)
+
+// readTransactions reads what the coordinator of a store has left. If it was killed, a transaction may be committed in
+// __transaction_state, and still lack its marker in some partitions.
+func (b *backup) readTransactions() {
+	if !transactions.IsUsed(b.store) {
+		return
+	}
+	next := transactions.NextProducerID(b.store.LogDirs(), slog.New(slog.DiscardHandler)) // verify reports a damaged file
+	if b.cluster.NextProducerID = max(b.cluster.NextProducerID, next); b.inUse {
+		return // the states would be outdated at once
+	}
+	b.transactions, b.unmarked = map[string]coordinator.TransactionState{}, map[int64]logcopy.Outcome{}
+	var damaged []string
+	for _, log := range b.transactionLogs() {
+		states, err := transactions.ReadStates(log, func(error) { damaged = append(damaged, log.Name()) })
+		if err != nil {
+			damaged = append(damaged, log.Name())
+		}
+		maps.Copy(b.transactions, states)
+	}
+	if len(damaged) > 0 {
+		b.transactions = nil
+		warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
+	}
+	for _, s := range b.transactions {
+		switch s.Status {
+		case coordinator.Ongoing, coordinator.PrepareAbort:
+			b.unmarked[s.ProducerID] = logcopy.Aborted
+		case coordinator.PrepareCommit:
+			if b.unmarked[s.ProducerID] = logcopy.Committed; b.until != nil && s.Updated > *b.until {
+				b.unmarked[s.ProducerID] = logcopy.Aborted
+			}
+		}
+	}
+}
+
+// transactionRecords returns the records for each partition of __transaction_state. They let the producers of a store go on
+// with the broker. All transactions are complete there, and a producer whose transaction was aborted is fenced.
+//
+// From other backups, each transactional.id gets a new producer ID. Its producer may have gone on after the backup's end.
+// And if a store was adopted, its logs have markers of coordinator epochs that would fence the new coordinator.
+func (r *restore) transactionRecords(now int64) map[int32][]logcopy.Record {
+	t, records := r.topics[layout.TransactionsTopic], map[int32][]logcopy.Record{}
+	if t == nil || t.adopted || r.until != nil {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.transactions)) {
+		s := r.transactions[id]
+		switch s.Status {
+		case coordinator.Ongoing:
+			s.Status, s.Epoch = coordinator.CompleteAbort, s.Epoch+1
+		case coordinator.PrepareAbort:
+			s.Status = coordinator.CompleteAbort
+		case coordinator.PrepareCommit:
+			s.Status = coordinator.CompleteCommit
+		}
+		s.Topics, s.Updated = nil, now // otherwise the IDs of an old backup would expire at once
+		number := coordinator.PartitionFor(id, t.partitions)
+		records[number] = append(records[number], logcopy.Record{Key: coordinator.TransactionalIDKey(id), Value: s.Value()})
+	}
+	return records
+}

@@ -1,0 +1,139 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+
+	"klogfs/batch"
+	"klogfs/internal/source/transactions"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// mostListedRecords limits the refused records that a response lists.
+const mostListedRecords = 5000
+
+// produce appends one batch to each partition. There are no replicas, so acks=all waits for no more than acks=1.
+func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
+	resp := kmsg.NewPtrProduceResponse()
+	resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
+	c.listedRecords.Store(0)
+	var syncing sync.WaitGroup
+	for i := range req.Topics {
+		t, answered := &req.Topics[i], &resp.Topics[i]
+		answered.Topic, answered.Partitions = t.Topic, make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
+		for j := range t.Partitions {
+			sent, answer := &t.Partitions[j], &answered.Partitions[j]
+			answer.Default()
+			answer.Partition, answer.BaseOffset = sent.Partition, -1
+			p, err := c.producedTo(req, logstore.TopicPartition{Topic: t.Topic, Partition: sent.Partition})
+			switch {
+			case err != nil:
+				c.refuseBatch(req, err, answer)
+			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && len(req.Topics)+len(t.Partitions) > 2:
+				c.syncing <- struct{}{}
+				syncing.Go(func() { // so the partitions share the wait for the disk
+					defer func() { <-c.syncing }()
+					c.appendBatch(req, p, sent.Records, answer)
+				})
+			default:
+				c.appendBatch(req, p, sent.Records, answer)
+			}
+		}
+	}
+	syncing.Wait()
+	if req.Acks != 0 {
+		return resp
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 { // such a producer notices only that its connection closes
+				c.cancel(fmt.Errorf("%w: %s", errRefusedWrite, text(p.ErrorMessage)))
+			}
+		}
+	}
+	return nil
+}
+
+// producedTo returns the partition for a batch of a request.
+func (c *conn) producedTo(req *kmsg.ProduceRequest, tp logstore.TopicPartition) (*logstore.Partition, error) {
+	if err := c.mayChange(tp.Topic); err != nil {
+		return nil, err
+	}
+	if req.Acks < -1 || req.Acks > 1 {
+		return nil, refuse(kerr.InvalidRequiredAcks, "acks is %d, but must be all, 1 or 0", req.Acks)
+	}
+	if tp.Topic == layout.MetadataTopic { // a store that was adopted still has it
+		return nil, kerr.UnknownTopicOrPartition
+	}
+	return c.writer.FindPartition(tp)
+}
+
+// appendBatch appends the batch of a client, and fills in the answer.
+func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent []byte, answer *kmsg.ProduceResponseTopicPartition) {
+	var info partition.AppendInfo
+	write := func() (err error) {
+		info, err = p.AppendBatch(sent)
+		return err
+	}
+	h, err := checkSent(req.Version, sent)
+	switch {
+	case err != nil:
+	case h.Attributes.Transactional():
+		producer := transactions.Producer{TransactionalID: text(req.TransactionID), ID: h.ProducerID, Epoch: h.ProducerEpoch}
+		err = c.writer.Transactions().Within(producer, p.TopicPartition(), write)
+	default:
+		err = write()
+	}
+	if err != nil {
+		c.refuseBatch(req, err, answer)
+		return
+	}
+	answer.BaseOffset, answer.LogStartOffset = info.FirstOffset, p.LogStartOffset()
+	if info.LogAppendTime != 0 {
+		answer.LogAppendTime = info.LogAppendTime
+	}
+	if !info.Duplicate {
+		c.counted.producedRecords.Add(int64(h.Count))
+	}
+}
+
+// checkSent refuses what a log would take, but not from a client. The log checks the rest.
+func checkSent(version int16, sent []byte) (batch.Header, error) {
+	const withZstd = 7
+	h, err := batch.ParseHeader(sent)
+	switch {
+	case err != nil:
+		return h, refuse(kerr.InvalidRecord, "the records are not a record batch: %v", err)
+	case h.Magic != batch.Magic:
+		return h, refuse(kerr.UnsupportedForMessageFormat, "message format %d is too old: use a client for Kafka 0.11 or later", h.Magic)
+	case h.Size() != len(sent):
+		return h, refuse(kerr.InvalidRecord, "a partition takes one whole batch in each request: it has %d bytes, but the records have %d", h.Size(), len(sent))
+	case h.Attributes.Control():
+		return h, refuse(kerr.InvalidRecord, "clients can't write control batches")
+	case h.Attributes.Codec() == batch.CodecZstd && version < withZstd:
+		return h, refuse(kerr.UnsupportedCompressionType, "zstd needs version %d of Produce", withZstd)
+	}
+	return h, nil
+}
+
+func (c *conn) refuseBatch(req *kmsg.ProduceRequest, err error, answer *kmsg.ProduceResponseTopicPartition) {
+	c.counted.refusedBatches.Add(1)
+	if answer.ErrorCode, answer.ErrorMessage = c.outcome(req, err); errors.Is(err, batch.ErrCRC) {
+		answer.ErrorCode = kerr.CorruptMessage.Code // the network may have damaged it, so the client tries again
+	}
+	refused, _ := errors.AsType[produce.RecordErrors](err)
+	for _, r := range refused {
+		// Small batches in many partitions could otherwise make a huge response.
+		if c.listedRecords.Add(1) <= mostListedRecords {
+			answer.ErrorRecords = append(answer.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: r.Index, ErrorMessage: new(r.Err.Error())})
+		}
+	}
+}

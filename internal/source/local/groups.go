@@ -1,0 +1,46 @@
+//nolint:revive // package source documents these methods
+package local
+
+import (
+	"context"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+)
+
+func (s *Store) OpenGroup(_ context.Context, group string, tp logstore.TopicPartition, f logstore.Format) (source.GroupReader, error) {
+	r, err := s.Store.OpenGroup(group, tp, f)
+	return source.NewGroupReader(r, func(commit func() error) error { return s.changeGroup(group, commit) }), err
+}
+
+func (s *Store) Groups(context.Context) ([]string, error) { return s.Store.Groups() }
+
+func (s *Store) Group(_ context.Context, name string) (map[logstore.TopicPartition]groups.Committed, error) {
+	return s.Store.Group(name)
+}
+
+func (s *Store) GroupPosition(_ context.Context, group string, tp logstore.TopicPartition) (groups.Position, error) {
+	return s.Store.GroupPosition(group, tp)
+}
+
+func (s *Store) CommitOffsets(_ context.Context, group string, offsets map[logstore.TopicPartition]int64) error {
+	return s.changeGroup(group, func() error { return s.Store.CommitOffsets(group, offsets) })
+}
+
+func (s *Store) DeleteOffsets(_ context.Context, group string, partitions ...logstore.TopicPartition) error {
+	return s.changeGroup(group, func() error { return s.Store.DeleteOffsets(group, partitions...) })
+}
+
+// Members returns none, because only a running broker has them.
+func (*Store) Members(context.Context, string) (map[logstore.TopicPartition]source.Member, error) {
+	return nil, nil
+}
+
+// changeGroup calls change unless the group has members, whose next commits would undo it.
+func (s *Store) changeGroup(group string, change func() error) error {
+	if s.Endpoint == nil || !s.Writable() {
+		return change()
+	}
+	return s.Endpoint.WithoutMembers(group, change)
+}

@@ -1,0 +1,128 @@
+package transactions
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// write appends a new state to __transaction_state, without a sync. With an error, the transaction is unchanged.
+func (t *transaction) write(next coordinator.TransactionState) error {
+	next.Updated = time.Now().UnixMilli()
+	if err := t.append(next.Value()); err != nil {
+		return err
+	}
+	t.setState(next)
+	return nil
+}
+
+// writeTombstone removes the transactional ID.
+func (t *transaction) writeTombstone() error {
+	err := t.append(nil)
+	if err == nil {
+		t.setState(coordinator.TransactionState{ProducerID: -1})
+	}
+	return err
+}
+
+func (t *transaction) setState(s coordinator.TransactionState) {
+	if t.state.Status == coordinator.Ongoing || t.isDecided() {
+		t.open.Add(-1)
+	}
+	t.state, t.partitions = s, map[logstore.TopicPartition]bool{}
+	if s.Status != coordinator.Ongoing && !t.isDecided() {
+		return // a broker may list those of the last transaction
+	}
+	t.open.Add(1)
+	for _, topic := range s.Topics {
+		for _, number := range topic.Partitions {
+			t.partitions[logstore.TopicPartition{Topic: topic.Topic, Partition: number}] = true
+		}
+	}
+}
+
+// byTopic returns partitions as a state lists them.
+func byTopic(partitions map[logstore.TopicPartition]bool) (topics []coordinator.TransactionTopic) {
+	numbers := map[string][]int32{}
+	for tp := range partitions {
+		numbers[tp.Topic] = append(numbers[tp.Topic], tp.Partition)
+	}
+	for _, name := range slices.Sorted(maps.Keys(numbers)) {
+		slices.Sort(numbers[name])
+		topics = append(topics, coordinator.TransactionTopic{Topic: name, Partitions: numbers[name]})
+	}
+	return topics
+}
+
+func (t *transaction) append(value []byte) error {
+	p, err := t.stateLog()
+	if err == nil {
+		_, err = p.Append(logstore.ProducerRecord{Key: coordinator.TransactionalIDKey(t.id), Value: value})
+	}
+	return err
+}
+
+func (t *transaction) syncState() error {
+	p, err := t.stateLog()
+	if err != nil {
+		return err
+	}
+	return p.Sync()
+}
+
+// stateLog returns the partition for the records of the transaction. They stay in one partition even if the topic grows,
+// because only there is their order known. The first call creates the topic.
+func (t *transaction) stateLog() (*logstore.Partition, error) {
+	const name = layout.TransactionsTopic
+	if p, err := t.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home}); err == nil {
+		return p, nil
+	}
+	err := t.store.CreateTopic(name, int32(t.config.Number(config.TransactionsPartitions)), map[string]string{
+		"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": t.config.Get(config.TransactionsSegmentBytes),
+	})
+	if err != nil && !errors.Is(err, logstore.ErrTopicExists) {
+		return nil, err
+	}
+	topic, err := t.store.Topic(name)
+	if err != nil {
+		return nil, err
+	}
+	t.home = coordinator.PartitionFor(t.id, int32(len(topic.Partitions)))
+	return t.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home})
+}
+
+// ReadStates returns the newest state of each transactional ID in a partition of __transaction_state. It calls damaged for
+// what it can't read, and goes on.
+func ReadStates(log *partition.Log, damaged func(error)) (map[string]coordinator.TransactionState, error) {
+	values := map[string][]byte{} // decoding all of them would take far longer
+	c := partition.Cursor{Log: log, Offset: log.LogStartOffset(), End: log.EndOffset(), Damaged: damaged}
+	defer c.Close()
+	for c.Next(func(r *batch.Record) {
+		if r.Value == nil {
+			delete(values, string(r.Key))
+		} else {
+			values[string(r.Key)] = append(values[string(r.Key)][:0], r.Value...)
+		}
+	}) {
+	}
+	states := make(map[string]coordinator.TransactionState, len(values))
+	for key, value := range values {
+		id, isID := coordinator.ParseTransactionalID([]byte(key))
+		if s, ok := coordinator.ParseTransactionState([]byte(key), value); ok && isID && s.ProducerID >= 0 {
+			states[id] = s
+		} else {
+			damaged(fmt.Errorf("%s: the record with the key %.100q is not the state of a transaction", log.Name(), key))
+		}
+	}
+	return states, cmp.Or(c.Err, log.Offline())
+}

@@ -1,0 +1,230 @@
+package transactions
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore"
+	"klogfs/logstore/condition"
+	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// A transaction is the state of a transactional ID.
+type transaction struct {
+	*Coordinator
+	id string
+	// timer fires when the next step without a request is due.
+	timer *time.Timer
+
+	// mu is held for reading while records of the transaction are appended.
+	mu sync.RWMutex
+	// state is that of the newest record. Its producer ID is −1 before the first one.
+	state      coordinator.TransactionState
+	partitions map[logstore.TopicPartition]bool
+	// home is the partition of __transaction_state with its records, or −1.
+	home int32
+	// unmarked has the partitions that still need the marker of a decided transaction.
+	unmarked []logstore.TopicPartition
+	// previous may still call Init, although the epoch has moved on: no other producer has taken its place.
+	previous  Producer
+	forgotten bool
+	problem   condition.Tracker
+}
+
+// add adds a transactional ID without a producer. The caller must hold mu.
+func (c *Coordinator) add(id string) *transaction {
+	t := &transaction{Coordinator: c, id: id, home: -1, state: coordinator.TransactionState{ProducerID: -1}}
+	t.timer = time.AfterFunc(math.MaxInt64, t.fire)
+	c.byID[id], c.bytes = t, c.bytes+idBytes+len(id)
+	return t
+}
+
+// unlock sets the timer for the state, and releases mu.
+func (t *transaction) unlock() {
+	defer t.mu.Unlock()
+	if t.state.ProducerID >= 0 {
+		t.timer.Reset(time.Until(t.due()))
+		return
+	}
+	t.timer.Stop()
+	t.forgotten = true
+	c := t.Coordinator
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.byID, t.id)
+	c.bytes -= idBytes + len(t.id)
+}
+
+func (t *transaction) producer() Producer { return Producer{t.id, t.state.ProducerID, t.state.Epoch} }
+
+func (t *transaction) check(p Producer) error {
+	switch {
+	case p.ID < 0 || p.ID != t.state.ProducerID:
+		return ErrUnknownProducer
+	case p.Epoch != t.state.Epoch || p.Epoch > lastEpoch:
+		return ErrFenced
+	}
+	return nil
+}
+
+func (t *transaction) isDecided() bool {
+	return t.state.Status == coordinator.PrepareCommit || t.state.Status == coordinator.PrepareAbort
+}
+
+// due returns the time of the next step without a request.
+func (t *transaction) due() time.Time {
+	switch {
+	case t.state.Status == coordinator.Ongoing:
+		return time.UnixMilli(t.state.Started + int64(t.state.Timeout))
+	case t.isDecided():
+		return time.Time{}
+	}
+	return time.UnixMilli(t.state.Updated + t.config.Number(config.TransactionalIDExpiration))
+}
+
+// fire aborts a transaction that has timed out, completes one that is decided, or forgets an idle ID.
+func (t *transaction) fire() {
+	if !t.beginTask() {
+		return
+	}
+	defer t.tasks.Done()
+	t.mu.Lock()
+	if t.forgotten {
+		t.mu.Unlock()
+		return
+	}
+	var err error
+	switch {
+	case time.Now().Before(t.due()):
+	case t.state.Status == coordinator.Ongoing:
+		err = t.abort("it has been open for longer than its transaction.timeout.ms")
+	case t.isDecided():
+		err = t.complete()
+	default:
+		err = t.writeTombstone()
+	}
+	if t.logError(err); err != nil {
+		t.timer.Reset(time.Second)
+		t.mu.Unlock()
+		return
+	}
+	t.unlock()
+}
+
+func (c *Coordinator) beginTask() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.tasks.Add(1)
+	}
+	return !c.closed
+}
+
+func (t *transaction) logError(err error) {
+	if err != nil {
+		err = fmt.Errorf("%.200q: %w", t.id, err)
+	}
+	t.problem.Report(t.log, slog.LevelError, "a transaction can't be ended", err)
+}
+
+// abort aborts an open transaction of a producer that may still be running. That producer must call Init before it goes on.
+func (t *transaction) abort(reason string) error {
+	p := t.producer()
+	if err := t.fence(); err != nil {
+		return err
+	}
+	t.previous = p
+	t.log.Warn("transaction aborted: "+reason, slog.String("transactional-id", t.id))
+	return nil
+}
+
+// fence decides to abort an open transaction, in an epoch that its producer doesn't have.
+func (t *transaction) fence() error {
+	return t.decide(coordinator.PrepareAbort, min(t.state.Epoch, lastEpoch)+1)
+}
+
+// decide writes PrepareCommit or PrepareAbort.
+func (t *transaction) decide(status int8, epoch int16) error {
+	if status == coordinator.PrepareCommit {
+		if err := t.syncPartitions(); err != nil {
+			return err
+		}
+	}
+	next := t.state
+	next.Status, next.Epoch = status, epoch
+	if err := t.write(next); err != nil {
+		return err
+	}
+	t.unmarked = slices.Collect(maps.Keys(t.partitions))
+	return nil
+}
+
+// writeMarkers writes the markers that a decided transaction lacks. A partition that fails doesn't hold up the others.
+func (t *transaction) writeMarkers() error {
+	kind := batch.ControlAbort
+	if t.state.Status == coordinator.PrepareCommit {
+		if err := t.syncState(); err != nil {
+			return err
+		}
+		kind = batch.ControlCommit
+	}
+	var failed error
+	t.unmarked = slices.DeleteFunc(t.unmarked, func(tp logstore.TopicPartition) bool {
+		err := t.withLog(tp, func(log *partition.Log) error { return log.EndTransaction(t.state.ProducerID, t.state.Epoch, kind) })
+		failed = cmp.Or(failed, err)
+		return err == nil
+	})
+	return failed
+}
+
+// complete takes a decided transaction to its end. It leaves any other as it is.
+func (t *transaction) complete() error {
+	if !t.isDecided() {
+		return nil
+	}
+	if err := t.writeMarkers(); err != nil {
+		return err
+	}
+	if err := t.syncPartitions(); err != nil {
+		return err
+	}
+	next := t.state
+	if next.Status, next.Topics = coordinator.CompleteAbort, nil; t.state.Status == coordinator.PrepareCommit {
+		next.Status = coordinator.CompleteCommit
+	}
+	return t.write(next)
+}
+
+// syncPartitions syncs several at a time, so that they share the commits of the file system's journal.
+func (t *transaction) syncPartitions() error {
+	var g errgroup.Group
+	g.SetLimit(16)
+	for tp := range t.partitions {
+		g.Go(func() error { return t.withLog(tp, (*partition.Log).Sync) })
+	}
+	return g.Wait()
+}
+
+// withLog calls a function with the log of a partition. As in Kafka, a transaction goes on without one that was deleted.
+func (c *Coordinator) withLog(tp logstore.TopicPartition, use func(*partition.Log) error) error {
+	p, err := c.store.FindPartition(tp)
+	if err == nil {
+		err = use(p.Files())
+	}
+	if errors.Is(err, logstore.ErrUnknownTopic) || errors.Is(err, logstore.ErrDeleted) {
+		return nil
+	}
+	return err
+}
