@@ -117,6 +117,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/produce.sh
 	internal/test/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.

@@ -1,5 +1,6 @@
 # The examples source this file. It finds or builds klogfs ($klogfs), mounts a
-# store ($work/data) on $mnt, and removes everything when the script exits.
+# store ($work/data) on $mnt, and removes everything when the script exits. If $listen is set, the mount also
+# accepts Kafka's clients there.
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-example.XXXXXX")
 mnt=$work/mnt
@@ -37,7 +38,7 @@ mkdir "$mnt"
 # With job control the daemon gets its own process group. So Ctrl-C reaches only
 # the script, which then stops the daemon.
 set -m
-"$klogfs" mount --log-level warn "$work/data" "$mnt" 2>"$work/log" &
+"$klogfs" mount --log-level warn ${listen:+--listen "$listen"} "$work/data" "$mnt" 2>"$work/log" &
 daemon=$!
 set +m
 until mountpoint -q "$mnt"; do

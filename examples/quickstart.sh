@@ -5,6 +5,7 @@
 #   examples/quickstart.sh --stay    keeps the mount until Ctrl-C, so that you can try more
 set -euo pipefail
 
+listen=127.0.0.1:0 # a free port
 . "$(dirname "$0")/common.sh"
 
 # --- the example -------------------------------------------------------------
@@ -29,6 +30,15 @@ run readlink demo-0/time/-1m
 echo "# See the files that a Kafka broker would have on its disk:"
 run ls -l raw/demo-0/
 
+address=$(sed -n 's/.*"address": "\(.*\)".*/\1/p' "$mnt/status.json")
+echo "# Kafka's clients can use the same store, on $address:"
+produce="echo 'from kcat' | kcat -b $address -t demo -P && tail -n 1 demo-0/values"
+if command -v kcat >/dev/null; then
+	run "$produce"
+else
+	printf '# kcat is not installed, so this line is only shown:\n#   %s\n\n' "$produce"
+fi
+
 if [ "${1:-}" = --stay ]; then
 	trap 'echo; echo "Unmounting and deleting the store."; quit 0' INT
 	cat <<END
@@ -41,6 +51,7 @@ Try these commands in another terminal:
   cat demo-0/offset/latest; echo
   cat demo-0/time/-1h..
   mkdir topics/orders && seq 100000 > orders-0/write && tail -n 1 orders-0/values
+  kcat -b $address -t demo -C -e
   tail -f demo-0/values    # prints new records until Ctrl-C
 
 Press Ctrl-C here to unmount and to delete the store.

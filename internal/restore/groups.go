@@ -97,7 +97,7 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 		for key, c := range l.commits {
 			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).log.End)
 			r.groups[key], names[c.Group] = c, true
-			if c.late && r.Until != nil {
+			if c.late && (r.Until != nil || !r.store.IsMirror()) {
 				late = append(late, c.Group)
 			}
 		}
@@ -118,7 +118,11 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 		}
 	}
 	warnOf(r.Warn, lost, "share groups can't be restored into an existing cluster: %s")
-	warnOf(r.Warn, late, "some offsets of these groups are newer than --until, because the backup has no older ones: %s")
+	if r.Until != nil {
+		warnOf(r.Warn, late, "some offsets of these groups are newer than --until, because the backup has no older ones: %s")
+	} else {
+		warnOf(r.Warn, late, "the store is in use, and some offsets of these groups are newer than the restored transactions: %s; restore it again, or stop its daemon first")
+	}
 	return nil
 }
 

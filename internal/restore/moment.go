@@ -40,8 +40,10 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	b.until, b.committing = opts.Until, sync.OnceValues(b.readCommitting)
 	if b.inUse && transactions.IsUsed(b.store) && len(b.transactionLogs()) > 0 {
 		// The logs of a store aren't behind anything, but they are taken one after the other.
+		pause := time.Millisecond
 		return b.takeMoment(func() (bool, error) {
-			err := timelimit.Sleep(ctx, 200*time.Millisecond)
+			pause *= 4
+			err := timelimit.Sleep(ctx, pause)
 			return err == nil, err
 		})
 	}

@@ -40,6 +40,8 @@ type conn struct {
 	login       login
 	// head has the header of the response to the current request, with room for its size.
 	head []byte
+	// pooled has the current request if that is from a pool.
+	pooled *[]byte
 	// listedRecords counts the refused records of the current Produce.
 	listedRecords atomic.Int32
 }
@@ -69,7 +71,7 @@ func (c *conn) serve() (err error) {
 		if err == nil {
 			err = c.answer(request)
 		}
-		if c.memory.release(c, 0); err != nil {
+		if c.releaseRequest(); err != nil {
 			return err
 		}
 	}

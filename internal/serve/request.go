@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math/bits"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -46,7 +48,11 @@ func (c *conn) readRequest() ([]byte, error) {
 		return nil, err
 	}
 	_, _ = c.in.Discard(4) // these bytes are buffered
-	request, err := c.readBody(size)
+	read := c.readBody
+	if key == produceKey && size > smallMessage && size <= mostPooled {
+		read = c.readPooled
+	}
+	request, err := read(size)
 	return request, timeoutAs(err, errStalled)
 }
 
@@ -94,6 +100,44 @@ func (c *conn) readBody(size int64) ([]byte, error) {
 		}
 	}
 	return body, nil
+}
+
+// mostPooled is the size of the largest Produce that is read into a buffer from a pool. Clients send about 1 MB at most
+// by default. Nothing keeps a part of such a request after its answer.
+const mostPooled = 2 << 20
+
+// pools has buffers by the number of bits in their size.
+var pools [22]sync.Pool
+
+// readPooled is like readBody, but takes all memory at once. Growing a new buffer for each request would cost more than storing its records.
+func (c *conn) readPooled(size int64) ([]byte, error) {
+	class := bits.Len64(uint64(size - 1))
+	if err := c.memory.take(c, 1<<class); err != nil {
+		return nil, err
+	}
+	if c.pooled, _ = pools[class].Get().(*[]byte); c.pooled == nil {
+		c.pooled = new(make([]byte, 1<<class))
+	}
+	body := (*c.pooled)[:size]
+	for rest := body; len(rest) > 0; {
+		if err := c.tcp.SetReadDeadline(time.Now().Add(c.stallTime())); err != nil {
+			return nil, err
+		}
+		n, err := io.ReadFull(c.in, rest[:min(len(rest), mostAtOnce)])
+		if rest = rest[n:]; err != nil {
+			return nil, err
+		}
+	}
+	return body, nil
+}
+
+// releaseRequest returns the memory of a request that is answered.
+func (c *conn) releaseRequest() {
+	if c.pooled != nil {
+		pools[bits.Len(uint(len(*c.pooled)-1))].Put(c.pooled)
+		c.pooled = nil
+	}
+	c.memory.release(c, 0)
 }
 
 // header is the header of a request.

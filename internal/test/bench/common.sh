@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What peers.sh, search.sh, schemas.sh and serve.sh share: a directory to work in, a broker, a store, and a clock.
+# What the scripts in this directory share: a directory to work in, a broker, a store, and a clock.
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 repo=$(cd "$here/../../.." && pwd)
@@ -86,6 +86,8 @@ start_broker() {
 		controller.quorum.bootstrap.servers=127.0.0.1:$controller
 		log.dirs=$work/kafka
 		offsets.topic.replication.factor=1
+		transaction.state.log.replication.factor=1
+		transaction.state.log.min.isr=1
 		log.segment.delete.delay.ms=100
 	END
 	java_main kafka.tools.StorageTool format --standalone -t "$(java_main kafka.tools.StorageTool random-uuid)" \
@@ -139,6 +141,10 @@ timed() {
 	to=${EPOCHREALTIME/[.,]/}
 	echo $(((to - from) / 1000)) >>"$results/$name"
 }
+
+# cpu PID prints the nanoseconds that a process's threads have run.
+cpu() { cat "/proc/$1"/task/*/schedstat | awk '{ sum += $1 } END { printf "%.0f", sum }'; }
+peak() { awk '/^VmHWM/ { printf "%d MiB", $2 / 1024 }' "/proc/$1/status"; }
 
 median() { sort -n "$results/$1" | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
 

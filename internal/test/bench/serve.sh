@@ -14,10 +14,6 @@ launch_serve() {
 }
 stop() { kill "$1"; wait "$1" || [ $? = 143 ]; }
 
-# cpu PID prints the nanoseconds that a process's threads have run.
-cpu() { cat "/proc/$1"/task/*/schedstat | awk '{ sum += $1 } END { printf "%.0f", sum }'; }
-peak() { awk '/^VmHWM/ { printf "%d MiB", $2 / 1024 }' "/proc/$1/status"; }
-
 # measure NAME PID TIMES COMMAND...: times a command that reads the log TIMES times from a server, and the server's CPU.
 measure() {
 	local name=$1 pid=$2 gb before

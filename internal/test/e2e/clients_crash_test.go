@@ -146,3 +146,38 @@ func (c *clients) startAfterCut(moment int64, content *os.File) (map[string]acke
 	}
 	return flushed, whole
 }
+
+// TestRestoreUnderClients restores a store while its producers work, and after its daemon was killed. Each result must
+// have what was acknowledged before, and only whole transactions with their offsets.
+func TestRestoreUnderClients(t *testing.T) {
+	require(t, "/dev/fuse", "bash")
+	rng, c, store, point := fixture.Rand(6), newClients(t), t.TempDir(), t.TempDir()
+	flags := append(c.mountFlags(), "-c", "log.cleaner.enable=false") // it could remove the commits of the moment, which gets a warning
+	daemon := mountForWork(t, store, point, flags...)
+	c.createTopics(point)
+	ctx, stop := context.WithCancel(t.Context())
+	wait, moments := c.work(ctx, rng, math.MaxInt), map[string]int64{}
+	restore := func() {
+		target := filepath.Join(t.TempDir(), "restored")
+		moments[target] = c.now()
+		if out, err := exec.Command("klogfs", "restore", store, target).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	}
+	for round := range crashes(t, 12, 50) {
+		if c.awaitTransaction(); round%4 == 0 {
+			restore()
+		}
+		time.Sleep(time.Duration(rng.Int64N(10e6)))
+		_ = daemon.Process.Kill()
+		cleanUpKilled(t, daemon, point)
+		restore()
+		daemon = mountForWork(t, store, point, flags...)
+	}
+	stop()
+	wait()
+	unmount(t, daemon, point)
+	for target, moment := range moments {
+		c.verify(target, moment)
+	}
+}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -119,6 +121,38 @@ func TestFailedFlushMessages(t *testing.T) {
 	}
 	if err := s.Close(); !errors.Is(err, partition.ErrOffline) {
 		t.Errorf("close: %v", err)
+	}
+}
+
+// TestWritersShareSyncs holds up a sync for flush.messages. Other writers must append meanwhile, and need one more sync together.
+// A batch that is sent again must wait for the sync of its original.
+func TestWritersShareSyncs(t *testing.T) {
+	d := &faultDisk{}
+	p := teststore.NewTopic(t, openStore(t, t.TempDir(), logstore.Options{Disk: d}), "t", map[string]string{"flush.messages": "1"})
+	teststore.Produce(t, p, "first")
+	var syncs, acknowledged atomic.Int32
+	release := make(chan struct{})
+	d.set(func(op, name string) error {
+		if op == "sync" && strings.HasSuffix(name, layout.SuffixLog) && syncs.Add(1) == 1 {
+			<-release
+		}
+		return nil
+	})
+	var writers sync.WaitGroup
+	for i := range 20 {
+		raw := testbatch.Sent(t, now(), false, int64(i/2), 0, 0, 1)
+		writers.Go(func() {
+			if _, err := p.AppendBatch(raw); err != nil {
+				t.Error(err)
+			}
+			acknowledged.Add(1)
+		})
+	}
+	fixture.Eventually(t, func() bool { return p.EndOffset() == 11 && syncs.Load() == 1 })
+	early := acknowledged.Load()
+	close(release)
+	if writers.Wait(); early > 0 || syncs.Load() > 2 || p.Status().RecoveryPoint != 11 {
+		t.Errorf("%d were acknowledged early, and %d syncs went up to %d", early, syncs.Load(), p.Status().RecoveryPoint)
 	}
 }
 

@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# Compares producers that write to klogfs serve and to a broker. It prints a Markdown table.
+#
+# ROUNDS, LINES and KLOGFS are as for peers.sh. Each result is the median of all rounds, in which the servers take turns.
+# Two rounds before these warm up the broker's JVM.
+set -euo pipefail
+# shellcheck source=common.sh
+. "$(dirname "$0")/common.sh"
+
+rawproduce() { "$work/bin/rawproduce" "$1" "$addr" "$topic" "$2"; }
+note() { echo "$2" >>"$results/$1"; }
+
+# new_topic FLAG...: creates $topic in place of the last one, and waits until the disk is idle.
+new_topic() {
+	[ ! -e "$work/topic.$server" ] || "$klogfs" topic delete "kafka://$addr" --topic "$(cat "$work/topic.$server")" >/dev/null
+	topic=t$((++topics))
+	echo "$topic" >"$work/topic.$server"
+	"$klogfs" topic create "kafka://$addr" --topic "$topic" --partitions 1 "$@" >/dev/null
+	echo first | kcat -P -b "$addr" -t "$topic"
+	sleep 0.3
+	sync
+}
+
+# load NAME COMMAND...: runs a command that produces the input. If it prints a time, that counts instead of its own.
+load() {
+	local name=$1.$server before ms
+	new_topic
+	before=$(cpu "$pid")
+	timed "$name.ms" "${@:2}" <"$input" >"$work/got"
+	ms=$(cat "$results/$name.ms" "$work/got" | tail -n 1)
+	note "$name.rate" "$(awk -v size="$size" -v ms="$ms" 'BEGIN { print size / ms / 1e3 }')"
+	note "$name.cpu" "$(awk -v size="$size" -v ns=$(($(cpu "$pid") - before)) 'BEGIN { print ns / size }')"
+	[ "$(kcat -Q -b "$addr" -t "$topic:0:-1" | awk '{ print $NF }')" = $((lines + 1)) ] || die "$name has stored another number of records"
+}
+
+with_kcat() { kcat -P -b "$addr" -t "$topic" -X enable.idempotence=true -X queue.buffering.max.messages=1000000 -l "$input"; }
+with_franz() { client "$topic" produce "$1"; }
+with_java() {
+	java -Xmx512m -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" org.apache.kafka.tools.ProducerPerformance \
+		--bootstrap-server "$addr" --topic "$topic" --num-records "$lines" --record-size $((size / lines)) --throughput -1 >"$work/java.log"
+}
+
+all_work() {
+	local median high
+	load large rawproduce batches 1000000
+	load small rawproduce batches 16384
+	load kcat with_kcat
+	load franz with_franz none
+	load zstd with_franz zstd
+	load java with_java
+	new_topic
+	rawproduce latency 3000 >"$work/got"
+	read -r median high <"$work/got"
+	note "median.$server" "$median"
+	note "high.$server" "$high"
+	note "single.$server" "$(rawproduce single 32000)"
+	note "transactions.$server" "$(rawproduce transactions 500)"
+	new_topic --config flush.messages=1
+	note "flushed.$server" "$(rawproduce single 4800)"
+}
+on_klogfs() { server=klogfs addr=$served pid=$daemon all_work; }
+on_broker() { server=broker pid=$broker all_work; }
+
+cell() { printf ' %.0f MB/s, %.2f s/GB |' "$(median "$1.rate")" "$(median "$1.cpu")"; }
+row() { echo "| $1 |$(cell "$2.klogfs")$(cell "$2.broker")"; }
+plain() { echo "| $1 | $(median "$2.klogfs")$3 | $(median "$2.broker")$3 |"; }
+
+prepare
+go build -o "$work/bin/" ./internal/test/bench/rawproduce
+size=$(stat -c %s "$input") served=127.0.0.1:$(free_port) topics=0
+"$klogfs" serve --create --allow-delete --listen "$served" "$data" 2>"$work/klogfs.log" &
+daemon=$!
+for ((round = -1; round <= rounds; round++)); do
+	((round != 1)) || rm "$results"/*
+	both on_klogfs on_broker
+done
+
+echo "| work | klogfs | broker |"
+echo "| --- | --- | --- |"
+row "raw batches of 1 MB" large
+row "raw batches of 16 KB" small
+row kcat kcat
+row franz-go franz
+row "franz-go, zstd" zstd
+row "\`kafka-producer-perf-test.sh\`" java
+plain "single records of 16 producers" single /s
+plain "the same with \`flush.messages=1\`" flushed /s
+plain "transactions of one producer" transactions /s
+plain "one record to a waiting fetch, median" median " µs"
+plain "the same, 99th percentile" high " µs"
+echo "| peak memory | $(peak "$daemon") | $(peak "$broker") |"
