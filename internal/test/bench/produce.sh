@@ -70,6 +70,10 @@ go build -o "$work/bin/" ./internal/test/bench/rawproduce
 size=$(stat -c %s "$input") served=127.0.0.1:$(free_port) topics=0
 "$klogfs" serve --create --allow-delete --listen "$served" "$data" 2>"$work/klogfs.log" &
 daemon=$!
+until grep -q "serving on" "$work/klogfs.log"; do
+	kill -0 "$daemon" 2>/dev/null || die "klogfs has exited: $(cat "$work/klogfs.log")"
+	sleep 0.05
+done
 for ((round = -1; round <= rounds; round++)); do
 	((round != 1)) || rm "$results"/*
 	both on_klogfs on_broker
