@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"sync"
 
 	"klogfs/batch"
@@ -26,6 +27,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 	resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
 	c.listedRecords.Store(0)
 	var syncing sync.WaitGroup
+	awaited := false
 	for i := range req.Topics {
 		t, answered := &req.Topics[i], &resp.Topics[i]
 		answered.Topic, answered.Partitions = t.Topic, make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
@@ -44,11 +46,14 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 					c.appendBatch(req, p, sent.Records, answer)
 				})
 			default:
+				awaited = awaited || p.Files().Awaited()
 				c.appendBatch(req, p, sent.Records, answer)
 			}
 		}
 	}
-	syncing.Wait()
+	if syncing.Wait(); awaited {
+		runtime.Gosched() // so a waiting fetch runs on this thread, and doesn't wait for another one to wake up
+	}
 	if req.Acks != 0 {
 		return resp
 	}

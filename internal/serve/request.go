@@ -49,7 +49,7 @@ func (c *conn) readRequest() ([]byte, error) {
 	}
 	_, _ = c.in.Discard(4) // these bytes are buffered
 	read := c.readBody
-	if key == produceKey && size > smallMessage && size <= mostPooled {
+	if key == produceKey && size > smallRequest && size <= mostPooled && c.login.done {
 		read = c.readPooled
 	}
 	request, err := read(size)
@@ -112,8 +112,10 @@ var pools [22]sync.Pool
 // readPooled is like readBody, but takes all memory at once. Growing a new buffer for each request would cost more than storing its records.
 func (c *conn) readPooled(size int64) ([]byte, error) {
 	class := bits.Len64(uint64(size - 1))
-	if err := c.memory.take(c, 1<<class); err != nil {
-		return nil, err
+	if size > smallMessage {
+		if err := c.memory.take(c, 1<<class); err != nil {
+			return nil, err
+		}
 	}
 	if c.pooled, _ = pools[class].Get().(*[]byte); c.pooled == nil {
 		c.pooled = new(make([]byte, 1<<class))

@@ -165,10 +165,7 @@ func (g *getter) addAborted(s *segment.Segment) (err error) {
 
 // getFrom takes the batches of a segment. It takes none if all are below the offset.
 func (g *getter) getFrom(s *segment.Segment) error {
-	if err := g.verified.check(s); err != nil {
-		return err
-	}
-	pos, err := s.SeekOffset(g.Offset)
+	pos, err := g.seek(s)
 	if err != nil {
 		return err
 	}
@@ -179,6 +176,18 @@ func (g *getter) getFrom(s *segment.Segment) error {
 	g.set.verifying <- struct{}{}
 	defer func() { <-g.set.verifying }()
 	return g.verify(s, pos, known.stop)
+}
+
+// seek returns the position of a batch at or before the offset.
+func (g *getter) seek(s *segment.Segment) (int64, error) {
+	own := g.log.Writable()
+	if err := g.verified.check(s, own); err != nil {
+		return 0, err
+	}
+	if pos, ok := g.verified.after(s, g.Offset); ok && own {
+		return pos, nil
+	}
+	return s.SeekOffset(g.Offset)
 }
 
 // takeVerified takes batches of a span that has the offset. It reads only the headers near their beginning and their end.

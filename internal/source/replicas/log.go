@@ -138,8 +138,10 @@ func (r *replica) refreshed() *replica {
 		var epoch int32
 		epoch, now.err = log.LeaderEpoch()                    // after the end, so that it covers all batches below
 		now.Epoch, now.elected = max(now.Epoch, epoch), epoch // clients ignore metadata with a lower one
-		if epochs, _ := log.ReadEpochs(); len(epochs) > 0 {   // without them, only the batches tell
-			now.elected = partition.EpochAt(epochs, now.End)
+		if !log.Writable() {                                  // an own store has no other replica
+			if epochs, _ := log.ReadEpochs(); len(epochs) > 0 { // without them, only the batches tell
+				now.elected = partition.EpochAt(epochs, now.End)
+			}
 		}
 	}
 	if now.err != nil {

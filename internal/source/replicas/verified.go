@@ -21,7 +21,7 @@ type verified struct {
 type verifiedFile struct {
 	// spans are in order, and don't touch each other.
 	spans []span
-	// file describes the file at the time since, before the first span was added.
+	// file describes the file before the first span was added, or after an own append. since is the time of the former.
 	file  disk.Info
 	since time.Time
 }
@@ -42,8 +42,8 @@ const (
 )
 
 // check forgets the spans of a segment if they are old, or if the file has changed. A file that has grown may also have been
-// overwritten. Call it before the other methods.
-func (v *verified) check(s *segment.Segment) error {
+// overwritten, unless this process appends to it. Call it before at and add.
+func (v *verified) check(s *segment.Segment, appended bool) error {
 	f, err := s.File.Acquire()
 	if err != nil {
 		return err
@@ -55,6 +55,9 @@ func (v *verified) check(s *segment.Segment) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	known := v.of[s]
+	if known != nil && appended && now.Size > known.file.Size {
+		known.file = now
+	}
 	if known == nil || time.Since(known.since) > verifiedFor || now.Size != known.file.Size || !now.ModTime.Equal(known.file.ModTime) {
 		if v.of == nil {
 			v.of = map[*segment.Segment]*verifiedFile{}
@@ -75,6 +78,18 @@ func (v *verified) at(s *segment.Segment, pos int64) span {
 		}
 	}
 	return span{}
+}
+
+// after returns the position of the batch with an offset if the last span ends there. That is where a consumer waits.
+func (v *verified) after(s *segment.Segment, offset int64) (pos int64, ok bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	f := v.of[s]
+	if f == nil || len(f.spans) == 0 {
+		return 0, false
+	}
+	last := f.spans[len(f.spans)-1]
+	return last.stop, last.next == offset
 }
 
 // add adds a span, and joins it with those that it touches.
