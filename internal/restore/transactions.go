@@ -34,15 +34,23 @@ func (b *backup) readTransactions() {
 		b.transactions = nil
 		warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	}
+	// A copy of a store that was in use has each log from another moment.
+	_, unclean := b.store.RootFile(layout.CleanShutdownFile)
+	staggered := unclean != nil && slices.ContainsFunc(b.store.LogDirs(), transactions.IsCopy)
 	for _, s := range b.transactions {
 		switch s.Status {
 		case coordinator.Ongoing, coordinator.PrepareAbort:
-			b.unmarked[s.ProducerID] = logcopy.Aborted
+			if !staggered { // otherwise the outcome stays unknown, which gets a warning
+				b.unmarked[s.ProducerID] = logcopy.Aborted
+			}
 		case coordinator.PrepareCommit:
 			if b.unmarked[s.ProducerID] = logcopy.Committed; b.until != nil && s.Updated > *b.until {
 				b.unmarked[s.ProducerID] = logcopy.Aborted
 			}
 		}
+	}
+	if staggered {
+		b.transactions = nil // their producers may have gone on
 	}
 }
 

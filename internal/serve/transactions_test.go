@@ -77,16 +77,19 @@ func (p *transactional) end(commit bool) int16 {
 // committed returns the values that a consumer with read_committed gets from a topic now.
 func (s *testServer) committed(topic string) string {
 	s.tb.Helper()
-	req := fetchRequest(topic, 0)
-	req.IsolationLevel = readCommitted
-	answer := s.dial().fetch(req)
-	got, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{IsolationLevel: kgo.ReadCommitted()}, &answer, kgo.DefaultDecompressor(), nil)
-	if got.Err != nil {
-		s.tb.Fatal(got.Err)
-	}
 	var values []string
-	for _, r := range got.Records {
-		values = append(values, string(r.Value))
+	for next, end := int64(0), int64(1); next < end; {
+		req := fetchRequest(topic, next)
+		req.IsolationLevel = readCommitted
+		answer := s.dial().fetch(req)
+		var got kgo.FetchPartition
+		got, next = kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: kgo.ReadCommitted()}, &answer, kgo.DefaultDecompressor(), nil)
+		if end = answer.LastStableOffset; got.Err != nil {
+			s.tb.Fatal(got.Err)
+		}
+		for _, r := range got.Records {
+			values = append(values, string(r.Value))
+		}
 	}
 	return strings.Join(values, " ")
 }

@@ -30,6 +30,23 @@ type file struct {
 	Boot string `json:"boot"`
 }
 
+func readFile(dir string) (f file, _ error) {
+	text, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile))
+	if err != nil {
+		return f, err
+	}
+	err = json.Unmarshal(text, &f)
+	return f, err
+}
+
+// IsCopy reports whether a log directory may be another one than that in which transactions were last begun.
+func IsCopy(dir string) bool {
+	f, _ := readFile(dir) // then it is unknown
+	then, _, _ := strings.Cut(f.Boot, " ")
+	now, _, _ := strings.Cut(bootOf(dir), " ")
+	return then == "" || then != now
+}
+
 // IsUsed reports whether producers have used a store. It may then have transactions to finish.
 func IsUsed(store *logstore.Store) bool {
 	return slices.ContainsFunc(store.LogDirs(), func(dir string) bool {
@@ -62,11 +79,7 @@ const farID = 1 << 61
 func (ids *producerIDs) read(dirs []string, log *slog.Logger) {
 	ids.sameBoot = true
 	for _, dir := range dirs {
-		var f file
-		text, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile))
-		if err == nil {
-			err = json.Unmarshal(text, &f)
-		}
+		f, err := readFile(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("can't read "+layout.ProducersFile+", so new producer IDs follow the clock and the logs", slog.String("log-dir", dir), slog.Any("cause", err))
 		}
@@ -130,7 +143,7 @@ func write(dirs []string, next int64, withBoot bool) error {
 }
 
 // bootOf returns a text that changes if a directory may have lost what wasn't synced: when the machine restarts, when its
-// disk is attached again, or when it is copied. The text is empty if that can't be told.
+// disk is attached again, or when it is copied. It begins with the inode number, and is empty if the machine doesn't tell its boot.
 func bootOf(dir string) string {
 	var st unix.Stat_t
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
@@ -138,7 +151,7 @@ func bootOf(dir string) string {
 		return ""
 	}
 	device := fmt.Sprintf("%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))
-	parts := []string{string(bytes.TrimSpace(boot)), device, strconv.FormatUint(st.Ino, 10)}
+	parts := []string{strconv.FormatUint(st.Ino, 10), device, string(bytes.TrimSpace(boot))}
 	for _, name := range []string{"/diskseq", "/../diskseq"} { // of a disk, or of the disk around a partition
 		if attached, err := os.ReadFile("/sys/dev/block/" + device + name); err == nil {
 			parts = append(parts, string(bytes.TrimSpace(attached)))

@@ -17,6 +17,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/transactions"
+	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -152,4 +154,35 @@ func (r *restored) checkGoesOn(p kadm.DescribedTransaction, may bool) {
 		}
 		return nil
 	})
+}
+
+// TestApplicationsPage runs the commands of docs/applications.md, and checks what it says of Kafka's tools.
+func TestApplicationsPage(t *testing.T) {
+	t.Parallel()
+	fixture.Require(t, "/dev/fuse", "bash")
+	scripts, addr, dir := kafkatest.Require(t).Scripts(t), kafkatest.ReserveAddr(t), t.TempDir()
+	newKafkaClient(t, addr).newPageShell(dir, "127.0.0.1:9092", addr).MustRun(t, console.Load(t, "docs/applications.md", "Applications on a store")...)
+
+	r := &restored{kafkaClient: newEndpoint(t, "--allow-delete", filepath.Join(dir, "data")).kafkaClient, scripts: scripts}
+	r.shell("echo java | kafka-console-producer.sh --bootstrap-server $SERVER --topic orders")
+	r.shell("echo kcat | kcat -b $SERVER -P -t orders -X transactional.id=checkout")
+	for _, step := range [][2]string{
+		{"kafka-topics.sh --create --topic prices --partitions 2 --config cleanup.policy=compact", "Created topic prices"},
+		{"kafka-topics.sh --alter --topic prices --partitions 3", ""},
+		{"kafka-configs.sh --alter --topic prices --add-config flush.messages=1", "Completed"},
+		{"kafka-topics.sh --describe --topic prices", "PartitionCount: 3"},
+		{"kafka-topics.sh --delete --topic prices", ""},
+		{"kafka-consumer-groups.sh --delete --group billing", "successful"},
+		{"kafka-transactions.sh describe --transactional-id checkout", "CompleteCommit"},
+		{"kafka-topics.sh --create --topic safe --replication-factor 3", "klogfs is one node without replication"},
+		{"kafka-acls.sh --add --allow-principal User:ana --topic orders", "klogfs has no ACLs"},
+		{"kafka-console-consumer.sh --topic orders --command-property group.protocol=consumer", "group.protocol=classic"},
+	} {
+		tool, args, _ := strings.Cut(step[0], " ")
+		checkContains(t, step[0], r.shell(tool+" --bootstrap-server $SERVER "+args+" 2>&1 || true"), step[1])
+	}
+	if topics := r.listTopics(); topics.Has("prices") || topics.Has("safe") {
+		t.Errorf("the topics are %v", topics.Names())
+	}
+	checkEqual(t, "orders", r.kcat("orders", 0), []byte("tea\nmilk\njava\nkcat\n"))
 }
