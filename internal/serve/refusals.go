@@ -6,10 +6,12 @@ import (
 	"log/slog"
 	"strings"
 
-	"klogfs/logstore/layout"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
 )
 
 // A refusal is an error with a code and a message for the client.
@@ -69,4 +71,15 @@ func (c *conn) outcome(req kmsg.Request, err error) (int16, *string) {
 		message = known.Description
 	}
 	return code, new(strings.ToValidUTF8(message[:min(len(message), longest)], "\uFFFD"))
+}
+
+// topicToChange returns a topic that exists, and that clients may change.
+func (c *conn) topicToChange(name string) (*source.StoredTopic, error) {
+	if err := c.mayChange(name); err != nil {
+		return nil, err
+	}
+	if t := c.source.Catalog(false).ByName[name]; t != nil {
+		return t, nil
+	}
+	return nil, fmt.Errorf("%s: %w", name, logstore.ErrUnknownTopic)
 }

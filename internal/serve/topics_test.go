@@ -46,13 +46,24 @@ func TestCreateTopics(t *testing.T) {
 		topic topic
 		want  error
 	}{
-		{plain("default", -1, -1), nil}, {plain("two", 2, 1), nil}, {with("compact", "cleanup.policy", new(" Compact")), nil}, {assigned("assigned", 0, 1), nil},
-		{plain("a.b", 1, 1), kerr.TopicAlreadyExists}, {plain("a_b", 1, 1), kerr.InvalidTopicException}, {plain("../x", 1, 1), kerr.InvalidTopicException},
-		{plain(strings.Repeat("x", 30_000), 1, 1), kerr.InvalidTopicException}, {plain(layout.GroupsTopic, 1, 1), kerr.InvalidTopicException},
-		{plain("none", 0, 1), kerr.InvalidPartitions}, {plain("huge", 10_001, 1), kerr.PolicyViolation}, {plain("three", 1, 3), kerr.InvalidReplicationFactor},
-		{with("key", "retention", new("1")), kerr.InvalidConfig}, {with("value", "retention.ms", new("x")), kerr.InvalidConfig},
-		{with("null", "retention.ms", nil), kerr.InvalidConfig}, {assigned("gap", 1, 1), kerr.InvalidReplicaAssignment},
-		{assigned("node", 0, 1, 2), kerr.InvalidReplicaAssignment}, {plain("twice", 1, 1), kerr.InvalidRequest},
+		{plain("default", -1, -1), nil},
+		{plain("two", 2, 1), nil},
+		{with("compact", "cleanup.policy", new(" Compact")), nil},
+		{assigned("assigned", 0, 1), nil},
+		{plain("a.b", 1, 1), kerr.TopicAlreadyExists},
+		{plain("a_b", 1, 1), kerr.InvalidTopicException},
+		{plain("../x", 1, 1), kerr.InvalidTopicException},
+		{plain(strings.Repeat("x", 30_000), 1, 1), kerr.InvalidTopicException},
+		{plain(layout.GroupsTopic, 1, 1), kerr.InvalidTopicException},
+		{plain("none", 0, 1), kerr.InvalidPartitions},
+		{plain("huge", 10_001, 1), kerr.PolicyViolation},
+		{plain("three", 1, 3), kerr.InvalidReplicationFactor},
+		{with("key", "retention", new("1")), kerr.InvalidConfig},
+		{with("value", "retention.ms", new("x")), kerr.InvalidConfig},
+		{with("null", "retention.ms", nil), kerr.InvalidConfig},
+		{assigned("gap", 1, 1), kerr.InvalidReplicaAssignment},
+		{assigned("node", 0, 1, 2), kerr.InvalidReplicaAssignment},
+		{plain("twice", 1, 1), kerr.InvalidRequest},
 	}
 	req := &kmsg.CreateTopicsRequest{Version: 7}
 	for _, test := range tests {

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The server lists no feature transaction.version, so clients add each partition to their transaction themselves.

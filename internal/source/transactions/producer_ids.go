@@ -15,11 +15,11 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
-
-	"golang.org/x/sys/unix"
 )
 
 // file is the content of layout.ProducersFile.

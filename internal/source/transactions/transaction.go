@@ -11,14 +11,14 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // A transaction is the state of a transactional ID.

@@ -203,4 +203,8 @@ func TestProducerIDsAreNew(t *testing.T) {
 	if checkAbove(last); !IsUsed(s.store) || NextProducerID(s.store.LogDirs(), s.log.Logger()) <= last {
 		t.Error("the file doesn't cover the last ID")
 	}
+	// Later releases must read this text, too.
+	s.must(os.WriteFile(filepath.Join(s.dir, "klogfs-producers.json"), []byte(`{"nextProducerId":1000000000000000000,"boot":""}`+"\n"), 0o644))
+	s = s.kill()
+	checkAbove(1e18 - 1)
 }

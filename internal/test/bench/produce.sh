@@ -67,7 +67,7 @@ plain() { echo "| $1 | $(median "$2.klogfs")$3 | $(median "$2.broker")$3 |"; }
 
 prepare
 go build -o "$work/bin/" ./internal/test/bench/rawproduce
-size=$(stat -c %s "$input") served=127.0.0.1:$(free_port) topics=0
+size=$(stat -c %s "$input") served=127.0.0.1:$(free_port) topics=0 server='' pid=''
 "$klogfs" serve --create --allow-delete --listen "$served" "$data" 2>"$work/klogfs.log" &
 daemon=$!
 until grep -q "serving on" "$work/klogfs.log"; do

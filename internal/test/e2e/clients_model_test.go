@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/test/kafkatest"
-	"klogfs/internal/test/teststore"
-	"klogfs/logstore"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/test/kafkatest"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 )
 
 // clients are idempotent and transactional producers of franz-go, with what the store has told them. The former write to

@@ -21,11 +21,11 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/batch"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/batch"
 )
 
 func main() {

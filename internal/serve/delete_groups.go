@@ -1,0 +1,86 @@
+package serve
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// mayDeleteOffsets returns an error if clients can't delete groups or their offsets.
+func (c *conn) mayDeleteOffsets() error {
+	if c.writer == nil {
+		return &refusal{kerr.GroupAuthorizationFailed, readOnly}
+	}
+	return c.mayDelete(kerr.GroupAuthorizationFailed)
+}
+
+func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDeleteGroupsResponse()
+	for _, name := range distinct(req.Groups, itself) {
+		err := c.mayDeleteOffsets()
+		if err == nil {
+			err = c.WithoutMembers(name, func() error { return c.writer.DeleteOffsets(name) })
+		}
+		code, _ := c.outcome(req, err)
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: code})
+	}
+	return resp
+}
+
+// offsetDelete deletes commits of a group, except for the topics that its members read.
+func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
+	resp, err := kmsg.NewPtrOffsetDeleteResponse(), c.mayDeleteOffsets()
+	if err == nil {
+		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
+			if err = source.ErrActiveGroup; known {
+				resp.Topics, err = c.deleteOffsets(req, topics, members)
+			}
+		})
+	}
+	resp.ErrorCode, _ = c.outcome(req, err)
+	return resp
+}
+
+func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[string]bool, members bool) (answers []kmsg.OffsetDeleteResponseTopic, _ error) {
+	commits, err := c.source.Group(req.Group)
+	if err == nil && len(commits) == 0 && !members {
+		err = kerr.GroupIDNotFound
+	}
+	if err != nil {
+		return nil, err
+	}
+	var deleted []logstore.TopicPartition
+	topics := c.source.Catalog(false)
+	for _, t := range req.Topics {
+		answered := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
+		for _, want := range t.Partitions {
+			tp := logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}
+			_, err := findLog(topics.ByName[t.Topic], want.Partition)
+			if _, committed := commits[tp]; subscribed[t.Topic] {
+				err = kerr.GroupSubscribedToTopic
+			} else if committed {
+				deleted, err = append(deleted, tp), nil
+			}
+			answered.Partitions = append(answered.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: want.Partition, ErrorCode: c.code(err)})
+		}
+		answers = append(answers, answered)
+	}
+	if len(deleted) == 0 { // DeleteOffsets would delete all
+		return answers, nil
+	}
+	return answers, c.writer.DeleteOffsets(req.Group, distinct(deleted, itself)...)
+}
+
+// WithoutMembers implements source.Endpoint.
+func (s *Server) WithoutMembers(group string, change func() error) (err error) {
+	s.groups.WithSubscriptions(group, func(_ map[string]bool, members, _ bool) {
+		if err = fmt.Errorf("%q: %w", group, source.ErrActiveGroup); !members {
+			err = change()
+		}
+	})
+	return err
+}
