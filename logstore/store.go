@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -66,6 +67,7 @@ type Store struct {
 	background background
 	tasks      locks.Turn[locks.StoreMeasuring] // held by the task that runs
 	rolled     *rolledLogs
+	offline    chan struct{} // of WentOffline
 }
 
 // Open opens the log directories of a store. If a directory is missing or empty, Open creates a log
@@ -127,8 +129,8 @@ func newStore(opts Options) *Store {
 	s := &Store{
 		opts: opts, log: opts.Log, catalog: newCatalog(),
 		views:  view.NewOptions(),
-		rolled: newRolledLogs(),
-		tasks:  locks.NewTurn[locks.StoreMeasuring](),
+		rolled: newRolledLogs(), offline: make(chan struct{}),
+		tasks: locks.NewTurn[locks.StoreMeasuring](),
 	}
 	s.logs = &partition.Env{
 		Segments: segment.NewShared(opts.Disk, opts.Clock, segment.Limits{
@@ -136,7 +138,7 @@ func newStore(opts Options) *Store {
 		}),
 		Log: opts.Log, Isolation: opts.Isolation, Expiration: opts.Config.Number(config.ProducerIDExpiration),
 		Topic: s.catalog.record, FlushLater: s.rolled.add, WriteCheckpoints: s.writeCheckpoints, AllowGaps: s.beginCleaning,
-		Removed: &s.retention.Removed, Done: make(chan struct{}),
+		Removed: &s.retention.Removed, Done: make(chan struct{}), WentOffline: sync.OnceFunc(func() { close(s.offline) }),
 	}
 	s.views.SkipCorrupt, s.views.Schemas = opts.SkipCorrupt, opts.Schemas
 	if opts.MeasureAtOnce > 0 {
@@ -189,6 +191,10 @@ func (s *Store) unlock() error {
 
 // Writable reports whether the store can be changed.
 func (s *Store) Writable() bool { return len(s.dirs) > 0 && s.dirs[0].Own }
+
+// WentOffline returns a channel that is closed once a partition of a writable store has gone offline. Records that
+// weren't synced may then be lost.
+func (s *Store) WentOffline() <-chan struct{} { return s.offline }
 
 // ReadsCommitted reports whether readers get only committed records.
 func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == ReadCommitted }
@@ -290,6 +296,6 @@ func (s *Store) repeat(interval time.Duration, task func()) {
 func (s *Store) expireProducers() {
 	since := config.SubMs(s.now(), s.logs.Expiration)
 	for _, p := range s.Partitions() {
-		p.log.ExpireProducers(since)
+		p.log.ExpireIdleProducers(since)
 	}
 }

@@ -24,19 +24,18 @@ func (b *backup) readTransactions() {
 	b.transactions, b.unmarked = map[string]coordinator.TransactionState{}, map[int64]logcopy.Outcome{}
 	var damaged []string
 	for _, log := range b.transactionLogs() {
-		states, err := transactions.ReadStates(log, func(error) { damaged = append(damaged, log.Name()) })
-		if err != nil {
+		intact := true
+		states, err := transactions.ReadStates(log, func(error) { intact = false })
+		if err != nil || !intact { // its states may be outdated
 			damaged = append(damaged, log.Name())
+			continue
 		}
 		maps.Copy(b.transactions, states)
 	}
-	if len(damaged) > 0 {
-		b.transactions = nil
-		warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
-	}
+	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	// A copy of a store that was in use has each log from another moment.
-	_, unclean := b.store.RootFile(layout.CleanShutdownFile)
-	staggered := unclean != nil && slices.ContainsFunc(b.store.LogDirs(), transactions.IsCopy)
+	_, err := b.store.RootFile(layout.CleanShutdownFile)
+	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), transactions.IsCopy)
 	for _, s := range b.transactions {
 		switch s.Status {
 		case coordinator.Ongoing, coordinator.PrepareAbort:

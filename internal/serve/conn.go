@@ -61,11 +61,7 @@ func newConn(ctx context.Context, s *Server, tcp *net.TCPConn) *conn {
 
 // serve answers requests until the connection fails.
 func (c *conn) serve() (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("%w: %v\n%s", errBug, cause, debug.Stack())
-		}
-	}()
+	defer c.survive(func(bug error) { err = bug })
 	for {
 		request, err := c.readRequest()
 		if err == nil {
@@ -74,6 +70,13 @@ func (c *conn) serve() (err error) {
 		if c.releaseRequest(); err != nil {
 			return err
 		}
+	}
+}
+
+// survive is deferred, and turns a panic into an error. So a bug ends only one connection.
+func (*conn) survive(report func(error)) {
+	if cause := recover(); cause != nil {
+		report(fmt.Errorf("%w: %v\n%s", errBug, cause, debug.Stack()))
 	}
 }
 

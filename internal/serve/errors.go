@@ -97,7 +97,7 @@ var codes = []struct {
 
 	{transactions.ErrInvalidID, kerr.InvalidRequest},
 	{transactions.ErrInvalidTimeout, kerr.InvalidTransactionTimeout},
-	{transactions.ErrTooManyIDs, kerr.TransactionalIDAuthorizationFailed},
+	{transactions.ErrTooMany, kerr.TransactionalIDAuthorizationFailed},
 	{transactions.ErrUnknownProducer, kerr.InvalidProducerIDMapping},
 	{transactions.ErrFenced, kerr.InvalidProducerEpoch},
 	{transactions.ErrInvalidState, kerr.InvalidTxnState},

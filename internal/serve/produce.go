@@ -43,6 +43,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 				c.syncing <- struct{}{}
 				syncing.Go(func() { // so the partitions share the wait for the disk
 					defer func() { <-c.syncing }()
+					defer c.survive(c.cancel)
 					c.appendBatch(req, p, sent.Records, answer)
 				})
 			default:

@@ -2,16 +2,12 @@ package serve
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"math/rand/v2"
-	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -143,45 +139,5 @@ func (c *conn) endTxn(req *kmsg.EndTxnRequest) kmsg.Response {
 	resp.ErrorCode = c.transactionCode(req, 2, func(all *transactions.Coordinator) error {
 		return all.End(transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, req.Commit)
 	})
-	return resp
-}
-
-// transactionStates returns the state of each transactional ID. A source that is only read has no coordinator, and so none.
-func (s *Server) transactionStates() map[string]coordinator.TransactionState {
-	if s.writer == nil {
-		return nil
-	}
-	return s.writer.Transactions().States()
-}
-
-func (c *conn) listTransactions(req *kmsg.ListTransactionsRequest) kmsg.Response {
-	resp, states, now := kmsg.NewPtrListTransactionsResponse(), c.transactionStates(), time.Now().UnixMilli()
-	producers := map[int64]bool{}
-	for _, id := range req.ProducerIDFilters {
-		producers[id] = true
-	}
-	for _, id := range slices.Sorted(maps.Keys(states)) {
-		s := states[id]
-		if passes(req.StateFilters, s.StatusName()) && (len(producers) == 0 || producers[s.ProducerID]) && (req.DurationFilterMillis < 0 || now-s.Started > req.DurationFilterMillis) {
-			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: s.ProducerID, TransactionState: s.StatusName()})
-		}
-	}
-	return resp
-}
-
-func (c *conn) describeTransactions(req *kmsg.DescribeTransactionsRequest) kmsg.Response {
-	resp, states := kmsg.NewPtrDescribeTransactionsResponse(), c.transactionStates()
-	for _, id := range distinct(req.TransactionalIDs, itself) {
-		described := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: id, ErrorCode: kerr.TransactionalIDNotFound.Code}
-		if s, ok := states[id]; ok {
-			described = kmsg.DescribeTransactionsResponseTransactionState{
-				TransactionalID: id, State: s.StatusName(), TimeoutMillis: s.Timeout, StartTimestamp: s.Started, ProducerID: s.ProducerID, ProducerEpoch: s.Epoch,
-			}
-			for _, t := range s.Topics {
-				described.Topics = append(described.Topics, kmsg.DescribeTransactionsResponseTransactionStateTopic{Topic: t.Topic, Partitions: t.Partitions})
-			}
-		}
-		resp.TransactionStates = append(resp.TransactionStates, described)
-	}
 	return resp
 }

@@ -30,7 +30,9 @@ type commitLog struct {
 	next      int64 // the offset of the next record to read
 	shortened int64 // TimesShortened of the partition when it was read
 	// open has the first offsets of the transactions that were open, by producer. Their commits were left out.
-	open    map[int64]int64
+	open map[int64]int64
+	// pending has what these commits are for, by producer and group.
+	pending map[int64]map[string]map[layout.TopicPartition]bool
 	commits map[string]map[layout.TopicPartition]Committed
 	// shareGroups has the keys of the records that describe each share group.
 	shareGroups map[string]map[string]bool
@@ -47,16 +49,17 @@ func (g *Groups) read(p *partition.Log) error {
 	l, open := g.logs[p], p.Txns.Open()
 	if l == nil || end < l.next || shortened != l.shortened {
 		l = &commitLog{next: p.LogStartOffset(), shortened: shortened, commits: map[string]map[layout.TopicPartition]Committed{}}
-		l.shareGroups = map[string]map[string]bool{}
+		l.shareGroups, l.pending = map[string]map[string]bool{}, map[int64]map[string]map[layout.TopicPartition]bool{}
 		g.logs[p] = l
 	}
 	for producer, first := range l.open {
 		if now, ok := open[producer]; !ok || now != first { // the later commits follow again, so that the newest one wins
 			l.next = min(l.next, first)
+			delete(l.pending, producer)
 		}
 	}
 	l.open = open
-	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open}
+	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open, Pending: l.addPending}
 	defer c.Close()
 	for c.Next(l.apply) {
 	}
@@ -64,6 +67,21 @@ func (g *Groups) read(p *partition.Log) error {
 		l.next = max(l.next, end)
 	}
 	return c.Err
+}
+
+// addPending notes a commit of an open transaction.
+func (l *commitLog) addPending(producer int64, r *batch.Record) {
+	c, ok := coordinator.ParseOffsetCommit(r.Key, r.Value)
+	if !ok {
+		return
+	}
+	if l.pending[producer] == nil {
+		l.pending[producer] = map[string]map[layout.TopicPartition]bool{}
+	}
+	if l.pending[producer][c.Group] == nil {
+		l.pending[producer][c.Group] = map[layout.TopicPartition]bool{}
+	}
+	l.pending[producer][c.Group][layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = true
 }
 
 // apply updates the commits with a record.

@@ -102,6 +102,11 @@ func (g *Groups) Settle() {
 		g.warnNotDeleted(g.deleteCommits(selected))
 	}
 	g.deleted = nil
+	g.resetPastEnd()
+}
+
+// resetPastEnd resets the offsets of all groups. The caller must hold committing.
+func (g *Groups) resetPastEnd() {
 	if !g.env.Writable() {
 		return
 	}

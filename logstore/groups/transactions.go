@@ -3,12 +3,9 @@ package groups
 import (
 	"fmt"
 	"maps"
-	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
@@ -47,25 +44,24 @@ func (g *Groups) RecordInTransaction(producer int64, epoch int16, group string, 
 
 // Pending returns the partitions for which open transactions have commits of a group. Get doesn't return these commits.
 func (g *Groups) Pending(group string) (map[layout.TopicPartition]bool, error) {
-	pending := map[layout.TopicPartition]bool{}
-	for _, p := range g.logsOf(group) {
-		open := p.Txns.Open()
-		if len(open) == 0 {
-			continue
-		}
-		c := partition.Cursor{Log: p, Offset: slices.Min(slices.Collect(maps.Values(open))), End: p.EndOffset()}
-		for c.Next(func(r *batch.Record) {
-			if first, ok := open[c.ProducerID()]; !ok || r.Offset < first {
-				return
-			}
-			if commit, ok := coordinator.ParseOffsetCommit(r.Key, r.Value); ok && commit.Group == group {
-				pending[layout.TopicPartition{Topic: commit.Topic, Partition: commit.Partition}] = true
-			}
-		}) {
-		}
-		if c.Close(); c.Err != nil {
-			return nil, c.Err
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	logs, pending := g.logsOf(group), map[layout.TopicPartition]bool{}
+	if err := g.refresh(logs); err != nil {
+		return nil, err
+	}
+	for _, p := range logs {
+		for _, byGroup := range g.logs[p].pending {
+			maps.Copy(pending, byGroup[group])
 		}
 	}
 	return pending, nil
+}
+
+// ResetPastEnd resets offsets as Settle does. A transaction coordinator calls it after it has written the markers that a
+// crash had left out, because the commits of these transactions didn't count until then.
+func (g *Groups) ResetPastEnd() {
+	g.committing.Lock()
+	defer g.committing.Unlock()
+	g.resetPastEnd()
 }

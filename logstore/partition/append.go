@@ -157,6 +157,9 @@ func (p *Log) assign(data []byte, batches []segment.Batch, now int64) {
 // setOffline makes the partition refuse writes until it is opened again.
 func (p *Log) setOffline(cause error) {
 	p.offlineCause.CompareAndSwap(nil, &cause)
+	if p.Shared.WentOffline != nil {
+		p.Shared.WentOffline()
+	}
 	p.Env.Log.Error("partition is offline", slog.Any("cause", cause))
 }
 

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,14 +21,6 @@ type AppendInfo struct {
 	Duplicate bool
 	// LogAppendTime is the timestamp that the log has given to the records. It is 0 if they keep their own.
 	LogAppendTime int64
-}
-
-func appendInfo(stored *batch.Header, duplicate bool) AppendInfo {
-	info := AppendInfo{FirstOffset: stored.BaseOffset, LastOffset: stored.LastOffset(), Duplicate: duplicate}
-	if stored.Attributes.TimestampType() == batch.LogAppendTime {
-		info.LogAppendTime = stored.MaxTimestamp
-	}
-	return info
 }
 
 // AppendProduced appends a batch of a producer, or a marker of a transaction coordinator. It
@@ -62,35 +53,42 @@ func (p *Log) appendProducedLocked(h *batch.Header, marker *txn.Marker, data []b
 		p.addProduced(&stored, marker)
 	})
 	if done == 0 {
+		p.producers.Failed(h)
 		return AppendInfo{}, err
 	}
-	return appendInfo(&stored, false), err
+	info := AppendInfo{FirstOffset: stored.BaseOffset, LastOffset: stored.LastOffset()}
+	if stored.Attributes.TimestampType() == batch.LogAppendTime {
+		info.LogAppendTime = now
+	}
+	return info, err
 }
 
 // checkProducer returns an error if a producer can't send a batch now, and describes the batch if the log already has it.
 func (p *Log) checkProducer(h *batch.Header, marker *txn.Marker) (AppendInfo, error) {
 	known, err := p.producers.Check(h, marker)
-	if known != nil {
-		info := AppendInfo{FirstOffset: known.LastOffset - int64(known.OffsetDelta), LastOffset: known.LastOffset, Duplicate: true}
-		if p.Env.Config.Load().TimestampType == batch.LogAppendTime {
-			info.LogAppendTime = known.MaxTimestamp
+	// A snapshot has only the last batch of each producer, but five can be in flight when the process ends. If one of these
+	// was refused, the producer would send its records again with new sequence numbers.
+	if below, may := p.producers.Forgotten(h.ProducerID); may && errors.Is(err, txn.ErrOutOfOrderSequence) {
+		earlier, failed := p.batchesOf(h.ProducerID, below)
+		if failed != nil {
+			return AppendInfo{}, failed
 		}
-		return info, nil
+		p.producers.Remember(h.ProducerID, earlier)
+		known, err = p.producers.Check(h, marker)
 	}
-	if below, may := p.producers.MayHaveForgotten(h); may && errors.Is(err, txn.ErrOutOfOrderSequence) {
-		stored, failed := p.findSent(h, below)
-		if stored != nil {
-			return appendInfo(stored, true), nil
-		}
-		return AppendInfo{}, cmp.Or(failed, err)
+	if known == nil {
+		return AppendInfo{}, err
 	}
-	return AppendInfo{}, err
+	info := AppendInfo{FirstOffset: known.LastOffset - int64(known.OffsetDelta), LastOffset: known.LastOffset, Duplicate: true}
+	if p.Env.Config.Load().TimestampType == batch.LogAppendTime {
+		info.LogAppendTime = known.MaxTimestamp
+	}
+	return info, nil
 }
 
-// findSent looks for a batch that a producer sends again, in the part of the log just below an offset. A snapshot has
-// only the last batch of each producer, but five can be in flight when the process ends. If one of these was refused, the
-// producer would send its records again with new sequence numbers.
-func (p *Log) findSent(h *batch.Header, below int64) (*batch.Header, error) {
+// batchesOf returns the last batches of a producer in the 64 MiB of the log below an offset, in order.
+func (p *Log) batchesOf(producer, below int64) (found []batch.Header, _ error) {
+	const enough = 4
 	left := int64(64 << 20)
 	for _, s := range slices.Backward(p.LiveSegments()) {
 		stop, err := positionOf(s, below)
@@ -101,20 +99,19 @@ func (p *Log) findSent(h *batch.Header, below int64) (*batch.Header, error) {
 		if err != nil {
 			return nil, err
 		}
+		var last []batch.Header
 		w := s.WalkTo(pos, stop, math.MaxInt64)
 		for w.Next() {
-			if stored := w.Header; w.Err == nil && stored.ProducerID == h.ProducerID && stored.ProducerEpoch == h.ProducerEpoch &&
-				stored.BaseSequence == h.BaseSequence && stored.LastOffsetDelta == h.LastOffsetDelta {
-				w.Close()
-				return &stored, nil
+			if w.Err == nil && w.Header.ProducerID == producer && !w.Header.Attributes.Control() {
+				last = append(last[max(0, len(last)-enough):], w.Header)
 			}
 		}
-		err, left = w.IOErr, left-stop
-		if w.Close(); err != nil || left <= 0 {
-			return nil, err
+		found, err, left = append(last, found...), w.IOErr, left-stop
+		if w.Close(); err != nil || left <= 0 || len(found) >= enough {
+			return found, err
 		}
 	}
-	return nil, nil
+	return found, nil
 }
 
 // NextSequence returns the sequence number that a producer's next record must have.

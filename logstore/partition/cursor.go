@@ -22,6 +22,8 @@ type Cursor struct {
 	Committed bool
 	// Open has the first offsets of open transactions by producer. The cursor skips their records.
 	Open map[int64]int64
+	// Pending, if not nil, is called with these records and their producer, in place of the function of Next.
+	Pending func(producer int64, r *batch.Record)
 	// Damaged, if not nil, is called with the error for each batch that can't be read.
 	Damaged func(error)
 	// Err is the error that stopped the cursor before End.
@@ -51,9 +53,6 @@ func (c *Cursor) Next(visit func(*batch.Record)) bool {
 	}
 	return false
 }
-
-// ProducerID returns the producer of the record that is being visited, or −1.
-func (c *Cursor) ProducerID() int64 { return c.w.Header.ProducerID }
 
 // nextBatch moves to the next batch that has records for readers. The caller then reads the batch,
 // and calls passBatch if it could.
@@ -101,7 +100,7 @@ func (c *Cursor) shows(h *batch.Header) bool {
 	if c.Committed && !hidden {
 		hidden, err = c.Log.Txns.Hides(h)
 	}
-	if first, open := c.Open[h.ProducerID]; open && h.BaseOffset >= first {
+	if c.Pending == nil && c.isOpen(h) {
 		hidden = true
 	}
 	if hidden && err == nil {
@@ -122,6 +121,11 @@ func (c *Cursor) shows(h *batch.Header) bool {
 	return !hidden
 }
 
+func (c *Cursor) isOpen(h *batch.Header) bool {
+	first, open := c.Open[h.ProducerID]
+	return open && h.BaseOffset >= first
+}
+
 // visit calls a function with the records of the current batch, up to the first damaged one. It
 // returns false if the batch can't be read.
 func (c *Cursor) visit(visit func(*batch.Record)) bool {
@@ -129,6 +133,9 @@ func (c *Cursor) visit(visit func(*batch.Record)) bool {
 	defer d.Release()
 	if !c.decode(d) {
 		return false
+	}
+	if h := &c.w.Header; c.isOpen(h) {
+		visit = func(r *batch.Record) { c.Pending(h.ProducerID, r) }
 	}
 	var r batch.Record
 	for d.Records.Next(&r) {

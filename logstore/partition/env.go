@@ -26,6 +26,8 @@ type Env struct {
 	WriteCheckpoints func(*logdir.Dir) error
 	// AllowGaps records that offsets can be missing between the segments of logs, each from an offset on.
 	AllowGaps func(from map[*Log]int64) error
+	// WentOffline, if not nil, is called when one of our own logs goes offline.
+	WentOffline func()
 
 	Appended AppendCounters
 	Removed  *RemovalCounters

@@ -87,6 +87,7 @@ type writer struct {
 	// its newest snapshot.
 	producers  *txn.Producers
 	snapshotAt int64
+	expiredAt  int64 // the end of the log at the last ExpireIdleProducers
 	// lastFetched is the last batch that a mirror has appended, and unmarked the number of bytes since its bookmark.
 	lastFetched batch.Header
 	unmarked    int64

@@ -72,7 +72,10 @@ func (p *Log) loadProducers(files []disk.Info, from int64) error {
 			}
 		}
 	}
-	p.producers.Expire(config.SubMs(p.Shared.Now(), p.Shared.Expiration))
+	// Records can have old timestamps, and their producer may be about to send them again.
+	if since := config.SubMs(p.Shared.Now(), p.Shared.Expiration); len(p.producers.ByID) > 0 && p.ModTime().UnixMilli() <= since {
+		p.producers.Expire(since)
+	}
 	p.Txns.Track(p.producers)
 	// After a roll, this snapshot is within a segment, and no sync makes it durable. Without
 	// producers, the previous snapshot is as good.
@@ -203,6 +206,18 @@ func (p *Log) ExpireProducers(since int64) {
 		defer p.mu.Unlock()
 		p.producers.Expire(since)
 	}
+}
+
+// ExpireIdleProducers is like ExpireProducers, but keeps those that have written since the last call, whatever timestamps
+// their records have.
+func (p *Log) ExpireIdleProducers(since int64) {
+	if p.CheckUsable() != nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.producers.ExpireBelow(since, p.expiredAt)
+	p.expiredAt = p.end.Load()
 }
 
 // LastRecords returns the last record of each active producer

@@ -18,6 +18,8 @@ import (
 type Producers struct {
 	ByID map[int64]*producerState
 	*State
+	// awaited has the first batches of unknown producers that couldn't be written.
+	awaited map[int64]batch.Producer
 }
 
 // producerState is the state of one producer (ProducerStateEntry).
@@ -50,7 +52,7 @@ type SequencedBatch struct {
 
 // NewProducers returns the state from a snapshot at an offset.
 func NewProducers(entries []index.ProducerEntry, offset int64) *Producers {
-	ps := &Producers{make(map[int64]*producerState, len(entries)), newState(entries, offset)}
+	ps := &Producers{ByID: make(map[int64]*producerState, len(entries)), State: newState(entries, offset)}
 	for _, e := range entries {
 		s := &producerState{Epoch: e.ProducerEpoch, coordinatorEpoch: e.CoordinatorEpoch, timestamp: e.Timestamp}
 		if e.LastOffset >= 0 {
@@ -99,6 +101,9 @@ func sequenceAfter(sequence, by int32) int32 {
 // ErrProducerFenced, ErrOutOfOrderSequence or ErrInvalidTxnState.
 func (ps *Producers) Check(h *batch.Header, marker *Marker) (*SequencedBatch, error) {
 	s := ps.ByID[h.ProducerID]
+	if first, ok := ps.awaited[h.ProducerID]; ok && marker == nil && h.ProducerEpoch == first.Epoch && h.BaseSequence != first.BaseSequence {
+		return nil, fmt.Errorf("%w: %d of producer %d, whose batch with %d has failed", ErrOutOfOrderSequence, h.BaseSequence, h.ProducerID, first.BaseSequence)
+	}
 	if s == nil {
 		return nil, nil // an unknown producer may start with any sequence number
 	}
@@ -126,15 +131,45 @@ func (ps *Producers) Check(h *batch.Header, marker *Marker) (*SequencedBatch, er
 	return nil, nil
 }
 
-// MayHaveForgotten reports whether a batch may be one of its producer's last ones although Check doesn't know it, because
-// the state is from a snapshot. The log then has it below an offset.
-func (ps *Producers) MayHaveForgotten(h *batch.Header) (below int64, may bool) {
-	s := ps.ByID[h.ProducerID]
-	if s == nil || !s.restored || s.count == keptBatches || s.Epoch != h.ProducerEpoch {
+// Forgotten reports whether Check may not know all of a producer's last batches, because its state is from a snapshot.
+// The log then has the others below an offset.
+func (ps *Producers) Forgotten(producer int64) (below int64, may bool) {
+	s := ps.ByID[producer]
+	if s == nil || !s.restored || s.count == keptBatches {
 		return 0, false
 	}
-	oldest := &s.recent[0]
-	return oldest.LastOffset - int64(oldest.OffsetDelta), sequenceAfter(oldest.lastSequence, -h.BaseSequence) < math.MaxInt32/2
+	return s.recent[0].LastOffset - int64(s.recent[0].OffsetDelta), true
+}
+
+// Remember adds the batches that Forgotten has asked for. They are in the order of the log.
+func (ps *Producers) Remember(producer int64, earlier []batch.Header) {
+	s := ps.ByID[producer]
+	later := slices.Clone(s.recent[:s.count])
+	s.count, s.restored = 0, false
+	for i := range earlier {
+		if h := &earlier[i]; h.ProducerEpoch == s.Epoch {
+			s.add(sequenced(h))
+		}
+	}
+	for _, b := range later {
+		s.add(b)
+	}
+}
+
+func sequenced(h *batch.Header) SequencedBatch {
+	return SequencedBatch{sequenceAfter(h.BaseSequence, h.LastOffsetDelta), h.LastOffsetDelta, h.LastOffset(), h.MaxTimestamp}
+}
+
+// Failed notes that a valid batch couldn't be written. If it was its producer's first one, that producer must begin with
+// it. Otherwise the next batch in flight would overtake it.
+func (ps *Producers) Failed(h *batch.Header) {
+	if h.ProducerID < 0 || h.Attributes.Control() || ps.ByID[h.ProducerID] != nil {
+		return
+	}
+	if ps.awaited == nil || len(ps.awaited) >= MostProducers {
+		ps.awaited = map[int64]batch.Producer{}
+	}
+	ps.awaited[h.ProducerID] = batch.Producer{Epoch: h.ProducerEpoch, BaseSequence: h.BaseSequence}
 }
 
 // Next returns the sequence number of the producer's next record, which is 0 in a new epoch.
@@ -166,6 +201,7 @@ func (ps *Producers) Add(h *batch.Header, marker *Marker) (index.AbortedTxn, boo
 	s := ps.ByID[h.ProducerID]
 	if s == nil {
 		ps.makeRoom()
+		delete(ps.awaited, h.ProducerID)
 		s = &producerState{Epoch: h.ProducerEpoch, coordinatorEpoch: -1}
 		ps.ByID[h.ProducerID] = s
 	}
@@ -176,7 +212,7 @@ func (ps *Producers) Add(h *batch.Header, marker *Marker) (index.AbortedTxn, boo
 	if marker != nil {
 		s.coordinatorEpoch = marker.coordinatorEpoch
 	} else {
-		s.add(SequencedBatch{sequenceAfter(h.BaseSequence, h.LastOffsetDelta), h.LastOffsetDelta, h.LastOffset(), h.MaxTimestamp})
+		s.add(sequenced(h))
 	}
 	return ps.add(h, marker)
 }
@@ -190,10 +226,13 @@ func (ps *Producers) Replay(log Log, s *segment.Segment, pos int64) error {
 
 // Expire forgets the producers that wrote nothing since a time, in milliseconds since 1970, and have
 // no open transaction (ProducerStateManager.removeExpiredProducers).
-func (ps *Producers) Expire(since int64) {
+func (ps *Producers) Expire(since int64) { ps.ExpireBelow(since, math.MaxInt64) }
+
+// ExpireBelow is like Expire, but keeps the producers that have records from an offset on.
+func (ps *Producers) ExpireBelow(since, offset int64) {
 	maps.DeleteFunc(ps.ByID, func(id int64, s *producerState) bool {
 		_, open := ps.Open[id]
-		return !open && s.timestamp <= since
+		return !open && s.timestamp <= since && s.lastOffset() < offset
 	})
 }
 

@@ -121,20 +121,10 @@ func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all 
 	for _, producer := range open {
 		all[producer] = Unknown
 	}
-	continued, lost := map[int64]bool{}, false
-	defer func() {
-		for _, producer := range open {
-			if known, ok := l.Unmarked[producer]; ok && all[producer] == Unknown && !lost {
-				if all[producer] = known; known == Committed && continued[producer] {
-					all[producer], torn = Torn, true
-				}
-			}
-		}
-	}()
 	if l.cut == nil {
-		return all, false, nil
+		return all, l.addUnmarked(all, nil), nil
 	}
-	left, glance, next := len(open), 1000, l.End
+	continued, lost, left, glance, next := map[int64]bool{}, false, len(open), 1000, l.End
 	d := batch.NewDecoding()
 	defer d.Release()
 	err := l.walk(ctx, *l.cut, len(l.segs), func(at place, w *segment.Walker) (_ bool, err error) {
@@ -153,7 +143,22 @@ func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all 
 		continued[h.ProducerID], glance, next = marker == nil, glance-1, w.NextOffset
 		return intact(w) && (left > 0 || glance > 0), err
 	})
+	if !lost {
+		torn = l.addUnmarked(all, continued) || torn
+	}
 	return all, torn, err
+}
+
+// addUnmarked replaces Unknown by what the coordinator has decided. continued has the producers with records after the cut.
+func (l *Log) addUnmarked(all map[int64]Outcome, continued map[int64]bool) (torn bool) {
+	for producer, outcome := range all {
+		if known, ok := l.Unmarked[producer]; ok && outcome == Unknown {
+			if all[producer] = known; known == Committed && continued[producer] {
+				all[producer], torn = Torn, true
+			}
+		}
+	}
+	return torn
 }
 
 // outcome returns the outcome of a transaction whose marker is after the cut. continued says whether it has records

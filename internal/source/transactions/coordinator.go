@@ -12,7 +12,7 @@
 //  1. A partition is durably in the transaction before it gets a record, so a start finds all that need a marker.
 //  2. The records are durable before PrepareCommit is written, and that is durable before the first marker.
 //  3. The markers are durable before the state moves on.
-//  4. An open transaction may have lost records if the machine has restarted. A start then aborts it.
+//  4. An open transaction may have lost records if the machine has restarted, or if a sync has failed. A start then aborts it.
 package transactions
 
 import (
@@ -36,18 +36,22 @@ type Coordinator struct {
 	log    *slog.Logger
 	ids    producerIDs
 
-	// loaded is closed once the states have been read, or failed is set.
+	// loaded is closed once the states have been read, or the store was closed before that, which sets failed.
 	loaded chan struct{}
 	failed error
 	// interrupted has the transactions that a restart of the machine has interrupted. resumed is set once they are aborted.
 	interrupted []*transaction
 	resumed     atomic.Bool
 	resuming    sync.Mutex
-	open        atomic.Int64
+	// unknown has the transactions that were open at the start, and that no state has.
+	unknown []unknownTransaction
+	// unreadable has the errors of the partitions of __transaction_state that couldn't be read. Their IDs can't be used.
+	unreadable map[int32]error
+	// open counts the transactions that aren't complete, and bytes is about how much memory all IDs take.
+	open, bytes atomic.Int64
 
 	mu     sync.Mutex // locked after that of a transaction, if both are held
 	byID   map[string]*transaction
-	bytes  int
 	closed bool
 	// tasks has the start, and the timers that have fired.
 	tasks sync.WaitGroup
@@ -65,13 +69,14 @@ type Producer struct {
 func Start(store *logstore.Store, log *slog.Logger) *Coordinator {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Coordinator{store: store, config: store.TopicDefaults(), log: log, loaded: make(chan struct{}), byID: map[string]*transaction{}, stop: stop}
+	c.unreadable = map[int32]error{}
 	c.tasks.Go(func() {
-		defer close(c.loaded)
-		if c.failed = store.AwaitGroups(ctx); c.failed != nil {
-			return
+		if c.failed = store.AwaitGroups(ctx); c.failed == nil {
+			c.recover()
+			c.tasks.Go(func() { c.endUnknown(ctx) })
 		}
-		if c.failed = c.recover(); c.failed != nil {
-			log.Error("transactions can't be used until the next start", slog.Any("cause", c.failed))
+		if close(c.loaded); c.failed == nil {
+			c.watchDisks(ctx)
 		}
 	})
 	return c
@@ -92,20 +97,34 @@ func (c *Coordinator) Close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
+	for _, t := range c.whenLoaded() {
+		if t.mu.Lock(); t.state.Status == coordinator.Ongoing {
+			_ = t.syncPartitions() // watchDisks must see a failure, and the store reports it
+		}
+		t.mu.Unlock()
+	}
 	c.stop()
 	c.tasks.Wait()
 	for _, t := range c.all() {
-		if t.timer.Stop(); c.failed == nil { // otherwise it isn't known which markers are missing
-			t.logError(t.complete())
-		}
+		t.timer.Stop()
+		t.logError(t.complete())
 	}
 }
 
 // NewProducerID returns an ID that no other producer of the store has had.
 func (c *Coordinator) NewProducerID() (int64, error) { return c.ids.take(c.store) }
 
-// mostBytes limits the memory of all transactional IDs. Each takes about idBytes beside its name.
-const mostBytes, idBytes = 64 << 20, 512
+// mostBytes limits the memory of all transactional IDs. Each takes about idBytes beside its name, and partitionBytes for
+// each partition of its transaction.
+const mostBytes, idBytes, partitionBytes = 64 << 20, 512, 100
+
+// checkRoom returns an error if some more bytes would exceed that limit.
+func (c *Coordinator) checkRoom(bytes int) error {
+	if c.bytes.Load()+int64(bytes) > mostBytes {
+		return fmt.Errorf("%w: end transactions, reuse the IDs, or lower %s", ErrTooMany, config.TransactionalIDExpiration)
+	}
+	return nil
+}
 
 // lock returns a locked transaction. If create is set, it may be new. A new one that gets no producer ID is forgotten again.
 func (c *Coordinator) lock(id string, create bool) (*transaction, error) {
@@ -125,15 +144,19 @@ func (c *Coordinator) find(id string, create bool) (*transaction, error) {
 	if err := c.resume(); err != nil {
 		return nil, err
 	}
+	if err := c.checkReadable(id); err != nil {
+		return nil, err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch t := c.byID[id]; {
-	case t != nil:
+	if t := c.byID[id]; t != nil {
 		return t, nil
-	case !create:
+	}
+	if !create {
 		return nil, ErrUnknownProducer
-	case c.bytes+idBytes+len(id) > mostBytes:
-		return nil, fmt.Errorf("%w: reuse them, or lower %s", ErrTooManyIDs, config.TransactionalIDExpiration)
+	}
+	if err := c.checkRoom(idBytes + len(id)); err != nil {
+		return nil, err
 	}
 	return c.add(id), nil
 }
@@ -147,14 +170,31 @@ func (c *Coordinator) all() []*transaction {
 // Open returns the number of transactions that have begun, and aren't complete. It waits for nothing.
 func (c *Coordinator) Open() int64 { return c.open.Load() }
 
-// States returns the state of each transactional ID.
-func (c *Coordinator) States() map[string]coordinator.TransactionState {
-	states := map[string]coordinator.TransactionState{}
-	for _, t := range c.all() {
-		if t.mu.RLock(); !t.forgotten && t.state.ProducerID >= 0 {
-			states[t.id] = t.state
-		}
-		t.mu.RUnlock()
+// whenLoaded is like all, but returns none while the states are being read.
+func (c *Coordinator) whenLoaded() []*transaction {
+	select {
+	case <-c.loaded:
+		return c.all()
+	default:
+		return nil
 	}
-	return states
+}
+
+// IDs returns the transactional IDs, sorted.
+func (c *Coordinator) IDs() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.byID))
+}
+
+// State returns the state of a transactional ID, and whether it has one. It doesn't wait for a step that is under way.
+func (c *Coordinator) State(id string) (coordinator.TransactionState, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t := c.byID[id]; t != nil {
+		if s := t.shown.Load(); s != nil && s.ProducerID >= 0 {
+			return *s, true
+		}
+	}
+	return coordinator.TransactionState{}, false
 }

@@ -8,12 +8,12 @@ var (
 	ErrInvalidID = errors.New("a transactional ID must have 1 to 32,767 bytes of UTF-8")
 	// ErrInvalidTimeout is returned for a timeout that isn't between 1 and transaction.max.timeout.ms.
 	ErrInvalidTimeout = errors.New("invalid transaction.timeout.ms")
-	// ErrTooManyIDs is returned for a new transactional ID if the others take all memory.
-	ErrTooManyIDs = errors.New("too many transactional IDs")
+	// ErrTooMany is returned for a new transactional ID or partition if the others take all memory.
+	ErrTooMany = errors.New("too many transactional IDs, or partitions in their transactions")
 	// ErrUnknownProducer is returned if the transactional ID has expired, or has another producer ID.
 	ErrUnknownProducer = errors.New("the transactional ID doesn't have this producer ID")
 	// ErrFenced is returned for an old epoch.
-	ErrFenced = errors.New("a newer producer has this transactional ID, or the transaction was aborted after a timeout or a restart of the machine")
+	ErrFenced = errors.New("a newer producer has this transactional ID, or the transaction was aborted after a timeout, a restart of the machine or an error of the disk")
 	// ErrInvalidState is returned for a step that the transaction can't take now.
 	ErrInvalidState = errors.New("invalid transaction state")
 )

@@ -1,24 +1,25 @@
 package transactions
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 
 	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 // recover reads the states, and continues each transaction where the last process has left it.
-func (c *Coordinator) recover() error {
+func (c *Coordinator) recover() {
 	c.ids.read(c.store.LogDirs(), c.log)
 	logs := c.store.Partitions()
 	for _, p := range logs {
 		if p.TopicPartition().Topic == layout.TransactionsTopic {
-			if err := c.load(p.Files()); err != nil {
-				return fmt.Errorf("read %s: %w", p.Name(), err)
-			}
+			c.load(p.Files())
 		}
 	}
 	all, byProducer := c.all(), map[int64]*transaction{}
@@ -38,18 +39,29 @@ func (c *Coordinator) recover() error {
 			c.log.Error("transactions can't be used yet", slog.Any("cause", err))
 		}
 	}
+	hasCommits := false
 	for _, t := range all {
 		t.mu.Lock()
+		hasCommits = hasCommits || t.state.Status == coordinator.PrepareCommit
 		t.logError(t.complete())
 		t.unlock()
 	}
-	return nil
+	if hasCommits {
+		c.store.GroupCoordinator().ResetPastEnd()
+	}
 }
 
-func (c *Coordinator) load(log *partition.Log) error {
+// load reads a partition of __transaction_state.
+func (c *Coordinator) load(log *partition.Log) {
 	states, err := ReadStates(log, func(err error) {
 		c.log.Error("the state of a transaction is damaged, so it may be committed in some partitions only", slog.Any("cause", err))
 	})
+	if err != nil {
+		c.unreadable[log.TopicPartition().Partition] = fmt.Errorf("read %s: %w", log.Name(), err)
+		c.ids.distrusted = !c.ids.sameBoot // the next start must still abort what is open there
+		c.log.Error("some transactional IDs can't be used until the next start", slog.String("partition", log.Name()), slog.Any("cause", err))
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, s := range states {
@@ -62,23 +74,81 @@ func (c *Coordinator) load(log *partition.Log) error {
 			t.setState(s)
 		}
 	}
-	return err
+}
+
+// checkReadable returns an error if the state of a transactional ID couldn't be read.
+func (c *Coordinator) checkReadable(id string) error {
+	if len(c.unreadable) == 0 {
+		return nil
+	}
+	topic, err := c.store.Topic(layout.TransactionsTopic)
+	if err != nil {
+		return nil //nolint:nilerr // somebody has deleted the topic, and so all states
+	}
+	return c.unreadable[coordinator.PartitionFor(id, int32(len(topic.Partitions)))]
 }
 
 // matchOpen looks at the open transactions of a log. Those that are decided lack their marker there. One that its state
 // doesn't list is from damage, or from a copy of a store that was in use.
 func (c *Coordinator) matchOpen(log *partition.Log, byProducer map[int64]*transaction) {
 	for producer, first := range log.Txns.Open() {
-		about := []any{slog.String("partition", log.Name()), slog.Int64("producer", producer), slog.Int64("offset", first)}
+		open := unknownTransaction{log, producer, first}
 		switch t := byProducer[producer]; {
-		case t == nil: // a program may end it through write.batch
-			c.log.Warn("no coordinator knows an open transaction, and read_committed stops there", about...)
+		case t == nil && len(c.unreadable) == 0:
+			c.log.Warn("no coordinator knows an open transaction: read_committed stops there, until klogfs aborts it after "+config.TransactionMaxTimeout, open.attrs()...)
+			c.unknown = append(c.unknown, open)
+		case t == nil:
 		case !t.partitions[log.TopicPartition()]:
-			c.log.Warn("aborting a transaction that its coordinator has lost", about...)
-			t.logError(log.EndTransaction(producer, t.state.Epoch, batch.ControlAbort))
+			c.abortUnknown(open)
 		case t.isDecided():
 			t.unmarked = append(t.unmarked, log.TopicPartition())
 		}
+	}
+}
+
+// An unknownTransaction is open in a log, but not in __transaction_state.
+type unknownTransaction struct {
+	log             *partition.Log
+	producer, first int64
+}
+
+func (u unknownTransaction) attrs() []any {
+	return []any{slog.String("partition", u.log.Name()), slog.Int64("producer", u.producer), slog.Int64("offset", u.first)}
+}
+
+// endUnknown aborts the unknown transactions once no timeout can be longer. Until then, a program may end them through write.batch.
+func (c *Coordinator) endUnknown(ctx context.Context) {
+	if len(c.unknown) == 0 || timelimit.Sleep(ctx, c.config.Duration(config.TransactionMaxTimeout)) != nil {
+		return
+	}
+	for _, u := range c.unknown {
+		if first, open := u.log.Txns.Open()[u.producer]; open && first == u.first && !u.log.Deleted() {
+			c.abortUnknown(u)
+		}
+	}
+}
+
+func (c *Coordinator) abortUnknown(u unknownTransaction) {
+	if err := u.log.EndTransaction(u.producer, 0, batch.ControlAbort); err != nil {
+		c.log.Error("a transaction that no coordinator knows can't be aborted until the next start", append(u.attrs(), slog.Any("cause", err))...)
+		return
+	}
+	c.log.Warn("transaction aborted: no coordinator knows it", u.attrs()...)
+}
+
+// watchDisks makes the next start abort the open transactions if a partition goes offline. After a failed sync, the kernel
+// may have dropped their records. Until that start, the partition keeps them from being committed.
+func (c *Coordinator) watchDisks(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-c.store.WentOffline():
+	}
+	select {
+	case <-c.store.WentOffline(): // also if both have happened
+		if err := c.ids.distrustBoot(c.store.LogDirs()); err != nil {
+			c.log.Error("open transactions may have lost records: restart the machine before klogfs, so that they are aborted", slog.Any("cause", err))
+		}
+	default:
 	}
 }
 
@@ -109,7 +179,7 @@ func (t *transaction) abortInterrupted() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.state.Status == coordinator.Ongoing {
-		if err := t.abort("the machine has restarted or the store has moved, so it may have lost records"); err != nil {
+		if err := t.abort("the machine has restarted, a disk has failed or the store has moved, so it may have lost records"); err != nil {
 			return err
 		}
 	}

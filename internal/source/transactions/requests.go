@@ -55,7 +55,7 @@ func (t *transaction) init(p Producer, timeout int32) (err error) {
 	}
 	next := coordinator.TransactionState{ProducerID: t.state.ProducerID, Epoch: t.state.Epoch + 1, Timeout: timeout, Started: -1}
 	if !known || t.state.Epoch >= lastEpoch {
-		if next.ProducerID, err = t.NewProducerID(); err != nil {
+		if next.ProducerID, err = t.c.NewProducerID(); err != nil {
 			return err
 		}
 		next.Epoch = 0
@@ -87,6 +87,9 @@ func (c *Coordinator) Add(p Producer, partitions []logstore.TopicPartition) erro
 		all[tp] = true
 	}
 	if len(all) > len(t.partitions) {
+		if err := c.checkRoom(partitionBytes * (len(all) - len(t.partitions))); err != nil {
+			return err
+		}
 		next.Topics = byTopic(all)
 		if err := t.write(next); err != nil {
 			return err

@@ -36,18 +36,24 @@ func (t *transaction) writeTombstone() error {
 }
 
 func (t *transaction) setState(s coordinator.TransactionState) {
-	if t.state.Status == coordinator.Ongoing || t.isDecided() {
-		t.open.Add(-1)
-	}
+	t.count(-1)
+	defer t.count(1)
 	t.state, t.partitions = s, map[logstore.TopicPartition]bool{}
-	if s.Status != coordinator.Ongoing && !t.isDecided() {
+	if t.shown.Store(&s); s.Status != coordinator.Ongoing && !t.isDecided() {
 		return // a broker may list those of the last transaction
 	}
-	t.open.Add(1)
 	for _, topic := range s.Topics {
 		for _, number := range topic.Partitions {
 			t.partitions[logstore.TopicPartition{Topic: topic.Topic, Partition: number}] = true
 		}
+	}
+}
+
+// count adds the transaction to the coordinator's numbers, or removes it with −1.
+func (t *transaction) count(sign int64) {
+	if t.state.Status == coordinator.Ongoing || t.isDecided() {
+		t.c.open.Add(sign)
+		t.c.bytes.Add(sign * partitionBytes * int64(len(t.partitions)))
 	}
 }
 
@@ -84,21 +90,22 @@ func (t *transaction) syncState() error {
 // because only there is their order known. The first call creates the topic.
 func (t *transaction) stateLog() (*logstore.Partition, error) {
 	const name = layout.TransactionsTopic
-	if p, err := t.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home}); err == nil {
+	if p, err := t.c.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home}); err == nil {
 		return p, nil
 	}
-	err := t.store.CreateTopic(name, int32(t.config.Number(config.TransactionsPartitions)), map[string]string{
-		"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": t.config.Get(config.TransactionsSegmentBytes),
+	err := t.c.store.CreateTopic(name, int32(t.c.config.Number(config.TransactionsPartitions)), map[string]string{
+		"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": t.c.config.Get(config.TransactionsSegmentBytes),
+		"max.message.bytes": "1048588", // with a lower default at the next start, a transaction couldn't end
 	})
 	if err != nil && !errors.Is(err, logstore.ErrTopicExists) {
 		return nil, err
 	}
-	topic, err := t.store.Topic(name)
+	topic, err := t.c.store.Topic(name)
 	if err != nil {
 		return nil, err
 	}
 	t.home = coordinator.PartitionFor(t.id, int32(len(topic.Partitions)))
-	return t.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home})
+	return t.c.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home})
 }
 
 // ReadStates returns the newest state of each transactional ID in a partition of __transaction_state. It calls damaged for

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,10 +24,12 @@ import (
 
 // A transaction is the state of a transactional ID.
 type transaction struct {
-	*Coordinator
+	c  *Coordinator
 	id string
 	// timer fires when the next step without a request is due.
 	timer *time.Timer
+	// shown is a copy of state.
+	shown atomic.Pointer[coordinator.TransactionState]
 
 	// mu is held for reading while records of the transaction are appended.
 	mu sync.RWMutex
@@ -43,11 +46,12 @@ type transaction struct {
 	problem   condition.Tracker
 }
 
-// add adds a transactional ID without a producer. The caller must hold mu.
+// add adds a transactional ID without a producer. The caller must hold the coordinator's mu.
 func (c *Coordinator) add(id string) *transaction {
-	t := &transaction{Coordinator: c, id: id, home: -1, state: coordinator.TransactionState{ProducerID: -1}}
+	t := &transaction{c: c, id: id, home: -1, state: coordinator.TransactionState{ProducerID: -1}}
 	t.timer = time.AfterFunc(math.MaxInt64, t.fire)
-	c.byID[id], c.bytes = t, c.bytes+idBytes+len(id)
+	c.byID[id] = t
+	c.bytes.Add(int64(idBytes + len(id)))
 	return t
 }
 
@@ -60,11 +64,10 @@ func (t *transaction) unlock() {
 	}
 	t.timer.Stop()
 	t.forgotten = true
-	c := t.Coordinator
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.byID, t.id)
-	c.bytes -= idBytes + len(t.id)
+	t.c.bytes.Add(-int64(idBytes + len(t.id)))
+	t.c.mu.Lock()
+	defer t.c.mu.Unlock()
+	delete(t.c.byID, t.id)
 }
 
 func (t *transaction) producer() Producer { return Producer{t.id, t.state.ProducerID, t.state.Epoch} }
@@ -91,15 +94,15 @@ func (t *transaction) due() time.Time {
 	case t.isDecided():
 		return time.Time{}
 	}
-	return time.UnixMilli(t.state.Updated + t.config.Number(config.TransactionalIDExpiration))
+	return time.UnixMilli(t.state.Updated + t.c.config.Number(config.TransactionalIDExpiration))
 }
 
 // fire aborts a transaction that has timed out, completes one that is decided, or forgets an idle ID.
 func (t *transaction) fire() {
-	if !t.beginTask() {
+	if !t.c.beginTask() {
 		return
 	}
-	defer t.tasks.Done()
+	defer t.c.tasks.Done()
 	t.mu.Lock()
 	if t.forgotten {
 		t.mu.Unlock()
@@ -136,7 +139,7 @@ func (t *transaction) logError(err error) {
 	if err != nil {
 		err = fmt.Errorf("%.200q: %w", t.id, err)
 	}
-	t.problem.Report(t.log, slog.LevelError, "a transaction can't be ended", err)
+	t.problem.Report(t.c.log, slog.LevelError, "a transaction can't be ended", err)
 }
 
 // abort aborts an open transaction of a producer that may still be running. That producer must call Init before it goes on.
@@ -146,7 +149,7 @@ func (t *transaction) abort(reason string) error {
 		return err
 	}
 	t.previous = p
-	t.log.Warn("transaction aborted: "+reason, slog.String("transactional-id", t.id))
+	t.c.log.Warn("transaction aborted: "+reason, slog.String("transactional-id", t.id))
 	return nil
 }
 
@@ -182,7 +185,7 @@ func (t *transaction) writeMarkers() error {
 	}
 	var failed error
 	t.unmarked = slices.DeleteFunc(t.unmarked, func(tp logstore.TopicPartition) bool {
-		err := t.withLog(tp, func(log *partition.Log) error { return log.EndTransaction(t.state.ProducerID, t.state.Epoch, kind) })
+		err := t.c.withLog(tp, func(log *partition.Log) error { return log.EndTransaction(t.state.ProducerID, t.state.Epoch, kind) })
 		failed = cmp.Or(failed, err)
 		return err == nil
 	})
@@ -212,7 +215,7 @@ func (t *transaction) syncPartitions() error {
 	var g errgroup.Group
 	g.SetLimit(16)
 	for tp := range t.partitions {
-		g.Go(func() error { return t.withLog(tp, (*partition.Log).Sync) })
+		g.Go(func() error { return t.c.withLog(tp, (*partition.Log).Sync) })
 	}
 	return g.Wait()
 }

@@ -23,9 +23,10 @@ func TestMain(m *testing.M) { fixture.Main(m) }
 // site is a store with the topics a and b, and its coordinator.
 type site struct {
 	*Coordinator
-	t   *testing.T
-	dir string
-	log *fixture.Buffer
+	t    *testing.T
+	dir  string
+	log  *fixture.Buffer
+	disk *faultyDisk
 }
 
 var a, b = logstore.TopicPartition{Topic: "a"}, logstore.TopicPartition{Topic: "b"}
@@ -33,12 +34,17 @@ var a, b = logstore.TopicPartition{Topic: "a"}, logstore.TopicPartition{Topic: "
 func open(t *testing.T, dir string, server config.Server) site {
 	t.Helper()
 	server[config.TransactionsPartitions] = "2"
-	store, log := teststore.Open(t, dir, logstore.Options{Config: server, Isolation: logstore.ReadCommitted}), new(fixture.Buffer)
+	faulty, log := new(faultyDisk), new(fixture.Buffer)
+	store, err := logstore.Open([]string{dir}, logstore.Options{Config: server, Disk: faulty, Isolation: logstore.ReadCommitted, ByHand: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() }) // it fails if a test has taken a partition offline
 	if len(store.Topics()) == 0 {
 		teststore.NewTopic(t, store, "a", nil)
 		teststore.NewTopic(t, store, "b", nil)
 	}
-	s := site{Start(store, log.Logger()), t, dir, log}
+	s := site{Start(store, log.Logger()), t, dir, log, faulty}
 	t.Cleanup(s.Close)
 	s.must(s.Await(t.Context()))
 	return s
@@ -51,15 +57,19 @@ func (s site) must(errs ...error) {
 	}
 }
 
-// kill ends the coordinator without its last steps, and opens the store again.
+// halt ends the coordinator without its last steps, and closes the store.
+func (s site) halt() {
+	s.mu.Lock()
+	s.closed, s.byID = true, nil
+	s.mu.Unlock()
+	s.Close()
+	_ = s.store.Close() // as above
+}
+
+// kill is like halt, and opens the store again.
 func (s site) kill() site {
 	s.t.Helper()
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
-	s.tasks.Wait()
-	s.failed = errors.New("killed")
-	teststore.Close(s.t, s.store)
+	s.halt()
 	return open(s.t, s.dir, s.config)
 }
 
@@ -159,23 +169,25 @@ func TestIdleIDsExpire(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	s.begin("open")
 	s.must(s.End(s.begin("idle"), true))
-	s.config[config.TransactionalIDExpiration] = "1"
-	s = s.kill()
+	s.halt()
+	s = open(t, s.dir, config.Server{config.TransactionalIDExpiration: "1"})
 	fixture.Eventually(t, func() bool { return len(s.all()) == 1 })
-	s.config[config.TransactionalIDExpiration] = "600000"
-	if states := s.kill().States(); len(states) != 1 || states["open"].Status != coordinator.Ongoing {
-		t.Errorf("the states are %+v", states)
+	s.halt()
+	s = open(t, s.dir, config.Server{})
+	if state, _ := s.State("open"); len(s.IDs()) != 1 || state.Status != coordinator.Ongoing {
+		t.Errorf("the IDs are %v, with the state %+v", s.IDs(), state)
 	}
 }
 
-func TestTooManyIDs(t *testing.T) {
+func TestMemoryIsLimited(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	p := s.begin("p")
-	s.bytes = mostBytes
-	if _, err := s.Init(Producer{"q", -1, -1}, 1000); !errors.Is(err, ErrTooManyIDs) {
-		t.Errorf("a new ID: %v", err)
+	s.bytes.Add(mostBytes - s.bytes.Load())
+	_, err := s.Init(Producer{"q", -1, -1}, 1000)
+	if added := s.Add(p, []logstore.TopicPartition{{Topic: "c"}}); !errors.Is(err, ErrTooMany) || !errors.Is(added, ErrTooMany) {
+		t.Errorf("a new ID: %v; a new partition: %v", err, added)
 	}
-	s.must(s.End(p, true))
+	s.must(s.End(p, true), s.Add(p, []logstore.TopicPartition{a, b}))
 }
 
 func TestProducerIDsAreNew(t *testing.T) {

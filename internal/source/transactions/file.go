@@ -1,0 +1,95 @@
+package transactions
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+)
+
+// file is the content of layout.ProducersFile.
+type file struct {
+	// NextProducerID is above all IDs that were given out.
+	NextProducerID int64 `json:"nextProducerId"`
+	// Boot is the result of bootOf when transactions were last begun.
+	Boot string `json:"boot"`
+}
+
+func readFile(dir string) (f file, _ error) {
+	text, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile))
+	if err != nil {
+		return f, err
+	}
+	err = json.Unmarshal(text, &f)
+	return f, err
+}
+
+// IsCopy reports whether a log directory may be another one than that in which transactions were last begun.
+func IsCopy(dir string) bool {
+	f, _ := readFile(dir) // then it is unknown
+	then, _, _ := strings.Cut(f.Boot, " ")
+	now, _, _ := strings.Cut(bootOf(dir), " ")
+	return then == "" || then != now
+}
+
+// IsUsed reports whether producers have used a store. It may then have transactions to finish.
+func IsUsed(store *logstore.Store) bool {
+	return slices.ContainsFunc(store.LogDirs(), func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, layout.ProducersFile))
+		return err == nil
+	})
+}
+
+// NextProducerID returns an ID above all that the store in some log directories has given out.
+func NextProducerID(dirs []string, log *slog.Logger) int64 {
+	var ids producerIDs
+	ids.read(dirs, log)
+	return ids.next
+}
+
+func writeFiles(dirs []string, next int64, withBoot bool) error {
+	var failed error
+	for _, dir := range dirs {
+		f := file{NextProducerID: next}
+		if withBoot {
+			f.Boot = bootOf(dir)
+		}
+		text, err := json.Marshal(f)
+		if err == nil {
+			err = layout.ReplaceFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile), append(text, '\n'))
+		}
+		if err != nil && failed == nil { // another disk may still work
+			failed = fmt.Errorf("write %s: %w", layout.ProducersFile, err)
+		}
+	}
+	return failed
+}
+
+// bootOf returns a text that changes if a directory may have lost what wasn't synced: when the machine restarts, when its
+// disk is attached again, or when it is copied. It begins with the inode number, and is empty if the machine doesn't tell its boot.
+func bootOf(dir string) string {
+	var st unix.Stat_t
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil || unix.Stat(dir, &st) != nil {
+		return ""
+	}
+	device := fmt.Sprintf("%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))
+	parts := []string{strconv.FormatUint(st.Ino, 10), device, string(bytes.TrimSpace(boot))}
+	for _, name := range []string{"/diskseq", "/../diskseq"} { // of a disk, or of the disk around a partition
+		if attached, err := os.ReadFile("/sys/dev/block/" + device + name); err == nil {
+			parts = append(parts, string(bytes.TrimSpace(attached)))
+		}
+	}
+	return strings.Join(parts, " ")
+}
