@@ -130,6 +130,7 @@ func mountAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	defer endpoint.close()
 	return mount(c, from, kernelOptions, endpoint)
 }
 

@@ -18,11 +18,12 @@ import (
 
 // mountEndpoint is what --listen asks for. It is nil without that flag.
 type mountEndpoint struct {
-	address *net.TCPAddr
-	opts    serve.Options
+	address  *net.TCPAddr
+	opts     serve.Options
+	listener *net.TCPListener
 }
 
-// parseMountEndpoint checks the flags, before anything is created.
+// parseMountEndpoint checks the flags and opens the port, before anything is created.
 func parseMountEndpoint(c *cli.Context) (*mountEndpoint, error) {
 	if !c.IsSet("listen") {
 		var names []string
@@ -32,7 +33,25 @@ func parseMountEndpoint(c *cli.Context) (*mountEndpoint, error) {
 		return nil, refuseFlags(c, "is for Kafka's clients: add --listen HOST:PORT", names...)
 	}
 	address, opts, err := listenOptions(c)
-	return &mountEndpoint{address, opts}, err
+	e := &mountEndpoint{address: address, opts: opts}
+	if err == nil && !c.Bool("wait-for-lock") { // the process that has the store may have the port, too
+		err = e.listen()
+	}
+	return e, err
+}
+
+// listen opens the port, unless it is open.
+func (e *mountEndpoint) listen() (err error) {
+	if e.listener == nil {
+		e.listener, err = listenForClients(e.address, &e.opts)
+	}
+	return err
+}
+
+func (e *mountEndpoint) close() {
+	if e != nil && e.listener != nil {
+		_ = e.listener.Close() // the server has closed it, or there is another error
+	}
 }
 
 // serveClients lets Kafka's clients use a store that is about to be mounted, from when it is mounted until it is closed.
@@ -46,14 +65,12 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 		}
 		return nil
 	}
-	// The port is opened after the store, because --wait-for-lock waits for a process that may have both.
-	listener, err := listenForClients(e.address, &e.opts)
-	if err != nil {
+	if err := e.listen(); err != nil {
 		return err
 	}
 	stored, err := open.StoredOf(store.Store, log)
 	if err != nil {
-		return errors.Join(err, listener.Close())
+		return err
 	}
 	e.opts.Log = log
 	server, collect := serve.New(stored, e.opts), store.Can.Metrics
@@ -62,13 +79,12 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	var serving sync.WaitGroup
 	s.mounted = func() {
 		mounted()
-		announceServer(c, server, listener.Addr().(*net.TCPAddr))
-		serving.Go(func() { server.Serve(ctx, listener) })
+		announceServer(c, server, e.listener.Addr().(*net.TCPAddr))
+		serving.Go(func() { server.Serve(ctx, e.listener) })
 	}
 	s.close = func() error {
 		stop()
 		serving.Wait()
-		_ = listener.Close() // Serve has closed it, unless the mount has failed
 		return errors.Join(stored.Close(), closeStore())
 	}
 	return nil

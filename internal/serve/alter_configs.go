@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,26 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore/config"
 )
+
+// lackingKeys are the keys of a topic for features that klogfs lacks, with the values that turn these off. Tools that copy
+// a topic's configuration send them.
+var lackingKeys = map[string]string{
+	"remote.storage.enable": "false", "remote.log.copy.disable": "false", "remote.log.delete.on.disable": "false",
+	"local.retention.ms": "-2", "local.retention.bytes": "-2",
+	"leader.replication.throttled.replicas": "", "follower.replication.throttled.replicas": "",
+}
+
+// storeSettings returns a client's settings for a topic as a store takes them.
+func storeSettings(sent map[string]string) (map[string]string, error) {
+	settings := config.Normalize(sent)
+	for _, key := range slices.Sorted(maps.Keys(lackingKeys)) {
+		if value, set := settings[key]; set && !strings.EqualFold(value, lackingKeys[key]) {
+			return nil, refuse(kerr.InvalidConfig, "%s: klogfs has neither tiered storage nor replication: leave this key out", key)
+		}
+		delete(settings, key)
+	}
+	return settings, nil
+}
 
 // topicToConfigure is like topicToChange, for a resource of any type.
 func (c *conn) topicToConfigure(kind kmsg.ConfigResourceType, name string) (*source.StoredTopic, error) {
@@ -31,9 +52,9 @@ func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 				settings[key.Name] = *key.Value
 			}
 		}
-		settings = config.Normalize(settings)
+		settings, lacking := storeSettings(settings)
 		_, err := c.topicToConfigure(want.ResourceType, want.ResourceName)
-		if err = cmp.Or(err, config.ValidateTopic(settings)); err == nil && !req.ValidateOnly {
+		if err = cmp.Or(err, lacking, config.ValidateTopic(settings)); err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopic(want.ResourceName, settings)
 		}
 		r := kmsg.AlterConfigsResponseResource{ResourceType: want.ResourceType, ResourceName: want.ResourceName}
@@ -68,7 +89,14 @@ func (c *conn) planChanges(want *kmsg.IncrementalAlterConfigsRequestResource) (m
 		if _, twice := changes[key.Name]; twice {
 			return nil, refuse(kerr.InvalidRequest, "the request changes %s twice", key.Name)
 		}
-		value := config.Normalize(map[string]string{key.Name: text(key.Value)})[key.Name]
+		one, err := storeSettings(map[string]string{key.Name: text(key.Value)})
+		value, known := one[key.Name]
+		if err != nil && key.Op != kmsg.IncrementalAlterConfigOpDelete {
+			return nil, err
+		}
+		if !known {
+			continue
+		}
 		switch key.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
 		case kmsg.IncrementalAlterConfigOpDelete:

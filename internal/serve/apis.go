@@ -39,12 +39,12 @@ func handler[Req kmsg.Request](least, most int16, kind apiKind, handle func(*con
 }
 
 const (
-	produceKey     = int16(kmsg.Produce)
-	apiVersionsKey = int16(kmsg.ApiVersions)
+	produceKey      = int16(kmsg.Produce)
+	apiVersionsKey  = int16(kmsg.ApiVersions)
+	newHeartbeatKey = int16(kmsg.ConsumerGroupHeartbeat)
 )
 
-// apis has the requests that the server answers, by key. It leaves out the group protocol of KIP-848, and so clients say
-// that it is missing.
+// apis has the requests that the server answers, by key.
 var apis = map[int16]api{}
 
 func init() {
@@ -67,13 +67,14 @@ func init() {
 		handler(1, 7, listing, (*conn).offsetFetch),
 		handler(0, 5, listing, (*conn).describeGroups),
 		handler(0, 5, listing, (*conn).listGroups),
+		handler(0, 1, usual, (*conn).consumerGroupHeartbeat),
 
-		handler(1, 4, listing, (*conn).describeConfigs),
+		handler(0, 4, listing, (*conn).describeConfigs),
 		handler(1, 4, listing, (*conn).describeLogDirs),
 		handler(0, 1, usual, (*conn).describeCluster),
-		handler(1, 3, usual, (*conn).describeACLs),
-		handler(1, 3, usual, (*conn).createACLs),
-		handler(1, 3, usual, (*conn).deleteACLs),
+		handler(0, 3, usual, (*conn).describeACLs),
+		handler(0, 3, usual, (*conn).createACLs),
+		handler(0, 3, usual, (*conn).deleteACLs),
 		handler(0, 1, usual, (*conn).describeClientQuotas),
 		handler(0, 0, usual, (*conn).describeUserSCRAMCredentials),
 
@@ -86,8 +87,8 @@ func init() {
 		handler(0, 1, listing, (*conn).listTransactions),
 		handler(0, 0, listing, (*conn).describeTransactions),
 
-		handler(2, 7, usual, (*conn).createTopics),
-		handler(1, 6, usual, (*conn).deleteTopics),
+		handler(0, 7, usual, (*conn).createTopics),
+		handler(0, 6, usual, (*conn).deleteTopics),
 		handler(0, 3, usual, (*conn).createPartitions),
 		handler(0, 2, usual, (*conn).deleteRecords),
 		handler(0, 2, usual, (*conn).alterConfigs),
@@ -163,9 +164,15 @@ func (c *conn) encode(resp kmsg.Response) []byte {
 	return b
 }
 
-func (c *conn) apiVersions(*kmsg.ApiVersionsRequest) kmsg.Response {
+func (c *conn) apiVersions(req *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
+	// If the group protocol of KIP-848 isn't listed, clients say so or do without it. Only librdkafka waits silently, so it
+	// must be able to send a heartbeat, and get an error.
+	mustAsk := strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka")
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
+		if key == newHeartbeatKey && !mustAsk {
+			continue
+		}
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apis[key].least, MaxVersion: apis[key].most})
 	}
 	resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: cluster.ServeKey, MinVersion: 1, MaxVersion: 1}}

@@ -33,7 +33,7 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 			}
 			key := kmsg.DescribeConfigsResponseResourceConfig{Name: name, Value: new(values[name].Value), Source: configSources[values[name].Source]}
 			key.ConfigType, key.ReadOnly = configType(name, *key.Value), c.writer == nil || want.ResourceType != kmsg.ConfigResourceTypeTopic
-			if req.IncludeSynonyms {
+			if key.IsDefault = key.Source == kmsg.ConfigSourceDefaultConfig; req.IncludeSynonyms {
 				synonym := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: key.Value, Source: key.Source}
 				if key.Source != kmsg.ConfigSourceDynamicTopicConfig {
 					synonym.Name = cmp.Or(config.ServerKeyFor(name), name)

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -78,11 +79,11 @@ func (c *conn) planTopic(want *kmsg.CreateTopicsRequestTopic) (partitions int32,
 			return 0, nil, refuse(kerr.InvalidConfig, "%s has no value", key.Name)
 		}
 	}
-	settings = config.Normalize(settings)
-	if err := c.writer.CheckNewTopic(want.Topic, settings); err != nil {
+	settings, err := storeSettings(settings)
+	if err := cmp.Or(err, c.writer.CheckNewTopic(want.Topic, settings)); err != nil {
 		return 0, nil, err
 	}
-	partitions, err := c.plannedPartitions(want)
+	partitions, err = c.plannedPartitions(want)
 	return partitions, settings, err
 }
 

@@ -52,6 +52,12 @@ func (c *conn) leaveGroup(req *kmsg.LeaveGroupRequest) kmsg.Response {
 	return resp
 }
 
+func (c *conn) consumerGroupHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
+	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
+	resp.ErrorCode, resp.ErrorMessage = c.outcome(req, refuse(kerr.UnsupportedVersion, "klogfs doesn't have the group protocol of KIP-848: set group.protocol=classic"))
+	return resp
+}
+
 // consumerProtocol is the protocol type of a group that has commits, but no members.
 const consumerProtocol = "consumer"
 

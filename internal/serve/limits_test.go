@@ -108,7 +108,7 @@ func TestBadRequestsCloseTheConnection(t *testing.T) {
 		"its header is incomplete":               announce(2, kmsg.Metadata),
 		"malformed request: version 12":          cut,
 		"version 3 of Fetch, not 4 to":           encodeRequest(&kmsg.FetchRequest{Version: 3}),
-		"ConsumerGroupHeartbeat":                 encodeRequest(&kmsg.ConsumerGroupHeartbeatRequest{}),
+		"ShareGroupHeartbeat":                    encodeRequest(&kmsg.ShareGroupHeartbeatRequest{}),
 		"acks=0 were refused: klogfs only reads": encodeRequest(produceRequest("killed", 0, nil)),
 	} {
 		w := s.dial()

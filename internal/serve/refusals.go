@@ -62,7 +62,8 @@ func (c *conn) outcome(req kmsg.Request, err error) (int16, *string) {
 	}
 	code := c.code(err)
 	if expected := code == kerr.TopicAlreadyExists.Code || code == kerr.UnknownTopicOrPartition.Code; !expected && !isFailure(code) {
-		c.Log.Warn("request refused", slog.String("request", kmsg.NameForKey(req.Key())), slog.String("client", c.client.Host),
+		// The log leaves out repetitions of a message, so each kind has its own.
+		c.Log.Warn(kmsg.NameForKey(req.Key())+" refused with "+kerr.TypedErrorForCode(code).Message, slog.String("client", c.client.Host),
 			slog.String("client-id", c.client.ID), slog.Any("cause", err))
 	}
 	const longest = 1000 // it may quote the client, and a string of the protocol has a limit

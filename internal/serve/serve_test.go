@@ -243,7 +243,7 @@ func TestEveryVersion(t *testing.T) {
 
 func checkEveryVersion(t *testing.T, s *testServer) {
 	t.Helper()
-	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3}).ApiKeys
+	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "librdkafka"}).ApiKeys
 	if len(listed) != len(apis) {
 		t.Fatalf("%d kinds of requests are listed, want %d", len(listed), len(apis))
 	}

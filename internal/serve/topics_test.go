@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,6 +61,8 @@ func TestCreateTopics(t *testing.T) {
 		{plain("three", 1, 3), kerr.InvalidReplicationFactor},
 		{with("key", "retention", new("1")), kerr.InvalidConfig},
 		{with("value", "retention.ms", new("x")), kerr.InvalidConfig},
+		{with("tiered", "remote.storage.enable", new("true")), kerr.InvalidConfig},
+		{with("untiered", "remote.storage.enable", new("False")), nil},
 		{with("null", "retention.ms", nil), kerr.InvalidConfig},
 		{assigned("gap", 1, 1), kerr.InvalidReplicaAssignment},
 		{assigned("node", 0, 1, 2), kerr.InvalidReplicaAssignment},
@@ -70,7 +73,7 @@ func TestCreateTopics(t *testing.T) {
 		req.Topics = append(req.Topics, test.topic)
 	}
 	req.Topics = append(req.Topics, plain("twice", 2, 1))
-	for _, want := range []string{"a.b:1", "a.b:1 assigned:1 compact:1 default:3 two:2"} {
+	for _, want := range []string{"a.b:1", "a.b:1 assigned:1 compact:1 default:3 two:2 untiered:1"} {
 		req.ValidateOnly = want == "a.b:1"
 		answers := ask[*kmsg.CreateTopicsResponse](s.dial(), req).Topics
 		for i, test := range tests {
@@ -253,4 +256,30 @@ func TestGroupWithMembersKeepsItsOffsets(t *testing.T) {
 	if left, err := s.source.Group("g"); fmt.Sprint(source.SortedPartitions(left)) != "[read-0]" {
 		t.Errorf("the commits are %v, %v", left, err)
 	}
+}
+
+// TestNegativeOffsetsAreKept does what KafkaJS does to reset a group to the earliest offset.
+func TestNegativeOffsetsAreKept(t *testing.T) {
+	s := startStore(t, Options{AllowDelete: true})
+	s.createTopic("t", 1)
+	if err := s.source.Commit("g", map[logstore.TopicPartition]groups.Committed{{Topic: "t"}: {Offset: -2}}); err != nil {
+		t.Fatal(err)
+	}
+	if got := ask[*kmsg.OffsetFetchResponse](s.dial(), &kmsg.OffsetFetchRequest{Version: 7, Group: "g"}).Topics; len(got) != 1 || got[0].Partitions[0].Offset != -2 {
+		t.Errorf("got %+v", got)
+	}
+	checkCode(t, "its deletion", ask[*kmsg.OffsetDeleteResponse](s.dial(), offsetDelete("g", "t")).ErrorCode, nil)
+}
+
+// TestNewGroupProtocolIsRefused checks that librdkafka gets an answer. Other clients report that the request is missing.
+func TestNewGroupProtocolIsRefused(t *testing.T) {
+	s := startStore(t, Options{})
+	for software, want := range map[string]bool{"confluent-kafka-python": true, "librdkafka": true, "apache-kafka-java": false, "kgo": false} {
+		listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software}).ApiKeys
+		if got := slices.ContainsFunc(listed, func(a kmsg.ApiVersionsResponseApiKey) bool { return a.ApiKey == newHeartbeatKey }); got != want {
+			t.Errorf("it is listed for %s: %v", software, got)
+		}
+	}
+	checkCode(t, "the heartbeat", ask[*kmsg.ConsumerGroupHeartbeatResponse](s.dial(), &kmsg.ConsumerGroupHeartbeatRequest{Version: 1}).ErrorCode, kerr.UnsupportedVersion)
+	s.awaitLog("group.protocol=classic")
 }

@@ -29,7 +29,8 @@ type Stored interface {
 	// Await returns when one of some logs no longer has the end that was seen, or when the context ends.
 	Await(ctx context.Context, seen []SeenEnd)
 
-	// Groups and Group are like those of a GroupAdmin, but an unknown group has no commits and is no error.
+	// Groups and Group are like those of a GroupAdmin, but an unknown group has no commits and is no error, and
+	// negative offsets are returned as they were committed.
 	Groups() ([]string, error)
 	Group(name string) (map[logstore.TopicPartition]groups.Committed, error)
 	// Pending returns the partitions for which open transactions have commits of a group.

@@ -128,7 +128,7 @@ func (g *Groups) Delete(group string, partitions ...layout.TopicPartition) error
 	}
 	g.committing.Lock()
 	defer g.committing.Unlock()
-	all, err := g.Get(group)
+	all, err := g.AsCommitted(group)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"klogfs/logstore/config"
@@ -70,7 +71,7 @@ func (g *Groups) List() ([]string, error) {
 	var names []string
 	for _, l := range g.logs {
 		for name, commits := range l.commits {
-			if len(g.current(commits)) > 0 {
+			if len(g.current(commits, 0)) > 0 {
 				names = append(names, name)
 			}
 		}
@@ -88,7 +89,7 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 	all := map[string]map[layout.TopicPartition]int64{}
 	for _, l := range g.logs {
 		for name, commits := range l.commits {
-			for tp, c := range g.current(commits) {
+			for tp, c := range g.current(commits, 0) {
 				if all[name] == nil {
 					all[name] = make(map[layout.TopicPartition]int64, len(commits))
 				}
@@ -102,6 +103,15 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 // Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
 // group, the error also is ErrShareGroup.
 func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) {
+	return g.get(group, 0)
+}
+
+// AsCommitted is like Get, but also returns negative offsets, as a broker does. Some clients commit −2 for the earliest offset.
+func (g *Groups) AsCommitted(group string) (map[layout.TopicPartition]Committed, error) {
+	return g.get(group, math.MinInt64)
+}
+
+func (g *Groups) get(group string, least int64) (map[layout.TopicPartition]Committed, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	logs := g.logsOf(group)
@@ -110,7 +120,7 @@ func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) 
 	}
 	all, shares := map[layout.TopicPartition]Committed{}, false
 	for _, p := range logs {
-		maps.Copy(all, g.current(g.logs[p].commits[group]))
+		maps.Copy(all, g.current(g.logs[p].commits[group], least))
 		shares = shares || g.logs[p].shareGroups[group] != nil
 	}
 	if len(all) == 0 && shares {
@@ -165,11 +175,12 @@ func (g *Groups) refresh(logs []*partition.Log) error {
 // current returns the commits that are valid. Like a broker, it finds commits by the name of the
 // topic and ignores the topic ID, which is different after a topic was restored from a backup. But
 // if the store has created the topic itself, a commit with another ID was made for a deleted topic
-// of the same name. Kafka also stores commits for partitions that can't exist, and negative offsets, which mean none.
-func (g *Groups) current(commits map[layout.TopicPartition]Committed) map[layout.TopicPartition]Committed {
+// of the same name. Kafka also stores commits for partitions that can't exist, and negative offsets.
+// Offsets below least are left out.
+func (g *Groups) current(commits map[layout.TopicPartition]Committed, least int64) map[layout.TopicPartition]Committed {
 	valid := make(map[layout.TopicPartition]Committed, len(commits))
 	for tp, c := range commits {
-		if !tp.CanExist() || c.Offset < 0 {
+		if !tp.CanExist() || c.Offset < least {
 			continue
 		}
 		topic, _ := g.env.Logs.Topic(tp.Topic)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
@@ -49,9 +48,9 @@ func (s *Set) Groups() ([]string, error) {
 }
 
 func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, error) {
-	get := s.stores[0].Group
+	get := s.stores[0].GroupCoordinator().AsCommitted
 	if s.stored != nil {
-		get = s.stored.Get
+		get = s.stored.AsCommitted
 	}
 	log, complete := s.groupLog(name)
 	before := log.damage()
@@ -73,7 +72,6 @@ func (s *Set) Group(name string) (map[logstore.TopicPartition]groups.Committed, 
 		s.log.Warn("a group's commits may be lost, because its partition of "+layout.GroupsTopic+" is missing or damaged: add another broker's disk",
 			slog.String("group", name))
 	}
-	maps.DeleteFunc(commits, func(_ logstore.TopicPartition, c groups.Committed) bool { return c.Offset < 0 })
 	return commits, nil
 }
 
