@@ -181,11 +181,11 @@ func (g *getter) getFrom(s *segment.Segment) error {
 // seek returns the position of a batch at or before the offset.
 func (g *getter) seek(s *segment.Segment) (int64, error) {
 	own := g.log.Writable()
+	if pos, ok := g.verified.after(s, g.Offset); ok && own {
+		return pos, nil // nothing is verified there yet, so it doesn't matter whether the file has changed
+	}
 	if err := g.verified.check(s, own); err != nil {
 		return 0, err
-	}
-	if pos, ok := g.verified.after(s, g.Offset); ok && own {
-		return pos, nil
 	}
 	return s.SeekOffset(g.Offset)
 }

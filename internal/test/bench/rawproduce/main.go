@@ -11,6 +11,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -19,6 +20,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,13 +50,21 @@ func must[T any](v T, err error) T {
 }
 
 type conn struct {
-	net.Conn
+	io.Writer
 	in *bufio.Reader
 }
 
 func dial(address string) conn {
 	c := must(net.Dial("tcp", address))
 	return conn{c, bufio.NewReader(c)}
+}
+
+// dialBlocking is like dial, but a read waits in the kernel. Go's poller would add its own wake-ups to each measurement.
+func dialBlocking(address string) conn {
+	c := must(net.Dial("tcp", address))
+	f := must(c.(*net.TCPConn).File())
+	check(errors.Join(c.Close(), syscall.SetNonblock(int(f.Fd()), false)))
+	return conn{f, bufio.NewReader(f)}
 }
 
 func (c conn) receive(resp kmsg.Response) {
@@ -105,7 +115,7 @@ func batches(address, topic string, size int) {
 }
 
 func latency(address, topic string, count int) {
-	producer, consumer, times := dial(address), dial(address), make([]time.Duration, count)
+	producer, consumer, times := dialBlocking(address), dialBlocking(address), make([]time.Duration, count)
 	produce, _ := request(topic, line, len(line))
 	must(producer.Write(produce))
 	fetch, want := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
