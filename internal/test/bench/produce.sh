@@ -25,6 +25,7 @@ new_topic() {
 load() {
 	local name=$1.$server before ms
 	new_topic
+	python3 -c 'b"x" * (1 << 30)' # in a virtual machine, the first use of a page can cost more than the write to it
 	before=$(cpu "$pid")
 	timed "$name.ms" "${@:2}" <"$input" >"$work/got"
 	ms=$(cat "$results/$name.ms" "$work/got" | tail -n 1)
@@ -40,26 +41,28 @@ with_java() {
 		--bootstrap-server "$addr" --topic "$topic" --num-records "$lines" --record-size $((size / lines)) --throughput -1 >"$work/java.log"
 }
 
-all_work() {
+latency() {
 	local median high
-	load large rawproduce batches 1000000
-	load small rawproduce batches 16384
-	load kcat with_kcat
-	load franz with_franz none
-	load zstd with_franz zstd
-	load java with_java
 	new_topic
 	rawproduce latency 3000 >"$work/got"
 	read -r median high <"$work/got"
 	note "median.$server" "$median"
 	note "high.$server" "$high"
-	note "single.$server" "$(rawproduce single 32000)"
-	note "transactions.$server" "$(rawproduce transactions 500)"
-	new_topic --config flush.messages=1
-	note "flushed.$server" "$(rawproduce single 4800)"
 }
-on_klogfs() { server=klogfs addr=$served pid=$daemon all_work; }
-on_broker() { server=broker pid=$broker all_work; }
+
+# rate NAME ACTION COUNT FLAG...: notes what rawproduce prints, with a topic that has these flags.
+rate() {
+	new_topic "${@:4}"
+	rawproduce "$2" "$3" >>"$results/$1.$server"
+}
+
+# turns COMMAND...: runs a command for both servers.
+turns() {
+	work_now=("$@")
+	both on_klogfs on_broker
+}
+on_klogfs() { server=klogfs addr=$served pid=$daemon "${work_now[@]}"; }
+on_broker() { server=broker pid=$broker "${work_now[@]}"; }
 
 cell() { printf ' %.0f MB/s, %.2f s/GB |' "$(median "$1.rate")" "$(median "$1.cpu")"; }
 row() { echo "| $1 |$(cell "$2.klogfs")$(cell "$2.broker")"; }
@@ -76,7 +79,16 @@ until grep -q "serving on" "$work/klogfs.log"; do
 done
 for ((round = -1; round <= rounds; round++)); do
 	((round != 1)) || rm "$results"/*
-	both on_klogfs on_broker
+	turns load large rawproduce batches 1000000
+	turns load small rawproduce batches 16384
+	turns load kcat with_kcat
+	turns load franz with_franz none
+	turns load zstd with_franz zstd
+	turns load java with_java
+	turns latency
+	turns rate single single 32000
+	turns rate flushed single 4800 --config flush.messages=1
+	turns rate transactions transactions 500
 done
 
 echo "| work | klogfs | broker |"
