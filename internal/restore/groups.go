@@ -141,7 +141,10 @@ func (r *restore) readGroups(ctx context.Context) error {
 // restoreGroups writes __consumer_offsets with the offsets of the groups, but without their members: new ones needn't
 // wait until the old ones have timed out. It also writes __transaction_state, in which no transaction is open.
 func (r *restore) restoreGroups(ctx context.Context) error {
-	states := r.transactionRecords(time.Now().UnixMilli())
+	states, err := r.transactionRecords(time.Now().UnixMilli())
+	if err != nil {
+		return err
+	}
 	for _, p := range r.partsOf(layout.TransactionsTopic) {
 		if err := p.create(states[p.Partition]); err != nil {
 			return fmt.Errorf("restore %s: %w", p, err)

@@ -34,8 +34,9 @@ func TestKilledCoordinator(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSource(t, "a-0", "b-0", "c-0", "__transaction_state-0", "__transaction_state-1")
 			state := func(partition, id string, producer int64, status int8) {
-				value := coordinator.TransactionState{ProducerID: producer, Status: status, Updated: 5}
-				s.record(layout.TransactionsTopic+partition, 5, noProducer, coordinator.TransactionalIDKey(id), value.Value())
+				value, err := coordinator.TransactionState{ProducerID: producer, Status: status, Updated: 5}.Value()
+				s.must(err)
+				s.record(layout.TransactionsTopic+partition, 5, noProducer, coordinator.TransactionalIDKey(id), value)
 			}
 			s.value("a-0", 1, 7, "x")
 			s.value("b-0", 1, 7, "x")

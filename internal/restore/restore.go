@@ -24,10 +24,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/check"
-	"klogfs/logstore/layout"
 )
 
 // Node is a node of the new cluster, and its log directory.
@@ -273,6 +273,4 @@ func list(names []string) string {
 
 // isInternal reports whether a topic has the state of Kafka's coordinators. Such a log refers to members, producers and
 // offsets that the new cluster doesn't have, so it is written anew instead of being copied.
-func isInternal(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
-}
+func isInternal(topic string) bool { return coordinator.IsStateTopic(topic) }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -58,10 +59,10 @@ func (b *backup) readTransactions() {
 //
 // From other backups, each transactional.id gets a new producer ID. Its producer may have gone on after the backup's end.
 // And if a store was adopted, its logs have markers of coordinator epochs that would fence the new coordinator.
-func (r *restore) transactionRecords(now int64) map[int32][]logcopy.Record {
+func (r *restore) transactionRecords(now int64) (map[int32][]logcopy.Record, error) {
 	t, records := r.topics[layout.TransactionsTopic], map[int32][]logcopy.Record{}
 	if t == nil || t.adopted || r.until != nil {
-		return nil
+		return records, nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.transactions)) {
 		s := r.transactions[id]
@@ -74,8 +75,12 @@ func (r *restore) transactionRecords(now int64) map[int32][]logcopy.Record {
 			s.Status = coordinator.CompleteCommit
 		}
 		s.Topics, s.Updated = nil, now // otherwise the IDs of an old backup would expire at once
+		value, err := s.Value()
+		if err != nil {
+			return nil, fmt.Errorf("restore the transactional ID %q: %w", id, err)
+		}
 		number := coordinator.PartitionFor(id, t.partitions)
-		records[number] = append(records[number], logcopy.Record{Key: coordinator.TransactionalIDKey(id), Value: s.Value()})
+		records[number] = append(records[number], logcopy.Record{Key: coordinator.TransactionalIDKey(id), Value: value})
 	}
-	return records
+	return records, nil
 }

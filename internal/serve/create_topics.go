@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -127,7 +128,7 @@ func (c *conn) createUnknown(req *kmsg.MetadataRequest) {
 	left := int64(mostNewPartitions) // the client asks again for the others
 	for _, want := range req.Topics {
 		name := text(want.Topic)
-		if topics.ByName[name] != nil || isInternal(name) || layout.ValidateNewTopic(name) != nil || left <= 0 || c.ctx.Err() != nil {
+		if topics.ByName[name] != nil || coordinator.IsStateTopic(name) || layout.ValidateNewTopic(name) != nil || left <= 0 || c.ctx.Err() != nil {
 			continue
 		}
 		if err := c.writer.CreateTopic(name, 0, nil); !errors.Is(err, logstore.ErrTopicExists) {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
 )
@@ -60,7 +61,7 @@ func (c *conn) unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataRespons
 func describeTopic(t *source.StoredTopic) kmsg.MetadataResponseTopic {
 	described := kmsg.NewMetadataResponseTopic()
 	described.Topic, described.TopicID = &t.Name, t.ID
-	described.IsInternal = isInternal(t.Name)
+	described.IsInternal = coordinator.IsStateTopic(t.Name)
 	described.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Logs))
 	for i, log := range t.Logs {
 		p := &described.Partitions[i]

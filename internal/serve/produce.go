@@ -13,7 +13,6 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
@@ -39,7 +38,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			switch {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
-			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && len(req.Topics)+len(t.Partitions) > 2:
+			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && (len(req.Topics) > 1 || len(t.Partitions) > 1):
 				c.syncing <- struct{}{}
 				syncing.Go(func() { // so the partitions share the wait for the disk
 					defer func() { <-c.syncing }()
@@ -75,9 +74,6 @@ func (c *conn) producedTo(req *kmsg.ProduceRequest, tp logstore.TopicPartition) 
 	}
 	if req.Acks < -1 || req.Acks > 1 {
 		return nil, refuse(kerr.InvalidRequiredAcks, "acks is %d, but must be all, 1 or 0", req.Acks)
-	}
-	if tp.Topic == layout.MetadataTopic { // a store that was adopted still has it
-		return nil, kerr.UnknownTopicOrPartition
 	}
 	return c.writer.FindPartition(tp)
 }

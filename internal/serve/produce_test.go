@@ -108,6 +108,7 @@ func TestRefusedBatches(t *testing.T) {
 		"unknown topic":       {produceRequest("other", 1, good), kerr.UnknownTopicOrPartition},
 		"commits":             {produceRequest(layout.GroupsTopic, 1, good), kerr.InvalidTopicException},
 		"transactions":        {produceRequest(layout.TransactionsTopic, 1, good), kerr.InvalidTopicException},
+		"metadata":            {produceRequest(layout.MetadataTopic, 1, good), kerr.InvalidTopicException},
 		"acks":                {produceRequest("t", 2, good), kerr.InvalidRequiredAcks},
 		"no records":          {produceRequest("t", 1, nil), kerr.InvalidRecord},
 		"cut":                 {produceRequest("t", 1, good[:len(good)-1]), kerr.InvalidRecord},
@@ -156,7 +157,7 @@ func TestLogAppendTime(t *testing.T) {
 	s.createTopic("t", 1, "message.timestamp.type=LogAppendTime")
 	req, before := produceRequest("t", -1, testbatch.Sent(t, 5, false, 1, 0, 0, 1)), time.Now().UnixMilli()
 	first := s.dial().produce(req)
-	time.Sleep(2 * time.Millisecond)
+	fixture.Eventually(t, func() bool { return time.Now().UnixMilli() > first.LogAppendTime }) // so that a new time would differ
 	again, r := s.dial().produce(req), consume(t, s.client(kgo.ConsumeTopics("t")), 1)[0]
 	if first.LogAppendTime < before || again.LogAppendTime != first.LogAppendTime || r.Timestamp.UnixMilli() != first.LogAppendTime || r.Attrs.TimestampType() != 1 {
 		t.Errorf("after %d, the producer is told %d and %d, and the consumer %d", before, first.LogAppendTime, again.LogAppendTime, r.Timestamp.UnixMilli())

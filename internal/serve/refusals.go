@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -36,7 +37,7 @@ func (c *conn) mayChange(topic string) error {
 	switch {
 	case c.writer == nil:
 		return &refusal{kerr.TopicAuthorizationFailed, readOnly}
-	case isInternal(topic):
+	case coordinator.IsStateTopic(topic), topic == layout.MetadataTopic:
 		return refuse(kerr.InvalidTopicException, "only klogfs itself changes the internal topic %s", topic)
 	}
 	return nil
@@ -48,10 +49,6 @@ func (c *conn) mayDelete(code *kerr.Error) error {
 		return nil
 	}
 	return &refusal{code, "clients can delete only if klogfs was started with --allow-delete"}
-}
-
-func isInternal(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
 }
 
 // outcome returns the code and the message for the result of a change. It logs a refusal, because many clients show only

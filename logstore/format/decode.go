@@ -68,7 +68,7 @@ func (d *Decoding) reason() string {
 }
 
 func isInternal(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic || topic == layout.MetadataTopic
+	return coordinator.IsStateTopic(topic) || topic == layout.MetadataTopic
 }
 
 // decodeInternal decodes a record of an internal topic, or returns nil.

@@ -3,6 +3,8 @@ package coordinator
 import (
 	"encoding/binary"
 	"strconv"
+
+	"klogfs/logstore/layout"
 )
 
 // Names of the internal topics in schemas.txt.
@@ -93,4 +95,9 @@ func decode(k recordKind, label string, number int16, b []byte) (string, bool) {
 	r := reader{b: b[2:]}
 	dst = schema.appendJSON(dst, &r)
 	return string(append(dst, '}')), !r.bad
+}
+
+// IsStateTopic reports whether a topic has the state of one of Kafka's coordinators.
+func IsStateTopic(topic string) bool {
+	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
 }

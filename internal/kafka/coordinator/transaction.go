@@ -1,7 +1,5 @@
 package coordinator
 
-import "encoding/binary"
-
 // TransactionState is the value of a record of __transaction_state (TransactionLogValue). Times are in milliseconds.
 type TransactionState struct {
 	ProducerID int64 `json:"producerId"`
@@ -32,7 +30,7 @@ const (
 )
 
 // StatusName returns Kafka's name for the status.
-func (s *TransactionState) StatusName() string {
+func (s TransactionState) StatusName() string {
 	if s.Status < 0 || int(s.Status) >= len(stateNames) {
 		return "Unknown"
 	}
@@ -53,21 +51,11 @@ func ParseTransactionalID(key []byte) (id string, ok bool) {
 }
 
 // Value encodes the state in version 0, which every broker reads.
-func (s *TransactionState) Value() []byte {
-	be := binary.BigEndian
-	b := be.AppendUint16(be.AppendUint64([]byte{0, 0}, uint64(s.ProducerID)), uint16(s.Epoch))
-	b, count := append(be.AppendUint32(b, uint32(s.Timeout)), byte(s.Status)), int32(len(s.Topics))
-	if s.Status == Empty {
-		count = -1 // null
+func (s TransactionState) Value() ([]byte, error) {
+	if s.Topics == nil && s.Status != Empty {
+		s.Topics = []TransactionTopic{} // a broker expects null only for Empty
 	}
-	b = be.AppendUint32(b, uint32(count))
-	for _, t := range s.Topics[:max(count, 0)] {
-		b = be.AppendUint32(appendName(b, t.Topic), uint32(len(t.Partitions)))
-		for _, p := range t.Partitions {
-			b = be.AppendUint32(b, uint32(p))
-		}
-	}
-	return be.AppendUint64(be.AppendUint64(b, uint64(s.Updated)), uint64(s.Started))
+	return marshal([]byte{0, 0}, recordKind{transactions, 0, true, 0}, s)
 }
 
 // ParseTransactionState decodes a record of __transaction_state. It returns false for a tombstone, and if the record is

@@ -3,7 +3,9 @@ package transactions
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -47,7 +49,7 @@ func IsCopy(dir string) bool {
 func IsUsed(store *logstore.Store) bool {
 	return slices.ContainsFunc(store.LogDirs(), func(dir string) bool {
 		_, err := os.Stat(filepath.Join(dir, layout.ProducersFile))
-		return err == nil
+		return !errors.Is(err, fs.ErrNotExist) // reading it reports another error
 	})
 }
 

@@ -19,11 +19,14 @@ import (
 // write appends a new state to __transaction_state, without a sync. With an error, the transaction is unchanged.
 func (t *transaction) write(next coordinator.TransactionState) error {
 	next.Updated = time.Now().UnixMilli()
-	if err := t.append(next.Value()); err != nil {
-		return err
+	value, err := next.Value()
+	if err == nil {
+		err = t.append(value)
 	}
-	t.setState(next)
-	return nil
+	if err == nil {
+		t.setState(next)
+	}
+	return err
 }
 
 // writeTombstone removes the transactional ID.

@@ -77,8 +77,9 @@ func commitHalf(t *testing.T, dir, id string) {
 	states, err := transactions.ReadStates(log.Files(), func(err error) { t.Error(err) })
 	s := states[id]
 	s.Status = coordinator.PrepareCommit
-	_, appended := log.Append(logstore.ProducerRecord{Key: coordinator.TransactionalIDKey(id), Value: s.Value()})
-	if err := errors.Join(err, appended, teststore.Partition(t, store, "a-0").Files().EndTransaction(s.ProducerID, s.Epoch, batch.ControlCommit)); err != nil {
+	value, invalid := s.Value()
+	_, appended := log.Append(logstore.ProducerRecord{Key: coordinator.TransactionalIDKey(id), Value: value})
+	if err := errors.Join(err, invalid, appended, teststore.Partition(t, store, "a-0").Files().EndTransaction(s.ProducerID, s.Epoch, batch.ControlCommit)); err != nil {
 		t.Fatal(err)
 	}
 }
