@@ -50,6 +50,7 @@ var errnos = []struct {
 	{source.ErrTooFewReplicas, syscall.EAGAIN},
 	{source.ErrDenied, syscall.EACCES},
 	{source.ErrForbidden, syscall.EPERM},
+	{source.ErrUnsupported, syscall.ENOTSUP},
 	{source.ErrActiveGroup, syscall.EBUSY},
 	{produce.ErrUnconfirmed, syscall.ECANCELED}, // not EINTR, after which programs write the same again
 	{context.Canceled, syscall.EINTR},

@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -40,6 +42,9 @@ func (n *topicNode) enterConfig(ctx context.Context, out *fuse.EntryOut) (*gofs.
 // config returns the keys that were set for the topic, sorted.
 func (n *topicNode) config(ctx context.Context) (content, error) {
 	config, err := n.m.store.TopicConfig(ctx, n.topic)
+	if errors.Is(err, source.ErrUnsupported) { // an error would also fail ls -l
+		return content{[]byte("# " + err.Error() + "\n"), n.m.started}, nil
+	}
 	if err != nil {
 		return content{}, err
 	}

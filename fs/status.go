@@ -76,7 +76,7 @@ func (m *Mount) topicStatus(ctx context.Context, name string) (content, error) {
 	if st.Config, err = m.store.TopicConfig(ctx, name); err == nil {
 		st.Effective, err = m.store.EffectiveConfig(ctx, name)
 	}
-	if errors.Is(err, source.ErrDenied) || errors.Is(err, source.ErrTimeout) {
+	if errors.Is(err, source.ErrDenied) || errors.Is(err, source.ErrUnsupported) || errors.Is(err, source.ErrTimeout) {
 		st.ConfigError = err.Error()
 	} else if err != nil {
 		return content{}, err

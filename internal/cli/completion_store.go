@@ -11,7 +11,6 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/cli/complete"
-	"klogfs/internal/kafka/login"
 	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
@@ -30,6 +29,16 @@ func (l completion) value(name string) string {
 	return ""
 }
 
+// values returns all values of a flag.
+func (l completion) values(name string) (all []string) {
+	for _, given := range l.flags {
+		if given.flag != nil && longName(given.flag) == name {
+			all = append(all, expandHome(given.value))
+		}
+	}
+	return all
+}
+
 // expandHome expands ~/ at the start of a path. Shells leave it after --flag=.
 func expandHome(path string) string {
 	if rest, ok := strings.CutPrefix(path, "~/"); ok {
@@ -46,13 +55,17 @@ func (l completion) ask(topics func(string) bool, find func(source.Source) []str
 			all = append(all, from)
 		}
 	}
-	opts, err := source.Options{Timeout: timelimit.Of(completionTime)}, error(nil)
+	opts := source.Options{Timeout: timelimit.Of(completionTime)}
 	opts.Options = logstore.Options{Topics: topics, ReadOnly: true, MustExist: true, ByHand: true, Background: true}
-	if file := l.value("command-config"); file != "" {
-		opts.Login, err = login.ReadConfig(file)
-	}
-	if len(all) == 0 || err != nil {
+	if len(all) == 0 {
 		return nil
+	}
+	if all[0].Cluster != "" {
+		client, err := newClusterClient(all[0].Cluster, l.values)
+		if err != nil || client.logIn(nil) != nil {
+			return nil
+		}
+		all[0].Cluster, opts.Login = client.address(), client.login
 	}
 	s, err := open.Source(l.ctx, all[0], opts)
 	if err != nil {

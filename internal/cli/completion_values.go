@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/login"
 	"klogfs/logstore/config"
 )
 
@@ -25,12 +26,12 @@ var completers = map[string]completer{
 	"DIR": dirs, "DIRS": list(dirs), "LOGDIR": list(dirs), "ID=DIR": afterID(dirs), "[ID=]TARGET": afterID(dirs),
 	"MOUNTPOINT": mountPoints, "MOUNTPOINT/TOPIC-PARTITION": partitionDirs, "kafka://HOST:PORT": scheme,
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
-	"KEY": topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys,
+	"KEY": topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
 	"COMMAND": helpTopics,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
-	"URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
+	"ADVERTISED=REAL": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition
@@ -145,7 +146,13 @@ func files(_ completion, word string) []complete.Candidate { return complete.Fil
 
 func dirs(_ completion, word string) []complete.Candidate { return complete.Dirs(word) }
 
-func scheme(completion, string) []complete.Candidate { return words("", cluster.Scheme) }
+func scheme(l completion, word string) []complete.Candidate {
+	return append(words("", cluster.Scheme), clusterNames(l, word)...)
+}
+
+func clusterNames(completion, string) []complete.Candidate {
+	return prefixed("@", words("", login.Names()...))
+}
 
 func topicKeys(suffix string) completer {
 	return func(completion, string) []complete.Candidate {

@@ -48,10 +48,9 @@ continues where it stopped. DIR/status.json shows the lag of each partition.
 
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
 With --once, the exit code is 0 only if it has caught up.`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all, with __consumer_offsets)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
-			commandConfigFlag(),
 			&cli.StringFlag{
 				Name: "keep", DefaultText: "as in the last run, at first cluster",
 				Usage: "keep records for `cluster|forever|DURATION`: as long as the cluster does, always, or at least up to an age such as 90d",
@@ -62,7 +61,7 @@ With --once, the exit code is 0 only if it has caught up.`,
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9309"},
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
-		},
+		}, loginFlags()...),
 		OnUsageError: usageError,
 		Action:       mirrorAction,
 	}
@@ -90,11 +89,7 @@ func mirrorAction(c *cli.Context) error {
 	ctx, stop := daemon.UntilSignal(c.Context)
 	defer stop()
 
-	brokers, config, err := clusterFlags(c, c.Args().First())
-	if err != nil {
-		return err
-	}
-	client, err := cluster.Dial(ctx, brokers, config)
+	client, err := dialToMirror(ctx, c, opts.Log)
 	if err != nil {
 		return mirrorError(err, opts.Once)
 	}
@@ -122,6 +117,18 @@ func mirrorAction(c *cli.Context) error {
 			return cmp.Or(err, closing)
 		})
 	}), opts.Once)
+}
+
+func dialToMirror(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
+	client, err := loggedInClient(c, log)
+	if err != nil {
+		return nil, err
+	}
+	if client == nil {
+		_, err := cluster.ParseAddress(c.Args().First())
+		return nil, usage("%v", err)
+	}
+	return cluster.Dial(ctx, client.brokers, client.login)
 }
 
 // mirrorOptions parses the flags. keep is nil without --keep.

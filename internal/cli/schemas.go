@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -12,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
@@ -30,8 +33,10 @@ func schemaFlags() []cli.Flag {
 	}
 }
 
-func schemaFlagNames() (names []string) {
-	for _, f := range schemaFlags() {
+func schemaFlagNames() []string { return flagNames(schemaFlags()) }
+
+func flagNames(flags []cli.Flag) (names []string) {
+	for _, f := range flags {
 		names = append(names, longName(f))
 	}
 	return names
@@ -43,16 +48,44 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 	if err := logstore.ValidateTopic(opts.Topic); err != nil {
 		return nil, usage("--schemas-topic: %v", err)
 	}
-	if c.IsSet("schema-registry") || c.IsSet("schema-registry-config") {
-		server, err := client.New(client.Config{
-			URLs: c.String("schema-registry"), File: c.String("schema-registry-config"), CacheDir: schemaCacheDir(c), Log: opts.Log,
-		})
-		if err != nil {
-			return nil, usage("%v", err)
-		}
+	server, err := registryClient(c, opts.Log)
+	if err != nil {
+		return nil, err
+	}
+	if server != nil {
 		opts.Finders = []registry.Finder{askServer(server)}
 	}
 	return registry.New(opts), nil
+}
+
+// registryClient returns the client of the registry that the flags name, or else the file of the cluster. It returns nil
+// if there is none.
+func registryClient(c *cli.Context, log *slog.Logger) (*client.Client, error) {
+	brokers, err := loggedInClient(c, log)
+	if err != nil {
+		return nil, err
+	}
+	brokers = cmp.Or(brokers, &clusterClient{})
+	cfg := client.Config{URLs: c.String("schema-registry"), Brokers: brokers.login, CacheDir: schemaCacheDir(c), Log: log}
+	flagged := c.IsSet("schema-registry") || c.IsSet("schema-registry-config")
+	switch name := c.String("schema-registry-config"); {
+	case !flagged && !client.IsIn(brokers.file):
+		return nil, nil
+	case !flagged, brokers.file != nil && brokers.file.Name == name:
+		cfg.File = brokers.file
+	case name != "":
+		if cfg.File, err = login.Open(name); err != nil {
+			return nil, usage("%v", err)
+		}
+	}
+	server, err := client.New(cfg)
+	switch {
+	case err != nil && !flagged && !brokers.named: // Kafka's tools ignore these keys, so they may be wrong
+		warn(c, "not using the schema registry: %v", err)
+	case err != nil:
+		return nil, usage("%v", err)
+	}
+	return server, nil
 }
 
 func askServer(server *client.Client) registry.Finder {

@@ -15,7 +15,6 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/login"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
@@ -39,7 +38,7 @@ func storeFlags() []cli.Flag {
 
 // sourceFlags returns the flags of a command that works with any source.
 func sourceFlags() []cli.Flag {
-	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "use the cluster with the brokers `HOST:PORT[,HOST:PORT...]`, like the argument kafka://HOST:PORT"}
+	server := &cli.StringFlag{Name: "bootstrap-server", Usage: "use the cluster with the brokers `HOST:PORT[,HOST:PORT...]`, like the argument kafka://HOST:PORT or @NAME"}
 	return slices.Concat(storeFlags(), []cli.Flag{server}, clientFlags())
 }
 
@@ -90,7 +89,7 @@ func checkClientFlags(c *cli.Context, from open.Address) error {
 	if from.Cluster != "" {
 		return nil
 	}
-	return refuseFlags(c, "works only with kafka://HOST:PORT", "command-config", "timeout")
+	return refuseFlags(c, "works only with kafka://HOST:PORT", append(loginFlagNames(), "timeout")...)
 }
 
 // parseOnlySource is like parseSource, for a command whose only argument is optional. A word that names nothing is
@@ -135,14 +134,16 @@ func keeperOf(c *cli.Context, s source.Source) (source.Keeper, error) {
 }
 
 // openSource opens a source, with the flags of clientFlags. advise adds advice to an error.
-func openSource(c *cli.Context, from open.Address, opts source.Options, advise func(error) error) (_ source.Source, err error) {
+func openSource(c *cli.Context, from open.Address, opts source.Options, advise func(error) error) (source.Source, error) {
 	if from.Cluster != "" {
 		if opts.Timeout = c.Duration("timeout"); opts.Timeout <= 0 {
 			return nil, usage("--timeout %v is not above 0", opts.Timeout)
 		}
-		if _, opts.Login, err = clusterFlags(c, from.Cluster); err != nil {
+		client, err := loggedInClient(c, opts.Log)
+		if err != nil {
 			return nil, err
 		}
+		from.Cluster, opts.Login = client.address(), client.login
 	}
 	s, err := open.Source(c.Context, from, opts)
 	if err != nil && from.Mount == "" { // a mount has its own
@@ -212,52 +213,4 @@ func announceNew(stderr io.Writer, store *logstore.Store) {
 	default:
 		fmt.Fprintf(stderr, "klogfs: added the new log directory %s to the store\n", created)
 	}
-}
-
-func commandConfigFlag() cli.Flag {
-	return &cli.StringFlag{Name: "command-config", Usage: "read the settings for TLS, SASL and isolation.level from `FILE`: Kafka's client.properties, or a file of kcat"}
-}
-
-// clientFlags returns the flags that say how to talk to a cluster.
-func clientFlags() []cli.Flag {
-	return []cli.Flag{
-		commandConfigFlag(),
-		&cli.DurationFlag{Name: "timeout", Value: 30 * time.Second, Usage: "fail if the cluster hasn't completed an operation after `DURATION`"},
-	}
-}
-
-// clientConfig reads the file of --command-config, if there is one. It reads it only once, because it may be a pipe.
-func clientConfig(c *cli.Context) (login.Config, error) {
-	const key = "command-config"
-	config, ok := c.App.Metadata[key].(login.Config)
-	if ok || c.String(key) == "" {
-		return config, nil
-	}
-	config, err := login.ReadConfig(c.String(key))
-	for warning := range strings.Lines(config.Warnings) {
-		warn(c, "%s: %s", c.String(key), strings.TrimSpace(warning))
-	}
-	if err == nil {
-		c.App.Metadata[key] = config
-	}
-	return config, err
-}
-
-// clusterFlags returns the brokers in the address of a cluster, and the settings of --command-config.
-func clusterFlags(c *cli.Context, address string) ([]string, login.Config, error) {
-	brokers, err := cluster.ParseAddress(address)
-	if err != nil {
-		return nil, login.Config{}, usage("%v", err)
-	}
-	config, err := clientConfig(c)
-	return brokers, config, err
-}
-
-// clientIsolation returns the isolation.level of --command-config.
-func clientIsolation(c *cli.Context) (logstore.Isolation, error) {
-	config, err := clientConfig(c)
-	if config.ReadCommitted {
-		return logstore.ReadCommitted, err
-	}
-	return logstore.ReadUncommitted, err
 }

@@ -157,6 +157,10 @@ func topicDescribe(c *cli.Context, s source.Source) error {
 		if err == nil && t.Config == nil {
 			t.Config, err = s.TopicConfig(c.Context, name)
 		}
+		if errors.Is(err, source.ErrUnsupported) && !c.Bool("all") {
+			warn(c, "the configuration of %s is unknown: %v", name, err)
+			err = nil
+		}
 		if errors.Is(err, logstore.ErrUnknownTopic) && c.String("topic") == "" {
 			continue // deleted after it was listed
 		}

@@ -30,6 +30,13 @@ func (r *replica) compareAgain() {
 	r.comparison = notCompared
 }
 
+// compareNext makes the next records wait for a comparison, too. The caller must hold mu.
+func (r *replica) compareNext() {
+	if r.comparison = notCompared; r.highWatermark > r.next() {
+		r.comparison = comparing
+	}
+}
+
 // onlyCompared reports whether an answer was a step of the comparison, and the records from an offset on are still to
 // come. The caller must hold mu.
 func (r *replica) onlyCompared(a *cluster.Answer, from int64) bool {

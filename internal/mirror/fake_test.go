@@ -124,7 +124,7 @@ func (l *fakeLog) read(broker int32, at cluster.Position, maxBytes int) cluster.
 	}
 	switch {
 	case a.Err != nil:
-	case l.leader != cluster.Leader{ID: broker, Epoch: at.LeaderEpoch}:
+	case l.leader.ID != broker, l.leader.Epoch != at.LeaderEpoch && !at.ByName:
 		a.Err = cluster.ErrNoLeader
 	case at.Offset < l.start, at.LastEpoch > l.leader.Epoch, at.LastEpoch < 0 && at.Offset > l.end:
 		a.Err = cluster.ErrOutOfRange
@@ -215,6 +215,8 @@ func (c *fakeCluster) LogEnds(_ context.Context, b cluster.Broker, epochs map[la
 		switch t := c.topics[tp.Topic]; {
 		case t == nil || int(tp.Partition) >= len(t.logs):
 			ends[tp] = cluster.LogEnd{Err: cluster.ErrUnknownTopic}
+		case epoch < 0:
+			ends[tp] = cluster.LogEnd{Offset: -1}
 		case t.logs[tp.Partition].leader != cluster.Leader{ID: b.ID, Epoch: epoch}:
 			ends[tp] = cluster.LogEnd{Err: cluster.ErrNoLeader}
 		default:
@@ -267,7 +269,7 @@ func (s *fakeSession) read(maxBytes int) (answers []cluster.Answer, changed <-ch
 	}
 	for p, at := range s.positions {
 		a := cluster.Answer{Asked: at, Err: cluster.ErrUnknownTopic}
-		if t := s.c.topics[at.Topic]; t != nil && layout.ParseUUID(t.id) == p.TopicID {
+		if t := s.c.topics[at.Topic]; t != nil && (at.ByName || layout.ParseUUID(t.id) == p.TopicID) {
 			a = t.logs[p.Number].read(s.broker, at, maxBytes)
 		}
 		a.Partition = p

@@ -21,7 +21,7 @@ func (r *replica) follow(a *cluster.Answer) error {
 	switch {
 	case a.Err != nil && !outOfRange:
 		return a.Err
-	case r.log.LastEpoch() > a.Asked.LeaderEpoch:
+	case r.log.LastEpoch() > a.Asked.LeaderEpoch && !r.isByName():
 		return fmt.Errorf("%w: its epoch %d is older than the copy's", partition.ErrOtherHistory, a.Asked.LeaderEpoch)
 	case a.Diverging != nil:
 		return r.truncate(a)
@@ -31,13 +31,13 @@ func (r *replica) follow(a *cluster.Answer) error {
 	case a.LogStart < r.skipped: // another leader has more
 		r.skipped = 0
 		return nil
-	case outOfRange && a.Asked.Offset < r.next(): // the leader has deleted the batch to compare
+	case outOfRange && a.Asked.Offset < min(r.next(), a.LogStart): // the leader has deleted the batch to compare
 		r.comparison = compared
 		return nil
 	case outOfRange && a.LogStart > a.Asked.Offset:
 		return r.skip(a)
 	case outOfRange:
-		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
+		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, r.log.LastEpoch())
 	case a.Asked.Peek && (a.HighWatermark > a.Asked.Offset || len(a.Batches) > 0):
 		r.comparison = comparing
 		return nil

@@ -83,7 +83,7 @@ type Mirror struct {
 // New returns a mirror that copies a cluster to a store.
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 	return &Mirror{
-		cluster: c, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
+		cluster: &identified{Cluster: c, store: store, log: opts.Log}, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 }

@@ -62,7 +62,10 @@ func needsPerson(err error) bool {
 }
 
 // advise adds what to do to the error of a replica.
-func advise(err error) error {
+func advise(err error, byName bool) error {
+	if errors.Is(err, partition.ErrOtherHistory) && byName {
+		return fmt.Errorf("%w: the topic was created again, or has lost records: stop the mirror, and move the partition's directory out to copy it again", err)
+	}
 	if errors.Is(err, partition.ErrOtherHistory) {
 		return fmt.Errorf("%w: if the cluster was restored from a backup, keep this copy and begin a new one", err)
 	}

@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"math"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,7 +70,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 	}
-	r.err = advise(log.CheckHistory())
+	r.err = advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
 	r.stopped = r.err != nil
 	r.initial.Store(m.store.IsNew() && m.topics.Load() == nil)
 	return r
@@ -134,11 +135,13 @@ func (r *replica) positionFor(f *fetcher) (at cluster.Position, confirmed, ok bo
 
 // position returns what to fetch next. The caller must hold mu.
 func (r *replica) position() cluster.Position {
-	at := cluster.Position{Topic: r.log.TopicPartition().Topic, Offset: r.next(), LastEpoch: -1, LeaderEpoch: r.leaderEpoch}
+	at := cluster.Position{Topic: r.log.TopicPartition().Topic, Offset: r.next(), LastEpoch: -1, LeaderEpoch: r.leaderEpoch, ByName: r.isByName()}
 	if r.skipped > 0 {
 		return at
 	}
-	at.LastEpoch = r.log.LastEpoch()
+	if !r.isByName() { // the epochs of another topic with this name would look like an election
+		at.LastEpoch = r.log.LastEpoch()
+	}
 	switch {
 	case r.isEmpty():
 	case r.comparison == notCompared:
@@ -173,11 +176,14 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 	if a.Err == nil && r.comparison != comparing { // another history must not delete records
 		r.leaderStart.Store(a.LogStart)
 	}
+	if r.isByName() && r.next() > from {
+		r.compareNext()
+	}
 	if err == nil && r.onlyCompared(a, from) {
 		r.confirmed = true
 		return nil // the next answer tells whether an earlier error has ended
 	}
-	switch r.err = advise(err); {
+	switch r.err = advise(err, r.isByName()); {
 	case partition.IsFull(r.err):
 	case r.err != nil:
 		r.failures++

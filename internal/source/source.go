@@ -172,6 +172,8 @@ var (
 	ErrUnavailable = errors.New("not available")
 	// ErrDenied is returned if an ACL is missing, or the cluster rejects the login.
 	ErrDenied = cluster.ErrDenied
+	// ErrUnsupported is returned if the cluster lacks a request.
+	ErrUnsupported = cluster.ErrUnsupported
 	// ErrForbidden is returned if the cluster allows nobody to do something.
 	ErrForbidden = cluster.ErrPolicy
 	// ErrActiveGroup is returned for a change of a group's offsets while consumers use them.

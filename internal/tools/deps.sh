@@ -8,6 +8,8 @@ packages=(
 	attr bash-completion busybox curl fish fuse3 jq kcat less logtail nodejs openssl rclone restic ripgrep rsync rust-coreutils tmux vim zsh zstd
 	# Kafka, other referees, and file systems.
 	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs
+	# Servers that logins need.
+	krb5-admin-server krb5-kdc krb5-user microsocks
 	# Linters for scripts.
 	flake8 mypy shellcheck
 	# Systems and containers for the packages.
@@ -40,6 +42,10 @@ install_packages() {
 	# Only promtool is needed. Stop the server that Debian starts.
 	if [[ " ${missing[*]} " = *" prometheus "* ]] && [ -d /run/systemd/system ]; then
 		"${root[@]}" systemctl disable --now prometheus
+	fi
+	# The tests start a KDC of their own.
+	if [[ " ${missing[*]} " = *" krb5-kdc "* ]] && [ -d /run/systemd/system ]; then
+		"${root[@]}" systemctl disable --now krb5-kdc krb5-admin-server
 	fi
 }
 

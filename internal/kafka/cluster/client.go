@@ -5,10 +5,7 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net"
-	"strconv"
-	"strings"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,33 +13,6 @@ import (
 
 	"klogfs/internal/kafka/login"
 )
-
-// Scheme begins the address of a cluster.
-const Scheme = "kafka://"
-
-// ParseAddress returns the brokers in an address such as kafka://a:9092,b:9092. The default port is 9092.
-func ParseAddress(address string) ([]string, error) {
-	if strings.Contains(address, "@") { // the error must not show a password
-		return nil, fmt.Errorf("a %s address can't have a user or password: put them in the --command-config file", Scheme)
-	}
-	if !strings.HasPrefix(address, Scheme) {
-		return nil, fmt.Errorf("%q is not the address of a cluster, such as %slocalhost:9092", address, Scheme)
-	}
-	var brokers []string
-	for given := range strings.SplitSeq(address, ",") {
-		given = strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(given), Scheme), "/")
-		broker := given
-		if !strings.Contains(broker, ":") || strings.HasSuffix(broker, "]") {
-			broker += ":9092"
-		}
-		host, port, err := net.SplitHostPort(broker)
-		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 || host == "" || strings.Contains(host, "/") {
-			return nil, fmt.Errorf("%q in %s is not HOST:PORT", given, address)
-		}
-		brokers = append(brokers, broker)
-	}
-	return brokers, nil
-}
 
 // Client is connected to a cluster. It connects again whenever that is necessary. All methods may be called by
 // several goroutines at once.
@@ -53,6 +23,7 @@ type Client struct {
 	seeds  []string
 	id     string
 
+	offered    offered
 	reconnects reconnects // of sessions
 }
 
@@ -64,74 +35,70 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 		kgo.RequestTimeoutOverhead(cmp.Or(config.Timeout, 30*time.Second)), kgo.RequestRetries(3), kgo.BrokerMaxReadBytes(largestResponse),
 		kgo.Dialer(dialer(config).dial),
 	}
-	if config.SASL != nil {
-		opts = append(opts, kgo.SASL(config.SASL))
+	if mechanism := config.SASL(); mechanism != nil {
+		opts = append(opts, kgo.SASL(mechanism))
+	}
+	if failed, ok := errors.AsType[*login.Error](config.Prepare(ctx, brokers[0])); ok {
+		return nil, loginError(brokers[0], failed)
 	}
 	c := &Client{config: config, seeds: brokers, pool: pool{opts: opts, idle: map[string][]*kgo.Client{}}}
 	var err error
 	if c.kafka, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...), kgo.WithHooks(&c.reconnects)}, opts...)...); err != nil {
 		return nil, err
 	}
-	if c.id, err = c.identify(ctx); err != nil {
+	if err := c.identify(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// identify returns the cluster ID of the first broker that answers.
-func (c *Client) identify(ctx context.Context) (id string, err error) {
+// identify takes the cluster's ID and versions from the first broker that answers.
+func (c *Client) identify(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.config.Timeout, 15*time.Second))
 	defer cancel()
 	type result struct {
-		id  string
-		err error
+		id       string
+		versions *kmsg.ApiVersionsResponse
+		err      error
 	}
 	results := make(chan result, len(c.seeds))
 	for i, broker := range c.kafka.SeedBrokers() {
 		go func() {
-			id, err := clusterID(ctx, broker)
+			id, versions, err := describeBroker(ctx, broker)
 			if err != nil {
 				err = c.explainDial(c.seeds[i], err)
 			}
-			results <- result{id, err}
+			results <- result{id, versions, err}
 		}()
 	}
 	for range c.seeds {
 		r := <-results
 		if r.err == nil {
-			return r.id, nil
+			c.id, c.offered.versions, c.offered.asked = r.id, r.versions, time.Now()
+			return nil
 		}
-		if err == nil || IsTemporary(err) { // a wrong password says more than a broker that is down
+		if err == nil || IsUnanswered(err) { // a wrong password says more than a broker that is down
 			err = r.err
 		}
 	}
-	return "", err
+	return err
 }
 
-// clusterID asks a broker for the ID of its cluster. It returns errTooOld if the broker can't fetch by topic ID.
-func clusterID(ctx context.Context, broker *kgo.Broker) (string, error) {
-	const withTopicIDs = 13
+// describeBroker asks a broker for the ID of its cluster, and for its versions.
+func describeBroker(ctx context.Context, broker *kgo.Broker) (id string, _ *kmsg.ApiVersionsResponse, _ error) {
 	versions, err := versionsRequest().RequestWith(ctx, broker)
-	if err != nil {
-		return "", err
+	if err == nil {
+		err = checkVersions(versions)
 	}
-	for _, api := range versions.ApiKeys {
-		if api.ApiKey == kmsg.Fetch.Int16() && api.MaxVersion < withTopicIDs {
-			return "", errTooOld
-		}
+	if err != nil {
+		return "", nil, err
 	}
 	metadata, err := metadataRequest([]string{}).RequestWith(ctx, broker)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
-	return text(metadata.ClusterID), nil
-}
-
-func versionsRequest() *kmsg.ApiVersionsRequest {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "klogfs", "1"
-	return req
+	return text(metadata.ClusterID), versions, nil
 }
 
 // ID returns the ID that the cluster had at Dial.

@@ -2,13 +2,11 @@ package cluster
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -32,22 +30,13 @@ type conn struct {
 type dialer login.Config
 
 // dial connects to a broker.
-func (c dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	tcp := &net.Dialer{Timeout: 10 * time.Second}
-	dial := tcp.DialContext
-	if c.TLS != nil {
-		config := c.TLS.Clone()
-		if host, _, err := net.SplitHostPort(address); err == nil && config.ServerName == "" {
-			config.ServerName = host
-		}
-		dial = (&tls.Dialer{NetDialer: tcp, Config: config}).DialContext
-	}
-	opened, err := dial(ctx, network, address)
+func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	opened, err := login.Config(d).Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
 	plain := opened
-	if secure, ok := opened.(*tls.Conn); ok {
+	if secure, ok := opened.(interface{ NetConn() net.Conn }); ok {
 		plain = secure.NetConn()
 	}
 	socket, err := plain.(syscall.Conn).SyscallConn()

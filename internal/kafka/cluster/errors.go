@@ -2,20 +2,18 @@ package cluster
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/tunnel"
 )
 
 var (
@@ -32,11 +30,14 @@ var (
 	// ErrThrottled is returned by a fetch that a broker has left empty. The next one waits as long as the broker asks.
 	ErrThrottled = errors.New("a quota holds back records")
 
-	errTooOld = errors.New("the broker is too old: klogfs needs Kafka 3.1 or later")
+	errTooOld = errors.New("the broker is too old: klogfs needs version 4 of Fetch and of Metadata, as in Kafka 0.11")
 )
 
 // IsTemporary reports whether an error is usual while brokers stop, start or pass on partitions.
 func IsTemporary(err error) bool {
+	if failed, ok := errors.AsType[*login.Error](err); ok {
+		return failed.Temporary
+	}
 	var network net.Error
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) || errors.Is(err, ErrThrottled) ||
 		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
@@ -55,7 +56,9 @@ type connectionError struct {
 func (e *connectionError) Error() string {
 	cause := e.cause
 	if op := (*net.OpError)(nil); errors.As(cause, &op) {
-		cause = op.Err
+		if cause = op.Err; op.Op == "dial" && errors.As(cause, new(*tunnel.Error)) {
+			return fmt.Sprintf("can't reach %s: %v", e.peer, cause)
+		}
 	}
 	if errors.Is(cause, context.DeadlineExceeded) {
 		return e.peer + " doesn't answer"
@@ -75,41 +78,36 @@ func isHangUp(err error) bool {
 }
 
 // inConfigFile ends advice about client properties.
-const inConfigFile = "in the --command-config file"
+const inConfigFile = "in the client's configuration file"
 
 // explain describes the error of a request that got no answer from a peer.
 func (c *Client) explain(peer string, err error) error {
-	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return explainCertificate(peer, invalid)
+	if failed, ok := errors.AsType[*login.Error](err); ok {
+		return loginError(peer, failed)
 	}
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		text := fmt.Sprintf("%s rejected the %s login of user %q: check the user name and password %s", peer, c.config.SASL.Name(), c.config.User, inConfigFile)
-		return &refusal{text, []error{ErrDenied}}
+		_, reason, _ := strings.Cut(err.Error(), kerr.SaslAuthenticationFailed.Error())
+		return loginError(peer, c.config.Rejected(peer, strings.TrimLeft(reason, ": ")))
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return fmt.Errorf("%s doesn't offer the SASL mechanism %s: change sasl.mechanism %s", peer, c.config.SASL.Name(), inConfigFile)
+		return fmt.Errorf("%s doesn't offer the SASL mechanism %s: change sasl.mechanism %s", peer, c.config.SASL().Name(), inConfigFile)
 	case errors.Is(err, kerr.IllegalSaslState):
 		return fmt.Errorf("%s doesn't use SASL: check the port, or change security.protocol %s", peer, inConfigFile)
+	case errors.Is(err, ErrUnsupported):
+		return err
 	case errors.Is(err, errTooOld):
 		return fmt.Errorf("%s: %w", peer, err)
 	}
 	return &connectionError{peer, err}
 }
 
-// explainCertificate describes why the certificate of a peer was rejected.
-func explainCertificate(peer string, err *tls.CertificateVerificationError) error {
-	var invalid x509.CertificateInvalidError
+// loginError describes a connection that has ended before its first request.
+func loginError(peer string, err *login.Error) error {
 	switch {
-	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%s has a certificate from the unknown CA %q: set ssl.truststore.location or ssl.ca.location %s",
-			peer, err.UnverifiedCertificates[0].Issuer, inConfigFile)
-	case errors.As(err, new(x509.HostnameError)):
-		return fmt.Errorf("%s: %w: use an address that the certificate lists, or set an empty ssl.endpoint.identification.algorithm %s",
-			peer, err.Err, inConfigFile)
-	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		// The original message contains the current time, but a lasting problem must keep its message.
-		return fmt.Errorf("%s: the certificate %q is only valid from %s to %s: renew it, or check the clock",
-			peer, invalid.Cert.Subject, invalid.Cert.NotBefore.Format(time.RFC3339), invalid.Cert.NotAfter.Format(time.RFC3339))
+	case err.Denied:
+		return &refusal{err.Error(), []error{ErrDenied, err}}
+	case err.Temporary:
+		return err
 	}
 	return fmt.Errorf("%s: %w", peer, err)
 }
@@ -123,28 +121,10 @@ func (c *Client) explainDial(address string, err error) error {
 		return err
 	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)
-	case isOp && op.Op == "remote error": // a TLS alert
-		return fmt.Errorf("%s rejected the connection (%w): check the client certificate, ssl.keystore.location or ssl.certificate.location %s",
-			address, op.Err, inConfigFile)
 	case isHangUp(err):
-		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s", err, alternatives(c.config), inConfigFile)
+		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s", err, c.config.Alternatives(), inConfigFile)
 	}
 	return fmt.Errorf("%w: check that this is a broker's port, and security.protocol %s", err, inConfigFile)
-}
-
-// alternatives returns the properties to try if a broker closes a new connection without giving a reason.
-func alternatives(c login.Config) string {
-	switch {
-	case c.TLS == nil && c.SASL == nil:
-		return "security.protocol=SSL, SASL_SSL or SASL_PLAINTEXT"
-	case c.TLS == nil:
-		return "security.protocol=SASL_SSL or SSL"
-	case c.SASL != nil:
-		return "security.protocol=SASL_PLAINTEXT or PLAINTEXT"
-	case len(c.TLS.Certificates) == 0: // the alert about a missing certificate can get lost
-		return "ssl.keystore.location, or security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
-	}
-	return "security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
 }
 
 // topicError returns the error with a code, or nil. operation is what an ACL must allow on the topic.
@@ -173,9 +153,5 @@ func (c *Client) deniedGroup(operation, group string) error {
 
 // denied returns the error for a missing ACL. A name in resource must be quoted for a shell.
 func (c *Client) denied(operation, resource string) error {
-	user := c.config.User
-	if user == "" {
-		user = "ANONYMOUS"
-	}
-	return fmt.Errorf("%w: add an ACL with kafka-acls.sh --add --allow-principal '%s' --operation %s --%s", ErrDenied, strings.ReplaceAll("User:"+user, "'", `'\''`), operation, resource)
+	return fmt.Errorf("%w: %s", ErrDenied, c.config.Grant(operation, resource))
 }

@@ -1,17 +1,19 @@
 package cluster
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/test/fixture"
 )
 
 func TestAdviceQuotesNames(t *testing.T) {
 	const name, word = "a b;'c", `'a b;'\''c'`
-	c := &Client{config: login.Config{User: "$x"}}
+	c := &Client{config: readLogin(t, "security.protocol=SASL_SSL\nsasl.mechanisms=PLAIN\nsasl.username=$x\nsasl.password=a")}
 	for want, err := range map[string]error{
 		"'User:$x' --operation Write --topic " + word:  c.topicError(kerr.TopicAuthorizationFailed.Code, "Write", name),
 		"'User:$x' --operation Read --topic " + word:   c.offsetError(kerr.TopicAuthorizationFailed.Code, "Delete", "g", name),
@@ -21,4 +23,26 @@ func TestAdviceQuotesNames(t *testing.T) {
 			t.Errorf("%q doesn't end with %s", err, want)
 		}
 	}
+}
+
+func TestAdviceForIAM(t *testing.T) {
+	c := &Client{config: readLogin(t, "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM")}
+	if err := c.deniedTopic("Read", "orders"); !strings.HasSuffix(err.Error(), "allow kafka-cluster:ReadData for the topic orders in the IAM policy") {
+		t.Error(err)
+	}
+}
+
+func readLogin(t *testing.T, text string) login.Config {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "client.properties")
+	fixture.WriteFile(t, name, []byte(text))
+	file, err := login.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := file.Config(login.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return config
 }

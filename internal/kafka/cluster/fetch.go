@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/logstore/layout"
 )
 
 // Partition identifies a partition. Topics with the same name never have the same ID.
@@ -27,6 +31,8 @@ type Position struct {
 	LastEpoch int32
 	// LeaderEpoch is the current one according to the metadata.
 	LeaderEpoch int32
+	// ByName is set if the cluster doesn't know the TopicID, which then only tells partitions apart.
+	ByName bool
 	// Peek asks for as few records as possible. The high watermark tells whether there are any.
 	Peek bool
 }
@@ -71,7 +77,7 @@ type Session interface {
 func (c *Client) NewSession(b Broker) Session { return c.newSession(b, c.kafka.Broker(int(b.ID))) }
 
 func (c *Client) newSession(b Broker, leader kmsg.Requestor) *session {
-	return &session{c: c, broker: b, leader: leader, positions: map[Partition]Position{}, changed: map[Partition]bool{}}
+	return &session{c: c, broker: b, leader: leader, positions: map[Partition]Position{}, changed: map[Partition]string{}}
 }
 
 type session struct {
@@ -81,22 +87,25 @@ type session struct {
 	// id is 0 if the broker has no session. A request with epoch 0 has all partitions, and begins a new one.
 	id, epoch int32
 	positions map[Partition]Position
-	changed   map[Partition]bool // set or removed since the last request
-	hurry     bool               // set by Reset
-	answered  bool               // whether the broker has answered since there were no positions
+	changed   map[Partition]string // the topics of those that were set or removed since the last request
+	byName    bool                 // set once a position has ByName
+	hurry     bool                 // set by Reset
+	answered  bool                 // whether the broker has answered since there were no positions
 }
 
 // Set implements Session.
 func (s *session) Set(p Partition, at Position) {
 	if s.positions[p] != at {
-		s.positions[p], s.changed[p] = at, true
+		s.positions[p], s.changed[p], s.byName = at, at.Topic, s.byName || at.ByName
 	}
 }
 
 // Remove implements Session.
 func (s *session) Remove(p Partition) {
-	delete(s.positions, p)
-	s.changed[p], s.answered = true, s.answered && len(s.positions) > 0
+	if at, ok := s.positions[p]; ok {
+		delete(s.positions, p)
+		s.changed[p], s.answered = at.Topic, s.answered && len(s.positions) > 0
+	}
 }
 
 // Reset implements Session.
@@ -111,15 +120,27 @@ func (s *session) Close() {
 	defer cancel()
 	req := kmsg.NewPtrFetchRequest()
 	req.SessionID, req.SessionEpoch = s.id, -1
-	_, _ = req.RequestWith(ctx, s.leader) // otherwise the broker frees it when it needs room
+	_, _ = s.send(ctx, req) // otherwise the broker frees it when it needs room
+}
+
+func (s *session) send(ctx context.Context, fetch *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	req := kmsg.Request(fetch)
+	if s.byName {
+		req = byName{req, fetchWithIDs}
+	}
+	resp, err := s.leader.Request(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*kmsg.FetchResponse), nil
 }
 
 // Fetch implements Session.
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	req := s.request(maxBytes)
-	s.epoch, s.changed, s.hurry = 0, map[Partition]bool{}, false // after an error, the broker's state is unknown
+	s.epoch, s.changed, s.hurry = 0, map[Partition]string{}, false // after an error, the broker's state is unknown
 	reconnects := s.c.reconnects.count(s.broker)
-	resp, err := req.RequestWith(ctx, s.leader)
+	resp, err := s.send(ctx, req)
 	if err == nil && s.answered && s.c.reconnects.count(s.broker) != reconnects && (req.SessionEpoch == 0 || resp.ErrorCode != 0) {
 		err = errClosedIdle // only a session that goes on proves that the broker wasn't started again, with another log
 	}
@@ -139,7 +160,10 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 		return nil, s.c.throttled(s.broker)
 	}
 	answers := s.answers(resp)
-	s.findLogStarts(ctx, answers)
+	s.findLogStarts(ctx, answers, resp.Version < fetchWithLogStart)
+	if resp.Version < fetchWithIDs {
+		s.confirmTopics(ctx, answers)
+	}
 	return answers, nil
 }
 
@@ -154,15 +178,20 @@ func (s *session) request(maxBytes int) *kmsg.FetchRequest {
 	}
 	if s.epoch == 0 {
 		clear(s.changed)
-		for p := range s.positions {
-			s.changed[p] = true
+		for p, at := range s.positions {
+			s.changed[p] = at.Topic
 		}
 	}
-	wanted, forgotten := map[[16]byte][]kmsg.FetchRequestTopicPartition{}, map[[16]byte][]int32{}
-	for p := range s.changed {
+	type topic struct {
+		id   [16]byte
+		name string
+	}
+	wanted, forgotten := map[topic][]kmsg.FetchRequestTopicPartition{}, map[topic][]int32{}
+	for p, name := range s.changed {
+		t := topic{p.TopicID, name}
 		at, ok := s.positions[p]
 		if !ok {
-			forgotten[p.TopicID] = append(forgotten[p.TopicID], p.Number)
+			forgotten[t] = append(forgotten[t], p.Number)
 			continue
 		}
 		part := kmsg.NewFetchRequestTopicPartition()
@@ -171,20 +200,29 @@ func (s *session) request(maxBytes int) *kmsg.FetchRequest {
 		if at.Peek {
 			part.PartitionMaxBytes = 1
 		}
-		wanted[p.TopicID] = append(wanted[p.TopicID], part)
+		wanted[t] = append(wanted[t], part)
 	}
-	for id, parts := range wanted {
-		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: id, Partitions: parts})
+	for t, parts := range wanted {
+		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: t.name, TopicID: t.id, Partitions: parts})
 	}
-	for id, numbers := range forgotten {
-		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{TopicID: id, Partitions: numbers})
+	for t, numbers := range forgotten {
+		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{Topic: t.name, TopicID: t.id, Partitions: numbers})
 	}
 	return req
 }
 
 func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
 	var answers []Answer
+	ids := map[string][16]byte{}
+	if resp.Version < fetchWithIDs && len(resp.Topics) > 0 {
+		for p, at := range s.positions {
+			ids[at.Topic] = p.TopicID
+		}
+	}
 	for _, t := range resp.Topics {
+		if resp.Version < fetchWithIDs {
+			t.TopicID = ids[t.Topic]
+		}
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			a := Answer{Partition: Partition{t.TopicID, p.Partition}, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
@@ -202,6 +240,22 @@ func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
 	return answers
 }
 
+// confirmTopics gives an error to the answers of a fetch by name that may be about another topic.
+func (s *session) confirmTopics(ctx context.Context, answers []Answer) {
+	ids := map[string][16]byte{}
+	for _, a := range answers {
+		if !a.Asked.ByName {
+			ids[a.Asked.Topic] = a.TopicID
+		}
+	}
+	failed := s.c.otherTopics(ctx, s.broker, ids)
+	for i, a := range answers {
+		if err := failed[a.Asked.Topic]; err != nil {
+			answers[i] = Answer{Partition: a.Partition, Asked: a.Asked, Err: err}
+		}
+	}
+}
+
 // throttled returns the error for a fetch that a broker has left empty.
 func (c *Client) throttled(b Broker) error {
 	return fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", b, ErrThrottled, c.config.ID())
@@ -215,41 +269,32 @@ func (c *Client) fetchError(b Broker, topic string, p *kmsg.FetchResponseTopicPa
 	return c.topicError(p.ErrorCode, "Read", topic)
 }
 
-// findLogStarts sets the log start offsets of the answers with ErrOutOfRange, or replaces their errors.
-func (s *session) findLogStarts(ctx context.Context, answers []Answer) {
-	waiting := map[string]map[int32]*Answer{}
+// findLogStarts sets the log start offsets of the answers with ErrOutOfRange, and with all those of the successful ones.
+// If that fails, it replaces their errors.
+func (s *session) findLogStarts(ctx context.Context, answers []Answer, all bool) {
+	var waiting []*Answer
 	for i := range answers {
-		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) {
-			if waiting[a.Asked.Topic] == nil {
-				waiting[a.Asked.Topic] = map[int32]*Answer{}
-			}
-			waiting[a.Asked.Topic][a.Number] = a
+		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) || all && a.Err == nil {
+			waiting = append(waiting, a)
 		}
 	}
 	if len(waiting) == 0 {
 		return
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
-	for topic, answers := range waiting {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for number, a := range answers {
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: number, CurrentLeaderEpoch: a.Asked.LeaderEpoch, Timestamp: Earliest})
-			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException) // until it has answered
-		}
-		req.Topics = append(req.Topics, t)
+	slices.SortFunc(waiting, func(a, b *Answer) int { return strings.Compare(a.Asked.Topic, b.Asked.Topic) })
+	replicas := make([]Replica, len(waiting))
+	for i, a := range waiting {
+		replicas[i] = Replica{Partition: a.Partition, Topic: a.Asked.Topic, LeaderEpoch: a.Asked.LeaderEpoch}
 	}
-	resp, err := req.RequestWith(ctx, s.leader)
-	if err != nil {
-		return
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if a := waiting[t.Topic][p.Partition]; a != nil {
-				if a.Err = s.c.topicError(p.ErrorCode, "Read", t.Topic); a.Err == nil {
-					a.Err, a.LogStart = ErrOutOfRange, p.Offset
-				}
-			}
+	starts, _ := s.c.ends(ctx, s.leader, s.broker, replicas, Earliest, "Read") // without an answer, all get an error
+	for _, a := range waiting {
+		switch start, ok := starts[layout.TopicPartition{Topic: a.Asked.Topic, Partition: a.Number}]; {
+		case !ok:
+			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException)
+		case start.Err != nil:
+			a.Err = start.Err
+		default:
+			a.LogStart = start.Offset
 		}
 	}
 }

@@ -35,6 +35,7 @@ func (b *scriptedBroker) Request(_ context.Context, r kmsg.Request) (kmsg.Respon
 	if b.responses = b.responses[1:]; resp == nil {
 		return nil, io.EOF
 	}
+	resp.Version = req.MaxVersion()
 	return resp, nil
 }
 

@@ -81,7 +81,7 @@ func (c *Client) newProtocol(ctx context.Context, group string) (protocol string
 func (c *Client) coordinator(ctx context.Context, group string) (Broker, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return Broker{}, c.explain(theCluster, err)
 	}

@@ -28,7 +28,7 @@ func (c *Client) groupError(code int16, operation, group string) error {
 
 // askCoordinator sends a request to the coordinator of a group.
 func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp Response, err error) {
-	answer, err := c.kafka.Request(ctx, req)
+	answer, err := c.anyBroker().Request(ctx, req)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return resp, c.deniedGroup(operation, group)
 	}
@@ -40,7 +40,7 @@ func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, oper
 
 // Groups returns the names of the groups that the user may describe, in any order. It leaves out share groups.
 func (c *Client) Groups(ctx context.Context) ([]string, error) {
-	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.kafka)
+	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return nil, c.explain(theCluster, err)
 	}

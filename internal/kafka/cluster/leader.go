@@ -35,7 +35,7 @@ func (r *Replica) incomplete() error {
 
 // Fetched is a part of a log.
 type Fetched struct {
-	// End is the high watermark or, for Replica.Committed, the last stable offset.
+	// LogStart is 0 if the broker doesn't tell. End is the high watermark or, for Replica.Committed, the last stable offset.
 	LogStart, End int64
 	// Batches begins with the batch that has the offset, or the next one. It may end within a batch.
 	Batches []byte
@@ -54,8 +54,8 @@ func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes in
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.SessionEpoch, req.IsolationLevel = -1, -1, r.isolation()
 	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, int32(maxBytes), int32(wait.Milliseconds())
-	req.Topics = []kmsg.FetchRequestTopic{{TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	resp, err := ask[*kmsg.FetchResponse](ctx, c, r.Broker, req)
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	resp, err := ask[*kmsg.FetchResponse](ctx, c, r.Broker, r.request(req, fetchWithIDs))
 	switch {
 	case err != nil:
 		return Fetched{}, err
@@ -67,7 +67,12 @@ func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes in
 		return Fetched{}, r.incomplete()
 	}
 	p := &resp.Topics[0].Partitions[0]
-	f := Fetched{LogStart: p.LogStartOffset, End: p.HighWatermark, Batches: p.RecordBatches}
+	if resp.Version < fetchWithIDs && r.TopicID != [16]byte{} && len(p.RecordBatches) > 0 {
+		if err := c.otherTopics(ctx, r.Broker, map[string][16]byte{r.Topic: r.TopicID})[r.Topic]; err != nil {
+			return Fetched{}, err
+		}
+	}
+	f := Fetched{LogStart: max(p.LogStartOffset, 0), End: p.HighWatermark, Batches: p.RecordBatches}
 	if r.Committed {
 		f.End = p.LastStableOffset
 	}
@@ -86,10 +91,10 @@ const (
 	Latest = -1
 	// Earliest asks for the log start offset.
 	Earliest = -2
-	// MaxTimestamp asks for the record with the largest timestamp.
+	// MaxTimestamp asks for the record with the largest timestamp. The answer is −1 if the broker is too old to have that.
 	MaxTimestamp = -3
 	// EarliestLocal asks for the first offset on the leader's disk. Earlier ones are only in tiered storage. The answer
-	// is −1 if the broker is too old to have that.
+	// is −1 if the broker is too old to have tiers.
 	EarliestLocal = -4
 )
 
@@ -107,7 +112,7 @@ func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, t
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, 0, r.incomplete()
 	}
-	if withTiers := int16(8); at == EarliestLocal && resp.Version < withTiers {
+	if at == EarliestLocal && resp.Version < listOffsetsWithTiers || at == MaxTimestamp && resp.Version < listOffsetsWithMaxTimestamp {
 		return -1, -1, nil
 	}
 	p := &resp.Topics[0].Partitions[0]
@@ -116,6 +121,9 @@ func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, t
 
 // EpochEnd returns where a leader epoch ends in the leader's log. The end is −1 if the leader doesn't know.
 func (c *Client) EpochEnd(ctx context.Context, r Replica, epoch int32) (EpochEnd, error) {
+	if !c.offers(ctx, kmsg.OffsetForLeaderEpoch, epochEndsForConsumers) {
+		return EpochEnd{-1, -1}, nil
+	}
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = -1
 	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{

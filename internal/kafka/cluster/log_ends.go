@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -19,9 +20,15 @@ type LogEnd struct {
 // LogEnds asks a broker where the logs of some partitions end, and returns a result for each. epochs has their current
 // leader epochs, which end where the logs do. ListOffset would return the high watermarks.
 func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]LogEnd {
-	byTopic := map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	ends, byTopic := make(map[layout.TopicPartition]LogEnd, len(epochs)), map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	offered := c.offers(ctx, kmsg.OffsetForLeaderEpoch, epochEndsForConsumers)
 	for tp, epoch := range epochs {
-		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: tp.Partition, CurrentLeaderEpoch: epoch, LeaderEpoch: epoch})
+		if ends[tp] = (LogEnd{Offset: -1}); offered && epoch >= 0 {
+			byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: tp.Partition, CurrentLeaderEpoch: epoch, LeaderEpoch: epoch})
+		}
+	}
+	if len(byTopic) == 0 {
+		return ends
 	}
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = -1
@@ -29,15 +36,11 @@ func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicP
 		req.Topics = append(req.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic, Partitions: partitions})
 	}
 	resp, err := ask[*kmsg.OffsetForLeaderEpochResponse](ctx, c, b, req)
-	unanswered := LogEnd{-1, err}
-	if err == nil {
-		unanswered.Err = fmt.Errorf("%s didn't say where the log ends", b)
-	} else if !IsTemporary(err) && c.lacksRequest(ctx, b, kmsg.OffsetForLeaderEpoch) {
-		unanswered.Err = nil
-	}
-	ends := make(map[layout.TopicPartition]LogEnd, len(epochs))
-	for tp := range epochs {
-		ends[tp] = unanswered
+	unanswered := LogEnd{-1, cmp.Or(err, fmt.Errorf("%s didn't say where the log ends", b))}
+	for topic, partitions := range byTopic {
+		for _, p := range partitions {
+			ends[layout.TopicPartition{Topic: topic, Partition: p.Partition}] = unanswered
+		}
 	}
 	if err != nil {
 		return ends
@@ -48,10 +51,4 @@ func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicP
 		}
 	}
 	return ends
-}
-
-// lacksRequest reports whether a broker says that it doesn't know a request. Not each server of the protocol is Kafka.
-func (c *Client) lacksRequest(ctx context.Context, b Broker, key kmsg.Key) bool {
-	versions, err := c.versions(ctx, pooled{&c.pool, b.Address}, b.String())
-	return err == nil && maxVersion(versions, key) < 0
 }

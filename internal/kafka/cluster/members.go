@@ -39,6 +39,9 @@ func (c *Client) newMembers(ctx context.Context, group string) (map[layout.Topic
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = []string{group}
 	resp, err := askCoordinator[*kmsg.ConsumerGroupDescribeResponse](ctx, c, "Read", group, req)
+	if errors.Is(err, ErrUnsupported) { // then it has no such groups
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

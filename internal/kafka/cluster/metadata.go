@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,6 +21,8 @@ type Metadata struct {
 	Brokers map[int32]Broker
 	// Topics has the topics by name.
 	Topics map[string]Topic
+
+	controller int32
 }
 
 // Broker is a broker with the address that it advertises.
@@ -38,6 +41,7 @@ func (b Broker) String() string {
 
 // Topic describes a topic.
 type Topic struct {
+	// ID is empty if the cluster has no topic IDs. Then all leader epochs are −1.
 	ID string
 	// Leaders has the leader of each partition.
 	Leaders           []Leader
@@ -95,7 +99,7 @@ func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string,
 	if id := text(resp.ClusterID); id != c.id {
 		return Metadata{}, fmt.Errorf("%w: its ID is %s, not %s", ErrOtherCluster, id, c.id)
 	}
-	m := Metadata{Brokers: map[int32]Broker{}, Topics: make(map[string]Topic, len(resp.Topics))}
+	m := Metadata{Brokers: map[int32]Broker{}, Topics: make(map[string]Topic, len(resp.Topics)), controller: resp.ControllerID}
 	for _, b := range resp.Brokers {
 		m.Brokers[b.NodeID] = Broker{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
 	}
@@ -109,14 +113,17 @@ func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
 	if err := c.topicError(t.ErrorCode, "Read", text(t.Topic)); err != nil { // Read includes Describe
 		return Topic{Err: err}
 	}
-	if t.TopicID == [16]byte{} {
-		return Topic{Err: errTooOld}
+	topic := Topic{Leaders: make([]Leader, len(t.Partitions))}
+	if t.TopicID != [16]byte{} {
+		topic.ID = layout.FormatUUID(t.TopicID)
 	}
-	topic := Topic{ID: layout.FormatUUID(t.TopicID), Leaders: make([]Leader, len(t.Partitions))}
 	topic.Replicas, topic.InSync = make([][]int32, len(t.Partitions)), make([][]int32, len(t.Partitions))
 	for _, p := range t.Partitions {
 		if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
 			return Topic{Err: ErrNoLeader} // the broker doesn't know all partitions yet
+		}
+		if topic.ID == "" { // epochs begin again with each topic of this name, and nothing would tell
+			p.LeaderEpoch = -1
 		}
 		topic.Leaders[p.Partition] = Leader{p.Leader, p.LeaderEpoch}
 		topic.Replicas[p.Partition], topic.InSync[p.Partition] = p.Replicas, p.ISR
@@ -143,7 +150,13 @@ type TopicConfig struct {
 func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(name string, config TopicConfig)) error {
 	const atOnce = 500 // each has some kilobytes
 	for names := range slices.Chunk(names, atOnce) {
-		resp, err := configsRequest(names).RequestWith(ctx, c.kafka)
+		resp, err := configsRequest(names).RequestWith(ctx, c.anyBroker())
+		if errors.Is(err, ErrUnsupported) {
+			for _, name := range names {
+				found(name, TopicConfig{Err: err})
+			}
+			continue
+		}
 		if err != nil {
 			return c.explain(theCluster, err)
 		}
@@ -168,6 +181,9 @@ func (c *Client) newTopicConfig(r *kmsg.DescribeConfigsResponseResource) TopicCo
 		Err: c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName),
 	}
 	for _, key := range r.Configs {
+		if key.Source < 0 && !key.IsDefault { // version 0 has no source
+			key.Source = kmsg.ConfigSourceDynamicTopicConfig
+		}
 		for _, synonym := range slices.Backward(key.ConfigSynonyms) { // the first one takes precedence
 			if synonym.Value != nil && synonym.Source != kmsg.ConfigSourceDynamicTopicConfig {
 				config.Broker[synonym.Name] = *synonym.Value

@@ -102,7 +102,7 @@ func (b pooled) send(ctx context.Context, client *kgo.Client, req kmsg.Request) 
 
 // ask sends a request to a broker. It doesn't wait for one that is down.
 func ask[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request) (resp Response, err error) {
-	answer, err := pooled{&c.pool, b.Address}.Request(ctx, req)
+	answer, err := checked{c, pooled{&c.pool, b.Address}}.Request(ctx, req)
 	if err != nil {
 		return resp, c.explain(b.String(), err)
 	}

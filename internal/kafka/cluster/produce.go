@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/login"
 )
 
 // NewProducer returns the ID and the epoch of a new idempotent producer.
@@ -16,7 +18,7 @@ func (c *Client) NewProducer(ctx context.Context, r Replica) (id int64, epoch in
 	if err != nil {
 		return 0, 0, err
 	}
-	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code { // the user may write to no topic at all
+	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code { // the user may write to no topic, or lacks IdempotentWrite
 		return 0, 0, c.deniedTopic("Write", r.Topic)
 	}
 	return resp.ProducerID, resp.ProducerEpoch, kerr.ErrorForCode(resp.ErrorCode)
@@ -29,7 +31,7 @@ func (c *Client) Produce(ctx context.Context, r Replica, batch []byte) (int64, e
 	req.Topics = []kmsg.ProduceRequestTopic{{
 		Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.Number, Records: batch}},
 	}}
-	resp, err := ask[*kmsg.ProduceResponse](ctx, c, r.Broker, req)
+	resp, err := ask[*kmsg.ProduceResponse](ctx, c, r.Broker, r.request(req, produceWithIDs))
 	if err != nil {
 		return 0, err
 	}
@@ -45,7 +47,7 @@ func (c *Client) Produce(ctx context.Context, r Replica, batch []byte) (int64, e
 
 // NotAppended reports whether an error of Produce proves that this request has appended nothing.
 func NotAppended(err error) bool {
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.As(err, new(*login.Error)) {
 		return true
 	}
 	refusals := []error{ErrDenied, ErrTooLarge, ErrInvalidRecord, ErrInvalidTopic, ErrSequence, kerr.NotEnoughReplicas}

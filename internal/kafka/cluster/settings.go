@@ -58,27 +58,8 @@ func (c *Client) ReadSettings(ctx context.Context, s *Settings, failed map[strin
 	}
 }
 
-// versions asks a broker which requests and features it has.
-func (c *Client) versions(ctx context.Context, from kmsg.Requestor, peer string) (*kmsg.ApiVersionsResponse, error) {
-	resp, err := versionsRequest().RequestWith(ctx, from)
-	if err != nil {
-		return nil, c.explain(peer, err)
-	}
-	return resp, kerr.ErrorForCode(resp.ErrorCode)
-}
-
-// maxVersion returns the newest version of a request that a broker knows, or −1.
-func maxVersion(versions *kmsg.ApiVersionsResponse, key kmsg.Key) int16 {
-	for _, api := range versions.ApiKeys {
-		if api.ApiKey == key.Int16() {
-			return api.MaxVersion
-		}
-	}
-	return -1
-}
-
 func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
-	resp, err := c.versions(ctx, c.kafka, theCluster)
+	resp, err := c.versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -93,7 +74,7 @@ func (c *Client) readACLs(ctx context.Context, s *Settings) error {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return c.explain(theCluster, err)
 	}
@@ -113,7 +94,7 @@ func (c *Client) readACLs(ctx context.Context, s *Settings) error {
 }
 
 func (c *Client) readQuotas(ctx context.Context, s *Settings) error {
-	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.kafka)
+	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return c.explain(theCluster, err)
 	}
@@ -138,7 +119,7 @@ func (c *Client) readSCRAMUsers(ctx context.Context, s *Settings) error {
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 	// An empty list means all users, as null does. But a broker never answers if it denies a request with null.
 	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return c.explain(theCluster, err)
 	}

@@ -17,7 +17,7 @@ var errGroupsUnlisted = errors.New("brokers before Kafka 4.1 don't list groups t
 
 // readGroupConfigs saves what it can read, even if it returns an error. The other groups keep their last values.
 func (c *Client) readGroupConfigs(ctx context.Context, s *Settings) error {
-	versions, err := c.versions(ctx, c.kafka, theCluster)
+	versions, err := c.versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (c *Client) groupConfig(r *kmsg.DescribeConfigsResponseResource) (map[strin
 
 // readUnsavedConfigs finds the configurations that belong to the brokers, and not to their data.
 func (c *Client) readUnsavedConfigs(ctx context.Context, s *Settings) error {
-	versions, err := c.versions(ctx, c.kafka, theCluster)
+	versions, err := c.versions(ctx)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (c *Client) readUnsavedConfigs(ctx context.Context, s *Settings) error {
 func (c *Client) configResources(ctx context.Context, typ kmsg.ConfigResourceType) (names []string, err error) {
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(typ)}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return nil, c.explain(theCluster, err)
 	}
@@ -123,7 +123,7 @@ func (c *Client) describeConfigs(ctx context.Context, typ kmsg.ConfigResourceTyp
 		for _, name := range names {
 			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: typ, ResourceName: name})
 		}
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, c.anyBroker())
 		if err != nil {
 			return c.explain(theCluster, err)
 		}

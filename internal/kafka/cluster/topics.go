@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,15 +18,64 @@ func noResult(b Broker, topic string) error {
 	return fmt.Errorf("%s didn't answer for topic %s", b, topic)
 }
 
+// first returns the first element of a list, or the zero value.
+func first[T any](list []T) (element T) {
+	if len(list) > 0 {
+		element = list[0]
+	}
+	return element
+}
+
+// askController is like ask. A cluster with ZooKeeper passes no request on to its controller, so that is asked next.
+func askController[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(Response) int16) (Response, error) {
+	resp, err := ask[Response](ctx, c, b, req)
+	if err != nil || code(resp) != kerr.NotController.Code {
+		return resp, err
+	}
+	m, err := c.MetadataOf(ctx, b, []string{})
+	if controller, ok := m.Brokers[m.controller]; ok {
+		return ask[Response](ctx, c, controller, req)
+	}
+	return resp, err
+}
+
+// topicDefaults returns the numbers of partitions and replicas that a broker gives to topics by default. If it doesn't
+// tell them, they are those of a usual cluster.
+func (c *Client) topicDefaults(ctx context.Context, b Broker) (partitions int32, replicas int16, _ error) {
+	m, err := c.MetadataOf(ctx, b, []string{})
+	if err != nil {
+		return 0, 0, err
+	}
+	values := map[string]int{"num.partitions": 1, "default.replication.factor": min(len(m.Brokers), 3)}
+	err = c.describeConfigs(ctx, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(m.controller))}, func(r *kmsg.DescribeConfigsResponseResource) {
+		for _, key := range r.Configs {
+			if n, err := strconv.Atoi(text(key.Value)); err == nil {
+				values[key.Name] = n
+			}
+		}
+	})
+	if !IsTemporary(err) {
+		err = nil
+	}
+	return int32(values["num.partitions"]), int16(values["default.replication.factor"]), err
+}
+
 // CreateTopic creates a topic. If partitions or replicas is −1, the cluster's default applies.
 func (c *Client) CreateTopic(ctx context.Context, b Broker, name string, partitions int32, replicas int16, config map[string]string) error {
+	if (partitions < 0 || replicas < 0) && !c.offers(ctx, kmsg.CreateTopics, createTopicsWithDefaults) {
+		usualPartitions, usualReplicas, err := c.topicDefaults(ctx, b)
+		if err != nil {
+			return err
+		}
+		partitions, replicas = cmp.Or(max(partitions, 0), usualPartitions), cmp.Or(max(replicas, 0), usualReplicas)
+	}
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
 	for key, value := range config {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)
-	resp, err := ask[*kmsg.CreateTopicsResponse](ctx, c, b, req)
+	resp, err := askController(ctx, c, b, req, func(resp *kmsg.CreateTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
 	if err != nil {
 		return err
 	}
@@ -37,7 +89,7 @@ func (c *Client) CreateTopic(ctx context.Context, b Broker, name string, partiti
 func (c *Client) GrowTopic(ctx context.Context, b Broker, name string, partitions int32) error {
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: partitions}}
-	resp, err := ask[*kmsg.CreatePartitionsResponse](ctx, c, b, req)
+	resp, err := askController(ctx, c, b, req, func(resp *kmsg.CreatePartitionsResponse) int16 { return first(resp.Topics).ErrorCode })
 	if err != nil {
 		return err
 	}
@@ -51,17 +103,20 @@ func (c *Client) GrowTopic(ctx context.Context, b Broker, name string, partition
 	return withMessage(c.topicError(code, "Alter", name), resp.Topics[0].ErrorMessage)
 }
 
-// DeleteTopic deletes the topic with an ID. It does nothing if that doesn't exist.
+// DeleteTopic deletes the topic with an ID, or with a name if the cluster has no IDs. It does nothing if that doesn't exist.
 func (c *Client) DeleteTopic(ctx context.Context, b Broker, name string, id [16]byte) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
-	resp, err := ask[*kmsg.DeleteTopicsResponse](ctx, c, b, req)
+	req.TopicNames, req.Topics = []string{name}, []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
+	if id == [16]byte{} {
+		req.Topics[0].Topic = &name
+	}
+	resp, err := askController(ctx, c, b, req, func(resp *kmsg.DeleteTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
 	switch {
 	case err != nil:
 		return err
 	case len(resp.Topics) != 1:
 		return noResult(b, name)
-	case resp.Topics[0].ErrorCode == kerr.UnknownTopicID.Code:
+	case resp.Topics[0].ErrorCode == kerr.UnknownTopicID.Code, resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code:
 		return nil
 	}
 	return withMessage(c.topicError(resp.Topics[0].ErrorCode, "Delete", name), resp.Topics[0].ErrorMessage)
@@ -85,6 +140,9 @@ func (c *Client) TopicConfig(ctx context.Context, b Broker, name string) (TopicC
 // AlterTopicConfig sets some keys of a topic's configuration, and removes those whose value is nil. With onlyCheck, it
 // changes nothing, but returns the same errors.
 func (c *Client) AlterTopicConfig(ctx context.Context, b Broker, name string, changes map[string]*string, onlyCheck bool) error {
+	if !c.offers(ctx, kmsg.IncrementalAlterConfigs, 0) {
+		return c.replaceTopicConfig(ctx, b, name, changes, onlyCheck)
+	}
 	topic := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
 	for key, value := range changes {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
@@ -96,6 +154,36 @@ func (c *Client) AlterTopicConfig(ctx context.Context, b Broker, name string, ch
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources, req.ValidateOnly = append(req.Resources, topic), onlyCheck
 	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, b, req)
+	if err != nil {
+		return err
+	}
+	if len(resp.Resources) != 1 {
+		return noResult(b, name)
+	}
+	return withMessage(c.topicError(resp.Resources[0].ErrorCode, "AlterConfigs", name), resp.Resources[0].ErrorMessage)
+}
+
+// replaceTopicConfig is AlterTopicConfig with the older request, which replaces all keys. It undoes a change that another
+// client makes in the same moment.
+func (c *Client) replaceTopicConfig(ctx context.Context, b Broker, name string, changes map[string]*string, onlyCheck bool) error {
+	old, err := c.TopicConfig(ctx, b, name)
+	if err != nil {
+		return err
+	}
+	values := map[string]*string{}
+	for key, value := range old.Own {
+		values[key] = &value
+	}
+	maps.Copy(values, changes)
+	topic := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
+	for key, value := range values {
+		if value != nil {
+			topic.Configs = append(topic.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: key, Value: value})
+		}
+	}
+	req := kmsg.NewPtrAlterConfigsRequest()
+	req.Resources, req.ValidateOnly = append(req.Resources, topic), onlyCheck
+	resp, err := ask[*kmsg.AlterConfigsResponse](ctx, c, b, req)
 	if err != nil {
 		return err
 	}

@@ -2,117 +2,199 @@ package login
 
 import (
 	"cmp"
-	"crypto/tls"
+	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"log/slog"
+	"net"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/sasl"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/tunnel"
 )
 
-// Config says how a client connects to a cluster. The zero value means PLAINTEXT: no
-// encryption and no authentication.
+// Config says how a client connects to a cluster. The zero value means PLAINTEXT: no encryption and no authentication.
+// Each new connection uses the certificates and passwords that the files have at that time.
 type Config struct {
-	// TLS is nil without TLS. Its ServerName must be set for each broker.
-	TLS *tls.Config
-	// SASL is nil without SASL.
-	SASL sasl.Mechanism
-	// User is the SASL user, or else the subject of the client certificate, or else empty.
-	User string
 	// ClientID is client.id, or empty if that is not set.
 	ClientID string
 	// Timeout is request.timeout.ms, or 0 if that is not set.
 	Timeout time.Duration
-
-	// ReadCommitted is set if isolation.level is read_committed. The client's users must honor it.
-	ReadCommitted bool
-	// Warnings has lines about keys that have no effect.
+	// Warnings has lines about keys that have no effect, and about certificates.
 	Warnings string
+	// Tunnel is the way to the brokers, the registry and the issuer of tokens.
+	Tunnel *tunnel.Tunnel
+
+	file    *File
+	renewed *Renewed[*credentials]
 }
 
-// ReadConfig reads a client.properties file of Kafka's tools or a configuration file of kcat,
-// and the certificates and keys that the file refers to. It ignores properties that only
-// tune a client. Its errors never contain a password.
-func ReadConfig(path string) (Config, error) {
-	p, err := Read(path)
-	if err != nil {
-		return Config{}, err
-	}
-	c, err := newConfig(p)
-	if err != nil {
-		return Config{}, fmt.Errorf("%s: %w", path, err)
-	}
-	return c, nil
+// credentials are what may change while a client runs. Without TLS or SASL, their fields are nil.
+type credentials struct {
+	properties Properties
+	tls        *TLS
+	sasl       mechanism
+	rejections rejections
 }
 
-func newConfig(p Properties) (Config, error) {
-	useTLS, useSASL, err := securityProtocol(p)
-	if err != nil {
-		return Config{}, err
+// kind returns what must stay the same. So a file that is half written never turns off TLS.
+func (c *credentials) kind() string {
+	if c.sasl == nil {
+		return fmt.Sprint(c.tls != nil)
 	}
-	if err := p.CheckPlaceholders(); err != nil {
-		return Config{}, err
-	}
-	c := Config{ClientID: p["client.id"], Warnings: strings.Join(p.Warnings(), "\n")}
-	switch strings.ToLower(p["isolation.level"]) {
-	case "read_committed":
-		c.ReadCommitted = true
-	case "read_uncommitted", "":
-	default:
-		return Config{}, errors.New("isolation.level: must be read_committed or read_uncommitted")
-	}
-	if c.Timeout, err = requestTimeout(p); err != nil {
-		return Config{}, err
-	}
-	if useTLS {
-		if c.TLS, c.User, err = p.TLS(); err != nil {
-			return Config{}, err
+	return fmt.Sprint(c.tls != nil, c.sasl.Name())
+}
+
+// Options add to a file.
+type Options struct {
+	// Protocol is the default of security.protocol.
+	Protocol string
+	// Tunnel gets what the file says about the way to the servers, unless it has that already. It may be nil.
+	Tunnel *tunnel.Tunnel
+	// Log gets warnings about renewals. The default discards them.
+	Log *slog.Logger
+}
+
+// Config reads the certificates and keys that the file refers to. It ignores properties that only tune a client. Its
+// errors never contain a password.
+func (f *File) Config(opts Options) (c Config, err error) {
+	opts.Tunnel, opts.Log = cmp.Or(opts.Tunnel, &tunnel.Tunnel{}), cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
+	c.file, c.Tunnel = f, opts.Tunnel
+	var kind string
+	c.renewed, err = NewRenewed(f, isForBrokers, func(p Properties) (*credentials, error) {
+		fresh, warnings, err := newCredentials(p, opts)
+		switch {
+		case err != nil:
+			return nil, err
+		case kind == "":
+			kind, c.Warnings = fresh.kind(), strings.Join(append(p.warnings(), warnings...), "\n")
+			return fresh, c.apply(p)
+		case kind != fresh.kind():
+			return nil, errors.New("security.protocol and sasl.mechanism can't change while klogfs runs: start it again")
+		}
+		return fresh, nil
+	}, opts.Log)
+	return c, err
+}
+
+// apply sets what is read only once.
+func (c *Config) apply(p Properties) (err error) {
+	var own tunnel.Tunnel
+	if address := p[proxyKey]; address != "" {
+		if err := own.SetProxy(address); err != nil {
+			return fmt.Errorf("%s: %w", proxyKey, err)
 		}
 	}
-	if useSASL {
-		if c.SASL, c.User, err = saslMechanism(p); err != nil {
-			return Config{}, err
+	for _, rule := range usertext.SplitList(p[routesKey]) {
+		if err := own.AddRoute(rule); err != nil {
+			return fmt.Errorf("%s: %w", routesKey, err)
 		}
 	}
-	return c, nil
+	c.Tunnel.Complete(&own)
+	c.ClientID = p["client.id"]
+	c.Timeout, err = p.duration("request.timeout.ms", time.Millisecond, 0)
+	return err
 }
 
-// securityProtocol reports which layers security.protocol selects. Credentials for another
-// layer are an error, because the connection would be less secure than the user expects.
-func securityProtocol(p Properties) (useTLS, useSASL bool, err error) {
-	switch strings.ToUpper(p["security.protocol"]) {
+// ReadsCommitted reports whether isolation.level is read_committed. The client's users must honor it.
+func (f *File) ReadsCommitted() (bool, error) {
+	level, err := f.Value("isolation.level")
+	if level = strings.ToLower(level); err == nil && level != "" && level != "read_committed" && level != "read_uncommitted" {
+		err = f.wrap(errors.New("isolation.level: must be read_committed or read_uncommitted"))
+	}
+	return level == "read_committed", err
+}
+
+func newCredentials(p Properties, opts Options) (_ *credentials, warnings []string, err error) {
+	var useTLS, useSASL bool
+	protocol := strings.ToUpper(cmp.Or(p["security.protocol"], opts.Protocol))
+	switch protocol {
 	case "", "PLAINTEXT":
-	case "SSL":
-		useTLS = true
-	case "SASL_PLAINTEXT":
-		useSASL = true
-	case "SASL_SSL":
-		useTLS, useSASL = true, true
+	case "SSL", "SASL_PLAINTEXT", "SASL_SSL":
+		useTLS, useSASL = strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL")
 	default:
-		return false, false, errors.New("security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+		return nil, nil, errors.New("security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
 	}
-	if key := p.First("sasl.jaas.config", "sasl.username", "sasl.password"); key != "" && !useSASL {
-		return false, false, fmt.Errorf("%s: has no effect; remove it, or set security.protocol to SASL_SSL or SASL_PLAINTEXT", key)
+	if key := p.First(saslProperties...); key != "" && !useSASL {
+		warnings = append(warnings, key+": has no effect; remove it, or set security.protocol to SASL_SSL or SASL_PLAINTEXT")
 	}
 	if key := p.FirstTLSKey(); key != "" && !useTLS {
-		return false, false, fmt.Errorf("%s: has no effect; remove it, or set security.protocol to SSL or SASL_SSL", key)
+		warnings = append(warnings, key+": has no effect; remove it, or set security.protocol to SSL or SASL_SSL")
 	}
-	return useTLS, useSASL, nil
+	if len(warnings) > 0 && p["security.protocol"] == "" { // the connection would be less secure than the user expects
+		return nil, nil, errors.New(warnings[0])
+	}
+	c := &credentials{properties: p}
+	if useTLS {
+		if c.tls, err = p.TLS(); err != nil {
+			return nil, nil, err
+		}
+		warnings = append(warnings, c.tls.warnings()...)
+	}
+	if useSASL {
+		c.sasl, err = p.mechanism(opts)
+	}
+	return c, warnings, err
 }
 
-func requestTimeout(p Properties) (time.Duration, error) {
-	value := p["request.timeout.ms"]
-	if value == "" {
-		return 0, nil
+func (c Config) current() *credentials {
+	if c.renewed == nil {
+		return &credentials{}
 	}
-	ms, err := strconv.ParseInt(value, 10, 32)
-	if err != nil || ms <= 0 {
-		return 0, errors.New("request.timeout.ms: must be a positive number of milliseconds")
-	}
-	return time.Duration(ms) * time.Millisecond, nil
+	return c.renewed.Get()
 }
 
 // ID returns the name that the client gives to brokers.
 func (c Config) ID() string { return cmp.Or(c.ClientID, "klogfs") }
+
+// Dial connects to a broker. With TLS, the connection has the method NetConn, and is verified for the address that was
+// given, wherever the tunnel leads.
+func (c Config) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	secure := c.current().tls
+	conn, err := c.Tunnel.Dial(ctx, network, address)
+	if err != nil || secure == nil {
+		return conn, err
+	}
+	host, _, _ := net.SplitHostPort(address) // the tunnel has accepted it
+	return secure.client(ctx, conn, host)
+}
+
+// User returns the SASL user, or else the subject of the client certificate, or else "".
+func (c Config) User() string {
+	switch now := c.current(); {
+	case now.sasl != nil:
+		return now.sasl.User()
+	case now.tls != nil:
+		return now.tls.Subject()
+	}
+	return ""
+}
+
+// Alternatives returns the properties to try if a broker closes a new connection without giving a reason.
+func (c Config) Alternatives() string {
+	switch now := c.current(); {
+	case now.tls == nil && now.sasl == nil:
+		return "security.protocol=SSL, SASL_SSL or SASL_PLAINTEXT"
+	case now.tls == nil:
+		return "security.protocol=SASL_SSL or SSL"
+	case now.sasl != nil:
+		return "security.protocol=SASL_PLAINTEXT or PLAINTEXT"
+	case len(now.tls.chains) == 0: // the alert about a certificate can get lost
+		return "ssl.keystore.location, or security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
+	}
+	return "a client certificate that it trusts, or security.protocol=SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
+}
+
+// An Error says why a connection has ended before its first request, and what to do. Its text stays the same while the
+// problem lasts, and never has a secret.
+type Error struct {
+	text string
+	// Denied is set if the client has no credentials, and Temporary if it may get them at the next attempt.
+	Denied, Temporary bool
+	// Certificate is set if a server's certificate was rejected.
+	Certificate error
+}
+
+// Error implements error.
+func (e *Error) Error() string { return e.text }

@@ -18,9 +18,20 @@ func writeConfig(t *testing.T, text string) string {
 	return name
 }
 
+func readConfig(name string) (Config, error) {
+	f, err := Open(name)
+	if err != nil {
+		return Config{}, err
+	}
+	if _, err := f.ReadsCommitted(); err != nil {
+		return Config{}, err
+	}
+	return f.Config(Options{})
+}
+
 func mustReadConfig(t *testing.T, text string) Config {
 	t.Helper()
-	c, err := ReadConfig(writeConfig(t, text))
+	c, err := readConfig(writeConfig(t, text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,11 +42,11 @@ func mustReadConfig(t *testing.T, text string) Config {
 func checkConfigError(t *testing.T, text, want string) {
 	t.Helper()
 	name := writeConfig(t, text)
-	_, err := ReadConfig(name)
-	if err == nil || !strings.HasPrefix(err.Error(), name+": "+want) {
+	_, err := readConfig(name)
+	if err == nil || !strings.Contains(err.Error(), name+": "+want) {
 		t.Fatalf("got %v, want the file's name and %q", err, want)
 	}
-	if strings.Contains(strings.ToLower(err.Error()), "secret") || strings.Contains(err.Error(), "\n") {
+	if strings.Contains(strings.ReplaceAll(strings.ToLower(err.Error()), ".secret", ""), "secret") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("%q contains a password or a line break", err)
 	}
 }
@@ -51,7 +62,8 @@ func TestReadConfig(t *testing.T) {
 		"byte order mark": {"\ufeffclient.id=a\r\n", Config{ClientID: "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mustReadConfig(t, tt.text); got != tt.want {
+			got := mustReadConfig(t, tt.text)
+			if got.ClientID != tt.want.ClientID || got.Timeout != tt.want.Timeout || got.Warnings != "" || got.SASL() != nil || got.current().tls != nil {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})
@@ -63,13 +75,13 @@ func TestReadConfigErrors(t *testing.T) {
 		"syntax":          {`ssl.key.password=\usecret`, "not a valid properties file"},
 		"stray backslash": {"security.protocol=SSL\\\nssl.key.password=secret", "security.protocol: must be"},
 		"timeout":         {"request.timeout.ms=0", "request.timeout.ms: must be"},
-		"unused password": {"security.protocol=SSL\nsasl.password=secret", "sasl.password: has no effect"},
+		"unused password": {"sasl.password=secret", "sasl.password: has no effect"},
 		"missing CA":      {"security.protocol=SSL\nssl.ca.location=missing", "ssl.ca.location: no such file"},
 		"unused CA":       {"ssl.ca.location=ca.pem", "ssl.ca.location: has no effect"},
 	} {
 		t.Run(name, func(t *testing.T) { checkConfigError(t, tt.text, tt.want) })
 	}
-	if _, err := ReadConfig(filepath.Join(t.TempDir(), "missing")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := readConfig(filepath.Join(t.TempDir(), "missing")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v for a missing file", err)
 	}
 }
@@ -81,13 +93,14 @@ func TestKeysThatChangeWhatIsRead(t *testing.T) {
 		"isolation.level=read_committed": true, "isolation.level = READ_COMMITTED \r\n": true, "acks=1\risolation.level=read_committed\r": true,
 		"metadata.broker.list=a\nisolation.level: read_committed": true, "isolation.level=read_uncommitted": false,
 	} {
-		if c := mustReadConfig(t, text); c.ReadCommitted != want || c.Warnings != "" {
-			t.Errorf("%q: got %+v", text, c)
+		c := mustReadConfig(t, text)
+		if got, err := c.file.ReadsCommitted(); got != want || err != nil || c.Warnings != "" {
+			t.Errorf("%q: got %t, %v, %+v", text, got, err, c)
 		}
 	}
 	checkConfigError(t, "isolation.level=committed", "isolation.level: must be")
-	checkConfigError(t, "config.providers=file\nssl.key.password=${file:/secret:p}", "ssl.key.password: config.providers")
-	checkConfigError(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=a.B", "sasl.client.callback.handler.class: ")
+	checkConfigError(t, "config.providers=file\nssl.key.password=${file:/missing:p}", "ssl.key.password: config.providers")
+	checkConfigError(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=a.B", "sasl.client.callback.handler.class: klogfs can't run a.B;")
 }
 
 // TestNearMisses checks that a key gets a warning if it resembles one that klogfs uses. So do interceptor.classes, and an
@@ -96,12 +109,33 @@ func TestNearMisses(t *testing.T) {
 	for key, want := range map[string]string{
 		"Security.Protocol": "security.protocol?", "security_protocol": "security.protocol?", "secruity.protocol": "security.protocol?",
 		"KAFKA_SECURITY_PROTOCOL": "security.protocol?", `"security.protocol"`: "security.protocol?", "consumer.isolation.level": "isolation.level?",
+		"klogfs.token": "klogfs.connect.to", "klogfs.oauth.comand": "klogfs.oauth.command?", "sasl.oauthbearer.method": "",
 		"isolation.levels": "isolation.level?", "auto.offset.reset": "starts at the earliest record",
 		"bootstrap.servers": "", "group.id": "", "client.rack": "", "schema.registry.ssl.truststore.location": "", "session.timeout.ms": "",
 	} {
 		got := mustReadConfig(t, key+"=secret").Warnings
 		if !strings.HasSuffix(got, want) || (got == "") != (want == "") || strings.Contains(got, "secret") {
 			t.Errorf("%s: got the warning %q", key, got)
+		}
+	}
+}
+
+// TestUnusedCredentials checks a file that Kafka's tools accept. Without security.protocol, it is an error.
+func TestUnusedCredentials(t *testing.T) {
+	c := mustReadConfig(t, "security.protocol=PLAINTEXT\nsasl.jaas.config=secret\nssl.truststore.location=missing")
+	if !strings.Contains(c.Warnings, "sasl.jaas.config: has no effect") || !strings.Contains(c.Warnings, "ssl.truststore.location: has no effect") {
+		t.Errorf("got the warnings %q", c.Warnings)
+	}
+}
+
+func TestProtocolOfAddress(t *testing.T) {
+	for text, wantTLS := range map[string]bool{plainKcat + "a": true, plainKcat + "a\nsecurity.protocol=SASL_PLAINTEXT": false} {
+		f, err := Open(writeConfig(t, text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := f.Config(Options{Protocol: "SASL_SSL"}); err != nil || c.SASL() == nil || (c.current().tls != nil) != wantTLS {
+			t.Errorf("%q: got %+v, %v", text, c.current(), err)
 		}
 	}
 }

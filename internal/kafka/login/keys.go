@@ -9,14 +9,31 @@ import (
 	"klogfs/internal/base/usertext"
 )
 
-// usedKeys are the keys that klogfs honors for the brokers.
-var usedKeys = slices.Concat(tlsProperties, []string{
-	"security.protocol", "isolation.level", "client.id", "request.timeout.ms",
-	"sasl.mechanism", "sasl.mechanisms", "sasl.jaas.config", "sasl.username", "sasl.password",
+// The keys of klogfs. Kafka's tools ignore them.
+const (
+	commandKey, commandTimeoutKey = "klogfs.oauth.command", "klogfs.oauth.command.timeout.ms"
+	proxyKey, routesKey           = "klogfs.proxy", "klogfs.connect.to"
+)
+
+// BrokerKeys are the names for the list of brokers.
+var BrokerKeys = []string{"bootstrap.servers", "metadata.broker.list"}
+
+// usedKeys are the keys for the brokers whose misspellings get a warning.
+var usedKeys = slices.Concat(tlsProperties, saslProperties, []string{
+	"security.protocol", "isolation.level", "client.id", "request.timeout.ms", "bootstrap.servers", "config.providers",
+	"sasl.mechanism", "sasl.mechanisms", "sasl.login.callback.handler.class", "sasl.client.callback.handler.class",
+	"sasl.kerberos.service.name", "sasl.kerberos.principal", "sasl.oauthbearer.scope", "sasl.oauthbearer.extensions",
+	"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.header.urlencode",
 	"ssl.truststore.type", "ssl.truststore.password", "ssl.keystore.type", "ssl.keystore.password", "ssl.key.password",
-	"ssl.endpoint.identification.algorithm", "enable.ssl.certificate.verification",
-	"ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites",
+	"ssl.endpoint.identification.algorithm", "enable.ssl.certificate.verification", "https.ca.location", "https.ca.pem",
+	"ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites", "ssl.crl.location", "ssl.curves.list",
+	commandTimeoutKey, proxyKey, routesKey,
 })
+
+// isForBrokers reports whether a key may be needed to connect to the brokers.
+func isForBrokers(key string) bool {
+	return strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "ssl.") || slices.Contains(usedKeys, key) && !slices.Contains(BrokerKeys, key)
+}
 
 // unusedKeys would change what a client reads, but klogfs has nothing like them. Nearly every consumer's file has one, so
 // they aren't refused.
@@ -25,14 +42,17 @@ var unusedKeys = map[string]string{
 	"interceptor.classes": "records are read and written as they are",
 }
 
-// Warnings returns a message for each key that the user may expect to have an effect, although it has none.
-func (p Properties) Warnings() (messages []string) {
+// warnings returns a message for each key that the user may expect to have an effect, although it has none.
+func (p Properties) warnings() (messages []string) {
 	const most = 10
 	for _, key := range slices.Sorted(maps.Keys(p)) {
-		switch {
+		switch m := placeholder.FindStringSubmatch(p[key]); {
 		case len(messages) == most:
 			return messages
-		case slices.Contains(usedKeys, key), strings.HasPrefix(key, "schema.registry."):
+		case strings.HasPrefix(key, jaas), key == dirKey:
+		case m != nil && usualProviders[m[1]] != "" && !p.lists(m[1]):
+			messages = append(messages, fmt.Sprintf("%.100q has ${%s:...} as plain text: to fill it in, add config.providers=%[2]s", key, m[1]))
+		case slices.Contains(usedKeys, key), strings.HasPrefix(key, "schema.registry."), strings.HasPrefix(key, "bearer.auth."):
 		case unusedKeys[key] != "":
 			if value := strings.ToLower(p[key]); !slices.Contains([]string{"", "earliest", "smallest", "beginning"}, value) {
 				messages = append(messages, fmt.Sprintf("%s has no effect: %s", key, unusedKeys[key]))
@@ -40,18 +60,10 @@ func (p Properties) Warnings() (messages []string) {
 		default:
 			if meant := usertext.NearMiss(key, usedKeys); meant != "" && (p[meant] == "" || !strings.HasSuffix(key, meant)) {
 				messages = append(messages, fmt.Sprintf("%q has no effect: did you mean %s?", key, meant))
+			} else if strings.HasPrefix(key, "klogfs.") {
+				messages = append(messages, fmt.Sprintf("%.100q has no effect: klogfs has %s, %s and %s", key, commandKey, proxyKey, routesKey))
 			}
 		}
 	}
 	return messages
-}
-
-// CheckPlaceholders returns an error if a value that klogfs uses must be filled in by one of Kafka's config providers.
-func (p Properties) CheckPlaceholders() error {
-	for _, key := range usedKeys {
-		if p["config.providers"] != "" && strings.Contains(p[key], "${") {
-			return fmt.Errorf("%s: config.providers are not supported; write the value instead of ${...}", key)
-		}
-	}
-	return nil
 }

@@ -1,11 +1,13 @@
-// Package login reads the configuration files of Kafka's clients: TLS with its certificates and keys, and SASL.
 package login
 
 import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
 	"klogfs/internal/base/usertext"
 )
@@ -24,21 +26,9 @@ var (
 		"sasl.mechanisms", "sasl.username", "sasl.password", "ssl.ca.location", "ssl.ca.pem",
 		"ssl.certificate.location", "ssl.certificate.pem", "ssl.key.location", "ssl.key.pem",
 		"enable.ssl.certificate.verification", "metadata.broker.list",
+		"sasl.oauthbearer.method", "sasl.oauthbearer.client.secret", "sasl.oauthbearer.config", "sasl.kerberos.keytab",
 	}
 )
-
-// Read reads a client.properties file of Kafka's tools or a configuration file of kcat.
-func Read(path string) (Properties, error) {
-	text, err := usertext.ReadFile(path, usertext.MaxSettings)
-	if err != nil {
-		return nil, fmt.Errorf("read client configuration: %w", err)
-	}
-	p, err := parse(string(text))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return p, nil
-}
 
 // parse parses a file as the program does that it was written for. Java has
 // escape sequences and continuation lines, but for kcat a backslash is an ordinary character.
@@ -72,18 +62,53 @@ func (p Properties) First(keys ...string) string {
 	return ""
 }
 
-// content returns the content of the file that a *.location property names, or the value of
-// any other property.
+// value returns the value of the first key that is set.
+func (p Properties) value(keys ...string) string { return p[p.First(keys...)] }
+
+// isTrue reports whether a key is set to true.
+func (p Properties) isTrue(key string) bool { return strings.EqualFold(p[key], "true") }
+
+// duration returns the value of a key that has a number of some units, or a default.
+func (p Properties) duration(key string, unit, otherwise time.Duration) (time.Duration, error) {
+	if p[key] == "" {
+		return otherwise, nil
+	}
+	n, err := strconv.ParseInt(p[key], 10, 32)
+	if err != nil || n < 0 || n == 0 && unit == time.Millisecond {
+		return 0, fmt.Errorf("%s: must be a positive number", key)
+	}
+	return time.Duration(n) * unit, nil
+}
+
+// isPath reports whether the value of a key names a file.
+func isPath(key string) bool {
+	key = strings.ToLower(key)
+	return strings.HasSuffix(key, ".location") || strings.HasSuffix(key, ".file") || strings.HasSuffix(key, ".keytab") || key == jaas+"keytab"
+}
+
+// content returns the content of the file that a key names, or the value of any other key.
 func (p Properties) content(key string) ([]byte, error) {
-	if !strings.HasSuffix(key, ".location") {
+	if !isPath(key) {
 		return []byte(p[key]), nil
 	}
 	data, err := usertext.ReadBytes(p[key], usertext.MaxSettings)
+	return data, withoutPath(err)
+}
+
+// withoutPath returns the cause of an error about a file whose name comes from a value.
+func withoutPath(err error) error {
 	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
-		return nil, pathErr.Err
+		return pathErr.Err
 	}
-	if err == nil && !isJKS(data) && !isPKCS12(data) {
-		err = usertext.CheckEncoding(data)
+	return err
+}
+
+var javaClass = regexp.MustCompile(`^[\w$]+(?:\.[\w$]+)+$`)
+
+// class returns the Java class that a key names, without its package, and a name for messages. No password looks like one.
+func (p Properties) class(key string) (short, name string) {
+	if name = "this class"; javaClass.MatchString(p[key]) {
+		name = usertext.Clip(p[key], 200)
 	}
-	return data, err
+	return p[key][strings.LastIndex(p[key], ".")+1:], name
 }

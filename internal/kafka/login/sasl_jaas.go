@@ -3,10 +3,16 @@ package login
 import (
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/base/usertext"
 )
+
+// In loaded properties, each option of jaasKey has a key of its own, with the prefix jaas.
+const jaasKey, jaas = "sasl.jaas.config", "sasl.jaas.config option "
 
 // The tokens of a JAAS entry. Comments count as space.
 const (
@@ -19,8 +25,47 @@ var (
 	jaasModule = regexp.MustCompile(`^` + jaasSpace + `*` + jaasWord + jaasSpace + `+(?i:required|requisite|sufficient|optional)\b`)
 	jaasOption = regexp.MustCompile(`^` + jaasSpace + `*(` + jaasValue + `)` + jaasSpace + `*=` + jaasSpace + `*(` + jaasValue + `)`)
 	jaasEnd    = regexp.MustCompile(`^` + jaasSpace + `*;` + jaasSpace + `*`)
+	jaasClient = regexp.MustCompile(`(?:^|[\s;])KafkaClient` + jaasSpace + `*\{((?:` + jaasSpace + `|` + jaasValue + `|=)*;)`)
 	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
 )
+
+// addJAAS adds the options of sasl.jaas.config. Like Kafka's tools, it otherwise reads the file that KAFKA_OPTS names.
+func (p Properties) addJAAS(seen *stamps) error {
+	name, advice := jaasKey, `write MODULE required username="..." password="..."; on one line, or end each line with a backslash`
+	usesSASL := strings.HasPrefix(strings.ToUpper(p["security.protocol"]), "SASL")
+	if path := javaOption("java.security.auth.login.config"); path != "" && usesSASL && p.First(jaasKey, "sasl.mechanisms", "sasl.username") == "" {
+		name, advice = "java.security.auth.login.config in KAFKA_OPTS", "write KafkaClient { MODULE required name=value; };"
+		seen.add(path)
+		text, err := usertext.ReadFile(path, usertext.MaxSettings)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if m := jaasClient.FindSubmatch(text); m != nil { // a broker's file has none
+			p[jaasKey] = string(m[1])
+		}
+	}
+	if p[jaasKey] == "" {
+		return nil
+	}
+	options, err := parseJAAS(p[jaasKey])
+	if err != nil && (usesSASL || p["security.protocol"] == "") {
+		return fmt.Errorf("%s: %w; %s", name, err, advice)
+	}
+	for option, value := range options {
+		p[jaas+option] = value
+	}
+	return nil
+}
+
+// javaOption returns a system property that Kafka's tools would get from KAFKA_OPTS, or "".
+func javaOption(name string) (value string) {
+	for word := range strings.FieldsSeq(os.Getenv("KAFKA_OPTS")) {
+		if rest, ok := strings.CutPrefix(word, "-D"+name+"="); ok {
+			value = strings.TrimPrefix(strings.Trim(rest, `="'`), "file:")
+		}
+	}
+	return value
+}
 
 // parseJAAS returns the options of a JAAS entry, which has this form:
 //

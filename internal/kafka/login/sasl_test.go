@@ -24,9 +24,9 @@ func TestSASLPasswords(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := mustReadConfig(t, "security.protocol=sasl_plaintext \n"+tt.text)
-			_, got, err := c.SASL.Authenticate(t.Context(), "")
-			if want := "\x00ann\x00" + tt.want; err != nil || string(got) != want || c.TLS != nil {
-				t.Errorf("got %q, %v and TLS %v, want %q", got, err, c.TLS, want)
+			_, got, err := c.SASL().Authenticate(t.Context(), "")
+			if want := "\x00ann\x00" + tt.want; err != nil || string(got) != want || c.current().tls != nil {
+				t.Errorf("got %q, %v and TLS %v, want %q", got, err, c.current().tls, want)
 			}
 		})
 	}
@@ -36,10 +36,10 @@ func TestSCRAM(t *testing.T) {
 	for name, isToken := range map[string]bool{"SCRAM-SHA-256": false, "SCRAM-SHA-512": true} {
 		c := mustReadConfig(t, fmt.Sprintf("security.protocol=SASL_SSL\nsasl.mechanism=%s\n"+
 			"sasl.jaas.config=M required username=ann password=a tokenauth=%t;", name, isToken))
-		if c.SASL.Name() != name || c.User != "ann" || c.TLS == nil {
+		if c.SASL().Name() != name || c.User() != "ann" || c.current().tls == nil {
 			t.Errorf("%s: got %+v", name, c)
 		}
-		_, first, err := c.SASL.Authenticate(t.Context(), "")
+		_, first, err := c.SASL().Authenticate(t.Context(), "")
 		if err != nil || strings.Contains(string(first), "tokenauth=true") != isToken {
 			t.Errorf("%s: the first message is %q, %v", name, first, err)
 		}
@@ -49,7 +49,6 @@ func TestSCRAM(t *testing.T) {
 func TestSASLErrors(t *testing.T) {
 	for name, tt := range map[string]struct{ text, want string }{
 		"no mechanism":      {"", "sasl.mechanism: not set"},
-		"Kerberos":          {"sasl.mechanisms=GSSAPI", "sasl.mechanisms: GSSAPI is not supported"},
 		"unknown mechanism": {"sasl.mechanism=secret", "sasl.mechanism: must be"},
 		"no password":       {plainKcat, "security.protocol: SASL needs"},
 		"two passwords":     {plainJAAS + ";\nsasl.password=secret", "sasl.password: conflicts"},
@@ -81,4 +80,22 @@ func FuzzParseJAAS(f *testing.F) {
 			t.Errorf("got %q, %v, want %q", got, err, want)
 		}
 	})
+}
+
+// firstMessage returns what a client sends to log in.
+func firstMessage(t *testing.T, c Config) string {
+	t.Helper()
+	_, message, err := c.SASL().Authenticate(t.Context(), "localhost:9092")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(message)
+}
+
+func TestJAASFile(t *testing.T) {
+	t.Setenv("KAFKA_OPTS", "-Xmx1g -Djava.security.auth.login.config="+writeConfig(t, "KafkaServer { M required username=broker password=b; };\r\n"+
+		"// for tools\r\nKafkaClient {\r\n  a.PlainLoginModule required // }\r\n  username=\"ann\"\r\n  password=\"};\";\r\n};\r\n"))
+	if got := firstMessage(t, mustReadConfig(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN")); got != "\x00ann\x00};" {
+		t.Errorf("got %q", got)
+	}
 }

@@ -1,31 +1,33 @@
 package login
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// unsupportedTLSKeys restrict or replace a part of TLS in ways that klogfs can't follow.
-var unsupportedTLSKeys = []string{
-	"ssl.curves.list", "ssl.sigalgs.list", "ssl.engine.factory.class", "ssl.engine.location", "ssl.provider", "ssl.providers", "security.providers",
-}
+// unsupportedTLSKeys restrict or replace a part of TLS in ways that klogfs can't follow. They may name the usual parts.
+var (
+	unsupportedTLSKeys = []string{"ssl.sigalgs.list", "ssl.engine.factory.class", "ssl.engine.location", "ssl.provider", "ssl.providers", "security.providers"}
+	usualTLSParts      = []string{"SUNJSSE", "DEFAULT", "LEGACY", "ORG.APACHE.KAFKA.COMMON.SECURITY.SSL.DEFAULTSSLENGINEFACTORY"}
+)
 
 // tlsVersions are Java's names. klogfs never uses versions before 1.2.
 var tlsVersions = map[string]uint16{
 	"TLSV1.3": tls.VersionTLS13, "TLSV1.2": tls.VersionTLS12, "TLSV1.1": tls.VersionTLS11, "TLSV1": tls.VersionTLS10, "SSLV3": 0, "SSLV2HELLO": 0,
 }
 
-// setLimits restricts the versions of TLS and the cipher suites.
-func (p Properties) setLimits(config *tls.Config) error {
-	if key := p.First(unsupportedTLSKeys...); key != "" {
-		return fmt.Errorf("%s: not supported; remove it to connect with the defaults of klogfs", key)
+// setLimits restricts the versions of TLS, the curves and the cipher suites.
+func (p Properties) setLimits(t *TLS) error {
+	for _, key := range unsupportedTLSKeys {
+		if slices.ContainsFunc(p.list(key), func(part string) bool { return !slices.Contains(usualTLSParts, part) }) {
+			return fmt.Errorf("%s: not supported, because klogfs has its own TLS; use a file without it", key)
+		}
 	}
-	if err := p.setVersions(config); err != nil {
-		return err
-	}
-	return p.setCipherSuites(config)
+	return cmp.Or(p.setVersions(t.limits), p.setCurves(t.limits), p.setCipherSuites(t))
 }
 
 // list returns the items of a value in upper case.
@@ -60,34 +62,61 @@ func (p Properties) setVersions(config *tls.Config) error {
 	return nil
 }
 
-// setCipherSuites ignores suites that crypto/tls doesn't have: the result is never weaker than the list.
-func (p Properties) setCipherSuites(config *tls.Config) error {
-	const key = "ssl.cipher.suites"
-	names := p.list(key)
-	if len(names) == 0 {
-		return nil
+// curves has OpenSSL's names.
+var curves = map[string]tls.CurveID{
+	"X25519": tls.X25519, "X25519MLKEM768": tls.X25519MLKEM768, "P-256": tls.CurveP256, "PRIME256V1": tls.CurveP256, "SECP256R1": tls.CurveP256,
+	"P-384": tls.CurveP384, "SECP384R1": tls.CurveP384, "P-521": tls.CurveP521, "SECP521R1": tls.CurveP521,
+}
+
+// setCurves ignores curves that crypto/tls doesn't have.
+func (p Properties) setCurves(config *tls.Config) error {
+	const key = "ssl.curves.list"
+	for _, name := range p.list(key) {
+		if id, known := curves[name]; known {
+			config.CurvePreferences = append(config.CurvePreferences, id)
+		}
 	}
+	if p[key] != "" && config.CurvePreferences == nil {
+		return fmt.Errorf("%s: must have X25519, P-256, P-384 or P-521", key)
+	}
+	return nil
+}
+
+// offeredSuites returns the suites of crypto/tls, and those with AES but without forward secrecy. Java 21 and OpenSSL
+// still offer these, and crypto/tls puts them last.
+func offeredSuites() []*tls.CipherSuite {
+	older := slices.DeleteFunc(tls.InsecureCipherSuites(), func(s *tls.CipherSuite) bool {
+		return !strings.HasPrefix(s.Name, "TLS_RSA_WITH_AES") || strings.HasSuffix(s.Name, "CBC_SHA256")
+	})
+	return append(tls.CipherSuites(), older...)
+}
+
+var (
+	// toOpenSSL turns Java's name of a suite of TLS 1.2 into OpenSSL's.
+	toOpenSSL = strings.NewReplacer("TLS_RSA_WITH_", "", "TLS_", "", "WITH_", "", "CBC_", "", "AES_", "AES", "POLY1305_SHA256", "POLY1305", "_", "-")
+	// harmlessWords matches OpenSSL's words for all strong suites, and those that exclude only weak ones.
+	harmlessWords = regexp.MustCompile(`^(?:HIGH|MEDIUM|DEFAULT|ALL|@STRENGTH|!(?:[AE]?NULL|MD5|RC4|3?DES|EXP|EXPORT|LOW|MEDIUM|PSK|SRP|DSS|ADH))$`)
+)
+
+// setCipherSuites ignores suites that crypto/tls doesn't have: the result is never weaker than the list. Java's names
+// also limit TLS 1.3, and OpenSSL's don't.
+func (p Properties) setCipherSuites(t *TLS) error {
+	const key = "ssl.cipher.suites"
+	names, config := slices.DeleteFunc(p.list(key), harmlessWords.MatchString), t.limits
+	isJava := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "TLS_") })
 	var versions []uint16
-	for _, suite := range tls.CipherSuites() {
+	for _, suite := range offeredSuites() {
 		version := slices.Max(suite.SupportedVersions)
-		if slices.Contains(names, suite.Name) && version >= config.MinVersion && (config.MaxVersion == 0 || version <= config.MaxVersion) {
+		listed := len(names) == 0 || slices.Contains(names, suite.Name) || slices.Contains(names, toOpenSSL.Replace(suite.Name))
+		if listed && version >= config.MinVersion && (config.MaxVersion == 0 || version <= config.MaxVersion) {
 			config.CipherSuites, versions = append(config.CipherSuites, suite.ID), append(versions, version)
 		}
 	}
 	if len(versions) == 0 {
 		return fmt.Errorf("%s: has no suite that klogfs supports for the enabled versions; use names such as TLS_AES_256_GCM_SHA384", key)
 	}
-	config.MinVersion, config.MaxVersion = slices.Min(versions), slices.Max(versions)
-	// crypto/tls always offers all suites of TLS 1.3.
-	allowed, verify := config.CipherSuites, config.VerifyConnection
-	config.VerifyConnection = func(s tls.ConnectionState) error {
-		if !slices.Contains(allowed, s.CipherSuite) {
-			return fmt.Errorf("the server chose %s, which is not in %s: add it there", tls.CipherSuiteName(s.CipherSuite), key)
-		}
-		if verify == nil {
-			return nil
-		}
-		return verify(s)
+	if isJava {
+		config.MinVersion, config.MaxVersion, t.allowed = slices.Min(versions), slices.Max(versions), config.CipherSuites
 	}
 	return nil
 }

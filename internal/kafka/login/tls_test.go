@@ -7,7 +7,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -39,7 +41,7 @@ func newTestIdentity(t *testing.T) testIdentity {
 	}
 	der, certErr := x509.CreateCertificate(rand.Reader, template, template, public, key)
 	keyDER, marshalErr := x509.MarshalPKCS8PrivateKey(key)
-	keyPEM, certPEM := appendPEM(nil, "PRIVATE KEY", keyDER), appendPEM(nil, "CERTIFICATE", der)
+	keyPEM, certPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	pair, pairErr := tls.X509KeyPair(certPEM, keyPEM)
 	if err := errors.Join(keyErr, certErr, marshalErr, pairErr); err != nil {
 		t.Fatal(err)
@@ -66,35 +68,46 @@ func (id testIdentity) writeStores(t *testing.T) {
 	for name, data := range map[string][]byte{
 		"key.p12": keyP12, "trust.p12": trustP12, "key.jks": keyJKS.Bytes(), "trust.jks": trustJKS.Bytes(),
 		"key.pem": []byte(id.keyPEM), "cert.pem": []byte(id.certPEM), "both.pem": []byte(id.keyPEM + id.certPEM),
-		"other.pem": []byte(newTestIdentity(t).keyPEM), "cert.der": id.Leaf.Raw,
+		"other.pem": []byte(newTestIdentity(t).keyPEM), "cert.der": id.Leaf.Raw, "key.der": id.keyDER, "text": []byte("text"),
 	} {
 		fixture.WriteFile(t, name, data)
 	}
 }
 
 // handshake connects to a server that has the identity.
-func (id testIdentity) handshake(t *testing.T, config *tls.Config, host string) error {
+func (id testIdentity) handshake(t *testing.T, config *TLS, host string) error {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return handshake(t, config, host, &tls.Config{Certificates: []tls.Certificate{id.Certificate}})
+}
+
+// handshake connects to a server, and waits for its first byte.
+func handshake(t *testing.T, config *TLS, host string, server *tls.Config) error {
+	t.Helper()
+	listener, err := tls.Listen("tcp", "127.0.0.1:0", server)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer listener.Close()
 	go func() {
 		if conn, err := listener.Accept(); err == nil {
-			tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{id.Certificate}}).Handshake()
+			conn.Write([]byte{1})
+			io.Copy(io.Discard, conn.(*tls.Conn).NetConn()) // closing with unread bytes could drop an alert
 			conn.Close()
 		}
 	}()
-	config.ServerName = host
-	conn, err := tls.Dial("tcp", listener.Addr().String(), config)
+	plain, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer plain.Close()
+	conn, err := config.client(t.Context(), plain, host)
 	if err == nil {
-		conn.Close()
+		_, err = conn.Read(make([]byte, 1))
 	}
 	return err
 }
 
-func readTLS(t *testing.T, text string) (*tls.Config, string, error) {
+func readTLS(t *testing.T, text string) (*TLS, error) {
 	t.Helper()
 	p, err := parse(text)
 	if err != nil {
@@ -103,19 +116,19 @@ func readTLS(t *testing.T, text string) (*tls.Config, string, error) {
 	return p.TLS()
 }
 
-func mustReadTLS(t *testing.T, text string) (*tls.Config, string) {
+func mustReadTLS(t *testing.T, text string) *TLS {
 	t.Helper()
-	config, subject, err := readTLS(t, text)
+	config, err := readTLS(t, text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return config, subject
+	return config
 }
 
 // checkTLSError checks the start of an error. All passwords in the tests contain "secret".
 func checkTLSError(t *testing.T, text, want string) {
 	t.Helper()
-	_, _, err := readTLS(t, text)
+	_, err := readTLS(t, text)
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Fatalf("got %v, want %q", err, want)
 	}
@@ -141,6 +154,8 @@ func TestTLSStores(t *testing.T) {
 		"one PKCS12 file":      stores("key.p12", "key.p12"),
 		"PEM files":            stores("cert.pem", "both.pem"),
 		"kcat files":           "ssl.ca.location=cert.pem\nssl.certificate.location=cert.pem\nssl.key.location=key.pem",
+		"DER":                  "ssl.ca.location=cert.der\nssl.certificate.location=cert.der\nssl.key.location=key.der",
+		"one PEM file":         "ssl.ca.location=both.pem\nssl.certificate.location=both.pem",
 		"kcat directory":       "ssl.ca.location=.\nssl.keystore.location=key.p12\nssl.keystore.password=secret",
 		"PEM values": "ssl.truststore.certificates=" + continued(id.certPEM+id.certPEM) +
 			"\nssl.keystore.certificate.chain=" + continued(id.certPEM) + "\nssl.keystore.key=" + escaped(id.keyPEM),
@@ -148,8 +163,8 @@ func TestTLSStores(t *testing.T) {
 			"\nssl.certificate.pem=" + escaped(id.certPEM) + "\nssl.key.pem=" + escaped(id.keyPEM),
 	} {
 		t.Run(name, func(t *testing.T) {
-			config, subject := mustReadTLS(t, text)
-			if subject != "O=shop,CN=ann" || !config.Certificates[0].Leaf.Equal(id.Leaf) {
+			config := mustReadTLS(t, text)
+			if subject := config.Subject(); subject != "O=shop,CN=ann" || !config.chains[0].Leaf.Equal(id.Leaf) {
 				t.Errorf("got the wrong certificate or user: %q", subject)
 			}
 			if err := id.handshake(t, config, "broker"); err != nil {
@@ -169,7 +184,7 @@ func TestTLSVerification(t *testing.T) {
 		"ssl.endpoint.identification.algorithm=":      {true, false},
 		"ssl.endpoint.identification.algorithm=none":  {true, false},
 	} {
-		config, _ := mustReadTLS(t, "ssl.truststore.location=cert.pem\n"+text)
+		config := mustReadTLS(t, "ssl.truststore.location=cert.pem\n"+text)
 		if err := trusted.handshake(t, config, "other"); (err == nil) != want.otherHost {
 			t.Errorf("%s: got %v for another host name", text, err)
 		}
@@ -191,18 +206,24 @@ func TestTLSLimits(t *testing.T) {
 		"ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384": {v12, v12},
 		"ssl.cipher.suites=TLS_AES_256_GCM_SHA384,UNKNOWN":          {v13, v13},
 	} {
-		if config, _ := mustReadTLS(t, text); [2]uint16{config.MinVersion, config.MaxVersion} != want {
-			t.Errorf("%q: versions %x to %x, want %x", text, config.MinVersion, config.MaxVersion, want)
+		if config := mustReadTLS(t, text); [2]uint16{config.limits.MinVersion, config.limits.MaxVersion} != want {
+			t.Errorf("%q: versions %x to %x, want %x", text, config.limits.MinVersion, config.limits.MaxVersion, want)
 		}
 	}
-	config, _ := mustReadTLS(t, "ssl.cipher.suites=TLS_AES_256_GCM_SHA384")
+	config := mustReadTLS(t, "ssl.cipher.suites=TLS_AES_256_GCM_SHA384\nenable.ssl.certificate.verification=false")
 	for suite, allowed := range map[uint16]bool{tls.TLS_AES_256_GCM_SHA384: true, tls.TLS_AES_128_GCM_SHA256: false} {
-		if err := config.VerifyConnection(tls.ConnectionState{CipherSuite: suite}); (err == nil) != allowed {
+		if err := config.verify(tls.ConnectionState{CipherSuite: suite}, ""); (err == nil) != allowed {
 			t.Errorf("%s: %v", tls.CipherSuiteName(suite), err)
 		}
 	}
 	checkTLSError(t, "ssl.enabled.protocols=TLSv1.1", "ssl.enabled.protocols: must have TLSv1.2")
-	checkTLSError(t, "ssl.cipher.suites=HIGH:!aNULL", "ssl.cipher.suites: has no suite")
+	config = mustReadTLS(t, "ssl.cipher.suites=ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-CHACHA20-POLY1305:AES128-SHA:!aNULL\nssl.curves.list=X448:prime256v1")
+	want := []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256}
+	if got := config.limits; !slices.Equal(slices.Sorted(slices.Values(got.CipherSuites)), want) || got.MaxVersion != 0 || !slices.Equal(got.CurvePreferences, []tls.CurveID{tls.CurveP256}) {
+		t.Errorf("OpenSSL's names give %+v", got)
+	}
+	mustReadTLS(t, "ssl.cipher.suites=HIGH:!aNULL:!MD5\nssl.provider=SunJSSE\nssl.providers=default,legacy")
+	checkTLSError(t, "ssl.cipher.suites=HIGH:!SHA1", "ssl.cipher.suites: has no suite")
 	checkTLSError(t, "ssl.engine.factory.class=a.B", "ssl.engine.factory.class: not supported")
 }
 
@@ -210,26 +231,26 @@ func TestTLSErrors(t *testing.T) {
 	newTestIdentity(t).writeStores(t)
 	for name, tt := range map[string]struct{ text, want string }{
 		"missing file":      {"ssl.ca.location=missing", "no such file"},
-		"unknown format":    {"ssl.ca.location=cert.der", "not in JKS"},
+		"unknown format":    {"ssl.ca.location=text", "not in JKS"},
 		"no CA":             {"ssl.ca.location=key.pem", "contains no certificate"},
 		"two CAs":           {"ssl.ca.pem=a\nssl.ca.location=b", "conflicts with ssl.ca.location"},
 		"type":              {"ssl.keystore.type=PKCS11", "must be JKS"},
-		"revocation":        {"ssl.crl.location=a", "revocation lists"},
+		"revocation":        {"ssl.crl.location=cert.pem", "contains no revocation list"},
 		"algorithm":         {"ssl.endpoint.identification.algorithm=a", "must be https"},
 		"verification":      {"enable.ssl.certificate.verification=a", "must be true"},
 		"JKS truststore":    {"ssl.truststore.location=trust.jks\nssl.truststore.password=secret2", "wrong password"},
 		"PKCS12 truststore": {"ssl.truststore.location=trust.p12", "wrong password"},
 		"JKS keystore":      {"ssl.keystore.location=key.jks\nssl.keystore.password=secret2", "wrong password or"},
 		"PKCS12 keystore":   {"ssl.keystore.location=key.p12\nssl.keystore.password=secret2", "wrong password or"},
-		"key password":      {"ssl.keystore.location=key.jks\nssl.keystore.password=secret", "wrong password for the private key"},
-		"no key in JKS":     {"ssl.keystore.location=trust.jks\nssl.keystore.password=secret", "contains 0 private keys"},
+		"key password":      {"ssl.keystore.location=key.jks\nssl.keystore.password=secret", "wrong or missing password for the private key; check ssl.key.password"},
+		"no key in JKS":     {"ssl.keystore.location=trust.jks\nssl.keystore.password=secret", "contains no private key"},
 		"only key":          {"ssl.key.location=key.pem", "needs a certificate"},
 		"only certificate":  {"ssl.certificate.location=cert.pem", "needs a private key"},
-		"encrypted key":     {"ssl.key.pem=-----BEGIN ENCRYPTED PRIVATE KEY-----\nssl.certificate.location=cert.pem", "encrypted PEM"},
+		"cut key":           {"ssl.key.pem=-----BEGIN ENCRYPTED PRIVATE KEY-----\nssl.certificate.location=cert.pem", "has damaged or incomplete PEM"},
 	} {
 		key, _, _ := strings.Cut(tt.text, "=")
 		t.Run(name, func(t *testing.T) { checkTLSError(t, tt.text, key+": "+tt.want) })
 	}
 	checkTLSError(t, "ssl.key.location=other.pem\nssl.certificate.location=cert.pem",
-		"ssl.key.location and ssl.certificate.location: tls: private key does not match")
+		"ssl.certificate.location: has no certificate that matches the private key in ssl.key.location")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 )
 
@@ -18,8 +19,10 @@ type Config struct {
 	// URLs are the addresses of one registry, separated by commas. Each can have a user and password, and a path. The
 	// default is schema.registry.url in File.
 	URLs string
-	// File is the path of a properties file with the keys of Confluent's clients, or empty.
-	File string
+	// File has the keys of Confluent's clients. It may be nil.
+	File *login.File
+	// Brokers is the login to the cluster, if there is one. The registry is behind its tunnel, and may share its credentials.
+	Brokers login.Config
 	// CacheDir is the directory for copies of schemas. If it is empty, there is no cache.
 	CacheDir string
 	// Log gets warnings. The default discards them.
@@ -38,17 +41,18 @@ type Client struct {
 
 // New checks the configuration and reads its files. It doesn't connect. Its errors never contain a password.
 func New(cfg Config) (*Client, error) {
-	s, err := readSettings(cfg)
+	renewed, err := readSettings(cfg)
 	if err != nil {
 		return nil, err
 	}
-	c, identity := &Client{log: cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))}, []string{s.subject, s.header.Get(clusterHeader), s.header.Get(poolHeader)}
-	for _, u := range s.urls {
-		server, err := newServer(u, s)
+	s := renewed.Get()
+	c, identity := &Client{log: cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))}, []string{s.tls.Subject(), s.header.Get(clusterHeader), s.header.Get(poolHeader)}
+	for i, u := range s.urls {
+		server, err := newServer(renewed, i)
 		if err != nil {
 			return nil, err
 		}
-		c.servers, identity = append(c.servers, server), append(identity, server.url, u.User.Username())
+		c.servers, identity = append(c.servers, server), append(identity, server.url, cmp.Or(s.identity, u.User.Username()))
 	}
 	if cfg.CacheDir != "" {
 		c.cache = newCache(cfg.CacheDir, identity, c.log)

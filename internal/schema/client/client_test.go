@@ -89,7 +89,7 @@ func TestFailures(t *testing.T) {
 		handler http.HandlerFunc
 		want    string
 	}{
-		"401":        {respond(401, "secret"), "answered with HTTP status 401: give a valid user and password in the URL or with --schema-registry-config"},
+		"401":        {respond(401, "secret"), "answered with HTTP status 401: give a valid user and password in the URL or with --schema-registry-config, or set bearer.auth.credentials.source"},
 		"500":        {respond(500, `{"error_code":50001,"message":"secret"}`), "answered with HTTP status 500"},
 		"HTML 404":   {respond(404, "<html>"), errNoRegistry.text},
 		"wrong path": {respond(404, `{"error_code":404}`), errNoRegistry.text},

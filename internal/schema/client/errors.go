@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/tunnel"
 	"klogfs/internal/schema"
 )
 
@@ -57,8 +60,11 @@ func explain(err error) *failure {
 	if r, ok := errors.AsType[*sr.ResponseError](err); ok {
 		return explainStatus(r.StatusCode)
 	}
-	if v, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return explainCertificate(v.Err)
+	if refused, ok := errors.AsType[*login.Error](err); ok {
+		return explainCertificate(cmp.Or(refused.Certificate, error(refused)))
+	}
+	if blocked, ok := errors.AsType[*tunnel.Error](err); ok {
+		return outagef("is unreachable: %v", blocked)
 	}
 	op, isOp := errors.AsType[*net.OpError](err)
 	errno, isErrno := errors.AsType[syscall.Errno](err)
@@ -84,7 +90,7 @@ func explainStatus(status int) *failure {
 	f := failf("answered with HTTP status %d", status)
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		f.text += ": give a valid user and password in the URL or with --schema-registry-config"
+		f.text += ": give a valid user and password in the URL or with --schema-registry-config, or set " + bearerSource
 		// Each wrong password can count towards locking the account. Permissions can differ between subjects.
 		f.outage = status == http.StatusUnauthorized
 	case http.StatusNotFound:

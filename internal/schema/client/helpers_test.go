@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
 )
@@ -62,6 +63,15 @@ func writeFile(t *testing.T, text string) string {
 	name := filepath.Join(t.TempDir(), "file")
 	fixture.WriteFile(t, name, []byte(text))
 	return name
+}
+
+func openFile(t *testing.T, text string) *login.File {
+	t.Helper()
+	f, err := login.Open(writeFile(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
 }
 
 func mustNew(t *testing.T, cfg Config) *Client {

@@ -16,9 +16,23 @@ const prefix = "schema.registry."
 var knownKeys = []string{
 	"url", "basic.auth.credentials.source", "basic.auth.user.info",
 	"bearer.auth.credentials.source", "bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
+	"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
+	"https.ca.location", "https.ca.pem",
 	// These only tune a client.
+	"bearer.auth.cache.expiry.buffer.seconds", "bearer.auth.scope.claim.name", "bearer.auth.sub.claim.name",
 	"url.randomize", "http.connect.timeout.ms", "http.read.timeout.ms", "max.retries", "retries.wait.ms", "retries.max.wait.ms",
 }
+
+// isFor returns a function that reports whether the registry needs a key of a file.
+func isFor(file *login.File) func(key string) bool {
+	forBrokers := file.Has("security.protocol")
+	return func(key string) bool {
+		return strings.HasPrefix(key, prefix) || slices.Contains(knownKeys, key) || isTLSKey(key) && !forBrokers
+	}
+}
+
+// IsIn reports whether a file that is meant for the brokers also has the address of a registry.
+func IsIn(file *login.File) bool { return file.Has(prefix + "url") }
 
 // registryProperties returns the properties for the registry, without their prefix.
 //
@@ -39,7 +53,7 @@ func registryProperties(file login.Properties) (login.Properties, error) {
 		case slices.Contains(knownKeys, name):
 			p[name] = file[key]
 		case prefixed || strings.HasPrefix(name, "basic.auth.") || strings.HasPrefix(name, "bearer.auth."):
-			return nil, fmt.Errorf("%.100q is unknown or not supported; use basic.auth.user.info, bearer.auth.token or %sssl.*", key, prefix)
+			return nil, fmt.Errorf("%.100q is unknown or not supported; use basic.auth.user.info, bearer.auth.credentials.source or %sssl.*", key, prefix)
 		}
 	}
 	return p, nil

@@ -2,12 +2,8 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"maps"
-	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 )
 
@@ -41,30 +38,11 @@ type server struct {
 	retryAt time.Time
 }
 
-func newServer(u *url.URL, s *settings) (*server, error) {
-	public := *u
-	public.User = nil
-	options := []sr.ClientOpt{
-		sr.URLs(public.String()), sr.UserAgent("klogfs"), sr.HTTPClient(newHTTPClient(s.tls)),
-		sr.PreReq(func(r *http.Request) error { maps.Copy(r.Header, s.header); return nil }),
-	}
-	if u.User != nil {
-		password, _ := u.User.Password()
-		options = append(options, sr.BasicAuth(u.User.Username(), password))
-	}
-	api, err := sr.NewClient(options...)
-	return &server{url: public.String(), api: api, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
-}
-
-func newHTTPClient(config *tls.Config) *http.Client {
-	connect := 2 * timelimit.Of(requestTimeout)
-	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxResponseHeaderBytes: 1 << 20,
-		IdleConnTimeout: 30 * time.Second,
-		// The transport keeps connecting after a request has timed out.
-		DialContext: (&net.Dialer{Timeout: connect}).DialContext, TLSHandshakeTimeout: connect,
-	}
-	return &http.Client{Transport: limitedTransport{transport}, CheckRedirect: checkRedirect}
+// newServer returns the server with one of the URLs of some settings.
+func newServer(s *login.Renewed[*settings], index int) (*server, error) {
+	address := public(s.Get().urls[index])
+	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(&http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}))
+	return &server{url: address, api: api, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
 }
 
 // checkRedirect keeps passwords, tokens and client certificates from other servers.
@@ -76,18 +54,6 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 		return failf("redirects too often: check the URL")
 	}
 	return nil
-}
-
-// limitedTransport limits the size of responses.
-type limitedTransport struct{ http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := t.RoundTripper.RoundTrip(r)
-	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
-	}
-	return response, err
 }
 
 type registered = schema.Registered[schema.Version]

@@ -2,50 +2,82 @@ package client
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"unicode"
+	"sync"
+	"time"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login"
-)
-
-// The headers by which Confluent Cloud finds the registry and the permissions of a token.
-const (
-	clusterHeader = "Target-Sr-Cluster"
-	poolHeader    = "Confluent-Identity-Pool-Id"
 )
 
 // settings say how to connect.
 type settings struct {
-	urls    []*url.URL // each with the user and password for it
-	header  http.Header
-	tls     *tls.Config
-	subject string // of the client certificate
+	urls   []*url.URL // each with the user and password for it
+	header http.Header
+	tls    *login.TLS
+	// user and tokens are set for credentials that change without the file. identity tells whose they are.
+	user     func() (name, password string, _ error)
+	tokens   func() *login.Tokens
+	identity string
+	// transports has one for each URL.
+	transports []*http.Transport
 }
 
-func readSettings(cfg Config) (s *settings, err error) {
-	s = &settings{header: http.Header{}}
-	if cfg.URLs != "" || cfg.File == "" {
-		if s.urls, err = parseURLs(cfg.URLs); err != nil {
+// settingsReader builds the settings, and again when their files have changed.
+type settingsReader struct {
+	Config
+	given []*url.URL
+	// first is the result of the first call of read.
+	first *settings
+	// inherited is called at most once, so that all requests share its token.
+	inherited func() (login.Config, error)
+}
+
+func readSettings(cfg Config) (_ *login.Renewed[*settings], err error) {
+	r := &settingsReader{Config: cfg}
+	if cfg.URLs != "" || cfg.File == nil {
+		if r.given, err = parseURLs(cfg.URLs); err != nil {
 			return nil, err
 		}
 	}
-	if cfg.File == "" {
-		return s, nil
+	r.inherited = sync.OnceValues(func() (login.Config, error) { return cfg.File.Inherited(cfg.Brokers, r.loginOptions()) })
+	return login.NewRenewed(cfg.File, isFor(cfg.File), r.read, cfg.Log)
+}
+
+func (r *settingsReader) loginOptions() login.Options {
+	return login.Options{Tunnel: r.Brokers.Tunnel, Log: r.Log}
+}
+
+func (r *settingsReader) read(file login.Properties) (*settings, error) {
+	s := &settings{header: http.Header{}}
+	for _, u := range r.given {
+		s.urls = append(s.urls, new(*u))
 	}
-	p, err := login.Read(cfg.File)
-	if err != nil {
+	if err := r.apply(s, file); err != nil {
 		return nil, err
 	}
-	if err := s.apply(p); err != nil {
-		return nil, fmt.Errorf("%s: %w", cfg.File, err)
+	if r.first = cmp.Or(r.first, s); !slices.EqualFunc(s.urls, r.first.urls, func(a, b *url.URL) bool { return public(a) == public(b) }) {
+		return nil, errors.New("schema.registry.url can't change while klogfs runs: start it again")
+	}
+	for _, u := range s.urls {
+		transport := s.tls.Transport(u.Hostname(), r.Brokers.Tunnel)
+		// The transport keeps connecting after a request has timed out.
+		transport.IdleConnTimeout, transport.TLSHandshakeTimeout = 30*time.Second, 2*timelimit.Of(requestTimeout)
+		s.transports = append(s.transports, transport)
 	}
 	return s, nil
+}
+
+// public returns a URL without user and password.
+func public(u *url.URL) string {
+	without := *u
+	without.User = nil
+	return without.String()
 }
 
 // parseURLs parses a list. Its errors don't quote it, because any part of a malformed URL can be a password.
@@ -74,7 +106,7 @@ func parseURLs(list string) ([]*url.URL, error) {
 }
 
 // apply adds the settings of a file. Its errors don't quote values.
-func (s *settings) apply(file login.Properties) error {
+func (r *settingsReader) apply(s *settings, file login.Properties) error {
 	p, err := registryProperties(file)
 	if err != nil {
 		return err
@@ -87,7 +119,7 @@ func (s *settings) apply(file login.Properties) error {
 			return fmt.Errorf("schema.registry.url: %w", err)
 		}
 	}
-	if err := cmp.Or(s.applyBasicAuth(p), s.applyBearerAuth(p)); err != nil {
+	if err := cmp.Or(r.applyBasicAuth(s, p), r.applyBearerAuth(s, p)); err != nil {
 		return err
 	}
 	err = s.applyTLS(p)
@@ -98,61 +130,11 @@ func (s *settings) apply(file login.Properties) error {
 	return err
 }
 
-func (s *settings) hasUser() bool {
-	return slices.ContainsFunc(s.urls, func(u *url.URL) bool { return u.User != nil })
-}
-
-func (s *settings) applyBasicAuth(p login.Properties) error {
-	source, info := strings.ToUpper(p["basic.auth.credentials.source"]), p["basic.auth.user.info"]
-	user, password, hasColon := strings.Cut(info, ":")
-	switch {
-	case source != "" && source != "URL" && source != "USER_INFO":
-		return errors.New("basic.auth.credentials.source: must be URL or USER_INFO")
-	case info == "" && source != "USER_INFO":
-		return nil
-	case source == "URL":
-		return errors.New("basic.auth.user.info: has no effect; remove it, or set basic.auth.credentials.source to USER_INFO")
-	case !hasColon:
-		return errors.New("basic.auth.user.info: must be USER:PASSWORD")
-	case s.hasUser():
-		return errors.New("basic.auth.user.info: conflicts with the user in the URL; remove one of them")
-	}
-	for _, u := range s.urls {
-		u.User = url.UserPassword(user, password)
-	}
-	return nil
-}
-
-func (s *settings) applyBearerAuth(p login.Properties) error {
-	source, token := strings.ToUpper(p["bearer.auth.credentials.source"]), p["bearer.auth.token"]
-	switch {
-	case source != "" && source != "STATIC_TOKEN":
-		return errors.New("bearer.auth.credentials.source: must be STATIC_TOKEN; get a token, and set bearer.auth.token")
-	case source != "" && token == "":
-		return errors.New("bearer.auth.token: not set; set it, or remove bearer.auth.credentials.source")
-	case token != "" && s.hasUser():
-		return errors.New("bearer.auth.token: conflicts with the user and password; remove one of them")
-	}
-	for _, h := range []struct{ key, name, prefix string }{
-		{"bearer.auth.token", "Authorization", "Bearer "},
-		{"bearer.auth.logical.cluster", clusterHeader, ""},
-		{"bearer.auth.identity.pool.id", poolHeader, ""},
-	} {
-		if strings.ContainsFunc(p[h.key], unicode.IsControl) {
-			return fmt.Errorf("%s: contains a control character", h.key)
-		}
-		if p[h.key] != "" {
-			s.header.Set(h.name, h.prefix+p[h.key])
-		}
-	}
-	return nil
-}
-
 func (s *settings) applyTLS(p login.Properties) (err error) {
 	usesTLS := slices.ContainsFunc(s.urls, func(u *url.URL) bool { return u.Scheme == "https" })
 	if key := p.FirstTLSKey(); key != "" && !usesTLS {
 		return fmt.Errorf("%s: has no effect; remove it, or use a URL with https://", key)
 	}
-	s.tls, s.subject, err = p.TLS()
+	s.tls, err = p.TLS()
 	return err
 }

@@ -15,9 +15,9 @@ func TestBasicAuth(t *testing.T) {
 	withUser := strings.Replace(url, "//", "//ann:secret:%2F%2C%40@", 1)
 	for name, cfg := range map[string]Config{
 		"URL":         {URLs: withUser},
-		"URL in file": {File: writeFile(t, "basic.auth.credentials.source=URL\nschema.registry.url="+withUser)},
-		"no prefix":   {File: writeFile(t, "basic.auth.user.info=ann:secret:/,@\nurl="+url)},
-		"shared file": {URLs: url, File: writeFile(t, "security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI\nssl.truststore.location=missing\n"+
+		"URL in file": {File: openFile(t, "basic.auth.credentials.source=URL\nschema.registry.url="+withUser)},
+		"no prefix":   {File: openFile(t, "basic.auth.user.info=ann:secret:/,@\nurl="+url)},
+		"shared file": {URLs: url, File: openFile(t, "security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI\nssl.truststore.location=missing\n"+
 			"schema.registry.url=http://other\nschema.registry.max.retries=3\n"+
 			"basic.auth.credentials.source=USER_INFO\nschema.registry.basic.auth.user.info=ann:secret:/,@")},
 	} {
@@ -39,7 +39,7 @@ func TestBearerToken(t *testing.T) {
 			r.Handler().ServeHTTP(w, req)
 		}
 	})).URL
-	file := writeFile(t, "bearer.auth.credentials.source=STATIC_TOKEN\nbearer.auth.token=secret\n"+
+	file := openFile(t, "bearer.auth.credentials.source=STATIC_TOKEN\nbearer.auth.token=secret\n"+
 		"bearer.auth.logical.cluster=lsrc-1\nschema.registry.bearer.auth.identity.pool.id=pool-1")
 	check(t, mustNew(t, Config{URLs: url, File: file}), one, `"int"`)
 }
@@ -57,17 +57,19 @@ func TestConfigErrors(t *testing.T) {
 		{"http://", "", "is invalid"},
 		{"", "acks=all", "schema.registry.url: not set"},
 		{"", "schema.registry.url=ann:secret@host", "schema.registry.url: the schema registry's URL must begin"},
-		{url, `a=\usecret`, "not a valid properties file"},
 		{url, "schema.registry.password=secret", `"schema.registry.password" is unknown`},
-		{url, "bearer.auth.client.id=secret", `"bearer.auth.client.id" is unknown`},
+		{url, "bearer.auth.client.id=secret", "needs bearer.auth.issuer.endpoint.url"},
+		{url, "bearer.auth.custom.provider.class=secret", `"bearer.auth.custom.provider.class" is unknown`},
 		{url, "basic.auth.user.info=a:secret\nschema.registry.basic.auth.user.info=b:secret", "conflicts with basic.auth.user.info"},
-		{url, "basic.auth.credentials.source=SASL_INHERIT", "must be URL or USER_INFO"},
+		{url, "basic.auth.credentials.source=SASL_INHERIT\nsecurity.protocol=SSL", "needs a login to the brokers with a password"},
+		{url, "basic.auth.credentials.source=other", "must be URL, USER_INFO or SASL_INHERIT"},
 		{url, "basic.auth.credentials.source=USER_INFO", "must be USER:PASSWORD"},
 		{url, "basic.auth.user.info=secret", "must be USER:PASSWORD"},
 		{url, "basic.auth.credentials.source=URL\nbasic.auth.user.info=a:secret", "has no effect"},
 		{"https://a:secret@host", "basic.auth.user.info=a:secret", "conflicts with the user in the URL"},
 		{url, "basic.auth.user.info=a:secret\nbearer.auth.token=secret", "bearer.auth.token: conflicts"},
-		{url, "bearer.auth.credentials.source=OAUTHBEARER", "must be STATIC_TOKEN"},
+		{url, "bearer.auth.credentials.source=CUSTOM", "must be STATIC_TOKEN"},
+		{url, "bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT\nsecurity.protocol=SSL", "needs a login to the brokers with OAUTHBEARER"},
 		{url, "bearer.auth.credentials.source=STATIC_TOKEN", "bearer.auth.token: not set"},
 		{url, `bearer.auth.token=a\nsecret`, "contains a control character"},
 		{url, "schema.registry.ssl.truststore.location=missing", ": schema.registry.ssl.truststore.location: no such file"},
@@ -76,13 +78,10 @@ func TestConfigErrors(t *testing.T) {
 	} {
 		cfg := Config{URLs: tt.urls}
 		if tt.file != "" {
-			cfg.File = writeFile(t, tt.file)
+			cfg.File = openFile(t, tt.file)
 		}
-		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "secret") {
+		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(strings.ReplaceAll(err.Error(), ".secret", ""), "secret") {
 			t.Errorf("%q %q: got %v, want %q without the password", tt.urls, tt.file, err, tt.want)
 		}
-	}
-	if _, err := New(Config{URLs: url, File: t.TempDir() + "/missing"}); err == nil || !strings.Contains(err.Error(), "missing: no such file") {
-		t.Errorf("got %v for a missing file", err)
 	}
 }

@@ -57,7 +57,7 @@ func TestTLS(t *testing.T) {
 		"has no TLS":       {strings.Replace(serve(t, nil).URL, "http", "https", 1), "", "error: doesn't use TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			check(t, mustNew(t, Config{URLs: tt.url, File: writeFile(t, tt.file)}), one, tt.want)
+			check(t, mustNew(t, Config{URLs: tt.url, File: openFile(t, tt.file)}), one, tt.want)
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
@@ -80,7 +81,7 @@ func openCluster(ctx context.Context, address string, opts source.Options) (*rem
 type Address struct {
 	LogDirs []string
 	Mount   string
-	// Cluster begins with kafka://.
+	// Cluster begins with kafka:// or a security protocol. Until its file was read, it can also be @NAME.
 	Cluster string
 }
 
@@ -114,9 +115,28 @@ type NotRootError struct{ Name, Point, Topic string }
 // Error returns a message with the name.
 func (e *NotRootError) Error() string { return e.Name + " is not the root of its mount" }
 
-// IsCluster reports whether a word is meant as the address of a cluster.
+// IsCluster reports whether a word is meant as the address or the name of a cluster.
 func IsCluster(word string) bool {
-	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/")
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(word)), "kafka:/") || cluster.Protocol(word) != "" || NamedFile(word) != ""
+}
+
+// clusterName matches @NAME, and @PATH for a file elsewhere.
+var clusterName = regexp.MustCompile(`^@(?:(\w[\w.-]*)|(\.{0,2}/.+))$`)
+
+// NamedFile returns the file of the cluster that a word such as @prod names, or "". Unless that file exists, a directory
+// can have such a name.
+func NamedFile(word string) string {
+	m := clusterName.FindStringSubmatch(word)
+	if m == nil {
+		return ""
+	}
+	path := cmp.Or(m[2], login.NamedPath(m[1]))
+	if _, err := os.Lstat(word); err == nil {
+		if info, err := os.Stat(path); err != nil || info.IsDir() {
+			return ""
+		}
+	}
+	return path
 }
 
 // brokerAddress matches addresses as Kafka's tools take them.

@@ -102,7 +102,7 @@ func (s *Store) checkAdvertised(ctx context.Context) (err error) {
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: clients must reach the brokers at the addresses in their advertised.listeners", err)
+		err = fmt.Errorf("%w: clients must reach the brokers at the addresses in their advertised.listeners: behind a tunnel, use --proxy or --connect-to", err)
 	}
 	return err
 }

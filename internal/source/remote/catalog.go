@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,11 +50,12 @@ type catalog struct {
 type Topic struct {
 	nothingPending
 
-	s        *Store
-	name, id string
-	deleted  atomic.Bool
-	checked  timelimit.Task
-	parts    []*Partition
+	s *Store
+	// id is empty if the cluster has no topic IDs. incarnation is then random, and otherwise the same.
+	name, id, incarnation string
+	deleted               atomic.Bool
+	checked               timelimit.Task
+	parts                 []*Partition
 
 	configured timelimit.Task
 	config     atomic.Pointer[topicConfig]
@@ -106,7 +108,7 @@ func (c *catalog) missing(names []string, m cluster.Metadata) map[string]*Topic 
 	}
 	missing := map[string]*Topic{}
 	for _, name := range names {
-		if t := c.topics[name]; t != nil && t.id != m.Topics[name].ID {
+		if t := c.topics[name]; t != nil && !t.is(m.Topics[name], len(t.parts)) {
 			missing[name] = t
 		}
 	}
@@ -126,7 +128,7 @@ func (s *Store) confirmDeleted(ctx context.Context, missing map[string]*Topic) {
 		defer mu.Unlock()
 		answered = answered || err == nil
 		for name, found := range m.Topics {
-			if t := missing[name]; t != nil && (found.ID == t.id || found.Err != nil && !errors.Is(found.Err, cluster.ErrUnknownTopic)) {
+			if t := missing[name]; t != nil && (t.is(found, len(t.partitions())) || found.Err != nil && !errors.Is(found.Err, cluster.ErrUnknownTopic)) {
 				delete(missing, name)
 			}
 		}
@@ -143,7 +145,9 @@ func (s *Store) forget(t *Topic) {
 	c := &s.catalog
 	c.mu.Lock()
 	maps.DeleteFunc(c.deleted, func(_ string, at time.Time) bool { return time.Since(at) > deletedAge })
-	c.deleted[t.id] = time.Now()
+	if t.id != "" {
+		c.deleted[t.id] = time.Now()
+	}
 	if c.topics[t.name] == t {
 		delete(c.topics, t.name)
 	}
@@ -164,7 +168,7 @@ func (s *Store) update(name string, found cluster.Topic, asked time.Time) {
 		return
 	}
 	if t == nil {
-		t = &Topic{s: s, name: name, id: found.ID}
+		t = &Topic{s: s, name: name, id: found.ID, incarnation: cmp.Or(found.ID, layout.NewUUID())}
 		t.batchBytes.Store(mostBatchBytes)
 		c.topics[name] = t
 	}

@@ -50,7 +50,9 @@ type fakeCluster struct {
 	// batch is stored.
 	down          bool
 	before, after func(b []byte) error
-	producers     map[int64]batch.Header // the last batch of each
+	// noProducer is the error of each request for a producer ID.
+	noProducer error
+	producers  map[int64]batch.Header // the last batch of each
 }
 
 func newFakeCluster() *fakeCluster {
@@ -295,7 +297,7 @@ func (c *fakeCluster) LogSize(_ context.Context, r cluster.Replica) (size int64,
 func (c *fakeCluster) NewProducer(_ context.Context, r cluster.Replica) (int64, int16, error) {
 	err := c.lock(r)
 	defer c.mu.Unlock()
-	return int64(len(c.producers)), 0, err
+	return int64(len(c.producers)), 0, cmp.Or(err, c.noProducer)
 }
 
 func (c *fakeCluster) Produce(_ context.Context, r cluster.Replica, b []byte) (int64, error) {
@@ -322,8 +324,10 @@ func (c *fakeCluster) produce(r cluster.Replica, b []byte) (int64, error) {
 	switch {
 	case err != nil:
 		return 0, err
-	case !batch.VerifyCRC(b, h) || h.ProducerID < 0:
+	case !batch.VerifyCRC(b, h) || h.ProducerID < 0 != (c.noProducer != nil):
 		return 0, cluster.ErrInvalidRecord
+	case h.ProducerID < 0:
+		return c.store(b), nil
 	case known && h.ProducerEpoch == last.ProducerEpoch && h.BaseSequence == last.BaseSequence && h.Count == last.Count:
 		return last.BaseOffset, nil
 	case known && h.ProducerEpoch < last.ProducerEpoch,

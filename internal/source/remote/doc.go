@@ -3,6 +3,7 @@
 //	store.go      opening a store; retry.go: waiting for the cluster
 //	catalog.go    the known brokers and topics; topics.go and config.go change them
 //	partition.go  requests to a leader, the ends of its log, and truncations
+//	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
 //	watch.go      record batches and the ends of many logs

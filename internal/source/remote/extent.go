@@ -23,9 +23,9 @@ type extent struct {
 	fetched time.Time
 }
 
-// newExtent returns the extent in the answer to a fetch of an offset, and the leader epoch of its last batch. It
+// newExtent returns the extent in the answer to a fetch of an offset, and the header of its last batch. It
 // changes the answer's bytes. If a header is invalid, it returns an error and the extent before it.
-func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err error) {
+func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, err error) {
 	c = extent{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
 	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	aborting := map[int64]bool{} // by producer ID
@@ -35,7 +35,7 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err erro
 			break
 		}
 		if err != nil {
-			return c, epoch, &batch.CorruptionError{Segment: -1, Cause: err}
+			return c, last, &batch.CorruptionError{Segment: -1, Cause: err}
 		}
 		for ; len(f.Aborted) > 0 && f.Aborted[0].FirstOffset <= h.LastOffset(); f.Aborted = f.Aborted[1:] {
 			aborting[f.Aborted[0].ProducerID] = true
@@ -52,9 +52,9 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, epoch int32, err erro
 		if c.size == 0 && h.Magic == batch.Magic {
 			c.from = min(c.from, h.BaseOffset)
 		}
-		c.next, c.size, epoch, rest = max(c.next, h.NextOffset()), c.size+int64(h.Size()), h.PartitionLeaderEpoch, rest[h.Size():]
+		c.next, c.size, last, rest = max(c.next, h.NextOffset()), c.size+int64(h.Size()), h, rest[h.Size():]
 	}
-	return c, epoch, nil
+	return c, last, nil
 }
 
 func (c extent) has(offset int64) bool { return offset >= c.from && offset < c.next }

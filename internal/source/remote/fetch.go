@@ -84,7 +84,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 	if err != nil {
 		return extent{}, err
 	}
-	c, epoch, err := newExtent(offset, f)
+	c, last, err := newExtent(offset, f)
 	if err != nil && c.next == offset { // else the next fetch comes across the damage
 		return extent{}, err
 	}
@@ -106,7 +106,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		l.raiseEnd(c.next)
 		l.perOffset = float64(c.size) / float64(max(c.next-c.from, 1))
 		if c.next > l.newest.EndOffset {
-			l.newest = cluster.EpochEnd{LeaderEpoch: epoch, EndOffset: c.next}
+			l.newest, l.newestCRC = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last.CRC
 		}
 	})
 	if !current {

@@ -57,7 +57,10 @@ type logState struct {
 	// validated is when Bounds last succeeded.
 	validated time.Time
 	// newest is the leader epoch and the end of the last batch that was fetched.
-	newest     cluster.EpochEnd
+	newest cluster.EpochEnd
+	// newestCRC is its checksum, and compared when checkNewest last found it.
+	newestCRC  uint32
+	compared   time.Time
 	truncation *partition.Truncation
 	// truncations has the End of each truncation so far.
 	truncations []int64
@@ -224,12 +227,19 @@ func (p *Partition) truncate(end int64) {
 // listOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
 func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp int64, err error) {
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
-		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err != nil {
+		before := p.state()
+		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err == nil && at == cluster.Latest {
+			err = p.checkNotShorter(r, before.end, offset)
+		}
+		if err != nil {
 			return err
 		}
 		p.update(r, func(l *logState) {
 			switch at {
 			case cluster.Earliest:
+				if r.LeaderEpoch < 0 && offset < before.start { // it may be another log
+					l.start = offset
+				}
 				l.start = max(l.start, offset)
 			case cluster.Latest:
 				l.raiseEnd(offset)
@@ -252,7 +262,9 @@ func (p *Partition) Bounds(ctx context.Context) (start, end int64, err error) {
 		})
 	}
 	exists := p.topic.verify(ctx)
-	err = cmp.Or(g.Wait(), exists)
+	if err = cmp.Or(g.Wait(), exists); err == nil {
+		err = p.checkNewest(ctx)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err == nil {

@@ -217,3 +217,20 @@ func TestLostSequence(t *testing.T) {
 		t.Errorf("the log has %q, %v", c.values(), err)
 	}
 }
+
+// TestWithoutIdempotence checks that a batch is never sent again if the cluster may have it.
+func TestWithoutIdempotence(t *testing.T) {
+	for _, refusal := range []error{cluster.ErrUnsupported, cluster.ErrDenied} {
+		c := newFakeCluster()
+		c.noProducer = refusal
+		p := c.open(t, source.Options{})
+		c.change(func() { c.after = failWith(kerr.NetworkException) })
+		if err := write(t.Context(), p, "lost answer\n"); !errors.Is(err, produce.ErrUnconfirmed) {
+			t.Errorf("%v: got %v", refusal, err)
+		}
+		c.change(func() { c.after = nil })
+		if err := write(t.Context(), p, "next\n"); err != nil || !slices.Equal(c.values(), []string{"lost answer", "next"}) {
+			t.Errorf("%v: got %v and the records %q", refusal, err, c.values())
+		}
+	}
+}

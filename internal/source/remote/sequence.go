@@ -52,14 +52,21 @@ func (s *sequence) restart() {
 func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica, b []byte, count int32) error {
 	if !s.registered {
 		id, epoch, err := p.s.client.NewProducer(ctx, r)
-		if err != nil {
+		switch {
+		case err == nil:
+			s.next, s.registered = batch.Producer{ID: id, Epoch: epoch}, true
+		case errors.Is(err, cluster.ErrUnsupported), errors.Is(err, cluster.ErrDenied): // writing itself may be allowed
+			s.next = batch.Producer{ID: -1, Epoch: -1, BaseSequence: -1}
+		default:
 			return err
 		}
-		s.next, s.registered = batch.Producer{ID: id, Epoch: epoch}, true
 	}
 	batch.SetProducer(b, s.next)
 	offset, err := p.s.client.Produce(ctx, r, b)
 	switch {
+	case err != nil && !s.registered && !cluster.NotAppended(err): // another attempt could store the batch twice
+		s.unconfirmed = true
+		return fmt.Errorf("%s, and the cluster allows no idempotent producer", err.Error())
 	case errors.Is(err, cluster.ErrSequence): // the leader has lost or forgotten earlier batches, so it has none after them
 		s.restart()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)

@@ -59,6 +59,9 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 			if unanswered && errors.Is(err, cluster.ErrTopicExists) { // the earlier request has succeeded
 				return nil
 			}
+			if errors.Is(err, cluster.ErrTopicExists) && s.isMissing(ctx, b, name) { // ZooKeeper keeps a deleted topic for a moment
+				return fmt.Errorf("%s: %w", err.Error(), errAgain)
+			}
 			unanswered = unanswered || cluster.IsUnanswered(err) && !cluster.NotAppended(err)
 			return err
 		})
@@ -79,6 +82,12 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 	})
 }
 
+// isMissing reports whether a broker says that it has no topic with a name.
+func (s *Store) isMissing(ctx context.Context, b cluster.Broker, name string) bool {
+	m, err := s.client.MetadataOf(ctx, b, []string{name})
+	return err == nil && errors.Is(m.Topics[name].Err, cluster.ErrUnknownTopic)
+}
+
 // DeleteTopic deletes a topic with its records.
 func (s *Store) DeleteTopic(ctx context.Context, name string) error {
 	t, err := s.topic(ctx, name)
@@ -97,7 +106,7 @@ func (s *Store) DeleteTopic(ctx context.Context, name string) error {
 	s.opts.Log.Info("topic deleted", slog.String("topic", name))
 	s.settle(ctx, func(ctx context.Context, b cluster.Broker) bool {
 		m, err := s.client.MetadataOf(ctx, b, []string{name})
-		return err == nil && m.Topics[name].ID == t.id
+		return err == nil && t.is(m.Topics[name], 1)
 	})
 	return nil
 }

@@ -84,18 +84,27 @@ func (f fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.Fe
 // however many partitions that has.
 func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 	logs := askLeaders(ctx, parts, s.ReadsCommitted(), func(ctx context.Context, l *leaderLogs) {
+		before := make([]logState, len(l.parts))
+		for i, p := range l.parts {
+			before[i] = p.state()
+		}
 		starts := make(chan []cluster.End)
 		go func() {
 			answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
 			starts <- answers
 		}()
 		ends, _ := s.askEnds(ctx, l, cluster.Latest)
+		for i, p := range l.parts {
+			if ends[i].Err == nil && p.checkNotShorter(l.replicas[i], before[i].end, ends[i].Offset) != nil {
+				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, errAgain)
+			}
+		}
 		l.noteEnds(ctx, <-starts, ends)
 	})
 	ends, failed := make([]tree.End, len(parts)), map[string]bool{}
 	for i, p := range parts {
 		state := p.state()
-		ends[i] = tree.End{TopicID: p.topic.id, Partition: p.tp.Partition, Start: state.start, Offset: state.end, Truncations: state.truncations}
+		ends[i] = tree.End{TopicID: p.topic.incarnation, Partition: p.tp.Partition, Start: state.start, Offset: state.end, Truncations: state.truncations}
 		if err := logs[i].Err; err != nil {
 			ends[i].Error, ends[i].Temporary, failed[p.tp.Topic] = err.Error(), isTemporary(err), true
 		}
@@ -149,6 +158,6 @@ func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (tree
 	c, err := p.read(ctx, offset, maxBytes)
 	log := p.state()
 	return tree.FetchHeader{
-		TopicID: layout.ParseUUID(p.topic.id), Truncations: int64(len(log.truncations)), Next: c.next, Size: int64(len(c.batches)), LogStart: log.start,
+		TopicID: layout.ParseUUID(p.topic.incarnation), Truncations: int64(len(log.truncations)), Next: c.next, Size: int64(len(c.batches)), LogStart: log.start,
 	}, c.batches, err
 }

@@ -78,7 +78,7 @@ func (s *secureBroker) failsToConnect(t *testing.T) {
 		{"wrong SCRAM password", s.addrs["SASL_SSL"], secureSCRAM("SCRAM-SHA-512", "secret"), "password"},
 		{"wrong mechanism", s.addrs["SASL_SSL"], secureSCRAM("PLAIN", secureJAASPassword), "sasl.mechanism"},
 		{"unknown CA", s.addrs["SSL"], secureTLS("", "client.p12"), "ssl.truststore.location"},
-		{"wrong host name", strings.Replace(s.addrs["SSL"], "127.0.0.1", "localhost", 1), mutualTLS, "ssl.endpoint.identification.algorithm"},
+		{"wrong host name", strings.Replace(s.addrs["SSL"], "127.0.0.1", "localhost", 1), mutualTLS, "not for localhost"},
 		{"no client certificate", s.addrs["SSL"], secureTLS("trust.p12", ""), "ssl.keystore.location"},
 		{"PLAINTEXT to SSL", s.addrs["SSL"], "", "security.protocol"},
 		{"SSL to PLAINTEXT", s.addrs["PLAINTEXT"], mutualTLS, "security.protocol"},

@@ -79,13 +79,19 @@ func (m *mount) in(t *testing.T) *mount {
 // the test ends. If the test has failed, it prints the log of klogfs.
 func newMount(t *testing.T, logDir string, flags ...string) *mount {
 	t.Helper()
+	return newMountWith(t, nil, logDir, flags...)
+}
+
+// newMountWith is like newMount, with more variables in the environment.
+func newMountWith(t *testing.T, env []string, logDir string, flags ...string) *mount {
+	t.Helper()
 	name, err := buildKlogfs()
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := &mount{t: t, point: t.TempDir(), exited: make(chan struct{}), stderr: &fixture.Buffer{}}
 	m.cmd = exec.Command(name, append(append([]string{"mount"}, flags...), logDir, m.point)...)
-	m.cmd.Stderr = m.stderr
+	m.cmd.Stderr, m.cmd.Env = m.stderr, append(os.Environ(), env...)
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	if err := m.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func (c *kafkaClient) newPageShell(dir string, oldnew ...string) *console.Shell 
 	fixture.MkdirAll(t, filepath.Join(dir, "backup"))
 	t.Cleanup(func() { detachAll(t, dir) })
 	path := filepath.Dir(klogfsBinary(t)) + ":" + kafkatest.Require(t).Scripts(t) + ":" + os.Getenv("PATH")
-	return console.NewShell(t, dir, append(os.Environ(), "PATH="+path, "HOME="+dir, "LC_ALL=C"), slices.Concat(oldnew, []string{
+	return console.NewShell(t, dir, append(os.Environ(), "PATH="+path, "HOME="+dir, "XDG_CONFIG_HOME=", "LC_ALL=C"), slices.Concat(oldnew, []string{
 		"broker:9092", c.seeds[0], "broker1:9092", c.seeds[0], "broker2:9092", c.seeds[len(c.seeds)-1],
 		"/mnt/", dir + "/mnt/", "/backup/", dir + "/backup/",
 	})...)
@@ -163,7 +163,7 @@ func testClusterPage(t *testing.T, c *testCluster) {
 // runsPages runs the sections about TLS, SASL and ACLs.
 func (s *secureBroker) runsPages(t *testing.T) {
 	fixture.Require(t, "/dev/fuse", "bash")
-	steps := console.Load(t, "docs/sources.md", "TLS and SASL")
+	steps := console.Load(t, "docs/login.md", "TLS and passwords")
 	config := steps[0].Want
 	shell := s.newPageShell(t, "ana", config)
 	s.grant(t, secureACL("ana", kadm.OpRead, "orders"))

@@ -46,7 +46,7 @@ type node struct {
 }
 
 // NewBroker returns a broker with a log directory, without starting it. It formats the log
-// directory if it is new. props override the default server properties. When the test ends,
+// directory if it is new. props override the default server properties, and empty ones remove them. When the test ends,
 // the broker is killed. If the test has failed, the end of the broker's log is printed.
 func (k *Kafka) NewBroker(tb testing.TB, logDir string, props map[string]string) *Broker {
 	tb.Helper()
@@ -128,6 +128,7 @@ func (b *Broker) writeProperties(controller string, props map[string]string) {
 		"auto.create.topics.enable":                        "false",
 	}
 	maps.Copy(all, props)
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
 	var s strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		fmt.Fprintf(&s, "%s=%s\n", key, all[key])

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -33,6 +34,8 @@ const toolTimeout = 3 * time.Minute
 type Kafka struct {
 	// dir contains the jars.
 	dir string
+	// options are passed to java.
+	options []string
 }
 
 // installed calls install once per process.
@@ -48,7 +51,7 @@ func Require(tb testing.TB) *Kafka {
 	if err != nil {
 		fixture.Missing(tb, "kafka", err.Error())
 	}
-	return &Kafka{dir}
+	return &Kafka{dir: dir}
 }
 
 // RequireInShort is like Require, but also lets a test run in make test, if Kafka was downloaded before.
@@ -65,7 +68,7 @@ func RequireInShort(tb testing.TB) *Kafka {
 		fixture.Long(tb)
 	}
 	fixture.Require(tb, "java", "kcat")
-	return &Kafka{dir}
+	return &Kafka{dir: dir}
 }
 
 // Run runs the main method of a class and returns its standard output. If the exit code is
@@ -94,13 +97,13 @@ func (k *Kafka) Try(tb testing.TB, class string, args ...string) ([]byte, error)
 // java returns the arguments with which java runs the main method of a class. The compression libraries
 // unpack themselves into the directory for temporary files.
 func (k *Kafka) java(temp, heap, class string, args ...string) []string {
-	return append([]string{
+	return slices.Concat(k.options, []string{
 		// These flags shorten the start, which is most of the life of a test's JVM.
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 		heap, "-Djava.awt.headless=true", "-Djava.io.tmpdir=" + temp,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=info",
 		"-cp", filepath.Join(k.dir, "*"), class,
-	}, args...)
+	}, args)
 }
 
 // output runs a program and returns its standard output. If the program fails, the test

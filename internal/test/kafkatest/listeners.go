@@ -2,6 +2,7 @@ package kafkatest
 
 import (
 	"bytes"
+	"regexp"
 
 	"klogfs/internal/test/fixture"
 )
@@ -20,4 +21,11 @@ func (b *Broker) AddListeners(protocols ...string) map[string]string {
 		return bytes.ReplaceAll(text, []byte("listeners="), []byte(listeners))
 	})
 	return addrs
+}
+
+// Advertise makes a listener of AddListeners tell clients another address. Call it before Start.
+func (b *Broker) Advertise(listener, addr string) {
+	b.tb.Helper()
+	advertised := regexp.MustCompile(`(advertised\.listeners=(?:.*,)?` + listener + `://)[^,\n]+`)
+	fixture.EditFile(b.tb, b.properties(), func(text []byte) []byte { return advertised.ReplaceAll(text, []byte("${1}"+addr)) })
 }

@@ -62,6 +62,6 @@ func MirrorMaker(tb testing.TB) string {
 		fixture.Missing(tb, "kafka", err.Error())
 	}
 	dir := tb.TempDir()
-	(&Kafka{jars}).writeScript(tb, dir, name, "org.apache.kafka.connect.mirror.MirrorMaker")
+	(&Kafka{dir: jars}).writeScript(tb, dir, name, "org.apache.kafka.connect.mirror.MirrorMaker")
 	return filepath.Join(dir, name)
 }

@@ -1,0 +1,97 @@
+package oauth
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"klogfs/logstore/condition"
+)
+
+const (
+	// unknownLife is how long a token is used that doesn't tell when it expires.
+	unknownLife = time.Minute
+	// pause is the least time between two requests, so that many connections don't flood an issuer that fails.
+	pause = time.Second
+)
+
+// ErrUnavailable is returned if an issuer or a command may work at the next attempt.
+var ErrUnavailable = errors.New("can't get a token")
+
+// A Source returns a new token.
+type Source func(context.Context) (Token, error)
+
+// Cache shares a token among all connections, and renews it after 80% of its life. It is safe for concurrent use.
+type Cache struct {
+	source Source
+	log    *slog.Logger
+	last   atomic.Pointer[Token]
+	// rejected is set if a server has refused the token.
+	rejected atomic.Bool
+
+	// turn is a lock that can be given up. It guards the fields below.
+	turn         chan struct{}
+	asked, renew time.Time
+	err          error
+	conditions   condition.Tracker
+}
+
+// NewCache returns an empty cache.
+func NewCache(source Source, log *slog.Logger) *Cache {
+	c := &Cache{source: source, log: log, turn: make(chan struct{}, 1)}
+	c.last.Store(&Token{})
+	return c
+}
+
+// Get returns a token. If the renewal fails, it returns the old one until that has expired.
+func (c *Cache) Get(ctx context.Context) (Token, error) {
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return Token{}, ctx.Err()
+	}
+	// Without its monotonic reading, a time also passes while the machine sleeps.
+	if now := time.Now().Round(0); (now.After(c.renew) || c.rejected.Load()) && now.Sub(c.asked).Abs() >= pause {
+		token, err := c.source(ctx)
+		if err != nil && ctx.Err() != nil { // other callers have more time
+			return Token{}, err
+		}
+		c.update(token, err)
+	}
+	if token := c.Last(); c.err == nil || c.isUsable() {
+		return token, nil
+	}
+	return Token{}, c.err
+}
+
+func (c *Cache) isUsable() bool { return !c.rejected.Load() && time.Now().Before(c.Last().Expiry) }
+
+// update notes the answer of the source.
+func (c *Cache) update(token Token, err error) {
+	c.asked, c.err = time.Now().Round(0), err
+	if err == nil || c.isUsable() {
+		c.conditions.Report(c.log, slog.LevelWarn, "can't renew the token, using the old one", err)
+	}
+	if err != nil {
+		return
+	}
+	switch {
+	case token.Cheap:
+		c.renew = c.asked
+	case token.Expiry.IsZero():
+		c.renew = c.asked.Add(unknownLife)
+	default:
+		c.renew = c.asked.Add(token.Expiry.Sub(c.asked) / 5 * 4)
+	}
+	c.last.Store(&token)
+	c.rejected.Store(false)
+}
+
+// Last returns the newest token. It is empty if there was none yet.
+func (c *Cache) Last() Token { return *c.last.Load() }
+
+// Reject makes Get ask for a new token. A token may be revoked, and an issuer may change its keys.
+func (c *Cache) Reject() { c.rejected.Store(true) }
