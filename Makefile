@@ -16,7 +16,8 @@ export GOFLAGS := $(filter-out -mod=%,$(GOFLAGS)) -mod=readonly
 
 all: build
 
-BUILD = CGO_ENABLED=0 $(GO) build -trimpath -o bin/klogfs .
+# The tag leaves out a Markdown library that klogfs never calls, but that would slow each start.
+BUILD = CGO_ENABLED=0 $(GO) build -tags urfave_cli_no_docs -trimpath -o bin/klogfs .
 build:
 	$(BUILD)
 

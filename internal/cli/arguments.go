@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/source/open"
 )
 
@@ -175,7 +175,7 @@ func (l commandLine) flagsFirst() ([]string, error) {
 	return slices.Concat(words, []string{"--"}, l.arguments), nil
 }
 
-var wholeNumber = regexp.MustCompile(`^[-+]?\d+$`)
+var wholeNumber = lazy.Regexp(`^[-+]?\d+$`)
 
 // check returns an error if flag i of the line is wrong.
 func (l commandLine) check(i int) error {
@@ -188,7 +188,7 @@ func (l commandLine) check(i int) error {
 		return usage("%s needs a value", name)
 	case takesValue(given.flag) && !isRepeatable(given.flag) && l.find(given.name) != &l.flags[i]:
 		return usage("%s is given more than once, but takes only one value", name) // the library would use the last
-	case isNumber(given.flag) && !wholeNumber.MatchString(given.value):
+	case isNumber(given.flag) && !wholeNumber().MatchString(given.value):
 		return usage("%s %q is not a whole number", name, given.value)
 	case isDuration:
 		return checkDuration(name, given.value)

@@ -163,7 +163,7 @@ func explainUnknownTopic(err error, from open.Address) error {
 		return fmt.Errorf("%w: separate topics with spaces, not commas", err)
 	case strings.Contains(unknown.Name, "%"): // as with kcat -f
 		return fmt.Errorf("%w: -f is short for --follow; for other fields than the value, use --format", err)
-	case wholeNumber.MatchString(unknown.Name): // as with kcat -c
+	case wholeNumber().MatchString(unknown.Name): // as with kcat -c
 		return fmt.Errorf("%w: to limit the number of records, use -n %s", err, unknown.Name)
 	case notPartition == nil:
 		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; %s shows the topics", err, tp.Topic, list)

@@ -3,12 +3,12 @@ package cli
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/kafka/cluster"
@@ -49,13 +49,13 @@ func flagCompleter(flag cli.Flag) (_ completer, known bool) {
 	return completerFor(cmp.Or(strings.Join(choices(flag), "|"), placeholder(flag)))
 }
 
-var choiceSeparator = regexp.MustCompile(`,? or |, `)
+var choiceSeparator = lazy.Regexp(`,? or |, `)
 
 // choices returns the values that the help text of a flag lists at its end, as in "the format: text or json", or
 // "stop with an error, or skip the batch". Such a list has the flag's default in it.
 func choices(flag cli.Flag) (values []string) {
 	text := flagUsage(flag)
-	for _, choice := range choiceSeparator.Split(text[strings.LastIndex(text, ":")+1:], -1) {
+	for _, choice := range choiceSeparator().Split(text[strings.LastIndex(text, ":")+1:], -1) {
 		value, _, _ := strings.Cut(strings.TrimSpace(choice), " ")
 		values = append(values, value)
 	}
@@ -81,7 +81,7 @@ func argumentCompleter(command *cli.Command, i int) (_ completer, known bool) {
 	return completerFor(argument)
 }
 
-var literalChoice = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
+var literalChoice = lazy.Regexp(`^[a-z][a-z0-9_-]*$`)
 
 // completerFor returns the completer for a placeholder with alternatives, such as forever|DURATION. It
 // reports whether all of them are known.
@@ -93,7 +93,7 @@ func completerFor(placeholder string) (_ completer, known bool) {
 		switch {
 		case completers[name] != nil:
 			all = append(all, completers[name])
-		case literalChoice.MatchString(name):
+		case literalChoice().MatchString(name):
 			all = append(all, func(completion, string) []complete.Candidate { return words("", name) })
 		default:
 			known = false
@@ -130,12 +130,12 @@ func list(values completer) completer {
 	}
 }
 
-var nodeIDPrefix = regexp.MustCompile(`^\d+=`)
+var nodeIDPrefix = lazy.Regexp(`^\d+=`)
 
 // afterID returns a completer for values that may follow the ID of a node.
 func afterID(values completer) completer {
 	return func(l completion, word string) []complete.Candidate {
-		id := nodeIDPrefix.FindString(word)
+		id := nodeIDPrefix().FindString(word)
 		return prefixed(id, values(l, word[len(id):]))
 	}
 }

@@ -1,11 +1,12 @@
 package cli
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/lazy"
 )
 
 // flagsOf returns the flags of a command and its subcommands, each name once, without --help.
@@ -97,7 +98,7 @@ func placeholder(flag cli.Flag) string {
 	return name
 }
 
-var capitals = regexp.MustCompile(`[A-Z]+`)
+var capitals = lazy.Regexp(`[A-Z]+`)
 
 // placeholdersOf returns the words that stand for the arguments of a command and the values of its flags.
 func placeholdersOf(command *cli.Command) []string {
@@ -105,7 +106,7 @@ func placeholdersOf(command *cli.Command) []string {
 	for _, flag := range flagsOf(command) {
 		text += " " + placeholder(flag)
 	}
-	return capitals.FindAllString(text, -1)
+	return capitals().FindAllString(text, -1)
 }
 
 // longName returns the longest name of a flag.

@@ -4,13 +4,13 @@ import (
 	"encoding/csv"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/source"
 	"klogfs/internal/source/reset"
 	"klogfs/logstore"
@@ -130,11 +130,11 @@ func parsePartitions(list string) ([]int32, error) {
 	return numbers, nil
 }
 
-var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?)?$`)
+var isoDuration = lazy.Regexp(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?)?$`)
 
 // parseDuration parses an ISO 8601 duration of days, hours, minutes and seconds.
 func parseDuration(s string) (time.Duration, error) {
-	parts := isoDuration.FindStringSubmatch(s)
+	parts := isoDuration().FindStringSubmatch(s)
 	if parts == nil || strings.HasSuffix(s, "P") || strings.HasSuffix(s, "T") {
 		return 0, usage("--by-duration %q is not an ISO 8601 duration such as PT15M or P1DT2H", s)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/cli/manpage"
 )
 
@@ -119,13 +120,13 @@ func writeFlags(p *manpage.Page, flags []cli.Flag) {
 // sentence turns a phrase of a help text into a sentence. If the phrase begins with a value, as in
 // "text or json", the value stays as it must be typed.
 func sentence(phrase string) string {
-	if startsWithValue.MatchString(phrase) {
+	if startsWithValue().MatchString(phrase) {
 		return "Either " + phrase + "."
 	}
 	return strings.ToUpper(phrase[:1]) + phrase[1:] + "."
 }
 
-var startsWithValue = regexp.MustCompile(`^(\w+(, \w+)*,? or \w+$|\w+_\w+,)`)
+var startsWithValue = lazy.Regexp(`^(\w+(, \w+)*,? or \w+$|\w+_\w+,)`)
 
 func writeExitStatus(p *manpage.Page, command string) {
 	p.Section("EXIT STATUS")

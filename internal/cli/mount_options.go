@@ -2,7 +2,6 @@ package cli
 
 import (
 	"os/user"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/fs"
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/source/open"
 )
 
@@ -82,14 +82,14 @@ func setOption(c *cli.Context, option string) error {
 }
 
 // firstOption matches the first option of a list: a key with a value in double quotes, in single quotes, or any text.
-var firstOption = regexp.MustCompile(`^(?:([^,"']*=)(?:"((?:[^"]|"")*)"|'((?:[^']|'')*)')|([^,]*))(?:,|$)`)
+var firstOption = lazy.Regexp(`^(?:([^,"']*=)(?:"((?:[^"]|"")*)"|'((?:[^']|'')*)')|([^,]*))(?:,|$)`)
 
 // splitOptions splits a list of options at commas. A value in single or double quotes can contain commas. In it, two
 // quotes stand for one.
 func splitOptions(list string) ([]string, error) {
 	var options []string
 	for list != "" {
-		m := firstOption.FindStringSubmatch(list)
+		m := firstOption().FindStringSubmatch(list)
 		if strings.Contains(m[4], `="`) || strings.Contains(m[4], `='`) {
 			return nil, usage("-o %s: a value that begins with a quote must end with it", m[4])
 		}

@@ -6,11 +6,12 @@ import (
 	"log/slog"
 	"log/syslog"
 	"os"
-	"regexp"
 	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"klogfs/internal/base/lazy"
 )
 
 // logFile is the file of --log-file. If logrotate renames it, the next message creates a new one.
@@ -104,13 +105,13 @@ func openSyslog(stderr io.Writer) io.Writer {
 type syslogWriter struct{ to *syslog.Writer }
 
 // levelOfLine matches the start of a line in both formats of --log-format.
-var levelOfLine = regexp.MustCompile(`^(?:time=\S+ level=|{"time":"[^"]+","level":")(\w+)`)
+var levelOfLine = lazy.Regexp(`^(?:time=\S+ level=|{"time":"[^"]+","level":")(\w+)`)
 
 // Write sends whole lines.
 func (w syslogWriter) Write(b []byte) (int, error) {
 	for line := range strings.Lines(string(b)) {
 		send := w.to.Info
-		switch m := levelOfLine.FindStringSubmatch(line); {
+		switch m := levelOfLine().FindStringSubmatch(line); {
 		case m == nil:
 		case m[1] == "ERROR":
 			send = w.to.Err

@@ -21,7 +21,7 @@ root=$work/root
 
 # build ARCH FILE builds the command.
 build() {
-	GOOS=linux GOARCH=$1 go build -trimpath -buildvcs=false -ldflags "-s -w -X klogfs/internal/cli.release=$VERSION" -o "$2" .
+	GOOS=linux GOARCH=$1 go build -tags urfave_cli_no_docs -trimpath -buildvcs=false -ldflags "-s -w -X klogfs/internal/cli.release=$VERSION" -o "$2" .
 }
 
 # put FILE writes standard input to a file of the archive, compressed if its name ends in .gz.

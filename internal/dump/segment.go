@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/base/lazy"
 )
 
 // segment prints a segment or a metadata snapshot, which also consists of batches.
@@ -30,7 +31,7 @@ func segmentName(name string) string {
 	return base
 }
 
-var checkpointName = regexp.MustCompile(`^(\d{20})-(\d{10})\.checkpoint$`)
+var checkpointName = lazy.Regexp(`^(\d{20})-(\d{10})\.checkpoint$`)
 
 func (d *dumper) segmentTitle(base string) error {
 	if strings.HasSuffix(base, ".log") {
@@ -46,7 +47,7 @@ func (d *dumper) segmentTitle(base string) error {
 		}
 		return nil
 	}
-	m := checkpointName.FindStringSubmatch(base)
+	m := checkpointName().FindStringSubmatch(base)
 	if m == nil {
 		return fmt.Errorf("%w: the name must be <end offset>-<epoch>.checkpoint", ErrUnknownFile)
 	}

@@ -3,8 +3,9 @@ package complete
 import (
 	"os"
 	"os/user"
-	"regexp"
 	"strings"
+
+	"klogfs/internal/base/lazy"
 )
 
 // word is a word of a command line.
@@ -29,24 +30,24 @@ type word struct {
 
 var (
 	// gap matches what separates words. Its group is a redirection.
-	gap        = regexp.MustCompile(`^(?:\s|\\\n)*([\d&]?[<>]+[&|]?\s*)?`)
-	home       = regexp.MustCompile(`^~([\w.-]*)(?:/|\s|$)`)
-	variable   = regexp.MustCompile(`^\$(?:(\w+)|\{(\w+)\})`)
-	command    = regexp.MustCompile("^(?:\\$?\\([^)]*\\)+|`[^`]*`)")
-	assignment = regexp.MustCompile(`^\w+=`)
+	gap        = lazy.Regexp(`^(?:\s|\\\n)*([\d&]?[<>]+[&|]?\s*)?`)
+	home       = lazy.Regexp(`^~([\w.-]*)(?:/|\s|$)`)
+	variable   = lazy.Regexp(`^\$(?:(\w+)|\{(\w+)\})`)
+	command    = lazy.Regexp("^(?:\\$?\\([^)]*\\)+|`[^`]*`)")
+	assignment = lazy.Regexp(`^\w+=`)
 )
 
 // split splits a command into words. If it ends with a space, the last word is empty.
 func split(line, shell string) (words []word) {
 	for at := 0; ; {
-		match := gap.FindStringSubmatch(line[at:])
+		match := gap().FindStringSubmatch(line[at:])
 		at += len(match[0])
 		w := scan(line[at:], shell)
 		w.start, w.redirected = at, match[1] != ""
 		if at += len(w.raw); at == len(line) {
 			return append(words, w)
 		}
-		if len(words) > 0 || !assignment.MatchString(w.raw) {
+		if len(words) > 0 || !assignment().MatchString(w.raw) {
 			words = append(words, w)
 		}
 	}
@@ -116,7 +117,7 @@ func (w *word) expand(text string, first bool) (literal, value string) {
 	if w.quote == '\'' {
 		return "", ""
 	}
-	if match := home.FindStringSubmatch(text); match != nil && first {
+	if match := home().FindStringSubmatch(text); match != nil && first {
 		if match[1] == "" {
 			return "~", os.Getenv("HOME")
 		}
@@ -124,11 +125,11 @@ func (w *word) expand(text string, first bool) (literal, value string) {
 			return "~" + match[1], u.HomeDir
 		}
 	}
-	if match := variable.FindStringSubmatch(text); match != nil {
+	if match := variable().FindStringSubmatch(text); match != nil {
 		return match[0], os.Getenv(match[1] + match[2])
 	}
 	if w.quote == 0 {
-		literal = command.FindString(text)
+		literal = command().FindString(text)
 	}
 	return literal, literal
 }

@@ -6,25 +6,27 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"klogfs/internal/base/lazy"
 )
 
 // variable matches what stands for a value in a synopsis or a path: FILE or <topic>.
-var variable = regexp.MustCompile(`\b[A-Z]+\b|<\w+>`)
+var variable = lazy.Regexp(`\b[A-Z]+\b|<\w+>`)
 
 // term formats a synopsis or the name of an item. font is the font of all that is not a variable.
 func term(text, font string) string {
-	if variable.FindString(text) == text { // a name such as README or TZ
+	if variable().FindString(text) == text { // a name such as README or TZ
 		return escape(text)
 	}
-	return replace(text, variable, func(name string) string { return `\fI` + escape(name) + font })
+	return replace(text, variable(), func(name string) string { return `\fI` + escape(name) + font })
 }
 
 // marked matches `quoted` text, a flag, the name of a page, or a word in capitals.
-var marked = regexp.MustCompile("`[^`]+`" + `|\B--?[a-z][a-z-]*|[\w.-]+\(\d\)|\b[A-Z]+\b`)
+var marked = lazy.Regexp("`[^`]+`" + `|\B--?[a-z][a-z-]*|[\w.-]+\(\d\)|\b[A-Z]+\b`)
 
 // inline formats running text.
 func (p *Page) inline(text string) string {
-	return replace(text, marked, func(word string) string {
+	return replace(text, marked(), func(word string) string {
 		switch name, section, isPage := strings.Cut(word, "("); {
 		case word[0] == '`' || word[0] == '-':
 			return `\fB` + escape(strings.Trim(word, "`")) + `\fR`

@@ -6,10 +6,11 @@ package manpage
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"klogfs/internal/base/lazy"
 )
 
 // plain turns off hyphenation, which would split flags and paths, and justification, which leaves wide
@@ -129,11 +130,11 @@ func (p *Page) example(lines []string) {
 const exampleWidth = 69
 
 // commandLine matches an example that a shell runs. Others, such as lines of files, can't be continued.
-var commandLine = regexp.MustCompile(`^[a-z]+ `)
+var commandLine = lazy.Regexp(`^[a-z]+ `)
 
 // fold breaks a long command into lines that a shell joins again. It keeps a flag together with its value.
 func fold(line string) (lines []string) {
-	for isCommand := commandLine.MatchString(line); isCommand && len(line) > exampleWidth; {
+	for isCommand := commandLine().MatchString(line); isCommand && len(line) > exampleWidth; {
 		const indent = "    "
 		cut := 0
 		for i := len(indent) + 1; i <= exampleWidth-len(` \`); i++ {

@@ -3,16 +3,17 @@ package cluster
 import (
 	"fmt"
 	"net"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/base/lazy"
 )
 
 // Scheme begins the address of a cluster.
 const Scheme = "kafka://"
 
 // listenerName matches what Kafka's clients ignore before a broker, such as SASL_SSL://.
-var listenerName = regexp.MustCompile(`^(?i:kafka://)?(?:([\w-]+)://)?`)
+var listenerName = lazy.Regexp(`^(?i:kafka://)?(?:([\w-]+)://)?`)
 
 // ParseAddress returns the brokers in an address such as kafka://a:9092,b:9092 or SASL_SSL://a:9093. The default port is 9092.
 func ParseAddress(address string) ([]string, error) {
@@ -24,7 +25,7 @@ func ParseAddress(address string) ([]string, error) {
 	}
 	var brokers []string
 	for given := range strings.SplitSeq(address, ",") {
-		given = strings.TrimSuffix(listenerName.ReplaceAllString(strings.TrimSpace(given), ""), "/")
+		given = strings.TrimSuffix(listenerName().ReplaceAllString(strings.TrimSpace(given), ""), "/")
 		broker := given
 		if !strings.Contains(broker, ":") || strings.HasSuffix(broker, "]") {
 			broker += ":9092"
@@ -40,7 +41,7 @@ func ParseAddress(address string) ([]string, error) {
 
 // Protocol returns the security protocol that an address has before its first broker, or "".
 func Protocol(address string) string {
-	switch name := strings.ToUpper(listenerName.FindStringSubmatch(strings.TrimSpace(address))[1]); name {
+	switch name := strings.ToUpper(listenerName().FindStringSubmatch(strings.TrimSpace(address))[1]); name {
 	case "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL":
 		return name
 	}

@@ -46,7 +46,7 @@ var unusedKeys = map[string]string{
 func (p Properties) warnings() (messages []string) {
 	const most = 10
 	for _, key := range slices.Sorted(maps.Keys(p)) {
-		switch m := placeholder.FindStringSubmatch(p[key]); {
+		switch m := placeholder().FindStringSubmatch(p[key]); {
 		case len(messages) == most:
 			return messages
 		case strings.HasPrefix(key, jaas), key == dirKey:

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -103,11 +103,11 @@ func withoutPath(err error) error {
 	return err
 }
 
-var javaClass = regexp.MustCompile(`^[\w$]+(?:\.[\w$]+)+$`)
+var javaClass = lazy.Regexp(`^[\w$]+(?:\.[\w$]+)+$`)
 
 // class returns the Java class that a key names, without its package, and a name for messages. No password looks like one.
 func (p Properties) class(key string) (short, name string) {
-	if name = "this class"; javaClass.MatchString(p[key]) {
+	if name = "this class"; javaClass().MatchString(p[key]) {
 		name = usertext.Clip(p[key], 200)
 	}
 	return p[key][strings.LastIndex(p[key], ".")+1:], name

@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
 // placeholder matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY} (KIP-297).
-var placeholder = regexp.MustCompile(`\$\{([\w.-]+):(?:([^}]*?):)?([^}]*)\}`)
+var placeholder = lazy.Regexp(`\$\{([\w.-]+):(?:([^}]*?):)?([^}]*)\}`)
 
 // usualProviders has the classes for names that config.providers lists without one.
 var usualProviders = map[string]string{
@@ -36,8 +37,8 @@ func (p Properties) lists(provider string) bool {
 }
 
 func (e *expansion) expand(value string) (_ string, err error) {
-	return placeholder.ReplaceAllStringFunc(value, func(match string) string {
-		m := placeholder.FindStringSubmatch(match)
+	return placeholder().ReplaceAllStringFunc(value, func(match string) string {
+		m := placeholder().FindStringSubmatch(match)
 		if !e.settings.lists(m[1]) {
 			return match
 		}

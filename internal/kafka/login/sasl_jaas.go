@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -22,11 +22,11 @@ const (
 )
 
 var (
-	jaasModule = regexp.MustCompile(`^` + jaasSpace + `*` + jaasWord + jaasSpace + `+(?i:required|requisite|sufficient|optional)\b`)
-	jaasOption = regexp.MustCompile(`^` + jaasSpace + `*(` + jaasValue + `)` + jaasSpace + `*=` + jaasSpace + `*(` + jaasValue + `)`)
-	jaasEnd    = regexp.MustCompile(`^` + jaasSpace + `*;` + jaasSpace + `*`)
-	jaasClient = regexp.MustCompile(`(?:^|[\s;])KafkaClient` + jaasSpace + `*\{((?:` + jaasSpace + `|` + jaasValue + `|=)*;)`)
-	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
+	jaasModule = lazy.Regexp(`^` + jaasSpace + `*` + jaasWord + jaasSpace + `+(?i:required|requisite|sufficient|optional)\b`)
+	jaasOption = lazy.Regexp(`^` + jaasSpace + `*(` + jaasValue + `)` + jaasSpace + `*=` + jaasSpace + `*(` + jaasValue + `)`)
+	jaasEnd    = lazy.Regexp(`^` + jaasSpace + `*;` + jaasSpace + `*`)
+	jaasClient = lazy.Regexp(`(?:^|[\s;])KafkaClient` + jaasSpace + `*\{((?:` + jaasSpace + `|` + jaasValue + `|=)*;)`)
+	jaasEscape = lazy.Regexp(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
 )
 
 // addJAAS adds the options of sasl.jaas.config. Like Kafka's tools, it otherwise reads the file that KAFKA_OPTS names.
@@ -40,7 +40,7 @@ func (p Properties) addJAAS(seen *stamps) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if m := jaasClient.FindSubmatch(text); m != nil { // a broker's file has none
+		if m := jaasClient().FindSubmatch(text); m != nil { // a broker's file has none
 			p[jaasKey] = string(m[1])
 		}
 	}
@@ -73,20 +73,20 @@ func javaOption(name string) (value string) {
 //
 // Its errors don't quote the text, which contains a password.
 func parseJAAS(text string) (map[string]string, error) {
-	at := len(jaasModule.FindString(text))
+	at := len(jaasModule().FindString(text))
 	if at == 0 {
 		return nil, errors.New("expected a login module and a control flag")
 	}
 	options := map[string]string{}
 	for {
-		match := jaasOption.FindStringSubmatch(text[at:])
+		match := jaasOption().FindStringSubmatch(text[at:])
 		if match == nil {
 			break
 		}
 		options[unquoteJAAS(match[1])] = unquoteJAAS(match[2])
 		at += len(match[0])
 	}
-	end := jaasEnd.FindString(text[at:])
+	end := jaasEnd().FindString(text[at:])
 	if end == "" {
 		return nil, fmt.Errorf("byte %d: expected an option or a semicolon", at)
 	}
@@ -101,7 +101,7 @@ func unquoteJAAS(token string) string {
 	if token[0] != '"' && token[0] != '\'' {
 		return token
 	}
-	return jaasEscape.ReplaceAllStringFunc(token[1:len(token)-1], func(escape string) string {
+	return jaasEscape().ReplaceAllStringFunc(token[1:len(token)-1], func(escape string) string {
 		if code, err := strconv.ParseUint(escape[1:], 8, 8); err == nil {
 			return string(rune(code))
 		}

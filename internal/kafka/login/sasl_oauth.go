@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/url"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	bearer "github.com/twmb/franz-go/pkg/sasl/oauth"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login/oauth"
@@ -160,22 +160,22 @@ func tokenIn(key string, read func() ([]byte, error)) oauth.Source {
 }
 
 // commandWord matches a word with its quotes.
-var commandWord = regexp.MustCompile(`^(?:"[^"]*"|'[^']*'|[^\s"'])+(?:\s+|$)`)
+var commandWord = lazy.Regexp(`^(?:"[^"]*"|'[^']*'|[^\s"'])+(?:\s+|$)`)
 
-var quoted = regexp.MustCompile(`"([^"]*)"|'([^']*)'`)
+var quoted = lazy.Regexp(`"([^"]*)"|'([^']*)'`)
 
 // tokenCommand splits the command at spaces outside of quotes. Nothing else has a meaning.
 func (p Properties) tokenCommand() (oauth.Source, error) {
 	var c oauth.Command
 	for rest := strings.TrimSpace(p[commandKey]); rest != ""; {
-		word := commandWord.FindString(rest)
+		word := commandWord().FindString(rest)
 		if word == "" {
 			return nil, errors.New(commandKey + ": a quote is not closed")
 		}
 		if word, rest = strings.TrimSpace(word), rest[len(word):]; slices.Contains([]string{"|", "||", "&&", ";", "<", ">"}, word) {
 			return nil, fmt.Errorf("%s: runs without a shell, so it can't have %s; put it into a script", commandKey, word)
 		}
-		c.Args = append(c.Args, quoted.ReplaceAllString(word, "$1$2"))
+		c.Args = append(c.Args, quoted().ReplaceAllString(word, "$1$2"))
 	}
 	if len(c.Args) == 0 || strings.Contains(c.Args[0], "=") {
 		return nil, errors.New(commandKey + ": must begin with a program; to set variables, begin with env")

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"crypto/tls"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"klogfs/internal/base/lazy"
 )
 
 // unsupportedTLSKeys restrict or replace a part of TLS in ways that klogfs can't follow. They may name the usual parts.
@@ -95,14 +96,14 @@ var (
 	// toOpenSSL turns Java's name of a suite of TLS 1.2 into OpenSSL's.
 	toOpenSSL = strings.NewReplacer("TLS_RSA_WITH_", "", "TLS_", "", "WITH_", "", "CBC_", "", "AES_", "AES", "POLY1305_SHA256", "POLY1305", "_", "-")
 	// harmlessWords matches OpenSSL's words for all strong suites, and those that exclude only weak ones.
-	harmlessWords = regexp.MustCompile(`^(?:HIGH|MEDIUM|DEFAULT|ALL|@STRENGTH|!(?:[AE]?NULL|MD5|RC4|3?DES|EXP|EXPORT|LOW|MEDIUM|PSK|SRP|DSS|ADH))$`)
+	harmlessWords = lazy.Regexp(`^(?:HIGH|MEDIUM|DEFAULT|ALL|@STRENGTH|!(?:[AE]?NULL|MD5|RC4|3?DES|EXP|EXPORT|LOW|MEDIUM|PSK|SRP|DSS|ADH))$`)
 )
 
 // setCipherSuites ignores suites that crypto/tls doesn't have: the result is never weaker than the list. Java's names
 // also limit TLS 1.3, and OpenSSL's don't.
 func (p Properties) setCipherSuites(t *TLS) error {
 	const key = "ssl.cipher.suites"
-	names, config := slices.DeleteFunc(p.list(key), harmlessWords.MatchString), t.limits
+	names, config := slices.DeleteFunc(p.list(key), harmlessWords().MatchString), t.limits
 	isJava := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "TLS_") })
 	var versions []uint16
 	for _, suite := range offeredSuites() {

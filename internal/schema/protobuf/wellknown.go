@@ -3,11 +3,12 @@ package protobuf
 import (
 	"errors"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"klogfs/internal/base/lazy"
 )
 
 // A special writes a message of a well-known type as people write it. If the value has no such form, it writes nothing
@@ -156,10 +157,10 @@ func confluentDecimal(r *renderer, p *plan, m protoreflect.Message) (bool, error
 	return r.w.Decimal(p.get(m, 1).Bytes(), int(p.get(m, 3).Int())) == nil, nil
 }
 
-var decimalText = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
+var decimalText = lazy.Regexp(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
 
 func googleDecimal(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	if !decimalText.MatchString(p.get(m, 1).String()) {
+	if !decimalText().MatchString(p.get(m, 1).String()) {
 		return false, nil
 	}
 	return bare(r, p, m)

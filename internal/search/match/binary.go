@@ -1,8 +1,9 @@
 package match
 
 import (
-	"regexp"
 	"unicode/utf8"
+
+	"klogfs/internal/base/lazy"
 )
 
 // Package regexp reads text as UTF-8, so it can't tell the bytes above 127 apart if they are invalid. For a binary
@@ -11,14 +12,14 @@ import (
 const firstByteRune = 0xE000
 
 // escapes finds the quoted texts and the escapes of an expression. Its group has the digits of a byte above 127.
-var escapes = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\x([89a-fA-F][[:xdigit:]])|\\.`)
+var escapes = lazy.Regexp(`(?s)\\Q.*?(?:\\E|$)|\\x([89a-fA-F][[:xdigit:]])|\\.`)
 
 // widenExpression returns an expression for widened text, if source has invalid UTF-8 or an escape such as \xFF.
 // Otherwise it returns source.
 func widenExpression(source string) (_ string, binary bool) {
 	binary = !utf8.ValidString(source)
-	wide := escapes.ReplaceAllStringFunc(string(widen([]byte(source))), func(escape string) string {
-		digits := escapes.FindStringSubmatch(escape)[1]
+	wide := escapes().ReplaceAllStringFunc(string(widen([]byte(source))), func(escape string) string {
+		digits := escapes().FindStringSubmatch(escape)[1]
 		if digits == "" {
 			return escape
 		}

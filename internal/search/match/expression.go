@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"klogfs/internal/base/lazy"
 )
 
 // An expression is one regular expression or fixed string.
@@ -68,11 +70,11 @@ func parse(source string, opts Options) (*regexp.Regexp, *syntax.Regexp, error) 
 }
 
 // tokens finds the quoted texts, character classes and escapes of an expression, and repetitions without a minimum.
-var tokens = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\\.|\{,\d+\}`)
+var tokens = lazy.Regexp(`(?s)\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\\.|\{,\d+\}`)
 
 // checkLikeGrep refuses the operators of grep that package regexp takes as plain text. They would find nothing.
 func checkLikeGrep(source string) error {
-	for _, token := range tokens.FindAllString(source, -1) {
+	for _, token := range tokens().FindAllString(source, -1) {
 		switch {
 		case token == `\<` || token == `\>`:
 			return fmt.Errorf(`%s is not supported: write \b for the edge of a word, or %s for the character`, token, token[1:])
@@ -83,7 +85,7 @@ func checkLikeGrep(source string) error {
 	return nil
 }
 
-var lookaround = regexp.MustCompile(`^\(\?<?[=!]`)
+var lookaround = lazy.Regexp(`^\(\?<?[=!]`)
 
 func explain(source string, opts Options, err error) error {
 	var bad *syntax.Error
@@ -91,7 +93,7 @@ func explain(source string, opts Options, err error) error {
 		return fmt.Errorf("search for %#q: %w", source, err)
 	}
 	reason := bad.Code.String()
-	if lookaround.MatchString(bad.Expr) {
+	if lookaround().MatchString(bad.Expr) {
 		reason = "lookahead and lookbehind are not supported"
 	} else if bad.Expr != "" && bad.Expr != source && strings.Contains(source, bad.Expr) {
 		reason += fmt.Sprintf(" at %#q", bad.Expr)

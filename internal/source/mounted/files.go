@@ -8,12 +8,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -119,7 +119,7 @@ func translate(err error, name string, own meanings) error {
 	return err
 }
 
-var repeatCount = regexp.MustCompile(` \(\d+ times\)$`)
+var repeatCount = lazy.Regexp(` \(\d+ times\)$`)
 
 // writeWithReason writes a text. An errno says little, so if the mount refuses the text, the error has its reason.
 func (m *Mount) writeWithReason(name, text string, flags int, file string, own meanings) error {
@@ -131,7 +131,7 @@ func (m *Mount) writeWithReason(name, text string, flags int, file string, own m
 	refusals, _ := readFile(m.path(tree.ErrorsFile)) // without it, the errno must do
 	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
 		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {
-			return &refusal{repeatCount.ReplaceAllString(reason, ""), err}
+			return &refusal{repeatCount().ReplaceAllString(reason, ""), err}
 		}
 	}
 	return err

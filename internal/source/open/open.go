@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
@@ -121,12 +121,12 @@ func IsCluster(word string) bool {
 }
 
 // clusterName matches @NAME, and @PATH for a file elsewhere.
-var clusterName = regexp.MustCompile(`^@(?:(\w[\w.-]*)|(\.{0,2}/.+))$`)
+var clusterName = lazy.Regexp(`^@(?:(\w[\w.-]*)|(\.{0,2}/.+))$`)
 
 // NamedFile returns the file of the cluster that a word such as @prod names, or "". Unless that file exists, a directory
 // can have such a name.
 func NamedFile(word string) string {
-	m := clusterName.FindStringSubmatch(word)
+	m := clusterName().FindStringSubmatch(word)
 	if m == nil {
 		return ""
 	}
@@ -140,11 +140,11 @@ func NamedFile(word string) string {
 }
 
 // brokerAddress matches addresses as Kafka's tools take them.
-var brokerAddress = regexp.MustCompile(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]):\d+(?:,[\w.:/\[\]-]+)*)$`)
+var brokerAddress = lazy.Regexp(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]):\d+(?:,[\w.:/\[\]-]+)*)$`)
 
 // CheckNotBroker returns an error if a word looks like the address of a broker, and no such file exists.
 func CheckNotBroker(word string) error {
-	match := brokerAddress.FindStringSubmatch(word)
+	match := brokerAddress().FindStringSubmatch(word)
 	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || IsCluster(word) {
 		return nil
 	}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -71,7 +71,7 @@ func (p profile) read(path string, depth int) error {
 }
 
 // includedName matches the files that includedir reads.
-var includedName = regexp.MustCompile(`^(?:[\w-]+|[^.].*\.conf)$`)
+var includedName = lazy.Regexp(`^(?:[\w-]+|[^.].*\.conf)$`)
 
 func (p profile) include(path string, isDir bool, depth int) error {
 	if !isDir {
@@ -79,7 +79,7 @@ func (p profile) include(path string, isDir bool, depth int) error {
 	}
 	entries, err := os.ReadDir(path)
 	for _, e := range entries {
-		if err == nil && !e.IsDir() && includedName.MatchString(e.Name()) {
+		if err == nil && !e.IsDir() && includedName().MatchString(e.Name()) {
 			err = p.read(filepath.Join(path, e.Name()), depth+1)
 		}
 	}

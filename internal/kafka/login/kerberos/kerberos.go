@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	gssapi "github.com/twmb/franz-go/pkg/sasl/kerberos"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -179,9 +179,9 @@ func (l *login) canonicalName(ctx context.Context, host string) string {
 }
 
 // gokrb5 turns causes into text, so only that has the code of a KDC and the kind of an error.
-var codeInError = regexp.MustCompile(`(?:KDC|KRB)_\w*ERR_\w+|Networking_Error|Decrypting_Error|any defined KDCs`)
+var codeInError = lazy.Regexp(`(?:KDC|KRB)_\w*ERR_\w+|Networking_Error|Decrypting_Error|any defined KDCs`)
 
-func errorCode(err error) string { return codeInError.FindString(err.Error()) }
+func errorCode(err error) string { return codeInError().FindString(err.Error()) }
 
 // explain describes why a KDC gave no ticket for a principal.
 func (m *Mechanism) explain(principal string, err error) error {

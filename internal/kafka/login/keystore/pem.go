@@ -6,17 +6,18 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"errors"
-	"regexp"
 	"slices"
+
+	"klogfs/internal/base/lazy"
 )
 
 // pemBlock matches a block with the headers of OpenSSL's older encryption, which are the only text in it with a hyphen.
-var pemBlock = regexp.MustCompile(`-----BEGIN ([A-Z0-9 ]+)-----\s*(?:(Proc-Type: 4,ENCRYPTED)\s*(DEK-Info: \S+))?([^-]*)-----END [A-Z0-9 ]+-----`)
+var pemBlock = lazy.Regexp(`-----BEGIN ([A-Z0-9 ]+)-----\s*(?:(Proc-Type: 4,ENCRYPTED)\s*(DEK-Info: \S+))?([^-]*)-----END [A-Z0-9 ]+-----`)
 
 // Blocks returns the PEM blocks in a text. In the value of a property, line breaks are missing or written as \n.
 func Blocks(text []byte) (blocks []*pem.Block) {
 	text = bytes.ReplaceAll(text, []byte(`\n`), []byte("\n"))
-	for _, m := range pemBlock.FindAllSubmatch(text, -1) {
+	for _, m := range pemBlock().FindAllSubmatch(text, -1) {
 		lines := [][]byte{[]byte("-----BEGIN " + string(m[1]) + "-----")}
 		if len(m[2]) > 0 {
 			lines = append(lines, m[2], m[3])

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +25,8 @@ import (
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/logging"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"klogfs/internal/base/lazy"
 )
 
 const (
@@ -74,7 +75,7 @@ func (m *Mechanism) Rejected() string {
 }
 
 // regionInHost matches the names that MSK gives to brokers.
-var regionInHost = regexp.MustCompile(`\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws|api)\.`)
+var regionInHost = lazy.Regexp(`\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws|api)\.`)
 
 // Authenticate implements sasl.Mechanism. The message is a request with a signature of version 4, as JSON. franz-go has
 // one too, but doesn't take the region from a profile.
@@ -84,7 +85,7 @@ func (m *Mechanism) Authenticate(ctx context.Context, address string) (sasl.Sess
 		return nil, nil, err
 	}
 	var region string
-	if match := regionInHost.FindStringSubmatch(strings.ToLower(host)); match != nil {
+	if match := regionInHost().FindStringSubmatch(strings.ToLower(host)); match != nil {
 		region = match[1]
 	}
 	keys, configured, err := m.current(ctx, region)

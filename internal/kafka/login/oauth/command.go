@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -59,7 +59,7 @@ func (c Command) Token(ctx context.Context) (Token, error) {
 	return token, nil
 }
 
-var secretVariable = regexp.MustCompile(`(?i)^\w*(?:secret|token|passw|key)\w*=(.{4,})`)
+var secretVariable = lazy.Regexp(`(?i)^\w*(?:secret|token|passw|key)\w*=(.{4,})`)
 
 // lastWords returns the end of a command's error output, for a message. It leaves out all that may be secret: the
 // arguments, the output, values from the environment, and the trace of a shell.
@@ -67,7 +67,7 @@ func (c Command) lastWords(stdout, stderr []byte) string {
 	secrets := slices.Concat(c.Args[1:], strings.Fields(string(stdout)))
 	secrets = slices.DeleteFunc(secrets, func(word string) bool { return len(word) < 4 })
 	for _, variable := range os.Environ() {
-		if m := secretVariable.FindStringSubmatch(variable); m != nil {
+		if m := secretVariable().FindStringSubmatch(variable); m != nil {
 			secrets = append(secrets, m[1])
 		}
 	}

@@ -5,12 +5,12 @@ package oauth
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -69,7 +69,7 @@ func (t Token) Describe() string {
 
 // secretLike matches words that may be tokens or keys: long ones with letters and digits. It also matches the IDs of
 // requests, which would change the message of a lasting problem.
-var secretLike = regexp.MustCompile(`[\w+/=.~-]{20,}`)
+var secretLike = lazy.Regexp(`[\w+/=.~-]{20,}`)
 
 // Redact returns the first line of another program's message, without known secrets and without words that look like one.
 func Redact(message string, secrets ...string) string {
@@ -78,7 +78,7 @@ func Redact(message string, secrets ...string) string {
 			message = strings.ReplaceAll(message, secret, "***")
 		}
 	}
-	message = secretLike.ReplaceAllStringFunc(message, func(word string) string {
+	message = secretLike().ReplaceAllStringFunc(message, func(word string) string {
 		if strings.ContainsAny(word, "0123456789") || strings.HasPrefix(word, "eyJ") {
 			return "***"
 		}
@@ -89,12 +89,12 @@ func Redact(message string, secrets ...string) string {
 }
 
 // The syntax of RFC 7628.
-var extensionName, extensionValue = regexp.MustCompile(`^[A-Za-z]+$`), regexp.MustCompile(`^[\x21-\x7E \t\r\n]+$`)
+var extensionName, extensionValue = lazy.Regexp(`^[A-Za-z]+$`), lazy.Regexp(`^[\x21-\x7E \t\r\n]+$`)
 
 // CheckExtensions returns an error if a broker would not understand some SASL extensions.
 func CheckExtensions(extensions map[string]string) error {
 	for name, value := range extensions {
-		if !extensionName.MatchString(name) || name == "auth" || !extensionValue.MatchString(value) {
+		if !extensionName().MatchString(name) || name == "auth" || !extensionValue().MatchString(value) {
 			return errors.New("an extension must have a name of letters other than auth, and a value of printable ASCII characters")
 		}
 	}
