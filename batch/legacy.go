@@ -25,7 +25,7 @@ import (
 // the last one. The messages' own offsets are absolute in format 0, and relative to each
 // other in format 1. In format 1, old versions of librdkafka wrote the offset 0 into the
 // wrapper. Then the offsets of the messages start at 0
-// (AbstractLegacyRecordBatch.DeepRecordsIterator).
+// (AbstractLegacyRecordBatch.DeepRecordsIterator). In format 0, a record's timestamp counts as −1.
 const (
 	legacyFrom       = 16 // start of the bytes that the CRC covers
 	legacyAttributes = 17

@@ -26,7 +26,15 @@ import (
 //	| CRC-32C       | uint32, of all bytes before it  |
 //	+---------------+---------------------------------+
 //
-// Only a file that begins with "klogtxt4" has the field schemas.
+// Only a file that begins with "klogtxt4" has the field schemas: a JSON object with a checksum of each schema, or of the
+// reason why it was missing. The format is the first 8 bytes of a SHA-256. It covers the version of the text formats, the line
+// of an empty record, and with read_committed the segment's aborted transactions.
+//
+// The first batch with text has an entry, and so has each one whose text starts at least 64 KiB after the last entry. Beyond
+// 1,024 entries, every second one is dropped, and the distance doubles.
+//
+// A store uses the file only if format and schemas are the same, and the last batch is still in the log. If the log hasn't
+// grown, its mtime and next offset must be the same, too.
 const (
 	textMagic     = "klogtxt3"
 	schemasMagic  = "klogtxt4"

@@ -20,6 +20,19 @@ import (
 	"klogfs/logstore/view"
 )
 
+// Programs from before release 0.1.0 must change only these:
+//
+//   - fs.New(store, dir, opts) becomes fs.New(fs.Local(store), dir, opts). The parent of dir must exist. Replace "allow_other" in
+//     opts.Extra with opts.AllowOther, or the kernel won't check permissions.
+//   - text.Append(dst, size, mtime) of an index.Text becomes text.Append(dst, index.TextLog{Size: size, Time: mtime}).
+//   - index.ParseText(file, interval, size, mtime) becomes text, log, err := index.ParseText(file, interval), then compare
+//     log.Size and log.Time yourself. Files of the old format return ErrText: rebuild them.
+//   - r.ReadAt(b, off) of a logstore.RecordReader becomes r.ReadAt(ctx, b, off).
+//   - ReadRecords, ReadBytes, KeptRecords or KeptBytes in a literal of logstore.CleanedLog or CompactionPass becomes Counts:
+//     clean.Counts{ReadRecords: n}. Reading and assigning these fields works as before.
+//   - errors.Is(err, logstore.ErrMissingDir) for Options.MustExist becomes errors.Is(err, logstore.ErrNotLogDir).
+//   - The keys File, Bytes and Records in the JSON of a logstore.Cut become file, bytes and records.
+
 // This file keeps older programs working. The rest of klogfs must not use its names.
 
 // AppendCounters count what was appended since the store was opened.

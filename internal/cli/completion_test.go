@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/cli/complete"
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/test/fixture"
 )
 
@@ -54,6 +55,11 @@ func completed(t *testing.T, line string) string {
 
 func TestCompleteFromDefinitions(t *testing.T) {
 	t.Chdir(t.TempDir())
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	fixture.MkdirAll(t, login.NamedDir())
+	for _, name := range []string{"dev.properties", "prod.properties", "secrets"} {
+		fixture.WriteFile(t, filepath.Join(login.NamedDir(), name), nil)
+	}
 	fixture.MkdirAll(t, "data/a")
 	fixture.MkdirAll(t, "data/.hidden")
 	fixture.WriteFile(t, "data/b.log", nil)
@@ -111,6 +117,8 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"check x y data/.^":                      "data/.hidden/",
 		"check data > data/b^":                   "data/b.log",
 		"mount x,d^":                             "x,data/",
+		"mount @^":                               "@dev @prod",
+		"groups --bootstrap-server @p^":          "@prod",
 		"mount k^":                               "kafka://",
 		"mount x --read-only d^":                 "data/",
 		"mount x y d^":                           "",

@@ -57,7 +57,7 @@ type Topic struct {
 	// remaining partitions.
 	Removing int32 `json:"removing,omitempty"`
 	// Creating is the number of partitions being created, which follow the others. They don't exist until a later record
-	// counts them in Partitions.
+	// counts them in Partitions. A start deletes them, unless one has records.
 	Creating int32 `json:"creating,omitempty"`
 	// Aside is the name of the directory to which the partitions are moved instead of being deleted.
 	Aside string `json:"aside,omitempty"`
