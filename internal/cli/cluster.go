@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,7 +41,7 @@ func clientFlags() []cli.Flag {
 // clusterClient is what a command line says about a cluster.
 type clusterClient struct {
 	brokers []string
-	// file is nil if there is none. named is set if it is that of @NAME.
+	// file is empty if there is none. named is set if it is that of @NAME.
 	file  *login.File
 	named bool
 	opts  login.Options
@@ -73,9 +74,10 @@ func newClusterClient(address string, values func(flag string) []string) (c *clu
 	if c.brokers, err = cluster.ParseAddress(address); err != nil {
 		return nil, usage("%v", err)
 	}
-	if c.opts.Protocol = cluster.Protocol(address); given != "" {
+	if given != "" {
 		c.file, err = login.Open(given)
 	}
+	c.file = c.file.WithProtocol(cluster.Protocol(address))
 	return c, err
 }
 
@@ -99,7 +101,7 @@ func (c *clusterClient) readNamed(name string) (err error) {
 	if c.brokers, err = cluster.ParseAddress(address); err != nil { // that would quote the value
 		return fmt.Errorf("%s: bootstrap.servers: must be set to HOST:PORT[,HOST:PORT...]", path)
 	}
-	c.opts.Protocol = cluster.Protocol(address)
+	c.file = c.file.WithProtocol(cluster.Protocol(address))
 	return nil
 }
 
@@ -147,7 +149,7 @@ func loggedInClient(c *cli.Context, log *slog.Logger) (*clusterClient, error) {
 	}
 	err = client.logIn(log)
 	for warning := range strings.Lines(client.login.Warnings) {
-		warn(c, "%s: %s", client.file.Name, strings.TrimSpace(warning))
+		warn(c, "%s: %s", cmp.Or(client.file.Name, client.address()), strings.TrimSpace(warning))
 	}
 	return client, err
 }

@@ -71,7 +71,7 @@ func registryClient(c *cli.Context, log *slog.Logger) (*client.Client, error) {
 	switch name := c.String("schema-registry-config"); {
 	case !flagged && !client.IsIn(brokers.file):
 		return nil, nil
-	case !flagged, brokers.file != nil && brokers.file.Name == name:
+	case !flagged, brokers.file != nil && name != "" && brokers.file.Name == name:
 		cfg.File = brokers.file
 	case name != "":
 		if cfg.File, err = login.Open(name); err != nil {

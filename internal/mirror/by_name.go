@@ -3,7 +3,9 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +13,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // madeUp begins the IDs that a mirror gives to topics that have none.
@@ -67,3 +70,53 @@ const noEpoch = -1
 
 // isByName reports whether the partition is fetched by name. The caller must hold mu.
 func (r *replica) isByName() bool { return r.leaderEpoch == noEpoch }
+
+// planComparison is called after an answer was followed. It reports whether that is known to be about the copy's log, and
+// makes the next records or a higher log start wait for another comparison. The caller must hold mu.
+func (r *replica) planComparison(a *cluster.Answer, from int64) (same bool) {
+	switch same = r.comparison == compared || r.isEmpty() || r.skipped > 0; {
+	case !same && a.LogStart > r.leaderStart.Load(), same && r.next() > from && r.next() < a.HighWatermark:
+		r.comparison = comparing
+	case same && r.next() >= a.HighWatermark:
+		r.comparison = notCompared
+	}
+	r.verified = r.verified || same
+	return same
+}
+
+// shorter returns the error for a leader whose log ends before the copy's. If it isn't just the high watermark that lags, the
+// partition stops for good: that log will grow, and then delete the evidence. The caller must hold mu.
+func (r *replica) shorter(certain bool) error {
+	if certain {
+		if err := layout.ReplaceFile(r.log.Env.Disk, r.log.Path(layout.OtherHistoryFile), nil); err != nil {
+			return err
+		}
+		r.stopped = true
+	}
+	return fmt.Errorf("%w: it ends before offset %d", partition.ErrOtherHistory, r.next())
+}
+
+// isOwnConfig reports whether settings that were just read are known to be those of a copied topic. By name, they may be
+// those of a new topic, and compact the old copy. So new settings count only after each partition has been compared again.
+func (m *Mirror) isOwnConfig(name string, t topic, settings map[string]string) bool {
+	if !isByName(t.Topic) {
+		return true
+	}
+	before, known := m.seenConfigs.Swap(name, settings)
+	own := known && t.replicas != nil && maps.Equal(before.(map[string]string), settings)
+	changed := !own
+	for _, r := range t.replicas {
+		r.mu.Lock()
+		if changed && r.fetcher != nil {
+			r.forgetComparison()
+			r.fetcher.notice(r)
+		}
+		own = own && r.verified
+		r.mu.Unlock()
+	}
+	return own
+}
+
+func isByName(t cluster.Topic) bool {
+	return !slices.ContainsFunc(t.Leaders, func(l cluster.Leader) bool { return l.Epoch != noEpoch }) && (len(t.Leaders) > 0 || strings.HasPrefix(t.ID, madeUp))
+}

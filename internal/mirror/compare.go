@@ -27,12 +27,12 @@ const (
 func (r *replica) compareAgain() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.comparison = notCompared
+	r.forgetComparison()
 }
 
-// compareNext makes the next records wait for a comparison, too. The caller must hold mu.
-func (r *replica) compareNext() {
-	if r.comparison = notCompared; r.highWatermark > r.next() {
+// forgetComparison begins the comparison anew. The caller must hold mu.
+func (r *replica) forgetComparison() {
+	if r.comparison, r.verified = notCompared, false; r.isByName() { // a new log may be just as long
 		r.comparison = comparing
 	}
 }

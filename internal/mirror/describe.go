@@ -145,7 +145,7 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 	}
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		t, c := meta.Topics[name], configs[name]
-		if t.Err != nil || t.ID != copied[name].ID {
+		if t.Err != nil || t.ID != copied[name].ID || c.Err == nil && !d.isOwnConfig(name, copied[name], settings[name]) {
 			delete(settings, name)
 			continue
 		}

@@ -36,8 +36,10 @@ func (r *replica) follow(a *cluster.Answer) error {
 		return nil
 	case outOfRange && a.LogStart > a.Asked.Offset:
 		return r.skip(a)
+	case r.isByName() && (outOfRange || a.HighWatermark < r.next()):
+		return r.shorter(outOfRange)
 	case outOfRange:
-		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, r.log.LastEpoch())
+		return fmt.Errorf("%w: it has no offset %d after leader epoch %d", partition.ErrOtherHistory, a.Asked.Offset, a.Asked.LastEpoch)
 	case a.Asked.Peek && (a.HighWatermark > a.Asked.Offset || len(a.Batches) > 0):
 		r.comparison = comparing
 		return nil

@@ -63,6 +63,8 @@ type Mirror struct {
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
 	failures failures
+	// seenConfigs has the settings that were read last, for the topics that are fetched by name.
+	seenConfigs sync.Map
 	// truncating is locked for reading during a truncation, and for writing while log start offsets are applied. An
 	// offset of the history before the truncation must not delete records of the one after it.
 	truncating sync.RWMutex

@@ -33,6 +33,8 @@ type replica struct {
 	leaderEpoch int32
 	confirmed   bool
 	comparison  comparison
+	// verified is set if a replica that fetches by name has found its last batch in the leader's log.
+	verified bool
 	// stopped is set for good if the comparison has failed, also in an earlier run.
 	stopped bool
 	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
@@ -81,8 +83,8 @@ func (r *replica) assign(f *fetcher, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.isFinished() && (leaderEpoch != r.leaderEpoch || f != r.fetcher && !time.Now().Before(r.retry)) {
-		r.moveTo(f)
 		r.leaderEpoch = leaderEpoch
+		r.moveTo(f)
 	}
 }
 
@@ -103,7 +105,9 @@ func (r *replica) moveTo(f *fetcher) {
 			concerned.notice(r)
 		}
 	}
-	r.fetcher, r.comparison = f, notCompared
+	if r.fetcher = f; !r.isFinished() || r.stopped {
+		r.forgetComparison()
+	}
 }
 
 // isFinished reports whether this run fetches no more records. The caller must hold mu.
@@ -173,11 +177,12 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 	}
 	from := r.next()
 	err := r.follow(a)
-	if a.Err == nil && r.comparison != comparing { // another history must not delete records
-		r.leaderStart.Store(a.LogStart)
+	sameHistory := a.Err == nil && r.comparison != comparing
+	if r.isByName() {
+		sameHistory = a.Err == nil && (err == nil || partition.IsFull(err)) && r.planComparison(a, from)
 	}
-	if r.isByName() && r.next() > from {
-		r.compareNext()
+	if sameHistory { // another history must not delete records
+		r.leaderStart.Store(a.LogStart)
 	}
 	if err == nil && r.onlyCompared(a, from) {
 		r.confirmed = true

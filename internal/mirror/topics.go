@@ -228,7 +228,7 @@ func (f *topicFollower) addConfigured(name string, t cluster.Topic, c cluster.To
 		return c.Err
 	}
 	settings := settingsFor(name, c)
-	if c.Err == nil {
+	if c.Err == nil && f.isOwnConfig(name, topic{Topic: t}, settings) {
 		if err := f.store.Configure(name, t.ID, settings); err != nil {
 			return err
 		}

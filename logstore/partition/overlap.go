@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cleaned"
 	"klogfs/logstore/layout"
 )
 
@@ -19,7 +20,7 @@ func (p *Log) RemoveOverlap(f *Fetched) error {
 	if err != nil {
 		return err
 	}
-	if leaders.LastOffset() != last || own != nil && !mayBeSame(own, leaders) {
+	if leaders.LastOffset() != last || own != nil && !cleaned.MayBeSame(own, leaders, p.Env.Config.Load().Compact) {
 		if err := layout.ReplaceFile(p.Env.Disk, p.Path(layout.OtherHistoryFile), nil); err != nil {
 			return err
 		}
@@ -57,13 +58,4 @@ func (p *Log) headerAt(last int64) (found *batch.Header, err error) {
 		}
 	}
 	return found, w.IOErr
-}
-
-// mayBeSame reports whether two batches with the same last offset are equal, except for what a cleaner changes.
-func mayBeSame(a, b *batch.Header) bool {
-	if a.Magic != batch.Magic || b.Magic != batch.Magic {
-		return true // a cleaner converts old formats
-	}
-	cleaned := func(h *batch.Header) bool { return h.Count <= h.LastOffsetDelta || h.Attributes.HasDeleteHorizon() }
-	return a.BaseOffset == b.BaseOffset && a.PartitionLeaderEpoch == b.PartitionLeaderEpoch && (a.CRC == b.CRC || cleaned(a) || cleaned(b))
 }

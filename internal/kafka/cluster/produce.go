@@ -21,7 +21,7 @@ func (c *Client) NewProducer(ctx context.Context, r Replica) (id int64, epoch in
 	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code { // the user may write to no topic, or lacks IdempotentWrite
 		return 0, 0, c.deniedTopic("Write", r.Topic)
 	}
-	return resp.ProducerID, resp.ProducerEpoch, kerr.ErrorForCode(resp.ErrorCode)
+	return resp.ProducerID, resp.ProducerEpoch, codeError(resp.ErrorCode)
 }
 
 // Produce appends one record batch with acks=all, and returns its base offset, or −1 if that is unknown.
@@ -50,6 +50,6 @@ func NotAppended(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.As(err, new(*login.Error)) {
 		return true
 	}
-	refusals := []error{ErrDenied, ErrTooLarge, ErrInvalidRecord, ErrInvalidTopic, ErrSequence, kerr.NotEnoughReplicas}
+	refusals := []error{ErrDenied, ErrTooLarge, ErrInvalidRecord, ErrInvalidTopic, ErrSequence, ErrUnsupported, kerr.NotEnoughReplicas}
 	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }

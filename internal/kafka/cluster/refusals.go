@@ -40,6 +40,7 @@ var refusals = map[error]error{
 	kerr.InvalidTopicException: ErrInvalidTopic, kerr.TopicAlreadyExists: ErrTopicExists,
 	kerr.InvalidConfig: ErrInvalidConfig, kerr.InvalidPartitions: ErrInvalidConfig, kerr.InvalidReplicationFactor: ErrInvalidConfig,
 	kerr.PolicyViolation: ErrPolicy, kerr.TopicDeletionDisabled: ErrPolicy,
+	kerr.UnsupportedForMessageFormat: ErrUnsupported, kerr.UnsupportedVersion: ErrUnsupported,
 	kerr.GroupIDNotFound: ErrUnknownGroup,
 	kerr.UnknownMemberID: ErrActiveGroup, kerr.NonEmptyGroup: ErrActiveGroup, kerr.GroupSubscribedToTopic: ErrActiveGroup,
 	kerr.RebalanceInProgress: ErrActiveGroup, kerr.IllegalGeneration: ErrActiveGroup, kerr.StaleMemberEpoch: ErrActiveGroup,

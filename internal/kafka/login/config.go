@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"klogfs/internal/base/usertext"
@@ -48,19 +49,20 @@ func (c *credentials) kind() string {
 
 // Options add to a file.
 type Options struct {
-	// Protocol is the default of security.protocol.
-	Protocol string
 	// Tunnel gets what the file says about the way to the servers, unless it has that already. It may be nil.
 	Tunnel *tunnel.Tunnel
 	// Log gets warnings about renewals. The default discards them.
 	Log *slog.Logger
+
+	// rotated outlasts the renewals.
+	rotated *sync.Map
 }
 
 // Config reads the certificates and keys that the file refers to. It ignores properties that only tune a client. Its
 // errors never contain a password.
 func (f *File) Config(opts Options) (c Config, err error) {
 	opts.Tunnel, opts.Log = cmp.Or(opts.Tunnel, &tunnel.Tunnel{}), cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
-	c.file, c.Tunnel = f, opts.Tunnel
+	c.file, c.Tunnel, opts.rotated = f, opts.Tunnel, &sync.Map{}
 	var kind string
 	c.renewed, err = NewRenewed(f, isForBrokers, func(p Properties) (*credentials, error) {
 		fresh, warnings, err := newCredentials(p, opts)
@@ -68,6 +70,9 @@ func (f *File) Config(opts Options) (c Config, err error) {
 		case err != nil:
 			return nil, err
 		case kind == "":
+			if f != nil && strings.HasSuffix(f.protocol, "SSL") && fresh.tls == nil {
+				warnings = append(warnings, "security.protocol: turns TLS off, although the address begins with "+f.protocol+"://")
+			}
 			kind, c.Warnings = fresh.kind(), strings.Join(append(p.warnings(), warnings...), "\n")
 			return fresh, c.apply(p)
 		case kind != fresh.kind():
@@ -108,7 +113,7 @@ func (f *File) ReadsCommitted() (bool, error) {
 
 func newCredentials(p Properties, opts Options) (_ *credentials, warnings []string, err error) {
 	var useTLS, useSASL bool
-	protocol := strings.ToUpper(cmp.Or(p["security.protocol"], opts.Protocol))
+	protocol := strings.ToUpper(p["security.protocol"])
 	switch protocol {
 	case "", "PLAINTEXT":
 	case "SSL", "SASL_PLAINTEXT", "SASL_SSL":
@@ -132,6 +137,9 @@ func newCredentials(p Properties, opts Options) (_ *credentials, warnings []stri
 		}
 		warnings = append(warnings, c.tls.warnings()...)
 	}
+	if useSASL && p.First("sasl.mechanism", "sasl.mechanisms", jaasKey, "sasl.kerberos.service.name", "sasl.kerberos.keytab") == "" {
+		warnings = append(warnings, "sasl.mechanism: not set, so the default applies: GSSAPI, which is Kerberos")
+	}
 	if useSASL {
 		c.sasl, err = p.mechanism(opts)
 	}
@@ -148,16 +156,17 @@ func (c Config) current() *credentials {
 // ID returns the name that the client gives to brokers.
 func (c Config) ID() string { return cmp.Or(c.ClientID, "klogfs") }
 
-// Dial connects to a broker. With TLS, the connection has the method NetConn, and is verified for the address that was
-// given, wherever the tunnel leads.
+// Dial connects to a broker. With TLS, the connection has the method NetConn.
 func (c Config) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	secure := c.current().tls
-	conn, err := c.Tunnel.Dial(ctx, network, address)
-	if err != nil || secure == nil {
-		return conn, err
+	if secure == nil {
+		return c.Tunnel.Dial(ctx, network, address)
 	}
-	host, _, _ := net.SplitHostPort(address) // the tunnel has accepted it
-	return secure.client(ctx, conn, host)
+	conn, err := secure.dial(ctx, c.Tunnel, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
 }
 
 // User returns the SASL user, or else the subject of the client certificate, or else "".

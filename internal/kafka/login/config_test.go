@@ -134,7 +134,8 @@ func TestProtocolOfAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, err := f.Config(Options{Protocol: "SASL_SSL"}); err != nil || c.SASL() == nil || (c.current().tls != nil) != wantTLS {
+		c, err := f.WithProtocol("SASL_SSL").Config(Options{})
+		if err != nil || c.SASL() == nil || (c.current().tls != nil) != wantTLS || strings.Contains(c.Warnings, "turns TLS off") == wantTLS {
 			t.Errorf("%q: got %+v, %v", text, c.current(), err)
 		}
 	}

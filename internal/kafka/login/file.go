@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -9,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"klogfs/internal/base/usertext"
 )
@@ -22,6 +22,15 @@ type File struct {
 	path, dir string
 	// first is the content at Open. A pipe can't be read again.
 	first text
+	// protocol is the default of security.protocol.
+	protocol string
+}
+
+// WithProtocol returns the file with a default for security.protocol.
+func (f *File) WithProtocol(protocol string) *File {
+	with := *cmp.Or(f, &File{})
+	with.protocol = protocol
+	return &with
 }
 
 // text is the content of a file.
@@ -106,18 +115,6 @@ func readText(path string, parse func(string) (Properties, error)) (t text, _ er
 	return t, nil
 }
 
-// checkPrivate returns an error if another user than this one and root can change a file.
-func (t *text) checkPrivate() error {
-	path := usertext.ShellPath(t.path)
-	if owner := int(t.info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() {
-		return fmt.Errorf("runs only from a file that belongs to you or to root, but %s belongs to user %d: use a copy", path, owner)
-	}
-	if t.info.Mode()&0o022 != 0 {
-		return fmt.Errorf("runs only from a file that other users can't write: run chmod go-w %s", path)
-	}
-	return nil
-}
-
 // absolute returns a path that may be relative to a directory.
 func absolute(dir, path string) string {
 	if filepath.IsAbs(path) || dir == "" {
@@ -127,7 +124,9 @@ func absolute(dir, path string) string {
 }
 
 // Has reports whether the file sets one of some keys.
-func (f *File) Has(keys ...string) bool { return f != nil && f.first.values.First(keys...) != "" }
+func (f *File) Has(keys ...string) bool {
+	return f != nil && (f.first.values.First(keys...) != "" || f.protocol != "" && slices.Contains(keys, "security.protocol"))
+}
 
 // Value returns the value of the first of some keys that is set, or "".
 func (f *File) Value(keys ...string) (string, error) {
@@ -137,7 +136,7 @@ func (f *File) Value(keys ...string) (string, error) {
 
 // wrap adds the name of the file to an error.
 func (f *File) wrap(err error) error {
-	if err == nil || f == nil {
+	if err == nil || f == nil || f.Name == "" {
 		return err
 	}
 	return fmt.Errorf("%s: %w", f.Name, err)
@@ -150,7 +149,7 @@ func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error
 		return Properties{}, nil
 	}
 	t := f.first
-	if t.info.Mode().IsRegular() {
+	if t.info != nil && t.info.Mode().IsRegular() {
 		seen.add(f.path)
 		// At first the path needn't lead to the file any more, as with /dev/stdin for a shell's here-document.
 		if now, err := readText(f.path, parse); err == nil {
@@ -159,7 +158,10 @@ func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error
 			return nil, withoutPath(err)
 		}
 	}
-	p := maps.Clone(t.values)
+	p := Properties{}
+	if maps.Copy(p, t.values); p["security.protocol"] == "" && f.protocol != "" {
+		p["security.protocol"] = f.protocol
+	}
 	for _, key := range slices.Sorted(maps.Keys(p)) {
 		if !uses(key) {
 			continue

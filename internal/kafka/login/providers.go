@@ -12,6 +12,7 @@ import (
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/login/oauth"
 )
 
 // placeholder matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY} (KIP-297).
@@ -94,8 +95,8 @@ func (e *expansion) read(prefix, path string, parse func(string) (Properties, er
 
 // checkPrivate returns an error if other users can change the value.
 func (e *expansion) checkPrivate() (err error) {
-	for i := range e.sources {
-		err = cmp.Or(err, e.sources[i].checkPrivate())
+	for _, t := range e.sources {
+		err = cmp.Or(err, oauth.CheckPrivate(t.path, t.info))
 	}
 	return err
 }

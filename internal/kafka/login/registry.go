@@ -3,7 +3,9 @@ package login
 import (
 	"errors"
 	"maps"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // This file has what a schema registry takes over from the login to the brokers.
@@ -14,8 +16,7 @@ func (f *File) Inherited(brokers Config, opts Options) (Config, error) {
 	if brokers.renewed != nil && (brokers.file == f || !f.Has("security.protocol")) {
 		return brokers, nil
 	}
-	opts.Protocol = "SASL_SSL" // a file for the registry alone needn't have one
-	return f.Config(opts)
+	return f.WithProtocol("SASL_PLAINTEXT").Config(opts) // a file for the registry alone needn't have a protocol
 }
 
 // Password returns the user and the password of PLAIN or SCRAM.
@@ -34,15 +35,41 @@ func (c Config) Tokens() *Tokens {
 	return tokens
 }
 
-// RegistryTokens returns tokens for a registry alone. Its keys bearer.auth.* take precedence over those of the login.
-func (c Config) RegistryTokens(registry Properties, opts Options) (*Tokens, error) {
+// RegistryTokens returns a function that returns the tokens for a registry alone. Its keys bearer.auth.* take precedence over
+// those of the login, whose renewals it follows.
+func (c Config) RegistryTokens(registry Properties, opts Options) (func() *Tokens, error) {
+	var mu sync.Mutex
+	from := c.current().properties
+	tokens, err := withRegistry(from, registry).Tokens(opts)
+	return func() *Tokens {
+		mu.Lock()
+		defer mu.Unlock()
+		if now := c.current().properties; !maps.Equal(now, from) {
+			// The login was built from these properties, and has reported what is wrong with them.
+			if renewed, err := withRegistry(now, registry).Tokens(opts); err == nil {
+				from, tokens = now, renewed
+			}
+		}
+		return tokens
+	}, err
+}
+
+// withRegistry returns the properties of a login with those of a registry. If that has a client of its own, only the issuer
+// and the scope remain of the login.
+func withRegistry(login, registry Properties) Properties {
 	p := Properties{}
-	maps.Copy(p, c.current().properties)
+	for key, value := range login {
+		aboutIssuer := slices.Contains(endpointKeys, key) || slices.Contains(scopeKeys, key) || key == dirKey || key == oauthKey+"header.urlencode" ||
+			strings.HasPrefix(key, "https.") || strings.HasPrefix(key, jaas+"ssl.") || strings.HasPrefix(key, strimzi+"ssl.")
+		if aboutIssuer || registry["bearer.auth.client.id"] == "" {
+			p[key] = value
+		}
+	}
 	for key, value := range registry {
 		if rest, ok := strings.CutPrefix(key, "bearer.auth."); ok {
 			key = registryKey + rest
 		}
 		p[key] = value
 	}
-	return p.Tokens(opts)
+	return p
 }

@@ -55,7 +55,7 @@ func (p Properties) mechanism(opts Options) (mechanism, error) {
 		return p.mskLogin()
 	case name == "OAUTHBEARER":
 		return p.Tokens(opts)
-	case name == "GSSAPI", name == "" && p.First("sasl.kerberos.service.name", "sasl.kerberos.keytab", "sasl.kerberos.principal", jaas+"serviceName") != "":
+	case name == "GSSAPI", name == "" && p.First(slices.Concat(endpointKeys, []string{"sasl.username", "sasl.password", jaas + "password", commandKey})...) == "":
 		return p.kerberosLogin()
 	case name == "":
 		return nil, fmt.Errorf("%s: not set; set it to %s", key, supportedMechanisms)
@@ -127,7 +127,10 @@ func (p Properties) kerberosLogin() (mechanism, error) {
 		Service: cmp.Or(p.value("sasl.kerberos.service.name", jaas+"serviceName"), "kafka"),
 		Config:  cmp.Or(javaOption("java.security.krb5.conf"), os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"),
 		Keytab:  p.value("sasl.kerberos.keytab", jaas+"keyTab"), Cache: p[jaas+"ticketCache"],
-		Principal: p.value("sasl.kerberos.principal", jaas+"principal"),
+		Principal: p[jaas+"principal"],
+	}
+	if p["sasl.kerberos.keytab"] != "" { // otherwise librdkafka takes any ticket
+		s.Principal = p["sasl.kerberos.principal"]
 	}
 	s.UseKeytab = p["sasl.kerberos.keytab"] != "" || p.isTrue(jaas+"useKeyTab")
 	s.TryCache = p.isTrue(jaas + "useTicketCache")

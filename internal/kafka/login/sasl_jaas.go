@@ -22,11 +22,12 @@ const (
 )
 
 var (
-	jaasModule = lazy.Regexp(`^` + jaasSpace + `*` + jaasWord + jaasSpace + `+(?i:required|requisite|sufficient|optional)\b`)
-	jaasOption = lazy.Regexp(`^` + jaasSpace + `*(` + jaasValue + `)` + jaasSpace + `*=` + jaasSpace + `*(` + jaasValue + `)`)
-	jaasEnd    = lazy.Regexp(`^` + jaasSpace + `*;` + jaasSpace + `*`)
-	jaasClient = lazy.Regexp(`(?:^|[\s;])KafkaClient` + jaasSpace + `*\{((?:` + jaasSpace + `|` + jaasValue + `|=)*;)`)
-	jaasEscape = lazy.Regexp(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
+	jaasModule  = lazy.Regexp(`^` + jaasSpace + `*` + jaasWord + jaasSpace + `+(?i:required|requisite|sufficient|optional)\b`)
+	jaasOption  = lazy.Regexp(`^` + jaasSpace + `*(` + jaasValue + `)` + jaasSpace + `*=` + jaasSpace + `*(` + jaasValue + `)`)
+	jaasEnd     = lazy.Regexp(`^` + jaasSpace + `*;` + jaasSpace + `*`)
+	jaasComment = lazy.Regexp(`("(?:[^"\\]|\\.)*")|//.*|/\*(?:[^*]|\*+[^*/])*\*+/`) // or else a string, which stays
+	jaasClient  = lazy.Regexp(`(?:^|[\s;])KafkaClient` + jaasSpace + `*\{((?:` + jaasSpace + `|` + jaasValue + `|=)*;)`)
+	jaasEscape  = lazy.Regexp(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
 )
 
 // addJAAS adds the options of sasl.jaas.config. Like Kafka's tools, it otherwise reads the file that KAFKA_OPTS names.
@@ -40,7 +41,7 @@ func (p Properties) addJAAS(seen *stamps) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if m := jaasClient().FindSubmatch(text); m != nil { // a broker's file has none
+		if m := jaasClient().FindSubmatch(jaasComment().ReplaceAll(text, []byte("$1"))); m != nil { // a broker's file has none
 			p[jaasKey] = string(m[1])
 		}
 	}

@@ -113,7 +113,7 @@ const useCommand = "set " + commandKey + " to a program that prints a token"
 
 func (p Properties) tokenSource(opts Options) (oauth.Source, error) {
 	endpoint := p.First(endpointKeys...)
-	if p[commandKey] != "" && p[registryKey+"client.id"] == "" { // the same file can have a class for Kafka's tools
+	if p[commandKey] != "" { // the same file can have a class for Kafka's tools
 		return p.tokenCommand()
 	}
 	err := p.checkHandlers(useCommand, "OAuthBearerLoginCallbackHandler", "JaasClientOauthLoginCallbackHandler",

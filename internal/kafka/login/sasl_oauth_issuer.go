@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login/keystore"
 	"klogfs/internal/kafka/login/oauth"
-	"klogfs/internal/kafka/tunnel"
 )
 
 // The names of the settings in each dialect. The first that is set counts.
@@ -40,7 +39,7 @@ func (p Properties) tokenIssuer(key string, opts Options) (oauth.Source, error) 
 	}
 	i := &oauth.Issuer{
 		URL: u, ClientID: p.value(clientIDKeys...), Secret: p.value(secretKeys...), URLEncode: p.isTrue(oauthKey + "header.urlencode"),
-		Form: url.Values{}, Fresh: map[string]func() (string, error){},
+		Form: url.Values{}, Fresh: map[string]func() (string, error){}, Rotated: cmp.Or(opts.rotated, &sync.Map{}),
 	}
 	for name, value := range map[string]string{"scope": p.value(scopeKeys...), "audience": p[strimzi+"audience"]} {
 		if value != "" {
@@ -60,15 +59,6 @@ func (p Properties) tokenIssuer(key string, opts Options) (oauth.Source, error) 
 	}
 	i.Transport = secure.Transport(u.Hostname(), through)
 	return i.Token, p.setGrant(i)
-}
-
-// Transport returns the way to an HTTP server. Unless the tunnel has a proxy, it takes one from the environment.
-func (t *TLS) Transport(host string, through *tunnel.Tunnel) *http.Transport {
-	transport := &http.Transport{DialContext: through.Dial, TLSClientConfig: t.For(host), MaxResponseHeaderBytes: 1 << 20}
-	if !through.HasProxy() {
-		transport.Proxy = http.ProxyFromEnvironment
-	}
-	return transport
 }
 
 // issuerTLS returns the settings for the token endpoint. As in all dialects, those for the brokers don't apply.

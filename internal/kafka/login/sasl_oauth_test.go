@@ -168,6 +168,7 @@ func TestTokenErrors(t *testing.T) {
 		{at("file:/missing"), "token.endpoint.url: no such file", false},
 		{command + "missing-program secret", "missing-program can't be started: executable file not found", false},
 		{command + script, "run chmod go-w", false},
+		{command + "env A=1 sh -e " + script, "run chmod go-w", false},
 		{command + "echo two secret words", "must be one word", false},
 		{command + "echo '{secret'", "must be a token, or JSON", false},
 		{command + "true", "the token is empty", false},
@@ -205,5 +206,16 @@ func TestCommandOnlyFromPrivateFiles(t *testing.T) {
 	}
 	if _, err := readConfig(name); err == nil || !strings.Contains(err.Error(), "belongs to user 1234") {
 		t.Errorf("got %v for another user's file", err)
+	}
+}
+
+func TestRefreshTokenOutlastsRenewal(t *testing.T) {
+	issuer := logintest.NewIssuer(t)
+	text := withStrimzi + `oauth.token.endpoint.uri="` + issuer.TokenURL + `" oauth.refresh.token=a;`
+	c := mustReadConfig(t, text)
+	sentToken(t, c)
+	fixture.WriteFile(t, c.file.Name, []byte(text+"\n# changed"))
+	if sentToken(t, c); issuer.Requests()[1].Form.Get("refresh_token") != "refresh-1" {
+		t.Errorf("got the requests %+v", issuer.Requests())
 	}
 }

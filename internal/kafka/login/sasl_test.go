@@ -48,7 +48,7 @@ func TestSCRAM(t *testing.T) {
 
 func TestSASLErrors(t *testing.T) {
 	for name, tt := range map[string]struct{ text, want string }{
-		"no mechanism":      {"", "sasl.mechanism: not set"},
+		"no mechanism":      {"sasl.password=secret", "sasl.mechanism: not set"},
 		"unknown mechanism": {"sasl.mechanism=secret", "sasl.mechanism: must be"},
 		"no password":       {plainKcat, "security.protocol: SASL needs"},
 		"two passwords":     {plainJAAS + ";\nsasl.password=secret", "sasl.password: conflicts"},
@@ -94,7 +94,7 @@ func firstMessage(t *testing.T, c Config) string {
 
 func TestJAASFile(t *testing.T) {
 	t.Setenv("KAFKA_OPTS", "-Xmx1g -Djava.security.auth.login.config="+writeConfig(t, "KafkaServer { M required username=broker password=b; };\r\n"+
-		"// for tools\r\nKafkaClient {\r\n  a.PlainLoginModule required // }\r\n  username=\"ann\"\r\n  password=\"};\";\r\n};\r\n"))
+		"/* KafkaClient { M required username=old password=b; }; */ // for tools\r\nKafkaClient {\r\n  a.PlainLoginModule required // }\r\n  username=\"ann\"\r\n  password=\"};\";\r\n};\r\n"))
 	if got := firstMessage(t, mustReadConfig(t, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN")); got != "\x00ann\x00};" {
 		t.Errorf("got %q", got)
 	}

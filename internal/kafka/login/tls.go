@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login/keystore"
+	"klogfs/internal/kafka/tunnel"
 )
 
 // These properties provide the trusted certificates, the client's private key and the client's
@@ -106,8 +108,13 @@ func (t *TLS) choose(request *tls.CertificateRequestInfo) *tls.Certificate {
 	return &t.chains[max(fits, 0)]
 }
 
-// client secures a connection, or closes it.
-func (t *TLS) client(ctx context.Context, plain net.Conn, host string) (net.Conn, error) {
+// dial returns a connection that is verified for an address, wherever the tunnel leads.
+func (t *TLS) dial(ctx context.Context, through *tunnel.Tunnel, network, address string) (*secureConn, error) {
+	plain, err := through.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	host, _, _ := net.SplitHostPort(address) // the tunnel has accepted it
 	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(10*time.Second))
 	defer cancel()
 	config, c := t.For(host), &secureConn{}
@@ -121,6 +128,23 @@ func (t *TLS) client(ctx context.Context, plain net.Conn, host string) (net.Conn
 		return nil, c.explain(err)
 	}
 	return c, nil
+}
+
+// Transport returns the way to an HTTP server. Unless the tunnel has a proxy, it takes one from the environment.
+func (t *TLS) Transport(host string, through *tunnel.Tunnel) *http.Transport {
+	transport := &http.Transport{DialContext: through.Dial, TLSClientConfig: t.For(host), MaxResponseHeaderBytes: 1 << 20}
+	// The first hop may be a proxy, which has a name of its own.
+	transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := t.dial(ctx, through, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return conn.Conn, nil
+	}
+	if !through.HasProxy() {
+		transport.Proxy = http.ProxyFromEnvironment
+	}
+	return transport
 }
 
 // secureConn explains the alerts of a server. With TLS 1.3, one about the client's certificate comes after the handshake.

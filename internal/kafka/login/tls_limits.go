@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"klogfs/internal/base/lazy"
 )
 
 // unsupportedTLSKeys restrict or replace a part of TLS in ways that klogfs can't follow. They may name the usual parts.
@@ -92,24 +90,46 @@ func offeredSuites() []*tls.CipherSuite {
 	return append(tls.CipherSuites(), older...)
 }
 
-var (
-	// toOpenSSL turns Java's name of a suite of TLS 1.2 into OpenSSL's.
-	toOpenSSL = strings.NewReplacer("TLS_RSA_WITH_", "", "TLS_", "", "WITH_", "", "CBC_", "", "AES_", "AES", "POLY1305_SHA256", "POLY1305", "_", "-")
-	// harmlessWords matches OpenSSL's words for all strong suites, and those that exclude only weak ones.
-	harmlessWords = lazy.Regexp(`^(?:HIGH|MEDIUM|DEFAULT|ALL|@STRENGTH|!(?:[AE]?NULL|MD5|RC4|3?DES|EXP|EXPORT|LOW|MEDIUM|PSK|SRP|DSS|ADH))$`)
-)
+// toOpenSSL turns Java's name of a suite of TLS 1.2 into OpenSSL's.
+var toOpenSSL = strings.NewReplacer("TLS_RSA_WITH_", "", "TLS_", "", "WITH_", "", "CBC_", "", "AES_", "AES", "POLY1305_SHA256", "POLY1305", "_", "-")
+
+// suiteClasses has OpenSSL's words for several suites, with a pattern for Java's names. Its other words are for suites that
+// klogfs doesn't have.
+var suiteClasses = map[string]string{
+	"ALL": "", "HIGH": "", "DEFAULT": "", "TLSV1.2": "GCM|CHACHA", "TLSV1": "CBC", "TLSV1.0": "CBC", "SSLV3": "CBC", "CBC": "CBC",
+	"ECDHE": "ECDHE", "EECDH": "ECDHE", "ECDH": "ECDHE", "KECDHE": "ECDHE", "KEECDH": "ECDHE", "RSA": "TLS_RSA", "KRSA": "TLS_RSA",
+	"ARSA": "_RSA", "ECDSA": "ECDSA", "AECDSA": "ECDSA", "AES": "AES", "AES128": "AES_128", "AES256": "AES_256", "AESGCM": "GCM",
+	"CHACHA20": "CHACHA20", "SHA": "CBC", "SHA1": "CBC",
+}
+
+// isListed reports whether a list has a suite, by name or in OpenSSL's syntax: A+B means both, and ! or - removes.
+func isListed(list []string, suite string) (listed bool) {
+	for _, item := range list {
+		words := strings.Split(strings.TrimLeft(item, "!-"), "+")
+		matches := !slices.ContainsFunc(words, func(word string) bool {
+			class, isClass := suiteClasses[word]
+			inClass := isClass && slices.ContainsFunc(strings.Split(class, "|"), func(part string) bool { return strings.Contains(suite, part) })
+			return !inClass && word != suite && word != toOpenSSL.Replace(suite)
+		})
+		if matches && item[0] == '!' {
+			return false
+		} else if matches {
+			listed = item[0] != '-'
+		}
+	}
+	return listed || len(list) == 0
+}
 
 // setCipherSuites ignores suites that crypto/tls doesn't have: the result is never weaker than the list. Java's names
 // also limit TLS 1.3, and OpenSSL's don't.
 func (p Properties) setCipherSuites(t *TLS) error {
 	const key = "ssl.cipher.suites"
-	names, config := slices.DeleteFunc(p.list(key), harmlessWords().MatchString), t.limits
+	names, config := p.list(key), t.limits
 	isJava := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "TLS_") })
 	var versions []uint16
 	for _, suite := range offeredSuites() {
 		version := slices.Max(suite.SupportedVersions)
-		listed := len(names) == 0 || slices.Contains(names, suite.Name) || slices.Contains(names, toOpenSSL.Replace(suite.Name))
-		if listed && version >= config.MinVersion && (config.MaxVersion == 0 || version <= config.MaxVersion) {
+		if isListed(names, suite.Name) && version >= config.MinVersion && (config.MaxVersion == 0 || version <= config.MaxVersion) {
 			config.CipherSuites, versions = append(config.CipherSuites, suite.ID), append(versions, version)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"klogfs/internal/kafka/tunnel"
 	"klogfs/internal/test/fixture"
 )
 
@@ -95,13 +95,13 @@ func handshake(t *testing.T, config *TLS, host string, server *tls.Config) error
 			conn.Close()
 		}
 	}()
-	plain, err := net.Dial("tcp", listener.Addr().String())
-	if err != nil {
+	var through tunnel.Tunnel
+	if err := through.AddRoute(host + "=" + listener.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
-	defer plain.Close()
-	conn, err := config.client(t.Context(), plain, host)
+	conn, err := config.dial(t.Context(), &through, "tcp", host+":1")
 	if err == nil {
+		defer conn.Close()
 		_, err = conn.Read(make([]byte, 1))
 	}
 	return err
@@ -223,7 +223,12 @@ func TestTLSLimits(t *testing.T) {
 		t.Errorf("OpenSSL's names give %+v", got)
 	}
 	mustReadTLS(t, "ssl.cipher.suites=HIGH:!aNULL:!MD5\nssl.provider=SunJSSE\nssl.providers=default,legacy")
-	checkTLSError(t, "ssl.cipher.suites=HIGH:!SHA1", "ssl.cipher.suites: has no suite")
+	for list, want := range map[string]int{"ECDHE+AESGCM:ECDHE+CHACHA20": 6, "ECDHE:!SHA1:-aRSA:@SECLEVEL=2": 3} {
+		if got := mustReadTLS(t, "ssl.cipher.suites="+list).limits.CipherSuites; len(got) != want {
+			t.Errorf("%s has the suites %x, want %d", list, got, want)
+		}
+	}
+	checkTLSError(t, "ssl.cipher.suites=DHE:RC4", "ssl.cipher.suites: has no suite")
 	checkTLSError(t, "ssl.engine.factory.class=a.B", "ssl.engine.factory.class: not supported")
 }
 

@@ -112,11 +112,9 @@ func (r *settingsReader) applyTokens(s *settings, p login.Properties, inherit bo
 	}
 	s.tokens, s.identity = brokers.Tokens, p["bearer.auth.client.id"]
 	if p.First(ownClientKeys...) != "" {
-		own, err := brokers.RegistryTokens(p, r.loginOptions())
-		s.tokens = func() *login.Tokens { return own }
-		return err
+		s.tokens, err = brokers.RegistryTokens(p, r.loginOptions())
 	}
-	return nil
+	return err
 }
 
 // loggedIn sends the requests to one URL with the present credentials, and limits the size of responses.
@@ -131,7 +129,7 @@ func (l loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 	maps.Copy(r.Header, s.header)
 	switch user := s.urls[l.index].User; {
 	case s.tokens != nil:
-		token, err := s.tokens().Get(r.Context())
+		token, err := s.tokens().GetSoon(r.Context())
 		if err != nil {
 			return nil, outagef("gets no token: %v", err)
 		}

@@ -30,9 +30,10 @@ func TestTokens(t *testing.T) {
 		text, client, pool string
 		requests           int
 	}{
-		"shared":              {inherit, "ann", "pool-1", 1},
-		"the brokers' issuer": {inherit + own, "registry", "pool-1", 2},
-		"its own":             {"bearer.auth.credentials.source=OAUTHBEARER\nbearer.auth.issuer.endpoint.url=" + issuer.TokenURL + "\n" + own, "registry", "", 2},
+		"shared":                 {inherit, "ann", "pool-1", 1},
+		"the brokers' issuer":    {inherit + own, "registry", "pool-1", 2},
+		"not the brokers' token": {inherit + own + "klogfs.oauth.command=echo a", "registry", "pool-1", 1},
+		"its own":                {"bearer.auth.credentials.source=OAUTHBEARER\nbearer.auth.issuer.endpoint.url=" + issuer.TokenURL + "\n" + own, "registry", "", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := openFile(t, issuer.Properties("ann")+"sasl.oauthbearer.extensions=identityPoolId=pool-1\nschema.registry.url="+url+"\n"+tt.text)

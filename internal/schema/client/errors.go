@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -61,7 +61,10 @@ func explain(err error) *failure {
 		return explainStatus(r.StatusCode)
 	}
 	if refused, ok := errors.AsType[*login.Error](err); ok {
-		return explainCertificate(cmp.Or(refused.Certificate, error(refused)))
+		if refused.Certificate == nil {
+			return outagef("can't be used: %s", strings.ReplaceAll(refused.Error(), " ssl.", " "+prefix+"ssl."))
+		}
+		return explainCertificate(refused.Certificate)
 	}
 	if blocked, ok := errors.AsType[*tunnel.Error](err); ok {
 		return outagef("is unreachable: %v", blocked)

@@ -66,7 +66,7 @@ func (r *settingsReader) read(file login.Properties) (*settings, error) {
 	}
 	for _, u := range s.urls {
 		transport := s.tls.Transport(u.Hostname(), r.Brokers.Tunnel)
-		// The transport keeps connecting after a request has timed out.
+		// The transport keeps connecting through a proxy after a request has timed out.
 		transport.IdleConnTimeout, transport.TLSHandshakeTimeout = 30*time.Second, 2*timelimit.Of(requestTimeout)
 		s.transports = append(s.transports, transport)
 	}

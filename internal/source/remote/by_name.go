@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cleaned"
 	"klogfs/internal/kafka/cluster"
 )
 
@@ -19,44 +20,50 @@ func (t *Topic) is(found cluster.Topic, partitions int) bool {
 	return found.ID == t.id && (t.id != "" || len(found.Leaders) >= partitions)
 }
 
-// checkNotShorter returns ErrDeleted if a leader's log ends before the end that was known when it was asked.
-func (p *Partition) checkNotShorter(r cluster.Replica, known, end int64) error {
+// checkNotShorter returns ErrDeleted if a leader's log ends before the end that was known when it was asked. After an
+// election, the high watermark of an old broker may only lag, so a fetch has the last word.
+func (p *Partition) checkNotShorter(ctx context.Context, r cluster.Replica, known, end int64) error {
 	if r.LeaderEpoch >= 0 || end >= known {
 		return nil
 	}
-	return p.replaced()
+	_, err := p.s.fetchFrom(ctx, r, known, 1, 0)
+	if errors.Is(err, cluster.ErrOutOfRange) {
+		return p.replaced()
+	}
+	return err
 }
 
-// checkNewest returns ErrDeleted if the leader no longer has the newest batch that was fetched. It leaves out topics that
-// may be compacted: their batches change, but aren't cached for long.
-func (p *Partition) checkNewest(ctx context.Context) error {
-	log := p.state()
+// needsComparison reports whether it is time to look for the newest batch that was fetched.
+func (l *logState) needsComparison() bool {
+	return l.epoch < 0 && l.newest.EndOffset > l.start && time.Since(l.compared) >= endAge
+}
+
+// checkNewest returns ErrDeleted if the leader has another batch in place of the newest one that was fetched. It must be called
+// before the cache is used, and after each fetch. If the batch was deleted or compacted, it can't tell.
+func (p *Partition) checkNewest(ctx context.Context, r cluster.Replica) error {
+	log, asked := p.state(), time.Now()
+	if !log.needsComparison() {
+		return nil
+	}
 	last := log.newest.EndOffset - 1
-	if log.epoch >= 0 || last < log.start || time.Since(log.compared) < endAge {
-		return nil
-	}
-	if c := p.topic.freshSettings(ctx); !c.known || c.Compact {
-		return nil
-	}
-	return p.ask(ctx, func(ctx context.Context, r cluster.Replica) error {
-		asked := time.Now()
-		f, err := p.s.fetchFrom(ctx, r, last, 1, fetchWait)
-		if errors.Is(err, cluster.ErrOutOfRange) { // retention has just deleted it
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		h, err := batch.ParseHeader(f.Batches)
-		if err != nil {
-			return errNoRecords(r)
-		}
-		if h.CRC != log.newestCRC || h.LastOffset() != last {
+	f, err := p.s.fetchFrom(ctx, r, last, 1, 0)
+	if errors.Is(err, cluster.ErrOutOfRange) {
+		start, _, err := p.s.client.ListOffset(ctx, r, cluster.Earliest)
+		if err == nil && start <= last {
 			return p.replaced()
 		}
-		p.update(r, func(l *logState) { l.compared = asked })
-		return nil
-	})
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	c := p.topic.settings()
+	if h, err := batch.ParseHeader(f.Batches); err == nil && h.BaseOffset <= last &&
+		(h.LastOffset() != last || !cleaned.MayBeSame(&log.newestHeader, &h, !c.known || c.Compact)) {
+		return p.replaced()
+	}
+	p.update(r, func(l *logState) { l.compared = asked })
+	return nil
 }
 
 func (p *Partition) replaced() error {

@@ -6,6 +6,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
 
@@ -44,4 +45,22 @@ func TestReplacedByName(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestNoMixByName fetches a later record of a new log, without an open that would compare.
+func TestNoMixByName(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		c.topicID, c.epoch, c.config = "", -1, nil
+		c.add(batch.BuilderOptions{}, 1, "old")
+		p := c.open(t, source.Options{CacheBytes: 1 << 20})
+		for _, want := range []error{nil, logstore.ErrDeleted} {
+			if _, _, err := p.Fetch(t.Context(), c.end()-1, 1); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+			c.log = nil
+			c.add(batch.BuilderOptions{}, 1, "new")
+			c.add(batch.BuilderOptions{}, 1, "newer")
+		}
+	})
 }

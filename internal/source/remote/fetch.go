@@ -81,6 +81,9 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		return p.outOfRange(ctx, offset)
 	}
+	if err == nil && len(f.Batches) > 0 {
+		err = p.checkNewest(ctx, r)
+	}
 	if err != nil {
 		return extent{}, err
 	}
@@ -106,7 +109,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		l.raiseEnd(c.next)
 		l.perOffset = float64(c.size) / float64(max(c.next-c.from, 1))
 		if c.next > l.newest.EndOffset {
-			l.newest, l.newestCRC = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last.CRC
+			l.newest, l.newestHeader = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last
 		}
 	})
 	if !current {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -58,10 +59,10 @@ type logState struct {
 	validated time.Time
 	// newest is the leader epoch and the end of the last batch that was fetched.
 	newest cluster.EpochEnd
-	// newestCRC is its checksum, and compared when checkNewest last found it.
-	newestCRC  uint32
-	compared   time.Time
-	truncation *partition.Truncation
+	// newestHeader is its header, and compared when checkNewest last found nothing wrong.
+	newestHeader batch.Header
+	compared     time.Time
+	truncation   *partition.Truncation
 	// truncations has the End of each truncation so far.
 	truncations []int64
 	// perOffset is how many bytes of the log the last fetch has returned for each offset, 0 before the first.
@@ -229,7 +230,7 @@ func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		before := p.state()
 		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err == nil && at == cluster.Latest {
-			err = p.checkNotShorter(r, before.end, offset)
+			err = p.checkNotShorter(ctx, r, before.end, offset)
 		}
 		if err != nil {
 			return err
@@ -262,8 +263,8 @@ func (p *Partition) Bounds(ctx context.Context) (start, end int64, err error) {
 		})
 	}
 	exists := p.topic.verify(ctx)
-	if err = cmp.Or(g.Wait(), exists); err == nil {
-		err = p.checkNewest(ctx)
+	if err = cmp.Or(g.Wait(), exists); err == nil && new(p.state()).needsComparison() {
+		err = p.ask(ctx, p.checkNewest)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

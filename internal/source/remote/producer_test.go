@@ -224,7 +224,7 @@ func TestWithoutIdempotence(t *testing.T) {
 		c := newFakeCluster()
 		c.noProducer = refusal
 		p := c.open(t, source.Options{})
-		c.change(func() { c.after = failWith(kerr.NetworkException) })
+		c.change(func() { c.epoch, c.after = c.epoch+1, failWith(kerr.NetworkException) }) // the known leader is outdated
 		if err := write(t.Context(), p, "lost answer\n"); !errors.Is(err, produce.ErrUnconfirmed) {
 			t.Errorf("%v: got %v", refusal, err)
 		}

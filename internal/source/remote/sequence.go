@@ -26,6 +26,8 @@ type sequence struct {
 	timestamp int64
 	// tooFew is when the leader last had too few replicas for it.
 	tooFew time.Time
+	// refused is when the cluster last refused an idempotent producer, and stored when it last took a batch.
+	refused, stored time.Time
 }
 
 // begin makes a batch the current one. Too few replicas give EAGAIN, after which some programs write the same again
@@ -48,16 +50,31 @@ func (s *sequence) restart() {
 	s.next.Epoch, s.next.BaseSequence, s.unconfirmed = s.next.Epoch+1, 0, false
 }
 
+// register gets a producer ID. If the cluster refuses that, writing itself may still be allowed. Then a batch can't be sent
+// twice, so after a pause or a failure, register first makes sure that the broker still leads.
+func (s *sequence) register(ctx context.Context, p *Partition, r cluster.Replica) error {
+	if time.Since(s.refused) > time.Minute {
+		id, epoch, err := p.s.client.NewProducer(ctx, r)
+		if !errors.Is(err, cluster.ErrUnsupported) && !errors.Is(err, cluster.ErrDenied) {
+			s.next, s.registered = batch.Producer{ID: id, Epoch: epoch}, err == nil
+			return err
+		}
+		s.refused = time.Now()
+	}
+	s.next = batch.Producer{ID: -1, Epoch: -1, BaseSequence: -1}
+	if time.Since(s.stored) < endAge {
+		return nil
+	}
+	if _, _, err := p.s.client.ListOffset(ctx, r, cluster.Latest); isTemporary(err) {
+		return err
+	}
+	return nil // the batch will get the error that counts
+}
+
 // produce sends the current batch once.
 func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica, b []byte, count int32) error {
 	if !s.registered {
-		id, epoch, err := p.s.client.NewProducer(ctx, r)
-		switch {
-		case err == nil:
-			s.next, s.registered = batch.Producer{ID: id, Epoch: epoch}, true
-		case errors.Is(err, cluster.ErrUnsupported), errors.Is(err, cluster.ErrDenied): // writing itself may be allowed
-			s.next = batch.Producer{ID: -1, Epoch: -1, BaseSequence: -1}
-		default:
+		if err := s.register(ctx, p, r); err != nil {
 			return err
 		}
 	}
@@ -65,8 +82,11 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 	offset, err := p.s.client.Produce(ctx, r, b)
 	switch {
 	case err != nil && !s.registered && !cluster.NotAppended(err): // another attempt could store the batch twice
-		s.unconfirmed = true
+		s.unconfirmed, s.stored = true, time.Time{}
 		return fmt.Errorf("%s, and the cluster allows no idempotent producer", err.Error())
+	case errors.Is(err, cluster.ErrUnsupported) && s.registered && !s.unconfirmed: // as for a topic with an old message format
+		s.registered, s.refused = false, time.Now()
+		return fmt.Errorf("%s: %w", err.Error(), errAgain)
 	case errors.Is(err, cluster.ErrSequence): // the leader has lost or forgotten earlier batches, so it has none after them
 		s.restart()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)
@@ -78,7 +98,7 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 		return err
 	}
 	s.next.BaseSequence = (s.next.BaseSequence + count) & math.MaxInt32
-	s.unconfirmed, s.records = false, nil
+	s.unconfirmed, s.records, s.stored = false, nil, time.Now()
 	p.s.producedBatches.Add(1)
 	if offset >= 0 && !r.Committed { // files that are open see the records at once
 		p.update(r, func(l *logState) { l.raiseEnd(offset + int64(count)) })

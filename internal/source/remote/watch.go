@@ -95,7 +95,10 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 		}()
 		ends, _ := s.askEnds(ctx, l, cluster.Latest)
 		for i, p := range l.parts {
-			if ends[i].Err == nil && p.checkNotShorter(l.replicas[i], before[i].end, ends[i].Offset) != nil {
+			if ends[i].Err == nil {
+				ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
+			}
+			if errors.Is(ends[i].Err, logstore.ErrDeleted) {
 				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, errAgain)
 			}
 		}

@@ -91,6 +91,10 @@ func (s *Settings) newClient(p profile, from secret) (c *client.Client, err erro
 	if cache.Unmarshal([]byte(from.data)) != nil {
 		return nil, damaged(from)
 	}
+	owner := cache.GetClientPrincipalName().PrincipalNameString()
+	if s.Principal != "" && s.Principal != owner && s.Principal != owner+"@"+cache.GetClientRealm() {
+		return nil, fmt.Errorf("the Kerberos tickets in %s are those of %s, not of the option principal: run kinit", from.path, owner)
+	}
 	ticket, ok := cache.GetEntry(types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+cache.GetClientRealm()))
 	if !ok || time.Now().After(ticket.EndTime) {
 		return nil, fmt.Errorf("the Kerberos ticket in %s has expired: run kinit", from.path)

@@ -70,6 +70,7 @@ func TestTickets(t *testing.T) {
 		{Keytab: stale}:                       "get a new keytab",
 		{Keytab: "tickets"}:                   "is no keytab",
 		{Keytab: "missing"}:                   "can't read the Kerberos keytab: no such file",
+		{Cache: "tickets", Principal: "bob"}:  "are those of ann",
 		{Cache: "cut"}:                        "is damaged",
 		{Cache: "missing"}:                    "run kinit",
 		{Cache: "KCM:"}:                       "export KRB5CCNAME=FILE:",

@@ -3,6 +3,7 @@ package oauth
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -67,7 +68,31 @@ func (c *Cache) Get(ctx context.Context) (Token, error) {
 	return Token{}, c.err
 }
 
-func (c *Cache) isUsable() bool { return !c.rejected.Load() && time.Now().Before(c.Last().Expiry) }
+// GetSoon is like Get, for a caller with little time. A renewal goes on without it.
+func (c *Cache) GetSoon(ctx context.Context) (Token, error) {
+	var token Token
+	done, patience := make(chan error, 1), time.NewTimer(pause)
+	defer patience.Stop()
+	go func() {
+		var err error
+		token, err = c.Get(context.WithoutCancel(ctx))
+		done <- err
+	}()
+	for {
+		select {
+		case err := <-done:
+			return token, err
+		case <-ctx.Done():
+			return Token{}, fmt.Errorf("%w in time", ErrUnavailable)
+		case <-patience.C:
+			if c.isUsable() {
+				return c.Last(), nil
+			}
+		}
+	}
+}
+
+func (c *Cache) isUsable() bool { return time.Now().Before(c.Last().Expiry) }
 
 // update notes the answer of the source.
 func (c *Cache) update(token Token, err error) {

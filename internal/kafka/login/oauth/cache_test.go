@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/logintest"
 )
@@ -63,7 +64,7 @@ func TestRotatedRefreshToken(t *testing.T) {
 	server := logintest.NewIssuer(t)
 	u, _ := url.Parse(server.TokenURL)
 	given := ""
-	i := &Issuer{URL: u, Transport: http.DefaultTransport, Timeout: time.Hour, Form: url.Values{}}
+	i := &Issuer{URL: u, Transport: http.DefaultTransport, Timeout: time.Hour, Form: url.Values{}, Rotated: &sync.Map{}}
 	i.Fresh = map[string]func() (string, error){"refresh_token": func() (string, error) { return given, nil }}
 	for n, step := range [][2]string{{"a", "a"}, {"a", "refresh-1"}, {"a", "refresh-2"}, {"b", "b"}} {
 		given = step[0]
@@ -71,4 +72,26 @@ func TestRotatedRefreshToken(t *testing.T) {
 			t.Errorf("request %d: got %+v, %v", n, server.Requests(), err)
 		}
 	}
+}
+
+// TestGetSoon checks that a slow source neither holds up a caller who can use the old token, nor is stopped by one who can't.
+func TestGetSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		requests := 0
+		c := NewCache(func(ctx context.Context) (Token, error) {
+			requests++
+			return Token{Value: fmt.Sprint(requests), Expiry: time.Now().Add(100 * time.Second)}, timelimit.Sleep(ctx, 5*time.Second)
+		}, slog.New(slog.DiscardHandler))
+		for _, step := range []struct {
+			want string
+			then time.Duration
+		}{{"", 5}, {"1", 80}, {"1", 5}, {"2", 0}} {
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			if token, err := c.GetSoon(ctx); token.Value != step.want {
+				t.Errorf("got %q, %v, want %q", token.Value, err, step.want)
+			}
+			cancel()
+			time.Sleep(step.then * time.Second) // the clock is fake
+		}
+	})
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -29,20 +31,62 @@ type Command struct {
 // String names the command in messages. Its arguments may be secret.
 func (c Command) String() string { return "the token command " + usertext.ShellWord(c.Args[0]) }
 
+// CheckPrivate returns an error if another user than this one and root can change a file.
+func CheckPrivate(path string, info fs.FileInfo) error {
+	path = usertext.ShellPath(path)
+	if owner := int(info.Sys().(*syscall.Stat_t).Uid); owner != 0 && owner != os.Geteuid() {
+		return fmt.Errorf("runs only from a file that belongs to you or to root, but %s belongs to user %d: use a copy", path, owner)
+	}
+	if info.Mode()&0o022 != 0 {
+		return fmt.Errorf("runs only from a file that other users can't write: run chmod go-w %s", path)
+	}
+	return nil
+}
+
+// launcher matches the usual programs that run their first argument.
+var launcher = lazy.Regexp(`(?:^|/)(?:env|(?:ba|da|k|z)?sh|python[\d.]*|perl|ruby|node)$`)
+
+// checkPrograms returns an error if other users can change the program, or the script that it runs.
+func (c Command) checkPrograms() error {
+	for _, word := range c.Args {
+		if strings.HasPrefix(word, "-") || strings.Contains(word, "=") {
+			continue
+		}
+		local := word
+		if !filepath.IsAbs(word) {
+			local = filepath.Join(c.Dir, word)
+		}
+		found, _ := exec.LookPath(word) // starting it tells if it is missing
+		for _, path := range []string{found, local} {
+			if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+				if err := CheckPrivate(path, info); err != nil {
+					return fmt.Errorf("%s %w", c, err)
+				}
+			}
+		}
+		if !launcher().MatchString(word) {
+			break
+		}
+	}
+	return nil
+}
+
 // Token is a Source.
-func (c Command) Token(ctx context.Context) (Token, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+func (c Command) Token(parent context.Context) (Token, error) {
+	if err := c.checkPrograms(); err != nil {
+		return Token{}, err
+	}
+	ctx, cancel := context.WithTimeout(parent, c.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
-	if info, err := os.Stat(cmd.Path); cmd.Err == nil && err == nil && info.Mode()&0o022 != 0 {
-		return Token{}, fmt.Errorf("%s can be changed by other users: run chmod go-w %s", c, usertext.ShellPath(cmd.Path))
-	}
 	var stdout, stderr limitedBuffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.Dir, &stdout, &stderr, time.Second
 	// In a session of its own, it can't wait for the terminal, and its children end with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	switch err := cmd.Run(); {
+	case err != nil && parent.Err() != nil:
+		return Token{}, fmt.Errorf("%w: %s was still running when the operation ended: check that it asks no questions, or raise --timeout", ErrUnavailable, c)
 	case err != nil && ctx.Err() != nil:
 		return Token{}, fmt.Errorf("%w: %s didn't finish in time: check that it asks no questions, or raise klogfs.oauth.command.timeout.ms", ErrUnavailable, c)
 	case errors.As(err, new(*exec.ExitError)):

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"klogfs/internal/base/usertext"
@@ -22,7 +23,7 @@ const (
 	ClientAssertion = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 )
 
-// Issuer is a token endpoint (RFC 6749). It is not safe for concurrent use.
+// Issuer is a token endpoint (RFC 6749).
 type Issuer struct {
 	URL       *url.URL
 	Transport http.RoundTripper
@@ -34,9 +35,8 @@ type Issuer struct {
 	// Form has the grant. Fresh has those of its fields that are read or made anew for each request.
 	Form  url.Values
 	Fresh map[string]func() (string, error)
-
-	// given is the last refresh token from Fresh, and rotated the one that the issuer has sent in its place.
-	given, rotated string
+	// Rotated has the refresh token that the issuer has sent in place of each one from Fresh. Most issuers take one only once.
+	Rotated *sync.Map
 }
 
 // answer is the JSON of an issuer or a command. Some issuers send numbers as strings.
@@ -79,6 +79,10 @@ func (i *Issuer) Token(ctx context.Context) (Token, error) {
 	if err != nil {
 		return Token{}, err
 	}
+	given := form.Get("refresh_token")
+	if rotated, ok := i.Rotated.Load(given); ok {
+		form.Set("refresh_token", rotated.(string))
+	}
 	status, body, err := i.post(ctx, form)
 	if err != nil {
 		return Token{}, fmt.Errorf("%w from %s: %s", ErrUnavailable, i, describe(err))
@@ -89,7 +93,9 @@ func (i *Issuer) Token(ctx context.Context) (Token, error) {
 	} else if err != nil {
 		return Token{}, fmt.Errorf("%s didn't answer with a token in JSON: check the URL", i)
 	}
-	i.rotated = cmp.Or(a.RefreshToken, i.rotated)
+	if given != "" && a.RefreshToken != "" {
+		i.Rotated.Store(given, a.RefreshToken)
+	}
 	token, err := a.token()
 	if err != nil {
 		return Token{}, fmt.Errorf("%s: %w", i, err)
@@ -105,11 +111,6 @@ func (i *Issuer) form() (url.Values, error) {
 			return nil, err
 		}
 		form.Set(name, value)
-	}
-	if given := form.Get("refresh_token"); given != i.given {
-		i.given, i.rotated = given, ""
-	} else if given != "" && i.rotated != "" {
-		form.Set("refresh_token", i.rotated)
 	}
 	if i.ClientID != "" && i.Secret == "" {
 		form.Set("client_id", i.ClientID)

@@ -1,4 +1,4 @@
-package partition
+package cleaned
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 )
 
 func TestMayBeSame(t *testing.T) {
+	const testNow = 1_797_512_400_000
 	build := func(value string) []byte {
 		return testbatch.New(t, batch.BuilderOptions{}, func(b *batch.Builder) {
 			b.Append(testNow, []byte("a"), []byte(value), nil)
@@ -43,8 +44,15 @@ func TestMayBeSame(t *testing.T) {
 		"other value":    {build("y"), false},
 		"other epoch":    {cleaned(1, epoch+1), false},
 	} {
-		if h := header(tt.raw); mayBeSame(original, h) != tt.want || mayBeSame(h, original) != tt.want {
+		if h := header(tt.raw); MayBeSame(original, h, false) != tt.want || MayBeSame(h, original, false) != tt.want {
 			t.Errorf("%s: want %t in both directions", name, tt.want)
 		}
+	}
+}
+
+func TestOldFormats(t *testing.T) {
+	message, other, converted := &batch.Header{Magic: 1, CRC: 1}, &batch.Header{Magic: 1, CRC: 2}, &batch.Header{Magic: batch.Magic, CRC: 2}
+	if MayBeSame(message, other, false) || !MayBeSame(message, other, true) || !MayBeSame(message, message, false) || !MayBeSame(message, converted, false) {
+		t.Error("messages must differ only by their checksums, and only if no cleaner can have changed them")
 	}
 }
