@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"strings"
 	"time"
 
@@ -67,6 +68,9 @@ func newClusterClient(address string, values func(flag string) []string) (c *clu
 	given := value("command-config")
 	if c.named = open.NamedFile(address) != ""; c.named && given != "" {
 		return nil, usage("%s has its own settings: with --command-config, give kafka://HOST:PORT", address)
+	}
+	if _, err := os.Stat(given); err != nil && open.NamedFile(given) != "" {
+		return nil, usage("--command-config takes a file: give %s in place of the address", given)
 	}
 	if c.named {
 		return c, c.readNamed(address)

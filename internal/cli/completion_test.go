@@ -117,6 +117,7 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"check x y data/.^":                      "data/.hidden/",
 		"check data > data/b^":                   "data/b.log",
 		"mount x,d^":                             "x,data/",
+		"mount @./data/b^":                       "@./data/b.log",
 		"mount @^":                               "@dev @prod",
 		"groups --bootstrap-server @p^":          "@prod",
 		"mount k^":                               "kafka://",

@@ -150,7 +150,11 @@ func scheme(l completion, word string) []complete.Candidate {
 	return append(words("", cluster.Scheme), clusterNames(l, word)...)
 }
 
-func clusterNames(completion, string) []complete.Candidate {
+// clusterNames completes @NAME and @PATH.
+func clusterNames(_ completion, word string) []complete.Candidate {
+	if path, ok := strings.CutPrefix(word, "@"); ok && strings.Contains(path, "/") {
+		return prefixed("@", complete.Files(path))
+	}
 	return prefixed("@", words("", login.Names()...))
 }
 

@@ -20,7 +20,7 @@ func unexpected(argument string) error {
 }
 
 // errCluster is returned for a cluster in place of a directory. It doesn't quote the address, which may have a password.
-var errCluster = usage("a kafka:// address is a cluster, not a directory: klogfs mirror copies a cluster to a directory")
+var errCluster = usage("kafka://HOST:PORT or @NAME is a cluster, not a directory: klogfs mirror copies a cluster to a directory")
 
 // logDirArgs returns the log directories of a command that takes no other arguments.
 func logDirArgs(c *cli.Context) ([]string, error) {

@@ -20,9 +20,9 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/source/open"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -163,7 +163,7 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 			return nil, nil, usage("--controller %q is not ID=DIR", word)
 		case node.Dir == "":
 			return nil, nil, usage("a TARGET is empty")
-		case strings.HasPrefix(node.Dir, cluster.Scheme):
+		case open.IsCluster(node.Dir):
 			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/restore.md shows how to restore into a cluster that exists", node.Dir)
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -114,7 +113,7 @@ func (d *describer) readSettings(ctx context.Context, s *cluster.Settings) map[s
 	}
 	d.cluster.ReadSettings(ctx, s, d.denied)
 	failed := maps.Clone(d.denied)
-	maps.DeleteFunc(d.denied, func(_ string, err error) bool { return !errors.Is(err, cluster.ErrDenied) })
+	maps.DeleteFunc(d.denied, func(_ string, err error) bool { return !cluster.LacksACL(err) })
 	return failed
 }
 

@@ -133,7 +133,7 @@ func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metada
 	if len(f.confirmDeleted(ctx, meta.Brokers, map[string]string{name: id}, failed)) > 0 {
 		return ErrRebuilt
 	}
-	if err := failed[name]; !errors.Is(err, cluster.ErrDenied) {
+	if err := failed[name]; !cluster.LacksACL(err) {
 		return err
 	}
 	return nil

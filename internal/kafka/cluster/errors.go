@@ -30,7 +30,8 @@ var (
 	// ErrThrottled is returned by a fetch that a broker has left empty. The next one waits as long as the broker asks.
 	ErrThrottled = errors.New("a quota holds back records")
 
-	errTooOld = errors.New("the broker is too old: klogfs needs version 4 of Fetch and of Metadata, as in Kafka 0.11")
+	errController = errors.New("this is the port of a controller: give that of a broker")
+	errTooOld     = errors.New("the broker is too old: klogfs needs version 4 of Fetch and of Metadata, as in Kafka 0.11")
 )
 
 // IsTemporary reports whether an error is usual while brokers stop, start or pass on partitions.
@@ -42,6 +43,9 @@ func IsTemporary(err error) bool {
 	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) || errors.Is(err, ErrThrottled) ||
 		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
 }
+
+// LacksACL reports whether a request was denied although the login has worked. Only that is worth remembering.
+func LacksACL(err error) bool { return errors.Is(err, ErrDenied) && !errors.As(err, new(*login.Error)) }
 
 // IsUnanswered reports whether a request has failed without an answer.
 func IsUnanswered(err error) bool { return errors.As(err, new(*connectionError)) }
@@ -95,7 +99,7 @@ func (c *Client) explain(peer string, err error) error {
 		return fmt.Errorf("%s doesn't use SASL: check the port, or change security.protocol %s", peer, inConfigFile)
 	case errors.Is(err, ErrUnsupported):
 		return err
-	case errors.Is(err, errTooOld):
+	case errors.Is(err, errTooOld), errors.Is(err, errController):
 		return fmt.Errorf("%s: %w", peer, err)
 	}
 	return &connectionError{peer, err}
@@ -103,13 +107,14 @@ func (c *Client) explain(peer string, err error) error {
 
 // loginError describes a connection that has ended before its first request.
 func loginError(peer string, err *login.Error) error {
-	switch {
-	case err.Denied:
-		return &refusal{err.Error(), []error{ErrDenied, err}}
-	case err.Temporary:
-		return err
+	text, kinds := err.Error(), []error{err}
+	if err.AboutServer {
+		text = peer + ": " + text
 	}
-	return fmt.Errorf("%s: %w", peer, err)
+	if err.Denied {
+		kinds = append(kinds, ErrDenied)
+	}
+	return &refusal{text, kinds}
 }
 
 // explainDial is like explain, for the first request. Then the address or the configuration may be wrong.
@@ -117,7 +122,7 @@ func (c *Client) explainDial(address string, err error) error {
 	err = c.explain(address, err)
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
-	case !errors.As(err, new(*connectionError)):
+	case !errors.As(err, new(*connectionError)), errors.As(err, new(*tunnel.Error)):
 		return err
 	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -45,4 +46,12 @@ func readLogin(t *testing.T, text string) login.Config {
 		t.Fatal(err)
 	}
 	return config
+}
+
+// TestFailedLoginIsNoMissingACL checks the error of a login. If it were remembered, the client would go on failing after it works.
+func TestFailedLoginIsNoMissingACL(t *testing.T) {
+	_, err := Dial(t.Context(), []string{"127.0.0.1:1"}, readLogin(t, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=file:/missing"))
+	if !errors.Is(err, ErrDenied) || LacksACL(err) || !LacksACL(new(Client).deniedTopic("Read", "t")) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -61,8 +61,11 @@ func maxVersion(versions *kmsg.ApiVersionsResponse, key kmsg.Key) int16 {
 	return -1
 }
 
-// checkVersions returns errTooOld if a broker can't send record batches, or would create each topic that is looked up.
+// checkVersions returns an error if a server can't send record batches, or would create each topic that is looked up.
 func checkVersions(versions *kmsg.ApiVersionsResponse) error {
+	if maxVersion(versions, kmsg.Vote) >= 0 && maxVersion(versions, kmsg.ListOffsets) < 0 {
+		return errController
+	}
 	if maxVersion(versions, kmsg.Fetch) < fetchWithBatches || maxVersion(versions, kmsg.Metadata) < metadataWithoutCreation {
 		return errTooOld
 	}

@@ -199,8 +199,10 @@ func (c Config) Alternatives() string {
 // problem lasts, and never has a secret.
 type Error struct {
 	text string
-	// Denied is set if the client has no credentials, and Temporary if it may get them at the next attempt.
+	// Denied is set if the client has no valid credentials, and Temporary if it may get them at the next attempt.
 	Denied, Temporary bool
+	// AboutServer is set if the text calls the server "it".
+	AboutServer bool
 	// Certificate is set if a server's certificate was rejected.
 	Certificate error
 }

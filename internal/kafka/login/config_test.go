@@ -72,12 +72,14 @@ func TestReadConfig(t *testing.T) {
 
 func TestReadConfigErrors(t *testing.T) {
 	for name, tt := range map[string]struct{ text, want string }{
-		"syntax":          {`ssl.key.password=\usecret`, "not a valid properties file"},
-		"stray backslash": {"security.protocol=SSL\\\nssl.key.password=secret", "security.protocol: must be"},
-		"timeout":         {"request.timeout.ms=0", "request.timeout.ms: must be"},
-		"unused password": {"sasl.password=secret", "sasl.password: has no effect"},
-		"missing CA":      {"security.protocol=SSL\nssl.ca.location=missing", "ssl.ca.location: no such file"},
-		"unused CA":       {"ssl.ca.location=ca.pem", "ssl.ca.location: has no effect"},
+		"syntax":              {`ssl.key.password=\usecret`, "not a valid properties file"},
+		"stray backslash":     {"security.protocol=SSL\\\nssl.key.password=secret", "security.protocol: must be"},
+		"timeout":             {"request.timeout.ms=0", "request.timeout.ms: must be"},
+		"unused password":     {"sasl.password=secret", "sasl.password: has no effect"},
+		"missing CA":          {"security.protocol=SSL\nssl.ca.location=missing", "ssl.ca.location: no such file"},
+		"path into password":  {"security.protocol=SSL\nssl.ca.location=ca\\\nssl.truststore.certificates2=secret\nssl.keystore.type=PEM", "ssl.ca.location: no such file"},
+		"path that was tried": {"security.protocol=SSL\nssl.ca.location=/missing", "ssl.ca.location: no such file or directory (/missing)"},
+		"unused CA":           {"ssl.ca.location=ca.pem", "ssl.ca.location: has no effect"},
 	} {
 		t.Run(name, func(t *testing.T) { checkConfigError(t, tt.text, tt.want) })
 	}

@@ -2,6 +2,7 @@ package login
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 )
 
@@ -79,7 +81,9 @@ func NamedDir() string {
 }
 
 // NamedPath returns the file of a named cluster.
-func NamedPath(name string) string { return filepath.Join(NamedDir(), name+namedSuffix) }
+func NamedPath(name string) string {
+	return filepath.Join(NamedDir(), strings.TrimSuffix(name, namedSuffix)+namedSuffix)
+}
 
 // Names returns the names of the clusters that have a file, in order.
 func Names() (names []string) {
@@ -110,9 +114,17 @@ func readText(path string, parse func(string) (Properties, error)) (t text, _ er
 		t.values, err = parse(string(raw))
 	}
 	if t.path = path; err != nil {
-		return t, &os.PathError{Op: "read", Path: path, Err: withoutPath(err)}
+		return t, &os.PathError{Op: "read", Path: path, Err: cause(err)}
 	}
 	return t, nil
+}
+
+// cause returns the error about a file without its path.
+func cause(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
 }
 
 // absolute returns a path that may be relative to a directory.
@@ -155,7 +167,7 @@ func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error
 		if now, err := readText(f.path, parse); err == nil {
 			t = now
 		} else if seen.renewing {
-			return nil, withoutPath(err)
+			return nil, cause(err)
 		}
 	}
 	p := Properties{}
@@ -182,7 +194,7 @@ func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error
 	}
 	for key, value := range p {
 		if isPath(key) && uses(key) && value != "" && value != "probe" {
-			p[key] = absolute(f.dir, strings.TrimPrefix(value, "FILE:"))
+			p[key] = absolute(f.dir, filePrefix().ReplaceAllString(value, ""))
 			seen.add(p[key])
 		}
 	}
@@ -192,3 +204,6 @@ func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error
 
 // dirKey has File.dir in loaded properties.
 const dirKey = "klogfs dir"
+
+// filePrefix matches what Java and Kerberos allow before the path of a keytab.
+var filePrefix = lazy.Regexp(`^(?i:file):(?://)?`)

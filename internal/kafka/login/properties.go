@@ -1,9 +1,7 @@
 package login
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -92,15 +90,7 @@ func (p Properties) content(key string) ([]byte, error) {
 		return []byte(p[key]), nil
 	}
 	data, err := usertext.ReadBytes(p[key], usertext.MaxSettings)
-	return data, withoutPath(err)
-}
-
-// withoutPath returns the cause of an error about a file whose name comes from a value.
-func withoutPath(err error) error {
-	if pathErr, ok := errors.AsType[*os.PathError](err); ok {
-		return pathErr.Err
-	}
-	return err
+	return data, usertext.HidePath(err)
 }
 
 var javaClass = lazy.Regexp(`^[\w$]+(?:\.[\w$]+)+$`)

@@ -45,7 +45,7 @@ func (e *expansion) expand(value string) (_ string, err error) {
 		}
 		found, failed := e.provide(m[1], m[2], m[3])
 		if failed != nil {
-			err = cmp.Or(err, fmt.Errorf("config.providers can't fill in %s: %w", usertext.Escape(usertext.Clip(match, 200)), withoutPath(failed)))
+			err = cmp.Or(err, fmt.Errorf("config.providers can't fill in %s: %w", usertext.Escape(usertext.Clip(match, 200)), usertext.HidePath(failed)))
 		}
 		return found
 	}), err

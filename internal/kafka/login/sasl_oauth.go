@@ -152,7 +152,7 @@ func tokenIn(key string, read func() ([]byte, error)) oauth.Source {
 			token, err = oauth.Parse(text)
 		}
 		if err != nil {
-			return token, fmt.Errorf("%s: %w", key, withoutPath(err))
+			return token, fmt.Errorf("%s: %w", key, usertext.HidePath(err))
 		}
 		token.Cheap = true
 		return token, nil

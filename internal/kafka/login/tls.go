@@ -176,11 +176,19 @@ func (c *secureConn) explain(err error) error {
 		return refusedf("it refused the handshake (%v), probably because it has no TLS version or cipher suite in common with klogfs: "+
 			"enable TLS 1.2 with ECDHE or TLS 1.3 there, and check ssl.enabled.protocols and ssl.cipher.suites", op.Err)
 	case c.sent.Leaf == nil:
-		return refusedf("it needs a client certificate (%v): set ssl.keystore.location, or ssl.certificate.location and ssl.key.location", op.Err)
+		return deniedf("it needs a client certificate (%v): set ssl.keystore.location, or ssl.certificate.location and ssl.key.location", op.Err)
 	case !keystore.IsCurrent(c.sent.Leaf):
-		return refusedf("it rejected the client, whose %s", notCurrent(c.sent.Leaf))
+		return deniedf("it rejected the client, whose %s", notCurrent(c.sent.Leaf))
 	}
-	return refusedf("it rejected the client certificate %q (%v): check that its truststore has the CA %q", c.sent.Leaf.Subject, op.Err, c.sent.Leaf.Issuer)
+	return deniedf("it rejected the client certificate %q (%v): check that its truststore has the CA %q", c.sent.Leaf.Subject, op.Err, c.sent.Leaf.Issuer)
 }
 
-func refusedf(format string, args ...any) *Error { return &Error{text: fmt.Sprintf(format, args...)} }
+func refusedf(format string, args ...any) *Error {
+	return &Error{text: fmt.Sprintf(format, args...), AboutServer: true}
+}
+
+func deniedf(format string, args ...any) *Error {
+	err := refusedf(format, args...)
+	err.Denied = true
+	return err
+}

@@ -46,7 +46,7 @@ func (p Properties) setRoots(t *TLS) (err error) {
 	var s *keystore.Store
 	if info, statErr := os.Stat(p[key]); statErr == nil && info.IsDir() && isPath(key) {
 		if s, err = readCertificateDir(p[key]); err != nil {
-			return fmt.Errorf("%s: %w", key, withoutPath(err))
+			return fmt.Errorf("%s: %w", key, usertext.HidePath(err))
 		}
 	} else if s, err = p.store(key, "ssl.truststore.password"); err != nil {
 		return err

@@ -29,7 +29,7 @@ func (t *TLS) verify(s tls.ConnectionState, host string) error {
 		err = t.checkRevocation(chains[0])
 	}
 	if err != nil {
-		return &Error{text: t.explainCertificate(s.PeerCertificates, err), Certificate: err}
+		return &Error{text: t.explainCertificate(s.PeerCertificates, err), AboutServer: true, Certificate: err}
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/login/oauth"
 )
 
 // The headers by which Confluent Cloud finds the registry and the permissions of a token.
@@ -148,9 +149,12 @@ func (l loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if response.StatusCode == http.StatusUnauthorized && s.tokens != nil {
-		_ = response.Body.Close() // it is never quoted
-		return nil, outagef("answered with HTTP status 401: %s", s.tokens().Rejected())
+	if bearer, isToken := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); isToken && response.StatusCode == http.StatusUnauthorized {
+		if _ = response.Body.Close(); s.tokens != nil { // the body is never quoted
+			s.tokens().Reject()
+		}
+		token, _ := oauth.NewToken(bearer) // an invalid one has no claims
+		return nil, outagef("answered with HTTP status 401: %s", token.Describe())
 	}
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
 	return response, nil

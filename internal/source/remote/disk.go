@@ -37,7 +37,7 @@ func (p *Partition) diskSize(ctx context.Context) diskSize {
 	defer cancel()
 	d := diskSize{asked: time.Now(), start: log.start, end: log.end}
 	switch d.bytes, err = p.s.client.LogSize(ctx, r); { // first, because segments may leave the disk meanwhile
-	case errors.Is(err, cluster.ErrDenied), errors.Is(err, cluster.ErrUnsupported):
+	case cluster.LacksACL(err), errors.Is(err, cluster.ErrUnsupported):
 		d.denied = true
 	case err != nil:
 		return diskSize{}

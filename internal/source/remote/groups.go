@@ -58,10 +58,10 @@ func (s *Store) groupOffsets(ctx context.Context) (map[string]map[logstore.Topic
 func (s *Store) addOffsets(ctx context.Context, offsets map[string]map[logstore.TopicPartition]int64, names ...string) error {
 	all, err := s.commits(ctx, names...)
 	switch {
-	case errors.Is(err, source.ErrDenied) && len(names) == 1:
+	case cluster.LacksACL(err) && len(names) == 1:
 		s.deniedGroups.add(names[0], err)
 		return nil
-	case errors.Is(err, source.ErrDenied):
+	case cluster.LacksACL(err):
 		for _, name := range names {
 			if err := s.addOffsets(ctx, offsets, name); err != nil {
 				return err

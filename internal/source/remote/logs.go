@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -96,7 +95,7 @@ func (s *Store) logSizes(ctx context.Context, b cluster.Broker) map[logstore.Top
 		return nil
 	}
 	sizes, err := s.client.LogSizes(ctx, b)
-	if errors.Is(err, cluster.ErrDenied) {
+	if cluster.LacksACL(err) {
 		s.deniedSizes.add(b.Address, err)
 	}
 	return sizes

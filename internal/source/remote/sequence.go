@@ -55,7 +55,7 @@ func (s *sequence) restart() {
 func (s *sequence) register(ctx context.Context, p *Partition, r cluster.Replica) error {
 	if time.Since(s.refused) > time.Minute {
 		id, epoch, err := p.s.client.NewProducer(ctx, r)
-		if !errors.Is(err, cluster.ErrUnsupported) && !errors.Is(err, cluster.ErrDenied) {
+		if !errors.Is(err, cluster.ErrUnsupported) && !cluster.LacksACL(err) {
 			s.next, s.registered = batch.Producer{ID: id, Epoch: epoch}, err == nil
 			return err
 		}

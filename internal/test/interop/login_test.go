@@ -143,7 +143,7 @@ func (b *loginBroker) withKerberos(t *testing.T) {
 	b.kdc.Run("kinit", "-k", "-t", keytab, "-c", cache, "ann")
 	env := []string{"KRB5_CONFIG=" + b.kdc.Config, "KRB5CCNAME=FILE:" + cache}
 	for _, text := range []string{
-		"sasl.jaas.config=" + kerberosModule(keytab, "ann"),
+		"sasl.jaas.config=" + kerberosModule("file:"+keytab, "ann"),
 		"sasl.mechanisms=GSSAPI\nsasl.kerberos.principal=ann\nsasl.kerberos.keytab=" + keytab,
 		"sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;",
 	} {

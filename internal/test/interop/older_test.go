@@ -69,7 +69,13 @@ func TestOlderReleases(t *testing.T) {
 	t.Run("2.8.2", func(t *testing.T) {
 		brokers := kafkatest.RequireRelease(t, "2.8.2").StartWithZooKeeper(t, 2)
 		// The second broker passes no request on to the controller.
-		(&olderServer{kafkaClient: newKafkaClient(t, brokers[0].Addr()), args: []string{"kafka://" + brokers[1].Addr()}}).test(t, "old")
+		s := &olderServer{kafkaClient: newKafkaClient(t, brokers[0].Addr()), args: []string{"kafka://" + brokers[1].Addr()}}
+		s.test(t, "old")
+		// Such a topic takes no idempotent batches.
+		s.run(0, "topic create", "--topic", "messages", "--config", "message.format.version=0.10.2")
+		m := newMount(t, s.args[0], "--timeout", endlessTimeout)
+		m.cat("messages-0", numbers(0, 10))
+		checkEqual(t, "messages", s.kcat("messages", 0), numbers(0, 10))
 	})
 	t.Run("3.9.2", func(t *testing.T) {
 		b := kafkatest.RequireRelease(t, "3.9.2").NewBroker(t, t.TempDir(), nil)

@@ -2,7 +2,6 @@ package kerberos
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -36,10 +35,7 @@ func (s *Settings) readSecret(p profile) (secret, error) {
 		if err == nil {
 			return secret{path, string(data), true}, nil
 		}
-		if failed, ok := errors.AsType[*os.PathError](err); ok { // the path is from a value, which may run into a password
-			err = failed.Err
-		}
-		if keytabErr = fmt.Errorf("can't read the Kerberos keytab: %w", err); !s.TryCache {
+		if keytabErr = fmt.Errorf("can't read the Kerberos keytab: %w", usertext.HidePath(err)); !s.TryCache {
 			return secret{}, keytabErr
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"runtime"
 	"strings"
 	"sync"
@@ -188,6 +189,9 @@ func (m *Mechanism) explain(principal string, err error) error {
 	principal = usertext.Escape(principal)
 	switch code := errorCode(err); code {
 	case "Networking_Error", "any defined KDCs":
+		if _, missing := os.Stat(m.settings.Config); missing != nil && !strings.Contains(m.settings.Config, ":") {
+			return fmt.Errorf("no KDC is known for %s, and its configuration is missing: %w", principal, missing)
+		}
 		return fmt.Errorf("%w for %s: check that kdc is set for its realm in %s, and answers", ErrUnavailable, principal, m.settings.Config)
 	case "KDC_ERR_C_PRINCIPAL_UNKNOWN":
 		return fmt.Errorf("the KDC doesn't know the principal %s", principal)

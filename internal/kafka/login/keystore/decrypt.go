@@ -21,11 +21,13 @@ import (
 	"unicode/utf16"
 
 	"github.com/zmap/rc2"
+	"golang.org/x/crypto/scrypt"
 )
 
 // The identifiers of PKCS #5 (RFC 8018).
 const (
 	oidPBES2, oidPBKDF2 = "1.2.840.113549.1.5.13", "1.2.840.113549.1.5.12"
+	oidScrypt           = "1.3.6.1.4.1.11591.4.11" // RFC 7914
 	oidMD5AndDES        = "1.2.840.113549.1.5.3"
 )
 
@@ -142,8 +144,26 @@ func newPBES2Cipher(parameters []byte, password string) (cipher.Block, []byte, e
 	return block, scheme.Cipher.Parameters.Bytes, err
 }
 
-// deriveKey derives a key with PBKDF2. If size is 0, the parameters have it.
+// deriveScrypt has the limit of OpenSSL for memory.
+func deriveScrypt(parameters []byte, password string, size int) ([]byte, error) {
+	var p struct {
+		Salt    []byte
+		N, R, P int32
+	}
+	if _, err := asn1.Unmarshal(parameters, &p); err != nil {
+		return nil, err
+	}
+	if min(p.N, p.R, p.P) < 1 || p.P > 16 || p.R > 1024 || int64(p.N)*int64(p.R) > 32<<20/128 {
+		return nil, errors.New("derives its key with scrypt in over 32 MiB, or is damaged")
+	}
+	return scrypt.Key([]byte(password), p.Salt, int(p.N), int(p.R), int(p.P), size)
+}
+
+// deriveKey derives a key with PBKDF2 or scrypt. If size is 0, the parameters of PBKDF2 have it.
 func deriveKey(algorithm pkix.AlgorithmIdentifier, password string, size int) ([]byte, error) {
+	if algorithm.Algorithm.String() == oidScrypt && size > 0 {
+		return deriveScrypt(algorithm.Parameters.FullBytes, password, size)
+	}
 	if algorithm.Algorithm.String() != oidPBKDF2 {
 		return nil, unsupported(algorithm.Algorithm)
 	}

@@ -79,7 +79,7 @@ func TestOpenSSL(t *testing.T) {
 		export, export + "-legacy", export + "-legacy -descert", export + "-nomac -certpbe AES-128-CBC", export + "-macalg sha512 -keypbe DES-EDE3-CBC",
 		"openssl pkcs8 -topk8" + bundle, "openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES" + bundle, "openssl pkcs8 -topk8 -v2 aes-192-cbc -v2prf hmacWithSHA1" + bundle,
 		"openssl pkcs8 -topk8 -v1 PBE-MD5-DES -provider legacy -provider default" + bundle, "openssl ec -aes256" + bundle,
-		"openssl ec -des3" + bundle + "; sed -i 's/$/\r/' out", "openssl ec -aes128" + bundle + "; tr '\n' ' ' <out >line; mv line out",
+		"openssl pkcs8 -topk8 -scrypt" + bundle, "openssl ec -des3" + bundle + "; sed -i 's/$/\r/' out", "openssl ec -aes128" + bundle + "; tr '\n' ' ' <out >line; mv line out",
 	} {
 		t.Run(script, func(t *testing.T) {
 			data := shell(t, dir, script)

@@ -56,14 +56,14 @@ func (t Token) Subject() string {
 // Describe returns what a broker may have disliked. Kafka itself only answers invalid_token.
 func (t Token) Describe() string {
 	if len(t.claims) == 0 {
-		return "the token is no JWT"
+		return "check the token, which is no JWT"
 	}
 	if !t.Expiry.IsZero() && time.Now().After(t.Expiry) {
 		return fmt.Sprintf("the token expired at %s: renew it, or check the clock", t.Expiry.UTC().Format(time.RFC3339))
 	}
 	issuer, _ := t.claims.GetIssuer()
 	audience, _ := t.claims.GetAudience()
-	return fmt.Sprintf("the token has the issuer %.200q, the audience %.200q and the subject %.200q: compare them with what the brokers expect",
+	return fmt.Sprintf("the token has the issuer %.200q, the audience %.200q and the subject %.200q: compare them with what the server expects",
 		issuer, strings.Join(audience, ","), t.Subject())
 }
 
