@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login/kerberos"
 	"klogfs/internal/kafka/login/msk"
@@ -212,7 +213,7 @@ func (r *rejections) add() bool {
 		r.first = time.Now()
 	}
 	r.last = time.Now()
-	return time.Since(r.first) < short
+	return time.Since(r.first) < timelimit.Of(short)
 }
 
 // Grant returns how to allow the user an operation. resource is the kind of a resource, and its name as a word for a shell.
