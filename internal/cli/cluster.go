@@ -42,7 +42,7 @@ func clientFlags() []cli.Flag {
 // clusterClient is what a command line says about a cluster.
 type clusterClient struct {
 	brokers []string
-	// file is empty if there is none. named is set if it is that of @NAME.
+	// file is empty without --command-config and @NAME. named is set for @NAME.
 	file  *login.File
 	named bool
 	opts  login.Options

@@ -58,8 +58,8 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 	return registry.New(opts), nil
 }
 
-// registryClient returns the client of the registry that the flags name, or else the file of the cluster. It returns nil
-// if there is none.
+// registryClient returns a client for the registry in the flags, or else in the cluster's file. It returns nil if neither
+// names a registry.
 func registryClient(c *cli.Context, log *slog.Logger) (*client.Client, error) {
 	brokers, err := loggedInClient(c, log)
 	if err != nil {

@@ -154,20 +154,22 @@ func (f *File) wrap(err error) error {
 	return fmt.Errorf("%s: %w", f.Name, err)
 }
 
-// load returns the present properties. For the keys that the caller uses, it fills in placeholders, adds the options of
-// sasl.jaas.config, and makes paths absolute. It notes each file that these depend on before anybody reads it.
+// load returns the properties. It reads the file again only for a renewal. For the keys that the caller uses, it fills in
+// placeholders, adds the options of sasl.jaas.config, and makes paths absolute. It notes each file that these depend on before
+// anybody reads it.
 func (f *File) load(uses func(key string) bool, seen *stamps) (Properties, error) {
 	if f == nil {
 		return Properties{}, nil
 	}
 	t := f.first
 	if t.info != nil && t.info.Mode().IsRegular() {
-		seen.add(f.path)
-		// At first the path needn't lead to the file any more, as with /dev/stdin for a shell's here-document.
-		if now, err := readText(f.path, parse); err == nil {
-			t = now
-		} else if seen.renewing {
-			return nil, cause(err)
+		seen.set(f.path, t.info)
+		if seen.renewing {
+			seen.set(f.path, stat(f.path))
+			var err error
+			if t, err = readText(f.path, parse); err != nil {
+				return nil, cause(err)
+			}
 		}
 	}
 	p := Properties{}

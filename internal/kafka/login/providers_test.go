@@ -91,3 +91,30 @@ func TestPipe(t *testing.T) {
 		t.Error("the password wasn't renewed")
 	}
 }
+
+// TestPipeAsProvider checks that a change that can't be applied is logged, and that the pipe isn't read again.
+func TestPipeAsProvider(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	w.WriteString("pw=first")
+	w.Close()
+	text := withProviders + strings.Replace(withPassword, "PASSWORD", fmt.Sprintf("${file:/dev/fd/%d:pw}", r.Fd()), 1)
+	f, err := Open(writeConfig(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log fixture.Buffer
+	c, err := f.Config(Options{Log: log.Logger()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for warnings := range 2 {
+		if got := firstMessage(t, c); !strings.HasSuffix(got, "first") || log.Count("names a pipe") != warnings {
+			t.Errorf("got %q, and logged %q", got, log.String())
+		}
+		fixture.WriteFile(t, f.Name, []byte(text+"# changed"))
+	}
+}

@@ -2,6 +2,7 @@ package login
 
 import (
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -45,9 +46,11 @@ func (c Config) RegistryTokens(registry Properties, opts Options) (func() *Token
 		mu.Lock()
 		defer mu.Unlock()
 		if now := c.current().properties; !maps.Equal(now, from) {
-			// The login was built from these properties, and has reported what is wrong with them.
-			if renewed, err := withRegistry(now, registry).Tokens(opts); err == nil {
-				from, tokens = now, renewed
+			renewed, err := withRegistry(now, registry).Tokens(opts)
+			if from = now; err == nil {
+				tokens = renewed
+			} else if opts.Log != nil {
+				opts.Log.Warn("can't use the changed login for the schema registry, keeping the old one", slog.Any("cause", err))
 			}
 		}
 		return tokens

@@ -2,6 +2,8 @@ package login
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"sync"
@@ -43,14 +45,21 @@ func (r *Renewed[T]) renew(again bool) error {
 	return r.file.wrap(err)
 }
 
+var errPipe = errors.New("it names a pipe, which can't be read again: start klogfs again")
+
 // Get returns the value for the files as they are now. While these don't fit together, as between the renewal of a key
 // and of its certificate, it returns the last one.
 func (r *Renewed[T]) Get() T {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.seen.changed() {
-		r.conditions.Report(r.log, slog.LevelWarn, "can't use the changed client configuration, keeping the old one", r.renew(true))
+	if !r.seen.changed() {
+		return r.value
 	}
+	err := errPipe
+	if !r.seen.hasPipe {
+		err = r.renew(true)
+	}
+	r.conditions.Report(r.log, slog.LevelWarn, "can't use the changed client configuration, keeping the old one", err)
 	return r.value
 }
 
@@ -70,29 +79,42 @@ type stamp struct {
 	changed syscall.Timespec
 }
 
-func stampOf(path string) (_ stamp, isPipe bool) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return stamp{}, false
-	}
-	st := info.Sys().(*syscall.Stat_t)
-	return stamp{st.Ino, st.Size, st.Ctim}, !info.Mode().IsRegular() && !info.IsDir()
+// stat returns nil for a file that can't be found. Reading it tells why.
+func stat(path string) fs.FileInfo {
+	info, _ := os.Stat(path)
+	return info
 }
 
+func stampOf(info fs.FileInfo) stamp {
+	if info == nil {
+		return stamp{}
+	}
+	st := info.Sys().(*syscall.Stat_t)
+	if !info.Mode().IsRegular() && !info.IsDir() { // a pipe changes when it is read
+		return stamp{inode: st.Ino}
+	}
+	return stamp{st.Ino, st.Size, st.Ctim}
+}
+
+// add notes the state of a file, unless it has noted an earlier one.
 func (s *stamps) add(path string) {
+	if _, known := s.byPath[path]; !known {
+		s.set(path, stat(path))
+	}
+}
+
+func (s *stamps) set(path string, info fs.FileInfo) {
 	if s.byPath == nil {
 		s.byPath = map[string]stamp{}
 	}
-	if _, known := s.byPath[path]; !known {
-		now, isPipe := stampOf(path)
-		s.byPath[path], s.hasPipe = now, s.hasPipe || isPipe
-	}
+	s.byPath[path] = stampOf(info)
+	s.hasPipe = s.hasPipe || info != nil && !info.Mode().IsRegular() && !info.IsDir()
 }
 
 func (s *stamps) changed() bool {
 	for path, old := range s.byPath {
-		if now, _ := stampOf(path); now != old {
-			return !s.hasPipe
+		if stampOf(stat(path)) != old {
+			return true
 		}
 	}
 	return false

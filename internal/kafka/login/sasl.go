@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"slices"
@@ -53,7 +54,7 @@ func (p Properties) mechanism(opts Options) (mechanism, error) {
 	case name == "SCRAM-SHA-512":
 		return p.passwordLogin(scram.Auth.AsSha512Mechanism)
 	case name == "AWS_MSK_IAM", name == "OAUTHBEARER" && p[commandKey] == "" && p.hasHandler("IAMOAuthBearerLoginCallbackHandler"):
-		return p.mskLogin()
+		return p.mskLogin(opts.Log)
 	case name == "OAUTHBEARER":
 		return p.Tokens(opts)
 	case name == "GSSAPI", name == "" && p.First(slices.Concat(endpointKeys, []string{"sasl.username", "sasl.password", jaas + "password", commandKey})...) == "":
@@ -115,8 +116,8 @@ func (p Properties) userAndPassword() (scram.Auth, error) {
 	return auth, errors.New("security.protocol: SASL needs " + jaasKey + ", or both sasl.username and sasl.password")
 }
 
-func (p Properties) mskLogin() (mechanism, error) {
-	return &msk.Mechanism{Settings: msk.Settings{
+func (p Properties) mskLogin(log *slog.Logger) (mechanism, error) {
+	return &msk.Mechanism{Log: log, Settings: msk.Settings{
 		Profile: p[jaas+"awsProfileName"], Role: p[jaas+"awsRoleArn"], Session: p[jaas+"awsRoleSessionName"],
 		ExternalID: p[jaas+"awsRoleExternalId"], RoleRegion: p[jaas+"awsStsRegion"],
 		RoleKeyID: p[jaas+"awsRoleAccessKeyId"], RoleSecretKey: p[jaas+"awsRoleSecretAccessKey"], SessionToken: p[jaas+"awsRoleSessionToken"],

@@ -99,7 +99,8 @@ func (t *TLS) For(host string) *tls.Config {
 	return config
 }
 
-// choose returns a certificate from a CA that the server names. If there is none, it tries the first, as OpenSSL does.
+// choose returns the first certificate from a CA that the server names. If no CA matches, it returns the client's first
+// certificate, as OpenSSL does.
 func (t *TLS) choose(request *tls.CertificateRequestInfo) *tls.Certificate {
 	if len(t.chains) == 0 {
 		return &tls.Certificate{}

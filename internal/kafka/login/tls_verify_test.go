@@ -63,7 +63,7 @@ func trusting(t *testing.T, ca tls.Certificate) string {
 	return "ssl.ca.location=" + writeConfig(t, toPEM("CERTIFICATE", ca.Leaf.Raw)) + "\n"
 }
 
-// checkHandshake checks that an error has a text, or that there is none. No error may advise to skip a check.
+// checkHandshake checks that err contains want, or is nil if want is empty. The error must not advise skipping a check.
 func checkHandshake(t *testing.T, err error, want string) {
 	t.Helper()
 	if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "ssl.endpoint") || strings.Contains(err.Error(), "enable.ssl")) {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
@@ -27,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"klogfs/internal/base/lazy"
+	"klogfs/logstore/condition"
 )
 
 const (
@@ -50,13 +52,16 @@ type Settings struct {
 // Mechanism is the SASL mechanism AWS_MSK_IAM. It is safe for concurrent use.
 type Mechanism struct {
 	Settings
+	// Log gets a warning if a renewal fails. It must be set.
+	Log *slog.Logger
 
 	mu          sync.Mutex
 	credentials aws.Credentials
 	region      string
 	loaded      time.Time
 	// rejected is set if a broker has refused the credentials.
-	rejected bool
+	rejected   bool
+	conditions condition.Tracker
 }
 
 // Name implements sasl.Mechanism.
@@ -137,6 +142,7 @@ func (m *Mechanism) current(ctx context.Context, brokerRegion string) (aws.Crede
 	if err != nil && (m.rejected || !old.CanExpire || old.Expired()) {
 		return keys, "", err
 	}
+	m.conditions.Report(m.Log, slog.LevelWarn, "can't renew the AWS credentials, using the old ones", err)
 	if m.loaded = time.Now(); err == nil {
 		m.credentials, m.region, m.rejected = keys, region, false
 	}

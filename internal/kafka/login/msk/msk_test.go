@@ -2,13 +2,13 @@ package msk
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/internal/test/fixture"
@@ -56,7 +56,7 @@ func TestCredentials(t *testing.T) {
 	isolate(t)
 	check := func(s Settings, host, want string) {
 		t.Helper()
-		if got := signer(t, &Mechanism{Settings: s}, host); !strings.Contains(got, want) || strings.Contains(got, "secret") {
+		if got := signer(t, &Mechanism{Settings: s, Log: slog.New(slog.DiscardHandler)}, host); !strings.Contains(got, want) || strings.Contains(got, "secret") {
 			t.Errorf("%+v at %s: got %q, want %q", s, host, got, want)
 		}
 	}
@@ -73,11 +73,11 @@ func TestCredentials(t *testing.T) {
 
 func TestRenewedKeys(t *testing.T) {
 	isolate(t)
-	synctest.Test(t, func(t *testing.T) {
-		m := &Mechanism{Settings: Settings{Profile: "ops"}}
+	fixture.Synctest(t, func(t *testing.T) {
+		m := &Mechanism{Settings: Settings{Profile: "ops"}, Log: slog.New(slog.DiscardHandler)}
 		first := signer(t, m, brokerHost)
 		writeProfile(t, "NEW")
-		time.Sleep(reloadAge + time.Second) // the clock is fake
+		time.Sleep(reloadAge + time.Second) // in Synctest, this only moves the clock
 		if second := signer(t, m, brokerHost); first != "OPS" || second != "NEW" {
 			t.Errorf("got the keys %s and %s", first, second)
 		}
@@ -97,7 +97,8 @@ func TestRole(t *testing.T) {
 	}))
 	defer sts.Close()
 	t.Setenv("AWS_ENDPOINT_URL", sts.URL)
-	m := &Mechanism{Settings: Settings{Profile: "ops", Role: "arn:role"}}
+	var log fixture.Buffer
+	m := &Mechanism{Settings: Settings{Profile: "ops", Role: "arn:role"}, Log: log.Logger()}
 	for _, want := range []int32{1, 1, 2} {
 		if want == 2 {
 			m.credentials.Expires = time.Now().Add(renewEarly / 2)
@@ -106,5 +107,9 @@ func TestRole(t *testing.T) {
 			t.Errorf("got %q after %d requests, want %d", got, requests.Load(), want)
 		}
 		m.loaded = m.loaded.Add(-time.Hour)
+	}
+	m.Profile, m.credentials.Expires = "missing", time.Now().Add(renewEarly/2)
+	if got := signer(t, m, brokerHost); got != "ROLE" || log.Count("can't renew") != 1 {
+		t.Errorf("after a failed renewal, got %q and the log %q", got, log.String())
 	}
 }

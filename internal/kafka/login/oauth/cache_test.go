@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/internal/base/timelimit"
@@ -19,7 +18,7 @@ import (
 )
 
 func TestCache(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		var log fixture.Buffer
 		var failure error
 		requests := 0
@@ -29,7 +28,7 @@ func TestCache(t *testing.T) {
 		}, slog.New(slog.NewTextHandler(&log, nil)))
 		after := func(seconds time.Duration, want string, wantRequests int) {
 			t.Helper()
-			time.Sleep(seconds * time.Second) // the clock is fake
+			time.Sleep(seconds * time.Second) // in Synctest, this only moves the clock
 			var all sync.WaitGroup
 			for range 10 {
 				all.Go(func() {
@@ -76,7 +75,7 @@ func TestRotatedRefreshToken(t *testing.T) {
 
 // TestGetSoon checks that a slow source neither holds up a caller who can use the old token, nor is stopped by one who can't.
 func TestGetSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		requests := 0
 		c := NewCache(func(ctx context.Context) (Token, error) {
 			requests++
@@ -91,7 +90,7 @@ func TestGetSoon(t *testing.T) {
 				t.Errorf("got %q, %v, want %q", token.Value, err, step.want)
 			}
 			cancel()
-			time.Sleep(step.then * time.Second) // the clock is fake
+			time.Sleep(step.then * time.Second) // in Synctest, this only moves the clock
 		}
 	})
 }
