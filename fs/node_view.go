@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -29,11 +30,18 @@ type viewNode struct {
 	only   logstore.Selection
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
+	// lookedUp is the text whose size the lookup has asked a cluster for. The file that is opened next goes on with it.
+	lookedUp atomic.Pointer[lookedUpText]
 
 	mu sync.Mutex
 	// open are the open files, which have the size that programs know.
 	open []*viewHandle
 	told told
+}
+
+type lookedUpText struct {
+	source.Text
+	at time.Time
 }
 
 // newView returns the node of a view with a path.
@@ -79,6 +87,10 @@ func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint3
 	}
 	if r := n.reader(); r != nil {
 		return n.opened(r.Again()), fuse.FOPEN_DIRECT_IO, 0
+	}
+	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
+	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
+		return n.opened(text.Open()), fuse.FOPEN_DIRECT_IO, 0
 	}
 	return n.opened(n.p.Select(n.format, n.only).Open()), fuse.FOPEN_DIRECT_IO, 0
 }

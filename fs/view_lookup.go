@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"syscall"
+	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -32,6 +33,9 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		}
 		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
 			return nil, errno
+		}
+		if text, ok := size.text.(source.Text); ok && n.m.info.Slow() {
+			v.lookedUp.Store(&lookedUpText{text, time.Now()})
 		}
 		text, ok := size.text.(source.StableText)
 		if !size.exact || !ok {

@@ -24,6 +24,7 @@ type Reader struct {
 	// mu is held during a call. It guards the fields below.
 	mu     locks.Turn[locks.TextFileMu]
 	closed bool
+	isNew  bool  // whether the current call has set the size
 	tail   *tail // nil if the size is exact
 	// last is the last read, and read is how far the text was read from its start.
 	last request
@@ -82,7 +83,7 @@ func (r *Reader) lock(ctx context.Context) error {
 		r.mu.Unlock()
 		return fs.ErrClosed
 	}
-	if r.size.Load() == nil {
+	if r.isNew = r.size.Load() == nil; r.isNew {
 		truncation := r.view.LastTruncation()
 		size, err := r.view.Announce(ctx)
 		if err != nil {
@@ -103,6 +104,9 @@ func (r *Reader) SizeContext(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	defer r.mu.Unlock()
+	if r.isNew { // asking a cluster again would take a round trip
+		return r.size.Load().Bytes, nil
+	}
 	if r.tail == nil {
 		return r.text.SizeContext(ctx)
 	}

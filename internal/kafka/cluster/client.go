@@ -41,7 +41,7 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 	if failed, ok := errors.AsType[*login.Error](config.Prepare(ctx, brokers[0])); ok {
 		return nil, loginError(brokers[0], failed)
 	}
-	c := &Client{config: config, seeds: brokers, pool: pool{opts: opts, idle: map[string][]*kgo.Client{}}}
+	c := &Client{config: config, seeds: brokers, pool: pool{opts: opts, idle: map[line][]*kgo.Client{}}}
 	var err error
 	if c.kafka, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...), kgo.WithHooks(&c.reconnects)}, opts...)...); err != nil {
 		return nil, err

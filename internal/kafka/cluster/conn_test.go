@@ -175,7 +175,7 @@ func TestIdleConnections(t *testing.T) {
 			_, err := c.Fetch(t.Context(), Replica{Broker: b}, 0, 1, 0)
 			return err
 		},
-		kmsg.Produce: func(c *Client, b Broker) error { _, err := c.Produce(t.Context(), Replica{Broker: b}, nil); return err },
+		kmsg.Produce: func(c *Client, b Broker) error { return c.Produce(t.Context(), Replica{Broker: b}, nil)[0].Err },
 		kmsg.CreateTopics: func(c *Client, b Broker) error {
 			if err := c.CreateTopic(t.Context(), b, "t", 1, 1, nil); !errors.Is(err, ErrTopicExists) {
 				return fmt.Errorf("want %w: %w", ErrTopicExists, err)

@@ -24,25 +24,53 @@ func (c *Client) NewProducer(ctx context.Context, r Replica) (id int64, epoch in
 	return resp.ProducerID, resp.ProducerEpoch, codeError(resp.ErrorCode)
 }
 
-// Produce appends one record batch with acks=all, and returns its base offset, or −1 if that is unknown.
-func (c *Client) Produce(ctx context.Context, r Replica, batch []byte) (int64, error) {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks = -1
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.Number, Records: batch}},
-	}}
-	resp, err := ask[*kmsg.ProduceResponse](ctx, c, r.Broker, r.request(req, produceWithIDs))
-	if err != nil {
-		return 0, err
+// MostInFlight is how many batches of a producer a leader remembers, so that they can be sent again (KIP-185).
+const MostInFlight = 5
+
+// Produced is the result for a batch. Offset is its base offset, or −1 if that is unknown.
+type Produced struct {
+	Offset int64
+	Err    error
+}
+
+// Produce appends record batches with acks=all, and returns a result for each. They are in flight together, so only their
+// sequence numbers keep the leader from storing one after another that it has refused.
+func (c *Client) Produce(ctx context.Context, r Replica, batches ...[]byte) []Produced {
+	requests, results := make([]kmsg.Request, len(batches)), make([]Produced, len(batches))
+	for i, batch := range batches {
+		req := kmsg.NewPtrProduceRequest()
+		req.Acks, req.TimeoutMillis = -1, 10_000
+		req.Topics = []kmsg.ProduceRequestTopic{{
+			Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.Number, Records: batch}},
+		}}
+		requests[i] = r.request(req, produceWithIDs)
 	}
+	answers, err := []answer(nil), c.checkOffered(ctx, kmsg.Produce)
+	if err == nil {
+		answers, err = c.pool.pipeline(ctx, r.Broker.Address, requests)
+	}
+	for i := range results {
+		switch {
+		case err != nil:
+			results[i].Err = c.explain(r.Broker.String(), err)
+		case answers[i].err != nil:
+			results[i].Err = c.explain(r.Broker.String(), answers[i].err)
+		default:
+			results[i] = c.produced(&r, answers[i].resp.(*kmsg.ProduceResponse))
+		}
+	}
+	return results
+}
+
+func (c *Client) produced(r *Replica, resp *kmsg.ProduceResponse) Produced {
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return 0, r.incomplete()
+		return Produced{Err: r.incomplete()}
 	}
 	p := &resp.Topics[0].Partitions[0]
 	if p.ErrorCode == kerr.DuplicateSequenceNumber.Code {
-		return -1, nil
+		return Produced{Offset: -1}
 	}
-	return p.BaseOffset, withMessage(c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)
+	return Produced{p.BaseOffset, withMessage(c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)}
 }
 
 // NotAppended reports whether an error of Produce proves that this request has appended nothing.

@@ -103,10 +103,18 @@ type checked struct {
 
 // Request implements kmsg.Requestor.
 func (r checked) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if key := kmsg.Key(req.Key()); key != kmsg.ApiVersions && !r.c.offers(ctx, key, 0) {
-		return nil, fmt.Errorf("%w: it lacks the request %s", ErrUnsupported, key.Name())
+	if err := r.c.checkOffered(ctx, kmsg.Key(req.Key())); err != nil {
+		return nil, err
 	}
 	return r.to.Request(ctx, req)
+}
+
+// checkOffered returns ErrUnsupported if the cluster lacks a request.
+func (c *Client) checkOffered(ctx context.Context, key kmsg.Key) error {
+	if key != kmsg.ApiVersions && !c.offers(ctx, key, 0) {
+		return fmt.Errorf("%w: it lacks the request %s", ErrUnsupported, key.Name())
+	}
+	return nil
 }
 
 // anyBroker returns the way to whichever broker must answer a request.

@@ -24,7 +24,7 @@ type Client interface {
 	LogSizes(ctx context.Context, b cluster.Broker) (map[logstore.TopicPartition]int64, error)
 	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
 	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)
-	Produce(ctx context.Context, r cluster.Replica, batch []byte) (int64, error)
+	Produce(ctx context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced
 
 	CreateTopic(ctx context.Context, b cluster.Broker, name string, partitions int32, replicas int16, config map[string]string) error
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error

@@ -52,11 +52,13 @@ type fakeCluster struct {
 	before, after func(b []byte) error
 	// noProducer is the error of each request for a producer ID.
 	noProducer error
-	producers  map[int64]batch.Header // the last batch of each
+	producers  map[int64][]batch.Header // the last batches of each
+	// inFlight is the most batches that were sent together.
+	inFlight int
 }
 
 func newFakeCluster() *fakeCluster {
-	return &fakeCluster{topicID: layout.NewUUID(), epochs: map[int32]int64{}, config: map[string]string{}, producers: map[int64]batch.Header{}}
+	return &fakeCluster{topicID: layout.NewUUID(), epochs: map[int32]int64{}, config: map[string]string{}, producers: map[int64][]batch.Header{}}
 }
 
 // open returns the partition.
@@ -300,7 +302,16 @@ func (c *fakeCluster) NewProducer(_ context.Context, r cluster.Replica) (int64, 
 	return int64(len(c.producers)), 0, cmp.Or(err, c.noProducer)
 }
 
-func (c *fakeCluster) Produce(_ context.Context, r cluster.Replica, b []byte) (int64, error) {
+func (c *fakeCluster) Produce(_ context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced {
+	c.change(func() { c.inFlight = max(c.inFlight, len(batches)) })
+	results := make([]cluster.Produced, len(batches))
+	for i, b := range batches {
+		results[i].Offset, results[i].Err = c.produceWithFaults(r, b)
+	}
+	return results
+}
+
+func (c *fakeCluster) produceWithFaults(r cluster.Replica, b []byte) (int64, error) {
 	var before, after func([]byte) error
 	c.change(func() { before, after = c.before, c.after })
 	if before != nil {
@@ -320,7 +331,14 @@ func (c *fakeCluster) produce(r cluster.Replica, b []byte) (int64, error) {
 	err := c.lock(r)
 	defer c.mu.Unlock()
 	h := header(b)
-	last, known := c.producers[h.ProducerID]
+	recent, last := c.producers[h.ProducerID], batch.Header{}
+	known := len(recent) > 0
+	if known {
+		last = recent[len(recent)-1]
+	}
+	same := slices.IndexFunc(recent, func(old batch.Header) bool {
+		return h.ProducerEpoch == last.ProducerEpoch && h.ProducerEpoch == old.ProducerEpoch && h.BaseSequence == old.BaseSequence && h.Count == old.Count
+	})
 	switch {
 	case err != nil:
 		return 0, err
@@ -328,14 +346,14 @@ func (c *fakeCluster) produce(r cluster.Replica, b []byte) (int64, error) {
 		return 0, cluster.ErrInvalidRecord
 	case h.ProducerID < 0:
 		return c.store(b), nil
-	case known && h.ProducerEpoch == last.ProducerEpoch && h.BaseSequence == last.BaseSequence && h.Count == last.Count:
-		return last.BaseOffset, nil
+	case same >= 0:
+		return recent[same].BaseOffset, nil
 	case known && h.ProducerEpoch < last.ProducerEpoch,
 		known && h.ProducerEpoch > last.ProducerEpoch && h.BaseSequence != 0,
 		known && h.ProducerEpoch == last.ProducerEpoch && h.BaseSequence != last.BaseSequence+last.Count:
 		return 0, cluster.ErrSequence
 	}
 	h.BaseOffset = c.store(b)
-	c.producers[h.ProducerID] = *h
+	c.producers[h.ProducerID] = append(recent[max(len(recent)-cluster.MostInFlight+1, 0):], *h)
 	return h.BaseOffset, nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 )
@@ -36,16 +38,25 @@ func (p *Partition) diskSize(ctx context.Context) diskSize {
 	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(time.Second))
 	defer cancel()
 	d := diskSize{asked: time.Now(), start: log.start, end: log.end}
-	switch d.bytes, err = p.s.client.LogSize(ctx, r); { // first, because segments may leave the disk meanwhile
+	var local errgroup.Group
+	askLocal := func() (err error) {
+		d.localStart, _, err = p.s.client.ListOffset(ctx, r, cluster.EarliestLocal)
+		return err
+	}
+	local.Go(askLocal)
+	bytes, err := p.s.client.LogSize(ctx, r)
+	localErr := local.Wait()
+	if d.bytes = bytes; err == nil && localErr == nil && d.isPartial() { // segments may have left the disk meanwhile
+		localErr = askLocal()
+	}
+	switch {
 	case cluster.LacksACL(err), errors.Is(err, cluster.ErrUnsupported):
-		d.denied = true
+		d.denied, d.localStart = true, 0
 	case err != nil:
 		return diskSize{}
-	default:
-		if d.localStart, _, err = p.s.client.ListOffset(ctx, r, cluster.EarliestLocal); err != nil {
-			d.localStart = log.end // any part may be missing
-			return d
-		}
+	case localErr != nil:
+		d.localStart = log.end // any part may be missing
+		return d
 	}
 	p.update(r, func(l *logState) { l.disk = d })
 	return d

@@ -6,10 +6,11 @@
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
-//	watch.go      record batches and the ends of many logs
+//	watch.go      the ends of many logs; fetcher.go: their record batches
+//	*_ahead.go    fetching and decoding before a reader asks
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
-//	text.go       records as text, with its positions (index.go), its size (size.go, disk.go), its readers (stream.go)
-//	              and what shows that it has shifted (numbering.go)
+//	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers
+//	              (stream.go) and what shows that it has shifted (numbering.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once
 //	groups.go     consumer groups
 //

@@ -18,8 +18,9 @@ type extent struct {
 	from, next int64
 	// batches are complete batches with valid headers, without control batches and those of aborted transactions.
 	batches []byte
-	// size is how many bytes of the log it stands for.
+	// size is how many bytes of the log it stands for. count is how many batches these were when it was fetched.
 	size    int64
+	count   int
 	fetched time.Time
 }
 
@@ -53,6 +54,7 @@ func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, er
 			c.from = min(c.from, h.BaseOffset)
 		}
 		c.next, c.size, last, rest = max(c.next, h.NextOffset()), c.size+int64(h.Size()), h, rest[h.Size():]
+		c.count++
 	}
 	return c, last, nil
 }
@@ -74,12 +76,36 @@ func (c extent) isIntact() bool {
 // pieces splits the extent between batches.
 func (c extent) pieces() []extent {
 	var pieces []extent
-	size := 0
+	for more := true; more; more = len(c.batches) > 0 {
+		var first extent
+		first, c = c.cut(pieceBytes)
+		pieces = append(pieces, first)
+	}
+	return pieces
+}
+
+// cut splits the extent after the batch with which it reaches a size. The rest may have no offsets.
+func (c extent) cut(size int) (first, rest extent) {
+	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched}
+	n := 0
 	for h, b := range batch.All(c.batches) {
-		if size += len(b); size >= pieceBytes && size < len(c.batches) && h.NextOffset() > c.from {
-			pieces = append(pieces, extent{from: c.from, next: h.NextOffset(), batches: c.batches[:size], fetched: c.fetched})
-			c.from, c.batches, size = h.NextOffset(), c.batches[size:], 0
+		if n += len(b); n >= size && n < len(c.batches) && h.NextOffset() > c.from && h.NextOffset() < c.next {
+			first.next, first.batches, first.size = h.NextOffset(), c.batches[:n], int64(n)
+			rest.from, rest.batches, rest.size = h.NextOffset(), c.batches[n:], c.size-int64(n)
+			break
 		}
 	}
-	return append(pieces, c)
+	return first, rest
+}
+
+// since returns the extent from one of its offsets on.
+func (c extent) since(offset int64) extent {
+	for h, b := range batch.All(c.batches) {
+		if h.LastOffset() >= offset {
+			break
+		}
+		c.batches, c.size = c.batches[len(b):], c.size-int64(len(b))
+	}
+	c.from = offset
+	return c
 }

@@ -22,11 +22,16 @@ const (
 // isCurrent reports whether the cleaner can't have removed much since something was fetched. Nothing tells a
 // client when it runs.
 func (p *Partition) isCurrent(ctx context.Context, fetched time.Time) bool {
-	if time.Since(fetched) < compactedAge {
-		return true
+	if time.Since(fetched) >= compactedAge {
+		p.topic.freshSettings(ctx)
 	}
-	c := p.topic.freshSettings(ctx)
-	return c.known && !c.Compact
+	return !p.mayBeCompacted(fetched)
+}
+
+// mayBeCompacted is the opposite of isCurrent, by the configuration that was read last.
+func (p *Partition) mayBeCompacted(fetched time.Time) bool {
+	c := p.topic.settings()
+	return time.Since(fetched) >= compactedAge && (!c.known || c.Compact)
 }
 
 // read returns an extent that has an offset, from the cache or with about maxBytes from the leader. At the end of the log,
@@ -76,7 +81,7 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 }
 
 func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (extent, error) {
-	known := p.state().end
+	known, asked := p.state().end, time.Now()
 	f, err := p.s.fetchFrom(ctx, r, offset, maxBytes, wait)
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		return p.outOfRange(ctx, offset)
@@ -107,7 +112,9 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 			return
 		}
 		l.raiseEnd(c.next)
-		l.perOffset = float64(c.size) / float64(max(c.next-c.from, 1))
+		offsets := float64(max(c.next-c.from, 1))
+		l.perOffset, l.perBatch = float64(c.size)/offsets, offsets/float64(c.count)
+		l.perSecond = float64(c.size) / max(time.Since(asked), time.Microsecond).Seconds()
 		if c.next > l.newest.EndOffset {
 			l.newest, l.newestHeader = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last
 		}

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,6 @@ type flight struct {
 	// ctx ends when nobody waits any more.
 	ctx    context.Context
 	cancel context.CancelFunc
-	// mayHavePart is set if the cluster may have a part of the current batch.
-	mayHavePart bool
 }
 
 // run sends the batches, and returns how many of each request were stored.
@@ -37,48 +36,69 @@ func (f *flight) run() (stored int, err error) {
 			return 0, errSeparate
 		}
 	}
-	for i, b := range batches {
-		f.mayHavePart = false
-		if err := f.deliver(b); err != nil {
-			if f.mayHavePart && !errors.Is(err, logstore.ErrDeleted) {
-				err = unconfirmed(err)
-			}
-			return i, fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
-		}
+	f.w.sequence.begin(batches, f.requests[0].now)
+	stored, mayHaveMore, err := f.deliver(batches)
+	if err == nil {
+		return stored, nil
 	}
-	return len(batches), nil
+	if mayHaveMore && !errors.Is(err, logstore.ErrDeleted) {
+		err = unconfirmed(err)
+	}
+	return stored, fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
 }
 
-// deliver sends a batch until the cluster has stored or refused it. If it is too large, deliver sends its halves. That
-// happens if the user may not read the topic's configuration.
-func (f *flight) deliver(b []byte) error {
-	p, seq := f.w.p, &f.w.sequence
-	h, err := batch.ParseHeader(b)
-	if err != nil {
-		return err
+// deliver sends batches until the cluster has stored them or refused one. It returns how many were stored, and whether
+// the cluster may have more records.
+func (f *flight) deliver(batches [][]byte) (stored int, mayHaveMore bool, err error) {
+	seq := &f.w.sequence
+	for err == nil && stored < len(batches) {
+		var n int
+		n, err = f.send(batches[stored:])
+		if stored += n; !errors.Is(err, logstore.ErrTooLarge) || seq.isUnconfirmed() {
+			continue
+		}
+		if mayHaveMore, err = f.deliverHalves(batches[stored], err); err == nil {
+			stored++
+		}
 	}
-	seq.begin(b, &h, f.requests[0].now)
-	attempt := p.attempts(func(ctx context.Context, r cluster.Replica) error { return seq.produce(ctx, p, r, b, h.Count) })
+	return stored, err != nil && (mayHaveMore || seq.isUnconfirmed()), err
+}
+
+// send returns when the cluster has stored the first of some batches, or has refused one.
+func (f *flight) send(batches [][]byte) (stored int, err error) {
+	p, seq := f.w.p, &f.w.sequence
+	attempt := p.attempts(func(ctx context.Context, r cluster.Replica) error {
+		n, err := seq.produce(ctx, p, r, batches[stored:], f.requests[0].now)
+		stored += n
+		return err
+	})
 	err = p.s.retry(f.ctx, func(ctx context.Context) error {
 		err := attempt(ctx)
 		if f.ctx.Err() == nil {
 			f.w.setCause(err)
 		}
-		if err != nil && len(f.requests) > 1 && !seq.unconfirmed {
+		if err != nil && len(f.requests) > 1 && !seq.isUnconfirmed() {
 			return errSeparate
 		}
 		return err
 	})
-	f.mayHavePart = f.mayHavePart || err == nil || seq.unconfirmed
-	if !errors.Is(err, logstore.ErrTooLarge) || h.Count == 1 || seq.unconfirmed {
-		return err
+	return stored, err
+}
+
+// deliverHalves sends the halves of a batch that was refused as too large. That happens if the user may not read the
+// topic's configuration. After an error, it reports whether the cluster may have some of the records.
+func (f *flight) deliverHalves(b []byte, refusal error) (mayHavePart bool, err error) {
+	h, err := batch.ParseHeader(b)
+	if err != nil || h.Count == 1 {
+		return false, cmp.Or(err, refusal)
 	}
-	p.topic.batchBytes.Store(int64(len(b) / 2))
+	f.w.p.topic.batchBytes.Store(int64(len(b) / 2))
 	halves, err := f.rebuild([][]byte{b}, int(h.Count+1)/2)
-	for i := 0; err == nil && i < len(halves); i++ {
-		err = f.deliver(halves[i])
+	if err != nil {
+		return false, err
 	}
-	return err
+	stored, mayHaveMore, err := f.deliver(halves)
+	return err != nil && (stored > 0 || mayHaveMore), err
 }
 
 // rebuild returns the records of some batches in new ones, with at most so many records each.

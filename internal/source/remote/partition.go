@@ -57,6 +57,8 @@ type logState struct {
 	asked, grown time.Time
 	// validated is when Bounds last succeeded.
 	validated time.Time
+	// roundTrip is the shortest time that the leader has taken to tell an offset.
+	roundTrip time.Duration
 	// newest is the leader epoch and the end of the last batch that was fetched.
 	newest cluster.EpochEnd
 	// newestHeader is its header, and compared when checkNewest last found nothing wrong.
@@ -65,9 +67,10 @@ type logState struct {
 	truncation   *partition.Truncation
 	// truncations has the End of each truncation so far.
 	truncations []int64
-	// perOffset is how many bytes of the log the last fetch has returned for each offset, 0 before the first.
-	perOffset float64
-	disk      diskSize
+	// perOffset is how many bytes of the log the last fetch has returned for each offset, and perBatch how many offsets
+	// for each batch. perSecond is its rate in bytes. All are 0 before the first.
+	perOffset, perBatch, perSecond float64
+	disk                           diskSize
 }
 
 func newPartition(t *Topic, number int32, id uint32) *Partition {
@@ -122,6 +125,12 @@ func (p *Partition) update(from cluster.Replica, change func(*logState)) bool {
 func (l *logState) raiseEnd(end int64) {
 	if end > l.end {
 		l.end, l.grown = end, time.Now()
+	}
+}
+
+func (l *logState) noteRoundTrip(took time.Duration) {
+	if l.roundTrip == 0 || took < l.roundTrip {
+		l.roundTrip = took
 	}
 }
 
@@ -228,7 +237,7 @@ func (p *Partition) truncate(end int64) {
 // listOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
 func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp int64, err error) {
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
-		before := p.state()
+		before, asked := p.state(), time.Now()
 		if offset, timestamp, err = p.s.client.ListOffset(ctx, r, at); err == nil && at == cluster.Latest {
 			err = p.checkNotShorter(ctx, r, before.end, offset)
 		}
@@ -236,6 +245,7 @@ func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp
 			return err
 		}
 		p.update(r, func(l *logState) {
+			l.noteRoundTrip(time.Since(asked))
 			switch at {
 			case cluster.Earliest:
 				if r.LeaderEpoch < 0 && offset < before.start { // it may be another log

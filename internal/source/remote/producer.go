@@ -15,7 +15,7 @@ import (
 // Requests of up to smallBytes share a batch of up to sharedBytes.
 const smallBytes, sharedBytes = 16 << 10, 64 << 10
 
-// producer appends to one partition. It sends one batch at a time, so their order never changes. Requests that arrive
+// producer appends to one partition. It sends one request at a time, so their order never changes. Requests that arrive
 // meanwhile wait, and share the next batch: batches grow with the load, and a single writer never waits.
 type producer struct {
 	p *Partition
@@ -47,7 +47,9 @@ type request struct {
 
 func newRequest(data []byte, batches []segment.Batch, now int64) *request {
 	r := &request{size: len(data), now: now, done: make(chan struct{}), alone: len(batches) > 1 || len(data) > smallBytes}
-	data = bytes.Clone(data) // the writer may leave while they are sent
+	if !r.alone { // the writer may leave while others wait for the batch
+		data = bytes.Clone(data)
+	}
 	for _, b := range batches {
 		r.batches, data = append(r.batches, data[:b.Size]), data[b.Size:]
 	}

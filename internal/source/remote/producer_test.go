@@ -212,7 +212,7 @@ func TestLostSequence(t *testing.T) {
 	p := c.open(t, source.Options{})
 	err := errors.Join(write(t.Context(), p, "a\n"), write(t.Context(), p, "lost\n"))
 	c.elect(1)
-	c.change(func() { c.producers[0] = *header(c.log[0]) })
+	c.change(func() { c.producers[0] = c.producers[0][:1] })
 	if err = errors.Join(err, write(t.Context(), p, "b\n")); err != nil || !slices.Equal(c.values(), []string{"a", "b"}) {
 		t.Errorf("the log has %q, %v", c.values(), err)
 	}

@@ -180,6 +180,7 @@ func (f *Follower) poll(ctx context.Context) error {
 	s := &f.r.stream
 	s.text = nil // all of it was read, and a follower that waits should not keep memory
 	c, err := s.x.p.fetch(ctx, s.at.offset, scanBytes, min(pollTime, s.x.p.s.opts.Timeout/2))
-	s.extent, s.done, s.extents = c, 0, 0
+	s.free()
+	s.extent, s.fetched = c, fetchAhead{}
 	return err
 }

@@ -3,41 +3,19 @@ package remote
 import (
 	"context"
 	"math"
+	"sync"
 
-	"klogfs/batch"
-	"klogfs/logstore/format"
 	"klogfs/logstore/view"
 )
 
-const (
-	// exactBytes is how much is fetched to know the exact size of a text.
-	exactBytes = 1 << 20
-	// sampledBytes is how much of the log is enough for an estimate. A single batch must have singleBytes for that.
-	sampledBytes, singleBytes = 48 << 10, 256 << 10
-	// spareBytes is added to each estimate, for what the samples have missed.
-	spareBytes = 256 << 20
-)
-
-// samplePlaces tells where samples are taken, as shares of the offsets. The end comes first, because tail needs that
-// batch anyway.
-var samplePlaces = []float64{1, 0.5, 0, 0.25, 0.75}
-
-// samples is the sum of some batches of a log.
-type samples struct {
-	// count is how many were taken, when the text ended at the offset end.
-	count int
-	end   int64
-	// They have so many offsets, bytes of the log and bytes of text. perByte is the most text that one has for a byte.
-	offsets, bytes, text, perByte float64
-}
-
-// logBytes returns about how many bytes of the log some offsets have.
-func (s *samples) logBytes(offsets int64) float64 {
-	return s.bytes / max(s.offsets, 1) * float64(offsets)
-}
+// exactBytes is how much is fetched to know the exact size of a text.
+const exactBytes = 1 << 20
 
 // Announce implements textfile.Text. It measures the text if that needs about exactBytes of the log at most.
 func (t *Text) Announce(ctx context.Context) (view.Size, error) {
+	if l := t.lookedUp.Swap(nil); l != nil && l.isCurrent(t.p.state()) {
+		return l.size, nil
+	}
 	x, end, err := t.update(ctx)
 	if err != nil {
 		return view.Size{}, err
@@ -103,18 +81,23 @@ func (t *Text) Unmeasured(ctx context.Context, _ int64) (int64, error) {
 
 // budget returns how many bytes of the log to measure for a size. It is 0 if they probably wouldn't be enough.
 func (x *index) budget(ctx context.Context, end int64) (int64, error) {
-	const fewOffsets = 16
+	const fewOffsets, manyOffsets = 16, 50_000
 	known, _ := x.measured()
 	budget, span := exactBytes+x.searched, end-known.offset
 	if span <= fewOffsets {
 		return budget, nil
+	}
+	disk := sync.OnceValue(func() diskSize { return x.p.diskSize(ctx) })
+	if span > manyOffsets { // the estimate will need it, so it is asked for together with the first sample
+		go disk()
+		defer disk()
 	}
 	for _, count := range []int{1, len(samplePlaces)} {
 		if s, err := x.sample(ctx, end, count); err != nil || s.logBytes(span) <= 2*float64(budget) {
 			return budget, err
 		}
 	}
-	if disk := x.p.diskSize(ctx); disk.bytes > 0 && disk.bytes <= budget && !disk.isPartial() { // a compacted log
+	if d := disk(); d.bytes > 0 && d.bytes <= budget && !d.isPartial() { // a compacted log
 		return budget, nil
 	}
 	return 0, nil
@@ -133,81 +116,16 @@ func (t *Text) IsExact(ctx context.Context) (bool, error) {
 	return span <= 0 || bytes > 0 && bytes <= exactBytes && !log.disk.isPartial(), nil
 }
 
-// sample returns at least count samples of the text that isn't measured, or fewer if they are large and the log isn't
-// tiered. It takes new ones if the text has grown much.
-func (x *index) sample(ctx context.Context, end int64, count int) (samples, error) {
-	x.lock()
-	s, from := x.samples, x.end.offset
-	x.mu.Unlock()
-	if s.count == 0 || end-s.end > (end-from)/8 {
-		s = samples{end: end}
-	}
-	for ; s.count < count && (s.bytes < sampledBytes || s.count == 1 && s.bytes < singleBytes || x.p.diskSize(ctx).isPartial()); s.count++ {
-		c, err := x.p.read(ctx, from+int64(samplePlaces[s.count]*float64(max(end-1-from, 0))), 1)
-		if err != nil {
-			return s, err
-		}
-		text, err := x.textSize(ctx, c)
-		if err != nil {
-			return s, err
-		}
-		s.offsets, s.bytes, s.text = s.offsets+float64(c.next-c.from), s.bytes+float64(c.size), s.text+text
-		s.perByte = max(s.perByte, text/float64(max(len(c.batches), 1)))
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.samples = s
-	return s, nil
-}
-
-// textSize returns the length of the text of all records in an extent. Damaged batches have none.
-func (x *index) textSize(ctx context.Context, c extent) (float64, error) {
-	d := x.p.s.newDecoding(ctx)
-	defer d.Release()
-	var sizes format.Sizes
-	for h, b := range batch.All(c.batches) {
-		err := x.p.decode(d, h, b)
-		if err == nil {
-			err = sizes.AddRecords(x.format, &d.Records)
-		}
-		if err != nil && !batch.IsCorruption(err) {
-			return 0, err
-		}
-	}
-	return float64(sizes[x.format.Format]), nil
-}
-
-// leastPerByte is the text for a byte of the log that is assumed even if the samples have less.
-var leastPerByte = [format.Count]float64{format.Values: 1, format.JSONL: 2, format.TSV: 1, format.Decoded: 1}
-
-// estimate returns a length that the text of some offsets hardly exceeds. Records can be much larger than the few
-// samples, so it also goes by the size of the log, if the user may know it.
-func (x *index) estimate(ctx context.Context, s samples, offsets int64) int64 {
-	const margin, wideMargin, mostCompression = 1.1, 4, 64
-	text := s.text / max(s.offsets, 1) * float64(offsets)
-	most := wideMargin * text
-	perByte := max(s.perByte, leastPerByte[x.format.Format])
-	switch size := x.p.diskSize(ctx); {
-	case size.isPartial(): // only the samples tell about the rest
-		most = max(most, wideMargin*perByte*s.logBytes(offsets)) + margin*perByte*float64(size.bytes)
-	case size.bytes > 0:
-		log, disk := x.p.state(), float64(size.bytes)
-		share := float64(offsets) / float64(max(log.end-log.start, 1))
-		most = margin * max(perByte*min(disk, wideMargin*(share*disk+spareBytes)), min(text, mostCompression*perByte*disk))
-	}
-	return int64(min(most+spareBytes, math.MaxInt64/8))
-}
-
 // measure measures the text up to an offset. It stops early if that needs more than about some bytes of the log, and of
 // text. Damaged batches take no room.
 func (x *index) measure(ctx context.Context, end, budget int64) error {
 	const overhead, mostText = 4, 64 // in budgets; a short line has more bytes in the log, and a compressed one fewer
-	s := stream{x: x, skipBelow: math.MaxInt64}
+	s := stream{x: x, skipBelow: math.MaxInt64, lazy: budget < math.MaxInt64}
 	defer s.free()
 	s.at, s.truncation = x.measured()
 	for start := s.at.pos; s.at.offset < end; {
-		text, between := s.at.pos-start, s.at.offset >= s.extent.next
-		if between && (s.done > budget && text > budget || s.done/overhead > budget) || text/mostText > budget {
+		text, done, between := s.at.pos-start, s.fetched.done, s.at.offset >= s.extent.next
+		if between && (done > budget && text > budget || done/overhead > budget) || text/mostText > budget {
 			return nil
 		}
 		if more, err := s.step(ctx, scanBytes); !more {

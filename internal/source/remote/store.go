@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -41,8 +42,8 @@ type Store struct {
 	indexes *cache.Cache[indexKey, *index]
 	// located has the batches of the record that was looked up last in each partition, by its ID. They are read next.
 	located *cache.Cache[uint32, extent]
-	// readAhead has an element for each stream that fetches ahead.
-	readAhead chan struct{}
+	// fetchRoom is for the batches that readers fetch ahead, and decodeRoom for their text.
+	fetchRoom, decodeRoom allowance
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
 	// isKafka is set once the only broker has turned out not to be klogfs serve.
@@ -64,7 +65,9 @@ var (
 const (
 	indexesMemory = 16 << 20
 	locatedMemory = 16 << 20
-	mostReadAhead = 8
+	fetchMemory   = 56 << 20
+	// decodePerCore is for decoding ahead. All cores together get at most an eighth of the memory for decoding.
+	decodePerCore = 4 << 20
 )
 
 // Open reads the topics of a cluster. It closes the client with the store, or if it fails.
@@ -74,8 +77,9 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
-		readAhead: make(chan struct{}, mostReadAhead),
 	}
+	s.fetchRoom.left.Store(fetchMemory)
+	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))
 	var err error
 	if s.cache, err = newRing(opts.CacheDir, opts.CacheBytes); err != nil {
 		client.Close()

@@ -12,12 +12,8 @@ import (
 	"klogfs/logstore/partition"
 )
 
-const (
-	// A step ends after the batch with which its text reaches stepText bytes, and within one at mostStepText.
-	stepText, mostStepText = 256 << 10, 8 << 20
-	// aheadBytes is the most that is fetched ahead. A stream begins that when it has read aheadFrom bytes of the log.
-	aheadBytes, aheadFrom = 4 << 20, 256 << 10
-)
+// A step ends after the batch with which its text reaches stepText bytes, and within one at mostStepText.
+const stepText, mostStepText = 256 << 10, 8 << 20
 
 // stream generates a text step by step. It is not safe for concurrent use.
 type stream struct {
@@ -30,30 +26,18 @@ type stream struct {
 	// truncation is the last one that was applied to at.
 	truncation *partition.Truncation
 
-	// extent has the next batches. done is the size of all extents since the last jump, and extents their number.
+	// extent has the next batches. decoded and fetched have those after it, unless lazy is set.
 	extent  extent
-	done    int64
-	extents int
-	ahead   *prefetch // nil if nothing is fetched ahead
-}
-
-// prefetch is an extent that is read in the background.
-type prefetch struct {
-	from   int64
-	cancel context.CancelFunc
-	done   chan struct{}
-	extent extent
-	err    error
+	decoded decodeAhead
+	fetched fetchAhead
+	lazy    bool
 }
 
 // free frees the extents.
 func (s *stream) free() {
 	s.extent = extent{}
-	if s.ahead != nil {
-		s.ahead.cancel()
-		s.ahead = nil
-		<-s.x.p.s.readAhead
-	}
+	s.decoded.stop(s.x)
+	s.fetched.stop()
 }
 
 // step replaces text by the next one, which may be empty. It returns false at the end of the text, and after an error.
@@ -66,11 +50,11 @@ func (s *stream) step(ctx context.Context, want int) (bool, error) {
 		return false, nil
 	}
 	if !s.extent.has(s.at.offset) {
-		return s.load(ctx, want)
+		return s.advance(ctx, want)
 	}
+	batches := len(s.extent.batches)
 	err := s.format(ctx)
-	s.at.pos += int64(len(s.text))
-	s.x.extend(s.at, s.truncation)
+	s.noteText(batches - len(s.extent.batches))
 	if len(s.text) > 0 {
 		return true, nil // the next step finds the error again
 	}
@@ -98,17 +82,49 @@ func (s *stream) recordGone() error {
 	return fmt.Errorf("%s: record %d was removed while it was read: %w", s.x.p.Name(), s.at.offset, syscall.ESTALE)
 }
 
+// noteText moves the position past the text, which was made from some bytes of the log.
+func (s *stream) noteText(bytes int) {
+	s.at.pos += int64(len(s.text))
+	s.x.extend(s.at, s.truncation)
+	if bytes > 0 {
+		s.decoded.textPerByte = float64(len(s.text)) / float64(bytes)
+	}
+}
+
+// advance is the step to the next extent. It takes the text that was decoded ahead.
+func (s *stream) advance(ctx context.Context, want int) (bool, error) {
+	r, err := s.decoded.next(ctx, s.x, s.at.offset)
+	if err != nil {
+		return false, err
+	}
+	if r == nil {
+		return s.load(ctx, want)
+	}
+	if s.extent = r.extent; r.decoded > 0 && r.from == s.at.offset && s.at.partial == 0 {
+		for h := range batch.All(r.batches[:r.decoded]) {
+			s.at.offset = h.NextOffset()
+			s.x.countRecords(h)
+		}
+		reuseText(s.text)
+		s.text, s.extent.batches = r.text, r.batches[r.decoded:]
+		s.noteText(r.decoded)
+	}
+	s.decoded.fill(s.x, &s.fetched)
+	return true, nil
+}
+
 // load reads the extent with the next offset. It returns false at the end of the log.
 func (s *stream) load(ctx context.Context, want int) (bool, error) {
-	p := s.x.p
-	c, err := s.takeAhead(ctx)
+	p, to := s.x.p, s.x.only.To
+	s.extent, s.fetched.p = extent{}, p
+	c, err := s.fetched.take(ctx, s.at.offset)
 	if err == nil && c.next <= s.at.offset {
 		end := p.state().end
 		if s.at.offset >= end {
 			end, err = p.readableEnd(ctx, endAge)
 		}
 		if err == nil && s.at.offset < end {
-			c, err = p.read(ctx, s.at.offset, p.fetchSize(s.at.offset, s.x.only.To, s.done, min(max(want, int(s.done)), scanBytes)))
+			c, err = p.read(ctx, s.at.offset, s.fetched.fetchSize(s.at.offset, to, min(max(want, int(s.fetched.done)), scanBytes)))
 		}
 	}
 	switch {
@@ -118,52 +134,16 @@ func (s *stream) load(ctx context.Context, want int) (bool, error) {
 		return true, nil // the next step begins at another offset
 	case c.next <= s.at.offset:
 		return false, nil
+	case s.lazy:
+		to = c.next
 	}
-	s.extent, s.done, s.extents = c, s.done+c.size, s.extents+1
-	s.fetchAhead()
+	if s.fetched.advance(c, to); s.lazy || !s.fetched.isActive() {
+		s.extent = c
+		return true, nil
+	}
+	s.decoded.rest = c.since(s.at.offset)
+	s.decoded.fill(s.x, &s.fetched)
 	return true, nil
-}
-
-// takeAhead returns the extent that was fetched ahead, or an empty one if that doesn't have the next offset.
-func (s *stream) takeAhead(ctx context.Context) (extent, error) {
-	ahead := s.ahead
-	if ahead == nil || ahead.from != s.at.offset {
-		s.free()
-		return extent{}, nil
-	}
-	select {
-	case <-ahead.done: // an error may be old, and the cluster back by now
-		ahead.err = nil
-	default:
-	}
-	select {
-	case <-ahead.done:
-		s.free()
-		return ahead.extent, ahead.err
-	case <-ctx.Done():
-		return extent{}, ctx.Err()
-	}
-}
-
-// fetchAhead begins to read the next extent, if the reader seems to want much. It fetches at most as much as that has read.
-func (s *stream) fetchAhead() {
-	p, from := s.x.p, s.extent.next
-	if s.extents < 2 || s.done < aheadFrom || from >= min(p.state().end, s.x.only.To) {
-		return
-	}
-	select {
-	case p.s.readAhead <- struct{}{}:
-	default:
-		return
-	}
-	ctx, cancel := context.WithCancel(p.s.ctx)
-	ahead := &prefetch{from: from, cancel: cancel, done: make(chan struct{})}
-	size := p.fetchSize(from, s.x.only.To, stepBytes, int(min(s.done, aheadBytes)))
-	s.ahead = ahead
-	go func() {
-		defer close(ahead.done)
-		ahead.extent, ahead.err = p.read(ctx, from, size)
-	}()
 }
 
 // format sets text to that of the next batches in the extent, and moves the offset past them.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/textfile"
+	"klogfs/logstore/view"
 )
 
 // Records can have any timestamps, and a cluster can't tell whether an early one follows. So a range of times ends
@@ -28,6 +30,21 @@ type Text struct {
 	p     *Partition
 	key   indexKey
 	index atomic.Pointer[index]
+	// lookedUp is the size that a mount has got to look up the file. Its first use, which follows at once, may take it.
+	lookedUp atomic.Pointer[lookup]
+}
+
+// lookup is a size, and the state of the log when it was found.
+type lookup struct {
+	size view.Size
+	at   time.Time
+	log  logState
+}
+
+// isCurrent reports whether asking the cluster again would tell nothing that a program can know: no change was seen, and
+// it takes a round trip to make one.
+func (l *lookup) isCurrent(now logState) bool {
+	return now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation && time.Since(l.at) < min(now.roundTrip/2, endAge)
 }
 
 // Select returns the selected records as text.
@@ -40,7 +57,11 @@ type sourceText struct{ *Text }
 
 // Announce implements source.Text.
 func (t sourceText) Announce(ctx context.Context) (int64, bool, error) {
+	t.lookedUp.Store(nil)
 	size, err := t.Text.Announce(ctx)
+	if err == nil {
+		t.lookedUp.Store(&lookup{size, time.Now(), t.p.state()})
+	}
 	return size.Bytes, size.Exact, err
 }
 

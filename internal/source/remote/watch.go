@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,7 +17,6 @@ import (
 	"klogfs/internal/source/fetched"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
-	"klogfs/logstore/layout"
 )
 
 // Watch implements source.Source.
@@ -58,26 +58,9 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	all := make([]source.State, len(parts))
 	for i, end := range w.s.ends(ctx, parts) {
-		all[i] = w.catalog.State(parts[i].tp.Topic, end, fetcher{parts[i]})
+		all[i] = w.catalog.State(parts[i].tp.Topic, end, &fetcher{p: parts[i]})
 	}
 	return all, nil
-}
-
-type fetcher struct{ p *Partition }
-
-// OffsetForTime implements fetched.Fetcher.
-func (f fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
-	offset, err := f.p.OffsetForTime(ctx, timestamp)
-	if errors.Is(err, source.ErrTimeout) || errors.Is(err, source.ErrDenied) { // these lack the partition's name
-		err = fmt.Errorf("%s: %w", f.p.Name(), err)
-	}
-	return offset, fetched.UnavailableIf(err, source.ErrTimeout)
-}
-
-// Fetch implements fetched.Fetcher.
-func (f fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error) {
-	header, batches, err := f.p.Fetch(ctx, offset, maxBytes)
-	return header, batches, fetched.UnavailableIf(err, source.ErrTimeout)
 }
 
 // ends returns an End for each of some partitions, which must be sorted by topic. It sends two requests to each leader,
@@ -93,7 +76,9 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 			answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
 			starts <- answers
 		}()
+		asked := time.Now()
 		ends, _ := s.askEnds(ctx, l, cluster.Latest)
+		took := time.Since(asked)
 		for i, p := range l.parts {
 			if ends[i].Err == nil {
 				ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
@@ -102,7 +87,7 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, errAgain)
 			}
 		}
-		l.noteEnds(ctx, <-starts, ends)
+		l.noteEnds(ctx, <-starts, ends, took)
 	})
 	ends, failed := make([]tree.End, len(parts)), map[string]bool{}
 	for i, p := range parts {
@@ -132,15 +117,17 @@ func (s *Store) topicEnds(ctx context.Context, name string) ([]tree.End, error) 
 	return s.ends(ctx, t.partitions()), ctx.Err()
 }
 
-// noteEnds tells the partitions where their logs start and end.
-func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End) {
+// noteEnds tells the partitions where their logs start and end, and how long the leader has taken to say so.
+func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End, took time.Duration) {
+	const atOnce = 8
 	var g errgroup.Group
-	g.SetLimit(mostReadAhead)
+	g.SetLimit(atOnce)
 	for i, p := range l.parts {
 		r, log := l.replicas[i], l.logs[i]
 		note := func(state *logState) {
 			state.start = max(state.start, starts[i].Offset)
 			state.raiseEnd(ends[i].Offset)
+			state.noteRoundTrip(took)
 		}
 		if log.Err = cmp.Or(ends[i].Err, starts[i].Err); log.Err != nil || p.update(r, note) {
 			continue
@@ -153,14 +140,4 @@ func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End) {
 		})
 	}
 	_ = g.Wait() // the logs have the errors
-}
-
-// Fetch returns about maxBytes of the batches that readers see from an offset on. If all are hidden, it returns no
-// batches, but Next is above offset. At the end of the log, Next equals offset.
-func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error) {
-	c, err := p.read(ctx, offset, maxBytes)
-	log := p.state()
-	return tree.FetchHeader{
-		TopicID: layout.ParseUUID(p.topic.incarnation), Truncations: int64(len(log.truncations)), Next: c.next, Size: int64(len(c.batches)), LogStart: log.start,
-	}, c.batches, err
 }

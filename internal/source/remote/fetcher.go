@@ -1,0 +1,119 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"klogfs/internal/source"
+	"klogfs/internal/source/fetched"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// fetcher implements fetched.Fetcher. It fetches ahead while each call goes on where the last one has ended.
+type fetcher struct {
+	p *Partition
+
+	// mu is held by the call that goes on. It guards the fields below.
+	mu sync.Mutex
+	// rest is what the last call has left of an extent, which was read after truncation.
+	rest       extent
+	truncation *partition.Truncation
+	ahead      fetchAhead
+	idle       *time.Timer
+}
+
+// OffsetForTime implements fetched.Fetcher.
+func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, error) {
+	offset, err := f.p.OffsetForTime(ctx, timestamp)
+	if errors.Is(err, source.ErrTimeout) || errors.Is(err, source.ErrDenied) { // these lack the partition's name
+		err = fmt.Errorf("%s: %w", f.p.Name(), err)
+	}
+	return offset, fetched.UnavailableIf(err, source.ErrTimeout)
+}
+
+// Fetch implements fetched.Fetcher.
+func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error) {
+	c, err := f.read(ctx, offset, maxBytes)
+	return f.p.fetchHeader(c), c.batches, fetched.UnavailableIf(err, source.ErrTimeout)
+}
+
+func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c extent, err error) {
+	if !f.mu.TryLock() {
+		return f.p.read(ctx, offset, maxBytes)
+	}
+	if offset < f.rest.from { // a search reads a part again
+		f.mu.Unlock()
+		return f.p.read(ctx, offset, maxBytes)
+	}
+	defer f.mu.Unlock()
+	if log := f.p.state(); log.truncation != f.truncation || offset < log.start || offset > f.rest.from {
+		f.free()
+		f.ahead, f.truncation = fetchAhead{p: f.p}, log.truncation
+	}
+	if !f.rest.has(offset) {
+		if c, err = f.ahead.take(ctx, offset); err == nil && !c.has(offset) {
+			c, err = f.p.read(ctx, offset, f.ownSize(offset, maxBytes))
+		}
+		if err != nil || !c.has(offset) {
+			return c, err
+		}
+		f.ahead.advance(c, math.MaxInt64)
+		f.rest = c.since(offset)
+	}
+	if f.ahead.taken == 0 { // thousands of partitions must not each keep an extent that isn't counted
+		maxBytes = math.MaxInt
+	}
+	if c, f.rest = f.rest.cut(maxBytes); f.rest.from == f.rest.next {
+		f.ahead.freeTaken()
+	}
+	if f.ahead.bytes > 0 {
+		f.freeWhenIdle()
+	}
+	return c, nil
+}
+
+// ownSize returns how much to fetch for an offset that wasn't fetched ahead.
+func (f *fetcher) ownSize(offset int64, maxBytes int) int {
+	if len(f.ahead.parts) > 0 {
+		return f.ahead.fetchSize(offset, math.MaxInt64, maxBytes)
+	}
+	return maxBytes
+}
+
+// freeWhenIdle frees the extents if no call comes for a while, so that other readers can fetch ahead.
+func (f *fetcher) freeWhenIdle() {
+	if f.idle != nil {
+		f.idle.Reset(idleTime)
+		return
+	}
+	f.idle = time.AfterFunc(idleTime, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.free()
+	})
+}
+
+func (f *fetcher) free() {
+	f.ahead.stop()
+	f.rest = extent{from: f.rest.from, next: f.rest.from}
+}
+
+// Fetch returns about maxBytes of the batches that readers see from an offset on. If all are hidden, it returns no
+// batches, but Next is above offset. At the end of the log, Next equals offset.
+func (p *Partition) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error) {
+	c, err := p.read(ctx, offset, maxBytes)
+	return p.fetchHeader(c), c.batches, err
+}
+
+func (p *Partition) fetchHeader(c extent) tree.FetchHeader {
+	log := p.state()
+	return tree.FetchHeader{
+		TopicID: layout.ParseUUID(p.topic.incarnation), Truncations: int64(len(log.truncations)), Next: c.next, Size: int64(len(c.batches)), LogStart: log.start,
+	}
+}
