@@ -2,10 +2,11 @@ package batch
 
 import (
 	"context"
-	"math/bits"
-	"runtime"
+	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
+	"weak"
 )
 
 // DefaultMaxBytes is the maximum size of a batch's decompressed records for a decoder
@@ -26,15 +27,16 @@ type Budget struct {
 	first chan struct{}
 	// freed tells the first decoder in the queue that memory was released.
 	freed chan struct{}
-	// spares has released buffers by the logarithm of their size. The garbage collector
-	// frees the buffers that no decoder reuses.
-	spares [bits.UintSize]sync.Pool
+	// collecting is held while a decoder decides whether garbage must be collected, and while that runs.
+	collecting sync.Mutex
 
 	mu      sync.Mutex
 	used    int64
 	keepers map[*func()]struct{}
-	// garbage is the number of released bytes that may not have been collected yet.
+	// garbage is the number of released bytes that the process may still have.
 	garbage int64
+	// spares are released buffers, which the next garbage collection frees unless a decoder reuses them.
+	spares []weak.Pointer[[]byte]
 }
 
 // freeBytes is the memory that each decoder may use without the budget.
@@ -115,50 +117,55 @@ func (b *Budget) take(n int64) bool {
 // buffer returns a buffer for memory that was acquired. It reuses a released buffer if
 // there is one.
 func (b *Budget) buffer(size int) []byte {
-	if spares := b.sparesOf(size); spares != nil {
-		if buf, ok := spares.Get().(*[]byte); ok {
-			b.mu.Lock()
-			b.garbage = max(b.garbage-int64(size), 0)
-			b.mu.Unlock()
-			return *buf
-		}
+	if spare := b.takeSpare(size); spare != nil {
+		return spare
 	}
-	b.mu.Lock()
-	// Released memory stays in use until it is collected. Without this, large buffers with
-	// a short life would need many times the budget.
-	collect := b.garbage > 0 && b.garbage+int64(size) > b.size/2
-	if collect {
-		b.garbage = 0
-	}
-	b.mu.Unlock()
-	if collect {
-		runtime.GC()
-	}
+	b.makeRoom()
 	return make([]byte, 0, size)
 }
 
-// release returns n bytes and the buffer to the budget.
+func (b *Budget) takeSpare(size int) (found []byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.spares = slices.DeleteFunc(b.spares, func(spare weak.Pointer[[]byte]) bool {
+		buf := spare.Value()
+		if buf != nil && found == nil && cap(*buf) == size {
+			found, b.garbage = *buf, max(b.garbage-int64(size), 0)
+			return true
+		}
+		return buf == nil
+	})
+	return found
+}
+
+// makeRoom is called before memory that was acquired is allocated. If the garbage would exceed the budget, it returns
+// that to the system. Collecting it isn't enough, because a larger buffer doesn't fit into its place.
+func (b *Budget) makeRoom() {
+	b.collecting.Lock()
+	defer b.collecting.Unlock()
+	b.mu.Lock()
+	collect := b.garbage > 0 && b.used+b.garbage > b.size
+	if collect {
+		b.garbage, b.spares = 0, nil
+	}
+	b.mu.Unlock()
+	if collect {
+		debug.FreeOSMemory()
+	}
+}
+
+// release returns n bytes to the budget. buf is their buffer, or nil if it can't be reused.
 func (b *Budget) release(n int64, buf []byte) {
 	b.mu.Lock()
-	b.used -= n
-	b.garbage += int64(cap(buf))
-	b.mu.Unlock()
-	if spares := b.sparesOf(cap(buf)); spares != nil {
-		spares.Put(&buf)
+	b.used, b.garbage = b.used-n, b.garbage+n
+	if buf != nil {
+		b.spares = append(b.spares, weak.Make(&buf))
 	}
+	b.mu.Unlock()
 	select {
 	case b.freed <- struct{}{}:
 	default: // already notified
 	}
-}
-
-// sparesOf returns the pool for buffers of a size. It is nil if the size is not a power of
-// two, because then the buffer is not reused.
-func (b *Budget) sparesOf(size int) *sync.Pool {
-	if size == 0 || size&(size-1) != 0 {
-		return nil
-	}
-	return &b.spares[bits.TrailingZeros(uint(size))]
 }
 
 // demand asks readers that keep a decoded batch to release its memory.

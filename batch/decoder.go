@@ -203,6 +203,7 @@ func (d *Decoder) Hold(size int) error {
 		return nil
 	}
 	err := d.acquire(min(int64(size), d.Budget.Size()))
+	d.Budget.makeRoom()
 	const perByte = time.Nanosecond // estimated time to read and check it
 	d.decoded, d.took = time.Now(), time.Duration(size)*perByte
 	return err

@@ -33,12 +33,21 @@ func NewDecodingFor(ctx context.Context) *Decoding {
 	return d
 }
 
+// Trim releases the memory that the last batch has taken from the budget. Afterwards Records has only its header:
+// otherwise it would keep that memory from being freed.
+func (d *Decoding) Trim() {
+	if d.Decoder.Holds() {
+		d.Records = Records{Header: d.Records.Header}
+	}
+	d.Decoder.Trim(KeptDecoded)
+}
+
 // Release returns d to the pool.
 func (d *Decoding) Release() {
 	if cap(d.Buf) > KeptBuffer {
 		d.Buf = nil
 	}
-	d.Decoder.Trim(KeptDecoded)
+	d.Trim()
 	d.Decoder.Context, d.Decoder.Overdraws, d.Records = nil, false, Records{}
 	decodings.Put(d)
 }

@@ -126,7 +126,7 @@ func (c *segmentCheck) decode(w *segment.Walker, d *batch.Decoding) error {
 	c.pass.batches.Add(1)
 	c.pass.records.Add(int64(d.Records.Header.Count))
 	err := d.Records.Validate()
-	d.Decoder.Trim(batch.KeptDecoded)
+	d.Trim()
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -87,44 +88,41 @@ func (e *encodedLines) encoder(partition int) *encoder {
 	return e.encoders[partition]
 }
 
-// addParallel adds the lines from a position on. If there are many, two goroutines share the work.
-// Uncompressed values are only copied, and a second goroutine wouldn't make that faster.
+// addParallel adds the lines from a position on. If there are many, all cores share the work. Uncompressed values are only
+// copied, and more goroutines wouldn't make that faster.
 func (e *encodedLines) addParallel(lines []byte, from int) error {
-	half := middle(lines, from)
-	copied := e.format == format.Values && e.to.Config.Compression == batch.CodecNone
-	if copied || half == len(lines) {
+	const leastShare = 128 << 10
+	n := min((len(lines)-from)/leastShare, runtime.GOMAXPROCS(0))
+	if copied := e.format == format.Values && e.to.Config.Compression == batch.CodecNone; copied || n < 2 {
 		return e.addLines(lines, from, len(lines))
 	}
-	second := newEncodedLines(e.format, e.to)
-	defer second.release()
-	done := make(chan error, 1)
-	go func() { done <- second.addLines(lines, half, len(lines)) }()
-	err := e.addLines(lines, from, half)
-	if err2 := <-done; err == nil {
-		err = err2
+	shares, errs := make([]*encodedLines, n), make([]error, n)
+	var wg sync.WaitGroup
+	end := len(lines)
+	for i := n - 1; i > 0; i-- {
+		start, stop := lineAfter(lines, from+i*(len(lines)-from)/n), end
+		shares[i], end = newEncodedLines(e.format, e.to), start
+		defer shares[i].release()
+		wg.Go(func() { errs[i] = shares[i].addLines(lines, start, stop) })
 	}
-	if err != nil {
+	errs[0] = e.addLines(lines, from, end)
+	wg.Wait()
+	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	e.odd = cmp.Or(e.odd, second.odd)
-	for partition, enc := range second.encoders {
-		if enc != nil {
-			e.encoder(partition).appendFrom(enc)
+	for _, share := range shares[1:] {
+		e.odd = cmp.Or(e.odd, share.odd)
+		for partition, enc := range share.encoders {
+			if enc != nil {
+				e.encoder(partition).appendFrom(enc)
+			}
 		}
 	}
 	return nil
 }
 
-// middle returns the start of a line near the middle of the lines. If there are only a few lines,
-// it returns their end.
-func middle(lines []byte, from int) int {
-	const worthwhile = 256 << 10
-	if len(lines)-from < worthwhile {
-		return len(lines)
-	}
-	half := from + (len(lines)-from)/2
-	return half + bytes.IndexByte(lines[half:], '\n') + 1
-}
+// lineAfter returns the start of the first line after a position, or the end of the lines.
+func lineAfter(lines []byte, pos int) int { return pos + bytes.IndexByte(lines[pos:], '\n') + 1 }
 
 // addLines adds lines[from:to] and finishes the batches.
 func (e *encodedLines) addLines(lines []byte, from, to int) error {

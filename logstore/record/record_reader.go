@@ -93,7 +93,7 @@ func (r *Reader) drop() {
 	r.rewind()
 	if r.d != nil {
 		r.d.Release()
-		r.d = nil
+		r.d, r.rec = nil, batch.Record{}
 	}
 }
 

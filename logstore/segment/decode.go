@@ -31,7 +31,7 @@ func (s *Segment) ReadBatch(d *batch.Decoding, pos int64, size int) error {
 
 // DecodeBatch is like ReadBatch, without the cache.
 func (s *Segment) DecodeBatch(d *batch.Decoding, pos int64, size int) error {
-	if err := s.reserve(&d.Decoder, pos, size); err != nil {
+	if err := s.reserve(&d.Decoder, &d.Records, pos, size); err != nil {
 		return err
 	}
 	if cap(d.Buf) < size {
@@ -84,8 +84,8 @@ func (s *Segment) decode(dec *batch.Decoder, b []byte, recs *batch.Records, pos 
 
 // reserve prepares for decoding a large batch. It returns an error if the batch is larger than the
 // memory for decoding, or if its checksum is wrong. If the batch isn't compressed, reserve waits for
-// the memory that it needs. dec holds this memory.
-func (s *Segment) reserve(dec *batch.Decoder, pos int64, size int) error {
+// the memory that it needs. dec holds this memory, and recs no longer keeps that of the last batch.
+func (s *Segment) reserve(dec *batch.Decoder, recs *batch.Records, pos int64, size int) error {
 	if size <= batch.KeptBuffer {
 		return nil
 	}
@@ -103,6 +103,6 @@ func (s *Segment) reserve(dec *batch.Decoder, pos int64, size int) error {
 	if err := s.CheckCRC(pos, &h); err != nil || h.Attributes.Codec() != batch.CodecNone {
 		return err
 	}
-	dec.Budget = s.Env.Shared.Budget
+	dec.Budget, *recs = s.Env.Shared.Budget, batch.Records{}
 	return dec.Hold(size)
 }

@@ -161,7 +161,7 @@ func (w *Walker) decodeTimestamp(d *batch.Decoding) (int64, error) {
 	if err := w.Decode(&d.Decoder, &d.Records); err != nil {
 		return 0, err
 	}
-	defer d.Decoder.Trim(batch.KeptDecoded)
+	defer d.Trim()
 	return leastTimestamp(&d.Records)
 }
 

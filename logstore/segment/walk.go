@@ -188,7 +188,7 @@ func (w *Walker) batch() ([]byte, error) {
 // Decode decodes the current batch. If its checksum is wrong, the current step becomes one of
 // damage.
 func (w *Walker) Decode(dec *batch.Decoder, recs *batch.Records) error {
-	err := w.Segment.reserve(dec, w.Pos, w.Header.Size())
+	err := w.Segment.reserve(dec, recs, w.Pos, w.Header.Size())
 	if err == nil {
 		var b []byte
 		if b, err = w.batch(); err != nil {

@@ -268,7 +268,7 @@ func (t *segmentText) batchSizes(w *segment.Walker, d *batch.Decoding, all bool)
 	default:
 		sizes[t.format.Format], err = t.recordsSize(d)
 	}
-	d.Decoder.Trim(batch.KeptDecoded)
+	d.Trim()
 	if err != nil {
 		return format.Sizes{}, t.seg.Corruption(w.Pos, err)
 	}

@@ -119,7 +119,7 @@ func (s *stream) readLarge() {
 	c, ok := s.large.next()
 	if !ok {
 		s.large.stop()
-		s.decoding.Decoder.Trim(batch.KeptDecoded)
+		s.decoding.Trim()
 		return
 	}
 	s.large.chunk = c

@@ -11,7 +11,7 @@ import (
 
 // enterPiece starts to read the piece at pos, or the next one after it.
 func (s *stream) enterPiece(ctx context.Context) error {
-	s.decoding.Decoder.Trim(batch.KeptDecoded) // measuring the view may need the memory
+	s.decoding.Trim() // measuring the view may need the memory
 	if err := s.noteTruncations(); err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (s *stream) addStep(err error) {
 
 // leavePiece ends reading a piece, at its end or after an error of the disk.
 func (s *stream) leavePiece() error {
-	s.decoding.Decoder.Trim(batch.KeptDecoded) // as in enterPiece
+	s.decoding.Trim() // as in enterPiece
 	w, err := s.walker, s.walker.IOErr
 	if behind := w.Stop - s.piece.text.covered(); err == nil && !s.piece.whole && behind > 0 {
 		// Another call has begun to measure this text. Without its end, the stream would find no next piece.

@@ -6,6 +6,7 @@ package e2e
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,6 +19,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
 )
 
 // bombs returns batches that are far larger in memory than on disk, with zeros or with empty
@@ -82,11 +84,46 @@ func TestBombs(t *testing.T) {
 	if got, err := os.ReadFile(filepath.Join(point, "p-0", "offset", "3")); string(got) != "after" || err != nil {
 		t.Errorf("the record after them is %q, %v", got, err)
 	}
-	const maxPeak = 400 << 10 // KiB; the readers get more than 1 GiB in total
+	const maxPeak = 200 << 10 // KiB; the readers get more than 1 GiB in total
 	if peak := peakMemory(t, point); peak > maxPeak {
 		t.Errorf("the daemon used %d KiB, want at most %d", peak, maxPeak)
 	} else {
 		t.Logf("the daemon used %d KiB", peak)
+	}
+}
+
+// TestDecodeMemory reads batches that each need nearly all of --decode-memory, or more. The buffers of earlier batches and
+// attempts must not add to that.
+func TestDecodeMemory(t *testing.T) {
+	fixture.Long(t)
+	require(t, "/dev/fuse")
+	const budget, others = 256 << 20, 80 << 20
+	var log []byte
+	for offset, c := range []struct {
+		codec batch.Codec
+		size  int
+	}{{batch.CodecNone, 200 << 20}, {batch.CodecNone, 190 << 20}, {batch.CodecGzip, 250 << 20}, {batch.CodecGzip, 300 << 20}, {batch.CodecZstd, 100 << 20}} {
+		b := testbatch.New(t, batch.BuilderOptions{Codec: c.codec}, func(b *batch.Builder) { b.AppendValue(1000, make([]byte, c.size)) })
+		batch.SetBaseOffset(b, int64(offset))
+		log = append(log, b...)
+	}
+	dir := filepath.Join(t.TempDir(), "p-0")
+	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "00000000000000000000.log"), log, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	point := mount(t, "--read-only", "--on-corrupt=skip", filepath.Dir(dir))
+	var wg sync.WaitGroup
+	for name, want := range map[string]int{"values": (200+190+250+100)<<20 + 4, "offset/2": 250 << 20, "offset/4": 100 << 20} {
+		wg.Go(func() {
+			out, err := exec.Command("sh", "-c", `cat "$0" | wc -c`, filepath.Join(point, "p-0", name)).CombinedOutput()
+			if err != nil || strings.TrimSpace(string(out)) != strconv.Itoa(want) {
+				t.Errorf("%s: %s, %v, want %d bytes", name, out, err, want)
+			}
+		})
+	}
+	wg.Wait()
+	if peak := peakMemory(t, point); peak<<10 > budget+others {
+		t.Errorf("the daemon used %d MiB, want at most %d", peak>>10, (budget+others)>>20)
 	}
 }
 
