@@ -115,6 +115,7 @@ bench: export KLOGFS_MIN_TIME_LIMIT = 0
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
@@ -34,6 +35,9 @@ type Options struct {
 	// EstimateFor has the names of more programs that get an estimated size at once, as ls and tail do. "all" stands for
 	// all programs, and "none" removes those that klogfs knows.
 	EstimateFor []string
+	// WriteBehind lets a write(2) of lines return before they are stored. Then close(2) and fsync(2) wait for them, and
+	// return their errors. It is for a cluster, where each write would take a round trip.
+	WriteBehind bool
 	// ListLimit is how many of the newest offsets the directory offset lists, 0 for all.
 	ListLimit int
 	// UID and GID own all files.
@@ -63,6 +67,7 @@ type Mount struct {
 	server  *fuse.Server
 	root    *rootNode
 	writing writeHandles
+	behind  sync.WaitGroup // of writeBehind
 	writers recentWriters
 	removed removals
 	nodes   versions
@@ -180,6 +185,7 @@ func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir
 // Wait returns when the mount has ended.
 func (m *Mount) Wait() {
 	m.server.Wait()
+	m.behind.Wait()
 	m.removed.flush()
 }
 

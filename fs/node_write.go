@@ -135,6 +135,8 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	}
 	if h.value, _ = h.w.(ValueWriter); h.value != nil {
 		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
+	} else if n.m.opts.WriteBehind && !h.sync {
+		h.behind = &writeBehind{produce: h.produceBehind, running: &n.m.behind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &n.m.memory}}
 	}
 	n.m.writing.add(h, n.id)
 	return h
@@ -150,6 +152,8 @@ type writeHandle struct {
 	writes atomic.Int32
 	// written is how many bytes were taken.
 	written atomic.Int64
+	// behind is nil unless writes return before their lines are stored. While it has any, only it may use w.
+	behind *writeBehind
 
 	mu sync.Mutex
 	memoryShare
@@ -179,8 +183,8 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	if h.n.to.Deleted() {
 		return 0, h.n.errno("append", logstore.ErrDeleted)
 	}
-	if to, ok := h.n.to.(source.PreparedTarget); ok {
-		to.Prepare(ctx)
+	if h.behind == nil {
+		h.prepare(ctx)
 	}
 	h.writes.Add(1)
 	defer h.writes.Add(-1)
@@ -193,6 +197,28 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	return uint32(n), h.n.errno("append", err)
 }
 
+func (h *writeHandle) prepare(ctx context.Context) {
+	if to, ok := h.n.to.(source.PreparedTarget); ok {
+		to.Prepare(ctx)
+	}
+}
+
+// produceBehind produces lines for which no request waits. It logs an error at once, because the file may stay open for long.
+func (h *writeHandle) produceBehind(lines []byte) (int, error) {
+	h.prepare(context.Background())
+	n, err := h.w.WriteContext(context.Background(), lines)
+	h.n.errno("append", err)
+	return n, err
+}
+
+// awaitBehind returns when the complete lines of earlier writes are stored.
+func (h *writeHandle) awaitBehind(ctx context.Context, operation string) syscall.Errno {
+	if h.behind == nil {
+		return 0
+	}
+	return h.n.errno(operation, h.behind.wait(ctx))
+}
+
 // noteWriter lets the caller set attributes, if the file has taken something.
 func (h *writeHandle) noteWriter(ctx context.Context) {
 	if h.written.Load() > 0 {
@@ -201,6 +227,9 @@ func (h *writeHandle) noteWriter(ctx context.Context) {
 }
 
 func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, error) {
+	if h.behind != nil {
+		return h.behind.write(ctx, data)
+	}
 	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
 	}
@@ -219,6 +248,11 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) syscall.Errno {
 	if h, ok := f.(*writeHandle); ok {
 		return h.Fsync(ctx, flags)
+	}
+	for _, h := range n.m.writing.of(n.id) {
+		if errno := h.awaitBehind(ctx, "fsync"); errno != 0 {
+			return errno
+		}
 	}
 	return n.m.sync(n.to)
 }
@@ -240,7 +274,10 @@ func (h *writeHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRes
 
 // Fsync makes durable what was appended. A value that is still being written becomes durable when
 // the file is closed.
-func (h *writeHandle) Fsync(context.Context, uint32) syscall.Errno {
+func (h *writeHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
+	if errno := h.awaitBehind(ctx, "fsync"); errno != 0 {
+		return errno
+	}
 	h.mu.Lock()
 	h.sync = h.sync || h.value != nil
 	h.mu.Unlock()
@@ -268,7 +305,7 @@ func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 // does so at once: this is the last chance to return an error.
 func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
 	if h.writes.Load() > 0 { // the writer still has the file open
-		return 0
+		return h.awaitBehind(ctx, "append at close")
 	}
 	pid := callerID(ctx)
 	return h.finish(ctx, func() bool { return h.w.Pending() && (pid == 0 || h.by.isLastClose(pid)) })
@@ -285,6 +322,9 @@ func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
 		defer h.mu.Unlock()
 		h.release()
 	}()
+	if h.behind != nil { // nothing may end this wait: until then, the writer's memory is in use
+		ctx = context.WithoutCancel(ctx)
+	}
 	return h.finish(ctx, func() bool {
 		return h.w.Pending() || h.value != nil && !h.wrote && h.emptied && !h.n.m.writing.rewritten(h)
 	})
@@ -293,6 +333,10 @@ func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
 // finish produces the unfinished record if due returns true.
 func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno {
 	h.mu.Lock()
+	if errno := h.awaitBehind(ctx, "append at close"); errno != 0 {
+		h.mu.Unlock()
+		return errno
+	}
 	if !due() || h.unlinked {
 		h.mu.Unlock()
 		return 0

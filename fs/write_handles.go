@@ -82,6 +82,16 @@ func (w *writeHandles) isOpen(file gofs.StableAttr) bool {
 	return w.files[file] != nil
 }
 
+// of returns the handles of a file.
+func (w *writeHandles) of(file gofs.StableAttr) []*writeHandle {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if f := w.files[file]; f != nil {
+		return slices.Collect(maps.Keys(f.open))
+	}
+	return nil
+}
+
 // ofProcess returns a handle and all others that the same process has for the file. For a process
 // that klogfs can't see, it returns only the handle.
 func (w *writeHandles) ofProcess(h *writeHandle) []*writeHandle {

@@ -80,6 +80,7 @@ A line for /etc/fstab:
 func mountFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
+		&cli.BoolFlag{Name: "write-behind", Usage: "let a write of lines return before the cluster has them; close and fsync wait, and report errors"},
 		boolFlag("read-only", "never write to the log directories or the cluster"),
 		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
 		boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
@@ -268,7 +269,7 @@ func mountOptions(c *cli.Context, kernelOptions []string, log *slog.Logger) (fs.
 	return fs.Options{
 		AllowOther: allowOther, AllowDelete: c.Bool("allow-delete"), ListLimit: c.Int("list-limit"),
 		UID: uid, GID: gid, Umask: uint32(umask), ExactSizes: c.Bool("exact-sizes"), EstimateFor: estimateFor,
-		Extra: kernelOptions, Debug: c.Bool("debug-fuse"), Log: log,
+		WriteBehind: c.Bool("write-behind"), Extra: kernelOptions, Debug: c.Bool("debug-fuse"), Log: log,
 	}, nil
 }
 

@@ -38,7 +38,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	if err := open.CheckNotBroker(name); err != nil {
 		return from, usage("%v", err)
 	}
-	return from, cmp.Or(checkNotMounts(from.LogDirs), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", append(loginFlagNames(), "timeout", "cache-size")...))
+	return from, cmp.Or(checkNotMounts(from.LogDirs), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", append(loginFlagNames(), "timeout", "cache-size", "write-behind")...))
 }
 
 // mountSource is an open store that is about to be mounted.

@@ -53,12 +53,15 @@ type fakeCluster struct {
 	// noProducer is the error of each request for a producer ID.
 	noProducer error
 	producers  map[int64][]batch.Header // the last batches of each
+	// roundTrip and perSecond, in bytes, describe the network for reading. It is full while it carries a packet.
+	roundTrip, perSecond time.Duration
+	network              chan struct{}
 	// inFlight is the most batches that were sent together.
 	inFlight int
 }
 
 func newFakeCluster() *fakeCluster {
-	return &fakeCluster{topicID: layout.NewUUID(), epochs: map[int32]int64{}, config: map[string]string{}, producers: map[int64][]batch.Header{}}
+	return &fakeCluster{network: make(chan struct{}, 1), topicID: layout.NewUUID(), epochs: map[int32]int64{}, config: map[string]string{}, producers: map[int64][]batch.Header{}}
 }
 
 // open returns the partition.
@@ -205,11 +208,25 @@ func (c *fakeCluster) TopicConfig(context.Context, cluster.Broker, string) (clus
 
 func (c *fakeCluster) Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
 	f, err := c.fetch(r, offset, maxBytes)
+	c.travel(ctx, len(f.Batches))
 	if err != nil || len(f.Batches) > 0 || wait == 0 {
 		return f, err
 	}
 	_ = timelimit.Sleep(ctx, wait)
 	return c.fetch(r, offset, maxBytes)
+}
+
+// travel waits for a round trip, and until an answer has passed the network. Answers share it by the packet.
+func (c *fakeCluster) travel(ctx context.Context, size int) {
+	const packet = 16 << 10
+	if c.roundTrip == 0 {
+		return
+	}
+	for _ = timelimit.Sleep(ctx, c.roundTrip); c.perSecond > 0 && size > 0 && ctx.Err() == nil; size -= packet {
+		c.network <- struct{}{}
+		_ = timelimit.Sleep(ctx, packet*time.Second/c.perSecond)
+		<-c.network
+	}
 }
 
 func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (cluster.Fetched, error) {
@@ -251,7 +268,8 @@ func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (clus
 	return f, nil
 }
 
-func (c *fakeCluster) ListOffset(_ context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error) {
+func (c *fakeCluster) ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error) {
+	c.travel(ctx, 0)
 	err = c.lock(r)
 	defer c.mu.Unlock()
 	switch at {
@@ -280,7 +298,8 @@ func (c *fakeCluster) EpochEnd(_ context.Context, r cluster.Replica, epoch int32
 	return cluster.EpochEnd{LeaderEpoch: epoch, EndOffset: c.epochs[epoch]}, err
 }
 
-func (c *fakeCluster) LogSize(_ context.Context, r cluster.Replica) (size int64, err error) {
+func (c *fakeCluster) LogSize(ctx context.Context, r cluster.Replica) (size int64, err error) {
+	c.travel(ctx, 0)
 	err = c.lock(r)
 	defer c.mu.Unlock()
 	if c.config == nil {

@@ -9,7 +9,7 @@ kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kaf
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
 mnt=$work/mnt data=$work/data cluster=$work/cluster floor=$work/floor input=$work/lines results=$work/results
-daemon='' floor_pid='' broker=''
+daemon='' floor_pid='' broker='' delay_pid=''
 mkdir "$mnt" "$cluster" "$floor" "$results" "$work/bin"
 
 say() { echo "${0##*/}: $*" >&2; }
@@ -19,8 +19,8 @@ cleanup() {
 	local status=$?
 	trap - EXIT INT TERM
 	# The servers unmount their file systems. Detach those that are still mounted.
-	for pid in $daemon $floor_pid $broker; do kill "$pid" 2>/dev/null || true; done
-	for pid in $daemon $floor_pid $broker; do wait "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid; do kill "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid; do wait "$pid" 2>/dev/null || true; done
 	for dir in "$mnt" "$cluster" "$floor"; do
 		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
 	done
@@ -72,16 +72,17 @@ java_main() { java -XX:TieredStopAtLevel=1 -Xmx256m -Dorg.slf4j.simpleLogger.def
 free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 
 # Starts a broker with the heap size of kafka-server-start.sh. Its properties are the defaults,
-# except that it deletes files sooner.
+# except that it deletes files sooner. Clients that come through its listener at $near are sent to $far.
 start_broker() {
 	local port controller
 	port=$(free_port) controller=$(free_port)
-	addr=127.0.0.1:$port
+	addr=127.0.0.1:$port near=127.0.0.1:$(free_port) far=127.0.0.1:$(free_port)
 	cat >"$work/server.properties" <<-END
 		process.roles=broker,controller
 		node.id=1
-		listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller
-		advertised.listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller
+		listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller,FAR://$near
+		advertised.listeners=PLAINTEXT://$addr,CONTROLLER://127.0.0.1:$controller,FAR://$far
+		listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT
 		controller.listener.names=CONTROLLER
 		controller.quorum.bootstrap.servers=127.0.0.1:$controller
 		log.dirs=$work/kafka
@@ -141,6 +142,18 @@ timed() {
 	to=${EPOCHREALTIME/[.,]/}
 	echo $(((to - from) / 1000)) >>"$results/$name"
 }
+
+# On a virtual machine, writing to new pages of the page cache is several times slower than
+# writing to reused ones (0.5 s instead of 0.07 s for 200 MB), because the host must allocate
+# memory. So before each test, write as much data and delete it. Then sync, so that
+# a test doesn't have to write data of the previous one.
+warm() {
+	for i in 1 2 3; do cat "$input" >"$work/warm.$i"; done
+	rm -f "$work"/warm.*
+	sync
+}
+
+warmed() { warm; timed "$@"; }
 
 # cpu PID prints the nanoseconds that a process's threads have run.
 cpu() { cat "/proc/$1"/task/*/schedstat | awk '{ sum += $1 } END { printf "%.0f", sum }'; }

@@ -16,21 +16,9 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 lookups=${LOOKUPS:-20000} repeat=${REPEAT:-20} large=${LARGE:-10} topics=${TOPICS:-10000}
 views='values records.tsv records.jsonl decoded.jsonl'
-seed=0 codecs='none lz4 zstd' writers='kcat client mount'
+seed=0 codecs='none lz4 zstd'
 
 [ "$(id -u)" = 0 ] || say "not running as root: sealed segments are read without passthrough"
-
-# --- helpers ----------------------------------------------------------------
-
-# On a virtual machine, writing to new pages of the page cache is several times slower than
-# writing to reused ones (0.5 s instead of 0.07 s for 200 MB), because the host must allocate
-# memory. So before each test, write as much data and delete it. Then sync, so that
-# a test doesn't have to write data of the previous one.
-warm() {
-	for i in 1 2 3; do cat "$input" >"$work/warm.$i"; done
-	rm -f "$work"/warm.*
-	sync
-}
 
 # --- tests ------------------------------------------------------------------
 
@@ -47,39 +35,18 @@ look() {
 	echo "$p50" >>"$results/$name"
 }
 
-# on_cluster NAME COMMAND...: times a command in a new mount of the cluster, which has nothing in its cache.
-on_cluster() {
-	"$klogfs" mount --daemon --log-file "$work/cluster.log" --compression "$codec" "kafka://$addr" "$cluster" 2>"$work/mount.log" ||
-		die "mounting failed: $(cat "$work/mount.log")"
-	warmed "$@"
-	"$klogfs" umount "$cluster"
-}
+write_klogfs() { warmed "store_write.$codec" append "$mnt/$codec"; }
+write_file() { warmed "file_write.$codec" append "$work/file"; }
 
-warmed() { warm; timed "$@"; }
-
-write_klogfs() {
-	warmed "store_write.$codec" append "$mnt/$codec"
-	on_cluster "cluster_write.$codec" append "$cluster/mount.$codec$round"
-}
-
-write_peers() {
-	warmed "kcat_write.$codec" kcat_produce "kcat.$codec$round" -z "$codec"
-	warmed "client_write.$codec" client "client.$codec$round" produce "$codec" <"$input"
-}
-
-# All clients of the broker read the same topic.
-read_klogfs() {
-	warmed "store_read.$codec" cat "$mnt/$codec-0/values"
-	on_cluster "cluster_read.$codec" cat "$cluster/kcat.$codec$round-0/values"
-}
-
+# The store needs no broker, but all its peers do.
+read_klogfs() { warmed "store_read.$codec" cat "$mnt/$codec-0/values"; }
 read_peers() {
-	warmed "kcat_read.$codec" kcat_consume "kcat.$codec$round"
-	warmed "client_read.$codec" client "kcat.$codec$round" consume "$lines"
+	warmed "kcat_read.$codec" kcat_consume "$codec"
+	warmed "client_read.$codec" client "$codec" consume "$lines"
 }
 
 jsonl_klogfs() { timed k_jsonl cat "$mnt/none-0/records.jsonl"; }
-jsonl_kcat() { timed b_jsonl kcat_consume "kcat.none$round" -J; }
+jsonl_kcat() { timed b_jsonl kcat_consume none -J; }
 
 # Each round creates new topics, so their files are not cached yet. cat fills a topic within a
 # second, so many records have the same timestamp.
@@ -98,23 +65,17 @@ segment_native() { timed n_raw cat_often "$data/none-0/$segment"; }
 check() {
 	for codec in $codecs; do
 		cmp "$input" "$mnt/$codec-0/values" || die "klogfs: values differ from the input, with compression.type=$codec"
-		on_cluster check cmp "$input" "$cluster/kcat.$codec$round-0/values"
 	done
-	kcat_consume "mount.zstd$round" | cmp - "$input" || die "the mount of the cluster: the records differ from the input"
-	kcat_consume "kcat.none$round" | cmp - "$input" || die "kcat: the records differ from the input"
-	client "client.none$round" consume "$lines" | cmp - "$input" || die "franz-go: the records differ from the input"
+	kcat_consume none | cmp - "$input" || die "kcat: the records differ from the input"
+	client none consume "$lines" | cmp - "$input" || die "franz-go: the records differ from the input"
 	cmp "$mnt/raw/none-0/$segment" "$data/none-0/$segment" || die "the segment in raw/ differs from the file"
 }
 
 run_round() {
 	for codec in $codecs; do
 		klogfs_topic "$codec" --config "compression.type=$codec"
-		for writer in $writers; do
-			"$klogfs" topic create "kafka://$addr" --topic "$writer.$codec$round" --config segment.bytes=67108864 >/dev/null
-		done
-	done
-	for codec in $codecs; do
-		both write_klogfs write_peers
+		both write_klogfs write_file
+		rm "$work/file-0/write"
 		both read_klogfs read_peers >/dev/null
 	done
 	both jsonl_klogfs jsonl_kcat >/dev/null
@@ -127,10 +88,7 @@ run_round() {
 	grep VmHWM "/proc/$daemon/status" | awk '{ print int($2 / 1024) }' >>"$results/hwm"
 	grep VmHWM "/proc/$broker/status" | awk '{ print int($2 / 1024) }' >>"$results/b_hwm"
 	if [ "$round" = 1 ]; then check; fi
-	for codec in $codecs; do
-		rmdir "$mnt/topics/$codec"
-		for writer in $writers; do "$klogfs" topic delete "kafka://$addr" --topic "$writer.$codec$round" >/dev/null; done
-	done
+	for codec in $codecs; do rmdir "$mnt/topics/$codec"; done
 }
 
 # Measures the first look at a partition of a broker, with a cold cache if the script may empty it.
@@ -197,21 +155,20 @@ mirror_client() { timed b_mirror client large consume $((6 * lines)) >/dev/null;
 
 # --- output -----------------------------------------------------------------
 
-# stream WORK NAME: prints a row of the first table. Its ratios say how many times as fast klogfs is as the faster peer.
+# stream CODEC: prints a row of the first table.
 stream() {
-	awk -v w="$1" -v kcat="$(median "kcat_$2")" -v client="$(median "client_$2")" -v p="$(fastest "kcat_$2" "client_$2")" \
-		-v cluster="$(median "cluster_$2")" -v store="$(median "store_$2")" 'BEGIN {
-		printf "| %s | %d ms | %d ms | %d ms, %.1f × | %d ms, %.1f × |\n", w, kcat, client, cluster, p / cluster, store, p / store }'
+	awk -v codec="$1" -v kcat="$(median "kcat_read.$1")" -v client="$(median "client_read.$1")" -v read="$(median "store_read.$1")" \
+		-v file="$(median "file_write.$1")" -v write="$(median "store_write.$1")" 'BEGIN {
+		printf "| %s | %d ms | %d ms | %d ms, %.1f × | %d ms | %d ms, %.2f × |\n", codec, kcat, client, read, (kcat < client ? kcat : client) / read, file, write, file / write }'
 }
 
 # pair WORK KLOGFS PEERNAME PEER [UNIT]: prints a row of the second table.
 pair() { echo "| $1 | $(median "$2") ${5:-ms} | $3: $(median "$4") ${5:-ms} |"; }
 
 tables() {
-	echo "| work | kcat | franz-go | mount of the cluster | mount of a store |"
-	echo "| --- | --- | --- | --- | --- |"
-	for codec in $codecs; do stream "read, $codec" "read.$codec"; done
-	for codec in $codecs; do stream "write, $codec" "write.$codec"; done
+	echo '| codec | kcat | franz-go | `cat values` | `cat` into a file | `cat > write` |'
+	echo "| --- | --- | --- | --- | --- | --- |"
+	for codec in $codecs; do stream "$codec"; done
 	echo
 	echo "| work | klogfs | beside it |"
 	echo "| --- | --- | --- |"
@@ -234,6 +191,11 @@ tables() {
 
 prepare
 go build -o "$work/bin/" ./internal/test/bench/lookup ./internal/test/bench/barefs ./internal/test/bench/biglog ./internal/test/bench/idle
+mkdir "$work/file-0"
+for codec in $codecs; do
+	broker_topics --create --topic "$codec" --partitions 1
+	kcat_produce "$codec" -z "$codec"
+done
 start_klogfs
 "$work/bin/barefs" -dirs "$topics" "$floor" 2>"$work/floor.log" &
 floor_pid=$!
@@ -254,4 +216,4 @@ mirror_large
 idle=$("$work/bin/idle" -partitions "$topics" "$klogfs" | sort | paste -sd,)
 tables
 # Also print the warnings and errors of klogfs.
-sed -n '/level=WARN\|level=ERROR/s/^/klogfs: /p' "$work/klogfs.log" "$work/cluster.log" >&2
+sed -n '/level=WARN\|level=ERROR/s/^/klogfs: /p' "$work/klogfs.log" >&2

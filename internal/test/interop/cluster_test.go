@@ -46,10 +46,12 @@ func TestMountOfCluster(t *testing.T) {
 	}{
 		// Nodes are restarted first, while they have few logs to recover.
 		{"Kills", withRealLimits(testClusterKills)},
+		{"KillsInFlight", withRealLimits(testClusterKillsInFlight)},
 		{"Outage", withRealLimits(testClusterOutage)},
 		{"MissingNode", withRealLimits(testClusterMissingNode)},
 		{"UncleanElection", withRealLimits(testClusterUncleanElection)},
 		{"RefusedRecords", testClusterRefusedRecords},
+		{"WriteBehind", testClusterWriteBehind},
 		{"DeletedTopic", testClusterDeletedTopic},
 		{"ActiveGroup", testClusterActiveGroup},
 		{"Completion", testClusterCompletion},
