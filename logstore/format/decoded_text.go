@@ -3,9 +3,6 @@ package format
 import (
 	"bytes"
 	"encoding/base64"
-	"unicode/utf8"
-
-	"github.com/tidwall/gjson"
 
 	"klogfs/batch"
 )
@@ -86,10 +83,14 @@ func decodedValueSize(d *Decoding, r *batch.Record) int {
 // writeDocument writes a key or value as one line of JSON. If it wasn't decoded, it is written as it is if it is JSON, or
 // else like jsonBytes does.
 func (w *textWriter) writeDocument(decoded, raw []byte) {
-	switch {
-	case len(decoded) > 0:
+	if len(decoded) > 0 {
 		w.writeBytes(decoded)
-	case isJSON(raw):
+		return
+	}
+	switch valid, spaced := checkJSON(raw); {
+	case valid && !spaced:
+		w.writeBytes(raw)
+	case valid:
 		for raw = bytes.TrimSpace(raw); len(raw) > 0 && !w.stopped; w.flushPiece() {
 			start, n := len(w.b), min(len(raw), pieceSize)
 			w.b, raw = append(w.b, raw[:n]...), raw[n:]
@@ -109,9 +110,6 @@ func documentSize(decoded, raw []byte) int {
 	}
 	return jsonSize(raw)
 }
-
-// isJSON checks the depth first, because gjson's check is recursive. It is several times as fast as that of encoding/json.
-func isJSON(b []byte) bool { return !IsTooDeep(b) && gjson.ValidBytes(b) && utf8.Valid(b) }
 
 // MaxDepth is how deep objects and arrays may be nested in a key or value. jq can read a line of records.jsonl with that
 // many objects. It stops at a line that is too deep, and doesn't read the others.
