@@ -46,18 +46,35 @@ const (
 	magicGUID   = 1
 )
 
-// cutID returns the ID at the start of b, and what follows it. It returns false if b doesn't begin with an ID that a
-// registry can assign. So a small integer of eight bytes, which is a common key, has none.
-func cutID(b []byte) (id ID, rest []byte, ok bool) {
-	switch {
-	case len(b) > 4 && b[0] == magicNumber:
-		id.Number = int32(binary.BigEndian.Uint32(b[1:]))
-		return id, b[5:], id.Number > 0
-	case len(b) > len(id.GUID) && b[0] == magicGUID:
-		id.GUID = [16]byte(b[1:])
-		return id, b[1+len(id.GUID):], id != ID{}
+// WireID is an ID as a record has it, with its first byte. Unlike an ID, it is passed in registers, which matters for each record.
+type WireID []byte
+
+// Parse returns the ID.
+func (w WireID) Parse() ID {
+	if w[0] == magicNumber {
+		return ID{Number: int32(binary.BigEndian.Uint32(w[1:]))}
 	}
-	return id, nil, false
+	return ID{GUID: [16]byte(w[1:])}
+}
+
+// Is reports whether Parse would return an ID.
+func (w WireID) Is(id *ID) bool {
+	if w[0] == magicNumber {
+		return id.Number == int32(binary.BigEndian.Uint32(w[1:]))
+	}
+	return id.GUID == [16]byte(w[1:])
+}
+
+// idSize returns the size of the ID at the start of b. It returns 0 if b doesn't begin with an ID that a registry can
+// assign. So a small integer of eight bytes, which is a common key, has none.
+func idSize(b []byte) int {
+	switch {
+	case len(b) > 4 && b[0] == magicNumber && int32(binary.BigEndian.Uint32(b[1:])) > 0:
+		return 1 + 4
+	case len(b) > 16 && b[0] == magicGUID && [16]byte(b[1:]) != [16]byte{}:
+		return 1 + 16
+	}
+	return 0
 }
 
 // Payload is a key or value without its ID.
@@ -68,11 +85,11 @@ type Payload struct {
 	Header []byte
 }
 
-// Split returns the ID and the payload of a record's key or value. header is the name of the header that may have the ID.
-// As for Confluent's deserializers, the last such header counts, and overrides an ID in the data.
-func Split(r *batch.Record, data []byte, header string) (id ID, p Payload, ok bool) {
+// Split returns the ID of a record's key or value, or nil, and sets p to its payload. header is the name of the header that may
+// have the ID. As for Confluent's deserializers, the last such header counts, and overrides an ID in the data.
+func Split(r *batch.Record, data []byte, header string, p *Payload) WireID {
 	if data == nil {
-		return id, p, false
+		return nil
 	}
 	var inHeader []byte
 	for name, value := range r.Headers() {
@@ -80,24 +97,27 @@ func Split(r *batch.Record, data []byte, header string) (id ID, p Payload, ok bo
 			inHeader = value
 		}
 	}
-	if id, p.Header, ok = cutID(inHeader); ok {
-		p.Data = data
-		return id, p, true
+	if n := idSize(inHeader); n > 0 {
+		p.Data, p.Header = data, inHeader[n:]
+		return inHeader[:n]
 	}
-	id, rest, ok := cutID(data)
-	return id, Payload{Data: rest}, ok
+	if n := idSize(data); n > 0 {
+		p.Data, p.Header = data[n:], nil
+		return data[:n]
+	}
+	return nil
 }
 
 // HasID reports whether Split finds an ID for the key or the value of a record. It is fast for records that have none.
 func HasID(r *batch.Record) bool {
-	maybe := len(r.Key) > 0 && r.Key[0] <= magicGUID || len(r.Value) > 0 && r.Value[0] <= magicGUID
+	if idSize(r.Value) > 0 || idSize(r.Key) > 0 {
+		return true
+	}
 	for name := range r.Headers() {
-		maybe = maybe || string(name) == KeyHeader || string(name) == ValueHeader
+		if string(name) == KeyHeader || string(name) == ValueHeader {
+			var p Payload
+			return Split(r, r.Key, KeyHeader, &p) != nil || Split(r, r.Value, ValueHeader, &p) != nil
+		}
 	}
-	if !maybe {
-		return false
-	}
-	_, _, inKey := Split(r, r.Key, KeyHeader)
-	_, _, inValue := Split(r, r.Value, ValueHeader)
-	return inKey || inValue
+	return false
 }

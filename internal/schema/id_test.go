@@ -65,14 +65,23 @@ func TestSplit(t *testing.T) {
 			if header == ValueHeader {
 				r, other = record(t, []byte("k"), data, headers...), KeyHeader
 			}
-			id, p, ok := Split(r, data, header)
+			var p Payload
+			var id ID
+			wire := Split(r, data, header, &p)
+			ok := wire != nil
+			if ok {
+				id = wire.Parse()
+			}
+			if ok && (!wire.Is(&id) || wire.Is(&ID{Number: 99}) || wire.Is(&ID{GUID: [16]byte{99}})) {
+				t.Errorf("%s, %s: %q is not only the ID %s", c.name, header, wire, id)
+			}
 			if ok != (c.id != "") || HasID(r) != ok || ok && (id.String() != c.id || string(p.Data) != c.payload || string(p.Header) != c.afterID) {
 				t.Errorf("%s, %s: %s, %q, %t, and HasID is %t", c.name, header, id, p, ok, HasID(r))
 			}
 			if inHeader := ok && string(p.Data) == c.data; (p.Header != nil) != inHeader {
 				t.Errorf("%s, %s: the payload's header is %#v", c.name, header, p.Header)
 			}
-			if _, _, ok := Split(r, []byte("x"), other); ok {
+			if Split(r, []byte("x"), other, &p) != nil {
 				t.Errorf("%s: %s has the ID of %s", c.name, other, header)
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"klogfs/logstore/format"
@@ -39,8 +38,14 @@ type Writer struct {
 }
 
 // NewWriter returns a writer that appends the JSON for a payload to dst.
-func NewWriter(dst []byte, p Payload) Writer {
-	return Writer{dst, len(dst), min(leastText+textPerByte*len(p.Data), mostText)}
+func NewWriter(dst []byte, p Payload) (w Writer) {
+	w.Reset(dst, len(p.Data))
+	return w
+}
+
+// Reset makes w a new writer for a payload with a size.
+func (w *Writer) Reset(dst []byte, size int) {
+	w.B, w.start, w.limit = dst, len(dst), min(leastText+textPerByte*size, mostText)
 }
 
 // Err returns an error if the text is too long. A schema can make a long text of a few bytes, so call it for each field
@@ -50,10 +55,15 @@ func (w *Writer) Err() error { return w.ErrAfter(0) }
 // ErrAfter returns what Err would return after n more bytes.
 func (w *Writer) ErrAfter(n int) error {
 	if len(w.B)-w.start+n > w.limit {
-		return fmt.Errorf("its JSON is longer than %d bytes", w.limit)
+		return tooLongError(w.limit)
 	}
 	return nil
 }
+
+// tooLongError has the limit. Its text is made later, so that the compiler can inline Err.
+type tooLongError int
+
+func (e tooLongError) Error() string { return fmt.Sprintf("its JSON is longer than %d bytes", int(e)) }
 
 // Raw writes text that is JSON already.
 func (w *Writer) Raw(s string) { w.B = append(w.B, s...) }
@@ -61,11 +71,16 @@ func (w *Writer) Raw(s string) { w.B = append(w.B, s...) }
 // String writes a string. If it isn't valid UTF-8, it writes {"base64":"…"} as records.jsonl does.
 func (w *Writer) String(s string) { w.B = format.AppendJSONBytes(w.B, []byte(s)) }
 
-// CheckedString is like String, but it first checks that a long string can fit. Escapes make it up to six times as long.
-func (w *Writer) CheckedString(s string) error {
-	if len(s) > leastText && utf8.ValidString(s) {
+// Text is like String, but it returns an error if the text is then too long.
+func (w *Writer) Text(s []byte) error {
+	if isPlain(s) {
+		w.B = append(append(append(w.B, '"'), s...), '"')
+		return w.Err()
+	}
+	// Check first that a long string can fit. Escapes make it up to six times as long.
+	if len(s) > leastText && utf8.Valid(s) {
 		size := len(s)
-		for _, c := range []byte(s) {
+		for _, c := range s {
 			if c < ' ' && !strings.ContainsRune("\b\f\n\r\t", rune(c)) {
 				size += len(`\u0000`) - 1
 			}
@@ -75,8 +90,22 @@ func (w *Writer) CheckedString(s string) error {
 		}
 		w.B = slices.Grow(w.B, size+len(s)/8)
 	}
-	w.String(s)
+	w.B = format.AppendJSONBytes(w.B, s)
 	return w.Err()
+}
+
+// isPlain reports whether s is ASCII that needs no escapes, and so short that a loop over its bytes is the fastest check.
+func isPlain(s []byte) bool {
+	const short = 24
+	if len(s) > short {
+		return false
+	}
+	for _, c := range s {
+		if c < ' ' || c >= utf8.RuneSelf || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
 }
 
 // Bytes writes binary data as a string in base64.
@@ -102,14 +131,4 @@ func (w *Writer) Float(v float64, bits int) {
 	default:
 		w.B = strconv.AppendFloat(w.B, v, 'f', -1, bits)
 	}
-}
-
-// Time writes a time in UTC, in a layout of package time. RFC 3339 has only the years 0 to 9999. For others it writes
-// nothing, and returns false.
-func (w *Writer) Time(t time.Time, layout string) bool {
-	if t = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
-		return false
-	}
-	w.B = append(t.AppendFormat(append(w.B, '"'), layout), '"')
-	return true
 }

@@ -14,32 +14,56 @@ import (
 )
 
 func TestWriter(t *testing.T) {
-	date := func(year int) time.Time { return time.Date(year, 1, 2, 3, 0, 0, 0, time.FixedZone("", 3600)) }
 	for want, write := range map[string]func(*Writer){
-		`""`:                     func(w *Writer) { w.String("") },
-		`"é\n\""`:                func(w *Writer) { w.String("é\n\"") },
-		`{"base64":"/w=="}`:      func(w *Writer) { w.String("\xff") },
-		`"YQ=="`:                 func(w *Writer) { w.Bytes([]byte("a")) },
-		`-9223372036854775808`:   func(w *Writer) { w.Int(math.MinInt64) },
-		`0.1`:                    func(w *Writer) { w.Float(float64(float32(0.1)), 32) },
-		`-0`:                     func(w *Writer) { w.Float(math.Copysign(0, -1), 64) },
-		`1e+21`:                  func(w *Writer) { w.Float(1e21, 64) },
-		`1e-07`:                  func(w *Writer) { w.Float(1e-7, 64) },
-		`"NaN"`:                  func(w *Writer) { w.Float(math.NaN(), 64) },
-		`"Infinity"`:             func(w *Writer) { w.Float(math.Inf(1), 32) },
-		`"-Infinity"`:            func(w *Writer) { w.Float(math.Inf(-1), 64) },
-		`"9999-01-02T02:00:00Z"`: func(w *Writer) { w.Time(date(9999), time.RFC3339) },
-		`null`: func(w *Writer) {
-			if !w.Time(date(10_000), time.RFC3339) && !w.Time(date(-1), time.RFC3339) {
-				w.Raw("null")
-			}
-		},
+		`""`:                   func(w *Writer) { w.String("") },
+		`"é\n\""`:              func(w *Writer) { w.String("é\n\"") },
+		`{"base64":"/w=="}`:    func(w *Writer) { w.String("\xff") },
+		`"YQ=="`:               func(w *Writer) { w.Bytes([]byte("a")) },
+		`-9223372036854775808`: func(w *Writer) { w.Int(math.MinInt64) },
+		`0.1`:                  func(w *Writer) { w.Float(float64(float32(0.1)), 32) },
+		`-0`:                   func(w *Writer) { w.Float(math.Copysign(0, -1), 64) },
+		`1e+21`:                func(w *Writer) { w.Float(1e21, 64) },
+		`1e-07`:                func(w *Writer) { w.Float(1e-7, 64) },
+		`"NaN"`:                func(w *Writer) { w.Float(math.NaN(), 64) },
+		`"Infinity"`:           func(w *Writer) { w.Float(math.Inf(1), 32) },
+		`"-Infinity"`:          func(w *Writer) { w.Float(math.Inf(-1), 64) },
 	} {
 		w := NewWriter([]byte(" "), Payload{})
 		if write(&w); string(w.B) != " "+want || !json.Valid(w.B) || w.Err() != nil {
 			t.Errorf("%q, %v, want %s", w.B, w.Err(), want)
 		}
 	}
+}
+
+// TestText checks each byte in a short and in a long string.
+func TestText(t *testing.T) {
+	for c := range 256 {
+		for _, before := range []string{"", "ab", strings.Repeat("a", 40)} {
+			s := append([]byte(before), byte(c))
+			got, want := NewWriter(nil, Payload{}), Writer{}
+			if want.String(string(s)); got.Text(s) != nil || string(got.B) != string(want.B) {
+				t.Errorf("%q is written as %s, want %s", s, got.B, want.B)
+			}
+		}
+	}
+}
+
+// TestDateTime compares times with those of package time.
+func TestDateTime(t *testing.T) {
+	check := func(t rapid.TB, seconds int64) {
+		var w Writer
+		at, want := time.Unix(seconds, 0).UTC(), ""
+		if at.Year() >= 0 && at.Year() <= 9999 {
+			want = at.Format(`"2006-01-02T15:04:05`)
+		}
+		if ok := w.BeginDateTime(seconds); string(w.B) != want || ok != (want != "") {
+			t.Fatalf("%d: got %s, %v, want %s", seconds, w.B, ok, want)
+		}
+	}
+	for _, seconds := range []int64{firstSecond - 1, firstSecond, -1, 0, lastSecond, lastSecond + 1} {
+		check(t, seconds)
+	}
+	fixture.Check(t, func(t *rapid.T) { check(t, rapid.Int64Range(2*firstSecond, 2*lastSecond).Draw(t, "seconds")) })
 }
 
 // TestWriterLimit checks that the limit depends only on the payload, and not on the text before it.

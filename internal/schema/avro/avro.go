@@ -1,17 +1,12 @@
 // Package avro decodes Avro's binary encoding to JSON.
 //
-// The library github.com/twmb/avro decodes the values, and this package writes them. Neither a schema nor a payload
-// reaches the library unchecked. A schema is reduced to what determines the encoding, because registries accept schemas
-// that the library rejects, and because its SchemaCache parses a reference again for each schema that uses it. A
-// payload is measured first, because a few bytes can stand for billions of values.
+// A schema is parsed leniently, because registries accept schemas that libraries reject. A payload is decoded in two
+// steps. It is checked and measured first, because a few bytes can stand for billions of values. Then it is written.
 package avro
 
 import (
 	"errors"
 	"fmt"
-	"sync"
-
-	"github.com/twmb/avro"
 
 	"klogfs/internal/schema"
 )
@@ -27,15 +22,10 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	if root.kind == kindBytes {
 		return rawDecoder{root}, nil
 	}
-	text, err := reduce(root)
-	if err != nil {
+	if err := walk(root); err != nil {
 		return nil, err
 	}
-	reduced, err := avro.Parse(text)
-	if err != nil {
-		return nil, fromLibrary("the schema is not supported", err)
-	}
-	return &decoder{root: root, reduced: reduced, types: p.types, rows: sync.Pool{New: func() any { return new(avro.ArrayRecord) }}}, nil
+	return &decoder{root: root, types: p.types}, nil
 }
 
 // rawDecoder decodes the schema "bytes", for which Confluent's serializers write the bytes without a length.
@@ -53,49 +43,25 @@ func (d rawDecoder) Decode(w *schema.Writer, p schema.Payload) error {
 func (rawDecoder) Memory() int64 { return 0 }
 
 type decoder struct {
-	root    *node
-	reduced *avro.Schema
-	types   int
-	rows    sync.Pool // of *avro.ArrayRecord, which costs far less than a map
+	root  *node
+	types int
 }
 
 // Memory implements schema.Decoder.
 func (d *decoder) Memory() int64 {
-	const perType = 3500 // the most that was measured
+	const perType = 400 // the most that was measured
 	return perType * int64(d.types)
 }
-
-// manyObjects take about 3 MB. A record takes no bytes of its own, so a payload of 4 KB can need 100 MB.
-const manyObjects = 8192
-
-// heavy limits how many payloads with more than manyObjects are decoded at a time.
-var heavy = make(chan struct{}, 2)
-
-var aliasInput = []avro.Opt{avro.AliasInput()}
 
 // Decode implements schema.Decoder.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer recoverTo(&err)
-	objects, err := measure(w, d.root, p.Data)
+	entries, err := measure(w, d.root, p.Data)
 	if err != nil {
 		return err
 	}
-	if objects > manyObjects {
-		heavy <- struct{}{}
-		defer func() { <-heavy }()
-	}
-	row := d.rows.Get().(*avro.ArrayRecord)
-	defer func() {
-		clear(*row) // else it keeps the payload alive, and the library adds to its maps
-		d.rows.Put(row)
-	}()
-	if _, err := d.reduced.Decode(p.Data, row, aliasInput...); err != nil {
-		return fromLibrary("it can't be decoded", err)
-	}
-	if d.root.kind != kindRecord {
-		return write(w, d.root, (*row)[0])
-	}
-	return writeRecord(w, d.root, func(i int) any { return (*row)[i] })
+	r := renderer{w: w, data: p.Data, entries: entries}
+	return r.write(d.root)
 }
 
 // recoverTo turns a panic into an error, so that one record can't end the process.

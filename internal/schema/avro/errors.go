@@ -16,7 +16,7 @@ func shorten(s string, size int) string {
 	return s
 }
 
-// fromLibrary returns an error with only the innermost cause of err, because the rest has names of the reduced schema.
+// fromLibrary returns an error with only the innermost cause of err.
 func fromLibrary(what string, err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)

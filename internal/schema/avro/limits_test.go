@@ -103,30 +103,6 @@ func TestHostilePayloads(t *testing.T) {
 	}
 }
 
-// TestHeavyPayloadsTakeTurns checks that a small payload with many records counts as one that needs much memory.
-func TestHeavyPayloadsTakeTurns(t *testing.T) {
-	d := compile(t, array(record("A", record("B", record("C", record("D", `"boolean"`))))))
-	data := append(append(long(manyObjects/2), make([]byte, manyObjects/2)...), 0)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for range 20 {
-			decode(d, data)
-		}
-	}()
-	for len(heavy) == 0 {
-		select {
-		case <-done:
-			t.Fatal("it was decoded without a turn")
-		default:
-			runtime.Gosched()
-		}
-	}
-	if <-done; len(heavy) > 0 {
-		t.Error("a turn hasn't ended")
-	}
-}
-
 func TestHostileSchemas(t *testing.T) {
 	wide := func(name string, n int, field string) string {
 		return `{"type":"record","name":"` + name + `","fields":[` + repeat(n, `{"name":"f#","type":`+field+`}`) + `]}`
@@ -196,6 +172,9 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		got := decode(d, data)
+		if d, ok := d.(*decoder); ok {
+			newLibrary(t, d).compare(t, data)
+		}
 		for _, again := range []string{decode(d, data), decode(other, data)} {
 			if again != got {
 				t.Fatalf("got %s, then %s", got, again)

@@ -170,7 +170,7 @@ func (p *parser) parseEnum(n *node, name string, v any) error {
 		if !ok {
 			return fmt.Errorf("enum %s has a symbol that is not a string", quote(name))
 		}
-		n.addName(symbol)
+		n.addName("", symbol, "")
 	}
 	return nil
 }
@@ -195,15 +195,15 @@ func (p *parser) parseRecord(n *node, record fullName, v any) error {
 			return inField(name, err)
 		}
 		seen[name], n.children = true, append(n.children, child)
-		n.addName(name)
+		n.addName(comma(len(n.names)), name, ":")
 	}
 	return nil
 }
 
-func (n *node) addName(name string) {
+func (n *node) addName(before, name, after string) {
 	var w schema.Writer
 	w.String(name)
-	n.names, n.texts = append(n.names, name), append(n.texts, string(w.B))
+	n.names, n.texts = append(n.names, name), append(n.texts, before+string(w.B)+after)
 }
 
 // integer returns the value of an attribute that is a 32-bit integer. Some programs write it as a string.

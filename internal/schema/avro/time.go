@@ -1,10 +1,6 @@
 package avro
 
-import (
-	"time"
-
-	"klogfs/internal/schema"
-)
+import "klogfs/internal/schema"
 
 var timeTypes = map[string]logical{
 	"date":                   {form: formDate, base: kindInt},
@@ -24,29 +20,27 @@ func writeInt(w *schema.Writer, n *node, v int64) {
 	written := false
 	switch l := &n.logical; {
 	case l.form == formDate:
-		written = w.Time(time.Unix(v*day, 0), time.DateOnly)
-	case l.form == formTimeOfDay && v >= 0 && v < day*l.perSecond:
-		written = writeTime(w, l, v, time.TimeOnly+"Z")
-	case l.form == formTimestamp:
-		written = writeTime(w, l, v, time.RFC3339)
+		written = w.Date(v * day)
+	case l.form == formTimeOfDay && v >= 0 && v < day*l.perSecond, l.form == formTimestamp:
+		written = writeTime(w, l, v)
 	}
 	if !written {
 		w.Int(v)
 	}
 }
 
-// writeTime writes a time in a layout that ends with seconds and Z, and replaces the Z by the fraction and the zone.
-// Package time is several times faster with time.RFC3339 than with a layout that has the fraction.
-func writeTime(w *schema.Writer, l *logical, v int64, layout string) bool {
+// writeTime writes a timestamp or a time of day, with all digits of its unit.
+func writeTime(w *schema.Writer, l *logical, v int64) bool {
 	seconds, fraction := v/l.perSecond, v%l.perSecond
 	if fraction < 0 {
 		seconds, fraction = seconds-1, fraction+l.perSecond
 	}
-	if !w.Time(time.Unix(seconds, 0), layout) {
+	if l.form == formTimeOfDay {
+		w.BeginTimeOfDay(seconds)
+	} else if !w.BeginDateTime(seconds) {
 		return false
 	}
-	point := len(w.B) - len(`Z"`)
-	w.B = w.B[:point]
+	point := len(w.B)
 	w.Int(l.perSecond + fraction) // keeps the leading zeros after a 1, which becomes the point
 	w.B[point] = '.'
 	w.Raw(l.zone)

@@ -5,47 +5,50 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"klogfs/internal/schema"
 )
 
-// topMessage is the message of a payload, ready to be written.
-type topMessage struct {
-	*dynamicpb.Message
-	plan     *plan
-	renderer *renderer
-}
-
-// read unmarshals a payload as the message that its indexes select.
+// readPayload reads a payload as the message that its indexes select.
 //
 // Serializers disagree about the indexes of nested messages. Java's count those in the schema's text, and Python's also
 // the entry of each map field. The second count is used if only its message fits.
-func (d *decoder) read(w *schema.Writer, p schema.Payload) (topMessage, error) {
-	m, err := d.readAs(w, p, func(p *plan) []*plan { return p.written })
-	if err == nil && len(m.GetUnknown()) == 0 || !d.hasEntries {
-		return m, err
+func (r *renderer) readPayload(payload schema.Payload) (*plan, message, error) {
+	var m message
+	p, data, err := r.choose(payload, func(p *plan) []*plan { return p.written })
+	if err == nil {
+		m, err = r.readAnew(p, data)
 	}
-	if other, err := d.readAs(w, p, func(p *plan) []*plan { return p.nested }); err == nil && len(other.GetUnknown()) == 0 {
-		return other, nil
+	if err == nil && !m.hasUnknown() || !r.hasEntries {
+		return p, m, err
 	}
-	return m, err
+	other, otherData, otherErr := r.choose(payload, func(p *plan) []*plan { return p.nested })
+	if otherErr != nil || other == p {
+		return p, m, err
+	}
+	first := r.reader
+	r.reader = reader{}
+	if otherMessage, otherErr := r.readAnew(other, otherData); otherErr == nil && !otherMessage.hasUnknown() {
+		return other, otherMessage, nil
+	}
+	r.reader = first
+	return p, m, err
 }
 
-// readAs is like read. counted returns the nested messages that have an index.
-func (d *decoder) readAs(w *schema.Writer, p schema.Payload, counted func(*plan) []*plan) (m topMessage, err error) {
-	data := p.Data
-	if p.Header != nil {
-		m.plan, _, err = d.cutIndexes(p.Header, counted)
-	} else {
-		m.plan, data, err = d.cutIndexes(data, counted)
+// readAnew reads all of data as a message, and forgets what was read before.
+func (r *renderer) readAnew(p *plan, data []byte) (message, error) {
+	r.data, r.done = data, r.done[:0]
+	r.values, r.messages, r.anyBytes = 0, 0, anyCopies*len(data)+anySlack
+	return r.read(p, 0, len(data))
+}
+
+// choose returns the type of a payload and its fields. counted returns the nested messages that have an index.
+func (d *decoder) choose(payload schema.Payload, counted func(*plan) []*plan) (*plan, []byte, error) {
+	if payload.Header == nil {
+		return d.cutIndexes(payload.Data, counted)
 	}
-	if err != nil {
-		return m, err
-	}
-	m.renderer = &renderer{w: w, decoder: d, anyBytes: anyCopies*len(data) + anySlack}
-	m.Message, err = m.renderer.unmarshal(m.plan, data)
-	return m, err
+	p, _, err := d.cutIndexes(payload.Header, counted)
+	return p, payload.Data, err
 }
 
 var errIndexes = errors.New("its message indexes are not valid")
@@ -68,7 +71,7 @@ func (d *decoder) cutIndexes(b []byte, counted func(*plan) []*plan) (*plan, []by
 		if n < 0 || index%factor != 0 {
 			return nil, nil, errIndexes
 		}
-		if index /= factor; index >= uint64(len(choices)) || choices[index].desc.IsMapEntry() {
+		if index /= factor; index >= uint64(len(choices)) || choices[index].isEntry {
 			return nil, nil, fmt.Errorf("the schema has no message with index %d", index)
 		}
 		p, b = choices[index], b[n:]

@@ -32,7 +32,7 @@ type parser struct {
 	tokens int
 	// unwritten has the messages that aren't in the text.
 	unwritten map[protoreflect.FullName]bool
-	census    census // of the files in base64
+	reader    reader // of the files in base64
 }
 
 func (p *parser) parse(text string) (*descriptorpb.FileDescriptorProto, error) {
@@ -45,7 +45,8 @@ func (p *parser) parse(text string) (*descriptorpb.FileDescriptorProto, error) {
 
 func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, error) {
 	file := new(descriptorpb.FileDescriptorProto)
-	err := p.census.check(descriptorPlan(), b)
+	p.reader.data = b
+	_, err := p.reader.read(descriptorPlan(), 0, len(b))
 	if errors.As(err, new(limitError)) {
 		return nil, errSchemaSize
 	}

@@ -1,12 +1,13 @@
 package protobuf
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
-	"google.golang.org/protobuf/types/dynamicpb"
 )
 
 // A decoder has the plans of a schema's messages. It doesn't change after newDecoder.
@@ -15,6 +16,7 @@ type decoder struct {
 	hasEntries bool    // whether some messages aren't in their text
 	top        []*plan // of the schema's own file
 	plans      map[protoreflect.FullName]*plan
+	enums      map[protoreflect.FullName]enum
 }
 
 // A plan has what is known about a message type before a payload is read.
@@ -24,21 +26,45 @@ type plan struct {
 	written  []*plan  // those of nested that are in the schema's text
 	fields   []*field // in the order of the output
 	always   []*field // those without presence
-	byNumber map[protoreflect.FieldNumber]*field
-	special  special // nil for an ordinary message
+	numbered []*field // sorted by number
+	isEntry  bool     // of a map
+	special  special  // nil for an ordinary message
 }
 
 // A field is a field or an extension in a plan.
 type field struct {
-	desc     protoreflect.FieldDescriptor
-	rank     int    // its index in plan.fields
-	key      string // `"name":`
+	desc   protoreflect.FieldDescriptor
+	number protowire.Number
+	rank   int32 // its index in plan.fields
+	// slot is its rank, or that of the first member of its oneof. The members of a oneof are declared together.
+	slot     int32
+	key      string // `,"name":`
 	kind     protoreflect.Kind
+	wire     protowire.Type // unless it is packed
 	repeated bool
 	isMap    bool
 	presence bool
-	rivals   int   // how many members its oneof has
-	message  *plan // of its type, which is the entry for a map
+	onlyUTF8 bool   // other strings are an error
+	rivals   int    // how many members its oneof has
+	unset    uint64 // the bits of its default value
+	message  *plan  // of its type, which is the entry for a map
+	enum     enum
+}
+
+// find returns the field with a number, or nil.
+func (p *plan) find(number protowire.Number) *field {
+	if i := uint(number - 1); i < uint(len(p.numbered)) && p.numbered[i].number == number {
+		return p.numbered[i]
+	}
+	return p.search(number)
+}
+
+func (p *plan) search(number protowire.Number) *field {
+	i, ok := slices.BinarySearchFunc(p.numbered, number, func(f *field, n protowire.Number) int { return cmp.Compare(f.number, n) })
+	if !ok {
+		return nil
+	}
+	return p.numbered[i]
 }
 
 // descriptorPlan returns the plan of FileDescriptorProto.
@@ -48,14 +74,14 @@ var descriptorPlan = sync.OnceValue(func() *plan {
 
 // newDecoder makes the plans for files. The last one is the schema's own.
 func newDecoder(files ...protoreflect.FileDescriptor) *decoder {
-	d := &decoder{plans: map[protoreflect.FullName]*plan{}}
+	d := &decoder{plans: map[protoreflect.FullName]*plan{}, enums: map[protoreflect.FullName]enum{}}
 	var extensions []protoreflect.ExtensionDescriptors
 	var declare func(protoreflect.MessageDescriptors) []*plan
 	declare = func(messages protoreflect.MessageDescriptors) (plans []*plan) {
 		for i := range messages.Len() {
 			m := messages.Get(i)
 			extensions = append(extensions, m.Extensions())
-			p := &plan{desc: m, nested: declare(m.Messages()), byNumber: map[protoreflect.FieldNumber]*field{}}
+			p := &plan{desc: m, nested: declare(m.Messages()), isEntry: m.IsMapEntry()}
 			d.plans[m.FullName()], plans = p, append(plans, p)
 		}
 		return plans
@@ -70,47 +96,73 @@ func newDecoder(files ...protoreflect.FileDescriptor) *decoder {
 			d.addField(p, f, string(f.Name()))
 		}
 	}
-	for _, list := range extensions {
-		for i := range list.Len() {
-			x := dynamicpb.NewExtensionType(list.Get(i)).TypeDescriptor()
-			if p := d.plans[x.ContainingMessage().FullName()]; p.byNumber[x.Number()] == nil {
-				d.addField(p, x, "["+string(x.FullName())+"]")
-			}
-		}
-	}
+	d.addExtensions(extensions)
 	for _, p := range d.plans {
+		p.numbered = slices.SortedFunc(slices.Values(p.fields), func(a, b *field) int { return cmp.Compare(a.number, b.number) })
 		p.special = findSpecial(p)
 	}
 	return d
 }
 
+// addExtensions adds the first extension that has a number. The linker lets no field have it.
+func (d *decoder) addExtensions(lists []protoreflect.ExtensionDescriptors) {
+	type place struct {
+		*plan
+		number protowire.Number
+	}
+	taken := map[place]bool{}
+	for _, list := range lists {
+		for i := range list.Len() {
+			x := list.Get(i)
+			if at := (place{d.plans[x.ContainingMessage().FullName()], x.Number()}); !taken[at] {
+				taken[at] = true
+				d.addField(at.plan, x, "["+string(x.FullName())+"]")
+			}
+		}
+	}
+}
+
 func (d *decoder) addField(p *plan, desc protoreflect.FieldDescriptor, name string) {
+	rank := int32(len(p.fields))
 	f := &field{
-		desc: desc, rank: len(p.fields), key: `"` + name + `":`, // the linker allows only identifiers
-		kind: desc.Kind(), repeated: desc.Cardinality() == protoreflect.Repeated, isMap: desc.IsMap(),
-		presence: desc.HasPresence() || desc.IsExtension(),
+		desc: desc, number: desc.Number(), rank: rank, slot: rank, key: `,"` + name + `":`, // the linker allows only identifiers
+		kind: desc.Kind(), wire: wireTypes[desc.Kind()], repeated: desc.Cardinality() == protoreflect.Repeated, isMap: desc.IsMap(),
+		presence: desc.HasPresence() || desc.IsExtension(), onlyUTF8: needsUTF8(desc),
 	}
 	if m := desc.Message(); m != nil {
 		f.message = d.plans[m.FullName()]
 	}
+	if e := desc.Enum(); e != nil {
+		if d.enums[e.FullName()] == nil {
+			d.enums[e.FullName()] = newEnum(e)
+		}
+		f.enum, f.unset = d.enums[e.FullName()], uint64(e.Values().Get(0).Number())
+	}
 	if o := desc.ContainingOneof(); o != nil {
-		f.rivals = o.Fields().Len()
+		f.rivals, f.slot = o.Fields().Len(), int32(o.Fields().Get(0).Index())
 	}
 	if !f.presence {
 		p.always = append(p.always, f)
 	}
-	p.fields, p.byNumber[desc.Number()] = append(p.fields, f), f
+	p.fields = append(p.fields, f)
 }
 
-// FindExtensionByNumber implements protoregistry.ExtensionTypeResolver.
-func (d *decoder) FindExtensionByNumber(m protoreflect.FullName, n protoreflect.FieldNumber) (protoreflect.ExtensionType, error) {
-	if f := d.plans[m].byNumber[n]; f != nil {
-		return f.desc.(protoreflect.ExtensionTypeDescriptor).Type(), nil
+// needsUTF8 reports whether the protobuf module rejects a value of a field that isn't valid UTF-8.
+func needsUTF8(desc protoreflect.FieldDescriptor) bool {
+	if desc.Kind() != protoreflect.StringKind {
+		return false
 	}
-	return nil, protoregistry.NotFound
+	if f, ok := desc.(interface{ EnforceUTF8() bool }); ok && desc.Syntax() == protoreflect.Editions {
+		return f.EnforceUTF8()
+	}
+	return desc.Syntax() == protoreflect.Proto3
 }
 
-// FindExtensionByName implements protoregistry.ExtensionTypeResolver. The wire format has no names.
-func (*decoder) FindExtensionByName(protoreflect.FullName) (protoreflect.ExtensionType, error) {
-	return nil, protoregistry.NotFound
+// wireTypes leaves out the varints, whose type is 0.
+var wireTypes = [protoreflect.Sint64Kind + 1]protowire.Type{
+	protoreflect.Fixed32Kind: protowire.Fixed32Type, protoreflect.Fixed64Kind: protowire.Fixed64Type,
+	protoreflect.Sfixed32Kind: protowire.Fixed32Type, protoreflect.Sfixed64Kind: protowire.Fixed64Type,
+	protoreflect.FloatKind: protowire.Fixed32Type, protoreflect.DoubleKind: protowire.Fixed64Type,
+	protoreflect.StringKind: protowire.BytesType, protoreflect.BytesKind: protowire.BytesType,
+	protoreflect.MessageKind: protowire.BytesType, protoreflect.GroupKind: protowire.StartGroupType,
 }

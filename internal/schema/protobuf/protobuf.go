@@ -3,6 +3,9 @@
 // Fields have the names and the order that they have in the schema. A field without presence is always shown, and a field
 // with presence only if it is set. Extensions follow as "[full.name]", and then the fields that the schema doesn't have,
 // in base64 as "@unknown". Times, decimal numbers and other well-known types are shown as people write them.
+//
+// The protobuf module links the schema, which becomes a plan for each message type. A payload is decoded in two steps, without
+// the module's messages: a reader checks it and lists its values, and a renderer writes them.
 package protobuf
 
 import (
@@ -41,11 +44,14 @@ func (d *decoder) Memory() int64 {
 // Decode implements schema.Decoder.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer finish(&err)
-	m, err := d.read(w, p)
+	r := renderers.Get().(*renderer)
+	defer r.release()
+	r.decoder, r.w = d, w
+	top, m, err := r.readPayload(p)
 	if err != nil {
 		return err
 	}
-	if err := m.renderer.message(m.plan, m.Message); err != nil {
+	if err := r.message(top, m); err != nil {
 		return err
 	}
 	return w.Err()

@@ -259,6 +259,9 @@ func FuzzDecode(f *testing.F) {
 		if once, again := run(t, s, p), run(t, s, p); once != again {
 			t.Errorf("first %s, then %s", once, again)
 		}
+		if d, err := Compile(s); err == nil && len(data) > 0 && data[0] == 0 {
+			compareWithLibrary(t, d.(*decoder), data[1:])
+		}
 	})
 }
 

@@ -1,15 +1,11 @@
 package protobuf
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
+	"math"
 	"strconv"
-	"unicode/utf8"
+	"sync"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"klogfs/internal/schema"
 )
@@ -17,196 +13,149 @@ import (
 // A renderer writes one payload as JSON.
 type renderer struct {
 	*decoder
-	w        *schema.Writer
-	census   census
-	depth    int // of open objects and arrays
-	anyBytes int // how many more bytes may be unpacked from messages of type Any
+	reader
+	w     *schema.Writer
+	depth int // of open objects and arrays
 }
 
-func (r *renderer) unmarshal(p *plan, b []byte) (*dynamicpb.Message, error) {
-	if err := r.census.check(p, b); err != nil {
-		return nil, err
+var renderers = sync.Pool{New: func() any { return new(renderer) }}
+
+// release returns r to the pool, unless a large payload has made it grow.
+func (r *renderer) release() {
+	const mostKept = 16 << 10 // values
+	if cap(r.pending)+cap(r.done) <= mostKept {
+		r.decoder, r.w, r.data, r.notUTF8, r.depth = nil, nil, nil, nil, 0
+		renderers.Put(r)
 	}
-	m := dynamicpb.NewMessage(p.desc)
-	return m, proto.UnmarshalOptions{Merge: true, AllowPartial: true, Resolver: r.decoder}.Unmarshal(b, m)
 }
 
 // open begins an object or array.
-func (r *renderer) open(bracket string) error {
+func (r *renderer) open(bracket byte) error {
 	if r.depth++; r.depth > schema.MaxDepth {
 		return schema.ErrTooDeep
 	}
-	r.w.Raw(bracket)
+	r.w.B = append(r.w.B, bracket)
 	return nil
 }
 
-func (r *renderer) close(bracket string) error {
+func (r *renderer) close(bracket byte) error {
 	r.depth--
-	r.w.Raw(bracket)
+	r.w.B = append(r.w.B, bracket)
 	return r.w.Err()
 }
 
-// comma writes a comma, unless an object or array has just begun.
-func (r *renderer) comma() {
-	if last := r.w.B[len(r.w.B)-1]; last != '{' && last != '[' {
-		r.w.B = append(r.w.B, ',')
+// key writes a text that begins with a comma. It leaves that out if an object has just begun.
+func (r *renderer) key(text string) {
+	if r.w.B[len(r.w.B)-1] == '{' {
+		text = text[1:]
 	}
+	r.w.Raw(text)
 }
 
-func (r *renderer) message(p *plan, m protoreflect.Message) error {
-	if p.special != nil && len(m.GetUnknown()) == 0 {
+func (r *renderer) message(p *plan, m message) error {
+	if p.special != nil && !m.hasUnknown() {
 		if ok, err := p.special(r, p, m); ok || err != nil {
 			return err
 		}
 	}
-	if err := r.open("{"); err != nil {
+	if err := r.open('{'); err != nil {
 		return err
 	}
 	if err := r.fields(p, m); err != nil {
 		return err
 	}
-	return r.close("}")
+	return r.close('}')
 }
 
-// fields writes the fields of a message into an open object.
-func (r *renderer) fields(p *plan, m protoreflect.Message) error {
-	for _, f := range p.candidates(m) {
-		if f.presence && !m.Has(f.desc) {
-			continue
+// fields writes the fields of a message into an open object. The time doesn't grow with the fields that aren't shown.
+func (r *renderer) fields(p *plan, m message) error {
+	for always := p.always; ; {
+		var f *field
+		var values []value
+		switch {
+		case len(always) > 0 && (len(m) == 0 || always[0].slot < m[0].slot):
+			f = always[0]
+		case len(m) == 0:
+			return nil
+		case m[0].slot == unknownSlot:
+			r.unknown(m)
+			return nil
+		default:
+			values, m = m.cut()
+			f = p.fields[values[0].rank]
 		}
-		r.comma()
-		r.w.Raw(f.key)
-		if err := r.field(f, m.Get(f.desc)); err != nil {
+		if !f.presence {
+			always = always[1:]
+		}
+		r.key(f.key)
+		if err := r.field(f, values); err != nil {
 			return err
 		}
 	}
-	if unknown := m.GetUnknown(); len(unknown) > 0 {
-		r.comma()
-		r.w.Raw(`"@unknown":`)
-		r.w.Bytes(unknown)
-	}
-	return nil
 }
 
-// fewFields is how many fields with presence are cheaper to ask for than to list.
-const fewFields = 16
-
-// candidates returns at least the fields to show, in order. The time for a message doesn't grow with its unset fields.
-func (p *plan) candidates(m protoreflect.Message) []*field {
-	if len(p.fields)-len(p.always) <= fewFields {
-		return p.fields
+func (r *renderer) unknown(values []value) {
+	var all []byte
+	for _, v := range values {
+		all = append(all, r.bytes(v)...)
 	}
-	fields := slices.Clone(p.always)
-	m.Range(func(desc protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
-		if f := p.byNumber[desc.Number()]; f.presence {
-			fields = append(fields, f)
-		}
-		return true
-	})
-	slices.SortFunc(fields, func(a, b *field) int { return a.rank - b.rank })
-	return fields
+	r.key(`,"@unknown":`)
+	r.w.Bytes(all)
 }
 
-func (r *renderer) field(f *field, v protoreflect.Value) error {
+// field writes what the values of a field make together.
+func (r *renderer) field(f *field, values []value) error {
 	switch {
 	case f.isMap:
-		return r.entries(f.message, v.Map())
+		return r.entries(f.message, values)
 	case f.repeated:
-		return r.list(f, v.List())
+		return r.list(f, values)
+	case f.message == nil:
+		return r.scalar(f, f.last(values))
 	}
-	return r.value(f, v)
-}
-
-func (r *renderer) list(f *field, list protoreflect.List) error {
-	if err := r.open("["); err != nil {
+	if err := r.message(f.message, r.merge(values)); err != nil {
 		return err
-	}
-	for i := range list.Len() {
-		r.comma()
-		if err := r.value(f, list.Get(i)); err != nil {
-			return err
-		}
-	}
-	return r.close("]")
-}
-
-// entries writes a map, sorted by key.
-func (r *renderer) entries(entry *plan, m protoreflect.Map) error {
-	keys := sortedKeys(m)
-	if slices.ContainsFunc(keys, func(key protoreflect.MapKey) bool { return !utf8.ValidString(key.String()) }) {
-		return fmt.Errorf("a key in %s is not valid UTF-8", entry)
-	}
-	if err := r.open("{"); err != nil {
-		return err
-	}
-	for _, key := range keys {
-		r.comma()
-		if err := r.w.CheckedString(key.String()); err != nil {
-			return err
-		}
-		r.w.Raw(":")
-		if err := r.value(entry.fields[1], m.Get(key)); err != nil {
-			return err
-		}
-	}
-	return r.close("}")
-}
-
-func sortedKeys(m protoreflect.Map) []protoreflect.MapKey {
-	if m.Len() == 0 {
-		return nil
-	}
-	keys := make([]protoreflect.MapKey, 0, m.Len())
-	m.Range(func(key protoreflect.MapKey, _ protoreflect.Value) bool {
-		keys = append(keys, key)
-		return true
-	})
-	switch keys[0].Interface().(type) {
-	case int32, int64:
-		slices.SortFunc(keys, func(a, b protoreflect.MapKey) int { return cmp.Compare(a.Int(), b.Int()) })
-	case uint32, uint64:
-		slices.SortFunc(keys, func(a, b protoreflect.MapKey) int { return cmp.Compare(a.Uint(), b.Uint()) })
-	default:
-		slices.SortFunc(keys, func(a, b protoreflect.MapKey) int { return cmp.Compare(a.String(), b.String()) })
-	}
-	return keys
-}
-
-// value writes a single value of a field.
-func (r *renderer) value(f *field, v protoreflect.Value) error {
-	switch w := r.w; f.kind {
-	case protoreflect.MessageKind, protoreflect.GroupKind:
-		if err := r.message(f.message, v.Message()); err != nil {
-			return err
-		}
-	case protoreflect.EnumKind:
-		r.enum(f.desc.Enum(), v.Enum())
-	case protoreflect.BoolKind:
-		w.B = strconv.AppendBool(w.B, v.Bool())
-	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind,
-		protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind:
-		w.Int(v.Int())
-	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind, protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
-		w.B = strconv.AppendUint(w.B, v.Uint(), 10)
-	case protoreflect.FloatKind:
-		w.Float(v.Float(), 32)
-	case protoreflect.DoubleKind:
-		w.Float(v.Float(), 64)
-	case protoreflect.StringKind:
-		return w.CheckedString(v.String())
-	case protoreflect.BytesKind:
-		w.Bytes(v.Bytes())
 	}
 	return r.w.Err()
 }
 
-func (r *renderer) enum(enum protoreflect.EnumDescriptor, n protoreflect.EnumNumber) {
-	switch value := enum.Values().ByNumber(n); {
-	case value == nil:
-		r.w.Int(int64(n))
-	case enum.FullName() == "google.protobuf.NullValue":
-		r.w.Raw("null")
-	default:
-		r.w.B = append(append(append(r.w.B, '"'), writtenName(value)...), '"')
+func (r *renderer) list(f *field, values []value) error {
+	err := r.open('[')
+	for i := 0; err == nil && i < len(values); i++ {
+		if i > 0 {
+			r.w.Raw(",")
+		}
+		if f.message == nil {
+			err = r.scalar(f, values[i])
+		} else if err = r.message(f.message, r.content(values[i])); err == nil {
+			err = r.w.Err()
+		}
 	}
+	if err != nil {
+		return err
+	}
+	return r.close(']')
+}
+
+// scalar writes a value that isn't a message.
+func (r *renderer) scalar(f *field, v value) error {
+	switch w := r.w; f.kind {
+	case protoreflect.StringKind:
+		return w.Text(r.bytes(v))
+	case protoreflect.BytesKind:
+		w.Bytes(r.bytes(v))
+	case protoreflect.EnumKind:
+		f.enum.write(w, int64(v.bits))
+	case protoreflect.BoolKind:
+		w.B = strconv.AppendBool(w.B, v.bits != 0)
+	case protoreflect.FloatKind:
+		w.Float(float64(math.Float32frombits(uint32(v.bits))), 32)
+	case protoreflect.DoubleKind:
+		w.Float(math.Float64frombits(v.bits), 64)
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		w.B = strconv.AppendUint(w.B, v.bits, 10)
+	default:
+		w.Int(int64(v.bits))
+	}
+	return r.w.Err()
 }

@@ -3,8 +3,6 @@ package protobuf
 import (
 	"fmt"
 	"time"
-
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // The ranges of Timestamp, which has the years 1 to 9999, and of Duration, in seconds.
@@ -13,19 +11,18 @@ const (
 	longestDuration         = 315576000000
 )
 
-func timestamp(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	seconds, nanos := p.get(m, 1).Int(), p.get(m, 2).Int()
+func timestamp(r *renderer, p *plan, m message) (bool, error) {
+	seconds, nanos := p.int(m, 1), p.int(m, 2)
 	if !within(seconds, firstSecond, lastSecond) || !within(nanos, 0, 1e9-1) {
 		return false, nil
 	}
-	// RFC3339 is much faster than other layouts, so replace its Z.
-	b := time.Unix(seconds, 0).UTC().AppendFormat(append(r.w.B, '"'), time.RFC3339)
-	r.w.B = append(appendFraction(b[:len(b)-1], nanos), `Z"`...)
+	r.w.BeginDateTime(seconds)
+	r.w.B = append(appendFraction(r.w.B, nanos), `Z"`...)
 	return true, nil
 }
 
-func duration(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	seconds, nanos, sign := p.get(m, 1).Int(), p.get(m, 2).Int(), ""
+func duration(r *renderer, p *plan, m message) (bool, error) {
+	seconds, nanos, sign := p.int(m, 1), p.int(m, 2), ""
 	if seconds < 0 || nanos < 0 {
 		seconds, nanos, sign = -seconds, -nanos, "-"
 	}
@@ -36,18 +33,18 @@ func duration(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 	return true, nil
 }
 
-func date(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	year, month, day := p.get(m, 1).Int(), p.get(m, 2).Int(), p.get(m, 3).Int()
+func date(r *renderer, p *plan, m message) (bool, error) {
+	year, month, day := p.int(m, 1), p.int(m, 2), p.int(m, 3)
 	if !within(year, 1, 9999) || !within(month, 1, 12) || !within(day, 1, 31) {
 		return false, nil
 	}
 	t := time.Date(int(year), time.Month(month), int(day), 0, 0, 0, 0, time.UTC)
-	return t.Day() == int(day) && r.w.Time(t, time.DateOnly), nil
+	return t.Day() == int(day) && r.w.Date(t.Unix()), nil
 }
 
 // timeOfDay allows 24:00:00 and leap seconds, as the type does.
-func timeOfDay(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	hours, minutes, seconds, nanos := p.get(m, 1).Int(), p.get(m, 2).Int(), p.get(m, 3).Int(), p.get(m, 4).Int()
+func timeOfDay(r *renderer, p *plan, m message) (bool, error) {
+	hours, minutes, seconds, nanos := p.int(m, 1), p.int(m, 2), p.int(m, 3), p.int(m, 4)
 	if !within(hours, 0, 24) || !within(minutes, 0, 59) || !within(seconds, 0, 60) || !within(nanos, 0, 1e9-1) ||
 		hours == 24 && minutes+seconds+nanos > 0 {
 		return false, nil

@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"slices"
@@ -13,7 +14,7 @@ import (
 
 // A special writes a message of a well-known type as people write it. If the value has no such form, it writes nothing
 // and returns false.
-type special func(r *renderer, p *plan, m protoreflect.Message) (bool, error)
+type special func(r *renderer, p *plan, m message) (bool, error)
 
 // wellKnown returns the function for a type's name, and the fields that it expects, numbered from 1.
 func wellKnown(name protoreflect.FullName) (_ special, fields string) {
@@ -69,36 +70,43 @@ func findSpecial(p *plan) special {
 	return write
 }
 
-// get returns a field of a well-known type.
-func (p *plan) get(m protoreflect.Message, number int) protoreflect.Value {
-	return m.Get(p.fields[number-1].desc)
+// get returns the value of a field of a well-known type that is neither repeated nor a message.
+func (p *plan) get(m message, number int) value {
+	f := p.fields[number-1]
+	return f.last(m.valuesOf(f))
 }
 
-func bare(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	return true, r.field(p.fields[0], p.get(m, 1))
+// int is like get for a signed integer.
+func (p *plan) int(m message, number int) int64 { return int64(p.get(m, number).bits) }
+
+func bare(r *renderer, p *plan, m message) (bool, error) {
+	return true, r.field(p.fields[0], m.valuesOf(p.fields[0]))
 }
 
-func jsonValue(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	isSet := func(f *field) bool { return m.Has(f.desc) }
+func jsonValue(r *renderer, p *plan, m message) (bool, error) {
+	isSet := func(f *field) bool {
+		values := m.valuesOf(f)
+		return len(values) > 0 && (f.presence || !f.last(values).isZero(f))
+	}
 	i := slices.IndexFunc(p.fields, isSet)
 	if i < 0 || slices.ContainsFunc(p.fields[i+1:], isSet) {
 		return false, nil
 	}
-	f, v := p.fields[i], p.get(m, i+1)
+	f, values := p.fields[i], m.valuesOf(p.fields[i])
 	// These would look like a number or a string.
-	if f.kind == protoreflect.EnumKind && v.Enum() != 0 ||
-		f.kind == protoreflect.DoubleKind && (math.IsNaN(v.Float()) || math.IsInf(v.Float(), 0)) {
+	bits := f.last(values).bits
+	if x := math.Float64frombits(bits); f.kind == protoreflect.EnumKind && bits != 0 ||
+		f.kind == protoreflect.DoubleKind && (math.IsNaN(x) || math.IsInf(x, 0)) {
 		return false, nil
 	}
-	return true, r.value(f, v)
+	return true, r.field(f, values)
 }
 
 // fieldMask joins the paths with commas. They keep their spelling, as the names of fields do.
-func fieldMask(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	list := p.get(m, 1).List()
-	paths := make([]string, list.Len())
-	for i := range paths {
-		if paths[i] = list.Get(i).String(); !protoreflect.FullName(paths[i]).IsValid() {
+func fieldMask(r *renderer, _ *plan, m message) (bool, error) {
+	paths := make([]string, len(m))
+	for i, v := range m {
+		if paths[i] = string(r.bytes(v)); !protoreflect.FullName(paths[i]).IsValid() {
 			return false, nil
 		}
 	}
@@ -106,25 +114,25 @@ func fieldMask(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 	return true, nil
 }
 
-// Unpacking an Any copies the messages within it once more. All of them together may have anyCopies times the size of the
+// Unpacking an Any reads the messages within it once more. All of them together may have anyCopies times the size of the
 // payload, and anySlack bytes more. Further ones are shown in base64.
 const anyCopies, anySlack = 3, 64 << 10
 
-func anyMessage(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	url, value := p.get(m, 1).String(), p.get(m, 2).Bytes()
-	if err := r.open("{"); err != nil {
+func anyMessage(r *renderer, p *plan, m message) (bool, error) {
+	url, packed := r.bytes(p.get(m, 1)), p.get(m, 2)
+	if err := r.open('{'); err != nil {
 		return true, err
 	}
 	r.w.Raw(`"@type":`)
-	if err := r.w.CheckedString(url); err != nil {
+	if err := r.w.Text(url); err != nil {
 		return true, err
 	}
-	inner, content, err := r.unpack(url, value)
+	inner, content, err := r.unpack(url, packed)
 	switch {
 	case err != nil:
 	case inner == nil:
 		r.w.Raw(`,"value":`)
-		r.w.Bytes(value)
+		r.w.Bytes(r.bytes(packed))
 	case inner.special != nil:
 		r.w.Raw(`,"value":`)
 		err = r.message(inner, content)
@@ -134,17 +142,18 @@ func anyMessage(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	return true, r.close("}")
+	return true, r.close('}')
 }
 
 // unpack returns the message in an Any. The plan is nil if the type is unknown or the value doesn't match it.
-func (r *renderer) unpack(url string, value []byte) (*plan, protoreflect.Message, error) {
-	p := r.plans[protoreflect.FullName(url[strings.LastIndexByte(url, '/')+1:])]
-	if p == nil || len(value) > r.anyBytes {
+func (r *renderer) unpack(url []byte, packed value) (*plan, message, error) {
+	p := r.plans[protoreflect.FullName(url[bytes.LastIndexByte(url, '/')+1:])]
+	from, to := packed.span()
+	if p == nil || to-from > r.anyBytes {
 		return nil, nil, nil
 	}
-	r.anyBytes -= len(value)
-	switch m, err := r.unmarshal(p, value); {
+	r.anyBytes -= to - from
+	switch m, err := r.read(p, from, to); {
 	case err == nil:
 		return p, m, nil
 	case errors.As(err, new(limitError)):
@@ -153,14 +162,14 @@ func (r *renderer) unpack(url string, value []byte) (*plan, protoreflect.Message
 	return nil, nil, nil
 }
 
-func confluentDecimal(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	return r.w.Decimal(p.get(m, 1).Bytes(), int(p.get(m, 3).Int())) == nil, nil
+func confluentDecimal(r *renderer, p *plan, m message) (bool, error) {
+	return r.w.Decimal(r.bytes(p.get(m, 1)), int(p.int(m, 3))) == nil, nil
 }
 
 var decimalText = lazy.Regexp(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
 
-func googleDecimal(r *renderer, p *plan, m protoreflect.Message) (bool, error) {
-	if !decimalText().MatchString(p.get(m, 1).String()) {
+func googleDecimal(r *renderer, p *plan, m message) (bool, error) {
+	if !decimalText().Match(r.bytes(p.get(m, 1))) {
 		return false, nil
 	}
 	return bare(r, p, m)

@@ -50,7 +50,7 @@ func shortSum(sum [sha256.Size]byte) string { return hex.EncodeToString(sum[:16]
 // answers holds an edition's answers for keys, or those for values.
 type answers struct {
 	e    *edition
-	last atomic.Pointer[answer]
+	last atomic.Pointer[answer] // what get has returned last
 	// missing is how many of them are errors.
 	missing     atomic.Int32
 	mostMissing int32
@@ -74,9 +74,6 @@ func (all *answers) pick(s *schema.Schema, err error) (*schema.Schema, error) {
 
 // get returns the answer for an ID, which is always the same.
 func (all *answers) get(id schema.ID) *answer {
-	if a := all.last.Load(); a != nil && a.id == id {
-		return a
-	}
 	all.mu.RLock()
 	a, frozen := all.byID[id], all.frozen != nil
 	all.mu.RUnlock()

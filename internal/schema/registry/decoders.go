@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 	"unicode/utf8"
 	"weak"
 
@@ -77,7 +78,7 @@ func compile(s *schema.Schema) (schema.Decoder, error) {
 }
 
 // decode appends a payload as JSON. If it fails, it returns dst without changes.
-func (d *decoders) decode(dst []byte, a *answer, p schema.Payload) ([]byte, error) {
+func (d *decoders) decode(dst []byte, a *answer, p *schema.Payload) ([]byte, error) {
 	if a.err != nil {
 		return dst, a.err
 	}
@@ -91,16 +92,23 @@ func (d *decoders) decode(dst []byte, a *answer, p schema.Payload) ([]byte, erro
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
 	}
-	w := schema.NewWriter(dst, p)
-	err := c.Decode(&w, p)
+	w := writers.Get().(*schema.Writer)
+	w.Reset(dst, len(p.Data))
+	err := c.Decode(w, *p)
 	if err == nil {
 		err = w.Err()
 	}
+	text := w.B
+	w.B = nil
+	writers.Put(w)
 	if err != nil {
 		return dst, fmt.Errorf("can't be decoded with schema %s: %w", a.id, err)
 	}
-	return w.B, nil
+	return text, nil
 }
+
+// writers saves an allocation for each payload. A writer escapes to the heap when it is passed to a decoder.
+var writers = sync.Pool{New: func() any { return new(schema.Writer) }}
 
 // jsonDecoder is for all JSON Schemas. Their payloads are JSON already, and are shown even if they break the schema's rules.
 type jsonDecoder struct{}

@@ -87,16 +87,20 @@ func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
 }
 
 func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data []byte, header string) ([]byte, error) {
-	id, payload, ok := schema.Split(r, data, header)
-	if !ok {
+	var payload schema.Payload
+	id := schema.Split(r, data, header, &payload)
+	if id == nil {
 		return dst, nil
 	}
-	a := from.get(id)
-	mayBeNumber := from == &e.keys && isLong(data, payload)
+	a := from.last.Load()
+	if a == nil || !id.Is(&a.id) {
+		a = from.get(id.Parse())
+	}
+	mayBeNumber := from == &e.keys && isLong(data, &payload)
 	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
 		return dst, nil
 	}
-	dst, err := e.r.decoders.decode(dst, a, payload)
+	dst, err := e.r.decoders.decode(dst, a, &payload)
 	if err == nil || mayBeNumber {
 		return dst, nil
 	}
@@ -106,4 +110,4 @@ func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data [
 
 // isLong reports whether a key may be a number from Kafka's LongSerializer. All of them from 2²⁴
 // up to 2⁵⁵, such as times, look as if they began with an ID.
-func isLong(key []byte, p schema.Payload) bool { return len(key) == 8 && p.Header == nil }
+func isLong(key []byte, p *schema.Payload) bool { return len(key) == 8 && p.Header == nil }

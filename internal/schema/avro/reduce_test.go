@@ -5,10 +5,6 @@ import (
 	"strconv"
 )
 
-// maxNesting is how deep the types of a reduced schema may be nested. The library allows 1000 levels, and every other
-// type can be a union, which takes two with its tag.
-const maxNesting = 600
-
 // reducer writes a schema for the library that has the same encoding as a node. It has no logical types, and its
 // enums are integers. Its names are numbers: those of fields are their indexes.
 type reducer struct {
@@ -97,5 +93,3 @@ func (r *reducer) addUnion(n *node, depth int) (err error) {
 }
 
 func fieldName(i int) string { return "f" + strconv.Itoa(i) }
-
-func comma(i int) string { return ","[:min(i, 1)] }

@@ -1,0 +1,60 @@
+package registry_test
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"testing"
+
+	"klogfs/batch"
+	"klogfs/internal/schema/registry"
+	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// example returns the records of a topic in examples/schemas.
+func example(b *testing.B, topic string) (records []logstore.ProducerRecord) {
+	text, err := os.ReadFile("../../../examples/schemas/" + topic + ".jsonl")
+	must(b, err)
+	for line := range bytes.Lines(text) {
+		var r logstore.ProducerRecord
+		must(b, new(format.Parser).Parse(format.JSONL, bytes.TrimSpace(line), &r))
+		records = append(records, r)
+	}
+	return records
+}
+
+// BenchmarkDecoded formats one record of the examples in the format Decoded.
+func BenchmarkDecoded(b *testing.B) {
+	r, schemas := registry.New(registry.Options{Log: new(fixture.Buffer).Logger(), Topic: registry.DefaultTopic}), example(b, "_schemas")
+	defer r.Close()
+	r.ReadFrom(sourceOf(b, func(context.Context) ([]logstore.ProducerRecord, error) { return schemas, nil }))
+	const order = `{"order_id":1234567,"customer":"c42445","sku":"SKU-2471","qty":7,"price":325.47,"ts":1750045678979}`
+	for _, test := range []struct {
+		topic   string
+		records []logstore.ProducerRecord
+	}{
+		{"payments", example(b, "payments")},
+		{"shipments", example(b, "shipments")},
+		{"reviews", example(b, "reviews")},
+		{"plain", []logstore.ProducerRecord{{Value: []byte(order)}}},
+	} {
+		b.Run(test.topic, func(b *testing.B) {
+			f := format.NewFormatters(logstore.TopicPartition{Topic: test.topic}, r).Formatter(format.Decoded)
+			var text []byte
+			header, record := new(batch.Header), new(batch.Record)
+			b.ReportAllocs()
+			for i := 0; b.Loop(); i++ {
+				if i == len(test.records) {
+					i = 0
+				}
+				record.Key, record.Value = test.records[i].Key, test.records[i].Value
+				text = f.AppendRecord(text[:0], header, record)
+			}
+			if bytes.Contains(text, []byte(`"error"`)) {
+				b.Fatalf("not decoded: %s", text)
+			}
+		})
+	}
+}
