@@ -54,19 +54,23 @@ func decodedSize(d *Decoding, r *batch.Record) int {
 // writeDecodedValue writes a record in the format Decoded. A value that can't be decoded is an object, as most others
 // are, so that a query for a field doesn't fail.
 func (w *textWriter) writeDecodedValue(f *Formatter, r *batch.Record) {
-	d := f.Decode(r, false)
-	if d == nil {
-		w.writeDocument(nil, r.Value)
-		return
+	var decoded []byte
+	var err error
+	if isInternal(f.Topic) {
+		if d := decodeInternal(f.Topic, r); d != nil {
+			defer d.Release()
+			decoded = d.Value
+		}
+	} else if f.Schemas != nil {
+		decoded, err = f.Schemas.AppendValue(w.b[len(w.b):], r) // it is already in place if it fits
 	}
-	defer d.Release()
-	if d.valueErr == nil {
-		w.writeDocument(d.Value, r.Value)
+	if err == nil {
+		w.writeDocument(decoded, r.Value)
 		return
 	}
 	w.writeBase64(r.Value)
 	w.b = append(w.b, `,"error":`...)
-	w.jsonBytes([]byte(d.valueErr.Error()))
+	w.jsonBytes([]byte(err.Error()))
 	w.writeByte('}')
 }
 

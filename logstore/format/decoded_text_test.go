@@ -154,6 +154,25 @@ func checkDecodedField(t *testing.T, line []byte, key, value fieldKind) {
 	}
 }
 
+// copyingSchemas decode a value to itself, and take no more room than that needs.
+type copyingSchemas struct{ fakeSchemas }
+
+func (copyingSchemas) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
+	return append(dst, r.Value...), nil
+}
+
+// TestDecodedInPlace checks values that are decoded into the buffer from which they are emitted in pieces.
+func TestDecodedInPlace(t *testing.T) {
+	f := Formatter{Decoded, layout.TopicPartition{Topic: "t"}, copyingSchemas{}}
+	for _, size := range []int{pieceSize, pieceSize + 1, 2*pieceSize - 1, 2 * pieceSize, 2*pieceSize + 1} {
+		value := strings.Repeat("1234567", size)[:size]
+		h, r := decoded(t, ProducerRecord{Key: []byte("\x00key"), Value: []byte(value)})
+		if got := checkLine(t, f, h, r); string(got) != value+"\n" {
+			t.Errorf("a value of %d bytes has changed", size)
+		}
+	}
+}
+
 // TestDecodedInternalTopics checks that the records of Kafka's own topics never use schemas, although they begin with zero.
 func TestDecodedInternalTopics(t *testing.T) {
 	commit := coordinator.OffsetCommit{Group: "g", Topic: "t", Offset: 42}
