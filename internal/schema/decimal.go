@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"bytes"
 	"fmt"
 	"math/big"
 	"strconv"
@@ -18,9 +17,10 @@ func (w *Writer) Decimal(unscaled []byte, scale int) error {
 		return fmt.Errorf("a decimal number has more than %d digits", maxDigits)
 	}
 	var space [24]byte
-	digits, negative := bytes.CutPrefix(appendInteger(space[:0], unscaled), []byte("-"))
-	if w.Raw(`"`); negative {
+	digits := appendInteger(space[:0], unscaled)
+	if w.Raw(`"`); digits[0] == '-' {
 		w.Raw("-")
+		digits = digits[1:]
 	}
 	switch point := len(digits) - scale; {
 	case scale > 0 && point > 0:

@@ -30,6 +30,20 @@ func (w *Writer) BeginDateTime(seconds int64) bool {
 // BeginTimeOfDay writes a time in seconds since midnight. It leaves the string open for a fraction.
 func (w *Writer) BeginTimeOfDay(seconds int64) { w.clock('"', uint32(seconds)) }
 
+// Fraction writes a point and a fraction of a second, with a multiple of three digits.
+func (w *Writer) Fraction(fraction int64, digits int) {
+	w.Raw(".")
+	if digits > 6 {
+		w.thousandths(uint32(fraction / 1e6))
+	}
+	if digits > 3 {
+		w.thousandths(uint32(fraction / 1e3 % 1e3))
+	}
+	w.thousandths(uint32(fraction % 1e3))
+}
+
+func (w *Writer) thousandths(n uint32) { w.B = append(w.B, tens(n/10), units(n/10), units(n)) }
+
 func (w *Writer) beginDate(seconds int64) bool {
 	if seconds < firstSecond || seconds > lastSecond {
 		return false

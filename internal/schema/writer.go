@@ -73,8 +73,7 @@ func (w *Writer) String(s string) { w.B = format.AppendJSONBytes(w.B, []byte(s))
 
 // Text is like String, but it returns an error if the text is then too long.
 func (w *Writer) Text(s []byte) error {
-	if isPlain(s) {
-		w.B = append(append(append(w.B, '"'), s...), '"')
+	if w.plain(s) {
 		return w.Err()
 	}
 	// Check first that a long string can fit. Escapes make it up to six times as long.
@@ -94,17 +93,21 @@ func (w *Writer) Text(s []byte) error {
 	return w.Err()
 }
 
-// isPlain reports whether s is ASCII that needs no escapes, and so short that a loop over its bytes is the fastest check.
-func isPlain(s []byte) bool {
+// plain writes a string if it is ASCII that needs no escapes, and so short that a loop over its bytes is fastest.
+func (w *Writer) plain(s []byte) bool {
 	const short = 24
-	if len(s) > short {
+	room := w.B[len(w.B):cap(w.B)]
+	if len(s) > short || len(room) < short+len(`""`) {
 		return false
 	}
-	for _, c := range s {
+	for i, c := range s {
 		if c < ' ' || c >= utf8.RuneSelf || c == '"' || c == '\\' {
 			return false
 		}
+		room[1+i] = c
 	}
+	room[0], room[1+len(s)] = '"', '"'
+	w.B = w.B[:len(w.B)+len(s)+len(`""`)]
 	return true
 }
 
@@ -114,7 +117,13 @@ func (w *Writer) Bytes(b []byte) {
 }
 
 // Int writes an integer with all of its digits.
-func (w *Writer) Int(v int64) { w.B = strconv.AppendInt(w.B, v, 10) }
+func (w *Writer) Int(v int64) {
+	if uint64(v) < 10 {
+		w.B = append(w.B, '0'+byte(v))
+	} else {
+		w.B = strconv.AppendInt(w.B, v, 10)
+	}
+}
 
 // Float writes a number of 32 or 64 bits with the fewest digits that identify it. JSON has no numbers for NaN and the
 // infinities, so these are strings.

@@ -40,9 +40,22 @@ func TestText(t *testing.T) {
 	for c := range 256 {
 		for _, before := range []string{"", "ab", strings.Repeat("a", 40)} {
 			s := append([]byte(before), byte(c))
-			got, want := NewWriter(nil, Payload{}), Writer{}
+			got, want := NewWriter(make([]byte, 0, c%50), Payload{}), Writer{}
 			if want.String(string(s)); got.Text(s) != nil || string(got.B) != string(want.B) {
 				t.Errorf("%q is written as %s, want %s", s, got.B, want.B)
+			}
+		}
+	}
+}
+
+// TestLiteral checks short and long texts, with and without room for them.
+func TestLiteral(t *testing.T) {
+	const text = "abcdefghijklmnopqrst"
+	for size := range len(text) {
+		for room := range len(text) {
+			w := Writer{B: append(make([]byte, 0, 1+room), ' ')}
+			if w.Literal(new(NewLiteral(text[:size]))); string(w.B) != " "+text[:size] {
+				t.Errorf("%d bytes with room for %d: %q", size, room, w.B)
 			}
 		}
 	}

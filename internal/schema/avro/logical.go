@@ -28,10 +28,11 @@ const (
 // logical is a logical type.
 type logical struct {
 	form      form
-	base      kind   // the type that it applies to, for dates and times
-	perSecond int64  // the unit of a time
-	zone      string // "Z" for a timestamp in UTC
-	scale     int    // of a decimal
+	base      kind  // the type that it applies to, for dates and times
+	perSecond int64 // the unit of a time
+	digits    int   // of the fraction of a second
+	utc       bool  // whether a timestamp has a zone
+	scale     int   // of a decimal
 }
 
 // parseLogical returns the logical type of n. As the specification demands, it ignores one that is unknown or invalid.

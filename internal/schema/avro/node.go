@@ -1,6 +1,10 @@
 package avro
 
-import "slices"
+import (
+	"slices"
+
+	"klogfs/internal/schema"
+)
 
 // kind is one of Avro's types.
 type kind uint8
@@ -29,11 +33,11 @@ var primitives = []string{"null", "boolean", "int", "long", "float", "double", "
 // A node is a type in a schema. A named type has one node, however often it is used, so nodes can form cycles.
 type node struct {
 	kind     kind
-	capped   bool     // for an array that may have only maxEmpty elements
-	children []*node  // the types of the fields, the branches, or the type of the elements
-	names    []string // of the fields or symbols
-	texts    []string // the names as JSON; that of a field has the comma before it and the colon after it
-	size     int      // of a fixed
+	capped   bool             // for an array that may have only maxEmpty elements
+	children []*node          // the types of the fields, the branches, or the type of the elements
+	names    []string         // of the fields or symbols
+	texts    []schema.Literal // the names as JSON; that of a field has the comma before it and the colon after it
+	size     int              // of a fixed
 	logical  logical
 	name     fullName // for kindName
 }

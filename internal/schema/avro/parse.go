@@ -203,7 +203,7 @@ func (p *parser) parseRecord(n *node, record fullName, v any) error {
 func (n *node) addName(before, name, after string) {
 	var w schema.Writer
 	w.String(name)
-	n.names, n.texts = append(n.names, name), append(n.texts, before+string(w.B)+after)
+	n.names, n.texts = append(n.names, name), append(n.texts, schema.NewLiteral(before+string(w.B)+after))
 }
 
 // integer returns the value of an attribute that is a 32-bit integer. Some programs write it as a string.

@@ -4,14 +4,14 @@ import "klogfs/internal/schema"
 
 var timeTypes = map[string]logical{
 	"date":                   {form: formDate, base: kindInt},
-	"time-millis":            {form: formTimeOfDay, base: kindInt, perSecond: 1e3},
-	"time-micros":            {form: formTimeOfDay, base: kindLong, perSecond: 1e6},
-	"timestamp-millis":       {form: formTimestamp, base: kindLong, perSecond: 1e3, zone: "Z"},
-	"timestamp-micros":       {form: formTimestamp, base: kindLong, perSecond: 1e6, zone: "Z"},
-	"timestamp-nanos":        {form: formTimestamp, base: kindLong, perSecond: 1e9, zone: "Z"},
-	"local-timestamp-millis": {form: formTimestamp, base: kindLong, perSecond: 1e3},
-	"local-timestamp-micros": {form: formTimestamp, base: kindLong, perSecond: 1e6},
-	"local-timestamp-nanos":  {form: formTimestamp, base: kindLong, perSecond: 1e9},
+	"time-millis":            {form: formTimeOfDay, base: kindInt, perSecond: 1e3, digits: 3},
+	"time-micros":            {form: formTimeOfDay, base: kindLong, perSecond: 1e6, digits: 6},
+	"timestamp-millis":       {form: formTimestamp, base: kindLong, perSecond: 1e3, digits: 3, utc: true},
+	"timestamp-micros":       {form: formTimestamp, base: kindLong, perSecond: 1e6, digits: 6, utc: true},
+	"timestamp-nanos":        {form: formTimestamp, base: kindLong, perSecond: 1e9, digits: 9, utc: true},
+	"local-timestamp-millis": {form: formTimestamp, base: kindLong, perSecond: 1e3, digits: 3},
+	"local-timestamp-micros": {form: formTimestamp, base: kindLong, perSecond: 1e6, digits: 6},
+	"local-timestamp-nanos":  {form: formTimestamp, base: kindLong, perSecond: 1e9, digits: 9},
 }
 
 // writeInt writes an int or a long. A date or time that is out of range stays a number.
@@ -40,10 +40,10 @@ func writeTime(w *schema.Writer, l *logical, v int64) bool {
 	} else if !w.BeginDateTime(seconds) {
 		return false
 	}
-	point := len(w.B)
-	w.Int(l.perSecond + fraction) // keeps the leading zeros after a 1, which becomes the point
-	w.B[point] = '.'
-	w.Raw(l.zone)
+	w.Fraction(fraction, l.digits)
+	if l.utc {
+		w.Raw("Z")
+	}
 	w.Raw(`"`)
 	return true
 }

@@ -39,7 +39,7 @@ func (r *renderer) write(n *node) (err error) {
 	case kindFixed:
 		err = writeBytes(w, n, r.next(n.size))
 	case kindEnum:
-		w.Raw(n.texts[r.long()])
+		w.Literal(&n.texts[r.long()])
 	case kindRecord:
 		err = r.writeRecord(n)
 	case kindArray:
@@ -60,7 +60,7 @@ func (r *renderer) write(n *node) (err error) {
 func (r *renderer) writeRecord(n *node) error {
 	r.w.Raw("{")
 	for i, field := range n.children {
-		r.w.Raw(n.texts[i])
+		r.w.Literal(&n.texts[i])
 		if err := r.write(field); err != nil {
 			return inField(n.names[i], err)
 		}
@@ -143,10 +143,10 @@ func (r *renderer) block() int64 {
 
 func (r *renderer) long() int64 {
 	var u uint64
-	for shift := 0; ; shift += 7 {
-		c := r.data[r.at]
-		r.at++
+	for at, shift := r.at, 0; ; at, shift = at+1, shift+7 {
+		c := r.data[at]
 		if u |= uint64(c&0x7f) << (shift & 63); c < 0x80 {
+			r.at = at + 1
 			return int64(u>>1) ^ -int64(u&1)
 		}
 	}

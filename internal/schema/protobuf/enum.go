@@ -14,16 +14,16 @@ type enum []enumValue
 
 type enumValue struct {
 	number int64
-	text   string // in JSON
+	text   schema.Literal
 }
 
 func newEnum(desc protoreflect.EnumDescriptor) enum {
 	e := make(enum, desc.Values().Len())
 	for i := range e {
 		v := desc.Values().Get(i)
-		e[i] = enumValue{int64(v.Number()), `"` + writtenName(v) + `"`}
+		e[i] = enumValue{int64(v.Number()), schema.NewLiteral(`"` + writtenName(v) + `"`)}
 		if desc.FullName() == "google.protobuf.NullValue" {
-			e[i].text = "null"
+			e[i].text = schema.NewLiteral("null")
 		}
 	}
 	slices.SortFunc(e, func(a, b enumValue) int { return cmp.Compare(a.number, b.number) })
@@ -33,9 +33,9 @@ func newEnum(desc protoreflect.EnumDescriptor) enum {
 // write writes the name of a number, or the number if it has none.
 func (e enum) write(w *schema.Writer, n int64) {
 	if n >= 0 && n < int64(len(e)) && e[n].number == n {
-		w.Raw(e[n].text)
+		w.Literal(&e[n].text)
 	} else if i, ok := slices.BinarySearchFunc(e, n, func(v enumValue, n int64) int { return cmp.Compare(v.number, n) }); ok {
-		w.Raw(e[i].text)
+		w.Literal(&e[i].text)
 	} else {
 		w.Int(n)
 	}

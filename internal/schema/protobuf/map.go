@@ -30,7 +30,7 @@ func (r *renderer) entries(entry *plan, values []value) error {
 		return err
 	}
 	for _, e := range sorted {
-		r.key(",")
+		r.comma()
 		if err := r.mapKey(key, e.key); err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"klogfs/internal/schema"
 )
 
 // A decoder has the plans of a schema's messages. It doesn't change after newDecoder.
@@ -38,7 +40,7 @@ type field struct {
 	rank   int32 // its index in plan.fields
 	// slot is its rank, or that of the first member of its oneof. The members of a oneof are declared together.
 	slot     int32
-	key      string // `,"name":`
+	key      schema.Literal // `"name":`
 	kind     protoreflect.Kind
 	wire     protowire.Type // unless it is packed
 	repeated bool
@@ -56,10 +58,6 @@ func (p *plan) find(number protowire.Number) *field {
 	if i := uint(number - 1); i < uint(len(p.numbered)) && p.numbered[i].number == number {
 		return p.numbered[i]
 	}
-	return p.search(number)
-}
-
-func (p *plan) search(number protowire.Number) *field {
 	i, ok := slices.BinarySearchFunc(p.numbered, number, func(f *field, n protowire.Number) int { return cmp.Compare(f.number, n) })
 	if !ok {
 		return nil
@@ -125,7 +123,7 @@ func (d *decoder) addExtensions(lists []protoreflect.ExtensionDescriptors) {
 func (d *decoder) addField(p *plan, desc protoreflect.FieldDescriptor, name string) {
 	rank := int32(len(p.fields))
 	f := &field{
-		desc: desc, number: desc.Number(), rank: rank, slot: rank, key: `,"` + name + `":`, // the linker allows only identifiers
+		desc: desc, number: desc.Number(), rank: rank, slot: rank, key: schema.NewLiteral(`"` + name + `":`), // the linker allows only identifiers
 		kind: desc.Kind(), wire: wireTypes[desc.Kind()], repeated: desc.Cardinality() == protoreflect.Repeated, isMap: desc.IsMap(),
 		presence: desc.HasPresence() || desc.IsExtension(), onlyUTF8: needsUTF8(desc),
 	}

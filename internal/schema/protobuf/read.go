@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -50,16 +51,20 @@ func (r *reader) read(p *plan, from, to int) (message, error) {
 func (r *reader) finish(first int) uint64 {
 	from, m := len(r.done), message(r.pending[first:])
 	m.sort()
-	r.done, r.pending = append(grow(r.done, len(m)), m...), r.pending[:first]
+	if len(m) > cap(r.done)-from {
+		r.done = slices.Grow(r.done, from+len(m)) // as in add
+	}
+	r.done = append(r.done, m...)
+	r.pending = r.pending[:first]
 	return spanBits(from, len(r.done))
 }
 
-// grow makes room for n values. It doubles the capacity, because the small steps of append make much garbage.
-func grow(values []value, n int) []value {
-	if len(values)+n > cap(values) {
-		return slices.Grow(values, len(values)+n)
+// add adds a pending value. It doubles the capacity, because the small steps of append make much garbage.
+func (r *reader) add(v value) {
+	if len(r.pending) == cap(r.pending) {
+		r.pending = append(make([]value, 0, 2*len(r.pending)), r.pending...)
 	}
-	return values
+	r.pending = append(r.pending, v)
 }
 
 // unknownGroup is the plan of a group that the schema doesn't have.
@@ -134,7 +139,7 @@ func (r *reader) readValue(p *plan, f *field, b []byte, at, level int) (next int
 	if f.message != nil {
 		bits = r.finish(first)
 	}
-	r.pending = append(grow(r.pending, 1), value{f.rank, f.slot, bits})
+	r.add(value{f.rank, f.slot, bits})
 	return next, nil
 }
 
@@ -149,7 +154,8 @@ func (r *reader) readPacked(p *plan, f *field, b []byte, at int) (int, error) {
 		if n < 0 {
 			return 0, p.damaged(f.number)
 		}
-		r.pending, at = append(grow(r.pending, 1), value{f.rank, f.slot, numberBits(f.kind, v)}), at+n
+		r.add(value{f.rank, f.slot, numberBits(f.kind, v)})
+		at += n
 	}
 	return next, nil
 }
@@ -168,14 +174,15 @@ func (r *reader) readUnknown(p *plan, b []byte, at, level int) (next int, err er
 	} else {
 		next = start + n
 	}
-	r.pending = append(grow(r.pending[:first], 1), value{unknownSlot, unknownSlot, spanBits(at, next)})
+	r.pending = r.pending[:first]
+	r.add(value{unknownSlot, unknownSlot, spanBits(at, next)})
 	return next, err
 }
 
 // delimit returns where the bytes begin and end whose length is at a position. The end is negative if they are damaged.
 func delimit(b []byte, at int) (from, to int) {
-	size, n := consumeNumber(protowire.VarintType, b[at:])
-	if from = at + n; n < 0 || size > uint64(len(b)-from) {
+	size, n := binary.Uvarint(b[at:])
+	if from = at + n; n <= 0 || size > uint64(len(b)-from) {
 		return 0, -1
 	}
 	return from, from + int(size)

@@ -44,12 +44,11 @@ func (r *renderer) close(bracket byte) error {
 	return r.w.Err()
 }
 
-// key writes a text that begins with a comma. It leaves that out if an object has just begun.
-func (r *renderer) key(text string) {
-	if r.w.B[len(r.w.B)-1] == '{' {
-		text = text[1:]
+// comma writes a comma, unless an object has just begun.
+func (r *renderer) comma() {
+	if r.w.B[len(r.w.B)-1] != '{' {
+		r.w.Raw(",")
 	}
-	r.w.Raw(text)
 }
 
 func (r *renderer) message(p *plan, m message) error {
@@ -87,7 +86,8 @@ func (r *renderer) fields(p *plan, m message) error {
 		if !f.presence {
 			always = always[1:]
 		}
-		r.key(f.key)
+		r.comma()
+		r.w.Literal(&f.key)
 		if err := r.field(f, values); err != nil {
 			return err
 		}
@@ -99,7 +99,8 @@ func (r *renderer) unknown(values []value) {
 	for _, v := range values {
 		all = append(all, r.bytes(v)...)
 	}
-	r.key(`,"@unknown":`)
+	r.comma()
+	r.w.Raw(`"@unknown":`)
 	r.w.Bytes(all)
 }
 

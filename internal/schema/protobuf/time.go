@@ -17,7 +17,7 @@ func timestamp(r *renderer, p *plan, m message) (bool, error) {
 		return false, nil
 	}
 	r.w.BeginDateTime(seconds)
-	r.w.B = append(appendFraction(r.w.B, nanos), `Z"`...)
+	r.endTime(nanos, `Z"`)
 	return true, nil
 }
 
@@ -29,7 +29,8 @@ func duration(r *renderer, p *plan, m message) (bool, error) {
 	if !within(seconds, 0, longestDuration) || !within(nanos, 0, 1e9-1) {
 		return false, nil
 	}
-	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%s%d`, sign, seconds), nanos), `s"`...)
+	r.w.B = fmt.Appendf(r.w.B, `"%s%d`, sign, seconds)
+	r.endTime(nanos, `s"`)
 	return true, nil
 }
 
@@ -49,24 +50,23 @@ func timeOfDay(r *renderer, p *plan, m message) (bool, error) {
 		hours == 24 && minutes+seconds+nanos > 0 {
 		return false, nil
 	}
-	r.w.B = append(appendFraction(fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds), nanos), '"')
+	r.w.B = fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds)
+	r.endTime(nanos, `"`)
 	return true, nil
 }
 
 func within(v, least, most int64) bool { return least <= v && v <= most }
 
-// appendFraction appends a fraction of a second with 3, 6 or 9 digits, unless it is 0.
-func appendFraction(b []byte, nanos int64) []byte {
-	if nanos == 0 {
-		return b
+// endTime writes a fraction of a second with 3, 6 or 9 digits unless it is 0, and then the end of the string.
+func (r *renderer) endTime(nanos int64, end string) {
+	switch {
+	case nanos == 0:
+	case nanos%1e6 == 0:
+		r.w.Fraction(nanos/1e6, 3)
+	case nanos%1e3 == 0:
+		r.w.Fraction(nanos/1e3, 6)
+	default:
+		r.w.Fraction(nanos, 9)
 	}
-	unit := int64(1e9)
-	for nanos%1000 == 0 {
-		nanos, unit = nanos/1000, unit/1000
-	}
-	b = append(b, '.')
-	for unit /= 10; unit > 0; unit /= 10 {
-		b = append(b, byte('0'+nanos/unit%10))
-	}
-	return b
+	r.w.Raw(end)
 }
