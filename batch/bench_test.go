@@ -148,3 +148,22 @@ func BenchmarkScan(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkAppendLines encodes what one write(2) of cat has, in batches of 16 KiB.
+func BenchmarkAppendLines(b *testing.B) {
+	lines := bytes.Repeat(append(bytes.Repeat([]byte("x"), 98), '\n'), 10_000)
+	var builder Builder
+	var dst []byte
+	b.SetBytes(int64(len(lines)))
+	for b.Loop() {
+		dst = dst[:0]
+		for rest := lines; len(rest) > 0; {
+			builder.Begin(dst, BuilderOptions{})
+			rest = rest[builder.AppendLines(1796108196321, rest, 16<<10):]
+			var err error
+			if dst, err = builder.Finish(); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+}
