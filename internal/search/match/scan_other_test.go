@@ -4,4 +4,4 @@ package match
 
 import "testing"
 
-func forEachScan(t *testing.T, test func(*testing.T)) { t.Run("generic", test) }
+func forEachScan(t *testing.T, test func(*testing.T)) { t.Run("native", test) }

@@ -1,0 +1,24 @@
+package match
+
+import (
+	"os"
+	"os/exec"
+	"runtime"
+	"testing"
+
+	"klogfs/internal/test/fixture"
+)
+
+// TestNEON runs the tests of the scan for arm64 in an emulator.
+func TestNEON(t *testing.T) {
+	if testing.Short() || runtime.GOARCH == "arm64" {
+		t.Skip("the emulator is only for the long tests on other processors")
+	}
+	const emulator = "qemu-aarch64-static"
+	fixture.Require(t, "go", emulator)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=asmdecl", "-exec", emulator, "-run", "^(TestEveryPosition|TestManyStrings|TestRandom|TestIndex)$", ".")
+	cmd.Env = append(os.Environ(), "GOARCH=arm64", "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
