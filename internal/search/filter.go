@@ -2,7 +2,6 @@ package search
 
 import (
 	"encoding/json"
-	"slices"
 
 	"klogfs/batch"
 	"klogfs/internal/search/match"
@@ -80,8 +79,8 @@ func (h *Header) matches(r *batch.Record) bool {
 	return false
 }
 
-// literals returns the patterns with a literal that the bytes of each selected record contain.
-func (f *Filter) literals() []*match.Pattern {
+// skippers returns skippers for the literals that the bytes of each selected record contain.
+func (f *Filter) skippers() (skippers []match.Skipper) {
 	if f.Invert {
 		return nil
 	}
@@ -89,13 +88,18 @@ func (f *Filter) literals() []*match.Pattern {
 	for _, h := range f.Headers {
 		all = append(all, h.Value)
 	}
-	return slices.DeleteFunc(all, func(p *match.Pattern) bool { return p == nil || !p.HasLiteral() })
+	for _, p := range all {
+		if p != nil {
+			skippers = append(skippers, p.Skippers()...)
+		}
+	}
+	return skippers
 }
 
 // skipToCandidate skips records that lack one of the literals, without decoding them. It returns false if all do.
-func skipToCandidate(recs *batch.Records, literals []*match.Pattern) bool {
-	for _, p := range literals {
-		at := p.Index(recs.Unread())
+func skipToCandidate(recs *batch.Records, skippers []match.Skipper) bool {
+	for _, s := range skippers {
+		at := s.Index(recs.Unread())
 		if at < 0 {
 			return false
 		}

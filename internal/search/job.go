@@ -118,11 +118,11 @@ func (j *job) scanBatch(recs *batch.Records) error {
 	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
 		j.findHorizon(recs)
 	}
-	literals, decodes := j.s.literals, filter.needsDecoding(&j.s.format, recs)
+	skippers, decodes := j.s.skippers, filter.needsDecoding(&j.s.format, recs)
 	if decodes {
-		literals = nil // the bytes of the batch don't have the decoded text
+		skippers = nil // the bytes of the batch don't have the decoded text
 	}
-	for skipToCandidate(recs, literals) && recs.Next(r) {
+	for skipToCandidate(recs, skippers) && recs.Next(r) {
 		if !j.only.Includes(r) || decodes && !filter.selectsDecoded(&j.s.format, r) || !decodes && !filter.selects(r) {
 			continue
 		}

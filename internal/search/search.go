@@ -61,7 +61,7 @@ type Search struct {
 	times   logstore.Selection
 	// horizon is the timestamp at which a partition ends.
 	horizon  int64
-	literals []*match.Pattern
+	skippers []match.Skipper
 	readers  *semaphore.Weighted
 	progress progress
 	// memory is that of the current round.
@@ -81,7 +81,7 @@ type Search struct {
 func New(from source.Source, opts Options, out io.Writer) *Search {
 	opts.Memory = cmp.Or(opts.Memory, DefaultMemory)
 	s := &Search{
-		watcher: from.Watch(opts.Topics), info: from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, literals: opts.Filter.literals(),
+		watcher: from.Watch(opts.Topics), info: from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
 	}
 	s.times.Since, s.times.Before = opts.Since, opts.Until

@@ -1,13 +1,13 @@
 package match
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"klogfs/internal/base/lazy"
@@ -15,58 +15,68 @@ import (
 
 // An expression is one regular expression or fixed string.
 type expression struct {
-	re      *regexp.Regexp
-	binary  bool    // re is for widened text
-	finder  *finder // nil if the expression has no literal
-	exact   bool    // each occurrence of a literal is a match
-	oneLine bool    // each line can be matched separately
+	tree   *syntax.Regexp // simplified
+	binary bool           // tree and re are for widened text
+	// Most searches need neither of these. The finder is nil if the expression has no literal.
+	re     func() *regexp.Regexp
+	finder func() *finder
 }
 
-// compileExpression also returns the literals of which a match must contain one.
-func compileExpression(source string, opts Options) (*expression, literals, error) {
+func compileExpression(source string, opts Options) (*expression, error) {
 	quoted := source
 	if opts.Fixed {
 		quoted = regexp.QuoteMeta(source)
 	}
 	if err := checkLikeGrep(quoted); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	quoted, binary := widenExpression(quoted)
-	re, tree, err := parse(quoted, opts)
+	full, tree, err := parse(quoted, opts)
 	if err != nil {
-		return nil, nil, explain(source, opts, err)
+		return nil, explain(source, opts, err)
 	}
-	a := analyzer(runeClass)
-	if binary {
-		a = byteClass
-	}
-	f := a.analyze(tree.Simplify())
-	return &expression{re: re, binary: binary, finder: newFinder(f.inner), exact: f.exact, oneLine: !crossesLines(tree)}, f.inner, nil
+	e := &expression{tree: tree.Simplify(), binary: binary}
+	e.re = sync.OnceValue(func() *regexp.Regexp {
+		re := regexp.MustCompile(full) // only parsing can fail
+		re.Longest()
+		return re
+	})
+	e.finder = sync.OnceValue(func() *finder {
+		if sets, _ := e.required(); len(sets) > 0 {
+			return newFinder(sets[0])
+		}
+		return nil
+	})
+	return e, nil
 }
 
-func parse(source string, opts Options) (*regexp.Regexp, *syntax.Regexp, error) {
+// parse returns an expression for package regexp that includes the options, and its tree.
+func parse(source string, opts Options) (full string, tree *syntax.Regexp, err error) {
 	flags, prefix := syntax.Perl&^syntax.OneLine, "(?m)"
 	if opts.IgnoreCase {
 		flags, prefix = flags|syntax.FoldCase, "(?mi)"
 	}
 	// Parse without the prefix first, so that errors quote only what the user wrote.
-	tree, err := syntax.Parse(source, flags)
-	if err != nil {
-		return nil, nil, err
+	if _, err := syntax.Parse(source, flags); err != nil {
+		return "", nil, err
 	}
 	if err := checkLikeGrep(source); err != nil {
-		return nil, nil, err
+		return "", nil, err
 	}
 	if opts.WholeLine {
 		opts.WholeLine = false
 		return parse("^(?:"+source+")$", opts)
 	}
-	re, err := regexp.Compile(prefix + source)
-	if err != nil {
-		return nil, nil, err
+	tree, err = syntax.Parse(prefix+source, syntax.Perl)
+	return prefix + source, tree, err
+}
+
+// required is like that of an analyzer.
+func (e *expression) required() (sets []literals, exact bool) {
+	if e.binary {
+		return analyzer(byteClass).required(e.tree)
 	}
-	re.Longest()
-	return re, tree, nil
+	return analyzer(runeClass).required(e.tree)
 }
 
 // tokens finds the quoted texts, character classes and escapes of an expression, and repetitions without a minimum.
@@ -120,41 +130,25 @@ func crossesLines(re *syntax.Regexp) bool {
 	}
 }
 
-func (e *expression) match(text []byte) bool {
-	if e.finder == nil {
-		return e.run(text)
-	}
-	for {
-		i := e.finder.index(text)
-		if i < 0 || e.exact {
-			return i >= 0
-		}
-		if !e.oneLine {
-			return e.run(text)
-		}
-		// Run the regular expression only on the line that has the literal.
-		start := bytes.LastIndexByte(text[:i], '\n') + 1
-		length := bytes.IndexByte(text[i:], '\n')
-		if length < 0 {
-			return e.run(text[start:])
-		}
-		if e.run(text[start : i+length]) {
-			return true
-		}
-		text = text[i+length+1:]
-	}
+// mayMatch reports whether text has the rarest literal of the expression.
+func (e *expression) mayMatch(text []byte) bool {
+	f := e.finder()
+	return f == nil || f.Index(text) >= 0
 }
 
-// run runs the regular expression.
-func (e *expression) run(text []byte) bool {
+// match runs package regexp.
+func (e *expression) match(text []byte) bool {
+	if !e.mayMatch(text) {
+		return false
+	}
 	if e.binary {
 		text = widen(text)
 	}
-	return e.re.Match(text)
+	return e.re().Match(text)
 }
 
 func (e *expression) appendSpans(spans [][2]int, text []byte) [][2]int {
-	if !e.match(text) {
+	if !e.mayMatch(text) {
 		return spans
 	}
 	length := func(b []byte) int { return len(b) }
@@ -162,7 +156,7 @@ func (e *expression) appendSpans(spans [][2]int, text []byte) [][2]int {
 		text, length = widen(text), utf8.RuneCount
 	}
 	done, at := 0, 0 // the same position in text and in the original
-	for _, span := range e.re.FindAllIndex(text, -1) {
+	for _, span := range e.re().FindAllIndex(text, -1) {
 		start := at + length(text[done:span[0]])
 		if done, at = span[1], start+length(text[span[0]:span[1]]); start < at {
 			spans = append(spans, [2]int{start, at})

@@ -7,19 +7,22 @@ import (
 )
 
 const (
-	maxWidth   = 32 // limits the number of probes
-	fastProbes = 3  // a scan applies this many probes everywhere, and the others only where these pass
+	maxWidth    = 32  // limits the number of probes
+	fastProbes  = 3   // a scan applies this many probes everywhere, and the others only where these pass
+	bucketCount = 8   // the bits of a byte
+	maxLiterals = 256 // with more, comparing the text with each one of a bucket takes longer than a DFA
 )
 
 // A finder searches for several literals in one pass.
 //
 // It takes a window of the same width from each literal, and divides the literals among eight buckets. A probe looks
 // at one byte of a window of the text, and returns the buckets in which a literal allows that byte. The finder compares
-// the text only with the literals of the buckets that pass all probes.
+// the text only with the literals of the buckets that pass all probes. If there are more than maxLiterals, it
+// only applies the probes, so it also finds other text.
 type finder struct {
 	width   int
 	probes  []probe // at least fastProbes, the most selective first
-	buckets [8][]entry
+	buckets [bucketCount][]entry
 }
 
 // An entry is a literal in a bucket.
@@ -34,19 +37,14 @@ type probe struct {
 	low, high [16]uint8  // by each half of the byte, for vector instructions; lets more bytes pass than buckets does
 	folded    [128]uint8 // by the low seven bits of the byte, for the same purpose
 	buckets   [256]uint8
+	only      int // the only byte that passes, or -1
 }
 
-// newFinder returns nil if ls is empty or has the empty literal.
+// newFinder returns a finder for literals that are not empty.
 func newFinder(ls literals) *finder {
-	if len(ls) == 0 {
-		return nil
-	}
 	f := &finder{width: maxWidth}
 	for _, l := range ls {
 		f.width = min(f.width, len(l))
-	}
-	if f.width == 0 {
-		return nil
 	}
 	entries, chances := chooseWindows(ls, f.width)
 	for i, e := range entries {
@@ -62,6 +60,11 @@ func newFinder(ls literals) *finder {
 	})
 	for len(f.probes) < fastProbes {
 		f.probes = append(f.probes, f.probes[0])
+	}
+	if len(ls) > maxLiterals {
+		for i := range f.buckets {
+			f.buckets[i] = []entry{{}} // the empty literal is everywhere
+		}
 	}
 	return f
 }
@@ -91,7 +94,8 @@ func chooseWindows(ls literals, width int) (entries []entry, sums []float64) {
 }
 
 func (f *finder) newProbe(offset int) probe {
-	p := probe{offset: offset}
+	p := probe{offset: offset, only: -1}
+	var all byteSet
 	for bucket, entries := range f.buckets {
 		for _, e := range entries {
 			for c := range e.literal[e.window+offset].all {
@@ -99,14 +103,18 @@ func (f *finder) newProbe(offset int) probe {
 				p.high[c>>4] |= 1 << bucket
 				p.folded[c&127] |= 1 << bucket
 				p.buckets[c] |= 1 << bucket
+				all.add(c)
 			}
 		}
+	}
+	if passing := slices.Collect(all.all); len(passing) == 1 {
+		p.only = int(passing[0])
 	}
 	return p
 }
 
-// index returns the start of the literal whose window comes first in b, or -1.
-func (f *finder) index(b []byte) int {
+// Index implements Skipper. It returns the start of the literal whose window comes first in b, or -1.
+func (f *finder) Index(b []byte) int {
 	for i, windows := 0, len(b)-f.width+1; i < windows; i++ {
 		skipped := scan(b[i:], windows-i, f.probes)
 		if skipped < 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -38,7 +39,7 @@ func TestEveryPosition(t *testing.T) {
 						for at := -len(s); at <= n; at++ {
 							clear(b)
 							copy(b[max(at, 0):], s[max(-at, 0):])
-							if got, want := p.Index(b), bytes.Index(b, []byte(s)); got != want {
+							if got, want := index(p, b), bytes.Index(b, []byte(s)); got != want {
 								t.Fatalf("%q: Index(%q) = %d, want %d", s, b, got, want)
 							}
 						}
@@ -52,10 +53,10 @@ func TestEveryPosition(t *testing.T) {
 // TestManyStrings has more literals than buckets, and many windows that pass the probes but don't match.
 func TestManyStrings(t *testing.T) {
 	text, ids := orders(1<<19), customers(200)
-	p := mustCompile(t, fixed, ids...)
+	p := mustCompile(t, Options{}, strings.Join(ids, "|"))
 	forEachScan(t, func(t *testing.T) {
 		got, want := 0, 0
-		for b := text; p.Index(b) >= 0; b = b[p.Index(b)+1:] {
+		for b := text; index(p, b) >= 0; b = b[index(p, b)+1:] {
 			got++
 		}
 		for _, id := range ids {
@@ -90,10 +91,11 @@ func benchmarkPatterns(b *testing.B, run func(b *testing.B, p *Pattern, text []b
 	for _, expression := range list(
 		`c04242`, `"customer":"c04242"`, `SKU-0042`, `(?i)sku-0042`, `c04242|c04243`, `c04242|SKU-0042|nothing`,
 		`"price":49[0-9]\.9`, `c0424[0-9].*"qty":8`, `"order_id":1234567,`, `ERROR`,
+		`[0-9]{7},.{10}:.[a-z]0{3}`, `\b\w+\W+\w\b.\B\pL`,
 	) {
 		b.Run(expression, func(b *testing.B) { run(b, mustCompile(b, Options{}, expression), text) })
 	}
-	for _, n := range []int{12, 48, 500} {
+	for _, n := range []int{12, 32, 33, 500, 20_000} {
 		b.Run(fmt.Sprint(n, " strings"), func(b *testing.B) { run(b, mustCompile(b, fixed, customers(n)...), text) })
 	}
 }
@@ -103,7 +105,7 @@ func BenchmarkIndex(b *testing.B) {
 		b.SetBytes(int64(len(text)))
 		for b.Loop() {
 			for rest, i := text, 0; i >= 0; rest = rest[i+1:] {
-				i = p.Index(rest)
+				i = index(p, rest)
 			}
 		}
 	})

@@ -1,7 +1,9 @@
 // Package match searches bytes for grep's patterns.
 //
-// Package regexp is slow, so a Pattern first looks for literals that every match must contain. It runs a regular
-// expression only on text that has one of them, and not at all if the expression is nothing but literals.
+// Package regexp is slow, so a Pattern first looks for literals that every match must contain (finder.go). It runs the
+// expressions only on text that has them, and not at all if they are nothing but literals. It runs them as a DFA (dfa.go),
+// and leaves to package regexp the positions of matches and the texts that need too many states. A long list of plain
+// strings has an automaton of its own (words.go).
 package match
 
 import (
@@ -21,69 +23,109 @@ type Options struct {
 
 // A Pattern is a compiled list of expressions. It is safe for concurrent use.
 type Pattern struct {
-	expressions []*expression
-	finder      *finder // finds the literals of all expressions; nil if an expression has no literal
-	exact       bool    // all expressions are exact
+	words    *wordList // nil if there are few plain strings
+	groups   []*group  // the other expressions
+	skippers []Skipper
 }
 
+// A Skipper finds the places where a pattern may match.
+type Skipper interface {
+	// Index returns a position in the first occurrence in b of a literal that a match must contain, or -1. Of two
+	// occurrences that overlap, it may take either.
+	//
+	// Index ignores anchors, so b may hold many texts with other bytes between them: if the pattern matches b[i:j], the
+	// result is in [0, j). The cost is proportional to the distance to the result.
+	Index(b []byte) int
+}
+
+// An Error says why an expression is invalid.
+type Error struct {
+	// Index is the position of the expression in the list.
+	Index int
+	Err   error
+}
+
+// Error returns the message of the cause.
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Err }
+
 // Compile returns a pattern that matches where any of the expressions does. They have the syntax of package regexp,
-// and ^ and $ also match at line breaks. The empty expression matches everything.
+// and ^ and $ also match at line breaks. The empty expression matches everything, and the empty list nothing. For an
+// invalid expression, Compile returns an *Error.
 //
 // An expression with invalid UTF-8, or with an escape from \x80 to \xFF, is binary: each byte is a character, and only
 // ASCII letters have a case.
 func Compile(expressions []string, opts Options) (*Pattern, error) {
-	p := &Pattern{exact: true}
-	var all literals
-	for _, source := range expressions {
-		e, required, err := compileExpression(source, opts)
+	return compile(expressions, opts, leastWords)
+}
+
+func compile(sources []string, opts Options, leastWords int) (*Pattern, error) {
+	p := &Pattern{}
+	var required [][]literals
+	words := slices.DeleteFunc(slices.Clone(sources), func(s string) bool { return !IsPlain(s, opts) })
+	if len(words) >= leastWords {
+		p.words = newWordList(words, opts)
+		required = append(required, []literals{p.words.beginnings})
+	}
+	byBinary := map[bool][]*expression{}
+	for i, source := range sources {
+		if p.words != nil && IsPlain(source, opts) {
+			continue
+		}
+		e, err := compileExpression(source, opts)
+		if err != nil {
+			return nil, &Error{i, err}
+		}
+		byBinary[e.binary] = append(byBinary[e.binary], e)
+	}
+	for _, expressions := range [][]*expression{byBinary[false], byBinary[true]} {
+		if len(expressions) == 0 {
+			continue
+		}
+		g, err := newGroup(expressions)
 		if err != nil {
 			return nil, err
 		}
-		p.expressions = append(p.expressions, e)
-		p.exact = p.exact && e.exact
-		all = append(all, required...)
+		p.groups, required = append(p.groups, g), append(required, g.required)
 	}
-	p.finder = newFinder(all)
+	if p.words != nil && len(p.groups) == 0 {
+		p.skippers = []Skipper{p.words}
+		return p, nil
+	}
+	for _, f := range newFinders(unite(required)) {
+		p.skippers = append(p.skippers, f)
+	}
 	return p, nil
 }
 
-// Match reports whether text has a match. It allocates only for binary expressions.
+// Match reports whether text has a match. It rarely allocates.
 func (p *Pattern) Match(text []byte) bool {
-	// One pass over the text rules out all expressions.
-	if p.finder != nil && len(p.expressions) > 1 {
-		if found := p.finder.index(text) >= 0; !found || p.exact {
-			return found
-		}
-	}
-	for _, e := range p.expressions {
-		if e.match(text) {
+	for _, g := range p.groups {
+		if g.match(text) {
 			return true
 		}
 	}
-	return false
+	return p.words != nil && p.words.match(text)
 }
 
-// HasLiteral reports whether Index can skip anything.
-func (p *Pattern) HasLiteral() bool { return p.finder != nil }
-
-// Index returns the start of the first occurrence in b of one of the literals that a match must contain, or -1. Of
-// two occurrences that overlap, it may return either. If the pattern has no literal, Index returns 0.
-//
-// Index ignores anchors, so b may hold many texts with other bytes between them: if Match(b[i:j]) is true, the result
-// is in [0, j). The cost is proportional to the distance to the result.
-func (p *Pattern) Index(b []byte) int {
-	if p.finder == nil {
-		return 0
-	}
-	return p.finder.index(b)
-}
+// Skippers returns a Skipper for each kind of literal that a match must contain. There may be none.
+func (p *Pattern) Skippers() []Skipper { return p.skippers }
 
 // Spans returns the start and end of the non-empty, leftmost-longest matches in text, in order. Overlapping matches of
 // different expressions become one span.
 func (p *Pattern) Spans(text []byte) [][2]int {
 	var all, merged [][2]int
-	for _, e := range p.expressions {
-		all = e.appendSpans(all, text)
+	if p.words != nil {
+		all = p.words.appendSpans(all, text)
+	}
+	for _, g := range p.groups {
+		if g.match(text) {
+			for _, e := range g.expressions {
+				all = e.appendSpans(all, text)
+			}
+		}
 	}
 	slices.SortFunc(all, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
 	for _, span := range all {

@@ -23,6 +23,14 @@ func mustCompile(tb testing.TB, opts Options, expressions ...string) *Pattern {
 	return p
 }
 
+// index asks the first skipper. It returns 0 if there is none.
+func index(p *Pattern, b []byte) int {
+	if len(p.Skippers()) == 0 {
+		return 0
+	}
+	return p.Skippers()[0].Index(b)
+}
+
 var matchTests = []struct {
 	name        string
 	expressions []string
@@ -97,11 +105,11 @@ func TestIndex(t *testing.T) {
 		{"\ufffd", "b", none, false},
 	} {
 		p := mustCompile(t, Options{}, tt.expression)
-		got := p.Index([]byte(tt.text))
-		if !p.HasLiteral() && got == 0 {
+		got := index(p, []byte(tt.text))
+		if len(p.Skippers()) == 0 && got == 0 {
 			got = none
 		}
-		if exact := p.HasLiteral() && p.exact; got != tt.want || exact != tt.exact {
+		if exact := p.groups[0].exact; got != tt.want || exact != tt.exact {
 			t.Errorf("%q: Index(%q) = %d and exact = %v, want %d and %v", tt.expression, tt.text, got, exact, tt.want, tt.exact)
 		}
 	}

@@ -20,6 +20,11 @@
 	VBROADCASTI128 probe_high(DX), high   \
 	ADDQ           $probe__size, DX
 
+// ONLY sets each byte of out to the only byte that passes a probe, and makes R13 negative if there are several.
+#define ONLY(index, out) \
+	ORQ          (index*probe__size+probe_only)(DX), R13 \
+	VPBROADCASTB (index*probe__size+probe_only)(DX), out
+
 // func scanAVX2(b []byte, n int, probes []probe) int
 TEXT ·scanAVX2(SB), NOSPLIT, $0-64
 	MOVQ         b_base+0(FP), SI
@@ -32,11 +37,45 @@ TEXT ·scanAVX2(SB), NOSPLIT, $0-64
 	MOVL         $15, AX
 	VMOVD        AX, X3
 	VPBROADCASTB X3, Y3                 // selects the low half of each byte
+	XORL         R13, R13
+	ONLY(0, Y12)
+	ONLY(1, Y13)
+	ONLY(2, Y14)
 	LOAD(R8, Y4, Y5)
 	LOAD(R9, Y6, Y7)
 	LOAD(R10, Y8, Y9)
 	MOVQ         DX, R11                // the fourth probe
 	XORL         AX, AX                 // the start of the block
+
+skip:
+	TESTQ R13, R13
+	JMI   block
+	LEAQ  -64(CX), BX
+	JMP   enter
+
+	// Comparing bytes is three times as fast as looking them up. This loop skips two blocks at a time, but not the last.
+	PCALIGN $32
+
+compare:
+	VPCMPEQB  (R8)(AX*1), Y12, Y0
+	VPCMPEQB  (R9)(AX*1), Y13, Y1
+	VPCMPEQB  (R10)(AX*1), Y14, Y2
+	VPAND     Y1, Y0, Y0
+	VPAND     Y2, Y0, Y0
+	VPCMPEQB  32(R8)(AX*1), Y12, Y10
+	VPCMPEQB  32(R9)(AX*1), Y13, Y1
+	VPCMPEQB  32(R10)(AX*1), Y14, Y2
+	VPAND     Y1, Y10, Y10
+	VPAND     Y2, Y10, Y10
+	VPOR      Y10, Y0, Y0
+	VPMOVMSKB Y0, DI
+	TESTL     DI, DI
+	JNE       block
+	ADDQ      $64, AX
+
+enter:
+	CMPQ AX, BX
+	JLE  compare
 
 	PCALIGN $32
 
@@ -51,7 +90,7 @@ block:
 next:
 	ADDQ $32, AX
 	CMPQ AX, CX
-	JLE  block
+	JLE  skip
 
 	// The last block overlaps the one before it, so that it ends with the last window.
 	SUBQ $32, AX
