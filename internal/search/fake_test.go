@@ -25,6 +25,8 @@ type fakeSource struct {
 	err     error
 	// bytes is the size of all parts that were read.
 	bytes atomic.Int64
+	// decodes is how often a batch was decoded.
+	decodes atomic.Int64
 }
 
 type fakeLog struct {
@@ -113,6 +115,7 @@ func (l *fakeLog) Read(_ context.Context, only logstore.Selection, size int) (so
 		return func(yield func(*batch.Records, error) bool) {
 			for _, b := range l.batches[first:last] {
 				runtime.Gosched()
+				l.src.decodes.Add(1)
 				err := d.Decoder.Decode(b, &d.Records)
 				if l.batchErr != nil && header(b).BaseOffset == l.failAt {
 					err = l.batchErr

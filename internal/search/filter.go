@@ -24,6 +24,10 @@ type Header struct {
 	Value *match.Pattern
 }
 
+func (f *Filter) selectsAll() bool {
+	return f.Value == nil && f.Key == nil && len(f.Headers) == 0 && !f.Invert
+}
+
 func (f *Filter) selects(r *batch.Record) bool {
 	matches := (f.Value == nil || f.Value.Match(r.Value)) && (f.Key == nil || f.Key.Match(r.Key))
 	for i := 0; matches && i < len(f.Headers); i++ {

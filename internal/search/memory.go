@@ -14,14 +14,17 @@ const DefaultMemory = 256 << 20
 // memory limits the lines that were formatted but not printed yet.
 //
 // A merge needs the next timestamp of each partition, but a batch can be large, and there can be thousands of
-// partitions. So a job that finds no memory stops, and keeps only the timestamp of its next record. When it is the turn of
-// that record, the rest is read again. Half of the memory is for all jobs. Of the other half, each partition has an equal
-// share for the job whose lines come next.
+// partitions. So a job that finds no memory stops, and keeps only the timestamp of its next record. It saves the rest
+// of its batch in a temporary file, or else the batch is read again when it is the turn of that record.
+//
+// Half of the memory is for all jobs. Of the other half, each partition has an equal share for the job whose lines
+// come next.
 type memory struct {
 	half, share int64
 	// ahead is how far each partition is read ahead of the output, in bytes of lines. More would only cost time.
 	ahead int64
 	used  atomic.Int64
+	spill spill
 }
 
 func newMemory(limit int64, partitions int) *memory {

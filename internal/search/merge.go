@@ -44,10 +44,12 @@ func (h *heads) Pop() any {
 // merge searches some spans at once, and prints their lines.
 func (s *Search) merge(ctx context.Context, spans []span) error {
 	var streams sync.WaitGroup
+	s.memory = newMemory(s.opts.Memory, len(spans))
+	s.isUnordered = s.opts.Printer == nil || len(spans) == 1 && s.opts.Limit == 0
+	defer s.memory.spill.close()
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s.memory = newMemory(s.opts.Memory, len(spans))
 	all := make(heads, len(spans))
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)

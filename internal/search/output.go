@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"klogfs/internal/source"
 )
 
 // output collects short lines, so that they need few system calls. None waits longer than flushDelay.
@@ -60,11 +58,11 @@ type progress struct {
 }
 
 // add counts a job that has ended.
-func (p *progress) add(j *job, part source.Part) {
+func (p *progress) add(j *job, bytes int64) {
 	p.found.Add(j.found())
 	p.done.Add(j.next - j.only.From)
 	if !j.stopped { // else the part is read again
-		p.bytes.Add(part.Bytes)
+		p.bytes.Add(bytes)
 	}
 }
 

@@ -54,12 +54,17 @@ const (
 	markEnd   = '\uFDD1'
 )
 
+// printsValues reports whether a line is nothing but the value of its record.
+func (p *Printer) printsValues(f *format.Formatter) bool {
+	return f.Format == format.Values && !p.Prefix && !p.Color && !p.Escape
+}
+
 func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
 	switch {
+	case p.printsValues(f): // the usual case, which a call would slow down
+		return append(append(dst, r.Value...), '\n')
 	case p.Prefix || p.Color || p.Escape:
 		return p.appendForPeople(dst, f, h, r)
-	case f.Format == format.Values: // the usual case, which a call would slow down
-		return append(append(dst, r.Value...), '\n')
 	case r.Size() > format.MaxUnsplit: // growing piece by piece would copy the text many times
 		dst = slices.Grow(dst, int(f.Size(h, r)))
 	}

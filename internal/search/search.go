@@ -64,8 +64,9 @@ type Search struct {
 	skippers []match.Skipper
 	readers  *semaphore.Weighted
 	progress progress
-	// memory is that of the current round.
-	memory *memory
+	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
+	memory      *memory
+	isUnordered bool
 
 	// These belong to the goroutine of Run.
 	out        *output

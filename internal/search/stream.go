@@ -55,12 +55,13 @@ func (s *stream) run(ctx context.Context, from int64) {
 	defer jobs.Wait()
 	defer s.update(func() { s.ended = true })
 	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
-	for from < s.End {
+	for first := from; from < s.End; {
 		size, isAlone := s.awaitRoom(ctx)
 		if s.readers.Acquire(ctx, 1) != nil {
 			return
 		}
 		j := s.newJob(from, s.End, isAlone)
+		j.saves = isAlone && from > first // the output may end long before the turn of a partition
 		part := j.read(ctx, size)
 		next := j.only.To
 		j.end = next // the next job has the rest
@@ -139,7 +140,9 @@ func (s *stream) finish(j *job) {
 // searchRest continues a job that hasn't searched all of its offsets.
 func (s *stream) searchRest(ctx context.Context, j *job) *job {
 	rest := s.newJob(j.next, j.end, true)
-	rest.isTurn, rest.isLast, rest.weight = j.stopped, j.isLast, j.weight
-	rest.scan(ctx, rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
+	rest.isTurn, rest.saves, rest.isLast, rest.weight = j.stopped, true, j.isLast, j.weight
+	if j.overflow == nil || rest.load(j.overflow) != nil { // the log still has the records
+		rest.scan(ctx, rest.read(ctx, min(max(s.memory.share, leastPart), mostPart)))
+	}
 	return rest
 }

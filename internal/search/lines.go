@@ -1,0 +1,152 @@
+package search
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"klogfs/batch"
+	"klogfs/internal/search/match"
+)
+
+// candidates iterates over the records of a batch that a job selects.
+type candidates struct {
+	job      *job
+	recs     *batch.Records
+	skippers []match.Skipper
+	// decodes is set if the filter needs the decoded records, and isAll if there is no filter.
+	decodes, isAll bool
+}
+
+func (j *job) candidates(recs *batch.Records) candidates {
+	filter := &j.s.opts.Filter
+	c := candidates{job: j, recs: recs, decodes: filter.needsDecoding(&j.s.format, recs), isAll: filter.selectsAll()}
+	if !c.decodes { // else the bytes of the batch don't have the decoded text
+		c.skippers = j.s.skippers
+	}
+	return c
+}
+
+func (c *candidates) next(r *batch.Record) bool {
+	j, filter := c.job, &c.job.s.opts.Filter
+	for skipToCandidate(c.recs, c.skippers) && c.recs.Next(r) {
+		if j.only.Includes(r) && (c.isAll || c.decodes && filter.selectsDecoded(&j.s.format, r) || !c.decodes && filter.selects(r)) {
+			return true
+		}
+	}
+	return false
+}
+
+// scanBatch adds the selected records of a batch, until the memory is used up.
+func (j *job) scanBatch(recs *batch.Records) (err error) {
+	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
+		j.findHorizon(recs)
+	}
+	if j.addValues(recs) {
+		j.newest = max(j.newest, recs.Header.MaxTimestamp)
+		return nil
+	}
+	for c, r := j.candidates(recs), new(batch.Record); c.next(r); {
+		if j.s.opts.Printer != nil && !j.addLine(&recs.Header, r) {
+			j.next, j.nextTime, j.stopped = r.Offset, r.Timestamp, true
+			if j.saves {
+				j.overflow = j.saveRest(&c, r)
+			}
+			return nil
+		}
+		j.next = r.Offset + 1
+		j.addToRuns(r.Timestamp, 1)
+	}
+	j.newest, err = j.endBatch(recs)
+	return err
+}
+
+// endBatch returns the job's newest timestamp after a batch, and the damage at which its records have ended.
+func (j *job) endBatch(recs *batch.Records) (newest int64, err error) {
+	if newest = j.newest; recs.Header.LastOffset() < j.only.To {
+		newest = max(newest, recs.Header.MaxTimestamp)
+	}
+	if err = recs.Err(); err != nil {
+		err = fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
+	}
+	return newest, err
+}
+
+// findHorizon ends the partition at its first record beyond the horizon. A lookup by time can't tell that: it also finds
+// the markers of transactions, which have the broker's time.
+func (j *job) findHorizon(recs *batch.Records) {
+	defer recs.Reset()
+	var r batch.Record
+	for more := recs.Find(j.only.From, &r); more && r.Offset < j.only.To; more = recs.Next(&r) {
+		if r.Timestamp >= j.s.horizon {
+			j.only.To, j.end, j.isLast = r.Offset, r.Offset, true
+		}
+	}
+}
+
+// addValues adds all values of a batch at once, if nothing has to be decided for each record. It reports whether it did.
+func (j *job) addValues(recs *batch.Records) bool {
+	s, h := j.s, &recs.Header
+	if !s.isUnordered || !s.opts.Filter.selectsAll() || s.opts.Printer == nil || !s.opts.Printer.printsValues(&s.format) ||
+		h.Count <= 0 || !j.only.IncludesBatch(h) || !j.hasRoom(recs.Size()) {
+		return false
+	}
+	var err error
+	if j.text, err = recs.AppendValues(slices.Grow(j.text, recs.Size()), h.BaseOffset); err != nil {
+		return false // the records before the damage are printed one by one
+	}
+	j.next = h.NextOffset()
+	j.addToRuns(math.MinInt64, int64(h.Count))
+	return true
+}
+
+// largeRecord is the size in bytes above which the line of a record is measured before it is formatted. A line can be
+// several times as large as its record.
+const largeRecord = 256 << 10
+
+// addLine adds the line of a record to the text, and reports whether there was memory for it.
+func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
+	printer, start := j.s.opts.Printer, len(j.text)
+	if r.Size() > largeRecord {
+		size := int(j.s.format.Size(h, r))
+		if !j.mayAddLine(size) {
+			return false
+		}
+		j.text = slices.Grow(j.text, size+largeRecord) // formatting needs some room beyond the line
+	}
+	if j.text = printer.appendRecord(j.text, &j.s.format, h, r); j.mayAddLine(0) {
+		return true
+	}
+	j.text = j.text[:start]
+	return false
+}
+
+// addToRuns notes some records whose lines end the text.
+func (j *job) addToRuns(timestamp, records int64) {
+	if j.s.isUnordered {
+		timestamp = math.MinInt64
+	}
+	mayJoin := j.s.isUnordered || j.s.opts.Limit == 0 // the output can only end between two runs
+	if n := len(j.runs); mayJoin && n > 0 && timestamp <= j.runs[n-1].timestamp {
+		j.runs[n-1].end = len(j.text)
+		j.runs[n-1].records += records
+		return
+	}
+	j.runs = append(j.runs, run{timestamp, len(j.text), records})
+}
+
+// mayAddLine reports whether the job may have a new line, if its text grows by some more bytes.
+func (j *job) mayAddLine(more int) bool { return j.hasRoom(more) || j.isTurn && len(j.runs) == 0 }
+
+// hasRoom reports whether there is memory for the job's text and some more bytes.
+func (j *job) hasRoom(more int) bool {
+	need := int64(len(j.text) + more + len(j.runs)*runSize)
+	if need <= j.memory {
+		return true
+	}
+	if extra := need + need/4 - j.memory; j.s.memory.take(extra) {
+		j.memory += extra
+		return true
+	}
+	return j.isAlone && need <= j.s.memory.share
+}
