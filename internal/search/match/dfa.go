@@ -10,6 +10,8 @@ import (
 type dfa struct {
 	prog     *syntax.Prog
 	alphabet *alphabet
+	// expressions is how many the program has. Package regexp would run each one separately.
+	expressions int
 	// looksBack is set if the program has an anchor or \b.
 	looksBack bool
 	// memory is the size in bytes at which a table is emptied.
@@ -17,13 +19,14 @@ type dfa struct {
 	tables sync.Pool
 }
 
-func newDFA(tree *syntax.Regexp, binary bool) (*dfa, error) {
+func newDFA(expressions []*expression) (*dfa, error) {
 	const leastMemory, mostMemory, perInstruction = 2 << 20, 16 << 20, 512
-	prog, err := syntax.Compile(tree)
+	prog, err := syntax.Compile(alternation(expressions))
 	if err != nil {
 		return nil, err
 	}
-	d := &dfa{prog: prog, alphabet: newAlphabet(prog, binary), memory: min(leastMemory+perInstruction*len(prog.Inst), mostMemory)}
+	d := &dfa{prog: prog, alphabet: newAlphabet(prog, expressions[0].binary), expressions: len(expressions)}
+	d.memory = min(leastMemory+perInstruction*len(prog.Inst), mostMemory)
 	for _, inst := range prog.Inst {
 		d.looksBack = d.looksBack || inst.Op == syntax.InstEmptyWidth
 	}

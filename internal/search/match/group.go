@@ -2,7 +2,6 @@ package match
 
 import (
 	"bytes"
-	"regexp/syntax"
 	"slices"
 )
 
@@ -19,17 +18,16 @@ type group struct {
 
 func newGroup(expressions []*expression) (_ *group, err error) {
 	g := &group{expressions: expressions, exact: true, oneLine: true}
-	all := &syntax.Regexp{Op: syntax.OpAlternate}
 	var required [][]literals
 	for _, e := range expressions {
 		sets, exact := e.required()
-		all.Sub, required = append(all.Sub, e.tree), append(required, sets)
+		required = append(required, sets)
 		g.exact, g.oneLine = g.exact && exact, g.oneLine && !crossesLines(e.tree)
 	}
 	g.required = unite(required)
 	g.finders = newFinders(g.required)
 	if g.exact = g.exact && len(g.finders) > 0 && len(g.required[0]) <= maxLiterals; !g.exact {
-		g.dfa, err = newDFA(all, expressions[0].binary)
+		g.dfa, err = newDFA(expressions)
 	}
 	return g, err
 }

@@ -65,7 +65,7 @@ func compile(sources []string, opts Options, leastWords int) (*Pattern, error) {
 	p := &Pattern{}
 	var required [][]literals
 	words := slices.DeleteFunc(slices.Clone(sources), func(s string) bool { return !IsPlain(s, opts) })
-	if len(words) >= leastWords {
+	if len(words) >= leastWords || slices.ContainsFunc(words, func(s string) bool { return len(s) > longWord }) {
 		p.words = newWordList(words, opts)
 		required = append(required, []literals{p.words.beginnings})
 	}

@@ -64,6 +64,7 @@ var matchTests = []struct {
 	{"repetition at the start of a group", list("x(a+b)"), Options{}, list("xab", "xaab"), list("xb")},
 	{"repetition at the end of a group", list("(ab+)c"), Options{}, list("abc", "abbc"), list("ac")},
 	{"long literal", list("a{150}b"), Options{}, list(strings.Repeat("a", 150) + "b"), list(strings.Repeat("a", 149) + "b")},
+	{"common beginnings", list("a.b", "a.", "(?i)a.c", "x{70}y+", "x{70}z+"), Options{}, list("ax", "Axc", strings.Repeat("x", 70)+"z"), list("a", "Axb", "xz")},
 	{"many combinations", list("(ab|cd){7}"), Options{}, list("abcdabcdababcd"), list("abcdabcdabab")},
 }
 

@@ -76,7 +76,7 @@ func (t *table) build(from, symbol uint32) uint32 {
 	case symbol == endOfText:
 	case t.size < t.memory:
 		to = t.state(t.nextKey(r))
-	case t.searched < leastBytesPerState*len(t.keys):
+	case t.searched*t.expressions < leastBytesPerState*len(t.keys):
 		t.pause = pausePerState * len(t.keys)
 		t.reset()
 		return notBuilt

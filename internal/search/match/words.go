@@ -9,8 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// leastWords is the number of plain strings from which on a wordList is faster than a finder.
-const leastWords = 33
+const (
+	// leastWords is the number of plain strings from which on a wordList is faster than a finder.
+	leastWords = 33
+	// longWord is the length in bytes above which a plain string is too costly to compile as an expression.
+	longWord = 4 << 10
+)
 
 // A wordList matches any number of plain strings in one pass.
 type wordList struct {

@@ -69,3 +69,10 @@ func TestEmptyList(t *testing.T) {
 		t.Error("the empty list matches")
 	}
 }
+
+func TestLongWord(t *testing.T) {
+	p := mustCompile(t, both, strings.Repeat("ab", longWord))
+	if text := bytes.Repeat([]byte("aB"), longWord); !p.Match(text) || p.Match(text[1:]) || len(p.groups) > 0 {
+		t.Errorf("wrong result, or %d groups", len(p.groups))
+	}
+}
