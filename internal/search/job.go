@@ -120,7 +120,7 @@ func (j *job) noteError(err error) (isSkipped bool) {
 // account counts the progress and the memory of a job that has searched some bytes of the log.
 func (j *job) account(bytes int64) {
 	j.s.progress.add(j, bytes)
-	j.text = shrink(j.text)
+	j.text = j.s.memory.shrink(j.text)
 	size := int64(jobSize + cap(j.text) + cap(j.runs)*runSize)
 	j.s.memory.used.Add(size - j.memory)
 	j.memory = size

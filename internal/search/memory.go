@@ -54,9 +54,9 @@ func freeText(b []byte) {
 	}
 }
 
-// shrink returns a text in a buffer that isn't much too large.
-func shrink(b []byte) []byte {
-	if len(b) >= cap(b)/2 {
+// shrink returns a text in a buffer that isn't much too large. With few partitions, some waste is cheaper than a copy.
+func (m *memory) shrink(b []byte) []byte {
+	if len(b) >= cap(b)/2 || len(b) >= cap(b)/8 && int64(cap(b)) <= m.ahead/4 {
 		return b
 	}
 	defer freeText(b)
