@@ -27,6 +27,7 @@ func catCommand() *cli.Command {
   klogfs cat kafka://localhost:9092 orders
   klogfs cat --since 14:00 --until 14:05 --key '^c42$' /mnt/log 'order*'
   klogfs cat --since -1h -i --grep error /var/lib/kafka/data logs
+  klogfs cat -F --file customers.txt /var/lib/kafka/data orders
   klogfs cat --follow --since now --header trace=7f3a --format jsonl /mnt/log '*'
   klogfs cat --format decoded --grep '"status":"FAILED"' /var/lib/kafka/data payments
 
@@ -50,6 +51,7 @@ of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema,
 			&cli.StringFlag{Name: "until", Usage: "select records with a timestamp before `TIME`"},
 			&cli.StringFlag{Name: "grace", DefaultText: "no limit", Usage: "assume that timestamps in a partition are out of order by at most `DURATION`, to stop reading soon after --until and to print rare matches sooner"},
 			&cli.GenericFlag{Name: "grep", Aliases: []string{"e"}, Value: &verbatim{}, Usage: "select records whose value matches `REGEXP`, or one of several"},
+			&cli.GenericFlag{Name: "file", Value: &verbatim{}, Usage: "like --grep for each line of `FILE` that isn't blank; - is standard input. All files together may have 16 MiB and 10,000 regular expressions"},
 			&cli.GenericFlag{Name: "key", Value: &verbatim{}, Usage: "select records whose key matches `REGEXP`, or one of several"},
 			&cli.GenericFlag{Name: "header", Value: &verbatim{}, Usage: "select records with a header that matches `NAME=REGEXP`"},
 			boolFlag("ignore-case", "ignore the case of letters in patterns", "i"),

@@ -82,27 +82,23 @@ func parseCatTimes(c *cli.Context, opts *search.Options) (err error) {
 }
 
 func parseFilter(c *cli.Context) (f search.Filter, err error) {
-	compile := func(flag string, expressions ...string) *match.Pattern {
-		if len(expressions) == 0 {
-			return nil
-		}
-		expressions = strings.Split(strings.Join(expressions, "\n"), "\n") // as for grep, each line is a pattern
-		p, cause := match.Compile(expressions, match.Options{IgnoreCase: c.Bool("ignore-case"), Fixed: c.Bool("fixed-strings"), WholeLine: c.Bool("line-regexp")})
-		if cause != nil {
-			err = usage("--%s: %v", flag, cause)
-		}
+	compile := func(flag string, values []string, files ...string) *match.Pattern {
+		p, cause := compilePatterns(c, flag, values, files)
+		err = cmp.Or(cause, err)
 		return p
 	}
 	if c.Bool("extended-regexp") && c.Bool("fixed-strings") {
 		return f, usage("give only one of -E and -F")
 	}
-	f = search.Filter{Value: compile("grep", verbatimValues(c, "grep")...), Key: compile("key", verbatimValues(c, "key")...), Invert: c.Bool("invert-match")}
+	f = search.Filter{
+		Value: compile("grep", verbatimValues(c, "grep"), verbatimValues(c, "file")...), Key: compile("key", verbatimValues(c, "key")), Invert: c.Bool("invert-match"),
+	}
 	for _, header := range verbatimValues(c, "header") {
 		name, expression, ok := strings.Cut(header, "=")
 		if !ok {
 			return f, usage("--header %q is not NAME=REGEXP, such as trace=7f3a, or trace= for any value", header)
 		}
-		f.Headers = append(f.Headers, search.Header{Name: name, Value: compile("header", expression)})
+		f.Headers = append(f.Headers, search.Header{Name: name, Value: compile("header", []string{expression})})
 	}
 	if err == nil && f.Value == nil && f.Key == nil && f.Headers == nil {
 		err = refuseFlags(c, "needs --grep, --key or --header", "invert-match", "ignore-case", "fixed-strings", "line-regexp")
