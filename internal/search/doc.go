@@ -3,7 +3,7 @@
 //	search.go   a search, and its rounds if it follows the topics
 //	stream.go   divides a partition into jobs, which run on all cores ahead of the output
 //	job.go      decodes, filters and formats one range of offsets; lines.go does that for a batch
-//	merge.go    prints the lines of all streams, the earliest first
+//	merge.go    prints the lines of all streams, the earliest first; queue.go orders them
 //	memory.go   limits the lines that wait for their turn
 //	overflow.go keeps the rest of a batch that finds no memory; spill.go is the file for that
 //	filter.go   selects records; print.go formats them

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"container/heap"
 	"context"
 	"sync"
 )
@@ -9,36 +8,16 @@ import (
 // A head is the next record of a stream.
 type head struct {
 	timestamp int64
-	// order decides between equal timestamps.
-	order int
-	s     *stream
-	// job has the record in the run with the index run. If it has no more runs, it has stopped at the record, or the
-	// record is in a later job and timestamp is only a lower bound.
-	job *job
-	run int
+	// runs has those of the job that aren't printed yet, and printed is where they begin in its text. The record is
+	// in the first run. If there is none, the job has stopped at the record, or the record is in a later job and timestamp
+	// is only a lower bound.
+	runs    []run
+	text    []byte
+	printed int
+	job     *job
+	s       *stream
 	// cancel ends the stream.
 	cancel context.CancelFunc
-}
-
-func (h *head) before(other *head) bool {
-	return h.timestamp < other.timestamp || h.timestamp == other.timestamp && h.order < other.order
-}
-
-// heads implements heap.Interface. The earliest is first.
-type heads []*head
-
-func (h heads) Len() int           { return len(h) }
-func (h heads) Less(i, j int) bool { return h[i].before(h[j]) }
-func (h heads) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-
-// Push implements heap.Interface.
-func (h *heads) Push(x any) { *h = append(*h, x.(*head)) }
-
-// Pop implements heap.Interface.
-func (h *heads) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }
 
 // merge searches some spans at once, and prints their lines.
@@ -50,72 +29,73 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	defer streams.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	all := make(heads, len(spans))
+	heads := make([]head, len(spans))
 	for i, r := range spans {
 		ctx, cancel := context.WithCancel(ctx)
 		stream, from := s.newStream(r), r.at.next
-		all[i] = &head{order: i, s: stream, cancel: cancel}
+		heads[i] = head{s: stream, cancel: cancel}
 		streams.Go(func() { stream.run(ctx, from) })
 	}
-	waiting := all[:0]
-	for _, h := range all {
-		h.job = h.s.take()
+	var waiting queue
+	for i := range heads {
+		h := &heads[i]
+		h.begin(h.s.take())
 		found, err := h.advance(ctx)
 		if err != nil {
 			return err
 		}
 		if found {
-			waiting = append(waiting, h)
+			waiting = append(waiting, turn{h.timestamp, i})
 		}
 	}
-	for heap.Init(&waiting); len(waiting) > 0; {
-		h := waiting[0]
-		if err := s.printRuns(ctx, waiting); err != nil || s.isComplete() {
+	for waiting.init(); len(waiting) > 0; {
+		h := &heads[waiting[0].stream]
+		if err := s.printRuns(ctx, h, waiting); err != nil || s.isComplete() {
 			return err
 		}
 		switch found, err := h.advance(ctx); {
 		case err != nil:
 			return err
 		case found:
-			heap.Fix(&waiting, 0)
+			waiting.replace(0, turn{h.timestamp, waiting[0].stream})
 		default:
-			heap.Pop(&waiting)
+			waiting = waiting.withoutFirst()
 		}
 	}
 	return nil
 }
 
 // printRuns prints the lines of the first head's job, until another head is earlier.
-func (s *Search) printRuns(ctx context.Context, waiting heads) error {
-	h := waiting[0]
-	j, start := h.job, 0
-	if h.run == len(j.runs) {
+func (s *Search) printRuns(ctx context.Context, h *head, waiting queue) error {
+	if len(h.runs) == 0 {
 		h.nextJob(ctx)
 		return nil
 	}
-	if h.run > 0 {
-		start = j.runs[h.run-1].end
-	}
+	start := h.printed
 	for more := true; more; {
-		s.found += j.runs[h.run].records
-		if h.run++; h.run == len(j.runs) || s.isComplete() {
-			break
-		}
-		h.timestamp = j.runs[h.run].timestamp
-		more = (len(waiting) < 2 || h.before(waiting[1])) && (len(waiting) < 3 || h.before(waiting[2]))
+		s.found += h.runs[0].records
+		h.printed, h.runs = h.runs[0].end, h.runs[1:]
+		more = len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
 	}
-	return s.out.write(j.text[start:j.runs[h.run-1].end])
+	return s.out.write(h.text[start:h.printed])
+}
+
+// begin makes a job the current one. It is nil after the last.
+func (h *head) begin(j *job) {
+	if h.job = j; j != nil {
+		h.runs, h.text, h.printed = j.runs, j.text, 0
+	}
 }
 
 // advance finds the timestamp of the stream's next record, and reports whether it has one. It returns an error if the
 // search must end.
 func (h *head) advance(ctx context.Context) (bool, error) {
-	for ; h.job != nil; h.run = 0 {
-		j := h.job
-		if h.run < len(j.runs) {
-			h.timestamp = j.runs[h.run].timestamp
+	for h.job != nil {
+		if len(h.runs) > 0 {
+			h.timestamp = h.runs[0].timestamp
 			return true, nil
 		}
+		j := h.job
 		h.endLines()
 		switch {
 		case j.err != nil:
@@ -148,10 +128,10 @@ func (h *head) stop() {
 // nextJob replaces a job whose lines are printed.
 func (h *head) nextJob(ctx context.Context) {
 	if j := h.job; j.next < j.end {
-		h.job = h.s.searchRest(ctx, j)
+		h.begin(h.s.searchRest(ctx, j))
 	} else {
 		h.s.finish(j)
-		h.job = h.s.take()
+		h.begin(h.s.take())
 	}
 }
 
@@ -160,6 +140,6 @@ func (h *head) endLines() {
 	for _, err := range h.job.notes {
 		h.s.report(h.s.at, err)
 	}
-	h.s.at.next, h.run = h.job.next, 0
+	h.s.at.next, h.runs, h.text = h.job.next, nil, nil
 	h.job.free()
 }

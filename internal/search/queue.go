@@ -1,0 +1,50 @@
+package search
+
+// A turn is the place of a stream's next record in the output. It has all that a comparison needs: with thousands of
+// partitions, each look at a head would miss the processor's cache.
+type turn struct {
+	timestamp int64
+	// stream is the index of the head. It decides between equal timestamps.
+	stream int
+}
+
+func (t turn) before(other turn) bool {
+	return t.timestamp < other.timestamp || t.timestamp == other.timestamp && t.stream < other.stream
+}
+
+// A queue is a binary heap. The earliest turn is first.
+type queue []turn
+
+func (q queue) init() {
+	for i := len(q)/2 - 1; i >= 0; i-- {
+		q.replace(i, q[i])
+	}
+}
+
+// replace removes the turn at an index, and adds one that isn't before its parent.
+func (q queue) replace(i int, t turn) {
+	for child := 2*i + 1; child < len(q); i, child = child, 2*child+1 {
+		if child+1 < len(q) && q[child+1].before(q[child]) {
+			child++
+		}
+		if t.before(q[child]) {
+			break
+		}
+		q[i] = q[child]
+	}
+	q[i] = t
+}
+
+func (q queue) withoutFirst() queue {
+	last := len(q) - 1
+	if last > 0 {
+		q[:last].replace(0, q[last])
+	}
+	return q[:last]
+}
+
+// staysFirst reports whether the first stream would still be first with another timestamp.
+func (q queue) staysFirst(timestamp int64) bool {
+	t := turn{timestamp, q[0].stream}
+	return (len(q) < 2 || t.before(q[1])) && (len(q) < 3 || t.before(q[2]))
+}
