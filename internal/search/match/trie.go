@@ -15,7 +15,7 @@ const (
 
 // These symbols stand for no byte of a word.
 const (
-	otherByte   = iota
+	otherByte    = iota
 	needsFolding // the byte isn't ASCII, and the case is ignored
 	firstByte
 )
