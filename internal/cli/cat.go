@@ -65,7 +65,7 @@ of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema,
 			boolFlag("follow", "wait for new records, partitions and topics", "f"),
 			&cli.StringFlag{Name: "color", Value: "auto", Usage: "when to highlight matches: auto, always or never"},
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
-			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn; more is faster for hundreds of partitions"},
+			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn in memory, and others in a temporary file; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
 		}, sourceFlags(), schemaFlags()),
 	}

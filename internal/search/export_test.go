@@ -7,3 +7,6 @@ func (s *Search) MemoryInUse() int64 {
 	}
 	return s.memory.used.Load()
 }
+
+// SpillSize returns the size that the temporary file of the last round has reached.
+func (s *Search) SpillSize() int64 { return s.memory.spill.size }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,6 +54,19 @@ func TestDecodesPerBatch(t *testing.T) {
 				t.Errorf("files are left: %v, %v", left, err)
 			}
 		})
+	}
+}
+
+// The temporary file holds about one batch of each partition, however many there are.
+func TestSpillIsReused(t *testing.T) {
+	const partitions, block = 5, 64 << 10
+	t.Setenv("TMPDIR", t.TempDir())
+	logs, _ := interleaved(t, partitions, 30, 300)
+	opts := allValues()
+	opts.Memory = 16 << 10
+	s := search.New(newFake(logs...), opts, io.Discard)
+	if _, err := s.Run(t.Context()); err != nil || s.SpillSize() == 0 || s.SpillSize() > 2*partitions*block {
+		t.Errorf("the file has %d bytes: %v", s.SpillSize(), err)
 	}
 }
 

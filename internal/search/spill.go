@@ -13,8 +13,8 @@ const blockSize = 64 << 10
 
 var errSpillFull = errors.New("the temporary file is full")
 
-// A spill is a temporary file for lines that find no memory. It is created when it is first needed. It has no name, so no
-// other user can open it, and nothing is left after a crash. It is safe for concurrent use.
+// A spill is a temporary file for lines that find no memory. It is created when it is first needed. It loses its name at
+// once, so nothing is left after a crash. It is safe for concurrent use.
 type spill struct {
 	mu   sync.Mutex
 	file *os.File
@@ -27,7 +27,10 @@ type spill struct {
 
 // open creates the file. /tmp is often in memory, and /var/tmp is not.
 func (s *spill) open() (err error) {
-	if s.file, err = os.OpenFile(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), os.O_RDWR|os.O_EXCL|unix.O_TMPFILE, 0o600); err != nil {
+	if s.file, err = os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "klogfs-cat-"); err != nil {
+		return err
+	}
+	if err := os.Remove(s.file.Name()); err != nil {
 		return err
 	}
 	var space unix.Statfs_t
