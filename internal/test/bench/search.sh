@@ -2,7 +2,8 @@
 # Compares the speed of klogfs cat with that of a client piped to grep and of ripgrep, and prints Markdown tables.
 #
 # ROUNDS, LINES and KLOGFS are as for peers.sh. Each result is the median of all rounds. In each round, all commands
-# of a row run one after the other, and must print the same lines.
+# of a row run one after the other, and must print the same lines. A ratio is the time of klogfs divided by that of
+# the peer, so less is better.
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
@@ -48,11 +49,14 @@ measure_sources() {
 		search "$t.mount" "$klogfs" cat --grep "$pattern" "$mnt" "$t"
 	done
 	printf '| %s | %s | %s ms | %s ms |' "${t%.*}" "${t#*.}" "$(median "$t.kcat")" "$(median "$t.client")"
-	for name in cluster disk store mount; do
-		awk -v k="$(median "$t.$name")" -v p="$(fastest "$t.kcat" "$t.client")" 'BEGIN { printf " %d ms, %.1f × |", k, p / k }'
-	done
+	local peer=$t.client
+	if [ "$(fastest "$t.kcat" "$t.client")" = "$(median "$t.kcat")" ]; then peer=$t.kcat; fi
+	for name in cluster disk store mount; do ratio "$t.$name" "$peer"; done
 	echo
 }
+
+# ratio NAME PEER prints a cell with the time of NAME, and that time divided by the time of PEER.
+ratio() { awk -v k="$(median "$1")" -v p="$(median "$2")" 'BEGIN { printf " %d ms, %.2f × |", k, k / p }'; }
 
 # measure_pattern ARGS... prints a row of the second table. The arguments are the same for all programs.
 measure_pattern() {
@@ -65,9 +69,51 @@ measure_pattern() {
 		search "$n.wide" "$klogfs" cat "$@" "$work/kafka" none.64
 	done
 	printf '| `%s` | %s | %s ms |' "$(echo "$*" | sed 's/-e //; s/|/\\|/g')" "$(wc -l <"$work/want")" "$(median "$n.rg")"
-	for name in store disk wide; do
-		awk -v k="$(median "$n.$name")" -v p="$(median "$n.rg")" 'BEGIN { printf " %d ms, %.2g × |", k, p / k }'
+	for name in store disk wide; do ratio "$n.$name" "$n.rg"; done
+	echo
+}
+
+# measure_list FLAGS prints a row of the third table.
+measure_list() {
+	local n=list$1 name
+	grep "$1" -f "$work/words" "$input" | sort >"$work/want"
+	for ((round = 1; round <= rounds; round++)); do
+		search "$n.grep" grep "$1" -f "$work/words" "$input"
+		search "$n.store" "$klogfs" cat "$1" --file "$work/words" "$data" none.1
+		search "$n.disk" "$klogfs" cat "$1" --file "$work/words" "$work/kafka" none.1
+		search "$n.wide" "$klogfs" cat "$1" --file "$work/words" "$work/kafka" none.64
 	done
+	printf '| `%s`, 2,000 words | %s | %s ms |' "$1" "$(wc -l <"$work/want")" "$(median "$n.grep")"
+	for name in store disk wide; do ratio "$n.$name" "$n.grep"; done
+	echo
+}
+
+# fill_many PARTITIONS: creates a store of its own, with a ten-thousandth of the input for each partition.
+fill_many() {
+	local store=$work/many.$1
+	head -n $((lines * $1 / 10000)) "$input" >"$store.lines"
+	"$klogfs" mount "$store" "$floor" 2>"$store.log" &
+	floor_pid=$!
+	wait_mounted "$floor" "$floor_pid" "$store.log"
+	"$klogfs" topic create --mount "$floor" --topic many --partitions "$1" >/dev/null
+	awk '{ print NR "\t" $0 }' "$store.lines" >"$store.keyed"
+	cat "$store.keyed" >"$floor/topics/many/write.tsv"
+	"$klogfs" umount "$floor"
+	wait "$floor_pid"
+	floor_pid=''
+}
+
+# measure_many PATTERN prints a row of the fourth table.
+measure_many() {
+	local n=many$((patterns += 1)) count
+	for ((round = 1; round <= rounds; round++)); do
+		for count in 1000 10000; do
+			grep -e "$1" "$work/many.$count.lines" | sort >"$work/want"
+			search "$n.$count" "$klogfs" cat --grep "$1" "$work/many.$count" many
+		done
+	done
+	printf '| `%s` | %s ms |' "$1" "$(median "$n.1000")"
+	ratio "$n.10000" "$n.1000"
 	echo
 }
 
@@ -93,3 +139,16 @@ measure_pattern -e 'c0424[0-9].*"qty":8'
 measure_pattern -e '"price":49[0-9]\.9'
 measure_pattern -e '"qty":8'
 measure_pattern -e '[0-9]{7},.{10}:.[a-z]0{3}'
+echo
+echo "| list | lines | grep -f | store | broker's disk | broker's disk, 64 partitions |"
+echo "| --- | --- | --- | --- | --- | --- |"
+seq -f 'c%05g' 7 50 99999 >"$work/words"
+measure_list -F
+measure_list -iF
+echo
+echo "| pattern | 1,000 partitions | 10,000 partitions, ten times the lines |"
+echo "| --- | --- | --- |"
+fill_many 1000
+fill_many 10000
+measure_many SKU-004
+measure_many order_id
