@@ -95,7 +95,7 @@ func benchmarkPatterns(b *testing.B, run func(b *testing.B, p *Pattern, text []b
 	) {
 		b.Run(expression, func(b *testing.B) { run(b, mustCompile(b, Options{}, expression), text) })
 	}
-	for _, n := range []int{12, 32, 33, 500, 20_000} {
+	for _, n := range []int{12, leastWords - 1, leastWords, 500, 20_000} {
 		b.Run(fmt.Sprint(n, " strings"), func(b *testing.B) { run(b, mustCompile(b, fixed, customers(n)...), text) })
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// leastWords is the number of plain strings from which on a wordList is faster than a finder.
-	leastWords = 33
+	// leastWords is the number of plain strings from which on a wordList is usually faster than a finder.
+	leastWords = 65
 	// longWord is the length in bytes above which a plain string is too costly to compile as an expression.
 	longWord = 4 << 10
 )
