@@ -173,7 +173,7 @@ func (s *Scanner) view(at int64, size, readSize int) ([]byte, error) {
 	want := int(min(int64(max(size, readSize)), s.end-at))
 	have := 0
 	if cap(s.buf) < want {
-		s.buf = make([]byte, want)
+		s.buf = make([]byte, want, want+min(want/8, batchRead)) // the next batch may be a little larger
 	} else if from >= 0 && from < int64(len(s.buf)) {
 		have = copy(s.buf[:cap(s.buf)], s.buf[from:])
 	}

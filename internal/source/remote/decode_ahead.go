@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"klogfs/batch"
@@ -97,7 +98,7 @@ func (r *run) decode(x *index) {
 	d.Decoder.Expect, d.Decoder.MaxBytes = 0, format.MaxUnsplit
 	defer func() { d.Decoder.MaxBytes = 0 }()
 	only := x.only
-	only.From, r.text = r.from, (*runTexts.Get().(*[]byte))[:0]
+	only.From, r.text = r.from, slices.Grow((*runTexts.Get().(*[]byte))[:0], int(min(r.bytes, mostStepText)))
 	for h, b := range batch.All(r.batches) {
 		if int64(len(r.text)) > 2*r.bytes || only.From >= only.To || h.LastOffset() < only.From || h.Magic < batch.Magic {
 			return

@@ -170,7 +170,9 @@ func (a *fetchAhead) plannedEnd(next int64, perBatch float64) int64 {
 // plan returns the part for the offsets from one on, and the offset to fetch.
 func (a *fetchAhead) plan(log *logState, from, to int64) (part *prefetch, offset int64) {
 	batchBytes := log.perBatch * log.perOffset
-	batches := max(int64(float64(min(a.done, aheadBytes))/batchBytes), 1)
+	const fewest = 3 // parts in flight, unless they would be small
+	size := min(max(a.most(log)/fewest, scanBytes), a.done, aheadBytes)
+	batches := max(int64(float64(size)/batchBytes), 1)
 	span := max(int64(float64(batches)*log.perBatch), 1)
 	part, offset = &prefetch{from: from, next: from + span, bytes: int64((1 + overlap) * float64(batches) * batchBytes)}, from
 	if cached := a.p.s.cache.find(&a.p.cached, from); cached != nil && !a.p.mayBeCompacted(cached.fetched) {

@@ -67,7 +67,7 @@ const (
 	locatedMemory = 16 << 20
 	fetchMemory   = 56 << 20
 	// decodePerCore is for decoding ahead. All cores together get at most an eighth of the memory for decoding.
-	decodePerCore = 4 << 20
+	decodePerCore = 3 << 20
 )
 
 // Open reads the topics of a cluster. It closes the client with the store, or if it fails.
