@@ -116,15 +116,19 @@ func awaitTermination(thread uint32, done <-chan struct{}, cancel func()) {
 // whenTerminated returns a channel that is closed if a request is interrupted by a signal that asks its caller to end.
 // The caller must call stop when the request has ended.
 func whenTerminated(interrupted <-chan struct{}, thread uint32) (terminated <-chan struct{}, stop func()) {
+	const quick = 10 * time.Millisecond // a goroutine would slow down the requests that end before
 	ended, done := make(chan struct{}), make(chan struct{})
-	go func() {
+	watch := time.AfterFunc(quick, func() {
 		select {
 		case <-interrupted:
 			awaitTermination(thread, done, func() { close(ended) })
 		case <-done:
 		}
-	}()
-	return ended, func() { close(done) }
+	})
+	return ended, func() {
+		watch.Stop()
+		close(done)
+	}
 }
 
 // isTerminating reports whether a thread has a pending signal that asks it to end. If klogfs

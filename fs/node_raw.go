@@ -113,19 +113,12 @@ func (n *rawPartitionNode) Lookup(ctx context.Context, name string, out *fuse.En
 	if err != nil {
 		return nil, n.errnoUnlessDeleted(ctx, "look up", n.p.Name()+"/"+name, err)
 	}
-	n.m.rawAttr(&out.Attr, f.Size, f.ModTime)
+	file := &rawFileNode{node{m: n.m}, n.p, name, f.Sealed, f.Inode}
+	file.attr(&out.Attr, f.Size, f.ModTime)
 	if f.Sealed {
 		out.SetAttrTimeout(nameTimeout)
 	}
-	return n.NewInode(ctx, &rawFileNode{node{m: n.m}, n.p, name, f.Sealed, f.Inode}, n.rawID(f)), 0
-}
-
-// rawAttr fills in the attributes of a file in raw/. Its mode is the one that a copy needs so
-// that a broker can use it. The file itself can't be opened for writing.
-func (m *Mount) rawAttr(a *fuse.Attr, size int64, modified time.Time) {
-	m.fileAttr(a, size, modified)
-	a.Mode |= ownerWritable &^ m.opts.Umask
-	setBlockSize(a)
+	return n.NewInode(ctx, file, n.rawID(f)), 0
 }
 
 // Readdir lists the files.
@@ -157,17 +150,27 @@ type rawFileNode struct {
 	diskInode uint64
 }
 
+// attr fills in the attributes of a file in raw/. Its mode is the one that a copy needs so
+// that a broker can use it. The file itself can't be opened for writing.
+func (n *rawFileNode) attr(a *fuse.Attr, size int64, modified time.Time) {
+	n.m.fileAttr(a, size, modified)
+	a.Mode |= ownerWritable &^ n.m.opts.Umask
+	if !n.sealed || !n.m.passthrough(n.p.LogDir()) { // without requests, a buffer that fits the processor's cache is faster
+		setBlockSize(a)
+	}
+}
+
 // Getattr returns the current attributes.
 func (n *rawFileNode) Getattr(_ context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	if h, ok := f.(*rawHandle); ok {
-		n.m.rawAttr(&out.Attr, h.r.Size(), h.r.ModTime())
+		n.attr(&out.Attr, h.r.Size(), h.r.ModTime())
 		return 0
 	}
 	file, err := n.p.RawFile(n.name)
 	if err != nil {
 		return n.m.errno("stat", n.p.Name()+"/"+n.name, err)
 	}
-	n.m.rawAttr(&out.Attr, file.Size, file.ModTime)
+	n.attr(&out.Attr, file.Size, file.ModTime)
 	return 0
 }
 

@@ -92,7 +92,7 @@ func (e *encodedLines) encoder(partition int) *encoder {
 // copied, and more goroutines wouldn't make that faster.
 func (e *encodedLines) addParallel(lines []byte, from int) error {
 	const leastShare = 128 << 10
-	n := min((len(lines)-from)/leastShare, runtime.GOMAXPROCS(0))
+	n := min((len(lines)-from)/leastShare, runtime.GOMAXPROCS(0), runtime.NumCPU())
 	if copied := e.format == format.Values && e.to.Config.Compression == batch.CodecNone; copied || n < 2 {
 		return e.addLines(lines, from, len(lines))
 	}
