@@ -202,11 +202,13 @@ func (d *Decoder) Hold(size int) error {
 	if d.Budget == nil {
 		return nil
 	}
-	err := d.acquire(min(int64(size), d.Budget.Size()))
+	if err := d.acquire(min(int64(size), d.Budget.Size())); err != nil {
+		return err
+	}
 	d.Budget.makeRoom()
 	const perByte = time.Nanosecond // estimated time to read and check it
 	d.decoded, d.took = time.Now(), time.Duration(size)*perByte
-	return err
+	return nil
 }
 
 // Holds reports whether the decoder holds memory of its budget.

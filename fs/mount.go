@@ -9,7 +9,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
@@ -67,7 +66,6 @@ type Mount struct {
 	server  *fuse.Server
 	root    *rootNode
 	writing writeHandles
-	behind  sync.WaitGroup // of writeBehind
 	writers recentWriters
 	removed removals
 	nodes   versions
@@ -185,7 +183,7 @@ func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir
 // Wait returns when the mount has ended.
 func (m *Mount) Wait() {
 	m.server.Wait()
-	m.behind.Wait()
+	m.finishBehind()
 	m.removed.flush()
 }
 
@@ -196,8 +194,9 @@ func (m *Mount) Point() string { return m.point }
 func (m *Mount) Unmount() error { return m.server.Unmount() }
 
 // Detach removes the mount from the tree immediately, unless that was done before. The mount ends
-// when its last file is closed.
+// when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
+	defer m.finishBehind()
 	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.device {
 		return err
 	}

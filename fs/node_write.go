@@ -136,7 +136,10 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	if h.value, _ = h.w.(ValueWriter); h.value != nil {
 		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
 	} else if n.m.opts.WriteBehind && !h.sync {
-		h.behind = &writeBehind{produce: h.produceBehind, running: &n.m.behind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &n.m.memory}}
+		h.behind = &writeBehind{
+			produce: h.produceBehind, report: func(err error) { _ = n.errno("append", err) }, // the next request gets the errno
+			room: leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &n.m.memory},
+		}
 	}
 	n.m.writing.add(h, n.id)
 	return h
@@ -203,12 +206,10 @@ func (h *writeHandle) prepare(ctx context.Context) {
 	}
 }
 
-// produceBehind produces lines for which no request waits. It logs an error at once, because the file may stay open for long.
+// produceBehind produces lines for which no request waits.
 func (h *writeHandle) produceBehind(lines []byte) (int, error) {
 	h.prepare(context.Background())
-	n, err := h.w.WriteContext(context.Background(), lines)
-	h.n.errno("append", err)
-	return n, err
+	return h.w.WriteContext(context.Background(), lines)
 }
 
 // awaitBehind returns when the complete lines of earlier writes are stored.
@@ -249,7 +250,10 @@ func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) 
 	if h, ok := f.(*writeHandle); ok {
 		return h.Fsync(ctx, flags)
 	}
-	for _, h := range n.m.writing.of(n.id) {
+	for _, h := range n.m.writing.all() {
+		if h.n.id != n.id {
+			continue
+		}
 		if errno := h.awaitBehind(ctx, "fsync"); errno != 0 {
 			return errno
 		}

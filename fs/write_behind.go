@@ -5,25 +5,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
+
+	"klogfs/logstore"
+	"klogfs/logstore/produce"
 )
 
 const (
-	// behindBytes is the most that waits for the batches in flight. It makes about three batches.
-	behindBytes = 3 << 20
+	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to mostBehind if the cluster is
+	// fast. They are produced together, within one time limit.
+	leastBehind, mostBehind = 128 << 10, 3 << 20
 	// behindLinger is how long a few lines wait for more, as with linger.ms of Kafka's producer.
 	behindLinger = 5 * time.Millisecond
 )
 
-// writeBehind takes lines at once, and produces them in the background. It stops at the first error, so the log gets the
-// start of what was written, without a gap. All later calls return that error.
+// writeBehind takes lines at once, and produces them in the background. It stops at the first error, so that no later
+// lines follow a gap. All later calls return that error.
 type writeBehind struct {
 	// produce stores lines, and returns how many bytes of them it has taken. Only one call runs at a time.
 	produce func(lines []byte) (int, error)
-	// running counts the goroutines of all files in the mount.
-	running *sync.WaitGroup
+	// report logs the error at once, because the file may stay open for long.
+	report func(error)
 	// hurry ends the wait for more lines.
 	hurry chan struct{}
 
@@ -32,7 +37,11 @@ type writeBehind struct {
 	// waiting is what comes after the lines in flight. Of the taken bytes, stored are done, with so many lines.
 	waiting              []byte
 	taken, stored, lines int64
-	err                  error
+	// room is how many bytes may wait.
+	room int
+	err  error
+	// closing is set when the mount ends.
+	closing bool
 	// progress is closed when lines leave waiting, or are stored. It is nil while no goroutine runs.
 	progress chan struct{}
 }
@@ -41,8 +50,11 @@ type writeBehind struct {
 func (w *writeBehind) write(ctx context.Context, b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.await(ctx, func() bool { return len(w.waiting) == 0 || len(w.waiting)+len(b) <= behindBytes }); err != nil {
+	if err := w.await(ctx, func() bool { return len(w.waiting) == 0 || len(w.waiting)+len(b) <= w.room }); err != nil {
 		return 0, err
+	}
+	if w.closing {
+		return 0, logstore.ErrClosed
 	}
 	if w.waiting == nil {
 		w.waiting = (*behindBuffers.Get().(*[]byte))[:0]
@@ -50,9 +62,9 @@ func (w *writeBehind) write(ctx context.Context, b []byte) (int, error) {
 	w.waiting, w.taken = append(w.waiting, b...), w.taken+int64(len(b))
 	if w.progress == nil {
 		w.progress = make(chan struct{})
-		w.running.Go(w.run)
+		go w.run()
 	}
-	if len(w.waiting) >= optimalIO {
+	if len(w.waiting) >= min(w.room, optimalIO) {
 		w.endLinger()
 	}
 	if w.memory.Hold(int(w.taken-w.stored)) != nil {
@@ -68,6 +80,13 @@ func (w *writeBehind) wait(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.awaitStored(ctx)
+}
+
+// refuseMore makes later writes fail.
+func (w *writeBehind) refuseMore() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closing = true
 }
 
 func (w *writeBehind) awaitStored(ctx context.Context) error {
@@ -113,12 +132,15 @@ func (w *writeBehind) run() {
 		w.notify(true)
 		w.mu.Unlock()
 
+		begun := time.Now()
 		n, err := w.produce(lines)
 
 		w.mu.Lock()
+		w.room = int(min(max(float64(n)/max(time.Since(begun), behindLinger).Seconds(), leastBehind), mostBehind)) // what takes a second
 		w.stored, w.lines = w.stored+int64(n), w.lines+int64(bytes.Count(lines[:n], []byte("\n")))
 		if err != nil {
 			w.err, w.waiting, w.taken = stoppedAfter(w.lines, err), nil, w.stored
+			w.report(w.err)
 		}
 		_ = w.memory.Hold(min(int(w.taken-w.stored), w.memory.size)) // only growth is refused
 		more = len(w.waiting) > 0
@@ -130,10 +152,14 @@ func (w *writeBehind) run() {
 
 // stoppedAfter returns the error of all calls after a failure.
 func stoppedAfter(lines int64, cause error) error {
+	stored := fmt.Sprint("the input is stored up to line ", lines)
+	if errors.Is(cause, produce.ErrUnconfirmed) {
+		stored += ", and perhaps some of the later lines"
+	}
 	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
 		cause = errors.New(cause.Error())
 	}
-	return fmt.Errorf("%w; the input is stored up to line %d, and this open file takes no more", cause, lines)
+	return fmt.Errorf("%w; %s; this open file takes no more", cause, stored)
 }
 
 // notify wakes the callers that wait. The caller must hold mu.
@@ -141,5 +167,16 @@ func (w *writeBehind) notify(goesOn bool) {
 	close(w.progress)
 	if w.progress = nil; goesOn {
 		w.progress = make(chan struct{})
+	}
+}
+
+// finishBehind waits for the lines that open files have taken, because the store is closed next.
+func (m *Mount) finishBehind() {
+	handles := slices.DeleteFunc(m.writing.all(), func(h *writeHandle) bool { return h.behind == nil })
+	for _, h := range handles {
+		h.behind.refuseMore()
+	}
+	for _, h := range handles {
+		_ = h.behind.wait(context.Background()) // run has reported the error
 	}
 }

@@ -53,9 +53,16 @@ func writeText(t *testing.T, h *writeHandle, text string) syscall.Errno {
 
 func TestWriteBehindWaits(t *testing.T) {
 	for name, call := range map[string]func(*writeHandle) syscall.Errno{
-		"close":                 func(h *writeHandle) syscall.Errno { return h.Flush(context.Background()) },
-		"release":               func(h *writeHandle) syscall.Errno { return h.Release(context.Background()) },
-		"fsync":                 func(h *writeHandle) syscall.Errno { return h.Fsync(context.Background(), 0) },
+		"close":   func(h *writeHandle) syscall.Errno { return h.Flush(context.Background()) },
+		"release": func(h *writeHandle) syscall.Errno { return h.Release(context.Background()) },
+		"fsync":   func(h *writeHandle) syscall.Errno { return h.Fsync(context.Background(), 0) },
+		"the end of the mount": func(h *writeHandle) syscall.Errno {
+			h.n.m.finishBehind()
+			if errno := writeText(t, h, "late\n"); errno == 0 {
+				t.Error("a write after the end of the mount succeeds")
+			}
+			return toErrno(h.behind.err)
+		},
 		"fsync of another file": func(h *writeHandle) syscall.Errno { return h.n.Fsync(context.Background(), nil, 0) },
 	} {
 		// A program would repeat a call after EAGAIN, but the file has stopped.
@@ -90,7 +97,7 @@ func TestWriteBehindLimits(t *testing.T) {
 		waitsFor(t, w, nil, func() syscall.Errno { return writeText(t, h, "no memory\n") })
 
 		h, w = openBehind(t, 0)
-		full := strings.Repeat("x", behindBytes-1) + "\n"
+		full := strings.Repeat("x", leastBehind-1) + "\n"
 		writeText(t, h, full) // in flight
 		writeText(t, h, full)
 		if got := waitsFor(t, w, errors.New("lost"), func() syscall.Errno { return writeText(t, h, "too much\n") }); got != syscall.EIO {

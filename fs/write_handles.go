@@ -82,14 +82,14 @@ func (w *writeHandles) isOpen(file gofs.StableAttr) bool {
 	return w.files[file] != nil
 }
 
-// of returns the handles of a file.
-func (w *writeHandles) of(file gofs.StableAttr) []*writeHandle {
+// all returns the handles of all files.
+func (w *writeHandles) all() (handles []*writeHandle) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f := w.files[file]; f != nil {
-		return slices.Collect(maps.Keys(f.open))
+	for _, f := range w.files {
+		handles = slices.AppendSeq(handles, maps.Keys(f.open))
 	}
-	return nil
+	return handles
 }
 
 // ofProcess returns a handle and all others that the same process has for the file. For a process

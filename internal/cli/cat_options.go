@@ -101,7 +101,7 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 		f.Headers = append(f.Headers, search.Header{Name: name, Value: compile("header", []string{expression})})
 	}
 	if err == nil && f.Value == nil && f.Key == nil && f.Headers == nil {
-		err = refuseFlags(c, "needs --grep, --key or --header", "invert-match", "ignore-case", "fixed-strings", "line-regexp")
+		err = refuseFlags(c, "needs --grep, --key or --header, or --file for a list", "invert-match", "ignore-case", "fixed-strings", "line-regexp")
 	}
 	return f, err
 }

@@ -93,14 +93,14 @@ func (l *patternList) count(pattern string) error {
 	if match.IsPlain(pattern, l.opts) {
 		return nil
 	}
-	l.expressions, l.expressionBytes = l.expressions+1, l.expressionBytes+len(pattern)
+	l.expressions, l.expressionBytes = l.expressions+1, l.expressionBytes+match.Size(pattern)
 	switch {
 	case l.expressions <= maxExpressions && l.expressionBytes <= maxExpressionBytes:
 		return nil
 	case l.opts.Fixed:
 		return fmt.Errorf("over the limit of %d lines or %d MiB that are not UTF-8", maxExpressions, maxExpressionBytes>>20)
 	}
-	return fmt.Errorf("over the limit of %d regular expressions or %d MiB of them; use -F if the lines are plain text", maxExpressions, maxExpressionBytes>>20)
+	return fmt.Errorf("over the limit of %d regular expressions or %d MiB of them with their repetitions; use -F if the lines are plain text", maxExpressions, maxExpressionBytes>>20)
 }
 
 const standardInput = "standard input"

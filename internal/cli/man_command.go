@@ -145,6 +145,7 @@ type used struct{ commands, name, about string }
 var environment = []used{
 	{"mount cat follow restore", "TZ", "The time zone of times that are given without one."},
 	{"mount", "TMPDIR", "The directory for the cache of a cluster and for large indexes of keys, unless --cache-dir is given."},
+	{"cat", "TMPDIR", "The directory for lines that exceed --buffer-size. The default is /var/tmp."},
 	{"mount cat warm", "XDG_CACHE_HOME", "The copies of a registry's schemas are in klogfs/schemas in this directory. The default is ~/.cache."},
 	{"mount cat warm", "HTTPS_PROXY, HTTP_PROXY, NO_PROXY", "The proxy for a schema registry, and the hosts that need no proxy."},
 	{"mount cat", "GOMEMLIMIT", "The memory limit of the garbage collector. By default it follows from --decode-memory."},

@@ -65,7 +65,7 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if w.last = (previous{mayGoOn: last.mayGoOn}); !repeated {
 		w.lines += last.lines
 	}
-	if !repeated && last.rule == mustRepeat {
+	if !repeated && last.leavesGap() {
 		return 0, w.refuseGap(b, last.err)
 	}
 	skip, cause := 0, w.skipped
@@ -79,14 +79,17 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	n, err := w.write(ctx, b[skip:])
 	w.last.note(b, n, err)
 	if err != nil && n == 0 {
+		if refused := w.last.lines > 0 || w.skipped != nil; !refused && (len(w.pending) > 0 || !bytes.HasSuffix(b, newline)) {
+			w.last.noteCut(b)
+		}
 		w.skipped = cmp.Or(w.skipped, cause) // the program writes the end of the long line again
 		return 0, err
 	}
 	return skip + n, err
 }
 
-// refuseGap refuses a line that has a gap, because the program went on after a request for which there was no memory.
-// Bash does so: it still writes the newline.
+// refuseGap refuses a line that has a gap, because the program went on after a request that has failed. Bash
+// does so: it still writes the newline. jq goes on with the rest of its output.
 func (w *LineWriter) refuseGap(b []byte, cause error) error {
 	cause = fmt.Errorf("a part of the line is missing: %w", cause)
 	if w.pending, w.skipped, w.endsInLine = nil, nil, !bytes.HasSuffix(b, newline); w.endsInLine {

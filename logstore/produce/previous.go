@@ -26,6 +26,9 @@ type previous struct {
 	// start is how a repetition begins. It is empty if none is expected.
 	start []byte
 	rule  rule
+	// cutsLine is set if the log has failed to take a request that begins or ends within a line. Unless that is repeated,
+	// the next request would join parts of two lines.
+	cutsLine bool
 }
 
 // A rule says how to go on after a request that has failed.
@@ -63,8 +66,16 @@ func (p *previous) note(b []byte, n int, err error) {
 	}
 }
 
+// noteCut notes that the request that has failed cuts a line.
+func (p *previous) noteCut(b []byte) {
+	p.start, p.cutsLine = bytes.Clone(b[:min(len(b), startBytes)]), true
+}
+
+// leavesGap reports whether a line has a gap unless the request is repeated.
+func (p *previous) leavesGap() bool { return p.rule == mustRepeat || p.cutsLine }
+
 func (p *previous) isRepeatedBy(b []byte) bool {
-	if p.rule == mustRepeat { // the program may try fewer bytes
+	if p.leavesGap() { // the program may try fewer bytes
 		return bytes.HasPrefix(b, p.start[:min(len(p.start), len(b))])
 	}
 	return len(p.start) > 0 && bytes.HasPrefix(b, p.start)

@@ -71,6 +71,25 @@ func parse(source string, opts Options) (full string, tree *syntax.Regexp, err e
 	return prefix + source, tree, err
 }
 
+// Size returns about how long a regular expression is if its repetitions are written out. Its memory grows with that.
+func Size(source string) int {
+	tree, err := syntax.Parse(source, syntax.Perl)
+	if err != nil {
+		return len(source) // Compile has the error
+	}
+	return max(len(source), writtenOut(tree))
+}
+
+func writtenOut(re *syntax.Regexp) (size int) {
+	if re.Op == syntax.OpLiteral {
+		return len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		size += writtenOut(sub)
+	}
+	return max(size, 1) * max(re.Min, re.Max, 1)
+}
+
 // required is like that of an analyzer.
 func (e *expression) required() (sets []literals, exact bool) {
 	if e.binary {

@@ -1,6 +1,9 @@
 package match
 
-import "regexp/syntax"
+import (
+	"encoding/binary"
+	"regexp/syntax"
+)
 
 // alternation returns a tree that matches what one of the expressions does. It joins their equal beginnings, so that
 // a state of a DFA has few instructions even if there are thousands of them.
@@ -8,10 +11,11 @@ func alternation(expressions []*expression) *syntax.Regexp {
 	if len(expressions) == 1 {
 		return expressions[0].tree
 	}
+	const depth = 64 // a longer common beginning is rare, and would deepen the recursion
 	sequences := make([][]*syntax.Regexp, len(expressions))
 	for i, e := range expressions {
 		for _, part := range appendSequence(nil, e.tree) {
-			if part.Op != syntax.OpLiteral {
+			if part.Op != syntax.OpLiteral || len(sequences[i]) >= depth {
 				sequences[i] = append(sequences[i], part)
 				continue
 			}
@@ -20,7 +24,6 @@ func alternation(expressions []*expression) *syntax.Regexp {
 			}
 		}
 	}
-	const depth = 64 // a longer common beginning is rare, and would deepen the recursion
 	return factor(sequences, depth)
 }
 
@@ -36,7 +39,7 @@ func factor(sequences [][]*syntax.Regexp, depth int) *syntax.Regexp {
 			all.Sub = append(all.Sub, &syntax.Regexp{Op: syntax.OpConcat, Sub: sequence})
 			continue
 		}
-		key := sequence[0].String()
+		key := string(appendKey(nil, sequence[0]))
 		if branches[key] == nil {
 			branches[key] = &syntax.Regexp{Op: syntax.OpConcat, Sub: []*syntax.Regexp{sequence[0]}}
 			all.Sub = append(all.Sub, branches[key])
@@ -47,4 +50,18 @@ func factor(sequences [][]*syntax.Regexp, depth int) *syntax.Regexp {
 		branch.Sub = append(branch.Sub, factor(rest, depth-1))
 	}
 	return all
+}
+
+// appendKey appends bytes that are the same only for equal trees. Regexp.String takes milliseconds for a wide class.
+func appendKey(key []byte, re *syntax.Regexp) []byte {
+	for _, n := range []int{int(re.Op), int(re.Flags), len(re.Rune), len(re.Sub)} { // a simplified tree has no counts
+		key = binary.AppendUvarint(key, uint64(n))
+	}
+	for _, r := range re.Rune {
+		key = binary.AppendUvarint(key, uint64(r))
+	}
+	for _, sub := range re.Sub {
+		key = appendKey(key, sub)
+	}
+	return key
 }

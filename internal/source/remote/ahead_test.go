@@ -173,6 +173,19 @@ func TestSelectionAhead(t *testing.T) {
 	checkText(t, "range", openText(t, c.open(t, source.Options{}), only).rest(0), strings.Join(lines[1050:55_550], ""))
 }
 
+// TestRunMemory checks that a run leaves a batch to the stream if its text is far longer than expected.
+func TestRunMemory(t *testing.T) {
+	c := newFakeCluster()
+	c.fill(1, 10)
+	c.add(batch.BuilderOptions{Codec: batch.CodecZstd}, 1, make([]string, 30_000)...)
+	p := c.open(t, source.Options{})
+	r := &run{extent: extent{next: c.end(), batches: slices.Concat(c.log...)}, bytes: stepText, done: make(chan struct{})}
+	r.decode(p.newIndex(p.Formatter(logstore.FormatJSONL), logstore.Everything(), 0))
+	if r.decoded != len(c.log[0]) || cap(r.text) > 2*stepText {
+		t.Errorf("the run has decoded %d bytes into a buffer of %d, want the first %d", r.decoded, cap(r.text), len(c.log[0]))
+	}
+}
+
 // TestRoundTripsToOpen looks up a view, opens it, asks for its size and reads its start, as head does.
 func TestRoundTripsToOpen(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {

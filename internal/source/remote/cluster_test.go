@@ -321,11 +321,13 @@ func (c *fakeCluster) NewProducer(_ context.Context, r cluster.Replica) (int64, 
 	return int64(len(c.producers)), 0, cmp.Or(err, c.noProducer)
 }
 
-func (c *fakeCluster) Produce(_ context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced {
+func (c *fakeCluster) Produce(ctx context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced {
 	c.change(func() { c.inFlight = max(c.inFlight, len(batches)) })
 	results := make([]cluster.Produced, len(batches))
 	for i, b := range batches {
-		results[i].Offset, results[i].Err = c.produceWithFaults(r, b)
+		if results[i].Offset, results[i].Err = c.produceWithFaults(r, b); i > 0 && ctx.Err() != nil { // nobody reads the answer
+			results[i].Err = ctx.Err()
+		}
 	}
 	return results
 }

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"klogfs/batch"
@@ -90,17 +89,20 @@ func (a *decodeAhead) stop(x *index) {
 	*a = decodeAhead{textPerByte: a.textPerByte}
 }
 
-// decode decodes batches until the text has twice the size that was expected. It never needs the store's budget.
+// decode decodes as many batches as it can. It never needs the store's budget.
 func (r *run) decode(x *index) {
 	defer close(r.done)
 	d := batch.NewDecoding()
 	defer d.Release()
 	d.Decoder.Expect, d.Decoder.MaxBytes = 0, format.MaxUnsplit
 	defer func() { d.Decoder.MaxBytes = 0 }()
+	if r.text = (*runTexts.Get().(*[]byte))[:0]; int64(cap(r.text)) < r.bytes*7/8 || int64(cap(r.text)) > 2*r.bytes {
+		r.text = make([]byte, 0, r.bytes)
+	}
 	only := x.only
-	only.From, r.text = r.from, slices.Grow((*runTexts.Get().(*[]byte))[:0], int(min(r.bytes, mostStepText)))
+	only.From = r.from
 	for h, b := range batch.All(r.batches) {
-		if int64(len(r.text)) > 2*r.bytes || only.From >= only.To || h.LastOffset() < only.From || h.Magic < batch.Magic {
+		if only.From >= only.To || h.LastOffset() < only.From || h.Magic < batch.Magic {
 			return
 		}
 		if !only.ExcludesBatch(h) && (d.Decoder.Decode(b, &d.Records) != nil || !r.add(x.format, &only, &d.Records)) {
@@ -110,29 +112,27 @@ func (r *run) decode(x *index) {
 	}
 }
 
-// add adds the text of a batch. It returns false if that is long, or if a record is damaged.
+// add adds the text of a batch. It returns false if the run would get twice its memory, or if a record is damaged.
 func (r *run) add(f format.Formatter, only *logstore.Selection, recs *batch.Records) bool {
-	if recs.Size() > 2*format.MaxUnsplit {
+	text, err, most := r.text, error(nil), int(2*r.bytes)
+	if recs.Size() > min(most-len(text), 2*format.MaxUnsplit) {
 		return false
 	}
-	text, err := r.text, error(nil)
-	if only.IncludesBatch(&recs.Header) {
+	if f.Format == format.Values && only.IncludesBatch(&recs.Header) { // values are shorter than their records
 		text, err = f.AppendRecords(text, recs)
 	} else {
-		for record := new(batch.Record); recs.Next(record); {
-			if len(text) > mostStepText || record.Size() > format.MaxUnsplit {
-				return false
-			}
+		for record := new(batch.Record); len(text) <= most && recs.Next(record); {
 			if only.Includes(record) {
 				text = f.AppendRecord(text, &recs.Header, record)
 			}
 		}
 		err = recs.Err()
 	}
-	if err == nil {
-		r.text = text
+	if err != nil || len(text) > most {
+		return false
 	}
-	return err == nil
+	r.text = text
+	return true
 }
 
 // reuseText lets runs use the memory of a text.

@@ -38,16 +38,7 @@ func longLines(name string, n int) (lines []string, text string) {
 func TestBatchesInFlight(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newSmallCluster()
-		fault := func(errs ...error) func([]byte) error {
-			return func([]byte) error {
-				timelimit.Sleep(t.Context(), time.Millisecond)
-				if i := fixture.SharedRand.IntN(12 * len(errs)); i < len(errs) {
-					return errs[i]
-				}
-				return nil
-			}
-		}
-		c.before, c.after = fault(kerr.NetworkException, kerr.NotEnoughReplicas, cluster.ErrInvalidRecord), fault(kerr.NetworkException, kerr.NotLeaderForPartition)
+		c.before, c.after = failOneIn(t, 12, kerr.NetworkException, kerr.NotEnoughReplicas, cluster.ErrInvalidRecord), failOneIn(t, 12, kerr.NetworkException, kerr.NotLeaderForPartition)
 		p, kinds := c.open(t, source.Options{}), map[string]int{}
 		p.Prepare(t.Context())
 		for round := range 300 {
@@ -73,8 +64,13 @@ func TestBatchesInFlight(t *testing.T) {
 func TestLeaderWithoutProducer(t *testing.T) {
 	for name, test := range map[string]struct {
 		pause time.Duration
-		want  error
-	}{"after a pause": {time.Minute, nil}, "at once": {0, produce.ErrUnconfirmed}} {
+		// answer is what the writer gets for a batch that is stored.
+		answer, want error
+	}{
+		"after a pause": {time.Minute, nil, nil},
+		"at once":       {0, nil, produce.ErrUnconfirmed},
+		"lost answers":  {0, kerr.NetworkException, produce.ErrUnconfirmed},
+	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newSmallCluster()
 			p := c.open(t, source.Options{})
@@ -84,6 +80,7 @@ func TestLeaderWithoutProducer(t *testing.T) {
 			timelimit.Sleep(t.Context(), test.pause)
 			c.change(func() {
 				clear(c.producers)
+				c.after = failWith(test.answer)
 				c.before = func([]byte) error {
 					c.change(func() { c.before = nil })
 					return kerr.NotEnoughReplicas

@@ -47,7 +47,7 @@ type request struct {
 
 func newRequest(data []byte, batches []segment.Batch, now int64) *request {
 	r := &request{size: len(data), now: now, done: make(chan struct{}), alone: len(batches) > 1 || len(data) > smallBytes}
-	if !r.alone { // the writer may leave while others wait for the batch
+	if !r.alone { // leave waits for the end of a flight only if no other request is in it
 		data = bytes.Clone(data)
 	}
 	for _, b := range batches {

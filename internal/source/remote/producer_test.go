@@ -30,21 +30,23 @@ func write(ctx context.Context, p *Partition, lines string) error {
 
 func failWith(err error) func([]byte) error { return func([]byte) error { return err } }
 
+// failOneIn returns a fault that takes a millisecond, and gives one of n calls one of some errors.
+func failOneIn(t *testing.T, n int, errs ...error) func([]byte) error {
+	return func([]byte) error {
+		timelimit.Sleep(t.Context(), time.Millisecond)
+		if i := fixture.SharedRand.IntN(n * len(errs)); i < len(errs) {
+			return errs[i]
+		}
+		return nil
+	}
+}
+
 // TestExactlyOnce lets eight writers append while requests and answers get lost, and writers give up. Each line that
 // was acknowledged must be there once and in order, and no line whose error says that it wasn't stored.
 func TestExactlyOnce(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newFakeCluster()
-		fault := func(errs ...error) func([]byte) error {
-			return func([]byte) error {
-				timelimit.Sleep(t.Context(), time.Millisecond)
-				if i := fixture.SharedRand.IntN(5 * len(errs)); i < len(errs) {
-					return errs[i]
-				}
-				return nil
-			}
-		}
-		c.before, c.after = fault(kerr.NetworkException, kerr.NotEnoughReplicas), fault(kerr.NetworkException, kerr.NotLeaderForPartition)
+		c.before, c.after = failOneIn(t, 5, kerr.NetworkException, kerr.NotEnoughReplicas), failOneIn(t, 5, kerr.NetworkException, kerr.NotLeaderForPartition)
 		p := c.open(t, source.Options{})
 		const writers, lines = 8, 300
 		var results [writers][lines]error
@@ -135,6 +137,34 @@ func TestUnconfirmedPiece(t *testing.T) {
 			t.Errorf("the errors are %v, %v and %v", lost, seen, later)
 		}
 	})
+}
+
+// TestWriteGoesOn checks that parts of two lines never become one record, if a program goes on after an error.
+func TestWriteGoesOn(t *testing.T) {
+	for name, test := range map[string]struct {
+		before, failed string
+		after, want    []string
+	}{
+		"both ends cut": {"one\nAAA", "aaa\ntwo\nBBB", []string{"bbb\nCCC", "ccc\nthree\n"}, []string{"one", "three"}},
+		"start cut":     {"one\nAAA", "aaa\n", []string{"two\n", "three\n"}, []string{"one", "three"}},
+		"end cut":       {"one\n", "two\nBBB", []string{"bbb\n", "three\n"}, []string{"one", "three"}},
+		"whole lines":   {"one\n", "two\n", []string{"three\n"}, []string{"one", "three"}},
+		"repeated":      {"one\nAAA", "aaa\nBBB", []string{"aaa\nBBB", "bbb\n"}, []string{"one", "AAAaaa", "BBBbbb"}},
+	} {
+		c := newFakeCluster()
+		w := produce.NewLineWriter(c.open(t, source.Options{}), logstore.FormatValues)
+		_, first := w.Write([]byte(test.before))
+		c.change(func() { c.before = failWith(cluster.ErrDenied) })
+		_, failed := w.Write([]byte(test.failed))
+		c.change(func() { c.before = nil })
+		var last error
+		for _, text := range test.after {
+			_, last = w.Write([]byte(text))
+		}
+		if err := errors.Join(first, last, w.Flush()); err != nil || failed == nil || !slices.Equal(c.values(), test.want) {
+			t.Errorf("%s: the log has %q, want %q; the errors are %v and %v", name, c.values(), test.want, failed, err)
+		}
+	}
 }
 
 func TestWriteErrors(t *testing.T) {

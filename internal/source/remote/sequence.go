@@ -35,8 +35,6 @@ type sentBatch struct {
 	records []byte
 	// timestamp is its time, unless that is just the time of the write.
 	timestamp int64
-	// acknowledged is set if the leader has stored it, although the result of an earlier one is unknown.
-	acknowledged bool
 }
 
 func sentBatchOf(b []byte, now int64) sentBatch {
@@ -123,7 +121,6 @@ func (s *sequence) produce(ctx context.Context, p *Partition, r cluster.Replica,
 			for _, b := range batches[min(stored+len(s.unconfirmed), i+1) : i+1] {
 				s.unconfirmed = append(s.unconfirmed, sentBatchOf(bytes.Clone(b), now))
 			}
-			s.unconfirmed[i-stored].acknowledged = s.unconfirmed[i-stored].acknowledged || result.Err == nil
 		}
 	}
 	if err != nil {
@@ -152,8 +149,8 @@ func (s *sequence) fail(err error) error {
 	case errors.Is(err, cluster.ErrUnsupported) && s.registered && !s.isUnconfirmed(): // as for a topic with an old message format
 		s.registered, s.refused = false, time.Now()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)
-	case errors.Is(err, cluster.ErrSequence) && slices.ContainsFunc(s.unconfirmed, func(b sentBatch) bool { return b.acknowledged }):
-		return fmt.Errorf("the leader has stored a later batch without this one: %s", err.Error())
+	case errors.Is(err, cluster.ErrSequence) && len(s.unconfirmed) > 1: // as one does that has forgotten the producer
+		return fmt.Errorf("the leader may have stored a later batch without this one: %s", err.Error())
 	case errors.Is(err, cluster.ErrSequence): // the leader has lost or forgotten earlier batches, so it has none after them
 		s.restart()
 		return fmt.Errorf("%s: %w", err.Error(), errAgain)

@@ -57,7 +57,7 @@ func TestCatProgress(t *testing.T) {
 	dir := t.TempDir()
 	point, messages := filepath.Join(dir, "mnt"), filepath.Join(dir, "messages")
 	daemon := startCommand(t, exec.Command("klogfs", "mount", "-c", "message.max.bytes=30000000", filepath.Join(dir, "data"), point), point)
-	mustRun(t, point, `mkdir t-0 t-1 u-0; echo found > u-0/write; seq 1000 > t-0/write; head -c 20000000 /dev/zero | tr '\0' 1 > t-1/write.blob`)
+	mustRun(t, point, `mkdir t-0 t-1 u-0; echo found > u-0/write; seq 1000 > t-0/write; seq 3000000 | tr -d '\n' > t-1/write.blob`)
 
 	resume := stopProcess(t, daemon.Process.Pid)
 	redirected, dumb := startCat(t, "", point+" u 2> "+messages), startCat(t, "TERM=dumb", "--prefix never "+point+" u")
@@ -77,6 +77,7 @@ func TestCatProgress(t *testing.T) {
 	}
 	unmount(t, daemon, point)
 
-	slow := startTerminal(t, `klogfs cat -ce '^[0-9]{3}$|[0-9]{1000}[a-z]' `+filepath.Join(dir, "data")+" t") // the end of tmux ends it
+	// The second half of the pattern never matches, and has too many states for a DFA. So the large record takes minutes.
+	slow := startTerminal(t, `klogfs cat -ce '^[0-9]{3}$|[1-8].{999}\b\B' `+filepath.Join(dir, "data")+" t") // the end of tmux ends it
 	slow.await(`\A +99%  \S+ kB searched  900 found$`)
 }
