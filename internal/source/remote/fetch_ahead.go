@@ -171,7 +171,7 @@ func (a *fetchAhead) plannedEnd(next int64, perBatch float64) int64 {
 func (a *fetchAhead) plan(log *logState, from, to int64) (part *prefetch, offset int64) {
 	batchBytes := log.perBatch * log.perOffset
 	const fewest = 3 // parts in flight, unless they would be small
-	size := min(max(a.most(log)/fewest, scanBytes), a.done, aheadBytes)
+	size := min(max(a.most(log)/fewest, scanBytes), aheadFactor*a.done, aheadBytes)
 	batches := max(int64(float64(size)/batchBytes), 1)
 	span := max(int64(float64(batches)*log.perBatch), 1)
 	part, offset = &prefetch{from: from, next: from + span, bytes: int64((1 + overlap) * float64(batches) * batchBytes)}, from

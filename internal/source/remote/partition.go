@@ -68,7 +68,7 @@ type logState struct {
 	// truncations has the End of each truncation so far.
 	truncations []int64
 	// perOffset is how many bytes of the log the last fetch has returned for each offset, and perBatch how many offsets
-	// for each batch. perSecond is its rate in bytes. All are 0 before the first.
+	// for each batch. perSecond is the rate of fetches in bytes. All are 0 before the first.
 	perOffset, perBatch, perSecond float64
 	disk                           diskSize
 }
@@ -131,6 +131,14 @@ func (l *logState) raiseEnd(end int64) {
 func (l *logState) noteRoundTrip(took time.Duration) {
 	if l.roundTrip == 0 || took < l.roundTrip {
 		l.roundTrip = took
+	}
+}
+
+// noteRate notes how long a fetch has taken. A quick one may just have been small, so it can't lower the rate.
+func (l *logState) noteRate(bytes int64, took time.Duration) {
+	const quick = 250 * time.Millisecond
+	if rate := float64(bytes) / max(took, time.Microsecond).Seconds(); took > quick || rate > l.perSecond {
+		l.perSecond = rate
 	}
 }
 

@@ -142,7 +142,9 @@ measure_pattern -e '[0-9]{7},.{10}:.[a-z]0{3}'
 echo
 echo "| list | lines | grep -f | store | broker's disk | broker's disk, 64 partitions |"
 echo "| --- | --- | --- | --- | --- | --- |"
-seq -f 'c%05g' 7 50 99999 >"$work/words"
+# The words have no common beginning that a search could look for. A few of them are customers.
+python3 -c 'import random; random.seed(1)
+for i in range(2000): print("%08x" % random.getrandbits(32) if i % 100 else "c%05d" % i)' >"$work/words"
 measure_list -F
 measure_list -iF
 echo
