@@ -2,8 +2,8 @@
 # Compares the speed of klogfs cat with that of a client piped to grep and of ripgrep, and prints Markdown tables.
 #
 # ROUNDS, LINES and KLOGFS are as for peers.sh. Each result is the median of all rounds. In each round, all commands
-# of a row run one after the other, and must print the same lines. A ratio is the time of klogfs divided by that of
-# the peer, so less is better.
+# of a row run one after the other, and must print the same lines. A ratio says how many times as fast klogfs is as
+# the peer.
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
@@ -55,8 +55,8 @@ measure_sources() {
 	echo
 }
 
-# ratio NAME PEER prints a cell with the time of NAME, and that time divided by the time of PEER.
-ratio() { awk -v k="$(median "$1")" -v p="$(median "$2")" 'BEGIN { printf " %d ms, %.2f × |", k, k / p }'; }
+# ratio NAME PEER prints a cell with the time of NAME, and how many times as fast as PEER that is.
+ratio() { awk -v k="$(median "$1")" -v p="$(median "$2")" 'BEGIN { printf " %d ms, %.1f × |", k, p / k }'; }
 
 # measure_pattern ARGS... prints a row of the second table. The arguments are the same for all programs.
 measure_pattern() {
@@ -112,9 +112,7 @@ measure_many() {
 			search "$n.$count" "$klogfs" cat --grep "$1" "$work/many.$count" many
 		done
 	done
-	printf '| `%s` | %s ms |' "$1" "$(median "$n.1000")"
-	ratio "$n.10000" "$n.1000"
-	echo
+	printf '| `%s` | %s ms | %s ms |\n' "$1" "$(median "$n.1000")" "$(median "$n.10000")"
 }
 
 prepare
