@@ -9,7 +9,7 @@ import (
 type head struct {
 	timestamp int64
 	// runs has those of the job that aren't printed yet, and printed is where they begin in its text. The record is
-	// in the first run. If there is none, the job has stopped at the record, or the record is in a later job and timestamp
+	// in the first run. Without a run, the job has stopped at the record, or the record is in a later job and timestamp
 	// is only a lower bound.
 	runs    []run
 	text    []byte

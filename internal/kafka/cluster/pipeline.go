@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An answer is a response, or the reason why there is none.
+// An answer is a response, or the error of its request.
 type answer struct {
 	resp kmsg.Response
 	err  error

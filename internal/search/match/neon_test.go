@@ -3,7 +3,6 @@ package match
 import (
 	"os"
 	"os/exec"
-	"runtime"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -11,9 +10,7 @@ import (
 
 // TestNEON runs the tests of the scan for arm64 in an emulator.
 func TestNEON(t *testing.T) {
-	if testing.Short() || runtime.GOARCH == "arm64" {
-		t.Skip("the emulator is only for the long tests on other processors")
-	}
+	fixture.Long(t)
 	const emulator = "qemu-aarch64-static"
 	fixture.Require(t, "go", emulator)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=asmdecl", "-exec", emulator, "-run", "^(TestEveryPosition|TestManyStrings|TestRandom|TestIndex)$", ".")

@@ -35,7 +35,7 @@ type table struct {
 	key            []byte
 }
 
-// atStart is the kind of the last character if there is none. The other kinds are named by an example.
+// atStart is the kind of the last character at the start of a text. The other kinds are named by an example.
 const atStart = 0
 
 func newTable(d *dfa) *table {

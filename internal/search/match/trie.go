@@ -121,7 +121,7 @@ func (t *trie) addChild(parent uint32, label byte, isWord bool) {
 	}
 }
 
-// child returns the child of a node with a label, or root if there is none.
+// child returns the child of a node with a label, or root if the node has no such child.
 func (t *trie) child(node uint32, label byte) uint32 {
 	first := t.firstChild[node]
 	if i := bytes.IndexByte(t.labels[first:t.firstChild[node+1]], label); i >= 0 {

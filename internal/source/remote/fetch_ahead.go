@@ -40,7 +40,7 @@ type fetchAhead struct {
 	// parts are in the order of their offsets. truncation was the last one when they began.
 	parts      []*prefetch
 	truncation *partition.Truncation
-	// bytes is their size, with that of the part that the reader has taken last. That one has taken bytes.
+	// taken is the size of the part that the reader has got last. bytes is that plus the size of the parts.
 	bytes, taken int64
 	// done is the size of all extents that the reader has got, and extents their number.
 	done    int64

@@ -106,11 +106,11 @@ for ((round = 1; round <= rounds; round++)); do
 	addr=$far measure "$delay"
 done
 
-echo '| round trip | codec | kcat | franz-go | `cat values` | `klogfs cat` |'
+echo "| round trip | codec | kcat | franz-go | \`cat values\` | \`klogfs cat\` |"
 echo '| --- | --- | --- | --- | --- | --- |'
 table read mount cat
 echo
-echo '| round trip | codec | kcat | franz-go | `cat > write` | with `--write-behind` |'
+echo "| round trip | codec | kcat | franz-go | \`cat > write\` | with \`--write-behind\` |"
 echo '| --- | --- | --- | --- | --- | --- |'
 table write mount behind
 echo
