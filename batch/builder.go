@@ -1,9 +1,6 @@
 package batch
 
-import (
-	"bytes"
-	"encoding/binary"
-)
+import "bytes"
 
 // Producer is the identity of an idempotent producer (KIP-98).
 type Producer struct {
@@ -114,46 +111,12 @@ func (b *Builder) AppendLines(timestamp int64, lines []byte, maxSize int) int {
 		if at == 0 {
 			delta = b.timestampDelta(timestamp) // the same for all lines
 		}
-		if delta == 0 && n < maxShort && count < maxShort && cap(dst)-len(dst) > n+maxOverhead {
-			dst = appendShortLine(dst, count, lines[at:at+n+1])
-		} else {
-			dst = appendValue(dst, delta, count, lines[at:at+n])
-		}
+		dst = appendValue(dst, delta, count, lines[at:at+n])
 		count++
 		at += n + 1
 	}
 	b.dst, b.count = dst, count
 	return at
-}
-
-// maxShort is a number whose varint takes two bytes, even after maxOverhead is added.
-const maxShort = 1<<13 - maxOverhead
-
-// appendShortLine is like appendValue for a line with its newline, but twice as fast. The record must have the timestamp of
-// its batch, its numbers must be below maxShort, and dst must have room for it.
-func appendShortLine(dst []byte, count int32, line []byte) []byte {
-	// fields has the bytes between the record's length and its value: the attributes, the two deltas and the two lengths.
-	offset, offsetSize := shortVarintBytes(int(count))
-	length, lengthSize := shortVarintBytes(len(line) - 1)
-	fields, fieldsSize := offset<<16|(length<<8|1)<<(16+8*offsetSize), 3+offsetSize+lengthSize
-	size, sizeSize := shortVarintBytes(fieldsSize + len(line))
-
-	at := len(dst)
-	room := dst[at:cap(dst)]
-	binary.LittleEndian.PutUint16(room, uint16(size))
-	binary.LittleEndian.PutUint64(room[sizeSize:], fields)
-	end := sizeSize + fieldsSize + copy(room[sizeSize+fieldsSize:], line)
-	room[end-1] = 0 // the number of headers replaces the newline
-	return dst[:at+end]
-}
-
-// shortVarintBytes returns the one or two bytes of a varint, the first one in the low bits, and their number.
-func shortVarintBytes(v int) (encoded uint64, size int) {
-	u := uint64(v) << 1
-	if u < 1<<7 {
-		return u, 1
-	}
-	return u&0x7f | 0x80 | u>>7<<8, 2
 }
 
 // Finish completes the batch and returns the slice given to Begin with the batch appended.

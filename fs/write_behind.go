@@ -31,12 +31,14 @@ type writeBehind struct {
 	report func(error)
 	// hurry ends the wait for more lines.
 	hurry chan struct{}
+	// lines is how many are stored. Only run uses it.
+	lines int64
 
 	mu     sync.Mutex
 	memory memoryShare
-	// waiting is what comes after the lines in flight. Of the taken bytes, stored are done, with so many lines.
-	waiting              []byte
-	taken, stored, lines int64
+	// waiting is what comes after the lines in flight. Of the taken bytes, stored are done.
+	waiting       []byte
+	taken, stored int64
 	// room is how many bytes may wait.
 	room int
 	err  error
@@ -134,13 +136,15 @@ func (w *writeBehind) run() {
 
 		begun := time.Now()
 		n, err := w.produce(lines)
+		if w.lines += int64(bytes.Count(lines[:n], []byte("\n"))); err != nil {
+			err = stoppedAfter(w.lines, err)
+			w.report(err)
+		}
 
 		w.mu.Lock()
 		w.room = int(min(max(float64(n)/max(time.Since(begun), behindLinger).Seconds(), leastBehind), mostBehind)) // what takes a second
-		w.stored, w.lines = w.stored+int64(n), w.lines+int64(bytes.Count(lines[:n], []byte("\n")))
-		if err != nil {
-			w.err, w.waiting, w.taken = stoppedAfter(w.lines, err), nil, w.stored
-			w.report(w.err)
+		if w.stored += int64(n); err != nil {
+			w.err, w.waiting, w.taken = err, nil, w.stored
 		}
 		_ = w.memory.Hold(min(int(w.taken-w.stored), w.memory.size)) // only growth is refused
 		more = len(w.waiting) > 0

@@ -23,7 +23,7 @@ func mustCompile(tb testing.TB, opts Options, expressions ...string) *Pattern {
 	return p
 }
 
-// index asks the first skipper. It returns 0 if there is none.
+// index returns the result of a pattern's first skipper, or 0 if the pattern has no skipper.
 func index(p *Pattern, b []byte) int {
 	if len(p.Skippers()) == 0 {
 		return 0
