@@ -35,6 +35,10 @@ var (
 type Writer struct {
 	B            []byte
 	start, limit int
+	// Variant is nil, or gets what an Encoder needs besides the JSON to make the same payload.
+	Variant *Variant
+	// Debezium makes Debezium's types for dates, times and decimals look like those of Avro.
+	Debezium bool
 }
 
 // NewWriter returns a writer that appends the JSON for a payload to dst.

@@ -1,0 +1,28 @@
+package schema
+
+import "klogfs/internal/schema/value"
+
+// An Encoder is the inverse of a Decoder. It is safe for concurrent use.
+type Encoder interface {
+	// Encode appends a value as Confluent's serializers write it after the ID. It never rounds a number, and never drops a
+	// field. An error within the value is a *value.PathError.
+	Encode(dst []byte, v *value.Value, variant Variant) ([]byte, error)
+	// Memory returns about how many bytes the encoder may keep.
+	Memory() int64
+}
+
+// A Variant has the choices within a schema that the JSON of a value doesn't show.
+type Variant struct {
+	// Message is the full name of a Protobuf message.
+	Message string
+	// Branches has the branches of Avro's unions, where another branch could have the same JSON.
+	Branches []Branch
+}
+
+// A Branch is the branch of a union at one place in a value.
+type Branch struct {
+	// Path is a result of value.Whole.
+	Path string
+	// Name is the full name of a named type, or else that of the type, such as long or map.
+	Name string
+}
