@@ -12,7 +12,7 @@ const (
 	// TSV has each record's key and value in the text format of PostgreSQL's COPY.
 	TSV
 	// Decoded has each record's value as a JSON document: decoded with its schema, as it is if it is JSON, or else as a
-	// string. It can't be parsed.
+	// string. Parsing it needs an Encoder.
 	Decoded
 
 	// Count is the number of formats.

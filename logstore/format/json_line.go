@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"klogfs/batch"
+	"klogfs/internal/base/lazy"
 )
 
 // The fields of a JSON object that are parsed, as bits. Other fields tell where a record came from.
@@ -19,11 +19,12 @@ const (
 	fieldKey
 	fieldValue
 	fieldHeaders
+	fieldDecoded
 )
 
-// parseJSON parses a JSON object in the format JSONL. All fields except value are optional. An
-// unknown field is an error, because it may be a misspelled one.
-func (p *Parser) parseJSON(r *ProducerRecord) error {
+// parseJSON parses a JSON object in the format JSONL. It may also be one of kcat -J or of rpk. All fields
+// except the value are optional. An unknown field is an error, because it may be a misspelled one.
+func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
 	if !utf8.Valid(p.line) {
 		return p.errorAt(invalidUTF8(p.line), `not UTF-8; convert the text with iconv, and write a binary key or value as {"base64":"…"}`)
 	}
@@ -57,38 +58,67 @@ func (p *Parser) parseJSON(r *ProducerRecord) error {
 	if p.skipSpace(); p.pos < len(p.line) {
 		return p.errorAt(p.pos, "text after the JSON object; write one object per line, without commas between them, and end lines with LF or CRLF")
 	}
-	if seen&fieldValue == 0 {
-		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
+	return p.complete(r, e, seen)
+}
+
+// rpkTombstone matches a record as rpk prints it without a value. The order of the fields tells it from a line of JSONL that has
+// lost its value by mistake.
+var rpkTombstone = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"partition":\s*\d+,\s*"offset":\s*\d+\s*\}\s*$`)
+
+// complete gives a record the key and the value that only the field "decoded" has. seen has the fields of the line.
+func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
+	hasKey, hasValue := seen&fieldKey != 0, seen&fieldValue != 0
+	switch {
+	case seen&fieldDecoded != 0 && e != nil:
+		if p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue); !hasKey || !hasValue {
+			p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
+		}
+		return invalidLine(err)
+	case hasValue || seen&fieldDecoded == 0 && rpkTombstone().Match(p.line):
+		return nil
 	}
-	return nil
+	return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
 }
 
 // parseField parses one field and returns its bit, 0 for an ignored field.
 func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 	p.skipSpace()
 	at := p.pos
-	name, err := p.parseString()
+	name, err := p.parseName()
 	if err != nil {
 		return 0, err
 	}
-	if err := p.expect(':', "expected a colon after the field's name"); err != nil {
-		return 0, err
-	}
 	switch string(name) {
-	case "value":
+	case "value", "payload":
 		r.Value, err = p.parseBytes()
 		return fieldValue, err
 	case "key":
 		r.Key, err = p.parseBytes()
 		return fieldKey, err
-	case "timestamp":
+	case "timestamp", "ts":
 		return fieldTimestamp, p.parseTimestamp(r)
 	case "headers":
 		return fieldHeaders, p.parseHeaders(r)
-	case "topic", "partition", "offset", "timestampType", "leaderEpoch", "decoded":
+	case "decoded":
+		from := p.pos
+		err := p.skipValue()
+		p.decoded = p.line[from:p.pos]
+		return fieldDecoded, err
+	case "topic", "partition", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
 		return 0, p.skipValue()
+	case "value_size":
+		return 0, p.errorAt(at, "the record has no value, only its size; run rpk without --meta-only")
 	}
 	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers, in lower case; the file write stores whole lines as values", name)
+}
+
+// parseName parses the name of a field, and the colon after it.
+func (p *Parser) parseName() ([]byte, error) {
+	name, err := p.parseString()
+	if err != nil {
+		return nil, err
+	}
+	return name, p.expect(':', "expected a colon after the field's name")
 }
 
 // skipSpace skips white space.
@@ -189,53 +219,6 @@ func (p *Parser) parseTimestamp(r *ProducerRecord) error {
 	}
 	r.Timestamp = ms
 	return nil
-}
-
-// parseHeaders parses an array of headers.
-func (p *Parser) parseHeaders(r *ProducerRecord) error {
-	if err := p.expect('[', `expected an array of headers, such as [["name","value"]]`); err != nil {
-		return err
-	}
-	for !p.accept(']') {
-		if len(p.headers) > 0 {
-			if err := p.expect(',', "expected a comma or the end of the headers"); err != nil {
-				return err
-			}
-		}
-		if len(p.headers) == batch.MaxHeaders {
-			return p.errorAt(p.pos, "%v; put them into the value", batch.ErrTooManyHeaders)
-		}
-		if err := p.parseHeader(); err != nil {
-			return err
-		}
-	}
-	r.Headers = p.headers
-	return nil
-}
-
-// parseHeader parses one header, [name, value].
-func (p *Parser) parseHeader() error {
-	const shape = "expected a header as [name, value]"
-	at := p.pos
-	if err := p.expect('[', shape); err != nil {
-		return err
-	}
-	name, err := p.parseBytes()
-	if err != nil {
-		return err
-	}
-	if name == nil {
-		return p.errorAt(at, "header without a name")
-	}
-	if err := p.expect(',', shape); err != nil {
-		return err
-	}
-	value, err := p.parseBytes()
-	if err != nil {
-		return err
-	}
-	p.headers = append(p.headers, batch.RecordHeader{Key: name, Value: value})
-	return p.expect(']', shape)
 }
 
 // skipValue skips any JSON value.

@@ -17,6 +17,9 @@ type Parser struct {
 	// unescaped holds keys and values that differ from their text in the line.
 	unescaped []byte
 	headers   []batch.RecordHeader
+	// decoded is the line's field "decoded".
+	decoded []byte
+	ignored string
 }
 
 // IsBlank reports whether a line without its newline has no record, and must be skipped.
@@ -32,20 +35,16 @@ func (f Format) IsBlank(line []byte) bool {
 // Parse parses a line without its newline into r. It ignores a byte order mark and the CR of CRLF. If the line has no
 // timestamp, r keeps its own.
 func (p *Parser) Parse(f Format, line []byte, r *ProducerRecord) error {
-	if p.unescaped == nil {
-		p.unescaped = make([]byte, 0, 1<<10) // so that an empty key or value is a part of it, and not nil
+	if f != TSV {
+		f = JSONL
 	}
-	p.line, p.pos, p.unescaped, p.headers = usertext.TrimLine(line), 0, p.unescaped[:0], p.headers[:0]
-	if f == TSV {
-		return p.parseTSV(r)
-	}
-	return p.parseJSON(r)
+	return p.ParseAs(&Syntax{Format: f}, line, r)
 }
 
 // Trim releases the last line, and the parser's own memory if it has grown large.
 func (p *Parser) Trim() {
 	const maxKept = 4 << 20
-	p.line = nil
+	p.line, p.decoded = nil, nil
 	clear(p.headers[:cap(p.headers)])
 	if cap(p.headers) > maxKept/64 {
 		p.headers = nil

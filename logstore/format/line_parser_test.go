@@ -115,7 +115,7 @@ func TestBadLines(t *testing.T) {
 		{JSONL, `{"value":"v","timestamp":"12"}`, "not a string in quotes"},
 		{JSONL, `{"value":"v","timestamp":1.5}`, "has a fraction"},
 		{JSONL, `{"value":"v","timestamp":-2}`, "expected a time"},
-		{JSONL, `{"value":"v","headers":{}}`, "expected an array"},
+		{JSONL, `{"value":"v","headers":7}`, "expected an array"},
 		{JSONL, `{"value":"v","headers":[["a"]]}`, "expected a header"},
 		{JSONL, `{"value":"v","headers":[[null,"a"]]}`, "header without a name"},
 		{JSONL, `{"value":"v","offset":}`, "invalid JSON value"},

@@ -75,12 +75,12 @@ func (g *gathering) finish(p *Producer, f format.Format) {
 	go func() {
 		defer g.finish(p, f)
 		defer close(w.done)
-		e, partitions, err := encodeFor(p, f, nil, w.text)
+		e, partitions, err := encodeFor(p, &format.Syntax{Format: f}, nil, w.text)
 		if err != nil {
 			return
 		}
 		defer e.release()
-		if e.odd.end == 0 { // else only the writer of that line can warn
+		if e.warnings == (warnings{}) { // else only the writer of that line can warn
 			_, _, err = e.store(context.Background(), partitions, len(w.text))
 			w.stored = err == nil
 		}

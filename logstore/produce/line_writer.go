@@ -17,7 +17,7 @@ import (
 type LineWriter struct {
 	hosted
 	to     Target
-	format format.Format
+	syntax format.Syntax
 	// pending is an unfinished line.
 	pending []byte
 	trial   trial
@@ -32,14 +32,19 @@ type LineWriter struct {
 	// encodingChecked is set after the first line. encodingErr refuses it and all that follows.
 	encodingChecked bool
 	encodingErr     error
-	// warned is set after a warning about a timestamp.
-	warned bool
+	// warned is set for each kind of warning that was given.
+	warned [warningKinds]bool
 }
 
 var newline = []byte("\n")
 
 // NewLineWriter returns a writer that parses lines in the given format.
-func NewLineWriter(to Target, f format.Format) *LineWriter { return &LineWriter{to: to, format: f} }
+func NewLineWriter(to Target, f format.Format) *LineWriter {
+	return &LineWriter{to: to, syntax: format.Syntax{Format: f}}
+}
+
+// SetEncoder sets the encoder for the format Decoded, and for the field "decoded". Call it before the first write.
+func (w *LineWriter) SetEncoder(e format.Encoder) { w.syntax.Encoder = e }
 
 // NewLineWriter returns a writer that appends each line to the partition as a value.
 func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.Values) }
@@ -142,17 +147,20 @@ func (w *LineWriter) checkUnfinished(b []byte, last, size int) error {
 	c := w.to.Config()
 	limit := limitOf(&c)
 	most := int(limit.bytes)
-	if w.format != format.Values {
+	if w.syntax.Format != format.Values {
 		const perByte, names = 6, 4 << 10 // a byte may be written as \u0000
 		most = perByte*most + names
 	}
-	if size > most && (last < 0 && len(w.pending) > most && w.format == format.JSONL || w.hasDecoded(b, last)) {
+	if w.syntax.Format == format.Decoded {
+		most += format.MaxDecoded
+	}
+	if size > most && (last < 0 && len(w.pending) > most && w.syntax.Format == format.JSONL || w.hasDecoded(b, last)) {
 		most += 2 * format.MaxDecoded // for the key and the value
 	}
 	if size > most {
 		return limit.exceeded("a line")
 	}
-	if w.format != format.Values || !w.trial.due(&c, size) {
+	if w.syntax.Format != format.Values || !w.trial.due(&c, size) {
 		return nil
 	}
 	if last >= 0 {
@@ -175,10 +183,10 @@ func (w *LineWriter) checkEncoding(lines []byte) error {
 	w.encodingChecked = true
 	start := append(w.pending, lines[:min(len(lines), pieceBytes)]...) // pending keeps its length
 	switch cause := usertext.CheckEncoding(start); {
-	case cause == nil && w.format == format.TSV && w.host != nil:
+	case cause == nil && w.syntax.Format == format.TSV && w.host != nil:
 		w.warnOfSpreadsheet(start)
 	case cause == nil:
-	case w.format != format.Values:
+	case w.syntax.Format != format.Values:
 		w.pending, w.encodingErr = nil, w.refuse(1, lines, fmt.Errorf("%w: %w", format.ErrInvalidLine, cause))
 	case w.host != nil:
 		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
@@ -186,13 +194,13 @@ func (w *LineWriter) checkEncoding(lines []byte) error {
 	return w.encodingErr
 }
 
-// hasDecoded reports whether the line that is unfinished after b has the field "decoded", as records.jsonl writes it. That
-// is ignored, but can be far longer than the record. last is the position of the last newline in b.
+// hasDecoded reports whether the line that is unfinished after b has the field "decoded". That can be
+// far longer than the record. last is the position of the last newline in b.
 func (w *LineWriter) hasDecoded(b []byte, last int) bool {
-	if w.format != format.JSONL {
+	if w.syntax.Format != format.JSONL {
 		return false
 	}
-	field, line := []byte(`],"decoded":{`), b[last+1:]
+	field, line := []byte(`"decoded":{`), b[last+1:]
 	if last < 0 {
 		line = append(w.pending, b...) // pending keeps its length
 	}
@@ -228,14 +236,14 @@ func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
 		}
 	}
 	to, canGather := w.to.(gatherer)
-	if few := BatchBytes / 4; !canGather || len(w.pending)+len(lines) > few {
+	if few := BatchBytes / 4; !canGather || len(w.pending)+len(lines) > few || w.mayEncode(lines) {
 		return w.appendAlone(ctx, lines)
 	}
 	p := to.producer()
-	c, g := p.Env.Config.Load(), &p.gatherings[w.format]
+	c, g := p.Env.Config.Load(), &p.gatherings[w.syntax.Format]
 	stored, alone := g.add(w.pending, lines, int(min(BatchBytes, c.MaxMessageBytes, c.SegmentBytes)))
 	if alone {
-		defer g.finish(p, w.format)
+		defer g.finish(p, w.syntax.Format)
 	}
 	if !stored {
 		return w.appendAlone(ctx, lines)
@@ -245,8 +253,14 @@ func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
 	return len(lines), nil
 }
 
+// mayEncode reports whether lines may need the writer's own encoder. Then they can't share a batch with others.
+func (w *LineWriter) mayEncode(lines []byte) bool {
+	f := w.syntax.Format
+	return f == format.Decoded || f == format.JSONL && bytes.Contains(append(w.pending, lines...), []byte(`"decoded"`)) // pending keeps its length
+}
+
 func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error) {
-	e, partitions, err := encodeFor(w.to, w.format, w.pending, lines)
+	e, partitions, err := encodeFor(w.to, &w.syntax, w.pending, lines)
 	if input, ok := errors.AsType[*inputError](err); ok {
 		return 0, w.refuseInput(input, lines)
 	} else if err != nil {
@@ -257,12 +271,13 @@ func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error)
 	if n > 0 {
 		w.pending = w.pending[:0]
 	}
-	if e.odd.end > 0 && e.odd.end <= n && !w.warned && w.host != nil {
-		message, detail := e.odd.warning()
-		w.host.Warn(w.lines+int64(bytes.Count(lines[:e.odd.end], newline)), message, detail)
-		w.warned = true
+	for kind, note := range e.warnings {
+		if note.end > 0 && note.end <= n && !w.warned[kind] && w.host != nil {
+			w.host.Warn(w.lines+int64(bytes.Count(lines[:note.end], newline)), note.message, note.detail)
+			w.warned[kind] = true
+		}
 	}
-	if w.format != format.Values { // blank lines count, too
+	if w.syntax.Format != format.Values { // blank lines count, too
 		records = int64(bytes.Count(lines[:n], newline))
 	}
 	w.lines += records
@@ -289,7 +304,7 @@ func (w *LineWriter) refuseUnfinished(before []byte) error {
 // the current request, which contains the given lines.
 func (w *LineWriter) refuse(line int, lines []byte, cause error) error {
 	w.last.lines = int64(bytes.Count(lines, newline))
-	l := partition.RefusedLine{Format: w.format.String(), Line: w.lines + int64(line), From: w.lines + 1, To: w.lines + w.last.lines, Cause: cause.Error()}
+	l := partition.RefusedLine{Format: w.syntax.Format.String(), Line: w.lines + int64(line), From: w.lines + 1, To: w.lines + w.last.lines, Cause: cause.Error()}
 	if w.endsInLine {
 		l.To++
 	}

@@ -26,12 +26,12 @@ type destination struct {
 
 // encodedLines contains the record batches of some lines. They come from a pool.
 type encodedLines struct {
-	format format.Format
+	syntax format.Syntax
 	to     destination
 	// encoders has the batches of each partition, or nil for a partition without records.
 	encoders []*encoder
 	parser   format.Parser
-	odd      oddTimestamp
+	warnings warnings
 }
 
 var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
@@ -40,8 +40,8 @@ var linesPool = sync.Pool{New: func() any { return new(encodedLines) }}
 // beginning of the first line, if it was written earlier. The caller must release the result.
 //
 // If a line or a batch is invalid, encodeLines returns an *inputError.
-func encodeLines(f format.Format, start, lines []byte, to destination) (*encodedLines, error) {
-	e := newEncodedLines(f, to)
+func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encodedLines, error) {
+	e := newEncodedLines(s, to)
 	var err error
 	from := 0
 	if len(start) > 0 {
@@ -58,9 +58,9 @@ func encodeLines(f format.Format, start, lines []byte, to destination) (*encoded
 	return e, nil
 }
 
-func newEncodedLines(f format.Format, to destination) *encodedLines {
+func newEncodedLines(s *format.Syntax, to destination) *encodedLines {
 	e := linesPool.Get().(*encodedLines)
-	e.format, e.to, e.odd = f, to, oddTimestamp{}
+	e.syntax, e.to, e.warnings = *s, to, warnings{}
 	e.encoders = slices.Grow(e.encoders[:0], to.partitions)[:to.partitions]
 	return e
 }
@@ -72,7 +72,7 @@ func (e *encodedLines) release() {
 		}
 	}
 	clear(e.encoders)
-	e.to.Config = nil
+	e.to.Config, e.syntax = nil, format.Syntax{}
 	e.parser.Trim()
 	linesPool.Put(e)
 }
@@ -93,7 +93,7 @@ func (e *encodedLines) encoder(partition int) *encoder {
 func (e *encodedLines) addParallel(lines []byte, from int) error {
 	const leastShare = 128 << 10
 	n := min((len(lines)-from)/leastShare, runtime.GOMAXPROCS(0), runtime.NumCPU())
-	if copied := e.format == format.Values && e.to.Config.Compression == batch.CodecNone; copied || n < 2 {
+	if copied := e.syntax.IsPlain() && e.to.Config.Compression == batch.CodecNone; copied || n < 2 {
 		return e.addLines(lines, from, len(lines))
 	}
 	shares, errs := make([]*encodedLines, n), make([]error, n)
@@ -101,7 +101,7 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 	end := len(lines)
 	for i := n - 1; i > 0; i-- {
 		start, stop := lineAfter(lines, from+i*(len(lines)-from)/n), end
-		shares[i], end = newEncodedLines(e.format, e.to), start
+		shares[i], end = newEncodedLines(&e.syntax, e.to), start
 		defer shares[i].release()
 		wg.Go(func() { errs[i] = shares[i].addLines(lines, start, stop) })
 	}
@@ -111,7 +111,9 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 		return err
 	}
 	for _, share := range shares[1:] {
-		e.odd = cmp.Or(e.odd, share.odd)
+		for i, w := range share.warnings {
+			e.warnings[i] = cmp.Or(e.warnings[i], w)
+		}
 		for partition, enc := range share.encoders {
 			if enc != nil {
 				e.encoder(partition).appendFrom(enc)
@@ -126,7 +128,7 @@ func lineAfter(lines []byte, pos int) int { return pos + bytes.IndexByte(lines[p
 
 // addLines adds lines[from:to] and finishes the batches.
 func (e *encodedLines) addLines(lines []byte, from, to int) error {
-	if e.format == format.Values {
+	if e.syntax.IsPlain() {
 		return e.encoder(e.to.keyless).addLines(lines, from, to)
 	}
 	for from < to {
@@ -148,16 +150,17 @@ func (e *encodedLines) addLines(lines []byte, from, to int) error {
 
 // addLine adds the record of a line. end is the position after the line in the input.
 func (e *encodedLines) addLine(line []byte, end int) error {
-	if e.format == format.Values {
+	if e.syntax.IsPlain() {
 		return e.encoder(e.to.keyless).addValue(line, end)
 	}
-	if e.format.IsBlank(line) {
+	if e.syntax.IsBlank(line) {
 		return nil
 	}
 	r := format.ProducerRecord{Timestamp: e.to.Now}
-	if err := e.parser.Parse(e.format, line, &r); err != nil {
+	if err := e.parser.ParseAs(&e.syntax, line, &r); err != nil {
 		return &inputError{end, err}
 	}
+	e.noteIgnored(end)
 	partition, size := e.to.keyless, len(r.Key)+len(r.Value)
 	if r.Key != nil {
 		partition = PartitionForKey(r.Key, e.to.partitions)
@@ -238,12 +241,12 @@ func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size i
 }
 
 // encodeFor is like encodeLines, for a target. It also returns the partitions to store the result in.
-func encodeFor(to Target, f format.Format, start, lines []byte) (*encodedLines, []Log, error) {
+func encodeFor(to Target, s *format.Syntax, start, lines []byte) (*encodedLines, []Log, error) {
 	partitions, keyless, err := to.Choose(len(lines))
 	if err != nil {
 		return nil, nil, err
 	}
-	e, err := encodeLines(f, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
+	e, err := encodeLines(s, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
 	if err != nil {
 		return nil, nil, fmt.Errorf("append to %s: %w", to.Name(), err)
 	}

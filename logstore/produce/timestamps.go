@@ -10,15 +10,6 @@ import (
 	"klogfs/logstore/config"
 )
 
-// oddTimestamp is the timestamp of a line that is probably a mistake. It can't be refused: a copy of records.jsonl must
-// have the timestamps of its source, whatever they are.
-type oddTimestamp struct {
-	end int // the position after the line in the input; 0 if there is no such line
-	ms  int64
-	// expired is set if the record is older than retention.ms.
-	expired bool
-}
-
 // expiry returns the time before which the timestamp of a new record lets retention delete it.
 func expiry(c *config.Topic, now int64) int64 {
 	if !c.Delete || c.RetentionMs < 0 {
@@ -27,23 +18,25 @@ func expiry(c *config.Topic, now int64) int64 {
 	return config.SubMs(now, c.RetentionMs)
 }
 
-// noteTimestamp keeps the first odd timestamp.
+// noteTimestamp keeps the first timestamp that is probably a mistake. It can't be refused: a copy of records.jsonl must
+// have the timestamps of its source, whatever they are.
 func (e *encodedLines) noteTimestamp(ms int64, end int) {
-	if e.odd.end > 0 || ms < 0 || e.to.Config.TimestampType != batch.CreateTime {
+	if e.warnings[oddTimestamp].end > 0 || ms < 0 || e.to.Config.TimestampType != batch.CreateTime {
 		return
 	}
 	if expired := ms < expiry(e.to.Config, e.to.Now); expired || timestamp.Mistake(ms) != "" {
-		e.odd = oddTimestamp{end, ms, expired}
+		message, detail := describeTimestamp(ms, expired)
+		e.warnings[oddTimestamp] = warning{end, message, detail}
 	}
 }
 
-// warning returns the arguments of Host.Warn.
-func (t oddTimestamp) warning() (message, detail string) {
-	detail = fmt.Sprintf("%d is %s", t.ms, timestamp.Date(t.ms))
-	if t.expired {
+// describeTimestamp returns the arguments of Host.Warn. expired is set if the record is older than retention.ms.
+func describeTimestamp(ms int64, expired bool) (message, detail string) {
+	detail = fmt.Sprintf("%d is %s", ms, timestamp.Date(ms))
+	if expired {
 		detail += ", so retention may delete the record at once"
 	}
-	if unit := timestamp.Mistake(t.ms); unit != "" {
+	if unit := timestamp.Mistake(ms); unit != "" {
 		return "the timestamp looks like " + unit + ", but is stored as milliseconds", detail + "; write milliseconds since 1970"
 	}
 	return "the timestamp is older than retention.ms", detail + "; raise retention.ms in the topic's config, or leave the timestamp out"

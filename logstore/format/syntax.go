@@ -1,0 +1,108 @@
+package format
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"klogfs/batch"
+	"klogfs/internal/base/usertext"
+)
+
+// A Syntax says how lines become records.
+type Syntax struct {
+	Format Format
+	// Separator ends the key in a line of the format Values or Decoded. The key is taken byte for byte, and a line without the
+	// separator has none.
+	Separator []byte
+	// EmptyIsNull makes an empty key or value null in these formats.
+	EmptyIsNull bool
+	// Headers are added to those of each record.
+	Headers []batch.RecordHeader
+	// Encoder is for the format Decoded, and for the field "decoded" of JSONL. Without one, that field is ignored.
+	Encoder Encoder
+}
+
+// IsPlain reports whether each line is only a value.
+func (s *Syntax) IsPlain() bool {
+	return s.Format == Values && len(s.Separator) == 0 && len(s.Headers) == 0 && !s.EmptyIsNull
+}
+
+// IsBlank is like that of the format. With a separator, an empty line is skipped too, as kcat does.
+func (s *Syntax) IsBlank(line []byte) bool {
+	return s.Format.IsBlank(line) || len(line) == 0 && len(s.Separator) > 0
+}
+
+// An Encoder encodes JSON with the schemas of one topic. Its methods append to buf, and make r refer to what they have
+// appended. They may change r.Headers. It is safe for concurrent use.
+type Encoder interface {
+	// EncodeValue sets the value to that of a line in the format Decoded.
+	EncodeValue(buf []byte, r *ProducerRecord, line []byte) ([]byte, error)
+	// EncodeMissing sets the key and the value to those in the field "decoded", unless r has them already.
+	EncodeMissing(buf []byte, r *ProducerRecord, decoded []byte, hasKey, hasValue bool) ([]byte, error)
+	// Disagrees returns "key" or "value" if r has that, and the field "decoded" is known to have another one.
+	Disagrees(r *ProducerRecord, decoded []byte, hasKey, hasValue bool) string
+}
+
+// ErrNoSchema is wrapped by the errors of an Encoder that say nothing about the line, because its schema is missing.
+var ErrNoSchema = errors.New("no schema")
+
+// ParseAs is like Parse, for any syntax.
+func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) {
+	if p.unescaped == nil {
+		p.unescaped = make([]byte, 0, 1<<10) // so that an empty key or value is a part of it, and not nil
+	}
+	p.line, p.pos, p.unescaped, p.headers, p.ignored = usertext.TrimLine(line), 0, p.unescaped[:0], p.headers[:0], ""
+	switch s.Format {
+	case Values:
+		r.Key, r.Value = s.cutKey(line)
+	case TSV:
+		err = p.parseTSV(r)
+	case Decoded:
+		err = p.parseDecoded(s, r)
+	default:
+		err = p.parseJSON(r, s.Encoder)
+	}
+	if len(s.Headers) > 0 {
+		p.headers = append(append(p.headers[:0], r.Headers...), s.Headers...)
+		r.Headers = p.headers
+	}
+	return err
+}
+
+// Ignored returns "key" or "value" if the last line has that twice, and its field "decoded" differs and was ignored.
+func (p *Parser) Ignored() string { return p.ignored }
+
+func (s *Syntax) cutKey(line []byte) (key, value []byte) {
+	key, value, ok := bytes.Cut(line, s.Separator)
+	if !ok || len(s.Separator) == 0 {
+		key, value = nil, line
+	}
+	if s.EmptyIsNull && len(key) == 0 {
+		key = nil
+	}
+	if s.EmptyIsNull && len(value) == 0 {
+		value = nil
+	}
+	return key, value
+}
+
+// parseDecoded parses a line of the format Decoded.
+func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
+	var value []byte
+	switch r.Key, value = s.cutKey(p.line); {
+	case value == nil:
+	case s.Encoder == nil:
+		err = fmt.Errorf("%w is known", ErrNoSchema)
+	default:
+		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, value)
+	}
+	return invalidLine(err)
+}
+
+func invalidLine(cause error) error {
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrInvalidLine, cause)
+}
