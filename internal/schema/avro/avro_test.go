@@ -73,9 +73,9 @@ const (
 )
 
 var (
-	list   = record("List", `"int"`, `["null","List"]`)
-	millis = typed("long", "timestamp-millis")
-	big    = "[" + typed("bytes", "big-decimal") + "]"
+	list       = record("List", `"int"`, `["null","List"]`)
+	millis     = typed("long", "timestamp-millis")
+	bigDecimal = "[" + typed("bytes", "big-decimal") + "]"
 )
 
 // The bytes of the order, and of most floats, decimals and times, were written by fastavro.
@@ -120,7 +120,7 @@ var decodeTests = []struct{ name, schema, hex, want string }{
 	{"decimals of 8 and 9 bytes", array(money), "04 108000000000000000 12008000000000000000 00", `["-92233720368547758.08","92233720368547758.08"]`},
 	{"fixed decimal", fixed(8, `,"logicalType":"decimal","precision":18,"scale":3`), "fffffffffffffa24", `"-1.500"`},
 	{"decimal without a scale", fixed(1, `,"logicalType":"decimal","precision":2`), "07", `"7"`},
-	{"big-decimal", array(big), "06 0008 04303906 0006 020c03 0006 020003 00", `["12.345","1200","0"]`},
+	{"big-decimal", array(bigDecimal), "06 0008 04303906 0006 020c03 0006 020003 00", `["12.345","1200","0"]`},
 	{"uuid as a string", typed("string", "uuid"), "0278", `"x"`},
 	{"uuid", fixed(16, `,"logicalType":"uuid"`), "00112233445566778899aabbccddeeff", `"00112233-4455-6677-8899-aabbccddeeff"`},
 	{"duration", fixed(12, `,"logicalType":"duration"`), "0e000000 03000000 b4ee3600", `"P1Y2M3DT1H0.052S"`},
@@ -161,7 +161,7 @@ var decodeTests = []struct{ name, schema, hex, want string }{
 	{"enum index", color, "04", "error: invalid enum index 2"},
 	{"union index", list, "02 01", "error: field b: invalid union index -1"},
 	{"empty union", `[]`, "00", "error: invalid union index 0"},
-	{"big-decimal without a scale", record("R", big), "00 04 020c", "error: field a: invalid big-decimal"},
+	{"big-decimal without a scale", record("R", bigDecimal), "00 04 020c", "error: field a: invalid big-decimal"},
 }
 
 // TestDecode checks the JSON of each type. Bytes after the value are an error, because the schema is probably the wrong one. A

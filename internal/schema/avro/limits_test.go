@@ -82,7 +82,7 @@ func TestHostilePayloads(t *testing.T) {
 		{"long name", record("R", `"null","name":"`+strings.Repeat("x", 1<<20)+`"`), nil, tooLong},
 		{"long escapes", `"string"`, append(long(15<<20), make([]byte, 15<<20)...), tooLong},
 		{"long decimal", money, make([]byte, 1<<20), "a decimal number has more than"},
-		{"huge scale", big, append([]byte{0, 14, 2, 1}, long(1<<30)...), "a decimal number has more than"},
+		{"huge scale", bigDecimal, append([]byte{0, 14, 2, 1}, long(1<<30)...), "a decimal number has more than"},
 		{"most elements", array(`"string"`), block(schema.MaxValues, 2, 'x'), ""},
 		{"more elements", array(`"int"`), block(schema.MaxValues+1, 0), tooMany},
 		{"most keys", mapOf(`"null"`), block(schema.MaxValues/2, 0), ""},

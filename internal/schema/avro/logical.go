@@ -33,6 +33,7 @@ type logical struct {
 	digits    int   // of the fraction of a second
 	utc       bool  // whether a timestamp has a zone
 	scale     int   // of a decimal
+	precision int   // the most digits of a decimal
 }
 
 // parseLogical returns the logical type of n. As the specification demands, it ignores one that is unknown or invalid.
@@ -61,7 +62,7 @@ func parseDecimal(n *node, object map[string]any) logical {
 	if !ok || !fits || precision < 1 || !hasScale && object["scale"] != nil || scale < 0 {
 		return logical{}
 	}
-	return logical{form: formDecimal, scale: scale}
+	return logical{form: formDecimal, scale: scale, precision: precision}
 }
 
 // writeBytes writes a value of the type bytes or fixed.

@@ -30,11 +30,14 @@ func qualify(space, name string) fullName {
 	return fullName{space, name}
 }
 
-// parser turns schemas into nodes. It ignores all that doesn't matter for reading, such as defaults and the spelling of
-// names.
+// parser turns schemas into nodes. It ignores all that doesn't matter for reading, such as the spelling of names, and it
+// doesn't check defaults.
 type parser struct {
 	named map[fullName]*node // the last definition of each name
 	types int
+	used  []*node // the types that the root uses, and the root
+	// forEncoder keeps the values of defaults, with all digits.
+	forEncoder bool
 }
 
 // parse returns the type that s defines, with all names resolved.
@@ -65,7 +68,7 @@ func (p *parser) resolve(n *node) (*node, error) {
 				queue[0].children[i] = child
 			}
 			if !seen[child] {
-				seen[child], queue = true, append(queue, child)
+				seen[child], queue, p.used = true, append(queue, child), append(p.used, child)
 			}
 		}
 	}
@@ -76,6 +79,14 @@ func (p *parser) parseText(text string) (*node, error) {
 	var v any
 	if err := json.Unmarshal([]byte(text), &v); err != nil {
 		return nil, fromLibrary("invalid JSON", err)
+	}
+	if p.forEncoder {
+		d := json.NewDecoder(strings.NewReader(text))
+		d.UseNumber()
+		v = nil
+		if err := d.Decode(&v); err != nil {
+			return nil, fromLibrary("invalid JSON", err)
+		}
 	}
 	return p.parseType(v, "")
 }
@@ -88,7 +99,7 @@ func (p *parser) parseType(v any, space string) (*node, error) {
 	switch v := v.(type) {
 	case string:
 		if k, ok := primitive(v); ok {
-			return &node{kind: k}, nil
+			return &node{kind: k, nullable: k == kindNull}, nil
 		}
 		return &node{kind: kindName, name: fullName{space, v}}, nil
 	case []any:
@@ -96,7 +107,11 @@ func (p *parser) parseType(v any, space string) (*node, error) {
 	case map[string]any:
 		n, err := p.parseObject(v, space)
 		if err == nil && n.logical.form == formNone {
-			n.logical = parseLogical(n, v)
+			if n.logical = parseLogical(n, v); n.logical.form != formNone {
+				n.debezium = nil
+			} else if n.debezium == nil {
+				n.debezium = parseDebezium(n, v)
+			}
 		}
 		return n, err
 	}
@@ -113,7 +128,7 @@ func (p *parser) parseUnion(branches []any, space string) (*node, error) {
 		if branch.kind == kindUnion {
 			return nil, errors.New("a union contains a union")
 		}
-		n.children = append(n.children, branch)
+		n.children, n.nullable = append(n.children, branch), n.nullable || branch.nullable
 	}
 	return n, nil
 }
@@ -132,80 +147,6 @@ func (p *parser) parseObject(object map[string]any, space string) (*node, error)
 	return p.parseType(object["type"], space)
 }
 
-func (p *parser) parseNamed(object map[string]any, space string) (*node, error) {
-	if s, ok := object["namespace"].(string); ok {
-		space = s
-	}
-	name, _ := object["name"].(string)
-	full, n := qualify(space, name), &node{}
-	if name == "" {
-		return nil, fmt.Errorf("a type %q has no name", object["type"])
-	} else if len(full.space) > maxNamespace {
-		return nil, fmt.Errorf("a namespace is longer than %d bytes", maxNamespace)
-	}
-	p.named[full] = n
-	switch object["type"] {
-	case "enum":
-		return n, p.parseEnum(n, name, object["symbols"])
-	case "fixed":
-		size, ok := integer(object["size"])
-		if n.kind, n.size = kindFixed, size; !ok || size < 0 {
-			return nil, fmt.Errorf("fixed %s has no valid size", quote(name))
-		}
-		return n, nil
-	}
-	return n, p.parseRecord(n, full, object["fields"])
-}
-
-func (p *parser) parseEnum(n *node, name string, v any) error {
-	n.kind = kindEnum
-	symbols, ok := v.([]any)
-	if !ok {
-		return fmt.Errorf("enum %s has no symbols", quote(name))
-	} else if p.types += len(symbols); p.types > maxTypes {
-		return errTooManyTypes
-	}
-	for _, v := range symbols {
-		symbol, ok := v.(string)
-		if !ok {
-			return fmt.Errorf("enum %s has a symbol that is not a string", quote(name))
-		}
-		n.addName("", symbol, "")
-	}
-	return nil
-}
-
-func (p *parser) parseRecord(n *node, record fullName, v any) error {
-	n.kind = kindRecord
-	fields, ok := v.([]any)
-	if !ok {
-		return fmt.Errorf("record %s has no fields", quote(record.name))
-	}
-	seen := map[string]bool{}
-	for _, v := range fields {
-		field, _ := v.(map[string]any)
-		name, ok := field["name"].(string)
-		if !ok {
-			return fmt.Errorf("record %s has a field without a name", quote(record.name))
-		} else if seen[name] {
-			return fmt.Errorf("record %s has two fields named %s", quote(record.name), quote(name))
-		}
-		child, err := p.parseType(field["type"], record.space)
-		if err != nil {
-			return inField(name, err)
-		}
-		seen[name], n.children = true, append(n.children, child)
-		n.addName(comma(len(n.names)), name, ":")
-	}
-	return nil
-}
-
-func (n *node) addName(before, name, after string) {
-	var w schema.Writer
-	w.String(name)
-	n.names, n.texts = append(n.names, name), append(n.texts, schema.NewLiteral(before+string(w.B)+after))
-}
-
 // integer returns the value of an attribute that is a 32-bit integer. Some programs write it as a string.
 func integer(v any) (int, bool) {
 	if s, ok := v.(string); ok {
@@ -213,5 +154,10 @@ func integer(v any) (int, bool) {
 		return int(n), err == nil
 	}
 	f, ok := v.(float64)
+	if number, isNumber := v.(json.Number); isNumber {
+		var err error
+		f, err = number.Float64()
+		ok = err == nil
+	}
 	return int(f), ok && f == math.Trunc(f) && math.Abs(f) <= math.MaxInt32
 }

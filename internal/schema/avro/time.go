@@ -2,6 +2,8 @@ package avro
 
 import "klogfs/internal/schema"
 
+const day = 24 * 60 * 60 // seconds
+
 var timeTypes = map[string]logical{
 	"date":                   {form: formDate, base: kindInt},
 	"time-millis":            {form: formTimeOfDay, base: kindInt, perSecond: 1e3, digits: 3},
@@ -16,9 +18,11 @@ var timeTypes = map[string]logical{
 
 // writeInt writes an int or a long. A date or time that is out of range stays a number.
 func writeInt(w *schema.Writer, n *node, v int64) {
-	const day = 24 * 60 * 60
-	written := false
-	switch l := &n.logical; {
+	l, written := &n.logical, false
+	if w.Debezium {
+		l = n.meaning()
+	}
+	switch {
 	case l.form == formDate:
 		written = w.Date(v * day)
 	case l.form == formTimeOfDay && v >= 0 && v < day*l.perSecond, l.form == formTimestamp:

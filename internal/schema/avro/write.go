@@ -18,6 +18,7 @@ type renderer struct {
 	data    []byte
 	at      int
 	entries []span // from measure
+	marks   []mark
 }
 
 // write writes the next value.
@@ -41,12 +42,17 @@ func (r *renderer) write(n *node) (err error) {
 	case kindEnum:
 		w.Literal(&n.texts[r.long()])
 	case kindRecord:
-		err = r.writeRecord(n)
+		if n.debezium == nil || !r.writeVariableScale() {
+			err = r.writeRecord(n)
+		}
 	case kindArray:
 		err = r.writeArray(n.children[0])
 	case kindMap:
 		err = r.writeMap(n.children[0])
 	case kindUnion:
+		if n.doubts != nil && w.Variant != nil {
+			return r.writeMarked(n)
+		}
 		return r.write(n.children[r.long()])
 	default:
 		w.Raw("null")

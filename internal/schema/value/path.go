@@ -10,7 +10,7 @@ import (
 
 // A PathError says where a value doesn't fit.
 type PathError struct {
-	// Path is as in jq, such as .items[2].price.
+	// Path is as in jq, such as .items[2].price. It is empty for the whole value.
 	Path string
 	Err  error
 }
@@ -18,7 +18,9 @@ type PathError struct {
 func (e *PathError) Error() string {
 	const most = 200
 	path := e.Path
-	if len(path) > most {
+	if path == "" {
+		return e.Err.Error()
+	} else if len(path) > most {
 		path = "…" + strings.ToValidUTF8(path[len(path)-most:], "")
 	}
 	return "field " + Whole(path) + ": " + e.Err.Error()
