@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/big"
 	"strconv"
-	"strings"
 )
 
 // maxDigits limits the digits of a number, and its exponent. Converting takes more than linear time.
@@ -98,19 +97,24 @@ func (v *Value) Float(bits int) (float64, error) {
 	if safe := bits*3/10 - 4; len(v.Text) <= safe && !bytes.ContainsAny(v.Text, "eE") { // 5 or 15 digits are always kept
 		return f, nil
 	}
-	given := significant(string(v.Text))
-	if given != significant(strconv.FormatFloat(f, 'e', -1, bits)) && given != significant(strconv.FormatFloat(f, 'e', min(len(given), maxDigits)-1, 64)) {
-		return 0, fmt.Errorf("%s would be rounded to %s in a floating-point number of %d bits", v, strconv.FormatFloat(f, 'g', -1, bits), bits)
+	var givenSpace, keptSpace [32]byte
+	given := significant(append(givenSpace[:0], v.Text...))
+	if bytes.Equal(given, significant(strconv.AppendFloat(keptSpace[:0], f, 'e', -1, bits))) ||
+		bytes.Equal(given, significant(strconv.AppendFloat(keptSpace[:0], f, 'e', min(len(given), maxDigits)-1, 64))) {
+		return f, nil
 	}
-	return f, nil
+	return 0, fmt.Errorf("%s would be rounded to %s in a floating-point number of %d bits", v, strconv.FormatFloat(f, 'g', -1, bits), bits)
 }
 
-// significant returns the digits of a number without the zeros at both ends.
-func significant(number string) string {
-	if i := strings.IndexAny(number, "eE"); i >= 0 {
+// significant returns the digits of a number without the zeros at both ends. It overwrites the number.
+func significant(number []byte) []byte {
+	if i := bytes.IndexAny(number, "eE"); i >= 0 {
 		number = number[:i]
 	}
-	return strings.Trim(strings.Replace(number, ".", "", 1), "-0")
+	if i := bytes.IndexByte(number, '.'); i >= 0 {
+		number = append(number[:i], number[i+1:]...)
+	}
+	return bytes.Trim(number, "-0")
 }
 
 // AppendTwosComplement appends an integer in big-endian two's complement, with as few bytes as Java's BigInteger does.

@@ -16,6 +16,8 @@ const (
 	maxValues = 1 << 20
 )
 
+const space = " \t\r\n"
+
 // A Parser reuses its memory, so a Value is valid until the next call.
 type Parser struct {
 	text    []byte
@@ -31,11 +33,13 @@ func (p *Parser) Parse(text []byte) (*Value, error) {
 	p.text, p.in = text, *bytes.NewBuffer(text) // the decoder doesn't copy a Buffer
 	p.open, p.closed, p.unescaped = p.open[:0], p.closed[:0], p.unescaped[:0]
 	p.decoder.Reset(&p.in)
-	if err := p.parse(nil); err != nil {
+	if len(bytes.TrimLeft(text, space)) == 0 {
+		return nil, errors.New("the line has no JSON value")
+	} else if err := p.parse(nil); err != nil {
 		return nil, explain(err)
 	}
-	if end := p.decoder.InputOffset(); len(bytes.TrimLeft(text[end:], " \t\r\n")) > 0 {
-		return nil, fmt.Errorf("byte %d: text after the JSON value; write one value per line", end+1)
+	if rest := bytes.TrimLeft(text[p.decoder.InputOffset():], space); len(rest) > 0 {
+		return nil, fmt.Errorf("byte %d: text after the JSON value; write one value per line", len(text)-len(rest)+1)
 	}
 	return &p.open[0], nil
 }

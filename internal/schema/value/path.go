@@ -17,13 +17,13 @@ type PathError struct {
 
 func (e *PathError) Error() string {
 	const most = 200
-	path := e.Path
-	if path == "" {
+	path := Whole(e.Path)
+	if e.Path == "" {
 		return e.Err.Error()
 	} else if len(path) > most {
 		path = "…" + strings.ToValidUTF8(path[len(path)-most:], "")
 	}
-	return "field " + Whole(path) + ": " + e.Err.Error()
+	return "field " + path + ": " + e.Err.Error()
 }
 
 func (e *PathError) Unwrap() error { return e.Err }
