@@ -57,7 +57,7 @@ type decoder struct {
 
 // Memory implements schema.Decoder.
 func (d *decoder) Memory() int64 {
-	const perType = 450 // more than the most that was measured
+	const perType = 400 // more than the most that was measured
 	return perType*int64(d.types) + int64(d.names)
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/value"
 )
 
 const orderSchema = `{"type":"record","name":"Order","namespace":"shop","fields":[
@@ -33,6 +34,29 @@ func BenchmarkDecode(b *testing.B) {
 			for b.Loop() {
 				w = schema.NewWriter(w.B[:0], p)
 				if err := d.Decode(&w, p); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+func BenchmarkEncode(b *testing.B) {
+	for _, test := range []struct{ name, schema string }{
+		{"order", orderSchema},
+		{"order among events", union(record("Opened", `"string"`), record("Closed", `"string"`), orderSchema)},
+	} {
+		b.Run(test.name, func(b *testing.B) {
+			e, text := newCodec(b, test.schema).encoder, []byte(orderJSON)
+			var p value.Parser
+			var out []byte
+			b.ReportAllocs()
+			for b.Loop() {
+				v, err := p.Parse(text)
+				if err != nil {
+					b.Fatal(err)
+				}
+				if out, err = e.Encode(out[:0], v, schema.Variant{}); err != nil {
 					b.Fatal(err)
 				}
 			}

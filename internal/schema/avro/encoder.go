@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,10 +23,11 @@ func CompileEncoder(s *schema.Schema) (_ schema.Encoder, err error) {
 	if err != nil {
 		return nil, err
 	}
-	const perType, perDefaultByte = 200, 40 // an index; a default as maps and slices
-	e := &encoder{root: root, decoder: d, memory: d.Memory() + perType*int64(p.types) + perDefaultByte*int64(s.Size())}
+	const perType = 150 // for the indexes
+	e := &encoder{root: root, decoder: d, memory: d.Memory() + perType*int64(p.types)}
 	for _, n := range p.used {
 		e.hasDebezium = e.hasDebezium || n.debezium != nil
+		e.memory += memoryOf(n.defaults)
 		if n.kind == kindUnion {
 			n.names = branchNames(n)
 			n.index = indexBranches(n, n.names)
@@ -37,6 +39,27 @@ func CompileEncoder(s *schema.Schema) (_ schema.Encoder, err error) {
 		}
 	}
 	return e, nil
+}
+
+// memoryOf returns about how many bytes parsed JSON takes.
+func memoryOf(v any) (size int64) {
+	const perValue, perMap = 40, 350
+	switch v := v.(type) {
+	case string:
+		size = int64(len(v))
+	case json.Number:
+		size = int64(len(v))
+	case []any:
+		for _, element := range v {
+			size += memoryOf(element)
+		}
+	case map[string]any:
+		size = perMap
+		for name, member := range v {
+			size += perValue + int64(len(name)) + memoryOf(member)
+		}
+	}
+	return perValue + size
 }
 
 type encoder struct {
