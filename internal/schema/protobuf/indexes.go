@@ -1,8 +1,10 @@
 package protobuf
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -14,6 +16,9 @@ import (
 // Serializers disagree about the indexes of nested messages. Java's count those in the schema's text, and Python's also
 // the entry of each map field. The second count is used if only its message fits.
 func (r *renderer) readPayload(payload schema.Payload) (*plan, message, error) {
+	if v := r.w.Variant; v != nil && v.Message != "" {
+		return r.readNamed(v.Message, payload.Data)
+	}
 	var m message
 	p, data, err := r.choose(payload, func(p *plan) []*plan { return p.written })
 	if err == nil {
@@ -32,6 +37,17 @@ func (r *renderer) readPayload(payload schema.Payload) (*plan, message, error) {
 		return other, otherMessage, nil
 	}
 	r.reader = first
+	return p, m, err
+}
+
+// readNamed reads data as the message with a name. A short name means the top-level message if nested ones have it too,
+// because a record can't be asked for a better name.
+func (r *renderer) readNamed(name string, data []byte) (*plan, message, error) {
+	p, err := r.findOwn(name, true)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := r.readAnew(p, data)
 	return p, m, err
 }
 
@@ -78,4 +94,32 @@ func (d *decoder) cutIndexes(b []byte, counted func(*plan) []*plan) (*plan, []by
 		choices = counted(p)
 	}
 	return p, b, nil
+}
+
+// setIndexes gives messages, and those within them, the indexes that Java's serializer writes. path leads to their parent.
+func setIndexes(plans []*plan, path []byte, depth int) {
+	for i, p := range plans {
+		own := binary.AppendVarint(slices.Clip(path), int64(i))
+		if p.indexes = append(binary.AppendVarint(nil, int64(depth+1)), own...); depth == 0 && i == 0 {
+			p.indexes = []byte{0}
+		}
+		setIndexes(p.written, own, depth+1)
+	}
+}
+
+// IndexesSize returns the length of the message indexes at the start of a result of Encode. It returns 0 for bytes that
+// don't begin with indexes.
+func IndexesSize(encoded []byte) int {
+	count, size := binary.Varint(encoded)
+	if size <= 0 || count < 0 {
+		return 0
+	}
+	for range count {
+		_, n := binary.Varint(encoded[size:])
+		if n <= 0 {
+			return 0
+		}
+		size += n
+	}
+	return size
 }

@@ -39,6 +39,7 @@ type loader struct {
 	exports map[string]map[string]bool
 	files   protoregistry.Files
 	loaded  []protoreflect.FileDescriptor // each after its imports
+	notes   *notes                        // nil unless the schema is for an encoder
 }
 
 func newLoader(references []schema.Reference) *loader {
@@ -97,6 +98,9 @@ func (l *loader) link(path string, file *descriptorpb.FileDescriptorProto) error
 	l.exports[path] = exports
 	// Package protodesc would take exponential time to follow public imports.
 	file.Name, file.Dependency, file.PublicDependency = &path, slices.Sorted(maps.Keys(visible)), nil
+	if l.notes != nil {
+		l.notes.add(protoreflect.FullName(file.GetPackage()), file.MessageType, file.EnumType, file.Extension)
+	}
 	simplifyFile(file)
 	if err := (names{l.symbols, path, visible}).resolveFile(file); err != nil {
 		if missing != "" {

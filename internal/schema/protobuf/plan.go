@@ -12,25 +12,28 @@ import (
 	"klogfs/internal/schema"
 )
 
-// A decoder has the plans of a schema's messages. It doesn't change after newDecoder.
+// A decoder has the plans of a schema's messages. It doesn't change after it is compiled.
 type decoder struct {
-	tokens     int     // of the schema and its references
-	hasEntries bool    // whether some messages aren't in their text
-	top        []*plan // of the schema's own file
-	plans      map[protoreflect.FullName]*plan
-	enums      map[protoreflect.FullName]enum
+	tokens      int     // of the schema and its references
+	hasEntries  bool    // whether some messages aren't in their text
+	top         []*plan // of the schema's own file
+	plans       map[protoreflect.FullName]*plan
+	enums       map[protoreflect.FullName]enum
+	own         []*plan            // the messages that a payload can be, each before those within it
+	byShortName map[string][]*plan // of own
 }
 
 // A plan has what is known about a message type before a payload is read.
 type plan struct {
-	desc     protoreflect.MessageDescriptor
-	nested   []*plan
-	written  []*plan  // those of nested that are in the schema's text
-	fields   []*field // in the order of the output
-	always   []*field // those without presence
-	numbered []*field // sorted by number
-	isEntry  bool     // of a map
-	special  special  // nil for an ordinary message
+	desc       protoreflect.MessageDescriptor
+	nested     []*plan
+	written    []*plan  // those of nested that are in the schema's text
+	fields     []*field // in the order of the output
+	always     []*field // those without presence
+	numbered   []*field // sorted by number
+	isEntry    bool     // of a map
+	special    special  // nil for an ordinary message
+	*planRules          // nil unless an encoder has the plan
 }
 
 // A field is a field or an extension in a plan.
@@ -39,19 +42,22 @@ type field struct {
 	number protowire.Number
 	rank   int32 // its index in plan.fields
 	// slot is its rank, or that of the first member of its oneof. The members of a oneof are declared together.
-	slot     int32
-	key      schema.Literal // `"name":`
-	kind     protoreflect.Kind
-	wire     protowire.Type // unless it is packed
-	repeated bool
-	isMap    bool
-	presence bool
-	onlyUTF8 bool   // other strings are an error
-	rivals   int    // how many members its oneof has
-	unset    uint64 // the bits of its default value
-	message  *plan  // of its type, which is the entry for a map
-	enum     enum
+	slot        int32
+	key         schema.Literal // `"name":`
+	kind        protoreflect.Kind
+	wire        protowire.Type // unless it is packed
+	repeated    bool
+	isMap       bool
+	presence    bool
+	onlyUTF8    bool   // other strings are an error
+	rivals      int    // how many members its oneof has
+	unset       uint64 // the bits of its default value
+	message     *plan  // of its type, which is the entry for a map
+	enum        enum
+	*fieldRules // nil unless an encoder has the field
 }
+
+func (p *plan) name() string { return string(p.desc.FullName()) }
 
 // find returns the field with a number, or nil.
 func (p *plan) find(number protowire.Number) *field {

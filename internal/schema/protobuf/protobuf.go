@@ -1,11 +1,12 @@
-// Package protobuf decodes Protobuf messages, as Confluent's serializers write them, to JSON.
+// Package protobuf decodes Protobuf messages, as Confluent's serializers write them, to JSON, and encodes that JSON again.
 //
 // Fields have the names and the order that they have in the schema. A field without presence is always shown, and a field
 // with presence only if it is set. Extensions follow as "[full.name]", and then the fields that the schema doesn't have,
 // in base64 as "@unknown". Times, decimal numbers and other well-known types are shown as people write them.
 //
 // The protobuf module links the schema, which becomes a plan for each message type. A payload is decoded in two steps, without
-// the module's messages: a reader checks it and lists its values, and a renderer writes them.
+// the module's messages: a reader checks it and lists its values, and a renderer writes them. A builder encodes JSON
+// with the same plans.
 package protobuf
 
 import (
@@ -18,10 +19,17 @@ import (
 
 // Compile returns a decoder for the messages of a schema. The schema and each reference is either the text of a .proto
 // file, or a FileDescriptorProto in base64.
-func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
+func Compile(s *schema.Schema) (schema.Decoder, error) {
+	d, err := newLoader(s.References).compile(s.Text)
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (l *loader) compile(text string) (_ *decoder, err error) {
 	defer finish(&err)
-	l := newLoader(s.References)
-	if err := l.load(rootPath, s.Text); err != nil {
+	if err := l.load(rootPath, text); err != nil {
 		return nil, err
 	}
 	d := newDecoder(l.loaded...)
@@ -32,6 +40,7 @@ func Compile(s *schema.Schema) (_ schema.Decoder, err error) {
 	for _, p := range d.plans {
 		p.written = slices.DeleteFunc(slices.Clone(p.nested), func(n *plan) bool { return l.unwritten[n.desc.FullName()] })
 	}
+	d.listOwn(d.top)
 	return d, nil
 }
 
@@ -41,7 +50,8 @@ func (d *decoder) Memory() int64 {
 	return fixed + perToken*int64(d.tokens)
 }
 
-// Decode implements schema.Decoder.
+// Decode implements schema.Decoder. If w.Variant names a message, the payload is that message, and has no indexes. So a
+// caller that reuses a Variant must clear it.
 func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	defer finish(&err)
 	r := renderers.Get().(*renderer)
@@ -50,6 +60,9 @@ func (d *decoder) Decode(w *schema.Writer, p schema.Payload) (err error) {
 	top, m, err := r.readPayload(p)
 	if err != nil {
 		return err
+	}
+	if w.Variant != nil {
+		w.Variant.Message = top.name()
 	}
 	if err := r.message(top, m); err != nil {
 		return err

@@ -265,16 +265,17 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
+const orders = proto3 + `import "google/protobuf/timestamp.proto";
+	message Order { string id = 1; int64 customer_id = 2; google.protobuf.Timestamp created_at = 3; Status status = 4;
+		repeated Item items = 5; double total = 6; string currency = 7; bool gift = 8; }
+	message Item { string sku = 1; int32 quantity = 2; double price = 3; }
+	enum Status { NEW = 0; PAID = 1; }`
+
 func BenchmarkDecode(b *testing.B) {
-	const text = proto3 + `import "google/protobuf/timestamp.proto";
-		message Order { string id = 1; int64 customer_id = 2; google.protobuf.Timestamp created_at = 3; Status status = 4;
-			repeated Item items = 5; double total = 6; string currency = 7; bool gift = 8; }
-		message Item { string sku = 1; int32 quantity = 2; double price = 3; }
-		enum Status { NEW = 0; PAID = 1; }`
-	_, encode := compileStrictly(b, text)
+	_, encode := compileStrictly(b, orders)
 	p := first(encode(`id:"order-1234567" customer_id:987654 created_at{seconds:1797516000 nanos:123000000} status:PAID
 		items{sku:"A-100" quantity:2 price:9.99} items{sku:"B-200" quantity:1 price:24.5} total:44.48 currency:"EUR"`))
-	d, err := Compile(newSchema(text))
+	d, err := Compile(newSchema(orders))
 	if err != nil {
 		b.Fatal(err)
 	}

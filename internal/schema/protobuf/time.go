@@ -43,16 +43,20 @@ func date(r *renderer, p *plan, m message) (bool, error) {
 	return t.Day() == int(day) && r.w.Date(t.Unix()), nil
 }
 
-// timeOfDay allows 24:00:00 and leap seconds, as the type does.
 func timeOfDay(r *renderer, p *plan, m message) (bool, error) {
 	hours, minutes, seconds, nanos := p.int(m, 1), p.int(m, 2), p.int(m, 3), p.int(m, 4)
-	if !within(hours, 0, 24) || !within(minutes, 0, 59) || !within(seconds, 0, 60) || !within(nanos, 0, 1e9-1) ||
-		hours == 24 && minutes+seconds+nanos > 0 {
+	if !isTimeOfDay(hours, minutes, seconds, nanos) {
 		return false, nil
 	}
 	r.w.B = fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds)
 	r.endTime(nanos, `"`)
 	return true, nil
+}
+
+// isTimeOfDay allows 24:00:00 and leap seconds, as the type does.
+func isTimeOfDay(hours, minutes, seconds, nanos int64) bool {
+	return within(hours, 0, 24) && within(minutes, 0, 59) && within(seconds, 0, 60) && within(nanos, 0, 1e9-1) &&
+		(hours < 24 || minutes+seconds+nanos == 0)
 }
 
 func within(v, least, most int64) bool { return least <= v && v <= most }
