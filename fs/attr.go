@@ -78,6 +78,8 @@ const (
 	kindSchema
 	kindErrors
 	kindTopicRequest
+	kindWriteDecoded
+	kindTopicWriteDecoded
 )
 
 // inode returns the identity of a node: the inode number that stat shows, and a generation. The
@@ -85,6 +87,9 @@ const (
 func inode(mode uint32, partition uint32, k kind, n int64) gofs.StableAttr {
 	const numberBits, kindBits = 40, 6
 	const partitionBits = 63 - numberBits - kindBits
+	if k > kindTopicRequest { // no bits are left for the later kinds, which have no numbers of their own
+		k, n = kindTopicRequest, int64(k)
+	}
 	u := uint64(n)
 	ino := uint64(partition)<<(numberBits+kindBits)&(1<<63-1) | uint64(k)<<numberBits | u&(1<<numberBits-1)
 	gen := u>>numberBits<<16 | uint64(partition)>>partitionBits

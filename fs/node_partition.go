@@ -76,6 +76,7 @@ var partitionEntries = []struct {
 	{"write", syscall.S_IFREG, kindWrite},
 	{"write.tsv", syscall.S_IFREG, kindWriteTSV},
 	{"write.jsonl", syscall.S_IFREG, kindWriteJSONL},
+	{"write.decoded.jsonl", syscall.S_IFREG, kindWriteDecoded},
 	{"write.blob", syscall.S_IFREG, kindWriteBlob},
 	{"write.batch", syscall.S_IFREG, kindWriteBatch},
 	{nameValues, syscall.S_IFREG, kindValues},
@@ -179,8 +180,8 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 
 func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	switch k {
-	case kindWrite, kindWriteTSV, kindWriteJSONL, kindWriteBlob:
-		return n.enterWriter(ctx, n.p, newWriter(k, n.p), id, out), 0
+	case kindWrite, kindWriteTSV, kindWriteJSONL, kindWriteDecoded, kindWriteBlob:
+		return n.enterWriter(ctx, n.p, n.m.newWriter(k, n.p, n.p, schema.ID{}), id, out), 0
 	case kindWriteBatch:
 		return n.enterWriter(ctx, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
 	case kindOffsets:

@@ -10,6 +10,7 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/schema"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 )
@@ -95,6 +96,7 @@ var topicWriters = []struct {
 	{"write", kindTopicWrite, kindWrite},
 	{"write.tsv", kindTopicWriteTSV, kindWriteTSV},
 	{"write.jsonl", kindTopicWriteJSONL, kindWriteJSONL},
+	{"write.decoded.jsonl", kindTopicWriteDecoded, kindWriteDecoded},
 	{"write.blob", kindTopicWriteBlob, kindWriteBlob},
 }
 
@@ -144,7 +146,7 @@ func (n *topicNode) enterWriter(ctx context.Context, k, like kind, out *fuse.Ent
 			return nil, errno
 		}
 	}
-	return n.node.enterWriter(ctx, t, newWriter(like, t), n.fileID(k), out), 0
+	return n.node.enterWriter(ctx, t, n.m.newWriter(like, t, n.first, schema.ID{}), n.fileID(k), out), 0
 }
 
 func idTopicPartition(p Partition) gofs.StableAttr {

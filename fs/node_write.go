@@ -10,18 +10,30 @@ import (
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
 
-// newWriter returns a function that makes the Writer behind each open file of a kind.
-func newWriter(k kind, to Target) func() Writer {
+// newWriter returns a function that makes the Writer behind each open file of a kind. It encodes with the schemas of a
+// partition, and values with an ID unless that is zero.
+func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() Writer {
+	encoding := func(f logstore.Format) Writer {
+		w := to.NewLineWriter(f)
+		lines, isLines := w.(*produce.LineWriter)
+		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
+			lines.SetEncoder(schemas.EncoderFor(p.TopicPartition(), id))
+		}
+		return w
+	}
 	switch k {
 	case kindWriteBlob:
 		return func() Writer { return to.NewValueWriter(nil) }
 	case kindWriteJSONL:
-		return func() Writer { return to.NewLineWriter(logstore.FormatJSONL) }
+		return func() Writer { return encoding(logstore.FormatJSONL) }
+	case kindWriteDecoded:
+		return func() Writer { return encoding(logstore.FormatDecoded) }
 	case kindWriteTSV:
 		return func() Writer { return to.NewLineWriter(logstore.FormatTSV) }
 	default:

@@ -10,6 +10,7 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 
+	"klogfs/internal/schema"
 	"klogfs/internal/test/fixture"
 )
 
@@ -32,7 +33,7 @@ func TestWritersShareSyncs(t *testing.T) {
 	p := &fakePartition{}
 	const writers = 3
 	disk := &slowDisk{p, make(chan struct{}, writers), make(chan struct{})}
-	n := &writeNode{node: node{m: &Mount{log: slog.New(slog.DiscardHandler)}}, to: disk, open: newWriter(kindWrite, disk), id: gofs.StableAttr{Ino: 2}}
+	n := &writeNode{node: node{m: &Mount{log: slog.New(slog.DiscardHandler)}}, to: disk, open: new(Mount).newWriter(kindWrite, disk, p, schema.ID{}), id: gofs.StableAttr{Ino: 2}}
 	h := n.handle(context.Background(), syscall.O_WRONLY|syscall.O_DSYNC)
 	errnos := make(chan syscall.Errno, writers)
 	for range writers {

@@ -38,14 +38,15 @@ func Tree() []Part {
 			file("<p>/time/<t>", "A link to the first record at or after a time: `2026-12-17T14:00`, `14:00`, `-15m`, or what `date -Is` prints."),
 			file("<p>/offset/<a>..<b> <p>/time/<t1>..<t2>",
 				"The records from the first offset or time up to, but not including, the second. You can leave out either end, and add `.jsonl`, `.tsv` or `.decoded.jsonl`."),
-			file("<p>/schema/<id>", "The schema with an ID or a GUID, and its references, as JSON. `ls` does not show these files."),
+			file("<p>/schema/<id> <p>/schema/<subject>.latest", "A schema with its references, or a subject's latest ID, as JSON. `ls` does not show these files."),
 		}},
 		{"Writing", []File{
 			file("<p>/write", "Produce: each line becomes the value of a record."),
 			file("<p>/write.jsonl <p>/write.tsv", "Produce records with keys, headers and times, in the formats of `records.jsonl` and `records.tsv`."),
+			file("<p>/write.decoded.jsonl <p>/schema/<id>.write.jsonl", "Encode lines of `decoded.jsonl` with the topic's latest schema, or another one."),
 			file("<p>/write.blob", "Produce a whole file as one value: `cp photo.jpg orders-0/write.blob`."),
 			logDirFile("<p>/write.batch", "Produce whole record batches, as a producer sends them or a segment contains them."),
-			file("topics/<topic>/write topics/<topic>/write.jsonl topics/<topic>/write.tsv topics/<topic>/write.blob",
+			file("topics/<topic>/write topics/<topic>/write.jsonl topics/<topic>/write.tsv topics/<topic>/write.decoded.jsonl topics/<topic>/write.blob",
 				"Produce to the partition that the key selects, as Kafka's own producers do."),
 		}},
 		{"Topics, keys and consumer groups", []File{

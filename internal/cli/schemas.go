@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -18,18 +19,23 @@ import (
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/client"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/schema/serde"
 	"klogfs/logstore"
 )
 
 // schemaPatience is how long a read of a mount waits for a source of schemas.
 const schemaPatience = 10 * time.Second
 
-// schemaFlags returns the flags that say where schemas are.
+// schemaFlags returns the flags that say where schemas are, and what else to decode.
 func schemaFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas for Avro, Protobuf and JSON Schema from the topic `NAME`, which is the registry's kafkastore.topic"},
 		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`, such as https://user:password@host:8081"},
 		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the settings for the schema registry from `FILE`, such as schema.registry.url, basic.auth.user.info and schema.registry.ssl.*"},
+		&cli.StringSliceFlag{
+			Name:  "decode",
+			Usage: "also decode `[TOPIC=]KIND[,KIND...]`, in all topics or in those that match TOPIC; may be repeated. The kinds are " + strings.Join(serde.Names(), " "),
+		},
 	}
 }
 
@@ -48,12 +54,20 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 	if err := logstore.ValidateTopic(opts.Topic); err != nil {
 		return nil, usage("--schemas-topic: %v", err)
 	}
+	for _, rule := range c.StringSlice("decode") {
+		if err := opts.Serdes.Add(rule); err != nil {
+			return nil, usage("--decode: %v", err)
+		}
+	}
 	server, err := registryClient(c, opts.Log)
 	if err != nil {
 		return nil, err
 	}
 	if server != nil {
 		opts.Finders = []registry.Finder{askServer(server)}
+		opts.Latest = func(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error) {
+			return server.Latest(ctx, subject, tp.Topic)
+		}
 	}
 	return registry.New(opts), nil
 }

@@ -23,6 +23,7 @@ type Variant struct {
 type Branch struct {
 	// Path is a result of value.Whole.
 	Path string
-	// Name is the full name of a named type, or else that of the type, such as long or map.
+	// Name is the full name of a named type, or else that of the type, such as long or map. If a union has a
+	// type twice, the second is long#2.
 	Name string
 }

@@ -14,20 +14,27 @@ import (
 type ID struct {
 	Number int32
 	GUID   [16]byte
+	// Global is set if Number is one of Apicurio's global IDs, which count versions and not schemas.
+	Global bool
 }
+
+const globalPrefix = "global-"
 
 // String returns the number, or the GUID in the usual form of a UUID.
 func (id ID) String() string {
 	if g := id.GUID; id.Number == 0 {
 		return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+	} else if id.Global {
+		return globalPrefix + strconv.Itoa(int(id.Number))
 	}
 	return strconv.Itoa(int(id.Number))
 }
 
 // ParseID parses what String returns.
 func ParseID(s string) (id ID, ok bool) {
-	if n, err := strconv.ParseInt(s, 10, 32); err == nil && n > 0 {
-		id.Number = int32(n)
+	number, global := strings.CutPrefix(s, globalPrefix)
+	if n, err := strconv.ParseInt(number, 10, 32); err == nil && n > 0 {
+		id.Number, id.Global = int32(n), global
 	} else if guid, err := hex.DecodeString(strings.ReplaceAll(s, "-", "")); err == nil {
 		copy(id.GUID[:], guid)
 	}
@@ -46,6 +53,14 @@ const (
 	magicGUID   = 1
 )
 
+// AppendWire appends the ID in Confluent's wire format.
+func (id ID) AppendWire(dst []byte) []byte {
+	if id.Number == 0 {
+		return append(append(dst, magicGUID), id.GUID[:]...)
+	}
+	return binary.BigEndian.AppendUint32(append(dst, magicNumber), uint32(id.Number))
+}
+
 // WireID is an ID as a record has it, with its first byte. Unlike an ID, it is passed in registers, which matters for each record.
 type WireID []byte
 
@@ -60,7 +75,7 @@ func (w WireID) Parse() ID {
 // Is reports whether Parse would return an ID.
 func (w WireID) Is(id *ID) bool {
 	if w[0] == magicNumber {
-		return id.Number == int32(binary.BigEndian.Uint32(w[1:]))
+		return id.Number == int32(binary.BigEndian.Uint32(w[1:])) && !id.Global
 	}
 	return id.GUID == [16]byte(w[1:])
 }
@@ -88,14 +103,22 @@ type Payload struct {
 // Split returns the ID of a record's key or value, or nil, and sets p to its payload. header is the name of the header that may
 // have the ID. As for Confluent's deserializers, the last such header counts, and overrides an ID in the data.
 func Split(r *batch.Record, data []byte, header string, p *Payload) WireID {
-	if data == nil {
-		return nil
-	}
 	var inHeader []byte
 	for name, value := range r.Headers() {
 		if string(name) == header {
 			inHeader = value
 		}
+	}
+	if isMirrorMakers(r) {
+		return nil
+	}
+	return SplitWith(data, inHeader, p)
+}
+
+// SplitWith is like Split, given the value of that header.
+func SplitWith(data, inHeader []byte, p *Payload) WireID {
+	if data == nil {
+		return nil
 	}
 	if n := idSize(inHeader); n > 0 {
 		p.Data, p.Header = data, inHeader[n:]
@@ -111,7 +134,7 @@ func Split(r *batch.Record, data []byte, header string, p *Payload) WireID {
 // HasID reports whether Split finds an ID for the key or the value of a record. It is fast for records that have none.
 func HasID(r *batch.Record) bool {
 	if idSize(r.Value) > 0 || idSize(r.Key) > 0 {
-		return true
+		return !isMirrorMakers(r)
 	}
 	for name := range r.Headers() {
 		if string(name) == KeyHeader || string(name) == ValueHeader {

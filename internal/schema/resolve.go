@@ -10,6 +10,8 @@ type Registered[K comparable] struct {
 	Type  Type // "" means Avro
 	Text  string
 	Links []Link[K]
+	// Encrypted is as in Schema.
+	Encrypted bool
 }
 
 // A Link is a reference whose schema must still be found.
@@ -20,7 +22,7 @@ type Link[K comparable] struct {
 
 // Resolve returns the schema with all of its references. It calls find for each of them.
 func (r Registered[K]) Resolve(find func(K) (Registered[K], error)) (*Schema, error) {
-	s := &Schema{Type: cmp.Or(r.Type, Avro), Text: r.Text}
+	s := &Schema{Type: cmp.Or(r.Type, Avro), Text: r.Text, Encrypted: r.Encrypted}
 	size, seen := len(r.Text), map[string]bool{} // by name, because a name can have only one meaning in a schema
 	var add func([]Link[K]) error
 	add = func(links []Link[K]) error {
@@ -41,6 +43,7 @@ func (r Registered[K]) Resolve(find func(K) (Registered[K], error)) (*Schema, er
 			if err := add(found.Links); err != nil || size > MaxSize {
 				return err
 			}
+			s.Encrypted = s.Encrypted || found.Encrypted
 			s.References = append(s.References, Reference{link.Name, found.Text})
 		}
 		return nil

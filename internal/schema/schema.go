@@ -1,6 +1,6 @@
 // Package schema defines schemas as a schema registry keeps them, and the IDs by which records refer to them.
 //
-// The packages below it decode Avro and Protobuf, and find schemas in a topic or over HTTP. Package registry joins
+// The packages below it decode and encode Avro and Protobuf, and find schemas in a topic or over HTTP. Package registry joins
 // them.
 package schema
 
@@ -28,6 +28,9 @@ type Schema struct {
 	Text string `json:"schema"`
 	// References has each schema that this one refers to, directly or not. Each comes after those that it refers to.
 	References []Reference `json:"references,omitempty"`
+
+	// Encrypted is set if a rule of the registry demands that serializers encrypt some fields, or the payload.
+	Encrypted bool `json:"encrypted,omitempty"`
 
 	// The other fields depend on the topic for which the schema was looked up.
 
@@ -69,7 +72,8 @@ func (s *Schema) Size() int {
 
 // Equal reports whether two schemas are the same.
 func (s *Schema) Equal(other *Schema) bool {
-	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References) && s.Foreign == other.Foreign
+	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References) &&
+		s.Foreign == other.Foreign && s.Encrypted == other.Encrypted
 }
 
 // Sum returns a checksum of the schema.
@@ -77,6 +81,9 @@ func (s *Schema) Sum() [sha256.Size]byte {
 	text := fmt.Appendf(nil, "{%q %q %q}", s.Type, s.Text, s.References) // the files of caches have this sum
 	if s.Foreign {
 		text = append(text, "foreign"...)
+	}
+	if s.Encrypted {
+		text = append(text, "encrypted"...)
 	}
 	return sha256.Sum256(text)
 }

@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -36,4 +38,34 @@ func (v Version) QualifiedSubject() string {
 // NotFound returns an error that wraps ErrNotFound and names the version.
 func (v Version) NotFound() error {
 	return fmt.Errorf("version %d of subject %.100q %w", v.Number, v.QualifiedSubject(), ErrNotFound)
+}
+
+// LatestSuffix ends the name of a file in Dir that has the Lookup of a subject.
+const LatestSuffix = ".latest"
+
+// A Lookup is the result of looking for the latest version of a subject.
+type Lookup struct {
+	// ID is 0 if the registry has no such subject. Then Candidates has some that may be meant.
+	ID         int32    `json:"id,omitzero"`
+	Candidates []string `json:"candidates,omitzero"`
+	// Error is only used in a file, if the registry couldn't be asked.
+	Error string `json:"error,omitzero"`
+}
+
+// Missing returns the result for a subject of a topic that is not among some others. Subjects that are named after a
+// record can't be found by the topic's name.
+func Missing(subject, topic string, others []string) Lookup {
+	const most = 10
+	keys := strings.HasSuffix(subject, "-key")
+	others = slices.DeleteFunc(others, func(other string) bool {
+		return OwnershipOf(NewVersion("", other, 0).Subject, topic, keys) == OtherField
+	})
+	distance := func(other string) Ownership {
+		if name, _, _ := strings.Cut(strings.ToLower(other), "-"); strings.Contains(strings.ToLower(subject), name) {
+			return min(OwnershipOf(other, topic, keys), SourceField) // orders-value for orders-dlq-value
+		}
+		return OwnershipOf(other, topic, keys)
+	}
+	slices.SortFunc(others, func(a, b string) int { return cmp.Or(cmp.Compare(distance(a), distance(b)), cmp.Compare(a, b)) })
+	return Lookup{Candidates: others[:min(len(others), most)]}
 }

@@ -160,6 +160,8 @@ type Keeper interface {
 // A SchemaFinder is a Source that finds the schemas of its records itself, as a mount does.
 type SchemaFinder interface {
 	FindSchema(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+	// FindSubject looks for the latest version of a subject.
+	FindSubject(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error)
 }
 
 // Errors that only a cluster causes.

@@ -16,14 +16,16 @@ type Decoding struct {
 	// Key and Value are empty if they have no schema ID, or can't be decoded.
 	Key, Value       []byte
 	keyErr, valueErr error
+	// These are the fields "keySchema" and "valueSchema", or empty.
+	keySchema, valueSchema []byte
 }
 
 var decodings = sync.Pool{New: func() any { return new(Decoding) }}
 
 // Release returns d to a pool. The caller must not use it afterwards.
 func (d *Decoding) Release() {
-	if cap(d.Key)+cap(d.Value) <= MaxUnsplit {
-		*d = Decoding{Key: d.Key[:0], Value: d.Value[:0]}
+	if cap(d.Key)+cap(d.Value)+cap(d.keySchema)+cap(d.valueSchema) <= MaxUnsplit {
+		*d = Decoding{Key: d.Key[:0], Value: d.Value[:0], keySchema: d.keySchema[:0], valueSchema: d.valueSchema[:0]}
 		decodings.Put(d)
 	}
 }
@@ -43,10 +45,15 @@ func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
 		return decodeInternal(f.Topic, r)
 	}
 	d := decodings.Get().(*Decoding)
-	if withKey {
-		d.Key, d.keyErr = f.Schemas.AppendKey(d.Key, r)
+	if s, ok := f.Schemas.(Describer); ok && withKey {
+		d.Key, d.keyErr = s.DescribeKey(d.Key, &d.keySchema, r)
+		d.Value, d.valueErr = s.DescribeValue(d.Value, &d.valueSchema, r)
+	} else {
+		if withKey {
+			d.Key, d.keyErr = f.Schemas.AppendKey(d.Key, r)
+		}
+		d.Value, d.valueErr = f.Schemas.AppendValue(d.Value, r)
 	}
-	d.Value, d.valueErr = f.Schemas.AppendValue(d.Value, r)
 	if len(d.Key)+len(d.Value) == 0 && d.keyErr == nil && d.valueErr == nil {
 		d.Release()
 		return nil

@@ -34,6 +34,14 @@ func (w *textWriter) writeDecoded(f *Formatter, r *batch.Record) {
 		w.b = append(w.b, `"error":`...)
 		w.jsonBytes([]byte(reason))
 	}
+	if len(d.keySchema) > 0 {
+		w.b = append(w.b, `,"keySchema":`...)
+		w.writeBytes(d.keySchema)
+	}
+	if len(d.valueSchema) > 0 {
+		w.b = append(w.b, `,"valueSchema":`...)
+		w.writeBytes(d.valueSchema)
+	}
 	w.writeByte('}')
 }
 
@@ -47,6 +55,12 @@ func decodedSize(d *Decoding, r *batch.Record) int {
 	}
 	if reason := d.reason(); reason != "" {
 		size += len(`"error":,`) + jsonSize([]byte(reason))
+	}
+	if len(d.keySchema) > 0 {
+		size += len(`"keySchema":,`) + len(d.keySchema)
+	}
+	if len(d.valueSchema) > 0 {
+		size += len(`"valueSchema":,`) + len(d.valueSchema)
 	}
 	return size
 }

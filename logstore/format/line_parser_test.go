@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -234,4 +235,52 @@ func BenchmarkParseLine(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestLinesOfOtherTools(t *testing.T) {
+	const want = `1750000000000 "k" "v" ["a"="b" "a"=null]`
+	for line, want := range map[string]string{
+		`{"topic":"o","partition":0,"offset":0,"tstype":"create","ts":1750000000000,"broker":1,"headers":["a","b","a",null],"key":"k","payload":"v"}`: want,
+		`{"ts":1750000000000,"headers":{"a":["b",null]},"key":"k","payload":"v"}`:                                                                     want,
+		`{"topic":"o","key":"k","value":"v","headers":[{"key":"a","value":"b"},{"key":"a"}],"timestamp":1750000000000,"partition":0,"offset":0}`:      want,
+		`{  "topic": "o",   "key": "k",   "timestamp": 5,   "partition": 0,   "offset": 0 }`:                                                          `5 "k" null []`,
+		`{"value":"","headers":{"a":"b"}}`:                                    `0 null "" ["a"="b"]`,
+		`{"topic":"o","partition":0,"offset":0,"timestamp":5,"key":"k"}`:      `missing field "value"`,
+		`{"topic":"o","value_size":3,"timestamp":5,"partition":0,"offset":0}`: "--meta-only",
+		`{"value":"v","payload":"v"}`:                                         "duplicate field",
+		`{"value":"v","headers":["a"]}`:                                       "expected a header",
+		`{"value":"v","headers":[{"name":"a"}]}`:                              "expected a header",
+	} {
+		if got := parseAs(&Syntax{Format: JSONL}, line); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}
+
+func TestSeparator(t *testing.T) {
+	s := Syntax{Separator: []byte("::"), Headers: []batch.RecordHeader{{Key: []byte("h")}}}
+	for line, want := range map[string][2]string{
+		"a\\t::b::c\r": {`"a\\t" "b::c\r"`, `"a\\t" "b::c\r"`}, "a:b": {`null "a:b"`, `null "a:b"`}, "::": {`"" ""`, `null null`},
+	} {
+		for i, want := range want {
+			s.EmptyIsNull = i == 1
+			if got := parseAs(&s, line); got != "0 "+want+` ["h"=null]` {
+				t.Errorf("%q, EmptyIsNull %t: got %s, want %s", line, s.EmptyIsNull, got, want)
+			}
+		}
+	}
+}
+
+// parseAs describes the record of a line, or returns its error.
+func parseAs(s *Syntax, line string) string {
+	var r ProducerRecord
+	if err := new(Parser).ParseAs(s, []byte(line), &r); err != nil {
+		return err.Error()
+	}
+	show := func(b []byte) []byte { return AppendJSONBytes(nil, b) }
+	var headers []string
+	for _, h := range r.Headers {
+		headers = append(headers, fmt.Sprintf("%s=%s", show(h.Key), show(h.Value)))
+	}
+	return fmt.Sprintf("%d %s %s %s", r.Timestamp, show(r.Key), show(r.Value), headers)
 }

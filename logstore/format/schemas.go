@@ -32,6 +32,13 @@ type Schemas interface {
 	Confirm(answers string) bool
 }
 
+// A Describer is Schemas that can also tell what an Encoder needs besides the JSON. Its methods are like AppendKey and
+// AppendValue. If they append to dst, they also append a JSON object to about.
+type Describer interface {
+	DescribeKey(dst []byte, about *[]byte, r *batch.Record) ([]byte, error)
+	DescribeValue(dst []byte, about *[]byte, r *batch.Record) ([]byte, error)
+}
+
 // Formatters has the formatters of one partition.
 type Formatters struct {
 	tp      layout.TopicPartition

@@ -5,6 +5,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 
@@ -28,7 +29,7 @@ type Catalog struct {
 	byID      map[schema.ID][]int
 	byVersion map[schema.Version][]int
 
-	// Only Add uses the other fields, so they can change without a new snapshot.
+	// No snapshot uses the other fields, so they can change without a new one.
 	definitions map[contextID]*definition
 	texts       map[string]string
 	live        liveVersions
@@ -75,7 +76,7 @@ func New() *Catalog {
 func (c *Catalog) Add(key, value []byte) error {
 	k, ok, err := parseKey(key)
 	if !ok {
-		return err
+		return cmp.Or(err, c.deleteSubject(key, value))
 	}
 	if len(value) == 0 {
 		c.mu.Lock()
@@ -175,7 +176,7 @@ func (c *Catalog) define(r *record) *definition {
 		c.texts[r.Text] = r.Text
 	}
 	d := &definition{id: r.ID, digest: r.digest}
-	d.Type, d.Text = r.Type, c.texts[r.Text]
+	d.Type, d.Text, d.Encrypted = r.Type, c.texts[r.Text], schema.Encrypts(r.RuleSet)
 	d.Links = make([]schema.Link[target], len(r.References))
 	for i, ref := range r.References {
 		v := schema.NewVersion(r.version.Context, ref.Subject, int(ref.Version))

@@ -1,6 +1,9 @@
 package catalog
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"slices"
 
 	"klogfs/internal/schema"
@@ -35,4 +38,50 @@ func (l liveVersions) latest(v schema.Version) int {
 		return numbers[len(numbers)-1]
 	}
 	return schema.Latest
+}
+
+// deleteSubject applies a record that deletes all versions of a subject up to one. It ignores other records.
+func (c *Catalog) deleteSubject(key, value []byte) error {
+	if len(value) == 0 || len(key)+len(value) > maxRecord || !bytes.Contains(key, []byte(`"DELETE_SUBJECT"`)) {
+		return nil
+	}
+	var k recordKey // the value adds the version
+	if err := cmp.Or(json.Unmarshal(key, &k), json.Unmarshal(value, &k)); err != nil || k.Type != "DELETE_SUBJECT" {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	subject := latestOf(k.version())
+	c.live[subject] = slices.DeleteFunc(c.live[subject], func(number int) bool { return number <= int(k.Version) })
+	return nil
+}
+
+// Latest looks for the latest version of a subject that isn't deleted now. If the default context lacks the subject, and
+// only one other has it, that one counts, as for Find.
+func (s Snapshot) Latest(subject, topic string) schema.Lookup {
+	c := s.catalog
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	idOf := func(v schema.Version) schema.Lookup {
+		v.Number = c.live.latest(v)
+		positions := c.byVersion[v]
+		return schema.Lookup{ID: c.entries[positions[len(positions)-1]].id}
+	}
+	if v := (schema.Version{Subject: subject, Number: schema.Latest}); len(c.live[v]) > 0 {
+		return idOf(v)
+	}
+	var others []string
+	var elsewhere []schema.Version
+	for v, numbers := range c.live {
+		if len(numbers) == 0 {
+			continue
+		}
+		if others = append(others, v.QualifiedSubject()); v.Subject == subject {
+			elsewhere = append(elsewhere, v)
+		}
+	}
+	if len(elsewhere) == 1 {
+		return idOf(elsewhere[0])
+	}
+	return schema.Missing(subject, topic, others)
 }

@@ -50,6 +50,7 @@ func (s Snapshot) Find(id schema.ID, topic string) (*schema.Schema, error) {
 	c := s.catalog
 	c.mu.RLock()
 	defer c.mu.RUnlock()
+	id.Global = false // a topic has only one kind of numbers
 	positions := s.visible(c.byID[id])
 	if len(positions) == 0 {
 		return nil, schema.ErrNotFound

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -62,11 +64,30 @@ func (s *server) byID(ctx context.Context, id schema.ID) (registered, error) {
 	if id.Number == 0 {
 		return s.byGUID(ctx, id.String())
 	}
-	found, err := request(ctx, s, func(ctx context.Context) (sr.Schema, error) { return s.api.SchemaByID(ctx, int(id.Number)) })
+	if id.Global && compatiblePath().MatchString(s.url) {
+		return s.byGlobalID(ctx, id.Number)
+	}
+	found, err := get[contract](ctx, s, fmt.Sprint("/schemas/ids/", id.Number))
 	if err != nil {
 		return registered{}, err
 	}
-	return convert(found, "")
+	r, err := convert(found.Schema, "")
+	r.Encrypted = schema.Encrypts(found.RuleSet)
+	return r, err
+}
+
+// contract is a schema with all of its rules. The library drops those for the whole payload.
+type contract struct {
+	sr.Schema
+	RuleSet json.RawMessage `json:"ruleSet"`
+}
+
+// get is like request, for a path.
+func get[T any](ctx context.Context, s *server, path string) (T, error) {
+	return request(ctx, s, func(ctx context.Context) (found T, err error) {
+		err = s.api.Do(ctx, http.MethodGet, path, nil, &found)
+		return found, err
+	})
 }
 
 func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
@@ -114,6 +135,10 @@ func convert(s sr.Schema, context string) (registered, error) {
 		return registered{}, errNoRegistry
 	}
 	r := registered{Type: schema.Type(s.Type.String()), Text: s.Schema}
+	if s.SchemaRuleSet != nil {
+		rules, _ := json.Marshal(s.SchemaRuleSet) // it was parsed from JSON
+		r.Encrypted = schema.Encrypts(rules)
+	}
 	for _, ref := range s.References {
 		r.Links = append(r.Links, schema.Link[schema.Version]{Name: ref.Name, To: schema.NewVersion(context, ref.Subject, ref.Version)})
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -17,7 +18,7 @@ import (
 // answers with either. So FindFor prefers the topic's own subjects.
 func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*schema.Schema, error) {
 	byID, err := c.Find(ctx, id)
-	if err != nil || id.Number == 0 {
+	if err != nil || id.Number == 0 || id.Global {
 		return byID, err
 	}
 	var chosen [2]*schema.Schema // nil if the registry doesn't tell
@@ -105,4 +106,24 @@ func optional[T any](ctx context.Context, s *server, send func(context.Context) 
 		return result, f
 	}
 	return result, nil
+}
+
+// Latest looks for the latest version of a subject. It never uses the cache, because that may be outdated.
+func (c *Client) Latest(ctx context.Context, subject, topic string) (schema.Lookup, error) {
+	var failures []string
+	for n, first := 0, int(c.first.Load()); n < len(c.servers); n++ {
+		s := c.servers[(first+n)%len(c.servers)]
+		found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
+			return s.api.SchemaByVersion(ctx, subject, schema.Latest)
+		})
+		switch {
+		case errors.Is(err, schema.ErrNotFound):
+			others, _ := optional(ctx, s, s.api.Subjects) // they are only a hint
+			return schema.Missing(subject, topic, others), nil
+		case err == nil && found.ID > 0:
+			return schema.Lookup{ID: int32(found.ID)}, nil
+		}
+		failures = append(failures, fmt.Sprintf("registry %s %v", s.url, cmp.Or(err, error(errNoRegistry))))
+	}
+	return schema.Lookup{}, errors.New(strings.Join(failures, "; "))
 }

@@ -30,7 +30,7 @@ func TestChooseMessage(t *testing.T) {
 		{`{"sku":"x"}`, "", "", `the value fits no top-level message, only shop.Order.Item;`},
 		{`{"label":1}`, "", "", `field .label: expected a string, not 1 (no message fits; the closest is shop.Item)`},
 		{`{"lable":"","fragile":true}`, "", "", `field .lable: message shop.Item has no such field`},
-		{`7`, "", "", `field .: expected an object`},
+		{`7`, "", "", `expected an object`},
 	} {
 		got, err := encodeJSON(t, e, test.value, test.message)
 		if got[:IndexesSize([]byte(got))] != test.indexes || !strings.HasPrefix(fmt.Sprint(err), test.err) {

@@ -110,7 +110,7 @@ func TestEncodeRefuses(t *testing.T) {
 		oneof o { int32 x = 7; int32 y = 8; } repeated M list = 9; map<int32, bool> m = 10; Old old = 11; repeated int32 r = 12; }
 		enum E { NEW = 0; PAID = 1; }`, "old", `message Old { required int32 id = 1; optional int32 a_b = 2; optional int32 a__b = 3; }`)
 	for _, test := range [][2]string{
-		{`[]`, `field .: expected an object for message M, not an array`},
+		{`[]`, `expected an object for message M, not an array`},
 		{`{"list":[{},{"orderID":1}]}`, `field .list[1].orderID: message M has no such field; did you mean "order_id"?`},
 		{`{"ordr_id":null}`, `field .ordr_id: message M has no such field; did you mean "order_id"?`},
 		{`{"old":{"no\n":1}}`, `field .old["no\n"]: message Old has no such field; it has id, a_b, a__b`},
@@ -134,9 +134,9 @@ func TestEncodeRefuses(t *testing.T) {
 		{`{"m":{"1":null}}`, `field .m["1"]: expected true or false, not null`},
 		{`{"@unknown":"oA=="}`, `field .["@unknown"]: its bytes are not valid Protobuf fields`},
 		{`{"@unknown":"CAE="}`, `field .["@unknown"]: it contains field 1, which this schema knows; set "order_id" instead`},
-		{nest(50, "{}", func(s string) string { return `{"list":[` + s + `]}` }), `field .: it couldn't be read back: it is nested more than 100 levels deep`},
-		{`{"r":[` + strings.Repeat("0,", schema.MaxValues) + `0]}`, `field .: it couldn't be read back: it has more than 524288 fields`},
-		{`{"s":"` + strings.Repeat("x", schema.MaxPayload) + `"}`, `field .: it has more than 16 MiB`},
+		{nest(50, "{}", func(s string) string { return `{"list":[` + s + `]}` }), `it couldn't be read back: it is nested more than 100 levels deep`},
+		{`{"r":[` + strings.Repeat("0,", schema.MaxValues) + `0]}`, `it couldn't be read back: it has more than 524288 fields`},
+		{`{"s":"` + strings.Repeat("x", schema.MaxPayload) + `"}`, `it has more than 16 MiB`},
 	} {
 		if got := rewrite(t, s, test[0]); !strings.HasPrefix(got, test[1]) {
 			t.Errorf("%.100s:\n got %.300s\nwant %s", test[0], got, test[1])

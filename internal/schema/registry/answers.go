@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"weak"
 
 	"klogfs/internal/schema"
 )
@@ -30,8 +29,9 @@ type answer struct {
 	// sum is a checksum of the schema or the error.
 	sum string
 
-	compiled atomic.Pointer[weak.Pointer[compiled]]
-	logged   atomic.Bool
+	decoder shortcut[schema.Decoder]
+	encoder shortcut[schema.Encoder]
+	logged  atomic.Bool
 }
 
 func newAnswer(id schema.ID, s *schema.Schema, err error) *answer {

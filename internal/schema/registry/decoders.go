@@ -7,62 +7,26 @@ import (
 	"fmt"
 	"sync"
 	"unicode/utf8"
-	"weak"
-
-	"golang.org/x/sync/singleflight"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/avro"
 	"klogfs/internal/schema/protobuf"
-	"klogfs/logstore/cache"
 	"klogfs/logstore/format"
 )
 
 const (
-	// compiledMemory is how many bytes are kept of compiled schemas. The largest one that is allowed must fit.
-	compiledMemory = 192 << 20
 	// Only mostLarge payloads of more than largePayload bytes are decoded at a time, because each may need 160 MB.
 	largePayload, mostLarge = 64 << 10, 2
 )
 
-// decoders compiles schemas, and keeps those that were used last.
+// decoders decodes payloads with the schemas of answers.
 type decoders struct {
-	compiling singleflight.Group
-	bySum     *cache.Cache[string, *compiled]
-	large     chan struct{}
-}
-
-// compiled has the decoder of a schema, or the reason why it has none.
-type compiled struct {
-	schema.Decoder
-	err error
+	compiler[schema.Decoder]
+	large chan struct{}
 }
 
 func newDecoders() *decoders {
-	return &decoders{bySum: cache.New[string, *compiled](compiledMemory), large: make(chan struct{}, mostLarge)}
-}
-
-// of returns the compiled schema of an answer. The answer remembers it, but doesn't keep it in memory.
-func (d *decoders) of(a *answer) *compiled {
-	if last := a.compiled.Load(); last != nil {
-		if c := last.Value(); c != nil {
-			return c
-		}
-	}
-	c, _, _ := d.compiling.Do(a.sum, func() (any, error) { // compiled has the error
-		c, ok := d.bySum.Get(a.sum)
-		if !ok {
-			c = new(compiled)
-			size := int64(a.schema.Size())
-			if c.Decoder, c.err = compile(a.schema); c.err == nil {
-				size += c.Memory()
-			}
-			d.bySum.Add(a.sum, c, size)
-		}
-		return c, nil
-	})
-	a.compiled.Store(new(weak.Make(c.(*compiled))))
-	return c.(*compiled)
+	return &decoders{newCompiler(compile), make(chan struct{}, mostLarge)}
 }
 
 func compile(s *schema.Schema) (schema.Decoder, error) {
@@ -77,12 +41,23 @@ func compile(s *schema.Schema) (schema.Decoder, error) {
 	return nil, fmt.Errorf("its type %.40q is unknown", s.Type)
 }
 
+// A payload is what a decoder gets, and what the record or the user says about it.
+type payload struct {
+	schema.Payload
+	// message is the name of a Protobuf message that has no indexes.
+	message string
+	// isJSON is set if the payload is JSON, whatever its schema is.
+	isJSON, debezium bool
+	// about is as in a field.
+	about *[]byte
+}
+
 // decode appends a payload as JSON. If it fails, it returns dst without changes.
-func (d *decoders) decode(dst []byte, a *answer, p *schema.Payload) ([]byte, error) {
+func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	if a.err != nil {
 		return dst, a.err
 	}
-	c := d.of(a)
+	c := d.of(a, &a.decoder)
 	switch size := len(p.Data); {
 	case c.err != nil:
 		return dst, fmt.Errorf("schema %s can't be used: %w", a.id, c.err)
@@ -92,11 +67,19 @@ func (d *decoders) decode(dst []byte, a *answer, p *schema.Payload) ([]byte, err
 		d.large <- struct{}{}
 		defer func() { <-d.large }()
 	}
+	decoder := c.result
+	if p.isJSON {
+		decoder = jsonDecoder{}
+	}
 	w := writers.Get().(*schema.Writer)
 	w.Reset(dst, len(p.Data))
-	err := c.Decode(w, *p)
+	w.Debezium, w.Variant.Message, w.Variant.Branches = p.debezium, p.message, w.Variant.Branches[:0]
+	err := decoder.Decode(w, p.Payload) // always with a variant, which counts towards the limit of the text
 	if err == nil {
 		err = w.Err()
+	}
+	if err == nil && p.about != nil {
+		*p.about = appendChoice(*p.about, a.id, w.Variant)
 	}
 	text := w.B
 	w.B = nil
@@ -108,7 +91,7 @@ func (d *decoders) decode(dst []byte, a *answer, p *schema.Payload) ([]byte, err
 }
 
 // writers saves an allocation for each payload. A writer escapes to the heap when it is passed to a decoder.
-var writers = sync.Pool{New: func() any { return new(schema.Writer) }}
+var writers = sync.Pool{New: func() any { return &schema.Writer{Variant: new(schema.Variant)} }}
 
 // jsonDecoder is for all JSON Schemas. Their payloads are JSON already, and are shown even if they break the schema's rules.
 type jsonDecoder struct{}

@@ -5,9 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
-	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -50,7 +49,7 @@ func (all *editions) renew() {
 }
 
 func (all *editions) newEdition(number uint64) *edition {
-	e := &edition{r: all.r, tp: all.tp, number: number}
+	e := &edition{r: all.r, tp: all.tp, number: number, serde: all.r.opts.Serdes.For(all.tp.Topic)}
 	e.keys.e, e.keys.mostMissing = e, mostMissingKeys
 	e.values.e, e.values.mostMissing = e, mostMissingValues
 	return e
@@ -61,6 +60,7 @@ type edition struct {
 	r      *Registry
 	tp     logstore.TopicPartition
 	number uint64
+	serde  serde.Options
 	// Keys that only look as if they had IDs are common. They must not keep the schemas of values from being looked up.
 	keys, values answers
 
@@ -72,42 +72,3 @@ func (e *edition) Edition() uint64 { return e.number }
 
 // InUse implements format.Schemas.
 func (e *edition) InUse() bool { return e.inUse.Load() }
-
-// HasID implements format.Schemas.
-func (e *edition) HasID(r *batch.Record) bool { return schema.HasID(r) }
-
-// AppendKey implements format.Schemas.
-func (e *edition) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
-	return e.appendField(dst, r, &e.keys, r.Key, schema.KeyHeader)
-}
-
-// AppendValue implements format.Schemas.
-func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
-	return e.appendField(dst, r, &e.values, r.Value, schema.ValueHeader)
-}
-
-func (e *edition) appendField(dst []byte, r *batch.Record, from *answers, data []byte, header string) ([]byte, error) {
-	var payload schema.Payload
-	id := schema.Split(r, data, header, &payload)
-	if id == nil {
-		return dst, nil
-	}
-	a := from.last.Load()
-	if a == nil || !id.Is(&a.id) {
-		a = from.get(id.Parse())
-	}
-	mayBeNumber := from == &e.keys && isLong(data, &payload)
-	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
-		return dst, nil
-	}
-	dst, err := e.r.decoders.decode(dst, a, &payload)
-	if err == nil || mayBeNumber {
-		return dst, nil
-	}
-	e.r.warn(a, e.tp, r.Offset, err)
-	return dst, err
-}
-
-// isLong reports whether a key may be a number from Kafka's LongSerializer. All of them from 2²⁴
-// up to 2⁵⁵, such as times, look as if they began with an ID.
-func isLong(key []byte, p *schema.Payload) bool { return len(key) == 8 && p.Header == nil }

@@ -1,4 +1,4 @@
-// Package registry decodes the keys and values of records with the schemas that they refer to.
+// Package registry decodes the keys and values of records with the schemas that they refer to, and encodes them.
 //
 // A Registry finds schemas in the topic where a schema registry stores them, or asks a finder for them. Schemas appear
 // while files are open, but the text of an open file must not change. So each partition has an edition, which remembers
@@ -9,12 +9,14 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -31,12 +33,19 @@ type Options struct {
 	Topic string
 	// Finders are asked in their order, before the topic is read.
 	Finders []Finder
+	// Latest is nil, or looks for a subject before the topic is read.
+	Latest SubjectFinder
+	// Serdes say which topics have data of other serializers than Confluent's.
+	Serdes serde.Rules
 	// Patience is how long a reader waits for the topic. 0 means no limit.
 	Patience time.Duration
 }
 
 // A Finder asks another process for the schema of a record in a partition.
 type Finder func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
+
+// A SubjectFinder asks another process for the latest version of a subject.
+type SubjectFinder func(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error)
 
 // Registry implements format.Registry. It is safe for concurrent use.
 type Registry struct {
@@ -48,6 +57,7 @@ type Registry struct {
 	topic    topic
 	asked    *asked
 	decoders *decoders
+	encoders compiler[schema.Encoder]
 
 	mu sync.Mutex
 	// These have the schemas that were logged because they are missing, and because a record didn't fit.
@@ -56,7 +66,7 @@ type Registry struct {
 
 // New returns a registry. It reads nothing before a record needs a schema.
 func New(opts Options) *Registry {
-	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders()}
+	r := &Registry{opts: opts, asked: newAsked(opts.Finders), decoders: newDecoders(), encoders: newCompiler(compileEncoder)}
 	r.missing, r.unfit = map[schema.ID]bool{}, map[schema.ID]bool{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.topic.init(opts.Topic, opts.Log)
@@ -68,6 +78,9 @@ func New(opts Options) *Registry {
 func (r *Registry) ReadFrom(s source.Source) {
 	if finder, ok := s.(source.SchemaFinder); ok {
 		r.asked.finders = append(r.asked.finders, finder.FindSchema)
+		if r.opts.Latest == nil {
+			r.opts.Latest = finder.FindSubject
+		}
 		return
 	}
 	r.topic.logs, r.topic.timeout = s.Watch(source.Topics{r.opts.Topic}), s.Info().Timeout
@@ -90,6 +103,20 @@ func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schem
 		}
 		return known
 	})
+}
+
+// Latest looks for the latest version of a subject that isn't deleted. It returns an error if it can't tell whether there is one.
+func (r *Registry) Latest(subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
+	if r.opts.Latest != nil {
+		if found, err = r.opts.Latest(r.ctx, subject, tp); err == nil {
+			return found, nil
+		}
+	}
+	known := r.topic.catchUp(r.ctx, 0, r.opts.Patience)
+	if found = known.Latest(subject, tp.Topic); !known.isWhole || found.ID == 0 && err != nil {
+		return schema.Lookup{}, cmp.Or(err, errors.New(known.notFound))
+	}
+	return found, nil
 }
 
 // find asks the finders, and then looks at the contents of the topic. If none has the schema, it returns the first error.

@@ -8,14 +8,16 @@ import (
 	"sync"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 )
 
 // saved is what the lengths of a partition's text depend on.
 type saved struct {
 	// Program is a checksum of the version of klogfs and its libraries, whose error messages are part of the text.
-	Program string       `json:"program,omitzero"`
-	Keys    savedAnswers `json:"keys,omitzero"`
-	Values  savedAnswers `json:"values,omitzero"`
+	Program string        `json:"program,omitzero"`
+	Keys    savedAnswers  `json:"keys,omitzero"`
+	Values  savedAnswers  `json:"values,omitzero"`
+	Serde   serde.Options `json:"serde,omitzero"`
 }
 
 type savedAnswers struct {
@@ -26,6 +28,9 @@ type savedAnswers struct {
 	Others string `json:"others,omitzero"`
 }
 
+// hasMissing reports whether some records look as if they had an ID. Another release may know better.
+func (s *saved) hasMissing() bool { return len(s.Keys.Missing)+len(s.Values.Missing) > 0 }
+
 var program = sync.OnceValue(func() string {
 	info, _ := debug.ReadBuildInfo() // nil is a version, too
 	return shortSum(sha256.Sum256(fmt.Append(nil, info)))
@@ -33,8 +38,8 @@ var program = sync.OnceValue(func() string {
 
 // Save implements format.Schemas.
 func (e *edition) Save() string {
-	s := saved{Keys: e.keys.save(), Values: e.values.save()}
-	if e.inUse.Load() {
+	s := saved{Keys: e.keys.save(), Values: e.values.save(), Serde: e.serde}
+	if e.inUse.Load() || s.hasMissing() || e.serde != (serde.Options{}) {
 		s.Program = program()
 	}
 	text, _ := json.Marshal(s) // it has only strings
@@ -44,7 +49,7 @@ func (e *edition) Save() string {
 // Confirm implements format.Schemas. It asks for each schema, so that the answers can't change later.
 func (e *edition) Confirm(answers string) bool {
 	var s saved
-	return json.Unmarshal([]byte(answers), &s) == nil && (s.Program == "" || s.Program == program()) &&
+	return json.Unmarshal([]byte(answers), &s) == nil && s.Serde == e.serde && (s.Program == "" && !s.hasMissing() || s.Program == program()) &&
 		e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 

@@ -156,6 +156,18 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPar
 	return file.Schema, nil
 }
 
+// FindSubject implements source.SchemaFinder.
+func (m *Mount) FindSubject(_ context.Context, subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
+	name, ok := tree.Escape(subject + schema.LatestSuffix)
+	if !ok {
+		return found, errors.New("its name is too long for a mount: give its ID")
+	}
+	if err = readJSON(m.path(tp.String(), schema.Dir, name), &found); err == nil && found.Error != "" {
+		err = errors.New(found.Error)
+	}
+	return found, err
+}
+
 // RunPass implements source.Keeper.
 func (m *Mount) RunPass(_ context.Context, name string) error {
 	return m.writeWithReason(m.name, name+"\n", 0, tree.ControlFile, nil)

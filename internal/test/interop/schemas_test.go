@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -48,6 +49,9 @@ func testSchemas(t *testing.T, set *sourceSet) {
 		}
 	})
 	t.Run("registry", checkRegistry)
+	t.Run("encode", func(t *testing.T) {
+		testEncoding(t, python, cluster.in(t), clusterShell{t, t.TempDir(), set.server}, registry.String())
+	})
 	t.Run("follow", func(t *testing.T) { testLateSchemas(t, python, cluster.in(t)) })
 	for _, subject := range []string{"order", "karapace-order"} {
 		python.ask(t, "delete "+subject+" 1", new(int))
@@ -69,6 +73,36 @@ func testSchemas(t *testing.T, set *sourceSet) {
 			python.check(t, m, s.from)
 		})
 	}
+}
+
+// testEncoding writes each topic's records again from their JSON, and lets Confluent's deserializers read them.
+func testEncoding(t *testing.T, python *serializers, m *mount, sh clusterShell, registry string) {
+	withoutBytes := regexp.MustCompile(`(?m)^.*?("headers":\[.*\],"decoded":.*)$`)
+	flags := " --schemas-topic missing --schema-registry '" + registry + "' $KAFKA "
+	for i, topic := range []string{"schemas.avro", "schemas.protobuf", "schemas.json", "schemas.guids", "schemas.evolution"} {
+		m.waitForTopic(topic)
+		lines := withoutBytes.ReplaceAll(m.read(topic+"-0", "records.jsonl"), []byte("{$1"))
+		if i%2 == 0 {
+			fixture.WriteFile(t, m.path("topics", topic, "write.jsonl"), lines)
+		} else {
+			fixture.WriteFile(t, filepath.Join(sh.dir, "lines"), lines)
+			sh.run("klogfs produce --format jsonl" + flags + topic + " lines")
+		}
+		want := python.Topics[topic]
+		var got []deserialized
+		python.ask(t, fmt.Sprint("read ", topic, " ", len(want)), &got)
+		decoded := func(records []deserialized) (all [][]byte) {
+			for _, r := range records {
+				all = append(all, r.Decoded)
+			}
+			return all
+		}
+		checkJSON(t, topic, decoded(got), decoded(want))
+		python.Topics[topic] = append(want, got...)
+	}
+	sh.check(`klogfs topic create $KAFKA by-subject >/dev/null; klogfs cat --format decoded $KAFKA schemas.json > values
+		klogfs produce --format decoded --value-schema event`+flags+`by-subject values
+		klogfs cat --format decoded $KAFKA by-subject | cmp - values`, "")
 }
 
 // testLateSchemas checks that an open file decodes records whose schemas are registered later.
@@ -157,7 +191,9 @@ func checkAllFail(t *testing.T, text []byte, n int) {
 
 func splitLines(text []byte) [][]byte { return slices.Collect(bytes.Lines(text)) }
 
-// decodedFields returns the field "decoded" of each record, or null.
+var schemaFields = regexp.MustCompile(`,"(key|value)Schema":\{"id":.*`)
+
+// decodedFields returns the field "decoded" of each record without what it says about schemas, or null.
 func decodedFields(t *testing.T, records []byte) (fields [][]byte) {
 	t.Helper()
 	for line := range bytes.Lines(records) {
@@ -165,7 +201,7 @@ func decodedFields(t *testing.T, records []byte) (fields [][]byte) {
 		if err := json.Unmarshal(line, &record); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
-		fields = append(fields, record.Decoded)
+		fields = append(fields, schemaFields.ReplaceAll(record.Decoded, []byte("}")))
 	}
 	return fields
 }

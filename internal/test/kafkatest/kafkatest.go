@@ -36,6 +36,8 @@ type Kafka struct {
 	dir string
 	// options are passed to java.
 	options []string
+	// more has the jars that come after those in dir, as a part of a class path.
+	more string
 }
 
 // installed calls install once per process.
@@ -102,7 +104,7 @@ func (k *Kafka) java(temp, heap, class string, args ...string) []string {
 		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 		heap, "-Djava.awt.headless=true", "-Djava.io.tmpdir=" + temp,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=info",
-		"-cp", filepath.Join(k.dir, "*"), class,
+		"-cp", filepath.Join(k.dir, "*") + k.more, class,
 	}, args)
 }
 

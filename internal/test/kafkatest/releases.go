@@ -37,7 +37,12 @@ func RequireRelease(tb testing.TB, version string) *Kafka {
 
 // With returns the same classes, whose programs get more options of java.
 func (k *Kafka) With(options ...string) *Kafka {
-	return &Kafka{k.dir, slices.Concat(k.options, options)}
+	return &Kafka{k.dir, slices.Concat(k.options, options), k.more}
+}
+
+// Plus returns the same classes, followed by others.
+func (k *Kafka) Plus(other *Kafka) *Kafka {
+	return &Kafka{k.dir, k.options, k.more + ":" + filepath.Join(other.dir, "*") + other.more}
 }
 
 // StartWithZooKeeper starts ZooKeeper and some brokers, for a release before 4.0. The first broker is the controller.
@@ -48,14 +53,7 @@ func (k *Kafka) StartWithZooKeeper(tb testing.TB, brokers int) (all []*Broker) {
 	config := filepath.Join(work, "zoo.cfg")
 	fixture.WriteFile(tb, config, fmt.Appendf(nil, "dataDir=%s\nclientPortAddress=%s\nclientPort=%s\nadmin.enableServer=false\nforceSync=no\n", work, host, port))
 	cmd := exec.Command("java", k.java(work, "-Xmx128m", "org.apache.zookeeper.server.ZooKeeperServerMain", config)...)
-	cmd.SysProcAttr = killedWithParent()
-	if err := cmd.Start(); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited
-		_ = cmd.Wait()         // it was killed
-	})
+	startServer(tb, cmd)
 	for id := range brokers {
 		listener := ReserveAddr(tb)
 		b := k.newNode(tb, tb.TempDir(), "", map[string]string{

@@ -4,6 +4,7 @@ It prints one line of JSON with the URL of its registry, and with what klogfs mu
 each of these commands on standard input with a line of JSON. The registry stops at the end of the input.
 
     register FIELD            registers a schema with this field, and writes a record with it to schemas.late
+    read TOPIC OFFSET         reads as many records as it has written to a topic, with the same deserializers
     delete SUBJECT VERSION    deletes a version permanently
 """
 
@@ -66,7 +67,10 @@ def describe(m, key, value):
 
 
 def round_trip(producer, consumer, topic, records):
-    offset = produce(producer, topic, [serialize(topic, *parts) for parts in records])
+    return read(consumer, topic, produce(producer, topic, [serialize(topic, *parts) for parts in records]), records)
+
+
+def read(consumer: Consumer, topic: str, offset: int, records: list[tuple[cases.Part, cases.Part]]) -> list[dict[str, object]]:
     consumer.assign([TopicPartition(topic, 0, offset)])
     received = consumer.consume(len(records), TIMEOUT)
     if errors := [m.error() for m in received if m.error()]:
@@ -82,7 +86,10 @@ def main():
     parts = cases.Parts(lambda: SchemaRegistryClient({"url": url, "basic.auth.user.info": USER_INFO}))
     parts.client.set_compatibility(level="BACKWARD")
     consumer = Consumer(BROKER | {"group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
-    topics = {topic: round_trip(producers[topic], consumer, topic, list(records(parts))) for topic, (records, _) in cases.TOPICS.items()}
+    written, topics = {}, {}
+    for topic, (records, _) in cases.TOPICS.items():
+        written[topic] = list(records(parts))
+        topics[topic] = round_trip(producers[topic], consumer, topic, written[topic])
     cases.delete_versions(parts.client)
     print(json.dumps({"url": url, "userInfo": USER_INFO, "topics": topics}), flush=True)
 
@@ -91,6 +98,8 @@ def main():
             case ["register", field]:
                 value = parts.avro("late", cases.record("Late", **{field: "long"}))
                 print(json.dumps(round_trip(producer, consumer, LATE_TOPIC, [(cases.NULL, value)])[0]), flush=True)
+            case ["read", topic, offset]:
+                print(json.dumps(read(consumer, topic, int(offset), written[topic])), flush=True)
             case ["delete", subject, version]:
                 print(parts.client.delete_version(subject, int(version), permanent=True), flush=True)
             case _:

@@ -92,6 +92,10 @@ class Registry:
         live = {} if query.get("deleted") == "true" else {"deleted": False}
         return self.find(query, (40402, f"Version {version} not found."), subject=subject, version=int(version), **live)
 
+    def latest(self, query: dict[str, str], _: object, subject: str) -> dict[str, object]:
+        live = [v for (s, v), entry in self.versions.items() if s == subject and not entry["deleted"]]
+        return self.find(query, (40401, f"Subject '{subject}' not found."), subject=subject, version=max(live, default=0))
+
     def delete_version(self, query, _, subject, version):
         entry = self.versions[subject, int(version)]
         self.store(subject, int(version), None if query.get("permanent") == "true" else entry | {"deleted": True})
@@ -115,6 +119,7 @@ class Registry:
         ("GET /schemas/guids/([^/]+)", by_guid),
         ("GET /schemas/guids/([^/]+)/ids", ids_by_guid),
         (r"GET /subjects/([^/]+)/versions/(\d+)", by_version),
+        ("GET /subjects/([^/]+)/versions/latest", latest),
         (r"DELETE /subjects/([^/]+)/versions/(\d+)", delete_version),
         ("DELETE /subjects/([^/]+)", delete_subject),
         ("PUT /config(?:/([^/]+))?", configure),

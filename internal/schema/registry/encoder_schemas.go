@@ -1,0 +1,87 @@
+package registry
+
+import (
+	"errors"
+	"fmt"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/avro"
+	"klogfs/internal/schema/jsonschema"
+	"klogfs/internal/schema/protobuf"
+	"klogfs/internal/schema/value"
+	"klogfs/logstore/format"
+)
+
+// schemaName is what a Choice says about the schema of a side.
+type schemaName struct {
+	side    *side
+	id      schema.ID
+	subject string
+}
+
+// find returns the schema for a key or value. It returns nil for a key that is plain text.
+func (e *Encoder) find(s *side, c *Choice, v *value.Value) (*answer, error) {
+	name := schemaName{s, c.ID, c.Subject}
+	mayLack := s == keySide && !c.hasSchema() && isPlain(v)
+	if known, ok := e.schemas.Load(name); ok && (known.(*answer) != nil || mayLack) {
+		return known.(*answer), nil
+	}
+	a, err := e.lookUp(name, mayLack)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", format.ErrNoSchema, err)
+	}
+	if known, _ := e.schemas.LoadOrStore(name, a); known.(*answer) != nil { // another goroutine may have seen another version
+		return known.(*answer), nil
+	}
+	return a, nil
+}
+
+func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
+	id := name.id
+	if id == (schema.ID{}) {
+		subject := name.subject
+		if subject == "" {
+			subject = e.tp.Topic + "-" + name.side.name
+		}
+		switch found, err := e.r.Latest(subject, e.tp); {
+		case err != nil:
+			return nil, fmt.Errorf("subject %.100q: %w", subject, err)
+		case found.ID == 0 && mayLack:
+			return nil, nil
+		case found.ID == 0:
+			return nil, missingSubject(subject, name.side, found.Candidates)
+		default:
+			id.Number = found.ID
+		}
+	}
+	s, err := e.r.Find(id, e.tp)
+	if err == nil && name.side == keySide {
+		s = s.ForKeys()
+	}
+	a := newAnswer(id, s, err)
+	return a, a.err
+}
+
+func missingSubject(subject string, s *side, candidates []string) error {
+	text := fmt.Sprintf("the registry has no subject %.100q; register it, name another one with --%s-schema or in decoded.%s, or write the %[2]s as plain text",
+		subject, s.name, s.about)
+	before := "; it has "
+	for _, name := range candidates {
+		text, before = text+fmt.Sprintf("%s%.100q", before, name), ", "
+	}
+	return errors.New(text)
+}
+
+func compileEncoder(s *schema.Schema) (schema.Encoder, error) {
+	switch {
+	case s.Encrypted:
+		return nil, errors.New("its rules demand encryption, which klogfs doesn't do; use a serializer that has the keys")
+	case s.Type == schema.Avro:
+		return avro.CompileEncoder(s)
+	case s.Type == schema.Protobuf:
+		return protobuf.CompileEncoder(s)
+	case s.Type == schema.JSON:
+		return jsonschema.CompileEncoder(s)
+	}
+	return nil, fmt.Errorf("its type %.40q is unknown", s.Type)
+}

@@ -1,0 +1,137 @@
+package registry
+
+import (
+	"klogfs/batch"
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
+)
+
+// A side is the key or the value of records.
+type side struct {
+	name string
+	// about is the name of its Choice in the field "decoded".
+	about string
+	// header is the name of the record header that may have the ID.
+	header string
+}
+
+var keySide, valueSide = &side{"key", "keySchema", schema.KeyHeader}, &side{"value", "valueSchema", schema.ValueHeader}
+
+// A field is a key or value that is being decoded.
+type field struct {
+	*side
+	r    *batch.Record
+	data []byte
+	// about is nil, or gets the members of "keySchema" or "valueSchema", each before a comma.
+	about *[]byte
+}
+
+// HasID implements format.Schemas. With options, any record may have something to decode.
+func (e *edition) HasID(r *batch.Record) bool {
+	o := &e.serde
+	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != ""
+}
+
+// AppendKey implements format.Schemas.
+func (e *edition) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
+	return e.DescribeKey(dst, nil, r)
+}
+
+// AppendValue implements format.Schemas.
+func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
+	return e.appendField(dst, &field{valueSide, r, r.Value, nil}, &e.values, e.serde.Value)
+}
+
+// DescribeKey implements format.Describer.
+func (e *edition) DescribeKey(dst []byte, about *[]byte, r *batch.Record) (text []byte, err error) {
+	f := field{keySide, r, r.Key, about}
+	start := f.beginAbout()
+	if key, window, ok := e.serde.Window.Cut(r.Key); ok {
+		f.data = key
+		text, err = e.appendWindowed(dst, &f, window)
+	} else {
+		text, err = e.appendField(dst, &f, &e.keys, e.serde.Key)
+	}
+	f.endAbout(start)
+	return text, err
+}
+
+// DescribeValue implements format.Describer.
+func (e *edition) DescribeValue(dst []byte, about *[]byte, r *batch.Record) ([]byte, error) {
+	f := field{valueSide, r, r.Value, about}
+	start := f.beginAbout()
+	dst, err := e.appendField(dst, &f, &e.values, e.serde.Value)
+	f.endAbout(start)
+	return dst, err
+}
+
+func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, error) {
+	w := schema.Writer{B: append(dst, `{"key":`...)}
+	begun := len(w.B)
+	var err error
+	if w.B, err = e.appendField(w.B, f, &e.keys, e.serde.Key); err != nil {
+		return dst, err
+	} else if len(w.B) == begun {
+		w.String(string(f.data))
+	}
+	e.serde.Window.Decode(&w, window)
+	f.describe("window", string(e.serde.Window))
+	return append(w.B, '}'), nil
+}
+
+// appendField appends the JSON of a field. It appends nothing if that is no number of the given type, and has no ID.
+func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Number) ([]byte, error) {
+	if number.Fits(f.data) {
+		w := schema.Writer{B: dst}
+		number.Decode(&w, f.data)
+		f.describe("type", string(number))
+		return w.B, nil
+	}
+	p := payload{debezium: e.serde.Debezium, about: f.about}
+	a := e.locate(f, from, &p)
+	if a == nil {
+		return dst, nil
+	}
+	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload)
+	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
+		return dst, nil
+	}
+	dst, err := e.r.decoders.decode(dst, a, &p)
+	if err == nil || mayBeNumber {
+		return dst, nil
+	}
+	e.r.warn(a, e.tp, f.r.Offset, err)
+	return dst, err
+}
+
+// locate finds the payload of a field, and returns the answer for its ID. It returns nil if it has none.
+func (e *edition) locate(f *field, from *answers, p *payload) (a *answer) {
+	var framed serde.Framed
+	if e.serde.Apicurio != "" {
+		var ok bool
+		if framed, ok = e.serde.Apicurio.Split(f.r, f.data, f.name); ok {
+			a, p.Payload, p.isJSON = from.get(framed.ID), framed.Payload, framed.IsJSON
+		}
+	}
+	if a == nil {
+		id := schema.Split(f.r, f.data, f.header, &p.Payload)
+		if id == nil {
+			return nil
+		}
+		if a = from.last.Load(); a == nil || !id.Is(&a.id) {
+			a = from.get(id.Parse())
+		}
+	}
+	if e.serde.Apicurio != "" && a.err == nil && a.schema.Type == schema.Protobuf {
+		if p.message = framed.Message; p.message == "" {
+			p.message = serde.CutMessageName(&p.Payload)
+		}
+	}
+	return a
+}
+
+// isLong reports whether a key may be a number from Kafka's LongSerializer. All of them from 2²⁴
+// up to 2⁵⁵, such as times, look as if they began with an ID.
+func isLong(key []byte, p *schema.Payload) bool {
+	return len(key) == 8 && p.Header == nil && len(p.Data) < 8
+}
