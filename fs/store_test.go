@@ -151,7 +151,7 @@ func TestMountOfAnyStore(t *testing.T) {
 	defer m.Detach()
 	for command, want := range map[string]string{
 		"ls":                               "README\nerrors\ngroups\nmetrics\nstatus.json\nt-0\ntopics\n",
-		"ls t-0":                           "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.jsonl\nwrite.tsv\n",
+		"ls t-0":                           "decoded.jsonl\nlog-start-offset\noffset\nrecords.jsonl\nrecords.tsv\nstatus.json\ntime\nvalues\nwrite\nwrite.blob\nwrite.decoded.jsonl\nwrite.jsonl\nwrite.tsv\n",
 		"cat t-0/offset/1":                 "one",
 		"ls raw control":                   "",
 		"stat -f -c %l .":                  "255\n",
