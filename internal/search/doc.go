@@ -7,6 +7,11 @@
 //	memory.go   limits the lines that wait for their turn
 //	overflow.go keeps the rest of a batch that finds no memory; spill.go is the file for that
 //	filter.go   selects records; print.go formats them
+//	offsets.go  finds where each partition starts and ends; partitions.go selects the partitions
+//	walk.go     reads a partition before the output begins, for latest.go and tail.go
+//	latest.go   finds the newest record of each key; latest_table.go has the keys, and offset_set.go the result
+//	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards
+//	failures.go counts the records on which an expression of package where fails
 //
 // A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for
 // the records that have come since.

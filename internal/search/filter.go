@@ -5,6 +5,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search/match"
+	"klogfs/internal/search/where"
 	"klogfs/logstore/format"
 )
 
@@ -14,8 +15,10 @@ type Filter struct {
 	// Value and Key may be nil.
 	Value, Key *match.Pattern
 	Headers    []Header
-	// Invert selects the records that would otherwise be left out.
+	// Invert selects the records that the patterns would otherwise leave out.
 	Invert bool
+	// Where, if not nil, must also hold for the records that the patterns select. It always sees them in decoded form.
+	Where *where.Condition
 }
 
 // Header matches a record that has a header with this name, whose value matches a pattern.
@@ -24,6 +27,7 @@ type Header struct {
 	Value *match.Pattern
 }
 
+// selectsAll reports whether the patterns leave out no record.
 func (f *Filter) selectsAll() bool {
 	return f.Value == nil && f.Key == nil && len(f.Headers) == 0 && !f.Invert
 }

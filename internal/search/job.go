@@ -44,6 +44,16 @@ type job struct {
 	// notes says what was skipped. err ends the partition after the lines.
 	notes []error
 	err   error
+
+	// where applies Filter.Where, if there is one. canceled is set if the context has ended it.
+	where    func(*batch.Record) bool
+	failures failures
+	canceled error
+
+	// The job of a walk has these in place of lines.
+	stepResult
+	keys    []keyRecord
+	keyless int64
 }
 
 // A run is one or more records that are printed without others between them, because none is later than the first.
@@ -56,7 +66,7 @@ type run struct {
 
 const (
 	// jobSize is about how many bytes a job without lines needs.
-	jobSize = 512
+	jobSize = 640
 	runSize = int(unsafe.Sizeof(run{}))
 )
 
@@ -90,12 +100,26 @@ func noBatches(*batch.Decoding) iter.Seq2[*batch.Records, error] {
 
 // scan searches the part that read has returned.
 func (j *job) scan(ctx context.Context, part source.Part) {
+	j.text = newText()
+	j.eachBatch(ctx, part, (*job).scanBatch)
+	j.account(part.Bytes)
+}
+
+// eachBatch calls visit for the batches of a part, until the job ends.
+func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, *batch.Records) error) {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	j.text = newText()
+	if j.s.opts.Filter.Where != nil {
+		j.where = j.newWhere(ctx)
+		defer func() { j.where = nil }() // it has the last record
+	}
 	for recs, err := range part.Batches(d) {
 		if err == nil {
-			err = j.scanBatch(recs)
+			err = visit(j, recs)
+		}
+		if j.passesDamage && !j.s.opts.SkipCorrupt && batch.IsCorruption(err) {
+			j.damage, j.hits = err, nil
+			continue
 		}
 		if isSkipped := j.noteError(err); !isSkipped && (err != nil || j.stopped || recs.Header.NextOffset() >= j.only.To && j.isLast) {
 			break
@@ -104,7 +128,23 @@ func (j *job) scan(ctx context.Context, part source.Part) {
 	if j.err == nil && !j.stopped {
 		j.next = j.only.To
 	}
-	j.account(part.Bytes)
+}
+
+// newWhere returns a function that applies Filter.Where to a record, and counts its failures.
+func (j *job) newWhere(ctx context.Context) func(*batch.Record) bool {
+	matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
+	return func(r *batch.Record) bool {
+		if j.canceled != nil {
+			return false
+		}
+		matches, err := matcher.Match(ctx, r)
+		if err != nil {
+			if j.canceled = ctx.Err(); j.canceled == nil {
+				j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
+			}
+		}
+		return matches
+	}
 }
 
 // noteError notes the result of a batch, and reports whether it is damage that the search skips.

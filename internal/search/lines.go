@@ -16,11 +16,13 @@ type candidates struct {
 	skippers []match.Skipper
 	// decodes is set if the filter needs the decoded records, and isAll if there is no filter.
 	decodes, isAll bool
+	// latest may be nil.
+	latest *offsetSet
 }
 
 func (j *job) candidates(recs *batch.Records) candidates {
 	filter := &j.s.opts.Filter
-	c := candidates{job: j, recs: recs, decodes: filter.needsDecoding(&j.s.format, recs), isAll: filter.selectsAll()}
+	c := candidates{job: j, recs: recs, decodes: filter.needsDecoding(&j.s.format, recs), isAll: filter.selectsAll(), latest: j.s.latest}
 	if !c.decodes { // else the bytes of the batch don't have the decoded text
 		c.skippers = j.s.skippers
 	}
@@ -30,7 +32,10 @@ func (j *job) candidates(recs *batch.Records) candidates {
 func (c *candidates) next(r *batch.Record) bool {
 	j, filter := c.job, &c.job.s.opts.Filter
 	for skipToCandidate(c.recs, c.skippers) && c.recs.Next(r) {
-		if j.only.Includes(r) && (c.isAll || c.decodes && filter.selectsDecoded(&j.s.format, r) || !c.decodes && filter.selects(r)) {
+		if !j.only.Includes(r) || c.latest != nil && !c.latest.has(r.Offset) {
+			continue
+		}
+		if (c.isAll || c.decodes && filter.selectsDecoded(&j.s.format, r) || !c.decodes && filter.selects(r)) && (j.where == nil || j.where(r)) {
 			return true
 		}
 	}
@@ -66,10 +71,15 @@ func (j *job) endBatch(recs *batch.Records) (newest int64, err error) {
 	if newest = j.newest; recs.Header.LastOffset() < j.only.To {
 		newest = max(newest, recs.Header.MaxTimestamp)
 	}
-	if err = recs.Err(); err != nil {
-		err = fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
+	return newest, j.batchError(recs)
+}
+
+// batchError returns the damage at which the records of a batch have ended, or why the job has left some out.
+func (j *job) batchError(recs *batch.Records) error {
+	if err := recs.Err(); err != nil {
+		return fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
 	}
-	return newest, err
+	return j.canceled
 }
 
 // findHorizon ends the partition at its first record beyond the horizon. A lookup by time can't tell that: it also finds
@@ -88,7 +98,7 @@ func (j *job) findHorizon(recs *batch.Records) {
 func (j *job) addValues(recs *batch.Records) bool {
 	s, h := j.s, &recs.Header
 	if !s.isUnordered || !s.opts.Filter.selectsAll() || s.opts.Printer == nil || !s.opts.Printer.printsValues(&s.format) ||
-		h.Count <= 0 || !j.only.IncludesBatch(h) || !j.hasRoom(recs.Size()) {
+		j.where != nil || s.latest != nil || h.Count <= 0 || !j.only.IncludesBatch(h) || !j.hasRoom(recs.Size()) {
 		return false
 	}
 	var err error

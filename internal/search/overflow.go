@@ -44,7 +44,7 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 	}
 	h := &c.recs.Header
 	o := &overflow{tape: tape{spill: &j.s.memory.spill}, newest: -1}
-	buf := newText()
+	buf, failures := newText(), j.failures
 	defer func() { freeText(buf) }()
 	for more, lines := true, int64(0); more; lines++ {
 		start := len(buf)
@@ -60,6 +60,7 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 		var err error
 		if buf, err = o.write(buf, !more); err != nil {
 			o.discard(o.unread())
+			j.failures = failures // another job finds the later ones again
 			return nil
 		}
 	}

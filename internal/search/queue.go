@@ -35,6 +35,14 @@ func (q queue) replace(i int, t turn) {
 	q[i] = t
 }
 
+func (q queue) with(t turn) queue {
+	q = append(q, t)
+	for i := len(q) - 1; i > 0 && t.before(q[(i-1)/2]); i = (i - 1) / 2 {
+		q[i], q[(i-1)/2] = q[(i-1)/2], t
+	}
+	return q
+}
+
 func (q queue) withoutFirst() queue {
 	last := len(q) - 1
 	if last > 0 {

@@ -22,6 +22,9 @@ type position struct {
 	next int64
 	// hasEnded is set if the record there is beyond the horizon.
 	hasEnded bool
+	// logStart and firstEnd describe the log in the first round. They are 0 for a later partition. logStart is only looked up
+	// for Options.Offsets, and firstEnd is unknown if the partition was unavailable.
+	logStart, firstEnd int64
 	// truncation is the last one of the log that was applied to next.
 	log        source.Reader
 	truncation *partition.Truncation
@@ -44,25 +47,62 @@ type span struct {
 	at *position
 	// format has the schemas that are current when the round begins.
 	format format.Formatter
+	// decoder has them for Filter.Where, even if the format needs none.
+	decoder format.Formatter
+	// latest, if not nil, has the only offsets that can be selected.
+	latest *offsetSet
 }
 
 // round searches the partitions from their positions up to their ends.
 func (s *Search) round(ctx context.Context, parts []source.State) error {
-	var spans []span
-	for _, p := range parts {
-		r := span{State: p, at: s.positionOf(p)}
-		if r.at.hasEnded {
-			continue
-		}
-		if s.checkPartition(r); p.End > max(r.at.next, 0) && !errors.Is(p.Err, source.ErrUnavailable) {
-			r.format = r.at.formatters.Formatter(s.opts.Format)
-			spans = append(spans, r)
-		}
-	}
+	spans := s.spansOf(parts)
 	if err := s.findStarts(ctx, spans); err != nil {
 		return err
 	}
-	if spans = slices.DeleteFunc(spans, func(r span) bool { return r.at.next >= r.End }); len(spans) == 0 {
+	if s.isFirstRound {
+		s.reportOutside(parts)
+	}
+	if s.opts.Latest {
+		spans = slices.DeleteFunc(spans, func(r span) bool { return r.End == unknown })
+		if err := s.keepLatest(ctx, spans); err != nil {
+			return err
+		}
+	}
+	if spans = withoutEmpty(spans); s.opts.Tail != nil && s.isFirstRound && len(spans) > 0 {
+		return s.printTail(ctx, spans)
+	}
+	return s.print(ctx, spans)
+}
+
+// spansOf returns a span for each partition that may have new records.
+func (s *Search) spansOf(parts []source.State) (spans []span) {
+	for _, p := range parts {
+		r := span{State: s.opts.Offsets.limit(p), at: s.positionOf(p)}
+		if r.at.hasEnded {
+			continue
+		}
+		if s.checkPartition(r); r.End <= max(r.at.next, 0) || errors.Is(r.Err, source.ErrUnavailable) {
+			continue
+		}
+		if r.at.next != unknown { // a follower may still be waiting for the first offset
+			r.at.next = max(r.at.next, min(s.opts.Offsets.first(), r.End))
+		}
+		r.format = r.at.formatters.Formatter(s.opts.Format)
+		if r.decoder = r.format; s.opts.Filter.Where != nil && !s.opts.Format.Decodes() {
+			r.decoder = r.at.formatters.Formatter(format.Decoded)
+		}
+		spans = append(spans, r)
+	}
+	return spans
+}
+
+func withoutEmpty(spans []span) []span {
+	return slices.DeleteFunc(spans, func(r span) bool { return r.at.next >= r.End })
+}
+
+// print prints the selected records of some spans that aren't empty.
+func (s *Search) print(ctx context.Context, spans []span) error {
+	if len(spans) == 0 {
 		return nil
 	}
 	for _, r := range spans {
@@ -82,6 +122,11 @@ func (s *Search) positionOf(p source.State) *position {
 	if at == nil {
 		at = &position{next: unknown, formatters: format.NewFormatters(p.TopicPartition, s.opts.Schemas)}
 		s.positions[key] = at
+		if s.isFirstRound {
+			if at.firstEnd = p.End; errors.Is(p.Err, source.ErrUnavailable) {
+				at.firstEnd = unknown
+			}
+		}
 	}
 	if at.log != p.Reader { // it is new, or a broker has moved it to another directory
 		at.log, at.truncation = p.Reader, p.Truncation
@@ -125,7 +170,7 @@ func (s *Search) findStarts(ctx context.Context, spans []span) error {
 			continue
 		}
 		g.Go(func() error {
-			if errs[i] = r.findStart(finding, s.opts.Since); errors.Is(errs[i], source.ErrUnavailable) {
+			if errs[i] = s.findStart(finding, r); errors.Is(errs[i], source.ErrUnavailable) {
 				return errs[i] // each of the others would wait as long
 			}
 			return nil
@@ -145,25 +190,6 @@ func (s *Search) findStarts(ctx context.Context, spans []span) error {
 		}
 	}
 	return nil
-}
-
-// findStart sets the position to the first record at or after a time. If damage hides that, the search begins at the
-// start of the log, and will come across the damage.
-func (r span) findStart(ctx context.Context, since int64) (err error) {
-	var start int64
-	if since >= 0 {
-		start, err = r.OffsetForTime(ctx, since)
-	}
-	switch {
-	case since < 0 || batch.IsCorruption(err):
-		start, err = r.LogStartOffset(ctx)
-	case errors.Is(err, logstore.ErrNoRecord):
-		start, err = r.End, nil
-	}
-	if err == nil {
-		r.at.next = min(start, r.End)
-	}
-	return err
 }
 
 // fail handles the error at which a partition ends in this round. It returns an error if the whole search ends.
@@ -200,9 +226,13 @@ func skipped(damage error) error { return fmt.Errorf("%w: skipped", damage) }
 
 // report reports a problem of a partition, unless it was the last one. Several jobs may come across the same damage.
 func (s *Search) report(at *position, err error) {
-	if err.Error() != at.reported {
+	if err.Error() != at.reported && !s.skipped[err.Error()] {
 		at.reported = err.Error()
-		_ = s.out.flush() // keeps the order on a terminal; Run returns the error
-		s.opts.Report(err)
+		s.notify(err)
 	}
+}
+
+func (s *Search) notify(err error) {
+	_ = s.out.flush() // keeps the order on a terminal; Run returns the error
+	s.opts.Report(err)
 }

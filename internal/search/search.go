@@ -21,7 +21,9 @@ import (
 
 // Options say what a search finds, and how it prints that.
 type Options struct {
-	Topics source.Topics
+	Topics     source.Topics
+	Partitions Partitions
+	Offsets    Offsets
 	// Records are selected from the time Since up to, but not including, Until, in milliseconds since 1970. Without
 	// bounds, these are math.MinInt64 and math.MaxInt64.
 	Since, Until int64
@@ -36,6 +38,11 @@ type Options struct {
 	Schemas format.Registry
 	// Printer formats the records. If it is nil, they are only counted.
 	Printer *Printer
+	// Latest leaves only the newest record of each key before Until and Offsets.To, unless that is a tombstone. The other
+	// options select among these records. It can't be combined with Follow.
+	Latest bool
+	// Tail, if not nil, leaves only so many of the selected records that exist at the start: the last ones.
+	Tail *int64
 	// Limit is the number of records after which the search ends, or 0 for all.
 	Limit int64
 	// Follow makes the search wait for new records, partitions and topics, until the clock shows Until plus Grace.
@@ -55,7 +62,7 @@ var ErrIncomplete = errors.New("some records can't be read")
 
 // Search is a search that can be run once.
 type Search struct {
-	watcher source.Watcher
+	watcher *partitionWatcher
 	info    source.Info
 	opts    Options
 	times   logstore.Selection
@@ -76,14 +83,24 @@ type Search struct {
 	// follows is set if another round will come. listing has the last report about all partitions.
 	follows bool
 	listing position
+	// begun is when the first round began.
+	begun        time.Time
+	isFirstRound bool
+	// skipped has the messages of reportSkipped.
+	skipped map[string]bool
+	// These count the records that Filter.Where and Latest had to leave out.
+	failures                  failures
+	reportedFailures, keyless int64
 }
 
 // New returns a search that prints to out.
 func New(from source.Source, opts Options, out io.Writer) *Search {
 	opts.Memory = cmp.Or(opts.Memory, DefaultMemory)
 	s := &Search{
-		watcher: from.Watch(opts.Topics), info: from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
+		watcher: &partitionWatcher{Watcher: from.Watch(opts.Topics), selected: opts.Partitions},
+		info:    from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
+		skipped: map[string]bool{},
 	}
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {
@@ -95,6 +112,8 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 // Run searches, and returns the number of records that it has printed or counted, also after an error.
 func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	err = s.run(ctx)
+	s.reportFailures(1)
+	s.reportKeyless()
 	if err = cmp.Or(s.out.flush(), err); err == nil && s.incomplete {
 		err = ErrIncomplete
 	}
@@ -110,14 +129,20 @@ func (s *Search) reachesLimit(records int64) bool { return s.opts.Limit > 0 && r
 
 func (s *Search) run(ctx context.Context) error {
 	s.checkClock()
+	s.begun, s.isFirstRound = time.Now(), true
 	parts, err := s.awaitPartitions(ctx)
 	if err == nil {
-		err = checkFound(s.opts.Topics, parts)
+		err = checkFound(s.opts.Topics, s.watcher.all)
+	}
+	if err == nil && len(s.watcher.all) > 0 {
+		err = s.opts.Partitions.check(s.watcher.all)
 	}
 	for pause := leastPause; err == nil; {
-		if err = s.round(ctx, parts); err != nil || !s.follows || s.incomplete || s.isComplete() {
+		if err = s.round(ctx, parts); err != nil || !s.follows || s.incomplete || s.isComplete() || s.hasReachedTo(parts) {
 			break
 		}
+		s.isFirstRound = false
+		s.reportFailures(10) // Ctrl-C leaves no time for a report
 		s.progress.following.Store(true)
 		if err = cmp.Or(s.out.flush(), timelimit.Sleep(ctx, pause)); err == nil {
 			begun := time.Now()

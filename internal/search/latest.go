@@ -1,0 +1,119 @@
+package search
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/dchest/siphash"
+
+	"klogfs/batch"
+	"klogfs/internal/source"
+	"klogfs/logstore/produce"
+)
+
+// A keyWalk reads the keys of one span into a table.
+type keyWalk struct {
+	*span
+	index uint32
+	// secret keeps producers from making two keys with the same hash. Each topic has its own.
+	secret [2]uint64
+	// partitions is how many the topic has.
+	partitions int
+	keyless    *atomic.Int64
+	// notes says what was skipped. err has ended the span early.
+	notes []error
+	err   error
+}
+
+// keepLatest finds the newest record of each key, and lets the search see only these.
+func (s *Search) keepLatest(ctx context.Context, spans []span) error {
+	table := newKeyTable(s.opts.Memory / 2)
+	defer table.spill.close()
+	var keyless atomic.Int64
+	walks, counts := make([]keyWalk, len(spans)), s.watcher.counts()
+	var secret [2]uint64
+	for i := range spans {
+		r := &spans[i]
+		if i == 0 || r.Topic != spans[i-1].Topic {
+			secret = newSecret()
+		}
+		walks[i] = keyWalk{span: r, index: uint32(i), secret: secret, partitions: counts[r.Topic], keyless: &keyless}
+		r.latest = newOffsetSet()
+	}
+	if err := s.inParallel(ctx, len(walks), func(ctx context.Context, i int) error { return walks[i].run(ctx, s, table) }); err != nil {
+		return err
+	}
+	for _, w := range walks {
+		if s.reportSkipped(w.at, w.notes); w.err != nil {
+			if err := s.fail(ctx, w.at, w.err); err != nil {
+				return err
+			}
+		}
+	}
+	s.keyless = keyless.Load()
+	if err := table.each(ctx, func(span uint32, offset int64) { spans[span].latest.add(offset) }); err != nil {
+		return err
+	}
+	for i := range spans {
+		r := &spans[i]
+		r.latest.sort()
+		r.at.next, r.End = max(r.at.next, r.latest.first), min(r.End, r.latest.end)
+	}
+	return nil
+}
+
+func newSecret() [2]uint64 {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return [2]uint64{binary.LittleEndian.Uint64(b[:]), binary.LittleEndian.Uint64(b[8:])}
+}
+
+// run reads the whole log, because a record before the selected ones can hide the same key in another partition. It returns an
+// error if the search must end.
+func (w *keyWalk) run(ctx context.Context, s *Search, table *keyTable) (fatal error) {
+	from := w.at.next
+	if w.partitions > 1 {
+		from, w.err = w.LogStartOffset(ctx)
+	}
+	if w.err == nil {
+		s.progress.total.Add(max(w.End-from, 0))
+		s.walk(ctx, walk{span: *w.span, from: from, to: w.End, size: firstPart, visit: w.hashBatch, ignoresSince: true}, func(j *job) bool {
+			w.notes, w.err, fatal = append(w.notes, j.notes...), j.err, table.put(j.keys)
+			w.keyless.Add(j.keyless)
+			return fatal == nil && j.err == nil && !j.isLast
+		})
+	}
+	if errors.Is(w.err, source.ErrUnavailable) {
+		return w.err // each of the others would wait as long
+	}
+	return fatal
+}
+
+// hashBatch notes the keys of a batch.
+func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
+	if j.s.opts.Grace != nil && recs.Header.MaxTimestamp >= j.s.horizon {
+		j.findHorizon(recs)
+	}
+	for r := new(batch.Record); recs.Next(r); {
+		switch {
+		case !j.only.Includes(r):
+		case r.Key != nil:
+			high, low := siphash.Hash128(w.secret[0], w.secret[1], r.Key)
+			isHome := w.partitions == 1 || produce.PartitionForKey(r.Key, w.partitions) == int(w.Partition)
+			j.keys = append(j.keys, keyRecord{keyPlace{high, uint32(low), w.index}, version{r.Offset, r.Value != nil, isHome}})
+		case r.Offset >= w.at.next && r.Timestamp >= j.s.opts.Since:
+			j.keyless++
+		}
+	}
+	return j.batchError(recs)
+}
+
+func (s *Search) reportKeyless() {
+	if s.keyless > 0 {
+		s.notify(fmt.Errorf("--latest left out %s without a key", records(s.keyless)))
+	}
+}

@@ -1,0 +1,114 @@
+package where
+
+import "github.com/itchyny/gojq"
+
+// A direct is a query with exactly one output, as a function. It knows only fields, constants, comparisons and logic. If ok
+// is false, gojq must run the query, and will probably return an error.
+type direct func(input any) (output any, ok bool)
+
+// directCondition returns a function whose output is true if the query has such an output, or nil.
+func directCondition(q *gojq.Query) direct {
+	if t := plainTerm(q); t != nil && isCall(t.Func, "select", 1) { // its output is the record, which is true
+		q = t.Func.Args[0]
+	}
+	return directQuery(q)
+}
+
+// directQuery returns the function for a query, or nil if the query isn't simple enough.
+func directQuery(q *gojq.Query) direct {
+	switch {
+	case q == nil || len(q.FuncDefs) > 0 || len(q.Patterns) > 0:
+		return nil
+	case q.Term != nil:
+		return directTerm(q.Term)
+	}
+	left, right := directQuery(q.Left), directQuery(q.Right)
+	switch {
+	case left == nil || right == nil:
+		return nil
+	case q.Op == gojq.OpPipe:
+		return pipe(left, right)
+	case q.Op == gojq.OpAnd || q.Op == gojq.OpOr:
+		return logic(left, right, q.Op == gojq.OpOr)
+	}
+	return comparison(left, right, q.Op)
+}
+
+func directTerm(t *gojq.Term) (f direct) {
+	switch {
+	case t.Type == gojq.TermTypeIdentity:
+		f = func(v any) (any, bool) { return v, true }
+	case t.Type == gojq.TermTypeIndex:
+		f = directField(t.Index)
+	case t.Type == gojq.TermTypeQuery:
+		f = directQuery(t.Query)
+	case t.Type == gojq.TermTypeNull:
+		f = constant(nil)
+	case t.Type == gojq.TermTypeTrue || t.Type == gojq.TermTypeFalse:
+		f = constant(t.Type == gojq.TermTypeTrue)
+	case t.Type == gojq.TermTypeNumber:
+		f = constant(literalValue([]byte(t.Number)))
+	case t.Type == gojq.TermTypeString && len(t.Str.Queries) == 0:
+		f = constant(t.Str.Str)
+	case isCall(t.Func, "not", 0):
+		f = func(v any) (any, bool) { return !isTrue(v), true }
+	}
+	for _, suffix := range t.SuffixList {
+		if suffix.Index == nil {
+			return nil
+		}
+		f = pipe(f, directField(suffix.Index))
+	}
+	return f
+}
+
+func constant(v any) direct { return func(any) (any, bool) { return v, true } }
+
+func directField(index *gojq.Index) direct {
+	name, ok := fieldName(index)
+	if !ok {
+		return nil
+	}
+	return func(v any) (any, bool) {
+		object, ok := v.(map[string]any)
+		return object[name], ok || v == nil
+	}
+}
+
+func pipe(first, second direct) direct {
+	if first == nil || second == nil {
+		return nil
+	}
+	return func(v any) (any, bool) {
+		if v, ok := first(v); ok {
+			return second(v)
+		}
+		return nil, false
+	}
+}
+
+// logic returns "or" if true is decisive, and otherwise "and".
+func logic(left, right direct, decisive bool) direct {
+	return func(v any) (any, bool) {
+		output, ok := left(v)
+		if ok && isTrue(output) != decisive {
+			output, ok = right(v)
+		}
+		return isTrue(output), ok
+	}
+}
+
+func comparison(left, right direct, op gojq.Operator) direct {
+	less, equal, greater := op == gojq.OpLt || op == gojq.OpLe || op == gojq.OpNe,
+		op == gojq.OpEq || op == gojq.OpLe || op == gojq.OpGe,
+		op == gojq.OpGt || op == gojq.OpGe || op == gojq.OpNe
+	if !less && !equal && !greater {
+		return nil
+	}
+	return func(v any) (any, bool) {
+		l, leftOK := left(v)
+		r, rightOK := right(v)
+		order := gojq.Compare(l, r)
+		return order < 0 && less || order == 0 && equal || order > 0 && greater, leftOK && rightOK
+	}
+}

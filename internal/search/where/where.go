@@ -1,0 +1,107 @@
+// Package where selects records with expressions in jq's language.
+//
+//	where.go   compiles expressions, and runs them with gojq
+//	shape.go   finds the parts of a record that an expression can see
+//	input.go   builds these parts; json.go does that for a key or value
+//	direct.go  runs simple expressions without gojq's virtual machine, which is slow to start
+//	errors.go  explains mistakes
+package where
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/itchyny/gojq"
+
+	"klogfs/batch"
+	"klogfs/logstore/format"
+)
+
+// A Condition is one or more expressions that must all hold. It is safe for concurrent use.
+type Condition struct {
+	expressions []expression
+	// record has what any of them can see.
+	record shape
+}
+
+type expression struct {
+	code *gojq.Code
+	// direct may be nil.
+	direct direct
+}
+
+// Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
+func Compile(expressions ...string) (*Condition, error) {
+	c := new(Condition)
+	for _, text := range expressions {
+		if strings.TrimSpace(text) == "" {
+			return nil, errors.New("the expression is empty: write a condition such as '.value.qty > 3'")
+		}
+		query, err := gojq.Parse(text)
+		if err != nil {
+			return nil, explainSyntax(text, err)
+		}
+		code, err := gojq.Compile(query)
+		if err != nil {
+			return nil, explainCompile(text, err)
+		}
+		c.record.follow(query)
+		if err := findSlip(text, query, &c.record); err != nil {
+			return nil, err
+		}
+		c.expressions = append(c.expressions, expression{code, directCondition(query)})
+	}
+	return c, nil
+}
+
+// A Matcher applies a condition to the records of one partition. It is not safe for concurrent use.
+type Matcher struct {
+	expressions []expression
+	input       input
+}
+
+// Matcher returns a matcher that decodes records with the schemas of a formatter.
+func (c *Condition) Matcher(f *format.Formatter) *Matcher {
+	return &Matcher{c.expressions, newInput(&c.record, f)}
+}
+
+// Match reports whether each expression has an output that is neither false nor null. It returns an error if an expression
+// fails before that, if it needs a key or value that can't be decoded, or if the context ends while it runs.
+func (m *Matcher) Match(ctx context.Context, r *batch.Record) (bool, error) {
+	record, err := m.input.build(r)
+	if err != nil {
+		return false, err
+	}
+	for _, e := range m.expressions {
+		if holds, err := e.holds(ctx, record); !holds {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func (e expression) holds(ctx context.Context, record any) (bool, error) {
+	if e.direct != nil {
+		if output, ok := e.direct(record); ok {
+			return isTrue(output), nil
+		}
+	}
+	for outputs := e.code.RunWithContext(ctx, record); ; {
+		output, more := outputs.Next()
+		if err, failed := output.(error); failed {
+			if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
+				return false, nil
+			}
+			return false, err
+		}
+		if !more || isTrue(output) {
+			return more, nil
+		}
+	}
+}
+
+func isTrue(v any) bool {
+	b, isBool := v.(bool)
+	return b || !isBool && v != nil
+}
