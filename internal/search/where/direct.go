@@ -1,9 +1,14 @@
 package where
 
-import "github.com/itchyny/gojq"
+import (
+	"regexp"
+	"strings"
 
-// A direct is a query with exactly one output, as a function. It knows only fields, constants, comparisons and logic. If ok
-// is false, gojq must run the query, and will probably return an error.
+	"github.com/itchyny/gojq"
+)
+
+// A direct is a query with exactly one output, as a function. It knows only fields, constants, comparisons, logic and tests
+// of strings. If ok is false, gojq must run the query, and will probably return an error.
 type direct func(input any) (output any, ok bool)
 
 // directCondition returns a function whose output is true if the query has such an output, or nil.
@@ -50,8 +55,8 @@ func directTerm(t *gojq.Term) (f direct) {
 		f = constant(literalValue([]byte(t.Number)))
 	case t.Type == gojq.TermTypeString && len(t.Str.Queries) == 0:
 		f = constant(t.Str.Str)
-	case isCall(t.Func, "not", 0):
-		f = func(v any) (any, bool) { return !isTrue(v), true }
+	case t.Type == gojq.TermTypeFunc:
+		f = directCall(t.Func)
 	}
 	for _, suffix := range t.SuffixList {
 		if suffix.Index == nil {
@@ -60,6 +65,30 @@ func directTerm(t *gojq.Term) (f direct) {
 		f = pipe(f, directField(suffix.Index))
 	}
 	return f
+}
+
+func directCall(f *gojq.Func) direct {
+	if isCall(f, "not", 0) {
+		return func(v any) (any, bool) { return !isTrue(v), true }
+	}
+	if len(f.Args) != 1 {
+		return nil
+	}
+	t := plainTerm(f.Args[0])
+	if t == nil || t.Type != gojq.TermTypeString || len(t.Str.Queries) > 0 {
+		return nil
+	}
+	test := map[string]func(text, part string) bool{"startswith": strings.HasPrefix, "endswith": strings.HasSuffix, "contains": strings.Contains}[f.Name]
+	if pattern, err := regexp.Compile(t.Str.Str); f.Name == "test" && err == nil {
+		test = func(text, _ string) bool { return pattern.MatchString(text) }
+	}
+	if test == nil {
+		return nil
+	}
+	return func(v any) (any, bool) {
+		text, ok := v.(string)
+		return test(text, t.Str.Str), ok
+	}
 }
 
 func constant(v any) direct { return func(any) (any, bool) { return v, true } }

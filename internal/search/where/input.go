@@ -47,7 +47,7 @@ func (s *shape) forInput() *shape {
 	return c
 }
 
-// build returns the input for a record. It is valid until the next call.
+// build returns the input for a record. Each call changes and returns the same object.
 func (in *input) build(r *batch.Record) (any, error) {
 	key, value := r.Key, r.Value
 	if in.hasKey || in.hasValue {

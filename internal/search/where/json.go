@@ -1,9 +1,9 @@
 package where
 
 import (
-	"bytes"
 	"encoding/json"
 	"math/big"
+	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -125,7 +125,7 @@ func literalValue(text []byte) any {
 		return nil
 	case text[0] == 't' || text[0] == 'f':
 		return text[0] == 't'
-	case bytes.ContainsAny(text, ".eE"):
+	case slices.ContainsFunc(text, func(c byte) bool { return c == '.' || c > '9' }):
 		if f, err := strconv.ParseFloat(string(text), 64); err == nil {
 			return f
 		}

@@ -3,13 +3,14 @@
 //	where.go   compiles expressions, and runs them with gojq
 //	shape.go   finds the parts of a record that an expression can see
 //	input.go   builds these parts; json.go does that for a key or value
-//	direct.go  runs simple expressions without gojq's virtual machine, which is slow to start
+//	direct.go  runs simple expressions without gojq's virtual machine, which is slower
 //	errors.go  explains mistakes
 package where
 
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -29,6 +30,8 @@ type expression struct {
 	code *gojq.Code
 	// direct may be nil.
 	direct direct
+	// loop is the running code, or nil. Only the expressions of a Matcher have it.
+	loop gojq.Iter
 }
 
 // Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
@@ -42,7 +45,7 @@ func Compile(expressions ...string) (*Condition, error) {
 		if err != nil {
 			return nil, explainSyntax(text, err)
 		}
-		code, err := gojq.Compile(query)
+		code, err := compileLoop(query)
 		if err != nil {
 			return nil, explainCompile(text, err)
 		}
@@ -50,9 +53,23 @@ func Compile(expressions ...string) (*Condition, error) {
 		if err := findSlip(text, query, &c.record); err != nil {
 			return nil, err
 		}
-		c.expressions = append(c.expressions, expression{code, directCondition(query)})
+		c.expressions = append(c.expressions, expression{code: code, direct: directCondition(query)})
 	}
 	return c, nil
+}
+
+// compileLoop returns code that tests its input again and again. Each output says whether the query has no true output. An input
+// is always the same object with other fields, so one run serves many records. Starting a run would take longer than most tests.
+func compileLoop(q *gojq.Query) (*gojq.Code, error) {
+	if _, err := gojq.Compile(q); err != nil { // the loop would hide imports
+		return nil, err
+	}
+	loop, err := gojq.Parse("range(infinite) as $_ | isempty(QUERY | select(.))")
+	if err != nil {
+		return nil, err
+	}
+	loop.Right.Term.Func.Args[0].Left = &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
+	return gojq.Compile(loop)
 }
 
 // A Matcher applies a condition to the records of one partition. It is not safe for concurrent use.
@@ -63,42 +80,44 @@ type Matcher struct {
 
 // Matcher returns a matcher that decodes records with the schemas of a formatter.
 func (c *Condition) Matcher(f *format.Formatter) *Matcher {
-	return &Matcher{c.expressions, newInput(&c.record, f)}
+	return &Matcher{slices.Clone(c.expressions), newInput(&c.record, f)}
 }
 
 // Match reports whether each expression has an output that is neither false nor null. It returns an error if an expression
-// fails before that, if it needs a key or value that can't be decoded, or if the context ends while it runs.
+// fails before that, if it needs a key or value that can't be decoded, or if the context ends while it runs. All calls
+// must have the same context.
 func (m *Matcher) Match(ctx context.Context, r *batch.Record) (bool, error) {
 	record, err := m.input.build(r)
 	if err != nil {
 		return false, err
 	}
-	for _, e := range m.expressions {
-		if holds, err := e.holds(ctx, record); !holds {
+	for i := range m.expressions {
+		if holds, err := m.expressions[i].holds(ctx, record); !holds {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-func (e expression) holds(ctx context.Context, record any) (bool, error) {
+func (e *expression) holds(ctx context.Context, record any) (bool, error) {
 	if e.direct != nil {
 		if output, ok := e.direct(record); ok {
 			return isTrue(output), nil
 		}
 	}
-	for outputs := e.code.RunWithContext(ctx, record); ; {
-		output, more := outputs.Next()
-		if err, failed := output.(error); failed {
-			if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
-				return false, nil
-			}
-			return false, err
-		}
-		if !more || isTrue(output) {
-			return more, nil
-		}
+	if e.loop == nil {
+		e.loop = e.code.RunWithContext(ctx, record)
 	}
+	output, _ := e.loop.Next() // it has no end
+	err, failed := output.(error)
+	if !failed {
+		return output == false, nil
+	}
+	e.loop = nil
+	if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
+		return false, nil
+	}
+	return false, err
 }
 
 func isTrue(v any) bool {

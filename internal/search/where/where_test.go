@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/itchyny/gojq"
@@ -74,7 +75,7 @@ func TestMistakes(t *testing.T) {
 		`.value.a = 1`:                     "compare with ==",
 		`select(.value.a = 1) | .value`:    "compare with ==",
 		`.key == 1 and (.value | .a = 1)`:  "compare with ==",
-		`.value.lenght | lenght(1)`:        "lenght/1 after `.value.lenght | `",
+		`.value.size | size(1)`:            "size/1 after `.value.size | `",
 		`.value.status == FAILED`:          `a string is "FAILED"`,
 		`value.a == 1`:                     "write .value",
 		`.headers.trace-id == "1"`:         "hyphen",
@@ -133,21 +134,50 @@ var commonForms = []string{
 	"if E then E else E end", "E | type", "E as $x | $x == E", "{a: E}",
 }
 
-// TestShortcuts checks that shapes and direct functions change no result.
+// plainNumbers replaces each json.Number by an int or a float64, which are printed in other ways.
+var plainNumbers = sync.OnceValue(func() *gojq.Code {
+	query, _ := gojq.Parse(`walk(if type == "number" then . + 0 end)`)
+	code, _ := gojq.Compile(query)
+	return code
+})
+
+// plainMatch uses nothing but gojq and package json.
+func plainMatch(code *gojq.Code, text []byte) (bool, error) {
+	var value any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&value); err != nil {
+		return false, err
+	}
+	value, _ = plainNumbers().Run(value).Next()
+	for outputs := code.Run(map[string]any{"value": value}); ; {
+		output, more := outputs.Next()
+		if err, failed := output.(error); failed {
+			return false, err
+		}
+		if !more || output != nil && output != false {
+			return more, nil
+		}
+	}
+}
+
+// TestShortcuts checks that shapes, direct functions and the loop change no result.
 func TestShortcuts(t *testing.T) {
 	rng := fixture.Rand(1)
 	forms := append([]string{
 		"E, E", "E // E", "E + E", "-(E)", "(E)[]", "(E)[]?", "(E).b?", "(E)[E]", "(E)[E:E]", ".a[E]", ".a.b[E]?", `"\(E)"`, `.a."\(E)"`, `@json "\(E)"`, "@json",
 		"try E catch E", "if E then E end", "if E then E elif E then E end", "any(E; E)", "all(E; E)", "first(E)", "isempty(E)", "E | length",
-		"E as {a: $x} | $x", "E as {(E): $x} | $x", "def select(f): length; select(E)", "reduce E as $x (E; E)", "{a}", "..", ".a |= E", "[path(E)]",
+		"E as {a: $x} | $x", "E as {(E): $x} | $x", "def select(f): length; select(E)", "reduce E as $x (E; E)", "{a}", "..", ".a |= E", "[paths]",
+		`E | startswith("a")`, `E | endswith("a")`, `E | contains("]")`, `E | test("^.$")`, `E | test("(")`, "label $x | E, break $x",
 	}, commonForms...)
 	for range 5000 {
 		text := fmt.Sprintf(pick(rng, ".value | %s", "select(.value | %s)", `(.value | %s | tojson | length) %% 2 == 0`), randomExpression(rng, forms, 3))
-		fast, slow := matcher(t, text), matcher(t, text)
-		slow.expressions[0].direct, slow.input = nil, newInput(&shape{isWhole: true}, slow.input.format)
+		m := matcher(t, text)
+		query, _ := gojq.Parse(text) // matcher has checked it
+		code, _ := gojq.Compile(query)
 		for range 10 {
 			r := &batch.Record{Value: []byte(randomJSON(rng, 3))}
-			if got, want := fmt.Sprint(fast.Match(t.Context(), r)), fmt.Sprint(slow.Match(t.Context(), r)); got != want {
+			if got, want := fmt.Sprint(m.Match(t.Context(), r)), fmt.Sprint(plainMatch(code, r.Value)); got != want {
 				t.Fatalf("%s for %s: got %s, want %s", text, r.Value, got, want)
 			}
 		}
@@ -191,5 +221,21 @@ func TestCommonConditionsAreDirect(t *testing.T) {
 		if q, err := gojq.Parse(text); err != nil || directCondition(q) == nil {
 			t.Errorf("%s needs gojq: %v", text, err)
 		}
+	}
+}
+
+func BenchmarkMatch(b *testing.B) {
+	r := &batch.Record{Value: []byte(`{"order_id":1234,"customer":"c42445","sku":"SKU-2471","qty":8,"price":325.47,"ts":1750000000000}`)}
+	for name, text := range map[string]string{
+		"comparison": `.value.qty > 7 and .value.price < 10`, "text": `.value.sku | test("^SKU-004")`, "gojq": `.value.qty * .value.price > 4000`,
+	} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for m := matcher(b, text); b.Loop(); {
+				if matches, err := m.Match(b.Context(), r); matches || err != nil {
+					b.Fatal(matches, err)
+				}
+			}
+		})
 	}
 }
