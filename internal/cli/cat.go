@@ -30,6 +30,10 @@ func catCommand() *cli.Command {
   klogfs cat -F --file customers.txt /var/lib/kafka/data orders
   klogfs cat --follow --since now --header trace=7f3a --format jsonl /mnt/log '*'
   klogfs cat --format decoded --grep '"status":"FAILED"' /var/lib/kafka/data payments
+  klogfs cat --where '.value.qty > 3 and .headers.source == "web"' /mnt/log orders
+  klogfs cat --tail 10 --follow kafka://localhost:9092 orders
+  klogfs cat -p 2 --offset 1500..1600 /var/lib/kafka/data orders
+  klogfs cat --latest --format tsv kafka://localhost:9092 prices
 
 Reads all partitions of the topics, and prints the record with the earliest timestamp first.
 The records of a partition keep their order. The command changes nothing and needs no
@@ -39,6 +43,10 @@ it begins with an underscore.
 A REGEXP is an extended regular expression, as for grep -E, without back-references. A
 record must match --grep, --key and each --header. A TIME looks like 14:00,
 2026-12-17T14:00, -15m or now.
+
+An EXPRESSION is in the language of jq. It gets .key and .value, decoded or parsed as JSON,
+and .headers, .topic, .partition, .offset and .timestamp. It selects a record if one of its
+results is neither false nor null. Records on which it fails are left out and counted.
 
 On a terminal, each line begins with the time, the partition and the offset. In a pipe, the
 lines are the same as in the files values, records.jsonl, records.tsv and decoded.jsonl
@@ -54,18 +62,23 @@ of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema,
 			&cli.GenericFlag{Name: "file", Value: &verbatim{}, Usage: "like --grep for each line of `FILE` that isn't blank; - is standard input. All files together may have 16 MiB and 10,000 regular expressions"},
 			&cli.GenericFlag{Name: "key", Value: &verbatim{}, Usage: "select records whose key matches `REGEXP`, or one of several"},
 			&cli.GenericFlag{Name: "header", Value: &verbatim{}, Usage: "select records with a header that matches `NAME=REGEXP`"},
+			&cli.GenericFlag{Name: "where", Value: &verbatim{}, Usage: "select records for which the jq `EXPRESSION` is true, or all of several"},
+			&cli.GenericFlag{Name: "partition", Aliases: []string{"p"}, Value: &verbatim{}, Usage: "read only these `PARTITIONS` of each topic, for example 0,2 or 0-3"},
+			&cli.StringFlag{Name: "offset", Aliases: []string{"o"}, Usage: "start each partition at `OFFSET|beginning|end`; -N is N offsets before its end, and A..B reads from A up to, but not including, B"},
+			boolFlag("latest", "select only the newest record of each key, unless it is a tombstone; with --until, the newest at that time"),
+			&cli.Int64Flag{Name: "tail", DefaultText: "all", Usage: "print only the last `N` selected records of all topics together"},
 			boolFlag("ignore-case", "ignore the case of letters in patterns", "i"),
 			boolFlag("extended-regexp", "take patterns as regular expressions, which is the default", "E"),
 			boolFlag("fixed-strings", "take patterns as plain text, not as regular expressions", "F"),
 			boolFlag("line-regexp", "a pattern must match a whole key, value or header, or a whole line of it", "x"),
-			boolFlag("invert-match", "select the records that don't match", "v"),
+			boolFlag("invert-match", "select the records that don't match the patterns; --where must still be true", "v"),
 			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to print records: values, jsonl, tsv or decoded"},
 			boolFlag("count", "print only the number of selected records", "c"),
 			&cli.Int64Flag{Name: "max-messages", Aliases: []string{"n", "m"}, DefaultText: "all", Usage: "exit after the first `N` selected records"},
 			boolFlag("follow", "wait for new records, partitions and topics", "f"),
 			&cli.StringFlag{Name: "color", Value: "auto", Usage: "when to highlight matches: auto, always or never"},
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
-			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn in memory, and others in a temporary file; more is faster for hundreds of partitions"},
+			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn, or of keys for --latest, in memory, and others in a temporary file; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
 		}, sourceFlags(), schemaFlags()),
 	}
@@ -140,7 +153,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	}
 	schemas.ReadFrom(in)
 	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
-	if !opts.Format.Decodes() && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
+	if !opts.Format.Decodes() && opts.Filter.Where == nil && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))
 	}
 	s := search.New(in, opts, out)

@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/search"
 	"klogfs/internal/search/match"
+	"klogfs/internal/search/where"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
@@ -27,6 +28,9 @@ import (
 func catOptions(c *cli.Context) (opts search.Options, err error) {
 	opts = search.Options{Limit: c.Int64("max-messages"), Follow: c.Bool("follow")}
 	if err := parseCatTimes(c, &opts); err != nil {
+		return opts, err
+	}
+	if err := parseCatRange(c, &opts); err != nil {
 		return opts, err
 	}
 	if opts.Filter, err = parseFilter(c); err != nil {
@@ -47,8 +51,8 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 	case err != nil || buffer < leastBuffer:
 		return opts, usage("--buffer-size %q must be a size of at least 1MiB, such as 2GiB", c.String("buffer-size"))
 	case opts.Limit < 0:
-		return opts, usage("-n %d is less than 0", opts.Limit)
-	case opts.Follow && c.Bool("count") && !c.IsSet("until") && !c.IsSet("max-messages"):
+		return opts, usage("-n %d is less than 0: for the last records, use --tail %s", opts.Limit, strings.TrimPrefix(fmt.Sprint(opts.Limit), "-"))
+	case opts.Follow && c.Bool("count") && !c.IsSet("until") && !c.IsSet("max-messages") && opts.Offsets.To == nil:
 		return opts, usage("--count with --follow would never print anything: add --until or -n")
 	}
 	return opts, nil
@@ -100,10 +104,30 @@ func parseFilter(c *cli.Context) (f search.Filter, err error) {
 		}
 		f.Headers = append(f.Headers, search.Header{Name: name, Value: compile("header", []string{expression})})
 	}
+	if err == nil {
+		f.Where, err = parseWhere(c)
+	}
 	if err == nil && f.Value == nil && f.Key == nil && f.Headers == nil {
-		err = refuseFlags(c, "needs --grep, --key or --header, or --file for a list", "invert-match", "ignore-case", "fixed-strings", "line-regexp")
+		reason := "needs --grep, --key or --header, or --file for a list"
+		if f.Where != nil {
+			reason += `; in --where, write (CONDITION) | not, or test("REGEXP"; "i")`
+		}
+		err = refuseFlags(c, reason, "invert-match", "ignore-case", "fixed-strings", "line-regexp")
 	}
 	return f, err
+}
+
+// parseWhere returns nil without the flag.
+func parseWhere(c *cli.Context) (*where.Condition, error) {
+	expressions := verbatimValues(c, "where")
+	if len(expressions) == 0 {
+		return nil, nil
+	}
+	condition, err := where.Compile(expressions...)
+	if err != nil {
+		return nil, usage("--where: %v", err)
+	}
+	return condition, nil
 }
 
 func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error) {
@@ -162,7 +186,7 @@ func explainUnknownTopic(err error, from open.Address) error {
 	case wholeNumber().MatchString(unknown.Name): // as with kcat -c
 		return fmt.Errorf("%w: to limit the number of records, use -n %s", err, unknown.Name)
 	case notPartition == nil:
-		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; %s shows the topics", err, tp.Topic, list)
+		return fmt.Errorf("%w: if you mean a partition, give only its topic, %s; -p %d selects the partition, and %s shows the topics", err, tp.Topic, tp.Partition, list)
 	}
 	return fmt.Errorf("%w: %s shows the topics; to search for a text, use --grep", err, list)
 }

@@ -99,6 +99,26 @@ func topicPartitions(l completion, word string) []complete.Candidate {
 	})(l, numbers))
 }
 
+// partitionNumbers completes the partitions of the topics that follow the source.
+func partitionNumbers(l completion, _ string) []complete.Candidate {
+	topics := source.Topics(l.arguments)
+	if len(topics) > 0 && len(flaggedSources(l.value)) == 0 {
+		topics = topics[1:]
+	}
+	topics = slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return name == "" })
+	return l.ask(topics.Has, func(s source.Source) (numbers []string) {
+		names, _ := s.TopicNames(l.ctx)
+		for _, name := range slices.DeleteFunc(names, func(name string) bool { return !topics.Has(name) }) {
+			t, _ := s.Topic(l.ctx, name)
+			for _, n := range t.Partitions {
+				numbers = append(numbers, strconv.Itoa(int(n)))
+			}
+		}
+		slices.Sort(numbers)
+		return slices.Compact(numbers)
+	})
+}
+
 func groupNames(l completion, _ string) []complete.Candidate {
 	return l.ask(func(topic string) bool { return topic == layout.GroupsTopic }, func(s source.Source) []string {
 		names, _ := s.Groups(l.ctx)

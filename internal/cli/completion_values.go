@@ -26,12 +26,13 @@ var completers = map[string]completer{
 	"DIR": dirs, "DIRS": list(dirs), "LOGDIR": list(dirs), "ID=DIR": afterID(dirs), "[ID=]TARGET": afterID(dirs),
 	"MOUNTPOINT": mountPoints, "MOUNTPOINT/TOPIC-PARTITION": partitionDirs, "kafka://HOST:PORT": scheme,
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
-	"KEY": topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
+	"PARTITIONS": list(partitionNumbers),
+	"KEY":        topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
 	"COMMAND": helpTopics,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
-	"ADVERTISED=REAL": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
+	"ADVERTISED=REAL": nothing, "EXPRESSION": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition
