@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares the speed of klogfs cat with that of a client piped to grep and of ripgrep, and prints Markdown tables.
+# Compares the speed of klogfs cat with that of a client piped to grep, of ripgrep and of jq, and prints Markdown tables.
 #
 # ROUNDS, LINES and KLOGFS are as for peers.sh. Each result is the median of all rounds. In each round, all commands
 # of a row run one after the other, and must print the same lines. A ratio says how many times as fast klogfs is as
@@ -8,6 +8,7 @@ set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 command -v rg >/dev/null || die "rg is missing"
+command -v jq >/dev/null || die "jq is missing"
 export LC_ALL=C # the fastest locale for grep
 
 pattern=SKU-0042
@@ -88,6 +89,23 @@ measure_list() {
 	echo
 }
 
+# measure_where CONDITION prints a row of the table for --where. The condition is about a value.
+measure_where() {
+	local n=where$((patterns += 1)) name
+	jq -c "select($1)" "$input" | sort >"$work/want.jq"
+	"$klogfs" cat --where ".value | $1" "$data" none.1 | sort >"$work/want"
+	jq -c . "$work/want" | sort | cmp -s - "$work/want.jq" || die "--where finds other lines than jq" # jq rewrites numbers
+	for ((round = 1; round <= rounds; round++)); do
+		timed "$n.jq" jq -c "select($1)" "$input" >"$work/got"
+		search "$n.store" "$klogfs" cat --where ".value | $1" "$data" none.1
+		search "$n.disk" "$klogfs" cat --where ".value | $1" "$work/kafka" none.1
+		search "$n.wide" "$klogfs" cat --where ".value | $1" "$work/kafka" none.64
+	done
+	printf '| `%s` | %s | %s ms |' "${1//|/\\|}" "$(wc -l <"$work/want")" "$(median "$n.jq")"
+	for name in store disk wide; do ratio "$n.$name" "$n.jq"; done
+	echo
+}
+
 # fill_many PARTITIONS: creates a store of its own, with a ten-thousandth of the input for each partition.
 fill_many() {
 	local store=$work/many.$1
@@ -152,3 +170,8 @@ fill_many 1000
 fill_many 10000
 measure_many SKU-004
 measure_many order_id
+echo
+echo "| --where | lines | jq | store | broker's disk | broker's disk, 64 partitions |"
+echo "| --- | --- | --- | --- | --- | --- |"
+measure_where '.qty > 7 and .price < 10'
+measure_where '.sku | startswith("SKU-004")'
