@@ -58,18 +58,20 @@ func Compile(expressions ...string) (*Condition, error) {
 	return c, nil
 }
 
-// compileLoop returns code that tests its input again and again. Each output says whether the query has no true output. An input
-// is always the same object with other fields, so one run serves many records. Starting a run would take longer than most tests.
+type endOfTest struct{}
+
+// compileLoop returns code that tests its input again and again. The outputs of each test are followed by endOfTest. An
+// input is always the same object with other fields, so one run serves many records. Starting a run takes longer than most tests.
 func compileLoop(q *gojq.Query) (*gojq.Code, error) {
 	if _, err := gojq.Compile(q); err != nil { // the loop would hide imports
 		return nil, err
 	}
-	loop, err := gojq.Parse("range(infinite) as $_ | isempty(QUERY | select(.))")
+	loop, err := gojq.Parse("repeat(QUERY, $end)")
 	if err != nil {
 		return nil, err
 	}
-	loop.Right.Term.Func.Args[0].Left = &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
-	return gojq.Compile(loop)
+	loop.Term.Func.Args[0].Left = &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
+	return gojq.Compile(loop, gojq.WithVariables([]string{"$end"}))
 }
 
 // A Matcher applies a condition to the records of one partition. It is not safe for concurrent use.
@@ -106,14 +108,20 @@ func (e *expression) holds(ctx context.Context, record any) (bool, error) {
 		}
 	}
 	if e.loop == nil {
-		e.loop = e.code.RunWithContext(ctx, record)
+		e.loop = e.code.RunWithContext(ctx, record, endOfTest{})
 	}
-	output, _ := e.loop.Next() // it has no end
+	var output any
+	for !isTrue(output) {
+		output, _ = e.loop.Next() // it has no end
+	}
+	if _, hasEnded := output.(endOfTest); hasEnded {
+		return false, nil
+	}
+	e.loop = nil // it is in the middle of a test
 	err, failed := output.(error)
 	if !failed {
-		return output == false, nil
+		return true, nil
 	}
-	e.loop = nil
 	if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
 		return false, nil
 	}
