@@ -31,7 +31,7 @@ type keyWalk struct {
 
 // keepLatest finds the newest record of each key, and lets the search see only these.
 func (s *Search) keepLatest(ctx context.Context, spans []span) error {
-	table := newKeyTable(s.opts.Memory / 2)
+	table := newKeyTable(s.opts.Memory / 4)
 	defer table.spill.close()
 	var keyless atomic.Int64
 	walks, counts := make([]keyWalk, len(spans)), s.watcher.counts()

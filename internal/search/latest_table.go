@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"sync"
 )
 
@@ -84,35 +85,32 @@ func (b *keyBucket) save() (err error) {
 	return nil
 }
 
-// load returns the newest records of a bucket, and empties it.
-func (b *keyBucket) load(block []byte) (map[keyPlace]version, error) {
-	newest := b.newest
+// load moves the newest records of a bucket to a map. It uses block for reading.
+func (b *keyBucket) load(newest map[keyPlace]version, block []byte) error {
 	add := func(saved []byte) {
 		for ; len(saved) > 0; saved = saved[keyRecordSize:] {
 			r := parseKeyRecord(saved)
-			if other, ok := newest[r.keyPlace]; !ok || other.offset < r.offset {
-				newest[r.keyPlace] = r.version
-			}
+			newest[r.keyPlace] = r.version // what was saved later is newer
 		}
 	}
 	for ; b.saved.unread() > 0; b.saved.discard(blockSize) {
 		if err := b.saved.peek(block); err != nil {
-			return nil, fmt.Errorf("read the keys for --latest from the temporary file: %w", err)
+			return fmt.Errorf("read the keys for --latest from the temporary file: %w", err)
 		}
 		add(block)
 	}
 	add(b.rest)
+	maps.Copy(newest, b.newest)
 	b.newest, b.rest = nil, nil
-	return newest, nil
+	return nil
 }
 
 // each calls a function with the record of each key that has a value. If several partitions have one, it chooses as package keys
 // does: the partition to which Kafka's producers send the key, or else the first one.
 func (t *keyTable) each(ctx context.Context, f func(span uint32, offset int64)) error {
-	block, strays := make([]byte, blockSize), map[keyPlace]keyRecord{}
+	block, newest, strays := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
 	for i := 0; i < len(t.buckets) && ctx.Err() == nil; i++ {
-		newest, err := t.buckets[i].load(block)
-		if err != nil {
+		if err := t.buckets[i].load(newest, block); err != nil {
 			return err
 		}
 		for place, v := range newest {
@@ -132,6 +130,7 @@ func (t *keyTable) each(ctx context.Context, f func(span uint32, offset int64)) 
 		for _, r := range strays {
 			f(r.span, r.offset)
 		}
+		clear(newest)
 		clear(strays)
 	}
 	return ctx.Err()
