@@ -47,18 +47,19 @@ func testCatOfTable(t *testing.T, set *sourceSet) {
 	const committed = "--isolation read_committed "
 	for _, name := range set.brokerSources(t, topic, keys*rounds) {
 		isMount := slices.ContainsFunc(set.sources, func(s *source) bool { return s.mount.point == name })
-		for flags, want := range map[string]string{
-			"--tail 3":                       lines(5, 47, 48, 49),
-			"--latest --where .value.key==7": lines(5, 7),
-			"-p 1 -o 26..28":                 lines(1, 1, 3),
-			committed + "--tail 3":           lines(4, 47, 48, 49),
-			committed + "--tail 2 --where .value.round==0":      lines(0, 48, 49),
-			committed + "--tail 1 --until 1750000400":           lines(2, 49),
-			committed + "--latest --key ^[678]$":                lines(4, 6, 8),
-			committed + "--latest --key ^7$ --until 1750000400": lines(2, 7),
-			committed + "--latest -c":                           fmt.Sprintln(keys - 1),
-			committed + "-p 0 -o -29":                           lines(4, 46, 48),
+		for _, c := range [][2]string{
+			{"--tail 3", lines(5, 47, 48, 49)},
+			{"--latest --where .value.key==7", lines(5, 7)},
+			{"-p 1 -o 26..28", lines(1, 1, 3)},
+			{committed + "--tail 3", lines(4, 47, 48, 49)},
+			{committed + "--tail 2 --where .value.round==0", lines(0, 48, 49)},
+			{committed + "--tail 1 --until 1750000400", lines(2, 49)},
+			{committed + "--latest --key ^[678]$", lines(4, 6, 8)},
+			{committed + "--latest --key ^7$ --until 1750000400", lines(2, 7)},
+			{committed + "--latest -c", fmt.Sprintln(keys - 1)},
+			{committed + "-p 0 -o -29", lines(4, 46, 48)},
 		} {
+			flags, want := c[0], c[1]
 			if isMount && strings.HasPrefix(flags, committed) { // the mount of a cluster allows only its own isolation
 				continue
 			}
