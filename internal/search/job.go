@@ -101,7 +101,11 @@ func noBatches(*batch.Decoding) iter.Seq2[*batch.Records, error] {
 // scan searches the part that read has returned.
 func (j *job) scan(ctx context.Context, part source.Part) {
 	j.text = newText()
-	j.eachBatch(ctx, part, (*job).scanBatch)
+	if j.s.latest != nil && j.s.opts.Since == math.MinInt64 { // with Since, the source leaves out batches
+		j.scanLatest(ctx, part)
+	} else {
+		j.eachBatch(ctx, part, (*job).scanBatch)
+	}
 	j.account(part.Bytes)
 }
 

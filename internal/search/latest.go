@@ -112,6 +112,28 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	return j.batchError(recs)
 }
 
+// scanLatest scans a part, and notes if records that were the newest of their keys are gone. The cleaner removes one if its
+// key gets another record after the search has begun.
+func (j *job) scanLatest(ctx context.Context, part source.Part) {
+	from, to, seen := max(j.only.From, part.LogStart), j.only.From, 0
+	j.eachBatch(ctx, part, func(j *job, recs *batch.Records) error {
+		err := j.scanBatch(recs)
+		recs.Reset()
+		for r := new(batch.Record); recs.Next(r) && r.Offset < j.only.To; to = r.Offset + 1 {
+			if r.Offset >= from && j.s.latest.has(r.Offset) {
+				seen++
+			}
+		}
+		return err
+	})
+	if j.err == nil && !j.stopped {
+		to = j.only.To
+	}
+	if gone := j.s.latest.countBetween(from, to) - seen; gone > 0 {
+		j.notes = append(j.notes, fmt.Errorf("%s: --latest lacks %s that compaction has removed meanwhile: run it again", j.s.TopicPartition, records(int64(gone))))
+	}
+}
+
 func (s *Search) reportKeyless() {
 	if s.keyless > 0 {
 		s.notify(fmt.Errorf("--latest left out %s without a key", records(s.keyless)))

@@ -64,3 +64,24 @@ func (s *offsetSet) has(offset int64) bool {
 	_, found := slices.BinarySearch(p.list, n)
 	return found
 }
+
+// countBetween returns how many offsets are from one up to another. It is safe for concurrent use.
+func (s *offsetSet) countBetween(from, to int64) (n int) {
+	for start := from - from%pageOffsets; start < to; start += pageOffsets {
+		p, low, high := s.pages[start/pageOffsets], max(from-start, 0), min(to-start, pageOffsets)
+		switch {
+		case p == nil:
+		case p.bits == nil:
+			for _, i := range p.list {
+				if int64(i) >= low && int64(i) < high {
+					n++
+				}
+			}
+		default:
+			for i := low; i < high; i++ {
+				n += int(p.bits[i/8] >> (i % 8) & 1)
+			}
+		}
+	}
+	return n
+}

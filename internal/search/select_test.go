@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -207,4 +208,25 @@ func TestEndlessWhereEndsWithTheContext(t *testing.T) {
 	opts := allValues()
 	opts.Filter.Where = compileWhere(t, "repeat(false)")
 	runUntil(ctx, t, src, opts).check(t, "", context.Canceled)
+}
+
+// TestLatestDuringCompaction checks that a key isn't silently missing if the cleaner removes its record between the two passes.
+func TestLatestDuringCompaction(t *testing.T) {
+	src, opts := newFake(newLog(0)), allValues()
+	for i := range 3 {
+		src.logs[0].batches = append(src.logs[0].batches, testbatch.At(t, int64(i), batch.BuilderOptions{}, func(b *batch.Builder) {
+			b.Append(1, fmt.Append(nil, "k", i), fmt.Append(nil, i), nil)
+		}))
+	}
+	passes := 0
+	opts.Latest = true
+	cleaned := &wrapper{Source: src, read: func(ctx context.Context, log source.Reader, only logstore.Selection, size int) (source.Part, error) {
+		if only.From == 0 {
+			if passes++; passes == 2 {
+				src.logs[0].batches = slices.Delete(src.logs[0].batches, 1, 2)
+			}
+		}
+		return log.Read(ctx, only, size)
+	}}
+	run(t, cleaned, opts).check(t, "0\n2\n", nil, "--latest lacks 1 record that compaction has removed")
 }

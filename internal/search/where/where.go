@@ -60,6 +60,11 @@ func Compile(expressions ...string) (*Condition, error) {
 
 type endOfTest struct{}
 
+func isEnd(output any) bool {
+	_, is := output.(endOfTest)
+	return is
+}
+
 // compileLoop returns code that tests its input again and again. The outputs of each test are followed by endOfTest. An
 // input is always the same object with other fields, so one run serves many records. Starting a run takes longer than most tests.
 func compileLoop(q *gojq.Query) (*gojq.Code, error) {
@@ -114,14 +119,17 @@ func (e *expression) holds(ctx context.Context, record any) (bool, error) {
 	for !isTrue(output) {
 		output, _ = e.loop.Next() // it has no end
 	}
-	if _, hasEnded := output.(endOfTest); hasEnded {
+	if isEnd(output) {
 		return false, nil
 	}
-	e.loop = nil // it is in the middle of a test
 	err, failed := output.(error)
 	if !failed {
+		if next, _ := e.loop.Next(); !isEnd(next) { // it is in the middle of a test
+			e.loop = nil
+		}
 		return true, nil
 	}
+	e.loop = nil
 	if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
 		return false, nil
 	}
