@@ -60,9 +60,10 @@ func (e *encoder) addProduced(raw []byte, b *producedBatch, d *batch.Decoding, c
 	if err := e.checkSize(h.Size()); err != nil {
 		return err
 	}
+	start := len(e.data)
 	e.data = append(e.data, raw[:h.Size()]...)
 	if h.MaxTimestamp != b.maxTimestamp {
-		batch.SetMaxTimestamp(e.data, b.maxTimestamp)
+		batch.SetMaxTimestamp(e.data[start:], b.maxTimestamp)
 	}
 	e.batches = append(e.batches, segment.Batch{Size: h.Size(), Text: b.text, Records: int64(h.Count), MaxTimestamp: b.maxTimestamp})
 	return nil

@@ -1,6 +1,8 @@
 package produce
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
 	"klogfs/batch"
@@ -12,58 +14,97 @@ import (
 // safe for concurrent use.
 type BatchWriter struct {
 	hosted
+	name   string
+	to     Log
+	budget *batch.Budget
+	// p takes the batches that have a producer ID. If it is nil, they are refused.
 	p *Producer
 	// pending is the beginning of a batch from earlier writes. It is kept after an error. So if
 	// the program writes the rest again, it gets the same error, or succeeds if the disk is no
 	// longer full.
 	pending []byte
+	// unconfirmed fails all later writes. Otherwise, a program that writes the rest again could store it twice.
+	unconfirmed error
 }
 
 // NewBatchWriter returns a writer that appends record batches to the partition.
-func (p *Producer) NewBatchWriter() *BatchWriter { return &BatchWriter{p: p} }
+func (p *Producer) NewBatchWriter() *BatchWriter {
+	return &BatchWriter{name: p.Name(), to: p, budget: p.Shared.Segments.Budget, p: p}
+}
+
+// NewBatchWriter returns a writer for any log with a name. It takes only batches without a producer ID. budget limits the
+// memory for decoding them. After ErrUnconfirmed, it takes no more.
+func NewBatchWriter(name string, to Log, budget *batch.Budget) *BatchWriter {
+	return &BatchWriter{name: name, to: to, budget: budget}
+}
 
 // Write appends all batches that end in b. If one of them can't be appended, Write returns the
 // size of those before it and the error.
 func (w *BatchWriter) Write(b []byte) (taken int, err error) {
-	for taken < len(b) && err == nil {
+	return w.WriteContext(context.Background(), b)
+}
+
+// WriteContext is like Write. The context limits how long it waits for a cluster.
+func (w *BatchWriter) WriteContext(ctx context.Context, b []byte) (taken int, err error) {
+	for err = w.unconfirmed; taken < len(b) && err == nil; {
 		var n int
-		n, err = w.next(b[taken:])
+		n, err = w.next(ctx, b[taken:])
 		taken += n
+	}
+	if errors.Is(err, ErrUnconfirmed) {
+		w.unconfirmed = err
 	}
 	return taken, err
 }
 
-// next appends the first batch that ends in b. It returns how many bytes of b belong to it. If the
-// batch doesn't end in b, next keeps the bytes for later.
-func (w *BatchWriter) next(b []byte) (int, error) {
+// next appends one or more batches that end in b. It returns how many bytes of b belong to them. If
+// no batch ends in b, next keeps the bytes for later.
+func (w *BatchWriter) next(ctx context.Context, b []byte) (int, error) {
 	begun := len(w.pending)
-	size := batch.HeaderSize
-	if begun == 0 && isText(b[0]) {
-		return 0, fmt.Errorf("append to %s: %w: it begins with text", w.p.Name(), txn.ErrInvalidBatch)
+	h, whole, err := w.header(w.pending, b)
+	if err != nil {
+		return 0, w.refusal(err)
 	}
-	if begun+len(b) >= size {
-		var err error
-		if size, err = w.batchSize(b); err != nil {
-			return 0, err
-		}
-	}
-	if begun+len(b) < size {
+	if !whole {
 		if err := w.hold(begun + len(b)); err != nil {
 			return 0, err
 		}
 		w.pending = append(w.pending, b...)
 		return len(b), nil
 	}
-	n, raw := size-begun, b[:size-begun]
+	n := h.Size() - begun
+	raw := b[:n]
 	if begun > 0 {
 		raw = append(w.pending, raw...) // pending keeps its length
 	}
-	if _, err := w.p.AppendBatch(raw); err != nil {
-		return 0, err
+	if h.ProducerID < 0 {
+		n, err = w.appendGroup(ctx, raw, b, n)
+	} else if _, err = w.p.AppendBatch(raw); err != nil {
+		n = 0
 	}
-	w.pending = nil
-	w.holdLess(0)
-	return n, nil
+	if n > 0 {
+		w.pending = nil
+		w.holdLess(0)
+	}
+	return n, err
+}
+
+// appendGroup appends a batch that ends at a position of b, together with those after it that have no producer ID either.
+// It stops before a bad one, which the next call refuses.
+func (w *BatchWriter) appendGroup(ctx context.Context, first, b []byte, end int) (int, error) {
+	g := newBatchGroup(w.to.Encoding(), w.budget)
+	defer g.release()
+	if err := g.add(first, end); err != nil {
+		return 0, w.refusal(err)
+	}
+	for end < len(b) && !g.isFull() {
+		h, whole, err := w.header(nil, b[end:])
+		if err != nil || !whole || h.ProducerID >= 0 || g.add(b[end:end+h.Size()], end+h.Size()) != nil {
+			break
+		}
+		end += h.Size()
+	}
+	return g.store(ctx, w.to)
 }
 
 // isText reports whether the first byte of a batch is a printable character. Its base offset would be
@@ -71,22 +112,34 @@ func (w *BatchWriter) next(b []byte) (int, error) {
 // close(2) returns the error, which shells ignore.
 func isText(first byte) bool { return first >= ' ' && first <= '~' }
 
-// batchSize returns the size of the batch that begins with the pending bytes or with b. It refuses
+// header returns the header of the batch that begins with start and goes on with b, and whether it ends in b. It refuses
 // a batch that is too large before all of it has arrived.
-func (w *BatchWriter) batchSize(b []byte) (int, error) {
+func (w *BatchWriter) header(start, b []byte) (h batch.Header, whole bool, err error) {
+	if len(start) == 0 && isText(b[0]) {
+		return h, false, fmt.Errorf("%w: it begins with text", txn.ErrInvalidBatch)
+	}
+	if len(start)+len(b) < batch.HeaderSize {
+		return h, false, nil
+	}
 	var head [batch.HeaderSize]byte
-	copy(head[copy(head[:], w.pending):], b)
-	h, err := batch.ParseHeader(head[:])
-	if err == nil {
+	copy(head[copy(head[:], start):], b)
+	if h, err = batch.ParseHeader(head[:]); err == nil {
 		err = checkProducedHeader(&h)
 	}
+	if err == nil && h.ProducerID >= 0 && w.p == nil {
+		err = errNotPlain
+	}
 	if err != nil {
-		return 0, fmt.Errorf("append to %s: %w", w.p.Name(), invalidBatch(err))
+		return h, false, invalidBatch(err)
 	}
-	if most := w.p.Env.Config.Load().MaxMessageBytes; int64(h.Size()) > most {
-		return 0, fmt.Errorf("append to %s: record batch of %d bytes is over max.message.bytes (%d): %w", w.p.Name(), h.Size(), most, ErrTooLarge)
+	if most := w.to.Encoding().Config.MaxMessageBytes; int64(h.Size()) > most {
+		return h, false, fmt.Errorf("record batch of %d bytes is over max.message.bytes (%d): %w", h.Size(), most, ErrTooLarge)
 	}
-	return h.Size(), nil
+	return h, len(start)+len(b) >= h.Size(), nil
+}
+
+func (w *BatchWriter) refusal(cause error) error {
+	return fmt.Errorf("append to %s: %w", w.name, cause)
 }
 
 // Pending reports whether there is an incomplete batch.
@@ -100,5 +153,8 @@ func (w *BatchWriter) Flush() error {
 	if n == 0 {
 		return nil
 	}
-	return fmt.Errorf("append to %s: %w: incomplete, ends after %d bytes", w.p.Name(), txn.ErrInvalidBatch, n)
+	return w.refusal(fmt.Errorf("%w: incomplete, ends after %d bytes", txn.ErrInvalidBatch, n))
 }
+
+// FlushContext is the same as Flush, which never waits.
+func (w *BatchWriter) FlushContext(context.Context) error { return w.Flush() }

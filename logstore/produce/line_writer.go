@@ -146,14 +146,7 @@ func (w *LineWriter) checkUnfinished(b []byte, last, size int) error {
 	}
 	c := w.to.Config()
 	limit := limitOf(&c)
-	most := int(limit.bytes)
-	if w.syntax.Format != format.Values {
-		const perByte, names = 6, 4 << 10 // a byte may be written as \u0000
-		most = perByte*most + names
-	}
-	if w.syntax.Format == format.Decoded {
-		most += format.MaxDecoded
-	}
+	most := limit.longestLine(&w.syntax)
 	if size > most && (last < 0 && len(w.pending) > most && w.syntax.Format == format.JSONL || w.hasDecoded(b, last)) {
 		most += 2 * format.MaxDecoded // for the key and the value
 	}
@@ -184,7 +177,9 @@ func (w *LineWriter) checkEncoding(lines []byte) error {
 	start := append(w.pending, lines[:min(len(lines), pieceBytes)]...) // pending keeps its length
 	switch cause := usertext.CheckEncoding(start); {
 	case cause == nil && w.syntax.Format == format.TSV && w.host != nil:
-		w.warnOfSpreadsheet(start)
+		if note := SpreadsheetWarning(start); note.End > 0 {
+			w.host.Warn(int64(bytes.Count(start[:note.End-1], newline))+1, note.Message, note.Detail)
+		}
 	case cause == nil:
 	case w.syntax.Format != format.Values:
 		w.pending, w.encodingErr = nil, w.refuse(1, lines, fmt.Errorf("%w: %w", format.ErrInvalidLine, cause))
@@ -272,8 +267,8 @@ func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error)
 		w.pending = w.pending[:0]
 	}
 	for kind, note := range e.warnings {
-		if note.end > 0 && note.end <= n && !w.warned[kind] && w.host != nil {
-			w.host.Warn(w.lines+int64(bytes.Count(lines[:note.end], newline)), note.message, note.detail)
+		if note.End > 0 && note.End <= n && !w.warned[kind] && w.host != nil {
+			w.host.Warn(w.lines+int64(bytes.Count(lines[:note.End], newline)), note.Message, note.Detail)
 			w.warned[kind] = true
 		}
 	}

@@ -164,6 +164,8 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	partition, size := e.to.keyless, len(r.Key)+len(r.Value)
 	if r.Key != nil {
 		partition = PartitionForKey(r.Key, e.to.partitions)
+	} else {
+		e.noteKeyless(line, end)
 	}
 	for _, h := range r.Headers {
 		size += len(h.Key) + len(h.Value)

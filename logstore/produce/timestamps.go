@@ -21,12 +21,12 @@ func expiry(c *config.Topic, now int64) int64 {
 // noteTimestamp keeps the first timestamp that is probably a mistake. It can't be refused: a copy of records.jsonl must
 // have the timestamps of its source, whatever they are.
 func (e *encodedLines) noteTimestamp(ms int64, end int) {
-	if e.warnings[oddTimestamp].end > 0 || ms < 0 || e.to.Config.TimestampType != batch.CreateTime {
+	if e.warnings[oddTimestamp].End > 0 || ms < 0 || e.to.Config.TimestampType != batch.CreateTime {
 		return
 	}
 	if expired := ms < expiry(e.to.Config, e.to.Now); expired || timestamp.Mistake(ms) != "" {
 		message, detail := describeTimestamp(ms, expired)
-		e.warnings[oddTimestamp] = warning{end, message, detail}
+		e.warnings[oddTimestamp] = Warning{end, message, detail}
 	}
 }
 

@@ -1,28 +1,40 @@
 package produce
 
-import "fmt"
+import (
+	"bytes"
+	"fmt"
+)
 
-// A warning is about a line that is stored, but probably not as the user means it.
-type warning struct {
-	end int // the position after the line in the input; 0 if there is no such line
+// A Warning is about a line that is stored, but probably not as the user means it.
+type Warning struct {
+	// End is the position after the line in the input. It is 0 if there is no such line.
+	End int
 	// These are the arguments of Host.Warn.
-	message, detail string
+	Message, Detail string
 }
 
 // The kinds of warnings. A writer gives one of each.
 const (
 	oddTimestamp = iota
 	ignoredField
+	missingSeparator
 	warningKinds
 )
 
 // warnings has the first warning of each kind.
-type warnings [warningKinds]warning
+type warnings [warningKinds]Warning
 
 // noteIgnored keeps the first line whose field "decoded" was edited in vain.
 func (e *encodedLines) noteIgnored(end int) {
-	if field := e.parser.Ignored(); field != "" && e.warnings[ignoredField].end == 0 {
+	if field := e.parser.Ignored(); field != "" && e.warnings[ignoredField].End == 0 {
 		detail := fmt.Sprintf("%q is stored, and decoded.%[1]s differs from it; to store that, remove %[1]q with jq -c 'del(.%[1]s)'", field)
-		e.warnings[ignoredField] = warning{end, `the field "decoded" is ignored`, detail}
+		e.warnings[ignoredField] = Warning{end, `the field "decoded" is ignored`, detail}
+	}
+}
+
+// noteKeyless keeps the first line that should have a key, but lacks the separator.
+func (e *encodedLines) noteKeyless(line []byte, end int) {
+	if separator := e.syntax.Separator; e.warnings[missingSeparator].End == 0 && !bytes.Contains(line, separator) {
+		e.warnings[missingSeparator] = Warning{end, fmt.Sprintf("the separator %q is missing", separator), "the whole line is the value, and the key is null"}
 	}
 }

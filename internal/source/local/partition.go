@@ -18,6 +18,7 @@ import (
 // Without these lines, a renamed method of logstore would silently remove files from a mount.
 var (
 	_ source.KeyedTopic          = localTopic{}
+	_ source.Destination         = localTopic{}
 	_ source.RawPartition        = localPartition{}
 	_ source.StoredPartition     = localPartition{}
 	_ source.BatchTarget         = localPartition{}
@@ -73,9 +74,7 @@ func (p localPartition) Identity() string {
 	return fmt.Sprint(dir.Inode)
 }
 
-func (p localPartition) NewBatchWriter() source.Writer {
-	return batchWriter{p.Partition.NewBatchWriter()}
-}
+func (p localPartition) NewBatchWriter() source.Writer { return p.Partition.NewBatchWriter() }
 
 func (p localPartition) Locate(_ context.Context, offset int64) (source.Record, error) {
 	l, err := p.Partition.Locate(offset)
@@ -156,12 +155,6 @@ func (r localRecord) ReadRecord(context.Context) (*logstore.Record, error) {
 func (r localRecord) WithSchemas(_ context.Context, schemas format.Schemas) (source.Record, error) {
 	return localRecord{r.Location.WithSchemas(schemas)}, nil
 }
-
-type batchWriter struct{ *produce.BatchWriter }
-
-func (w batchWriter) WriteContext(_ context.Context, b []byte) (int, error) { return w.Write(b) }
-
-func (w batchWriter) FlushContext(context.Context) error { return w.Flush() }
 
 type localText struct{ *view.View }
 

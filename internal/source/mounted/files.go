@@ -128,6 +128,11 @@ func (m *Mount) writeWithReason(name, text string, flags int, file string, own m
 	if failed, ok := errors.AsType[*os.PathError](cause); !ok || failed.Op == "open" || errors.Is(cause, os.ErrNotExist) {
 		return err
 	}
+	return m.withReason(err, file)
+}
+
+// withReason returns an error with the reason for the last refusal of a file, if the mount tells it.
+func (m *Mount) withReason(err error, file string) error {
 	refusals, _ := readFile(m.path(tree.ErrorsFile)) // without it, the errno must do
 	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
 		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {

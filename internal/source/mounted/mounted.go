@@ -5,9 +5,10 @@
 //	files.go     reading and writing files, and what their errnos mean
 //	topics.go    topics; log.go: partitions; groups.go: consumer groups
 //	raw.go       the batches of log directories; fetch.go: those of a cluster
+//	destination.go  a topic to produce to; batch_file.go: one of its partitions
 //	follow.go    follows a partition while mounts come and go
 //
-// A Mount keeps no file open, unless it is watched. So the store can be unmounted and mounted again.
+// A Mount keeps no file open, unless it is watched or produced to. So the store can be unmounted and mounted again.
 package mounted
 
 import (
@@ -42,8 +43,9 @@ type Mount struct {
 	// status is that of the time of Open.
 	status tree.Status
 
-	mu     sync.Mutex
-	stores []*local.Store // of watchers
+	mu      sync.Mutex
+	stores  []*local.Store // of watchers
+	written []*os.File     // of destinations
 }
 
 var (
@@ -118,7 +120,7 @@ func (m *Mount) Close() (err error) {
 		err = errors.Join(err, s.Close())
 	}
 	m.stores = nil
-	return err
+	return errors.Join(err, m.closeWritten())
 }
 
 // Sample implements source.Sampler.

@@ -55,6 +55,8 @@ type Store struct {
 // Without these lines, a renamed method would silently change a mount.
 var (
 	_, _ source.PreparedTarget      = (*Topic)(nil), (*Partition)(nil)
+	_    source.Destination         = (*Topic)(nil)
+	_    source.BatchTarget         = (*Partition)(nil)
 	_    source.FetchedPartition    = (*Partition)(nil)
 	_    source.IdentifiedPartition = (*Partition)(nil)
 	_    source.MeasurableText      = sourceText{}

@@ -1,0 +1,129 @@
+package mounted
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/source"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/produce"
+)
+
+// statusAge is how long a destination uses a topic's configuration and partitions without reading them again.
+const statusAge = 5 * time.Second
+
+// destination is a topic whose partitions take batches through their files write.batch.
+type destination struct {
+	m     *Mount
+	topic string
+
+	mu      sync.Mutex
+	read    time.Time // when the status was
+	config  *config.Topic
+	logs    []produce.Log // each is a *batchFile
+	offline []string
+	keyless produce.Sticky
+}
+
+var (
+	_ source.DestinationOpener = (*Mount)(nil)
+	_ source.PreparedTarget    = (*destination)(nil)
+)
+
+// OpenDestination implements source.DestinationOpener. It returns ErrReadOnly if the mount itself takes no records.
+func (m *Mount) OpenDestination(_ context.Context, topic string) (source.Destination, error) {
+	if !m.status.Writable {
+		return nil, fmt.Errorf("%s: %w", m.name, logstore.ErrReadOnly)
+	}
+	d := &destination{m: m, topic: topic}
+	if err := d.readStatus(); err != nil {
+		return nil, err
+	}
+	return d, d.logs[0].(*batchFile).check()
+}
+
+func (d *destination) readStatus() error {
+	st, err := d.m.topicStatus(d.topic)
+	if err == nil && len(st.Partitions) == 0 {
+		err = fmt.Errorf("%s: %w", d.topic, logstore.ErrUnknownTopic)
+	}
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.read, d.config, d.offline = time.Now(), d.m.configOf(&st), st.Offline
+	for n := len(d.logs); n < len(st.Partitions); n++ {
+		d.logs = append(d.logs, &batchFile{to: d, tp: logstore.TopicPartition{Topic: d.topic, Partition: int32(n)}})
+	}
+	d.logs = slices.Clip(d.logs[:len(st.Partitions)])
+	return nil
+}
+
+// configOf returns the configuration of a topic. What a cluster hasn't told, it checks itself.
+func (m *Mount) configOf(st *tree.TopicStatus) *config.Topic {
+	values := map[string]string{}
+	for key, v := range st.Effective {
+		values[key] = v.Value
+	}
+	c := config.NewTopic(nil, config.FromCluster(values, nil), m.opts.Compression)
+	if values["max.message.bytes"] == "" {
+		c.MaxMessageBytes = 64 << 20 // the most that the mount sends
+	}
+	if values["message.timestamp.after.max.ms"] == "" {
+		c.TimestampAfterMaxMs = math.MaxInt64
+	}
+	return &c
+}
+
+// Prepare implements source.PreparedTarget.
+func (d *destination) Prepare(context.Context) {
+	if time.Since(d.read) > statusAge { // only this goroutine sets it
+		_ = d.readStatus() // if the topic or the mount is gone, the next write says so
+	}
+}
+
+// Choose implements source.Destination.
+func (d *destination) Choose(size int) ([]produce.Log, int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	online := func(i int) bool { return !slices.Contains(d.offline, d.logs[i].(*batchFile).tp.String()) }
+	return d.logs, d.keyless.Choose(size, len(d.logs), online), nil
+}
+
+// Sync implements source.Destination. A cluster has confirmed its batches already.
+func (d *destination) Sync() error {
+	if d.m.isCluster() {
+		return nil
+	}
+	d.m.mu.Lock()
+	files := slices.Clone(d.m.written)
+	d.m.mu.Unlock()
+	var g errgroup.Group
+	g.SetLimit(16) // each takes a thread
+	for _, f := range files {
+		g.Go(f.Sync)
+	}
+	return g.Wait()
+}
+
+// closeWritten closes the files of all destinations. The caller must hold mu.
+func (m *Mount) closeWritten() (err error) {
+	for _, f := range m.written {
+		// They have only whole batches, unless a write has failed. That error was returned.
+		if cause := f.Close(); !hasEnded(cause) && !errors.Is(cause, errIncomplete) {
+			err = errors.Join(err, cause)
+		}
+	}
+	m.written = nil
+	return err
+}

@@ -1,0 +1,122 @@
+package produce
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/logstore/format"
+)
+
+// Encoded has the record batches of some lines until they are stored. A program can encode the next lines meanwhile,
+// which it can't with a LineWriter.
+type Encoded struct {
+	lines      *encodedLines
+	partitions []Log
+	size       int
+}
+
+// A LineError is returned for a line that is invalid, or that the topic refuses.
+type LineError struct {
+	// End is the position after the line.
+	End int
+	Err error
+}
+
+// Error returns the cause.
+func (e *LineError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *LineError) Unwrap() error { return e.Err }
+
+// Encode encodes lines, each with its newline, for the partitions that Target.Choose has returned. The caller must
+// release the result. If several lines are bad, the *LineError may be about any of them.
+func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Encoded, error) {
+	e, err := encodeLines(s, nil, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
+	if input, ok := errors.AsType[*inputError](err); ok {
+		return nil, &LineError{input.end, input.cause}
+	} else if err != nil {
+		return nil, err
+	}
+	return &Encoded{e, partitions, len(lines)}, nil
+}
+
+// Release frees the batches.
+func (e *Encoded) Release() { e.lines.release() }
+
+// Records returns the number of records.
+func (e *Encoded) Records() (n int64) {
+	for _, enc := range e.lines.encoders {
+		for i := 0; enc != nil && i < len(enc.batches); i++ {
+			n += enc.batches[i].Records
+		}
+	}
+	return n
+}
+
+// Warnings returns the first warning of each kind.
+func (e *Encoded) Warnings() (all []Warning) {
+	for _, w := range e.lines.warnings {
+		if w.End > 0 {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// Store appends the batches to their partitions, and returns two positions in the lines. All lines before stored are
+// stored, and none after reached is. Those between are in doubt: a cluster hasn't confirmed them, or only some
+// partitions have taken theirs. Without an error, both are the end of the lines.
+func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
+	done, errs := e.storeEach(ctx)
+	stored = e.size
+	for i, enc := range e.lines.encoders {
+		if enc == nil || len(enc.batches) == 0 {
+			continue
+		}
+		end, last := 0, enc.consumed[len(enc.batches)-1]
+		if done[i] > 0 {
+			end = enc.consumed[done[i]-1]
+		}
+		if end < last {
+			stored = min(stored, end)
+		} else if errs[i] != nil { // the batches were written, but the sync has failed
+			stored = 0
+		}
+		if errors.Is(errs[i], ErrUnconfirmed) {
+			end = last
+		}
+		reached = max(reached, end)
+	}
+	return stored, max(stored, reached), cmp.Or(errs...)
+}
+
+// storeEach returns how many batches each partition has stored, and its error. After an error, it begins no other partition.
+func (e *Encoded) storeEach(ctx context.Context) (done []int, errs []error) {
+	done, errs = make([]int, len(e.partitions)), make([]error, len(e.partitions))
+	var g errgroup.Group
+	g.SetLimit(mostAtOnce)
+	var failed atomic.Bool
+	for i, enc := range e.lines.encoders {
+		if enc == nil {
+			continue
+		}
+		store := func() error {
+			if !failed.Load() {
+				done[i], errs[i] = e.partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
+				failed.CompareAndSwap(false, errs[i] != nil)
+			}
+			return nil
+		}
+		if e.lines.to.RequestBytes > 0 {
+			g.Go(store)
+		} else {
+			_ = store() // errs has the error
+		}
+	}
+	_ = g.Wait() // errs has the errors
+	return done, errs
+}
