@@ -62,6 +62,7 @@ linters:
             - {pkg: "klogfs/internal/cli", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/daemon", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/search$", desc: "only cli puts fs, the daemon and the features together"}
+            - {pkg: "klogfs/internal/load", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/serve$", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/top", desc: "only cli puts fs, the daemon and the features together"}
             - {pkg: "klogfs/internal/dump", desc: "only cli puts fs, the daemon and the features together"}

@@ -39,7 +39,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Writer:    stdout,
 		ErrWriter: stderr,
 		Commands: []*cli.Command{
-			mountCommand(), umountCommand(), catCommand(), serveCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
+			mountCommand(), umountCommand(), catCommand(), produceCommand(), serveCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
 			dumpLogCommand(), checkCommand(), recoverCommand(), followCommand(), topCommand(), warmCommand(), logDirsCommand(),
 			completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand(),
 		},

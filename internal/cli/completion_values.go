@@ -32,7 +32,8 @@ var completers = map[string]completer{
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
-	"ADVERTISED=REAL": nothing, "EXPRESSION": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
+	"ADVERTISED=REAL": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
+	"EXPRESSION": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition

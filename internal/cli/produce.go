@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
+	"klogfs/internal/load"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
+	"klogfs/logstore"
+)
+
+func produceCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "produce",
+		Usage:     "store the lines of files or of standard input as records",
+		ArgsUsage: sourceForms + " TOPIC [FILE]...",
+		Description: `Examples:
+  echo hello | klogfs produce kafka://localhost:9092 greetings
+  klogfs produce -z zstd /var/lib/klogfs logs monday.log tuesday.log
+  klogfs produce -K '\t' -Z -H origin=import /mnt/log customers customers.txt
+  tail -F app.log | klogfs produce -p 0 /mnt/log logs
+  klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl @test orders
+  klogfs produce --dry-run --format jsonl /mnt/log orders orders.json
+
+Without FILE, or for -, the command reads standard input. The topic must exist. A record with
+a key goes to the partition that Kafka's Java producer would choose. Records without one fill
+one partition at a time.
+
+Formats:
+  values   a line is a value, byte for byte; with -K, a key and a value
+  jsonl    {"key":…,"value":…,"headers":…,"timestamp":…}, as klogfs cat, kcat -J and
+           rpk topic consume print it; the partition and the offset are ignored
+  tsv      a key, a tab and a value, with the escapes of PostgreSQL's COPY
+  decoded  a value as JSON, which is encoded with the topic's schema
+
+For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
+array. With decoded, an array that the schema takes as a value is one record. Except in values,
+blank lines, byte order marks and the CR of CRLF are ignored.
+
+At the first bad line, or at Ctrl-C, the command stops and says up to which line the input is
+stored. --dry-run finds all bad lines first. With exit code 0, all records are synced to disk,
+or confirmed by all replicas that are in sync.`,
+		OnUsageError: usageError,
+		Action:       produceAction,
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to read records: values, jsonl, tsv or decoded"},
+			&cli.StringFlag{Name: "key-separator", Aliases: []string{"K"}, Usage: "the key is what comes before the first `SEPARATOR` in a line, which may have \\t, \\r, \\\\ and \\xNN; for values and decoded"},
+			boolFlag("empty-as-null", "store an empty key or value as null; for values and decoded", "Z"),
+			&cli.IntFlag{Name: "partition", Aliases: []string{"p"}, DefaultText: "by key", Usage: "store all records in partition `N`"},
+			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
+			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
+			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
+		}, sourceFlags()),
+	}
+}
+
+func produceAction(c *cli.Context) error {
+	opts, store, err := produceOptions(c)
+	if err != nil {
+		return err
+	}
+	from, topic, files, err := produceArguments(c)
+	if err != nil {
+		return err
+	}
+	inputs, err := load.Inputs(files, c.App.Reader)
+	if err != nil {
+		return fmt.Errorf("%w; %v", err, load.Result{})
+	}
+	opts.Topic = topic
+	store.Topics = func(name string) bool { return name == topic }
+	out := newProduceOutput(c, inputs, &opts)
+	var result load.Result
+	err = withSource(c, from, source.Options{Options: store}, func(s source.Source) (err error) {
+		ctx, stop := daemon.UntilSignal(c.Context)
+		defer stop()
+		defer out.showProgress(ctx)()
+		result, err = produceTo(ctx, s, inputs, opts)
+		return explainProduce(err, from, topic)
+	})
+	return out.finish(result, err)
+}
+
+// produceTo runs the command on a source that is open.
+func produceTo(ctx context.Context, s source.Source, inputs []*load.Input, opts load.Options) (load.Result, error) {
+	return load.Run(ctx, s, inputs, opts)
+}
+
+// explainProduce adds advice to an error about the topic or the source.
+func explainProduce(err error, from open.Address, topic string) error {
+	name := usertext.ShellPath(from.String())
+	_, isLine := errors.AsType[*load.LineError](err)
+	switch tp, notPartition := logstore.ParseTopicPartition(topic); {
+	case isLine && errors.Is(err, logstore.ErrTooLarge):
+		return fmt.Errorf("%w; write smaller records, or raise that limit with klogfs topic alter", err)
+	case isLine:
+	case errors.Is(err, logstore.ErrReadOnly):
+		return fmt.Errorf("%w: give the cluster's address, or a store that is mounted without --read-only", err)
+	case errors.Is(err, logstore.ErrUnknownTopic):
+		err = fmt.Errorf("%w: create it with klogfs topic create %s --topic %s", err, name, usertext.ShellWord(topic))
+		if notPartition == nil {
+			err = fmt.Errorf("%w; if you mean a partition, give -p %d %s", err, tp.Partition, usertext.ShellWord(tp.Topic))
+		}
+	}
+	return err
+}

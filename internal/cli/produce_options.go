@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/batch"
+	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/load"
+	"klogfs/internal/source/open"
+	"klogfs/logstore"
+	"klogfs/logstore/format"
+)
+
+// produceOptions checks the flags of produce. It returns those for the source apart.
+func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, err error) {
+	opts = load.Options{DryRun: c.Bool("dry-run"), WarnOfRecords: !c.IsSet("format")}
+	store = logstore.Options{MustExist: true, ReadOnly: opts.DryRun}
+	if store.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
+		return opts, store, usage("-z %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
+	}
+	if n := c.Int("partition"); n < 0 || n > math.MaxInt32 {
+		return opts, store, usage("-p %d is not the number of a partition: leave it out to choose by key", n)
+	} else if c.IsSet("partition") {
+		opts.Partition = new(int32(n))
+	}
+	opts.Syntax, err = parseSyntax(c)
+	return opts, store, err
+}
+
+func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
+	if s.Format, err = parseFormat(c); err != nil {
+		return s, err
+	}
+	for _, header := range verbatimValues(c, "header") {
+		name, value, hasValue := strings.Cut(header, "=")
+		if name == "" || !utf8.ValidString(name) {
+			return s, usage("-H %q is not NAME=VALUE with a name in UTF-8, such as trace=7f3a", header)
+		}
+		h := batch.RecordHeader{Key: []byte(name)}
+		if hasValue {
+			h.Value = []byte(value)
+		}
+		s.Headers = append(s.Headers, h)
+	}
+	if s.Format == format.JSONL || s.Format == format.TSV {
+		return s, refuseFlags(c, fmt.Sprintf("is for --format values and decoded: %s has its own keys and nulls", s.Format), "key-separator", "empty-as-null")
+	}
+	if s.EmptyIsNull = c.Bool("empty-as-null"); c.IsSet("key-separator") {
+		s.Separator, err = parseSeparator(c.String("key-separator"))
+	}
+	return s, err
+}
+
+var separatorEscape = lazy.Regexp(`\\(x[[:xdigit:]]{0,2}|[tnr\\])`)
+
+// parseSeparator decodes the escapes of -K. A backslash before another character stands for itself.
+func parseSeparator(text string) (_ []byte, err error) {
+	separator := separatorEscape().ReplaceAllStringFunc(text, func(escape string) string {
+		if escape[1] != 'x' {
+			return map[byte]string{'t': "\t", 'n': "\n", 'r': "\r", '\\': `\`}[escape[1]]
+		}
+		c, cause := strconv.ParseUint(escape[2:], 16, 8)
+		if cause != nil {
+			err = usage(`-K %q lacks the digits after \x, as in \x1f`, text)
+		}
+		return string([]byte{byte(c)})
+	})
+	if separator == "" || strings.Contains(separator, "\n") {
+		err = usage("-K %q can't be within a line: give one or more bytes other than a newline", text)
+	}
+	return []byte(separator), err
+}
+
+// produceArguments returns the source, the topic and the files.
+func produceArguments(c *cli.Context) (from open.Address, topic string, files []string, err error) {
+	from, rest, err := parseSource(c)
+	if inside, ok := errors.AsType[*open.NotRootError](err); ok {
+		err = fmt.Errorf("%w: try klogfs produce %s %s", err, usertext.ShellPath(inside.Point), usertext.ShellWord(cmp.Or(inside.Topic, "TOPIC")))
+	}
+	switch {
+	case slices.ContainsFunc(rest, open.IsCluster):
+		return from, "", nil, usage("the cluster must come first: klogfs produce kafka://HOST:PORT TOPIC")
+	case err != nil:
+		return from, "", nil, err
+	case len(rest) == 0:
+		return from, "", nil, usage("TOPIC is missing")
+	}
+	if err := logstore.ValidateTopic(rest[0]); err != nil {
+		return from, "", nil, usage("%v; the topic comes before the files", err)
+	}
+	return from, rest[0], rest[1:], nil
+}

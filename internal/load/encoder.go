@@ -1,0 +1,108 @@
+package load
+
+import (
+	"context"
+	"errors"
+
+	"klogfs/logstore/format"
+	"klogfs/logstore/produce"
+)
+
+// mostReported is how many bad lines a dry run reports. It only counts the others.
+const mostReported = 20
+
+// encoder turns blocks into encoded chunks.
+type encoder struct {
+	opts    *Options
+	to      *topic
+	buffers buffers
+	chunks  chan<- chunk
+
+	badLines int64
+	// warned has the kinds of warnings that were given.
+	warned map[string]bool
+}
+
+// run returns at the end of the inputs, or when it has sent all that comes before an error.
+func (e *encoder) run(ctx context.Context, inputs []*Input, blocks <-chan block) error {
+	for _, in := range inputs {
+		f := &file{e: e, in: in}
+		for b := (block{}); !b.last; {
+			select {
+			case b = <-blocks:
+			case <-ctx.Done():
+				return ErrInterrupted
+			}
+			if b.err != nil {
+				return b.err
+			}
+			if err := f.add(ctx, b); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// encode sends all good lines of a chunk, and refuses the bad ones.
+func (e *encoder) encode(ctx context.Context, c chunk) error {
+	// After a bad line, the steps begin small again. Otherwise, each of many bad lines would cost as much as the whole chunk.
+	for step := len(c.text); len(c.text) > 0; step *= 2 {
+		head, tail := c.cut(c.endOfLine(step))
+		at, cause, err := e.sendGood(ctx, head)
+		if err != nil {
+			return err
+		}
+		if cause != nil {
+			_, bad := c.cut(at)
+			if err := e.refuse(bad.refusal(&e.opts.Syntax, cause.Err)); err != nil {
+				return err
+			}
+			_, tail = c.cut(cause.End)
+			step = 1
+		}
+		c = tail
+	}
+	return nil
+}
+
+// sendGood sends the lines before the first bad one, and returns where that begins. If there is none, the chunk's text
+// may be overwritten at once.
+func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
+	parts, keyless, err := e.to.choose(ctx, len(c.text))
+	for err == nil && len(c.text) > 0 {
+		if c.encoded, err = produce.Encode(&e.opts.Syntax, c.text, parts, keyless); err == nil {
+			return at, bad, e.send(ctx, c)
+		}
+		if refused, ok := errors.AsType[*produce.LineError](err); ok { // an earlier line may be bad too
+			at, bad, err = c.startOfLine(refused.End), refused, nil
+			good, rest := c.cut(at)
+			c = good.withoutLine(rest.firstLine())
+		}
+	}
+	return at, bad, err
+}
+
+func (e *encoder) send(ctx context.Context, c chunk) error {
+	for _, w := range c.encoded.Warnings() {
+		e.warnAt(c, w)
+	}
+	select {
+	case e.chunks <- c:
+		return nil
+	case <-ctx.Done():
+		c.encoded.Release()
+		return ErrInterrupted
+	}
+}
+
+// refuse returns the error of a bad line, unless a dry run can go on after it.
+func (e *encoder) refuse(bad *LineError) error {
+	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) {
+		return bad
+	}
+	if e.badLines++; e.badLines <= mostReported {
+		e.opts.BadLine(bad)
+	}
+	return nil
+}

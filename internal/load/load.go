@@ -1,0 +1,87 @@
+// Package load produces the lines of files to a topic, for klogfs produce. Three stages run at the same time:
+//
+//	reader.go    reads blocks of whole lines
+//	encoder.go   encodes them as record batches; documents.go first makes lines of other JSON
+//	storer.go    stores the batches, and counts them
+//
+// The lines of a block are stored only after all earlier ones. So whatever ends a load, the topic has the input up to
+// some line, and at most the lines of one block are in doubt.
+package load
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"klogfs/internal/source"
+	"klogfs/logstore/format"
+)
+
+// Options say what Run produces.
+type Options struct {
+	Topic  string
+	Syntax format.Syntax
+	// Partition gets all records. If it is nil, the key chooses one.
+	Partition *int32
+	// DryRun checks all lines, and stores nothing.
+	DryRun bool
+	// WarnOfRecords asks for a warning if lines of the format Values look like whole records in JSON.
+	WarnOfRecords bool
+	// Warn gets one warning of each kind, and BadLine the first bad lines of a dry run. Run calls them from another
+	// goroutine, one at a time. They must not be nil.
+	Warn    func(message string)
+	BadLine func(error)
+	// Progress is updated while Run runs, unless it is nil.
+	Progress *Progress
+}
+
+// Progress counts the bytes that were read, and the records that were stored.
+type Progress struct{ Bytes, Records atomic.Int64 }
+
+// The sizes of blocks. A small one stays in the processor's cache. A large one keeps several batches in flight to a cluster.
+const localBlockBytes, clusterBlockBytes = 1 << 20, 4 << 20
+
+// Run produces the records of the inputs, up to the first bad line, and makes them durable. The result tells what was
+// stored, also after an error. If the context ends, Run returns ErrInterrupted, and may leave a read of an input behind.
+func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (Result, error) {
+	to, err := openTopic(ctx, s, opts.Topic, opts.Partition)
+	if err != nil {
+		return Result{}, err
+	}
+	blockBytes := localBlockBytes
+	if s.Info().Slow() {
+		blockBytes = clusterBlockBytes
+	}
+	return run(ctx, to, inputs, opts, blockBytes)
+}
+
+func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockBytes int) (Result, error) {
+	opts.Progress = cmp.Or(opts.Progress, new(Progress))
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pool, blocks, chunks := newBuffers(blockBytes), make(chan block), make(chan chunk)
+	go (&reader{pool, blocks, opts.Progress}).run(ctx, inputs)
+
+	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks, warned: map[string]bool{}}
+	var inputErr error
+	go func() {
+		defer close(chunks)
+		inputErr = e.run(ctx, inputs, blocks)
+	}()
+
+	st := &storer{opts: &opts, buffers: pool}
+	err := st.run(ctx, chunks, cancel)
+	err, st.result.BadLines = cmp.Or(err, inputErr), e.badLines
+	if opts.DryRun || st.result.Records == 0 && st.result.Doubt == nil {
+		return st.result, err
+	}
+	if cause := to.Sync(); cause != nil {
+		st.result.Unsynced, cause = true, fmt.Errorf("sync %s: %w", opts.Topic, cause)
+		if err == nil {
+			return st.result, cause
+		}
+		err = fmt.Errorf("%w; %w", err, cause)
+	}
+	return st.result, err
+}

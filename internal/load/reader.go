@@ -1,0 +1,153 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"klogfs/internal/base/timelimit"
+)
+
+const (
+	// linger is how long the first bytes from a pipe wait for more.
+	linger = 5 * time.Millisecond
+	// signalDelay is how long an unfinished last line from a pipe waits for a signal. Ctrl-C also ends the program that
+	// writes the pipe, perhaps within a line, and the end of the pipe may be seen before the signal.
+	signalDelay = 50 * time.Millisecond
+)
+
+// A block is a part of an input. It ends with a newline, unless it has none: then it is the last one, or a part of a long line.
+type block struct {
+	data []byte
+	last bool
+	err  error
+}
+
+// buffers keeps the memory of blocks for later ones.
+type buffers struct {
+	size int
+	free chan []byte
+}
+
+func newBuffers(size int) buffers { return buffers{size, make(chan []byte, 4)} }
+
+func (b buffers) get() []byte {
+	select {
+	case buf := <-b.free:
+		return buf[:0]
+	default:
+		return make([]byte, 0, b.size)
+	}
+}
+
+// put takes a buffer that nobody uses any more.
+func (b buffers) put(buf []byte) {
+	if cap(buf) != b.size {
+		return
+	}
+	select {
+	case b.free <- buf:
+	default:
+	}
+}
+
+// reader cuts inputs into blocks. It uses nothing else, because nobody waits for it: a read can't be canceled.
+type reader struct {
+	buffers  buffers
+	blocks   chan<- block
+	progress *Progress
+}
+
+func (r *reader) run(ctx context.Context, inputs []*Input) {
+	for _, in := range inputs {
+		if err := r.readInput(ctx, in); err != nil {
+			_ = r.send(ctx, block{err: err}) // if the context has ended, the encoder knows that
+			return
+		}
+	}
+}
+
+func (r *reader) readInput(ctx context.Context, in *Input) error {
+	from := in.stdin
+	if from == nil {
+		f, err := openFile(in.path)
+		if err != nil {
+			return in.failed("open", err)
+		}
+		defer f.Close() //nolint:errcheck // it was only read
+		from = f
+	}
+	pipe, buf, inLine := pipeOf(from), r.buffers.get(), false
+	for {
+		n, cause := fill(from, pipe, buf[len(buf):cap(buf)])
+		r.progress.Bytes.Add(int64(n))
+		buf = buf[:len(buf)+n]
+		end := bytes.LastIndexByte(buf[len(buf)-n:], '\n') + 1
+		if end > 0 {
+			end += len(buf) - n
+		} else if len(buf) == cap(buf) {
+			end = len(buf)
+		}
+		if end > 0 {
+			whole := buf[:end]
+			buf, inLine = append(r.buffers.get(), buf[end:]...), buf[end-1] != '\n'
+			if err := r.send(ctx, block{data: whole}); err != nil {
+				return err
+			}
+		}
+		if errors.Is(cause, io.EOF) {
+			if pipe >= 0 && (inLine || len(buf) > 0) {
+				_ = timelimit.Sleep(ctx, signalDelay) // send returns the error
+			}
+			return r.send(ctx, block{data: buf, last: true})
+		} else if cause != nil {
+			return in.failed("read", cause)
+		}
+	}
+}
+
+func (r *reader) send(ctx context.Context, b block) error {
+	if ctx.Err() == nil {
+		select {
+		case r.blocks <- b:
+			return nil
+		case <-ctx.Done():
+		}
+	}
+	return ErrInterrupted
+}
+
+// pipeOf returns the descriptor of a pipe, a socket or a terminal, and −1 for other readers.
+func pipeOf(r io.Reader) int {
+	f, ok := r.(*os.File)
+	if !ok {
+		return -1
+	}
+	if info, err := f.Stat(); err != nil || info.Mode().IsRegular() {
+		return -1
+	}
+	_, _ = unix.FcntlInt(f.Fd(), unix.F_SETPIPE_SZ, localBlockBytes) // a small pipe is only slower
+	return int(f.Fd())
+}
+
+// fill reads once. From a pipe, it goes on until buf is full, or the linger is over and the pipe is empty.
+func fill(from io.Reader, pipe int, buf []byte) (n int, err error) {
+	n, err = from.Read(buf)
+	for end := time.Now().Add(linger); err == nil && n < len(buf) && pipe >= 0 && isReadable(pipe, time.Until(end)); {
+		var more int
+		more, err = from.Read(buf[n:])
+		n += more
+	}
+	return n, err
+}
+
+// isReadable waits until a read won't block. After an error it reports false, which only makes a block smaller.
+func isReadable(fd int, wait time.Duration) bool {
+	n, err := unix.Ppoll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, new(unix.NsecToTimespec(int64(max(wait, 0)))), nil)
+	return err == nil && n > 0
+}

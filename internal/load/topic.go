@@ -1,0 +1,51 @@
+package load
+
+import (
+	"context"
+	"fmt"
+
+	"klogfs/internal/source"
+	"klogfs/logstore/config"
+	"klogfs/logstore/produce"
+)
+
+// topic is where the records go.
+type topic struct {
+	source.Destination
+	name string
+	// only is the partition for all records, or nil.
+	only *int32
+	// config is the configuration at the last call of choose.
+	config *config.Topic
+}
+
+// openTopic also checks the partition, so that even an empty input finds a mistake.
+func openTopic(ctx context.Context, s source.Source, name string, only *int32) (*topic, error) {
+	to, err := source.OpenDestination(ctx, s, name)
+	if err != nil {
+		return nil, err
+	}
+	t := &topic{Destination: to, name: name, only: only}
+	_, _, err = t.choose(ctx, 0)
+	return t, err
+}
+
+// choose returns the partitions for size bytes of lines, and the one for records without a key.
+func (t *topic) choose(ctx context.Context, size int) (parts []produce.Log, keyless int, err error) {
+	if to, ok := t.Destination.(source.PreparedTarget); ok {
+		to.Prepare(ctx)
+	}
+	if parts, keyless, err = t.Choose(size); err != nil {
+		return nil, 0, err
+	}
+	t.config = parts[0].Encoding().Config
+	switch {
+	case t.only == nil:
+		return parts, keyless, nil
+	case int(*t.only) < len(parts):
+		return parts[*t.only:][:1], 0, nil
+	case len(parts) == 1:
+		return nil, 0, fmt.Errorf("%w %d: %s has only partition 0", ErrNoPartition, *t.only, t.name)
+	}
+	return nil, 0, fmt.Errorf("%w %d: %s has partitions 0 to %d", ErrNoPartition, *t.only, t.name, len(parts)-1)
+}
