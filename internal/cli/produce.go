@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/logdir"
 )
 
 func produceCommand() *cli.Command {
@@ -33,12 +34,11 @@ Without FILE, or for -, the command reads standard input. The topic must exist. 
 a key goes to the partition that Kafka's Java producer would choose. Records without one fill
 one partition at a time.
 
-Formats:
-  values   a line is a value, byte for byte; with -K, a key and a value
-  jsonl    {"key":…,"value":…,"headers":…,"timestamp":…}, as klogfs cat, kcat -J and
-           rpk topic consume print it; the partition and the offset are ignored
-  tsv      a key, a tab and a value, with the escapes of PostgreSQL's COPY
-  decoded  a value as JSON, which is encoded with the topic's schema
+In the format values, a line is a value, byte for byte; with -K, it is a key and a value. A
+record of jsonl is an object with the fields value, key, headers and timestamp, as klogfs cat,
+kcat -J or rpk topic consume print it; its partition and offset are ignored. A line of tsv has
+a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
+as JSON, which is encoded with the topic's schema.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
 array. With decoded, an array that the schema takes as a value is one record. Except in values,
@@ -79,18 +79,32 @@ func produceAction(c *cli.Context) error {
 	out := newProduceOutput(c, inputs, &opts)
 	var result load.Result
 	err = withSource(c, from, source.Options{Options: store}, func(s source.Source) (err error) {
+		if opts.DryRun {
+			if err := checkOwn(from); err != nil {
+				return err
+			}
+		}
 		ctx, stop := daemon.UntilSignal(c.Context)
 		defer stop()
 		defer out.showProgress(ctx)()
-		result, err = produceTo(ctx, s, inputs, opts)
+		// The source is open: opts.Syntax.Encoder can be set here.
+		result, err = load.Run(ctx, s, inputs, opts)
 		return explainProduce(err, from, topic)
 	})
 	return out.finish(result, err)
 }
 
-// produceTo runs the command on a source that is open.
-func produceTo(ctx context.Context, s source.Source, inputs []*load.Input, opts load.Options) (load.Result, error) {
-	return load.Run(ctx, s, inputs, opts)
+// checkOwn refuses log directories that the real run would refuse. A dry run opens them only to read, which always works.
+func checkOwn(from open.Address) error {
+	for _, dir := range from.LogDirs {
+		switch kind, err := logdir.Identify(disk.OS{}, dir); {
+		case err != nil:
+			return err
+		case kind == logdir.Foreign, kind == logdir.Mirror:
+			return fmt.Errorf("%s belongs to a Kafka broker or a mirror: %w", dir, logstore.ErrReadOnly)
+		}
+	}
+	return nil
 }
 
 // explainProduce adds advice to an error about the topic or the source.
@@ -104,7 +118,7 @@ func explainProduce(err error, from open.Address, topic string) error {
 	case errors.Is(err, logstore.ErrReadOnly):
 		return fmt.Errorf("%w: give the cluster's address, or a store that is mounted without --read-only", err)
 	case errors.Is(err, logstore.ErrUnknownTopic):
-		err = fmt.Errorf("%w: create it with klogfs topic create %s --topic %s", err, name, usertext.ShellWord(topic))
+		err = fmt.Errorf("unknown topic %s: create it with klogfs topic create %s --topic %s", topic, name, usertext.ShellWord(topic))
 		if notPartition == nil {
 			err = fmt.Errorf("%w; if you mean a partition, give -p %d %s", err, tp.Partition, usertext.ShellWord(tp.Topic))
 		}

@@ -51,8 +51,9 @@ func (d *documents) checkEnd() *LineError {
 	if !d.final || d.array == noArray {
 		return nil
 	}
+	bad := d.invalid(d.arrayLine, 0, "the input ends within the array that begins here")
 	d.array = noArray
-	return d.invalid(d.arrayLine, 0, "the input ends within the array that begins here")
+	return bad
 }
 
 // listsRecords reports whether the array that the text begins with lists records in the format Decoded. Otherwise it is one

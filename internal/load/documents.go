@@ -113,5 +113,5 @@ func (d *documents) skipSpace() {
 }
 
 func (d *documents) invalid(line int64, number int, reason string) *LineError {
-	return &LineError{File: d.f.in.name, Line: line, Byte: number, Reason: reason, Err: format.ErrInvalidLine}
+	return &LineError{File: d.f.in.name, Line: line, Byte: number, Reason: reason, Err: format.ErrInvalidLine, inArray: d.array != noArray}
 }

@@ -19,6 +19,7 @@ type encoder struct {
 	chunks  chan<- chunk
 
 	badLines int64
+	lastBad  *LineError
 	// warned has the kinds of warnings that were given.
 	warned map[string]bool
 }
@@ -27,6 +28,7 @@ type encoder struct {
 func (e *encoder) run(ctx context.Context, inputs []*Input, blocks <-chan block) error {
 	for _, in := range inputs {
 		f := &file{e: e, in: in}
+		e.lastBad = nil
 		for b := (block{}); !b.last; {
 			select {
 			case b = <-blocks:
@@ -101,6 +103,10 @@ func (e *encoder) refuse(bad *LineError) error {
 	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) {
 		return bad
 	}
+	if last := e.lastBad; last != nil && last.Line == bad.Line && !bad.inArray {
+		return nil // each word of a text is a bad document
+	}
+	e.lastBad = bad
 	if e.badLines++; e.badLines <= mostReported {
 		e.opts.BadLine(bad)
 	}

@@ -27,6 +27,8 @@ type LineError struct {
 	// Reason is the text of Err, without a position.
 	Reason string
 	Err    error
+	// inArray is set for an element of an array, whose line may have many records.
+	inArray bool
 }
 
 // Error returns the place and the reason.

@@ -70,13 +70,13 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 		inputErr = e.run(ctx, inputs, blocks)
 	}()
 
-	st := &storer{opts: &opts, buffers: pool}
+	st := &storer{opts: &opts, buffers: pool, syncer: syncer{sync: to.Sync}}
 	err := st.run(ctx, chunks, cancel)
 	err, st.result.BadLines = cmp.Or(err, inputErr), e.badLines
 	if opts.DryRun || st.result.Records == 0 && st.result.Doubt == nil {
 		return st.result, err
 	}
-	if cause := to.Sync(); cause != nil {
+	if cause := st.syncer.finish(); cause != nil {
 		st.result.Unsynced, cause = true, fmt.Errorf("sync %s: %w", opts.Topic, cause)
 		if err == nil {
 			return st.result, cause

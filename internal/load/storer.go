@@ -13,6 +13,7 @@ const grace = 2 * time.Second
 type storer struct {
 	opts    *Options
 	buffers buffers
+	syncer  syncer
 	result  Result
 	// in is the input of the last chunk, and inRecords the number of its records that are stored.
 	in        *Input
@@ -53,6 +54,7 @@ func (s *storer) store(ctx context.Context, c chunk) error {
 	}
 	stored, reached, err := c.encoded.Store(ctx)
 	if err == nil {
+		s.syncer.stored(len(c.text))
 		s.count(c, c.encoded.Records())
 		return nil
 	}

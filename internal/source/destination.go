@@ -8,7 +8,7 @@ import (
 )
 
 // A Destination is a topic that takes record batches. It may be a PreparedTarget, too. One goroutine may call Prepare and
-// Choose while another one stores batches. It can be used until its source is closed.
+// Choose, while a second one stores batches and a third one syncs. It can be used until its source is closed.
 type Destination interface {
 	// Choose is that of produce.Target.
 	Choose(size int) (parts []produce.Log, keyless int, err error)

@@ -30,7 +30,7 @@ const (
 type batchFile struct {
 	to *destination
 	tp logstore.TopicPartition
-	// file is nil until the first batch is stored. Mount.Close closes it.
+	// file is nil until the first batch is stored.
 	file *os.File
 }
 
@@ -62,20 +62,37 @@ func (f *batchFile) Encoding() produce.Encoding {
 // CheckRoom implements produce.Log. The mount checks that.
 func (*batchFile) CheckRoom(int64) error { return nil }
 
-func (f *batchFile) open() error {
-	m, flags := f.to.m, os.O_WRONLY|os.O_APPEND
-	if m.isCluster() {
-		flags |= syscall.O_DSYNC // with --write-behind, a write would return before its batches are stored
+func (f *batchFile) open() (err error) {
+	if f.to.m.isCluster() { // with --write-behind, a write would otherwise return before its batches are stored
+		f.file, err = f.openKept(tree.BatchFile, os.O_WRONLY|os.O_APPEND|syscall.O_DSYNC)
+		return err
 	}
-	return m.change(func(path string) (err error) {
-		if f.file, err = openFile(path, flags); err != nil {
-			return translate(err, f.tp.String(), nil)
-		}
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.written = append(m.written, f.file)
-		return nil
-	}, f.name())
+	// The kernel lets no write to a file pass during its fsync, but any file of a partition syncs all of it.
+	other, err := f.openKept(tree.LinesFile, os.O_RDONLY)
+	if err != nil {
+		return err
+	}
+	f.to.mu.Lock()
+	f.to.toSync = append(f.to.toSync, other)
+	f.to.mu.Unlock()
+	f.file, err = f.openKept(tree.BatchFile, os.O_WRONLY|os.O_APPEND)
+	return err
+}
+
+// openKept opens a file of the partition until the source is closed.
+func (f *batchFile) openKept(name string, flags int) (file *os.File, err error) {
+	m := f.to.m
+	err = m.change(func(path string) (err error) {
+		file, err = openFile(path, flags)
+		return err
+	}, f.tp.String(), name)
+	if err != nil {
+		return nil, translate(err, f.tp.String(), nil)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.written = append(m.written, file)
+	return file, nil
 }
 
 // StoreBatches implements produce.Log. Each write has whole batches, so that the mount needn't keep a part of one.

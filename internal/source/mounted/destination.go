@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +33,8 @@ type destination struct {
 	logs    []produce.Log // each is a *batchFile
 	offline []string
 	keyless produce.Sticky
+	// toSync has a file of each partition of a store that was written.
+	toSync []*os.File
 }
 
 var (
@@ -102,12 +105,9 @@ func (d *destination) Choose(size int) ([]produce.Log, int, error) {
 
 // Sync implements source.Destination. A cluster has confirmed its batches already.
 func (d *destination) Sync() error {
-	if d.m.isCluster() {
-		return nil
-	}
-	d.m.mu.Lock()
-	files := slices.Clone(d.m.written)
-	d.m.mu.Unlock()
+	d.mu.Lock()
+	files := d.toSync
+	d.mu.Unlock()
 	var g errgroup.Group
 	g.SetLimit(16) // each takes a thread
 	for _, f := range files {

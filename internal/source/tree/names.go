@@ -33,8 +33,8 @@ const (
 // Entries of a partition.
 const (
 	LogStartFile = "log-start-offset"
-	// BatchFile takes record batches.
-	BatchFile = "write.batch"
+	// LinesFile takes values, and BatchFile record batches.
+	LinesFile, BatchFile = "write", "write.batch"
 	// NewestFile has a list of activity.Records.
 	NewestFile = "newest.json"
 	// FetchFile is in the mount of a cluster, which has no RawDir. The position of the first read is the offset to fetch.

@@ -50,6 +50,8 @@ read_peers() {
 write_klogfs() {
 	into_topic on_cluster "$row.mount_write" '' append cat
 	into_topic on_cluster "$row.behind_write" --write-behind append cat
+	into_topic on_cluster "$row.through_write" '' "$klogfs" produce -z "$codec" "$cluster" new "$input"
+	into_topic warmed "$row.produce_write" "$klogfs" produce -z "$codec" "kafka://$addr" new "$input"
 }
 write_peers() {
 	into_topic warmed "$row.kcat_write" kcat -P -b "$addr" -t new -p 0 -z "$codec" -l "$input"
@@ -110,9 +112,9 @@ echo "| round trip | codec | kcat | franz-go | \`cat values\` | \`klogfs cat\` |
 echo '| --- | --- | --- | --- | --- | --- |'
 table read mount cat
 echo
-echo "| round trip | codec | kcat | franz-go | \`cat > write\` | with \`--write-behind\` |"
-echo '| --- | --- | --- | --- | --- | --- |'
-table write mount behind
+echo "| round trip | codec | kcat | franz-go | \`cat > write\` | with \`--write-behind\` | \`klogfs produce\` | through the mount |"
+echo '| --- | --- | --- | --- | --- | --- | --- | --- |'
+table write mount behind produce through
 echo
 echo "awk 1 > write: $(median 0ms.awk) ms"
 for trip in 0ms "$delay"; do

@@ -38,6 +38,22 @@ look() {
 write_klogfs() { warmed "store_write.$codec" append "$mnt/$codec"; }
 write_file() { warmed "file_write.$codec" append "$work/file"; }
 
+# klogfs produce syncs its records, so cat is measured with a sync too.
+append_synced() { append "$1" && sync "$1-0/write"; }
+write_synced() {
+	klogfs_topic synced --config "compression.type=$codec"
+	warmed "synced_write.$codec" append_synced "$mnt/synced"
+	"$klogfs" topic delete "$mnt" --topic synced >/dev/null
+}
+write_produce() {
+	klogfs_topic produced --config "compression.type=$codec"
+	warmed "mount_produce.$codec" "$klogfs" produce "$mnt" produced "$input"
+	"$klogfs" topic delete "$mnt" --topic produced >/dev/null
+	"$klogfs" topic create --log-dirs "$work/produced" --topic produced --config "compression.type=$codec" &>/dev/null
+	warmed "store_produce.$codec" "$klogfs" produce "$work/produced" produced "$input"
+	rm -r "$work/produced"
+}
+
 # The store needs no broker, but all its peers do.
 read_klogfs() { warmed "store_read.$codec" cat "$mnt/$codec-0/values"; }
 read_peers() {
@@ -76,6 +92,7 @@ run_round() {
 		klogfs_topic "$codec" --config "compression.type=$codec"
 		both write_klogfs write_file
 		rm "$work/file-0/write"
+		both write_produce write_synced
 		both read_klogfs read_peers >/dev/null
 	done
 	both jsonl_klogfs jsonl_kcat >/dev/null
@@ -172,6 +189,10 @@ tables() {
 	echo
 	echo "| work | klogfs | beside it |"
 	echo "| --- | --- | --- |"
+	for codec in $codecs; do
+		pair "\`klogfs produce\` to a store, $codec" "store_produce.$codec" '`cat > write`' "store_write.$codec"
+		pair "\`klogfs produce\` to its mount, $codec" "mount_produce.$codec" '`cat > write` and `sync`' "synced_write.$codec"
+	done
 	pair '`cat records.jsonl`' k_jsonl '`kcat -J`' b_jsonl
 	pair "\`klogfs mirror --once\` of $((6 * lines)) lines, with the sync" k_mirror 'franz-go to `/dev/null`' b_mirror
 	pair '`offset/<n>`' k_offset 'a bare go-fuse file' floor µs

@@ -1,0 +1,121 @@
+package load
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"klogfs/logstore/format"
+)
+
+var (
+	values  = format.Syntax{}
+	keyed   = format.Syntax{Separator: []byte("::"), EmptyIsNull: true}
+	jsonl   = format.Syntax{Format: format.JSONL}
+	tsv     = format.Syntax{Format: format.TSV}
+	objects = format.Syntax{Format: format.Decoded, Encoder: schemaFor[map[string]int]{}}
+	arrays  = format.Syntax{Format: format.Decoded, Encoder: schemaFor[[]*int]{}}
+	anyJSON = format.Syntax{Format: format.Decoded, Encoder: schemaFor[any]{}}
+)
+
+// An inputCase has files with a form feed between them.
+type inputCase struct {
+	name    string
+	syntax  format.Syntax
+	input   string
+	records string
+	message string
+}
+
+// Where blocks end must make no difference.
+func checkInputs(t *testing.T, cases []inputCase) {
+	for _, c := range cases {
+		for _, size := range []int{0, 29, 32, 47} {
+			t.Run(fmt.Sprint(c.name, "/", size), func(t *testing.T) {
+				a := attempt{Options: Options{Syntax: c.syntax}, blockBytes: size}
+				checkMessage(t, a.load(t, strings.Split(c.input, "\f")...), c.message)
+				if got := a.to.String(); got != c.records {
+					t.Errorf("stored %q, want %q", got, c.records)
+				}
+				if synced := a.to.syncs > 0; synced != (c.records != "") {
+					t.Errorf("synced: %v", synced)
+				}
+			})
+		}
+	}
+}
+
+func TestGoodInput(t *testing.T) {
+	long := strings.Repeat("x", 200)
+	checkInputs(t, []inputCase{
+		{"empty", values, "\f", "", ""},
+		{"values keep their bytes", values, "\ufeffa\r\n\n\xff\n", "\ufeffa\r||\xff", ""},
+		{"last lines aren't joined", values, "a\nb\fc", "a|b|c", ""},
+		{"long lines", values, long + "\na\n" + long, long + "|a|" + long, ""},
+		{"keys", keyed, "k::v::w\n::v\nk::\n\nv\n", "k=v::w|v|k=NULL|v", ""},
+		{"tsv from Windows", tsv, "\ufeffk\tv\r\n\r\n\f\ufeffl\t\\N", "k=v|l=NULL", ""},
+		{"jsonl from Windows", jsonl, "\ufeff{\"value\":\"a\"}\r\n\r\n\f\ufeff{\r\n \"value\": \"b\"\r\n}\r\n\ufeff{\"value\":\"c\"}", "a|b|c", ""},
+		{"indented", jsonl, "{\"value\":\"a\"}\n{\n  \"key\": \"} \\\" {\",\n  \"value\": \"b c\\\\\"\n}\n{\"value\":\"d\"}\n", `a|} " {=b c\|d`, ""},
+		{"not indented", jsonl, "{\n\"headers\": [\n{\n\"key\": \"h\",\n\"value\": \"i\"\n}\n],\n\"value\": \"a\"\n}", "a", ""},
+		{"several in a line", jsonl, `{"value":"a"}{"value":"b"} {"value":"` + long + `"}`, "a|b|" + long, ""},
+		{"arrays", jsonl, "[]\n[{\"value\":\"a\"},{\"value\":\"b\"}][\n {\n \"value\": \"c\"\n }\n]\n", "a|b|c", ""},
+		{"rpk's tombstone", jsonl, "{\n  \"topic\": \"t\",\n  \"key\": \"k\",\n  \"timestamp\": 1800000000000,\n  \"partition\": 0,\n  \"offset\": 1\n}\n", "k=NULL", ""},
+		{"decoded", objects, "{\"a\": 1}\n{\n  \"a b\": 2\n}\n{\"a\": 3} null", `{"a": 1}|{"a b":2}|{"a": 3}|null`, ""},
+		{"a list of objects", objects, "[]\n[null, {\"a\":1},\n{\"a\":2}]\n", `null|{"a":1}|{"a":2}`, ""},
+		{"arrays are values", arrays, "[1,2]\n[]\n[null]\n[\n  3,\n  4\n]\n", "[1,2]|[]|[null]|[3,4]", ""},
+		{"a list of arrays", arrays, "[[1,2],[],[3]]", "[1,2]|[]|[3]", ""},
+		{"scalars", anyJSON, "1 \"a b\"\ntrue 23", `1|"a b"|true|23`, ""},
+	})
+}
+
+func TestBadInput(t *testing.T) {
+	const a, cut = "{\"value\":\"a\"}\n", "a: line 2: the line ends within a JSON document…; 1 record was stored, up to line 1 of a"
+	checkInputs(t, []inputCase{
+		{"tsv", tsv, "k\tv\n\nl\tw\nbad\nm\tx\n", "k=v|l=w", "a: line 4, byte 4: missing tab…; 2 records were stored, up to line 3 of a"},
+		{"in the next file", tsv, "k\tv\fbad\fl\tw", "k=v", "b: line 1, …; 1 record was stored, up to line 1 of a"},
+		{"text", jsonl, "hello\n" + a, "", "a: line 1, byte 1: …use --format values; no records were stored"},
+		{"cut after a comma", jsonl, a + "{\"key\":\"b\",\n" + a, "a", cut},
+		{"cut after a colon", jsonl, a + "{\"value\":\n" + a + a, "a", cut},
+		{"cut before the last line", jsonl, a + "{\"value\":\n" + a, "a", cut},
+		{"cut after the brace", jsonl, a + "{\n" + a, "a", cut},
+		{"cut in the headers", jsonl, a + "{\"headers\":[\n" + a + a, "a", cut},
+		{"cut in a string", jsonl, a + "{\"value\":\"b\n" + a, "a", "a: line 2, byte 10: the string…line 1 of a"},
+		{"cut at the end", jsonl, a + "{\n \"value\": \"b\"\n", "a", "a: line 2: the input ends within the JSON document…line 1 of a"},
+		{"commas", jsonl, a + "{\"value\":\"b\"},\n" + a, "a", "a: line 2, byte 14: unexpected comma…line 1 of a"},
+		{"nothing of a bad line", jsonl, a + "{\"value\":\"b\"} {\"v\":1}\n", "a", "a: line 2, byte 16: unknown field…line 1 of a"},
+		{"indented", jsonl, a + "{\n  \"value\": \"b\",\n  \"kye\": 1\n}\n", "a", "a: line 4, byte 3: unknown field \"kye\"…line 1 of a"},
+		{"missing comma", jsonl, "{\n  \"value\": \"b\"\n  \"key\": 1\n}\n", "", "a: line 3, byte 3: expected a comma…"},
+		{"element", jsonl, `[{"value":"a"},{"value":1},{"value":"c"}]`, "a", "a: line 1, byte 25: …up to record 1 of a, which ends in line 1"},
+		{"extra comma", jsonl, "[\n" + a + ",]", "a", "a: line 3, byte 2: expected a record…record 1 of a, which ends in line 2"},
+		{"open array", jsonl, "\n[\n" + a, "a", "a: line 2: the input ends within the array…"},
+		{"schema of an element", objects, "[{\"a\":\"x\"}]", "", "a: line 1: unexpected string…"},
+		{"schema of an array", arrays, "[1]\n[null,\"x\"]\n", "[1]", "a: line 2: unexpected string…line 1 of a"},
+		{"cut array", arrays, "[1]\n[2,\n[3]\n[4]\n", "[1]", "a: line 2: the line ends…"},
+		{"after a key", format.Syntax{Format: format.Decoded, Encoder: anyJSON.Encoder, Separator: []byte(":")}, "k:1\nkey:x\n", "k=1", "a: line 2, byte 5: invalid JSON…"},
+		{"no schema", format.Syntax{Format: format.Decoded}, "[]\n", "", "a: line 1: no schema is known…"},
+		{"UTF-16", jsonl, a + "\f\xff\xfe{\x00\n\x00", "a", "b: the text is UTF-16…line 1 of a"},
+		{"gzip", values, "\x1f\x8b\x08\x00", "", "a: the input is compressed with gzip…"},
+	})
+}
+
+func TestWarnings(t *testing.T) {
+	for _, c := range []inputCase{
+		{name: "none", input: "{\"offset\":1,\"id\":2}\na\rb\n"},
+		{name: "BOM", input: "\ufeffa\n\f\ufeffb\n", message: "a: line 1: a byte order mark …//'"},
+		{name: "CRLF", input: "a\nb\r\n\fc\r\n", message: "a: line 2: the CR of CRLF …//'"},
+		{name: "kcat", input: `{"topic":"t","offset":0,"ts":1,"key":null,"payload":"a"}`, message: "a: line 1: the input looks like records…want"},
+		{name: "rpk", input: "{\n  \"value\": \"a\",\n  \"offset\": 0\n}\n", message: "a: line 1: the input looks like records…want"},
+		{name: "separator", syntax: keyed, input: "::a\nb\n\fc\n", message: `a: line 2: the separator "::" is missing…null`},
+		{name: "quotes", syntax: tsv, input: "k\tv\n\"k\"\t\"v\"\n", message: "a: line 2: quotes …--format jsonl"},
+		{name: "header row", syntax: tsv, input: "key\tvalue", message: "a: line 1: a header row…+2"},
+		{name: "seconds", syntax: jsonl, input: "\n[\n{\"value\":\"a\",\n\"timestamp\":1800000000}]", message: "a: line 3: the timestamp looks like seconds…since 1970"},
+		{name: "array or list", syntax: anyJSON, input: "[1,2]\n[3]\n", message: "a: line 1: an array is stored as one record…'.[]'"},
+		{name: "only an array", syntax: arrays, input: "[null,2]\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a := attempt{Options: Options{Syntax: c.syntax, WarnOfRecords: true}}
+			checkMessage(t, a.load(t, strings.Split(c.input, "\f")...), "")
+			checkMessage(t, strings.Join(a.messages, "\n"), c.message)
+		})
+	}
+}
