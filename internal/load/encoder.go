@@ -15,7 +15,7 @@ const mostReported = 20
 type encoder struct {
 	opts    *Options
 	to      *topic
-	buffers buffers
+	buffers *buffers
 	chunks  chan<- chunk
 
 	badLines int64

@@ -39,9 +39,6 @@ type Options struct {
 // Progress counts the bytes that were read, and the records that were stored.
 type Progress struct{ Bytes, Records atomic.Int64 }
 
-// The sizes of blocks. A small one stays in the processor's cache. A large one keeps several batches in flight to a cluster.
-const localBlockBytes, clusterBlockBytes = 1 << 20, 4 << 20
-
 // Run produces the records of the inputs, up to the first bad line, and makes them durable. The result tells what was
 // stored, also after an error. If the context ends, Run returns ErrInterrupted, and may leave a read of an input behind.
 func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (Result, error) {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
@@ -177,5 +178,14 @@ func TestInputs(t *testing.T) {
 	for name, want := range map[string]string{"fifo": "<nil>", ".": "open .: is a directory", filepath.Join("a\n", "b"): `open a\x0A/b: no such file or directory`} {
 		_, err := Inputs([]string{"file", "-", name}, nil)
 		checkMessage(t, fmt.Sprint(err), want)
+	}
+}
+
+func TestBlocksFollowTheNetwork(t *testing.T) {
+	b := newBuffers(clusterBlockBytes)
+	for took, want := range map[time.Duration]int{0: clusterBlockBytes, 2 * time.Second: 1 << 19, time.Minute: leastBlockBytes} {
+		if b.pace(1<<20, took); len(b.room(b.get())) != want {
+			t.Errorf("after 1 MiB in %v, a block has %d bytes, want %d", took, len(b.room(b.get())), want)
+		}
 	}
 }

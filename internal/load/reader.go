@@ -28,37 +28,9 @@ type block struct {
 	err  error
 }
 
-// buffers keeps the memory of blocks for later ones.
-type buffers struct {
-	size int
-	free chan []byte
-}
-
-func newBuffers(size int) buffers { return buffers{size, make(chan []byte, 4)} }
-
-func (b buffers) get() []byte {
-	select {
-	case buf := <-b.free:
-		return buf[:0]
-	default:
-		return make([]byte, 0, b.size)
-	}
-}
-
-// put takes a buffer that nobody uses any more.
-func (b buffers) put(buf []byte) {
-	if cap(buf) != b.size {
-		return
-	}
-	select {
-	case b.free <- buf:
-	default:
-	}
-}
-
 // reader cuts inputs into blocks. It uses nothing else, because nobody waits for it: a read can't be canceled.
 type reader struct {
-	buffers  buffers
+	buffers  *buffers
 	blocks   chan<- block
 	progress *Progress
 }
@@ -84,7 +56,7 @@ func (r *reader) readInput(ctx context.Context, in *Input) error {
 	}
 	pipe, buf, inLine := pipeOf(from), r.buffers.get(), false
 	for {
-		n, cause := fill(from, pipe, buf[len(buf):cap(buf)])
+		n, cause := fill(from, pipe, r.buffers.room(buf))
 		r.progress.Bytes.Add(int64(n))
 		buf = buf[:len(buf)+n]
 		end := bytes.LastIndexByte(buf[len(buf)-n:], '\n') + 1

@@ -12,7 +12,7 @@ const grace = 2 * time.Second
 // storer stores chunks one after the other.
 type storer struct {
 	opts    *Options
-	buffers buffers
+	buffers *buffers
 	syncer  syncer
 	result  Result
 	// in is the input of the last chunk, and inRecords the number of its records that are stored.
@@ -52,8 +52,10 @@ func (s *storer) store(ctx context.Context, c chunk) error {
 		s.count(c, c.encoded.Records())
 		return nil
 	}
+	begun := time.Now()
 	stored, reached, err := c.encoded.Store(ctx)
 	if err == nil {
+		s.buffers.pace(len(c.text), time.Since(begun))
 		s.syncer.stored(len(c.text))
 		s.count(c, c.encoded.Records())
 		return nil

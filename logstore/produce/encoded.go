@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/batch"
 	"klogfs/logstore/format"
 )
 
@@ -45,7 +46,15 @@ func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Enc
 }
 
 // Release frees the batches.
-func (e *Encoded) Release() { e.lines.release() }
+func (e *Encoded) Release() {
+	for i, enc := range e.lines.encoders {
+		if enc != nil { // the next lines are probably as many, so a buffer for all of them is worth keeping
+			enc.releaseKeeping(max(batch.KeptBuffer, 2*e.size))
+			e.lines.encoders[i] = nil
+		}
+	}
+	e.lines.release()
+}
 
 // Records returns the number of records.
 func (e *Encoded) Records() (n int64) {

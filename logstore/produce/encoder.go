@@ -46,8 +46,11 @@ type encoder struct {
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
-func (e *encoder) release() {
-	if cap(e.data) > batch.KeptBuffer {
+func (e *encoder) release() { e.releaseKeeping(batch.KeptBuffer) }
+
+// releaseKeeping keeps a buffer of up to size bytes for the next user.
+func (e *encoder) releaseKeeping(size int) {
+	if cap(e.data) > size {
 		e.data = nil
 	}
 	encoders.Put(e)

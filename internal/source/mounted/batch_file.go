@@ -54,7 +54,7 @@ func (f *batchFile) Encoding() produce.Encoding {
 	defer f.to.mu.Unlock()
 	e := produce.Encoding{Config: f.to.config, Now: time.Now().UnixMilli()}
 	if f.to.m.isCluster() {
-		e.RequestBytes = writeBytes / 4 // the batches of a write are in flight together
+		e.RequestBytes = writeBytes
 	}
 	return e
 }

@@ -49,6 +49,7 @@ write_produce() {
 	klogfs_topic produced --config "compression.type=$codec"
 	warmed "mount_produce.$codec" "$klogfs" produce "$mnt" produced "$input"
 	"$klogfs" topic delete "$mnt" --topic produced >/dev/null
+	mkdir "$work/produced"
 	"$klogfs" topic create --log-dirs "$work/produced" --topic produced --config "compression.type=$codec" &>/dev/null
 	warmed "store_produce.$codec" "$klogfs" produce "$work/produced" produced "$input"
 	rm -r "$work/produced"
