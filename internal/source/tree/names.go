@@ -34,7 +34,8 @@ const (
 const (
 	LogStartFile = "log-start-offset"
 	// LinesFile takes values, and BatchFile record batches.
-	LinesFile, BatchFile = "write", "write.batch"
+	LinesFile = "write"
+	BatchFile = "write.batch"
 	// NewestFile has a list of activity.Records.
 	NewestFile = "newest.json"
 	// FetchFile is in the mount of a cluster, which has no RawDir. The position of the first read is the offset to fetch.
