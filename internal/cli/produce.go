@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -78,14 +79,16 @@ func produceAction(c *cli.Context) error {
 	store.Topics = func(name string) bool { return name == topic }
 	out := newProduceOutput(c, inputs, &opts)
 	var result load.Result
+	stop := func() {}
+	defer func() { stop() }() // a signal while the source is closed must not suppress the result
 	err = withSource(c, from, source.Options{Options: store}, func(s source.Source) (err error) {
 		if opts.DryRun {
 			if err := checkOwn(from); err != nil {
 				return err
 			}
 		}
-		ctx, stop := daemon.UntilSignal(c.Context)
-		defer stop()
+		var ctx context.Context
+		ctx, stop = daemon.UntilSignal(c.Context)
 		defer out.showProgress(ctx)()
 		// The source is open: opts.Syntax.Encoder can be set here.
 		result, err = load.Run(ctx, s, inputs, opts)

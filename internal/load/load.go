@@ -1,7 +1,7 @@
 // Package load produces the lines of files to a topic, for klogfs produce. Three stages run at the same time:
 //
 //	reader.go    reads blocks of whole lines
-//	encoder.go   encodes them as record batches; documents.go first makes lines of other JSON
+//	encoder.go   encodes them as record batches; file.go joins long lines, and documents.go makes lines of other JSON
 //	storer.go    stores the batches, and counts them
 //
 // The lines of a block are stored only after all earlier ones. So whatever ends a load, the topic has the input up to
@@ -43,7 +43,9 @@ type Progress struct{ Bytes, Records atomic.Int64 }
 // stored, also after an error. If the context ends, Run returns ErrInterrupted, and may leave a read of an input behind.
 func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (Result, error) {
 	to, err := openTopic(ctx, s, opts.Topic, opts.Partition)
-	if err != nil {
+	if ctx.Err() != nil {
+		return Result{}, ErrInterrupted
+	} else if err != nil {
 		return Result{}, err
 	}
 	blockBytes := localBlockBytes
