@@ -147,7 +147,7 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	}
 	if h.value, _ = h.w.(ValueWriter); h.value != nil {
 		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
-	} else if n.m.opts.WriteBehind && !h.sync {
+	} else if _, batches := h.w.(*produce.BatchWriter); n.m.opts.WriteBehind && !h.sync && !batches {
 		h.behind = &writeBehind{
 			produce: h.produceBehind, report: func(err error) { _ = n.errno("append", err) }, // the next request gets the errno
 			room: leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &n.m.memory},

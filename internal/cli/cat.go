@@ -40,8 +40,13 @@ The records of a partition keep their order. The command changes nothing and nee
 mount, and log directories may be in use. A GLOB leaves out Kafka's internal topics unless
 it begins with an underscore.
 
-A REGEXP is an extended regular expression, as for grep -E, without back-references. A
-record must match --grep, --key and each --header. A TIME looks like 14:00,
+A REGEXP is an extended regular expression, as for grep -E, with \d and \b, but without
+back-references, \<, \> and {,N}. ^ and $ match at each line of a value. \A and \z are its
+start and end, so '\A\z' finds tombstones and empty values. \w, \b and [:alpha:] know only
+ASCII letters, and \pL is any letter. If a pattern has an escape from \x80 to \xFF, each byte
+is a character: '\A\x00{4}\xC8' finds the schema ID 200.
+
+A record must match --grep, --key and each --header. A TIME looks like 14:00,
 2026-12-17T14:00, -15m or now.
 
 An EXPRESSION is in the language of jq. It gets .key and .value, decoded or parsed as JSON,

@@ -34,7 +34,11 @@ Reads every record batch, index and checkpoint. LOGDIR may belong to klogfs or t
 broker, and may be in use. For each problem, the command prints a line with the file, the
 position, the cause, and what the next start of klogfs or the broker will do about it.
 Lines that begin with "note" are harmless: a killed process or a copy leaves such files,
-and the next start repairs or ignores them.
+and the next start repairs or ignores them. Damage is what should never happen: lost records,
+or files with wrong contents, even if they can be rebuilt.
+
+The files of a directory in use can disagree for a moment. So the command looks again for up
+to 7 seconds, and reports only what it has found each time.
 
 With --json, each object has the fields logDir, partition, file, segment, position,
 problem, recovery and damage. An unknown segment or position is -1.` + exitHelp("check"),

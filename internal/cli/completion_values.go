@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/schema/serde"
 	"klogfs/logstore/config"
 )
 
@@ -28,12 +29,12 @@ var completers = map[string]completer{
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
 	"PARTITIONS": list(partitionNumbers),
 	"KEY":        topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
-	"COMMAND": helpTopics,
+	"COMMAND": helpTopics, "--decode": list(decodeKinds),
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
 	"ADVERTISED=REAL": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
-	"EXPRESSION": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing,
+	"EXPRESSION": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing, "SUBJECT": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition
@@ -130,6 +131,13 @@ func list(values completer) completer {
 		given := usertext.SplitList(word[:n])
 		return prefixed(word[:n], slices.DeleteFunc(values(l, word[n:]), func(c complete.Candidate) bool { return slices.Contains(given, c.Word) }))
 	}
+}
+
+func decodeKinds(completion, string) (kinds []complete.Candidate) {
+	for _, name := range serde.Names() {
+		kinds = append(kinds, complete.Candidate{Word: name})
+	}
+	return kinds
 }
 
 var nodeIDPrefix = lazy.Regexp(`^\d+=`)

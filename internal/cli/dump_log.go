@@ -21,7 +21,14 @@ func dumpLogCommand() *cli.Command {
   klogfs dump-log --files 00000000000000000000.index --verify-index-only
   klogfs dump-log --files 00000000000000000000.log --json --from 500 | jq .value
 
-Without --json, the output is the same as that of Kafka's tool.
+The command takes files that end in .log, .index, .timeindex, .txnindex, .snapshot or
+.checkpoint.
+
+Without --json, the output is the same as that of Kafka's tool. Like that, it reports gaps
+between offsets, which are no damage. It counts zeros after a log as damage, which klogfs check
+accepts as preallocated space. It lacks the tool's decoder for the metadata of remote logs, and
+its messages can differ in wording and order. A few damaged compressed batches can be read only
+by Java's libraries, or only by klogfs.
 
 With --json, each record or index entry is an object. A record also has the fields of its
 batch. Its headers are pairs of name and value, and bytes that aren't UTF-8 are

@@ -29,8 +29,9 @@ func followCommand() *cli.Command {
   klogfs follow --from -1h /mnt/log/orders-0
 
 Prints each record once, in order. While the store is not mounted, the command waits. Then
-it continues with the next record. It fails if the topic is deleted, or if the log has lost
-records that were already printed.`,
+it continues with the next record. It reports records that were deleted before it printed
+them. It fails at damage, if the topic is deleted, or if the log has lost records that were
+already printed. For --from, a number is always an offset.`,
 		OnUsageError: usageError,
 		Action:       followAction,
 		Flags: []cli.Flag{

@@ -47,7 +47,8 @@ groups. DIR must be missing, empty, or a copy of the same cluster. The command
 continues where it stopped. DIR/status.json shows the lag of each partition.
 
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
-With --once, the exit code is 0 only if it has caught up.`,
+With --once, the exit code is 0 only if it has synced every record that the leaders had at
+the start. No group is then ahead of the copied records, as it can be while a mirror runs.`,
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all, with __consumer_offsets)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},

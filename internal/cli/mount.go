@@ -58,7 +58,10 @@ If LOGDIR is missing or empty, klogfs creates a new store there. A broker's log
 directory is mounted read-only. klogfs never changes it, and the broker may be running.
 
 Without --daemon, the command runs in the foreground until the store is unmounted or
-the process receives SIGINT, SIGTERM or SIGHUP.
+the process receives SIGINT, SIGTERM or SIGHUP. Then it unmounts, syncs, and exits with 0.
+Files that are still open fail. On SIGHUP, a daemon only reopens its log file. On SIGQUIT,
+klogfs logs what each goroutine is doing, and continues. SIGKILL leaves a dead mount, which
+the next start in that place removes.
 
 With the klogfs package installed, mount(8) and /etc/fstab can mount the type
 fuse.klogfs. Every flag is also a mount option, with _ in place of -, and so is every

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -11,6 +12,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/load"
+	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
@@ -29,6 +31,7 @@ func produceCommand() *cli.Command {
   klogfs produce -K '\t' -Z -H origin=import /mnt/log customers customers.txt
   tail -F app.log | klogfs produce -p 0 /mnt/log logs
   klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl @test orders
+  klogfs produce --format decoded --value-schema payments-value @test retry payments.jsonl
   klogfs produce --dry-run --format jsonl /mnt/log orders orders.json
 
 Without FILE, or for -, the command reads standard input. The topic must exist. A record with
@@ -39,7 +42,8 @@ In the format values, a line is a value, byte for byte; with -K, it is a key and
 record of jsonl is an object with the fields value, key, headers and timestamp, as klogfs cat,
 kcat -J or rpk topic consume print it; its partition and offset are ignored. A line of tsv has
 a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
-as JSON, which is encoded with the topic's schema.
+as JSON, which is encoded with the topic's schema. So are decoded.key and decoded.value in a
+record of jsonl that lacks key or value.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
 array. With decoded, an array that the schema takes as a value is one record. Except in values,
@@ -47,7 +51,9 @@ blank lines, byte order marks and the CR of CRLF are ignored.
 
 At the first bad line, or at Ctrl-C, the command stops and says up to which line the input is
 stored. --dry-run finds all bad lines first. With exit code 0, all records are synced to disk,
-or confirmed by all replicas that are in sync.`,
+or confirmed by all replicas that are in sync.
+
+Log directories that aren't mounted have Kafka's defaults for what their topics don't set.`,
 		OnUsageError: usageError,
 		Action:       produceAction,
 		Flags: slices.Concat([]cli.Flag{
@@ -58,7 +64,11 @@ or confirmed by all replicas that are in sync.`,
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
-		}, sourceFlags()),
+			&cli.StringFlag{Name: "value-schema", DefaultText: "that of the record, or TOPIC-value", Usage: "encode values with the schema `ID|SUBJECT`; of a subject, with the latest version"},
+			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for decoded.key: `ID|SUBJECT`"},
+			&cli.StringFlag{Name: "value-message", Usage: "encode values as the Protobuf message `NAME`, if several fit"},
+			&cli.StringFlag{Name: "key-message", Usage: "the same for decoded.key: `NAME`"},
+		}, sourceFlags(), schemaFlags()),
 	}
 }
 
@@ -76,8 +86,15 @@ func produceAction(c *cli.Context) error {
 		return fmt.Errorf("%w; %v", err, load.Result{})
 	}
 	opts.Topic = topic
-	store.Topics = func(name string) bool { return name == topic }
+	store.Topics = func(name string) bool {
+		return name == topic || opts.Syntax.Format.Decodes() && name == c.String("schemas-topic")
+	}
 	out := newProduceOutput(c, inputs, &opts)
+	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: func(err error) { opts.Warn(err.Error()) }})})
+	if err != nil {
+		return err
+	}
+	defer schemas.Close()
 	var result load.Result
 	stop := func() {}
 	defer func() { stop() }() // a signal while the source is closed must not suppress the result
@@ -90,7 +107,12 @@ func produceAction(c *cli.Context) error {
 		var ctx context.Context
 		ctx, stop = daemon.UntilSignal(c.Context)
 		defer out.showProgress(ctx)()
-		// The source is open: opts.Syntax.Encoder can be set here.
+		defer context.AfterFunc(ctx, schemas.Close)()
+		schemas.ReadFrom(s)
+		choice := func(side string) registry.Choice {
+			return registry.ParseChoice(c.String(side+"-schema"), c.String(side+"-message"))
+		}
+		opts.Syntax.Encoder = schemas.NewEncoder(logstore.TopicPartition{Topic: topic}, choice("key"), choice("value"))
 		result, err = load.Run(ctx, s, inputs, opts)
 		return explainProduce(err, from, topic)
 	})

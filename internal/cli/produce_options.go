@@ -52,6 +52,16 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		}
 		s.Headers = append(s.Headers, h)
 	}
+	if !s.Format.Decodes() {
+		if err := refuseFlags(c, "is for --format decoded and jsonl", append(schemaFlagNames(), "value-schema", "value-message")...); err != nil {
+			return s, err
+		}
+	}
+	if s.Format != format.JSONL {
+		if err := refuseFlags(c, "is for decoded.key in --format jsonl", "key-schema", "key-message"); err != nil {
+			return s, err
+		}
+	}
 	if s.Format == format.JSONL || s.Format == format.TSV {
 		return s, refuseFlags(c, fmt.Sprintf("is for --format values and decoded: %s has its own keys and nulls", s.Format), "key-separator", "empty-as-null")
 	}
@@ -92,6 +102,8 @@ func produceArguments(c *cli.Context) (from open.Address, topic string, files []
 		return from, "", nil, usage("the cluster must come first: klogfs produce kafka://HOST:PORT TOPIC")
 	case err != nil:
 		return from, "", nil, err
+	case from.Mount != "" && c.IsSet("schemas-topic"):
+		return from, "", nil, usage("--schemas-topic is that of the mount: give it to klogfs mount")
 	case len(rest) == 0:
 		return from, "", nil, usage("TOPIC is missing")
 	}

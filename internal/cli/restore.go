@@ -44,6 +44,16 @@ The new cluster has the backup's topics, offsets, consumer groups, ACLs and quot
 transactions are aborted. Retention and the expiry of offsets are off. The command prints
 the script that turns them on, and saves it in each TARGET.
 
+With --until, a group gets its last commit up to that time. If compaction has left none, it
+gets its first later one, and may skip records. The command names such groups. A compacted
+topic lacks keys whose values were replaced later and then compacted, unless the backup is an
+archive (klogfs mirror --keep). Topics, settings and ACLs are the newest ones. Records that
+retention has deleted don't come back.
+
+With reflinks, a TARGET shares the backup's blocks. Over 1 GiB, the command then doesn't read
+the records. Without --verify, it misses damage within a file, and a lost .txnindex, without
+which consumers get aborted records.
+
 docs/restore.md has the details.` + exitHelp("restore"),
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},

@@ -30,9 +30,23 @@ Shows records and bytes a second, size, consumer lag and state of each topic and
 Press ? for the keys. If standard output is not a terminal, the command prints plain lines.
 It changes nothing, and log directories may be in use.
 
-In a mount, OUT is what programs read through that mount. For the address of klogfs serve
-it is what clients fetch. Otherwise it is what consumer groups commit. A dash stands for
-a figure that is unknown.`,
+Rates are per second, over the last interval. A dash stands for a figure that is unknown.
+
+IN is how fast the end offset and the log grow, after compression. A cluster's bytes are too
+low while retention or the cleaner removes data.
+
+In a mount, OUT is what programs read through that mount, without raw/ and segments/. For the
+address of klogfs serve it is what clients fetch. Otherwise it is the records of COMMITS.
+
+COMMITS is how fast the offsets of all consumer groups grow. Kafka's consumers commit every 5
+seconds, so this rate is smoothed. LAG is the offsets that the slowest group hasn't committed.
+If groups answer slowly, it can be 5 seconds old.
+
+STATE is offline, damaged (a read has found a bad batch), stalled (a mirror can't copy),
+uncleanable, recovering, cleaning or ok.
+
+If the first sample fails, the command exits with 1. Later it keeps trying, so you can restart
+a mount under it.`,
 		OnUsageError: usageError,
 		Action:       topAction,
 		Flags: append([]cli.Flag{
