@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 
@@ -16,19 +18,18 @@ var compatiblePath = lazy.Regexp(`/apis/ccompat/v\d+$`)
 
 // byGlobalID asks Apicurio's own API. Its version 3 still has version 2 of that.
 func (s *server) byGlobalID(ctx context.Context, id int32) (registered, error) {
-	path := fmt.Sprint("/../../registry/v2/ids/globalIds/", id)
-	text, err := request(ctx, s, func(ctx context.Context) (text []byte, err error) {
-		if err = s.api.Do(ctx, http.MethodGet, path, nil, &text); isUnknownPath(err) {
-			err = schema.ErrNotFound
-		}
-		return text, err
-	})
+	url := compatiblePath().ReplaceAllString(s.url, fmt.Sprint("/apis/registry/v2/ids/globalIds/", id))
+	text, err := s.download(ctx, url)
 	if err != nil {
 		return registered{}, err
 	}
-	references, err := get[[]struct{ Name, ArtifactID, Version string }](ctx, s, path+"/references")
+	list, err := s.download(ctx, url+"/references")
 	if err != nil {
 		return registered{}, err
+	}
+	var references []struct{ Name, ArtifactID, Version string }
+	if json.Unmarshal(list, &references) != nil {
+		return registered{}, errNoRegistry
 	}
 	r := registered{Type: typeOf(text), Text: string(text)}
 	for _, ref := range references {
@@ -39,6 +40,28 @@ func (s *server) byGlobalID(ctx context.Context, id int32) (registered, error) {
 		r.Links = append(r.Links, schema.Link[schema.Version]{Name: ref.Name, To: schema.Version{Subject: ref.ArtifactID, Number: number}})
 	}
 	return r, nil
+}
+
+// download is like get, for an API that refuses the content type that the library asks for.
+func (s *server) download(ctx context.Context, url string) ([]byte, error) {
+	return request(ctx, s, func(ctx context.Context) ([]byte, error) {
+		r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+		if err != nil {
+			return nil, err
+		}
+		response, err := s.http.Do(r)
+		if err != nil {
+			return nil, err
+		}
+		body, err := io.ReadAll(response.Body)
+		switch err = cmp.Or(err, response.Body.Close()); {
+		case response.StatusCode == http.StatusNotFound && json.Valid(body):
+			return nil, schema.ErrNotFound
+		case response.StatusCode != http.StatusOK:
+			return nil, explainStatus(response.StatusCode)
+		}
+		return body, err
+	})
 }
 
 // typeOf returns the language of a schema, which older versions of the API don't tell.

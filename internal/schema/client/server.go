@@ -33,6 +33,7 @@ const (
 type server struct {
 	url            string // without user and password
 	api            *sr.Client
+	http           *http.Client
 	timeout, delay time.Duration
 
 	mu      sync.Mutex
@@ -43,8 +44,9 @@ type server struct {
 // newServer returns the server with one of the URLs of some settings.
 func newServer(s *login.Renewed[*settings], index int) (*server, error) {
 	address := public(s.Get().urls[index])
-	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(&http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}))
-	return &server{url: address, api: api, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
+	client := &http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}
+	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(client))
+	return &server{url: address, api: api, http: client, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
 }
 
 // checkRedirect keeps passwords, tokens and client certificates from other servers.

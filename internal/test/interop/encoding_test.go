@@ -38,7 +38,7 @@ func TestSerializers(t *testing.T) {
 	broker := kafka.NewBroker(t, filepath.Join(t.TempDir(), "logs"), nil)
 	broker.Start()
 	shell := func(t *testing.T) clusterShell { return clusterShell{t, t.TempDir(), broker.Addr()} }
-	shell(t).run(`klogfs topic create $KAFKA _schemas`)
+	shell(t).run(`klogfs topic create $KAFKA --topic _schemas`)
 	t.Run("Avro", func(t *testing.T) { testAvroLibrary(t, kafka, shell(t)) })
 	t.Run("Streams", func(t *testing.T) { testStreams(t, kafka, shell(t)) })
 	t.Run("Apicurio", func(t *testing.T) { testApicurio(t, shell(t)) })
@@ -53,7 +53,7 @@ func testAvroLibrary(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 		t.Fatal(err)
 	}
 	fixture.WriteFile(t, filepath.Join(sh.dir, "schema"), fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"random-value","version":1}|{"id":1,"schema":%s}`, text))
-	sh.run(`klogfs produce -K '|' $KAFKA _schemas schema; for t in random by-command by-mount; do klogfs topic create $KAFKA $t; done`)
+	sh.run(`klogfs produce -K '|' $KAFKA _schemas schema; for t in random by-command by-mount; do klogfs topic create $KAFKA --topic $t; done`)
 	java.Run(t, "testdata/schemas/Avro.java", "produce", sh.server, "random", schemaFile, "1", count)
 	sh.run(`klogfs cat --format jsonl $KAFKA random | sed 's/^.*"decoded":/{"decoded":/' > lines; klogfs produce --format jsonl $KAFKA by-command lines`)
 	m := newMount(t, "kafka://"+sh.server)
@@ -68,7 +68,7 @@ func testAvroLibrary(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 func testStreams(t *testing.T, kafka *kafkatest.Kafka, sh clusterShell) {
 	java := kafka.Plus(kafkatest.RequireJars(t, "org.apache.kafka", "kafka-streams", kafkatest.Version)).
 		Plus(kafkatest.RequireJars(t, "org.apache.kafka", "connect-mirror-client", "4.3.1"))
-	sh.run(`for t in mirrormaker streams.{numbers,time,session,store}; do klogfs topic create $KAFKA $t; done`)
+	sh.run(`for t in mirrormaker streams.{numbers,time,session,store}; do klogfs topic create $KAFKA --topic $t; done`)
 	java.Run(t, "testdata/schemas/Streams.java", sh.server)
 	sh.check(`klogfs cat --format jsonl $KAFKA mirrormaker | jq -c .decoded`, "null\nnull")
 	for _, c := range []struct{ topic, kinds, want string }{
@@ -89,7 +89,7 @@ func testApicurio(t *testing.T, sh clusterShell) {
 		return kafkatest.RequireJars(t, "io.apicurio", "apicurio-registry-serdes-"+name+"-serde", kafkatest.ApicurioVersion)
 	}
 	url := kafkatest.StartApicurio(t)
-	sh.run(`for t in apicurio.{avro.{header,prefix,json,content-{header,prefix}},protobuf.{header,prefix,four-bytes}}; do klogfs topic create $KAFKA $t; done`)
+	sh.run(`for t in apicurio.{avro.{header,prefix,json,content-{header,prefix}},protobuf.{header,prefix,four-bytes}}; do klogfs topic create $KAFKA --topic $t; done`)
 	jars("avro").Plus(jars("protobuf")).Run(t, "testdata/schemas/Apicurio.java", sh.server, url)
 	cat := `klogfs cat --format decoded --schema-registry ` + url + `/apis/ccompat/v6 --decode apicurio --decode '*.content-prefix=apicurio-content-ids' $KAFKA `
 	sh.check(cat+`'apicurio.avro.*' | uniq -c`, `5 {"id":"a1","state":"PAID"}`)

@@ -100,7 +100,7 @@ func testEncoding(t *testing.T, python *serializers, m *mount, sh clusterShell, 
 		checkJSON(t, topic, decoded(got), decoded(want))
 		python.Topics[topic] = append(want, got...)
 	}
-	sh.check(`klogfs topic create $KAFKA by-subject >/dev/null; klogfs cat --format decoded $KAFKA schemas.json > values
+	sh.check(`klogfs topic create $KAFKA --topic by-subject >/dev/null; klogfs cat --format decoded $KAFKA schemas.json > values
 		klogfs produce --format decoded --value-schema event`+flags+`by-subject values
 		klogfs cat --format decoded $KAFKA by-subject | cmp - values`, "")
 }

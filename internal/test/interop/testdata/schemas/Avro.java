@@ -1,4 +1,5 @@
 import java.io.*;
+import java.math.BigInteger;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.*;
@@ -22,6 +23,8 @@ public class Avro {
         var prefix = ByteBuffer.allocate(5).put((byte) 0).putInt(Integer.parseInt(args[4])).array();
         var payloads = new ArrayList<byte[]>();
         for (var value : new RandomData(schema, Integer.parseInt(args[5]), 1)) {
+            var record = (GenericRecord) value; // RandomData gives a decimal any bytes, also none
+            record.put("price", ByteBuffer.wrap(BigInteger.valueOf((long) record.get("large") >> payloads.size()).toByteArray()));
             var out = new ByteArrayOutputStream();
             out.write(prefix);
             new GenericDatumWriter<>(schema).write(value, EncoderFactory.get().directBinaryEncoder(out, null));
