@@ -37,8 +37,10 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 		}
 		edited := format.ProducerRecord{Headers: slices.Clone(r.Headers)}
 		var c Choice
-		if about := v.Member(s.about); about != nil && c.parse(about) != nil {
-			return nil
+		if about := v.Member(s.about); about != nil {
+			if err := c.parse(about); err != nil {
+				return err
+			}
 		}
 		c.ID = id
 		encoded, err := e.appendWithSchema(nil, &edited, s, v.Member(s.name), &c)

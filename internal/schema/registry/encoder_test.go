@@ -104,17 +104,25 @@ func TestEncodeRecords(t *testing.T) {
 	s.version("secret", 1, 6, withField("a"), `,"ruleSet":{"domainRules":[{"type":"ENCRYPT"}]}`)
 	s.version("sealed", 1, 7, withField("a"), `,"ruleSet":{"encodingRules":[{"type":"ENCRYPT_PAYLOAD"}]}`)
 	for i, c := range []struct{ topic, line, want string }{
-		{"keyed", `{"decoded":{"key":"k","value":{"a":"x"}}}`,
+		{
+			"keyed", `{"decoded":{"key":"k","value":{"a":"x"}}}`,
 			`{"key":"\u0000\u0000\u0000\u0000\u0001\u0002k","value":"\u0000\u0000\u0000\u0000\u0002\u0002x","headers":[],` +
-				`"decoded":{"key":"k","value":{"a":"x"},"keySchema":{"id":1},"valueSchema":{"id":2}}}`},
-		{"", `{"decoded":{"key":"plain","value":{"Closed":{"id":"a"}},"valueSchema":{"subject":"events"}}}`,
+				`"decoded":{"key":"k","value":{"a":"x"},"keySchema":{"id":1},"valueSchema":{"id":2}}}`,
+		},
+		{
+			"", `{"decoded":{"key":"plain","value":{"Closed":{"id":"a"}},"valueSchema":{"subject":"events"}}}`,
 			`{"key":"plain","value":"\u0000\u0000\u0000\u0000\u0003\u0002\u0002a","headers":[],` +
-				`"decoded":{"key":"plain","value":{"id":"a"},"valueSchema":{"id":3,"branches":{".":"Closed"}}}}`},
-		{"", `{"headers":[["__value_schema_id","old"]],"decoded":{"value":{"n":1},"valueSchema":{"id":4,"message":"B"}}}`,
+				`"decoded":{"key":"plain","value":{"id":"a"},"valueSchema":{"id":3,"branches":{".":"Closed"}}}}`,
+		},
+		{
+			"", `{"headers":[["__value_schema_id","old"]],"decoded":{"value":{"n":1},"valueSchema":{"id":4,"message":"B"}}}`,
 			`{"key":null,"value":"\u0008\u0001","headers":[["__value_schema_id","\u0000\u0000\u0000\u0000\u0004\u0002\u0002"]],` +
-				`"decoded":{"key":null,"value":{"n":1},"valueSchema":{"id":4,"message":"p.B"}}}`},
-		{"", `{"key":"k","decoded":{"value":{"n": 1.0},"valueSchema":{"id":5}}}`,
-			`{"key":"k","value":"\u0000\u0000\u0000\u0000\u0005{\"n\":1.0}","headers":[],"decoded":{"key":"k","value":{"n":1.0},"valueSchema":{"id":5}}}`},
+				`"decoded":{"key":null,"value":{"n":1},"valueSchema":{"id":4,"message":"p.B"}}}`,
+		},
+		{
+			"", `{"key":"k","decoded":{"value":{"n": 1.0},"valueSchema":{"id":5}}}`,
+			`{"key":"k","value":"\u0000\u0000\u0000\u0000\u0005{\"n\":1.0}","headers":[],"decoded":{"key":"k","value":{"n":1.0},"valueSchema":{"id":5}}}`,
+		},
 		{"", `{"decoded":{"key":42,"value":null}}`, `{"key":"42","value":null,"headers":[]}`},
 	} {
 		if c.topic == "" {
