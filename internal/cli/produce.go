@@ -50,8 +50,9 @@ array. With decoded, an array that the schema takes as a value is one record. Ex
 blank lines, byte order marks and the CR of CRLF are ignored.
 
 At the first bad line, or at Ctrl-C, the command stops and says up to which line the input is
-stored. --dry-run finds all bad lines first. With exit code 0, all records are synced to disk,
-or confirmed by all replicas that are in sync.
+stored. --dry-run finds all bad lines first. With exit code 0, all records are synced to the log
+directories, or confirmed by all replicas that are in sync. A mount has them as after a write
+to its files, and without -z it may use its own --compression.
 
 Log directories that aren't mounted have Kafka's defaults for what their topics don't set.`,
 		OnUsageError: usageError,

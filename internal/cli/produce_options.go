@@ -23,7 +23,7 @@ import (
 
 // produceOptions checks the flags of produce. It returns those for the source apart.
 func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, err error) {
-	opts = load.Options{DryRun: c.Bool("dry-run"), WarnOfRecords: !c.IsSet("format")}
+	opts = load.Options{DryRun: c.Bool("dry-run"), AnyCodec: !c.IsSet("compression"), WarnOfRecords: !c.IsSet("format")}
 	store = logstore.Options{MustExist: true, ReadOnly: opts.DryRun}
 	if store.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
 		return opts, store, usage("-z %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))

@@ -7,8 +7,8 @@ import (
 
 // The sizes of blocks.
 const (
-	// localBlockBytes stays in the processor's cache.
-	localBlockBytes = 1 << 20
+	// localBlockBytes stays in the processor's cache, and is one request to a mount.
+	localBlockBytes = 1<<20 - 4<<10
 	// clusterBlockBytes makes about five batches of 1 MiB, as many as can be in flight to a partition.
 	clusterBlockBytes = 9 << 19
 	// leastBlockBytes is for a slow network.

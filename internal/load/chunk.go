@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"klogfs/logstore/format"
-	"klogfs/logstore/produce"
 )
 
 var newline = []byte("\n")
@@ -20,7 +19,7 @@ type chunk struct {
 	// documents has an entry for each line, if the lines were made of JSON documents.
 	documents []document
 
-	encoded *produce.Encoded
+	encoded encoded
 	// buffer is free once the chunk is stored.
 	buffer []byte
 }

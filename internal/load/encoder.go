@@ -73,7 +73,7 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
 	parts, keyless, err := e.to.choose(ctx, len(c.text))
 	for err == nil && len(c.text) > 0 {
-		if c.encoded, err = produce.Encode(&e.opts.Syntax, c.text, parts, keyless); err == nil {
+		if c.encoded, err = e.prepare(c, parts, keyless); err == nil {
 			return at, bad, e.send(ctx, c)
 		}
 		if refused, ok := errors.AsType[*produce.LineError](err); ok { // an earlier line may be bad too

@@ -26,6 +26,8 @@ type Options struct {
 	Partition *int32
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
+	// AnyCodec lets a mount encode plain lines, with its own codec.
+	AnyCodec bool
 	// WarnOfRecords asks for a warning if lines of the format Values look like whole records in JSON.
 	WarnOfRecords bool
 	// Warn gets one warning of each kind, and BadLine the first bad lines of a dry run. Run calls them from another

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -22,7 +20,7 @@ import (
 // statusAge is how long a destination uses a topic's configuration and partitions without reading them again.
 const statusAge = 5 * time.Second
 
-// destination is a topic whose partitions take batches through their files write.batch.
+// destination is a topic whose partitions take records through their files.
 type destination struct {
 	m     *Mount
 	topic string
@@ -30,15 +28,14 @@ type destination struct {
 	mu      sync.Mutex
 	read    time.Time // when the status was
 	config  *config.Topic
-	logs    []produce.Log // each is a *batchFile
+	logs    []produce.Log // each is a *partitionWriter
 	offline []string
 	keyless produce.Sticky
-	// toSync has a file of each partition of a store that was written.
-	toSync []*os.File
 }
 
 var (
 	_ source.DestinationOpener = (*Mount)(nil)
+	_ source.LineLog           = (*partitionWriter)(nil)
 	_ source.PreparedTarget    = (*destination)(nil)
 )
 
@@ -51,7 +48,7 @@ func (m *Mount) OpenDestination(_ context.Context, topic string) (source.Destina
 	if err := d.readStatus(); err != nil {
 		return nil, err
 	}
-	return d, d.logs[0].(*batchFile).check()
+	return d, d.logs[0].(*partitionWriter).check()
 }
 
 func (d *destination) readStatus() error {
@@ -66,7 +63,7 @@ func (d *destination) readStatus() error {
 	defer d.mu.Unlock()
 	d.read, d.config, d.offline = time.Now(), d.m.configOf(&st), st.Offline
 	for n := len(d.logs); n < len(st.Partitions); n++ {
-		d.logs = append(d.logs, &batchFile{to: d, tp: logstore.TopicPartition{Topic: d.topic, Partition: int32(n)}})
+		d.logs = append(d.logs, &partitionWriter{to: d, files: map[string]*os.File{}, tp: logstore.TopicPartition{Topic: d.topic, Partition: int32(n)}})
 	}
 	d.logs = slices.Clip(d.logs[:len(st.Partitions)])
 	return nil
@@ -99,22 +96,12 @@ func (d *destination) Prepare(context.Context) {
 func (d *destination) Choose(size int) ([]produce.Log, int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	online := func(i int) bool { return !slices.Contains(d.offline, d.logs[i].(*batchFile).tp.String()) }
+	online := func(i int) bool { return !slices.Contains(d.offline, d.logs[i].(*partitionWriter).tp.String()) }
 	return d.logs, d.keyless.Choose(size, len(d.logs), online), nil
 }
 
-// Sync implements source.Destination. A cluster has confirmed its batches already.
-func (d *destination) Sync() error {
-	d.mu.Lock()
-	files := d.toSync
-	d.mu.Unlock()
-	var g errgroup.Group
-	g.SetLimit(16) // each takes a thread
-	for _, f := range files {
-		g.Go(f.Sync)
-	}
-	return g.Wait()
-}
+// Sync implements source.Destination. The mount syncs as it does for all of its writers.
+func (*destination) Sync() error { return nil }
 
 // closeWritten closes the files of all destinations. The caller must hold mu.
 func (m *Mount) closeWritten() (err error) {

@@ -1,0 +1,63 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"klogfs/internal/source"
+	"klogfs/logstore/produce"
+)
+
+// encoded is a chunk that is ready to be stored. Its methods are those of produce.Encoded.
+type encoded interface {
+	Records() int64
+	Warnings() []produce.Warning
+	Store(ctx context.Context) (stored, reached int, err error)
+	Release()
+}
+
+// prepare encodes a chunk, or leaves that to its partition.
+func (e *encoder) prepare(c chunk, parts []produce.Log, keyless int) (encoded, error) {
+	if to, ok := parts[keyless].(source.LineLog); ok && e.opts.AnyCodec && e.opts.Syntax.IsPlain() && areAllGood(c.text, parts[keyless].Encoding()) {
+		return passed{to, c.text, int64(c.lines)}, nil
+	}
+	return produce.Encode(&e.opts.Syntax, c.text, parts, keyless)
+}
+
+// areAllGood reports whether a topic is certain to take lines as values. Only encoding them tells which one is bad.
+func areAllGood(lines []byte, to produce.Encoding) bool {
+	rules := to.Config.Rules(to.Now)
+	if rules.Check(to.Now, false) != nil {
+		return false
+	}
+	const overhead = 1 << 10 // of a batch and its codec
+	most := int(min(to.Config.MaxMessageBytes/2, to.Config.SegmentBytes/2, source.MaxLine)) - overhead
+	for len(lines) > 0 {
+		end := bytes.LastIndexByte(lines[:min(max(most, 0), len(lines))], '\n') + 1
+		if end == 0 {
+			return false
+		}
+		lines = lines[end:]
+	}
+	return true
+}
+
+// passed is lines that a partition encodes itself.
+type passed struct {
+	to      source.LineLog
+	lines   []byte
+	records int64
+}
+
+func (p passed) Records() int64            { return p.records }
+func (passed) Warnings() []produce.Warning { return nil }
+func (passed) Release()                    {}
+
+func (p passed) Store(ctx context.Context) (stored, reached int, err error) {
+	stored, err = p.to.StoreLines(ctx, p.lines)
+	if errors.Is(err, produce.ErrUnconfirmed) {
+		return stored, len(p.lines), err
+	}
+	return stored, stored, err
+}
