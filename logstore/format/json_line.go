@@ -255,7 +255,7 @@ func (p *Parser) checkSkipped(at int) error {
 	if len(b) > 0 && (b[0] > '0' && isDigits(b) || string(b) == "0") {
 		return nil // an integer, the usual case
 	}
-	if !json.Valid(b) {
+	if !isJSON(b) && !json.Valid(b) { // the first is faster, but limits the depth
 		return p.errorAt(at, "invalid JSON value")
 	}
 	return nil

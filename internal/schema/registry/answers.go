@@ -72,6 +72,14 @@ func (all *answers) pick(s *schema.Schema, err error) (*schema.Schema, error) {
 	return s, err
 }
 
+// of is like get, but faster if the last record had the same ID.
+func (all *answers) of(id schema.WireID) *answer {
+	if a := all.last.Load(); a != nil && id.Is(&a.id) {
+		return a
+	}
+	return all.get(id.Parse())
+}
+
 // get returns the answer for an ID, which is always the same.
 func (all *answers) get(id schema.ID) *answer {
 	all.mu.RLock()

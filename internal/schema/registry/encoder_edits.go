@@ -3,11 +3,16 @@ package registry
 import (
 	"bytes"
 	"slices"
+	"sync"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
+
+const maxPooledText = 16 << 10
+
+var texts = sync.Pool{New: func() any { return new([maxPooledText]byte) }}
 
 // Disagrees implements format.Encoder.
 func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, hasValue bool) string {
@@ -22,12 +27,12 @@ func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, ha
 
 // disagrees reports whether data has a known schema, and the field "decoded" has something else for it.
 func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
-	text, id := e.decode(r, s, data)
-	if text == nil {
-		return false
-	}
-	member := slices.Concat([]byte(`"`+s.name+`":`), text, []byte(","))
-	if bytes.Contains(decoded, member) { // the usual case: a copy of records.jsonl
+	buf := texts.Get().(*[maxPooledText]byte)
+	defer texts.Put(buf)
+	name := append(append(append(buf[:0], '"'), s.name...), `":`...)
+	member, id := e.decode(name, r, s, data)
+	text := member[len(name):]
+	if len(text) == 0 || bytes.Contains(decoded, append(member, ',')) { // the usual case: a copy of records.jsonl
 		return false
 	}
 	// jq spells numbers and strings in its own way, so compare what the JSON would become.
@@ -45,7 +50,7 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 		c.ID = id
 		encoded, err := e.appendWithSchema(nil, &edited, s, v.Member(s.name), &c)
 		if differs = err != nil; !differs {
-			again, _ := e.decode(&edited, s, encoded)
+			again, _ := e.decode(nil, &edited, s, encoded)
 			differs = !bytes.Equal(again, text)
 		}
 		return nil
@@ -53,8 +58,8 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 	return differs
 }
 
-// decode returns the JSON of a key or value, or nil.
-func (e *Encoder) decode(r *format.ProducerRecord, s *side, data []byte) ([]byte, schema.ID) {
+// decode appends the JSON of a key or value, if its schema is known.
+func (e *Encoder) decode(dst []byte, r *format.ProducerRecord, s *side, data []byte) ([]byte, schema.ID) {
 	var inHeader []byte
 	if i := lastHeader(r.Headers, s.header); i >= 0 {
 		inHeader = r.Headers[i].Value
@@ -62,15 +67,13 @@ func (e *Encoder) decode(r *format.ProducerRecord, s *side, data []byte) ([]byte
 	var p payload
 	id := schema.SplitWith(data, inHeader, &p.Payload)
 	if id == nil {
-		return nil, schema.ID{}
+		return dst, schema.ID{}
 	}
 	from := &e.decoding().values
 	if s == keySide {
 		from = &e.decoding().keys
 	}
-	text, _ := e.r.decoders.decode(make([]byte, 0, 4*len(data)), from.get(id.Parse()), &p) // a record that can't be decoded is copied all the same
-	if len(text) == 0 {
-		return nil, schema.ID{}
-	}
-	return text, id.Parse()
+	a := from.of(id)
+	dst, _ = e.r.decoders.decode(dst, a, &p) // a record that can't be decoded is copied all the same
+	return dst, a.id
 }

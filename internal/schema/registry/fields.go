@@ -118,9 +118,7 @@ func (e *edition) locate(f *field, from *answers, p *payload) (a *answer) {
 		if id == nil {
 			return nil
 		}
-		if a = from.last.Load(); a == nil || !id.Is(&a.id) {
-			a = from.get(id.Parse())
-		}
+		a = from.of(id)
 	}
 	if e.serde.Apicurio != "" && a.err == nil && a.schema.Type == schema.Protobuf {
 		if p.message = framed.Message; p.message == "" {
