@@ -31,7 +31,7 @@ func produceCommand() *cli.Command {
   klogfs produce -K '\t' -Z -H origin=import /mnt/log customers customers.txt
   tail -F app.log | klogfs produce -p 0 /mnt/log logs
   klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl @test orders
-  klogfs produce --format decoded --value-schema payments-value @test retry payments.jsonl
+  klogfs produce --format jsonl --value-schema payments-value @test payments from-prod.jsonl
   klogfs produce --dry-run --format jsonl /mnt/log orders orders.json
 
 Without FILE, or for -, the command reads standard input. The topic must exist. A record with
@@ -43,7 +43,9 @@ record of jsonl is an object with the fields value, key, headers and timestamp, 
 kcat -J or rpk topic consume print it; its partition and offset are ignored. A line of tsv has
 a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
 as JSON, which is encoded with the topic's schema. So are decoded.key and decoded.value in a
-record of jsonl that lacks key or value.
+record of jsonl that lacks key or value, and a key before -K if TOPIC-key exists. With
+--value-schema or --key-schema, each record of jsonl is encoded again. Use them for a copy to
+another registry, because its IDs differ. A record of rpk without a value is a tombstone.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
 array. With decoded, an array that the schema takes as a value is one record. Except in values,
@@ -66,9 +68,9 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
 			&cli.StringFlag{Name: "value-schema", DefaultText: "that of the record, or TOPIC-value", Usage: "encode values with the schema `ID|SUBJECT`; of a subject, with the latest version"},
-			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for decoded.key: `ID|SUBJECT`"},
+			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for keys: `ID|SUBJECT`"},
 			&cli.StringFlag{Name: "value-message", Usage: "encode values as the Protobuf message `NAME`, if several fit"},
-			&cli.StringFlag{Name: "key-message", Usage: "the same for decoded.key: `NAME`"},
+			&cli.StringFlag{Name: "key-message", Usage: "the same for keys: `NAME`"},
 		}, sourceFlags(), schemaFlags()),
 	}
 }

@@ -53,12 +53,7 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		s.Headers = append(s.Headers, h)
 	}
 	if !s.Format.Decodes() {
-		if err := refuseFlags(c, "is for --format decoded and jsonl", append(schemaFlagNames(), "value-schema", "value-message")...); err != nil {
-			return s, err
-		}
-	}
-	if s.Format != format.JSONL {
-		if err := refuseFlags(c, "is for decoded.key in --format jsonl", "key-schema", "key-message"); err != nil {
+		if err := refuseFlags(c, "is for --format decoded and jsonl", append(schemaFlagNames(), "value-schema", "value-message", "key-schema", "key-message")...); err != nil {
 			return s, err
 		}
 	}

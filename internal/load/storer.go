@@ -22,7 +22,7 @@ type storer struct {
 
 // run returns when there are no more chunks. After an error, it calls stop, and drops the rest.
 func (s *storer) run(ctx context.Context, chunks <-chan chunk, stop func()) (err error) {
-	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	graceful, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })()
 	for c := range chunks {
@@ -31,7 +31,7 @@ func (s *storer) run(ctx context.Context, chunks <-chan chunk, stop func()) (err
 		case ctx.Err() != nil:
 			err = ErrInterrupted
 		default:
-			if err = s.store(patient, c); err != nil && patient.Err() != nil {
+			if err = s.store(graceful, c); err != nil && graceful.Err() != nil {
 				err = fmt.Errorf("%w: %w", ErrInterrupted, err)
 			}
 		}

@@ -43,7 +43,6 @@ func (r Registered[K]) Resolve(find func(K) (Registered[K], error)) (*Schema, er
 			if err := add(found.Links); err != nil || size > MaxSize {
 				return err
 			}
-			s.Encrypted = s.Encrypted || found.Encrypted
 			s.References = append(s.References, Reference{link.Name, found.Text})
 		}
 		return nil

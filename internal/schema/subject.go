@@ -48,7 +48,9 @@ type Lookup struct {
 	// ID is 0 if the registry has no such subject. Then Candidates has some that may be meant.
 	ID         int32    `json:"id,omitzero"`
 	Candidates []string `json:"candidates,omitzero"`
-	// Error is only used in a file, if the registry couldn't be asked.
+	// NoRegistry is the reason if no registry is known at all.
+	NoRegistry string `json:"noRegistry,omitzero"`
+	// Error is the reason if the subject may exist, but can't be used.
 	Error string `json:"error,omitzero"`
 }
 
@@ -58,7 +60,7 @@ func Missing(subject, topic string, others []string) Lookup {
 	const most = 10
 	keys := strings.HasSuffix(subject, "-key")
 	others = slices.DeleteFunc(others, func(other string) bool {
-		return OwnershipOf(NewVersion("", other, 0).Subject, topic, keys) == OtherField
+		return keys && strings.HasSuffix(other, "-value") || !keys && strings.HasSuffix(other, "-key")
 	})
 	distance := func(other string) Ownership {
 		if name, _, _ := strings.Cut(strings.ToLower(other), "-"); strings.Contains(strings.ToLower(subject), name) {

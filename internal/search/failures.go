@@ -44,6 +44,12 @@ func (f *failures) add(other failures) {
 
 // reportFailures reports the failures so far, if there are at least factor times as many as in the last report.
 func (s *Search) reportFailures(factor int64) {
+	if where := s.opts.Filter.Where; where != nil && !s.hasWarned {
+		if err := where.Warning(); err != nil {
+			s.notify(err)
+			s.hasWarned = true
+		}
+	}
 	f := s.failures
 	if f.count == s.reportedFailures || f.count < factor*s.reportedFailures {
 		return

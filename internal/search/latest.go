@@ -104,7 +104,7 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 		case r.Key != nil:
 			high, low := siphash.Hash128(w.secret[0], w.secret[1], r.Key)
 			isHome := w.partitions == 1 || produce.PartitionForKey(r.Key, w.partitions) == int(w.Partition)
-			j.keys = append(j.keys, keyRecord{keyPlace{high, uint32(low), w.index}, version{r.Offset, r.Value != nil, isHome}})
+			j.keys = append(j.keys, keyRecord{keyPlace{high, uint32(low), w.index}, version{r.Offset, min(max(r.Timestamp, -1), lastTimestamp), r.Value != nil, isHome}})
 		case r.Offset >= w.at.next && r.Timestamp >= j.s.opts.Since:
 			j.keyless++
 		}

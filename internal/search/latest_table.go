@@ -16,7 +16,7 @@ type keyPlace struct {
 
 // A version describes a record of a key.
 type version struct {
-	offset int64
+	offset, timestamp int64
 	// isLive is set unless the record is a tombstone. isHome is set if Kafka's producers send the key to this partition.
 	isLive, isHome bool
 }
@@ -47,6 +47,8 @@ const (
 	// keyMemory is about how many bytes a key takes in a map, and keyRecordSize how many it takes on a tape.
 	keyMemory     = 64
 	keyRecordSize = 32
+	// lastTimestamp leaves room for two flags on a tape.
+	lastTimestamp = 1<<61 - 1
 )
 
 func newKeyTable(memory int64) *keyTable {
@@ -105,35 +107,37 @@ func (b *keyBucket) load(newest map[keyPlace]version, block []byte) error {
 	return nil
 }
 
-// each calls a function with the record of each key that has a value. If several partitions have one, it chooses as package keys
-// does: the partition to which Kafka's producers send the key, or else the first one.
+// each calls a function with the newest record of each key, unless that is a tombstone.
 func (t *keyTable) each(ctx context.Context, f func(span uint32, offset int64)) error {
-	block, newest, strays := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
+	block, newest, winners := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
 	for i := 0; i < len(t.buckets) && ctx.Err() == nil; i++ {
 		if err := t.buckets[i].load(newest, block); err != nil {
 			return err
 		}
 		for place, v := range newest {
-			if !v.isLive || v.isHome {
-				continue
-			}
-			if other, ok := strays[place.anywhere()]; !ok || place.span < other.span {
-				strays[place.anywhere()] = keyRecord{place, v}
+			r := keyRecord{place, v}
+			if other, ok := winners[place.anywhere()]; !ok || r.isNewer(other) {
+				winners[place.anywhere()] = r
 			}
 		}
-		for place, v := range newest {
-			if v.isLive && v.isHome {
-				f(place.span, v.offset)
-				delete(strays, place.anywhere())
+		for _, r := range winners {
+			if r.isLive {
+				f(r.span, r.offset)
 			}
-		}
-		for _, r := range strays {
-			f(r.span, r.offset)
 		}
 		clear(newest)
-		clear(strays)
+		clear(winners)
 	}
 	return ctx.Err()
+}
+
+// isNewer compares the records of a key in two partitions. If their timestamps are equal, it chooses as package keys does:
+// the partition to which Kafka's producers send the key, or else the first one.
+func (r keyRecord) isNewer(other keyRecord) bool {
+	if r.timestamp != other.timestamp {
+		return r.timestamp > other.timestamp
+	}
+	return r.isHome || !other.isHome && r.span < other.span
 }
 
 // anywhere returns what is the same for a key in all partitions.
@@ -145,18 +149,20 @@ func (r keyRecord) appendTo(dst []byte) []byte {
 	binary.LittleEndian.PutUint32(b[8:], r.low)
 	binary.LittleEndian.PutUint32(b[12:], r.span)
 	binary.LittleEndian.PutUint64(b[16:], uint64(r.offset))
+	packed := uint64(r.timestamp) << 2
 	if r.isLive {
-		b[24] = 1
+		packed |= 1
 	}
 	if r.isHome {
-		b[25] = 1
+		packed |= 2
 	}
+	binary.LittleEndian.PutUint64(b[24:], packed)
 	return append(dst, b[:]...)
 }
 
 func parseKeyRecord(b []byte) keyRecord {
 	return keyRecord{
 		keyPlace{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:]), binary.LittleEndian.Uint32(b[12:])},
-		version{int64(binary.LittleEndian.Uint64(b[16:])), b[24] == 1, b[25] == 1},
+		version{int64(binary.LittleEndian.Uint64(b[16:])), int64(binary.LittleEndian.Uint64(b[24:])) >> 2, b[24]&1 != 0, b[24]&2 != 0},
 	}
 }

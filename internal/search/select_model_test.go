@@ -149,9 +149,9 @@ type recordPlace struct {
 	offset int64
 }
 
-// newest returns the record that keys/ would show for each topic and key.
+// newest returns the newest record of each topic and key that has a value. Among partitions, the time decides, and then the key.
 func (s selection) newest(logs []testLog) map[string]recordPlace {
-	all, counts := map[string]recordPlace{}, map[string]int{}
+	all, counts, times := map[string]recordPlace{}, map[string]int{}, map[string]int64{}
 	for _, l := range logs {
 		counts[l.Topic]++
 	}
@@ -165,9 +165,13 @@ func (s selection) newest(logs []testLog) map[string]recordPlace {
 			}
 		}
 		for key, r := range last {
-			_, exists := all[l.Topic+"/"+key]
-			if r.Value != nil && (!exists || produce.PartitionForKey(r.Key, counts[l.Topic]) == int(l.Partition)) {
-				all[l.Topic+"/"+key] = recordPlace{l.TopicPartition, r.Offset}
+			name := l.Topic + "/" + key
+			best, exists := times[name]
+			if exists && (r.Timestamp < best || r.Timestamp == best && produce.PartitionForKey(r.Key, counts[l.Topic]) != int(l.Partition)) {
+				continue
+			}
+			if times[name], all[name] = r.Timestamp, (recordPlace{l.TopicPartition, r.Offset}); r.Value == nil {
+				delete(all, name)
 			}
 		}
 	}

@@ -45,7 +45,8 @@ func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
 		return decodeInternal(f.Topic, r)
 	}
 	d := decodings.Get().(*Decoding)
-	if s, ok := f.Schemas.(Describer); ok && withKey {
+	s, describes := f.Schemas.(Describer)
+	if describes = describes && withKey; describes {
 		d.Key, d.keyErr = s.DescribeKey(d.Key, &d.keySchema, r)
 		d.Value, d.valueErr = s.DescribeValue(d.Value, &d.valueSchema, r)
 	} else {
@@ -58,7 +59,28 @@ func (f *Formatter) Decode(r *batch.Record, withKey bool) *Decoding {
 		d.Release()
 		return nil
 	}
+	if describes {
+		describePlain(&d.keySchema, r.Key, d.keyErr)
+		describePlain(&d.valueSchema, r.Value, d.valueErr)
+	}
 	return d
+}
+
+// The field "type" of "keySchema" or "valueSchema" has one of these for a key or value that needed no decoding.
+const (
+	TextType = "text"
+	JSONType = "json"
+)
+
+// describePlain describes such a key or value, so that it isn't encoded with a schema when it is written back.
+func describePlain(about *[]byte, raw []byte, err error) {
+	switch {
+	case len(*about) > 0 || raw == nil || err != nil:
+	case isJSON(raw):
+		*about = append(*about, `{"type":"`+JSONType+`"}`...)
+	default:
+		*about = append(*about, `{"type":"`+TextType+`"}`...)
+	}
 }
 
 // reason returns why the key or the value can't be decoded, or "".

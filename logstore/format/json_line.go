@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
@@ -25,7 +26,7 @@ const (
 // parseJSON parses a JSON object in the format JSONL. It may also be one of kcat -J or of rpk. All fields
 // except the value are optional. An unknown field is an error, because it may be a misspelled one.
 func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
-	if !utf8.Valid(p.line) {
+	if !utf8.Valid(p.line) && !kcatStart().Match(p.line) {
 		return p.errorAt(invalidUTF8(p.line), `not UTF-8; convert the text with iconv, and write a binary key or value as {"base64":"…"}`)
 	}
 	if p.accept('[') {
@@ -61,6 +62,9 @@ func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
 	return p.complete(r, e, seen)
 }
 
+// kcatStart matches the start of a line of kcat -J. It has binary data byte for byte in its strings, so that isn't UTF-8.
+var kcatStart = lazy.Regexp(`^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"(tstype|broker)":`)
+
 // rpkTombstone matches a record as rpk prints it without a value. The order of the fields tells it from a line of JSONL that has
 // lost its value by mistake.
 var rpkTombstone = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"partition":\s*\d+,\s*"offset":\s*\d+\s*\}\s*$`)
@@ -68,16 +72,19 @@ var rpkTombstone = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"
 // complete gives a record the key and the value that only the field "decoded" has. seen has the fields of the line.
 func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	hasKey, hasValue := seen&fieldKey != 0, seen&fieldValue != 0
-	switch {
-	case seen&fieldDecoded != 0 && e != nil:
-		if p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue); !hasKey || !hasValue {
-			p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
+	hasDecoded := seen&fieldDecoded != 0 && e != nil && string(bytes.TrimSpace(p.decoded)) != "null"
+	if !hasDecoded {
+		if !hasValue && !rpkTombstone().Match(p.line) {
+			return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
 		}
-		return invalidLine(err)
-	case hasValue || seen&fieldDecoded == 0 && rpkTombstone().Match(p.line):
-		return nil
+		p.decoded, hasKey, hasValue = nil, true, true
+	} else {
+		p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue)
 	}
-	return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
+	if e != nil {
+		p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
+	}
+	return invalidLine(err)
 }
 
 // parseField parses one field and returns its bit, 0 for an ignored field.

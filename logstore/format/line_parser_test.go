@@ -244,12 +244,13 @@ func TestLinesOfOtherTools(t *testing.T) {
 		`{"ts":1750000000000,"headers":{"a":["b",null]},"key":"k","payload":"v"}`:                                                                     want,
 		`{"topic":"o","key":"k","value":"v","headers":[{"key":"a","value":"b"},{"key":"a"}],"timestamp":1750000000000,"partition":0,"offset":0}`:      want,
 		`{  "topic": "o",   "key": "k",   "timestamp": 5,   "partition": 0,   "offset": 0 }`:                                                          `5 "k" null []`,
-		`{"value":"","headers":{"a":"b"}}`:                                    `0 null "" ["a"="b"]`,
-		`{"topic":"o","partition":0,"offset":0,"timestamp":5,"key":"k"}`:      `missing field "value"`,
-		`{"topic":"o","value_size":3,"timestamp":5,"partition":0,"offset":0}`: "--meta-only",
-		`{"value":"v","payload":"v"}`:                                         "duplicate field",
-		`{"value":"v","headers":["a"]}`:                                       "expected a header",
-		`{"value":"v","headers":[{"name":"a"}]}`:                              "expected a header",
+		`{"value":"","headers":{"a":"b"}}`:                                                                        `0 null "" ["a"="b"]`,
+		`{"topic":"o","partition":0,"offset":0,"timestamp":5,"key":"k"}`:                                          `missing field "value"`,
+		`{"topic":"o","value_size":3,"timestamp":5,"partition":0,"offset":0}`:                                     "--meta-only",
+		`{"topic":"o","partition":0,"offset":0,"tstype":"create","ts":5,"key":null,"payload":"\u0000` + "\xff\"}": `5 null {"base64":"AP8="} []`,
+		`{"value":"v","payload":"v"}`:                                                                             "duplicate field",
+		`{"value":"v","headers":["a"]}`:                                                                           "expected a header",
+		`{"value":"v","headers":[{"name":"a"}]}`:                                                                  "expected a header",
 	} {
 		if got := parseAs(&Syntax{Format: JSONL}, line); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", line, got, want)

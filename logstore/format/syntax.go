@@ -12,8 +12,7 @@ import (
 // A Syntax says how lines become records.
 type Syntax struct {
 	Format Format
-	// Separator ends the key in a line of the format Values or Decoded. The key is taken byte for byte, and a line without the
-	// separator has none.
+	// Separator ends the key in a line of the format Values or Decoded. A line without it has no key.
 	Separator []byte
 	// EmptyIsNull makes an empty key or value null in these formats.
 	EmptyIsNull bool
@@ -36,9 +35,10 @@ func (s *Syntax) IsBlank(line []byte) bool {
 // An Encoder encodes JSON with the schemas of one topic. Its methods append to buf, and make r refer to what they have
 // appended. They may change r.Headers. It is safe for concurrent use.
 type Encoder interface {
-	// EncodeValue sets the value to that of a line in the format Decoded.
+	// EncodeValue sets the value to that of a line in the format Decoded. It also encodes a key that r has, if the topic's keys have a schema.
 	EncodeValue(buf []byte, r *ProducerRecord, line []byte) ([]byte, error)
-	// EncodeMissing sets the key and the value to those in the field "decoded", unless r has them already.
+	// EncodeMissing sets the key and the value to those in the field "decoded", unless r has them already, and the user
+	// hasn't chosen another schema for them. decoded is nil if the line lacks it.
 	EncodeMissing(buf []byte, r *ProducerRecord, decoded []byte, hasKey, hasValue bool) ([]byte, error)
 	// Disagrees returns "key" or "value" if r has that, and the field "decoded" is known to have another one.
 	Disagrees(r *ProducerRecord, decoded []byte, hasKey, hasValue bool) string
@@ -91,9 +91,10 @@ func (s *Syntax) cutKey(line []byte) (key, value []byte) {
 func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
 	var value []byte
 	switch r.Key, value = s.cutKey(p.line); {
-	case value == nil:
 	case s.Encoder == nil:
 		err = fmt.Errorf("%w is known", ErrNoSchema)
+	case value == nil:
+		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, []byte("null"))
 	default:
 		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, value)
 	}

@@ -195,7 +195,7 @@ func (w *LineWriter) hasDecoded(b []byte, last int) bool {
 	if w.syntax.Format != format.JSONL {
 		return false
 	}
-	field, line := []byte(`"decoded":{`), b[last+1:]
+	field, line := []byte(`"decoded":`), b[last+1:]
 	if last < 0 {
 		line = append(w.pending, b...) // pending keeps its length
 	}

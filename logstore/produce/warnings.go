@@ -27,8 +27,9 @@ type warnings [warningKinds]Warning
 // noteIgnored keeps the first line whose field "decoded" was edited in vain.
 func (e *encodedLines) noteIgnored(end int) {
 	if field := e.parser.Ignored(); field != "" && e.warnings[ignoredField].End == 0 {
-		detail := fmt.Sprintf("%q is stored, and decoded.%[1]s differs from it; to store that, remove %[1]q with jq -c 'del(.%[1]s)'", field)
-		e.warnings[ignoredField] = Warning{end, `the field "decoded" is ignored`, detail}
+		detail := fmt.Sprintf("%q is stored, and decoded.%[1]s differs from it. If you have edited that, remove %[1]q with jq -c 'del(.%[1]s)'. "+
+			"For a record from another registry, use klogfs produce --%[1]s-schema", field)
+		e.warnings[ignoredField] = Warning{end, "decoded." + field + " is ignored", detail}
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/schema/value"
 )
 
@@ -47,13 +47,13 @@ func appendUUID(dst []byte, n *node, v *value.Value) ([]byte, error) {
 }
 
 // durationPattern matches a duration of ISO 8601. Its last group is the fraction of a second.
-var durationPattern = regexp.MustCompile(`^P(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:\.(\d+))?S)?)?$`)
+var durationPattern = lazy.Regexp(`^P(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:\.(\d+))?S)?)?$`)
 
 // durationUnits says for each group whether it adds to the months, days or milliseconds, and how much.
 var durationUnits = [...]struct{ part, factor uint64 }{{0, 12}, {0, 1}, {1, 7}, {1, 1}, {2, 3600_000}, {2, 60_000}, {2, 1000}, {2, 1}}
 
 func appendDuration(dst []byte, n *node, v *value.Value) ([]byte, error) {
-	groups := durationPattern.FindStringSubmatch(string(v.Text))
+	groups := durationPattern().FindStringSubmatch(string(v.Text))
 	if groups == nil || strings.HasSuffix(groups[0], "P") || strings.HasSuffix(groups[0], "T") {
 		return dst, v.Expected(describe(n))
 	}

@@ -93,5 +93,5 @@ func ambiguous(n *node, v *value.Value, readings []reading) error {
 	for i, r := range readings {
 		names[i] = n.names[r.branch]
 	}
-	return fmt.Errorf("%s fits the branches %s; choose one with a tag, such as {%s:…}", v, quoteAll(names), first)
+	return fmt.Errorf("%s fits the branches %s; choose one with a tag, such as {%s:…}, or use records.jsonl, which names it", v, quoteAll(names), first)
 }

@@ -29,7 +29,7 @@ type Catalog struct {
 	byID      map[schema.ID][]int
 	byVersion map[schema.Version][]int
 
-	// No snapshot uses the other fields, so they can change without a new one.
+	// Find doesn't use the other fields, so they can change without a new snapshot.
 	definitions map[contextID]*definition
 	texts       map[string]string
 	live        liveVersions

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 
 	"klogfs/internal/schema"
 )
@@ -57,7 +59,7 @@ func (c *Catalog) deleteSubject(key, value []byte) error {
 }
 
 // Latest looks for the latest version of a subject that isn't deleted now. If the default context lacks the subject, and
-// only one other has it, that one counts, as for Find.
+// only one other context has it, that context counts, as for Find.
 func (s Snapshot) Latest(subject, topic string) schema.Lookup {
 	c := s.catalog
 	c.mu.RLock()
@@ -65,9 +67,14 @@ func (s Snapshot) Latest(subject, topic string) schema.Lookup {
 	idOf := func(v schema.Version) schema.Lookup {
 		v.Number = c.live.latest(v)
 		positions := c.byVersion[v]
-		return schema.Lookup{ID: c.entries[positions[len(positions)-1]].id}
+		e := c.entries[positions[len(positions)-1]]
+		id := schema.ID{Number: e.id}
+		if read, _, err := c.choose(id, c.byID[id], topic, strings.HasSuffix(v.Subject, "-key")); err != nil || read.digest != e.digest {
+			return schema.Lookup{Error: fmt.Sprintf("another subject has its ID %d too, so readers of %s may take another schema", e.id, topic)}
+		}
+		return schema.Lookup{ID: e.id}
 	}
-	if v := (schema.Version{Subject: subject, Number: schema.Latest}); len(c.live[v]) > 0 {
+	if v := schema.NewVersion("", subject, schema.Latest); len(c.live[v]) > 0 {
 		return idOf(v)
 	}
 	var others []string

@@ -42,7 +42,7 @@ func (s *server) byGlobalID(ctx context.Context, id int32) (registered, error) {
 	return r, nil
 }
 
-// download is like get, for an API that refuses the content type that the library asks for.
+// download returns the body at a URL, for an API that refuses the content type that the library asks for.
 func (s *server) download(ctx context.Context, url string) ([]byte, error) {
 	return request(ctx, s, func(ctx context.Context) ([]byte, error) {
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)

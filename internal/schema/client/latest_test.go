@@ -32,7 +32,7 @@ func TestLatest(t *testing.T) {
 	if found, err := c.Latest(t.Context(), "a/b", "t"); err != nil || found.ID != 7 {
 		t.Errorf("got %v, %v", found, err)
 	}
-	want := []string{"orders-dlq-shop.Order", "orders-key", "orders-value", "shop.Order", "audit-value"}
+	want := []string{"orders-dlq-shop.Order", "orders-value", "shop.Order", "audit-value"}
 	if found, err := c.Latest(t.Context(), "orders-dlq-value", "orders-dlq"); err != nil || found.ID != 0 || !slices.Equal(found.Candidates, want) {
 		t.Errorf("got %v, %v, want the candidates %q", found, err, want)
 	}
@@ -47,9 +47,12 @@ func TestEncryptionRules(t *testing.T) {
 		`null`: false, `{"domainRules":[{"type":"CEL"},{"type":"ENCRYPT","disabled":true}]}`: false,
 		`{"domainRules":[{"type":"ENCRYPT"}]}`: true, `{"encodingRules":[{"type":"ENCRYPT_PAYLOAD"}]}`: true,
 	} {
-		c := answering(t, "", map[string]string{"/schemas/ids/1": `{"schema":"\"int\"","ruleSet":` + rules + `}`})
-		if s, err := c.Find(t.Context(), schema.ID{Number: 1}); err != nil || s.Encrypted != want {
-			t.Errorf("%s: got %v, %v", rules, s, err)
+		body, guid := `{"schema":"\"int\"","ruleSet":`+rules+`}`, schema.ID{GUID: [16]byte{1}}
+		c := answering(t, "", map[string]string{"/schemas/ids/1": body, "/schemas/guids/" + guid.String(): body})
+		for _, id := range []schema.ID{{Number: 1}, guid} {
+			if s, err := c.Find(t.Context(), id); err != nil || s.Encrypted != want {
+				t.Errorf("%s, %s: got %v, %v", id, rules, s, err)
+			}
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -69,13 +70,11 @@ func (s *server) byID(ctx context.Context, id schema.ID) (registered, error) {
 	if id.Global && compatiblePath().MatchString(s.url) {
 		return s.byGlobalID(ctx, id.Number)
 	}
-	found, err := get[contract](ctx, s, fmt.Sprint("/schemas/ids/", id.Number))
+	found, err := request(ctx, s, s.getter(fmt.Sprint("/schemas/ids/", id.Number)))
 	if err != nil {
 		return registered{}, err
 	}
-	r, err := convert(found.Schema, "")
-	r.Encrypted = schema.Encrypts(found.RuleSet)
-	return r, err
+	return convert(found, "")
 }
 
 // contract is a schema with all of its rules. The library drops those for the whole payload.
@@ -84,17 +83,23 @@ type contract struct {
 	RuleSet json.RawMessage `json:"ruleSet"`
 }
 
-// get is like request, for a path.
-func get[T any](ctx context.Context, s *server, path string) (T, error) {
-	return request(ctx, s, func(ctx context.Context) (found T, err error) {
+// getter returns a function that asks for the schema at a path.
+func (s *server) getter(path string) func(context.Context) (contract, error) {
+	return func(ctx context.Context) (found contract, err error) {
 		err = s.api.Do(ctx, http.MethodGet, path, nil, &found)
 		return found, err
-	})
+	}
+}
+
+// versionGetter is like getter, for a version that may be deleted.
+func (s *server) versionGetter(v schema.Version) func(context.Context) (contract, error) {
+	get := s.getter(fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(v.QualifiedSubject()), v.Number))
+	return func(ctx context.Context) (contract, error) { return get(sr.WithParams(ctx, sr.ShowDeleted)) }
 }
 
 func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
-	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
-		found, err := s.api.SchemaByGUID(ctx, guid)
+	found, err := request(ctx, s, func(ctx context.Context) (contract, error) {
+		found, err := s.getter("/schemas/guids/" + guid)(ctx)
 		if isUnknownPath(err) { // The registry is older than GUIDs.
 			err = schema.ErrNotFound
 		}
@@ -104,7 +109,7 @@ func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
 		return registered{}, err
 	}
 	if len(found.References) == 0 {
-		return convert(found.Schema, "")
+		return convert(found, "")
 	}
 	// A GUID is valid in all contexts, but references are relative to the one that has the schema.
 	ids, err := request(ctx, s, func(ctx context.Context) ([]sr.ContextID, error) { return s.api.SchemaIDsByGUID(ctx, guid) })
@@ -112,35 +117,29 @@ func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
 		return registered{}, err
 	}
 	if len(ids) == 0 {
-		return convert(found.Schema, "")
+		return convert(found, "")
 	}
 	first := slices.MinFunc(ids, func(a, b sr.ContextID) int { return strings.Compare(a.Context, b.Context) })
-	return convert(found.Schema, strings.TrimPrefix(first.Context, "."))
+	return convert(found, strings.TrimPrefix(first.Context, "."))
 }
 
 func (s *server) byVersion(ctx context.Context, v schema.Version) (registered, error) {
-	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
-		return s.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), v.QualifiedSubject(), v.Number)
-	})
+	found, err := request(ctx, s, s.versionGetter(v))
 	switch {
 	case errors.Is(err, schema.ErrNotFound):
 		return registered{}, v.NotFound()
 	case err != nil:
 		return registered{}, err
 	}
-	return convert(found.Schema, v.Context)
+	return convert(found, v.Context)
 }
 
 // convert returns a schema whose references are relative to a context.
-func convert(s sr.Schema, context string) (registered, error) {
-	if s.Schema == "" {
+func convert(s contract, context string) (registered, error) {
+	if s.Schema.Schema == "" {
 		return registered{}, errNoRegistry
 	}
-	r := registered{Type: schema.Type(s.Type.String()), Text: s.Schema}
-	if s.SchemaRuleSet != nil {
-		rules, _ := json.Marshal(s.SchemaRuleSet) // it was parsed from JSON
-		r.Encrypted = schema.Encrypts(rules)
-	}
+	r := registered{Type: schema.Type(s.Type.String()), Text: s.Schema.Schema, Encrypted: schema.Encrypts(s.RuleSet)}
 	for _, ref := range s.References {
 		r.Links = append(r.Links, schema.Link[schema.Version]{Name: ref.Name, To: schema.NewVersion(context, ref.Subject, ref.Version)})
 	}

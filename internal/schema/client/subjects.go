@@ -74,16 +74,14 @@ func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *s
 
 // schemaOf returns the schema of a version, which is often byID, or nil if the server doesn't tell.
 func (s *server) schemaOf(ctx context.Context, v schema.Version, byID *schema.Schema) (*schema.Schema, error) {
-	found, err := optional(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
-		return s.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), v.QualifiedSubject(), v.Number)
-	})
+	found, err := optional(ctx, s, s.versionGetter(v))
 	if err != nil || found.Schema.Schema == "" {
 		return nil, err
 	}
 	if found.Schema.Schema == byID.Text {
 		return byID, nil
 	}
-	root, err := convert(found.Schema, v.Context)
+	root, err := convert(found, v.Context)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +108,9 @@ func optional[T any](ctx context.Context, s *server, send func(context.Context) 
 
 // Latest looks for the latest version of a subject. It never uses the cache, because that may be outdated.
 func (c *Client) Latest(ctx context.Context, subject, topic string) (schema.Lookup, error) {
+	if v := schema.NewVersion("", subject, 0); v.Context != "" { // Find would look for its ID in another context
+		return schema.Lookup{}, fmt.Errorf("give only its name, and end the registry's URL in /contexts/.%.100s", v.Context)
+	}
 	var failures []string
 	for n, first := 0, int(c.first.Load()); n < len(c.servers); n++ {
 		s := c.servers[(first+n)%len(c.servers)]

@@ -6,9 +6,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"path"
 	"strings"
+	"sync"
 
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -21,21 +21,20 @@ import (
 const base = "registry:///"
 
 type encoder struct {
-	root *library.Schema
-	size int
+	schema *schema.Schema
+	// free has validators. Each counts its own steps, so it serves one value at a time.
+	free sync.Pool
 }
 
 // CompileEncoder returns an encoder for a schema. Without "$schema", that has draft 7, as in Confluent's registry.
-func CompileEncoder(s *schema.Schema) (_ schema.Encoder, err error) {
-	defer recoverTo(&err)
-	c := library.NewCompiler()
-	c.DefaultDraft(library.Draft7)
-	c.UseLoader(loader{s})
-	root, err := c.Compile(base)
+func CompileEncoder(s *schema.Schema) (schema.Encoder, error) {
+	v, err := newValidator(s)
 	if err != nil {
-		return nil, errors.New(oneLine(err.Error()))
+		return nil, err
 	}
-	return &encoder{root, s.Size()}, nil
+	e := &encoder{schema: s}
+	e.free.Put(v)
+	return e, nil
 }
 
 // A loader finds a schema and its references.
@@ -59,69 +58,27 @@ func (l loader) Load(address string) (any, error) {
 // Memory implements schema.Encoder.
 func (e *encoder) Memory() int64 {
 	const perByte = 40 // an estimate: a subschema of 20 bytes becomes a struct of about 700
-	return perByte * int64(e.size)
+	return perByte * int64(e.schema.Size())
 }
 
 // Encode implements schema.Encoder. It removes only the space between tokens.
 func (e *encoder) Encode(dst []byte, v *value.Value, variant schema.Variant) (_ []byte, err error) {
-	defer recoverTo(&err)
 	if variant.Message != "" || len(variant.Branches) > 0 {
 		return dst, errors.New(`a JSON Schema has no "message" and no "branches"; remove them`)
 	} else if format.IsTooDeep(v.Raw) {
 		return dst, schema.ErrTooDeep
 	}
-	converted, err := convert(v)
-	if err == nil {
-		err = e.root.Validate(converted)
+	checker, ok := e.free.Get().(*validator)
+	if !ok {
+		if checker, err = newValidator(e.schema); err != nil {
+			return dst, err
+		}
 	}
-	if invalid, ok := errors.AsType[*library.ValidationError](err); ok {
-		err = explain(invalid, v)
-	}
-	if err != nil {
+	defer e.free.Put(checker)
+	if err := checker.validate(v); err != nil {
 		return dst, err
 	}
 	out := bytes.NewBuffer(dst)
 	err = json.Compact(out, v.Raw)
 	return out.Bytes(), err
-}
-
-// convert returns a value as the library takes it.
-func convert(v *value.Value) (_ any, err error) {
-	switch v.Kind {
-	case value.Bool:
-		return v.Bool()
-	case value.String:
-		return string(v.Text), nil
-	case value.Number:
-		if len(v.Text) > 20 || bytes.ContainsAny(v.Text, "eE") { // the library would compute all digits of 1e999999999
-			_, _, err = v.Decimal()
-		}
-		return json.Number(v.Text), err
-	case value.Array:
-		elements := make([]any, len(v.Children))
-		for i := range v.Children {
-			if elements[i], err = convert(&v.Children[i]); err != nil {
-				return nil, value.InElement(i, err)
-			}
-		}
-		return elements, nil
-	case value.Object:
-		members := make(map[string]any, len(v.Children))
-		for i := range v.Children {
-			name := string(v.Children[i].Name)
-			if members[name], err = convert(&v.Children[i]); err != nil {
-				return nil, value.InMember(name, err)
-			}
-		}
-		return members, nil
-	default:
-		return nil, nil
-	}
-}
-
-// recoverTo turns a panic into an error, so that one schema can't end the process.
-func recoverTo(err *error) {
-	if r := recover(); r != nil {
-		*err = fmt.Errorf("the library for JSON Schema has failed: %s", oneLine(fmt.Sprint(r)))
-	}
 }

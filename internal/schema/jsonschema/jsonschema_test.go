@@ -53,6 +53,7 @@ func encode(t *testing.T, s *schema.Schema, text string) string {
 const (
 	in4    = `"$schema":"http://json-schema.org/draft-04/schema#",`
 	in2020 = `"$schema":"https://json-schema.org/draft/2020-12/schema",`
+	tree   = `{"type":"array","oneOf":[{"items":{"$ref":"#"},"minItems":2},{"items":{"$ref":"#"},"minItems":3},{"items":{"$ref":"#"}}]}`
 	order  = `{"type":"object","required":["id"],"additionalProperties":false,"properties":{"id":{"type":"integer","minimum":1},
 		"status":{"enum":["NEW","PAID"]},"note":{"oneOf":[{"type":"null"},{"type":"string","maxLength":5}]},
 		"items":{"type":"array","items":{"$ref":"#/definitions/item"}}},
@@ -83,6 +84,9 @@ func TestEncode(t *testing.T) {
 		{`{"format":"date"}`, `"2026-02-30"`, `'2026-02-30' is not valid date…`},
 		{`{"prefixItems":[false]}`, `[1]`, `[1]`},
 		{`{` + in2020 + `"prefixItems":[false]}`, `[1]`, `field .[0]: false schema`},
+		{tree, deep(30), `it can't be checked…`},
+		{`{` + in2020 + tree[1:], strings.Replace(deep(30), "[]", "1", 1), `it can't be checked…`},
+		{tree, deep(5), deep(5)},
 		{`{`, `1`, `schema: …`},
 		{`{"items":1}`, `1`, `schema: …`},
 		{`{"pattern":"a(?!b)"}`, `1`, "schema: …`(?!`"},

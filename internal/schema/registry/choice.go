@@ -17,7 +17,7 @@ type Choice struct {
 	// At most one of these is set.
 	ID      schema.ID
 	Subject string
-	number  serde.Number
+	simple  serde.Type
 
 	schema.Variant
 	window serde.Window
@@ -46,7 +46,7 @@ func (c *Choice) parse(v *value.Value) (err error) {
 			return value.InMember(string(v.Children[i].Name), err)
 		}
 	}
-	if c.ID != (schema.ID{}) && c.Subject != "" || c.hasSchema() && c.number != "" {
+	if c.ID != (schema.ID{}) && c.Subject != "" || c.hasSchema() && c.simple != "" {
 		return errors.New(`give only one of "id", "subject" and "type"`)
 	}
 	return nil
@@ -71,7 +71,7 @@ func (c *Choice) parseMember(v *value.Value) error {
 	case name == "message":
 		c.Message = string(v.Text)
 	case name == "type":
-		c.number = serde.Number(v.Text)
+		c.simple = serde.Type(v.Text)
 	default:
 		c.window = serde.Window(v.Text)
 	}

@@ -74,7 +74,7 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	w := writers.Get().(*schema.Writer)
 	w.Reset(dst, len(p.Data))
 	w.Debezium, w.Variant.Message, w.Variant.Branches = p.debezium, p.message, w.Variant.Branches[:0]
-	err := decoder.Decode(w, p.Payload) // always with a variant, which counts towards the limit of the text
+	err := decoder.Decode(w, p.Payload)
 	if err == nil {
 		err = w.Err()
 	}
@@ -90,7 +90,8 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	return text, nil
 }
 
-// writers saves an allocation for each payload. A writer escapes to the heap when it is passed to a decoder.
+// writers saves an allocation for each payload. A writer escapes to the heap when it is passed to a decoder. Each has a
+// Variant, even if the caller needs none: branches count towards the limit of the text, which must be the same in all views.
 var writers = sync.Pool{New: func() any { return &schema.Writer{Variant: new(schema.Variant)} }}
 
 // jsonDecoder is for all JSON Schemas. Their payloads are JSON already, and are shown even if they break the schema's rules.

@@ -2,15 +2,13 @@ package registry
 
 import (
 	"bytes"
-	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 
-	"klogfs/batch"
 	"klogfs/internal/schema"
-	"klogfs/internal/schema/protobuf"
 	"klogfs/internal/schema/serde"
 	"klogfs/internal/schema/value"
 	"klogfs/logstore"
@@ -57,32 +55,73 @@ func withParsed(text []byte, use func(*value.Value) error) error {
 }
 
 // EncodeValue implements format.Encoder.
-func (e *Encoder) EncodeValue(buf []byte, r *format.ProducerRecord, line []byte) ([]byte, error) {
-	err := withParsed(line, func(v *value.Value) (err error) {
-		start := len(buf)
-		buf, r.Value, err = e.encode(buf, r, valueSide, v, Choice{})
-		if raw := v.Member("base64"); err != nil && raw != nil && v.Member("error") != nil && len(v.Children) == 2 { // it wasn't decoded
-			buf, err = raw.AppendBytes(buf[:start])
-			r.Value = buf[start:]
+func (e *Encoder) EncodeValue(buf []byte, r *format.ProducerRecord, line []byte) (_ []byte, err error) {
+	if r.Key != nil {
+		if buf, r.Key, err = e.encodeSeparatedKey(buf, r); err != nil {
+			return buf, fmt.Errorf("key: %w", err)
+		}
+	}
+	err = withParsed(line, func(v *value.Value) (err error) {
+		if r.Value = undecoded(v); r.Value == nil {
+			buf, r.Value, err = e.encode(buf, r, valueSide, v, Choice{})
 		}
 		return err
 	})
 	return buf, err
 }
 
+// undecoded returns the bytes of a line that decoded.jsonl has for a value that it can't decode, or nil.
+func undecoded(v *value.Value) []byte {
+	raw, cause := v.Member("base64"), v.Member("error")
+	if raw == nil || cause == nil || cause.Kind != value.String || len(v.Children) != 2 {
+		return nil
+	}
+	if data, err := raw.AppendBytes(nil); err == nil && schema.SplitWith(data, nil, new(schema.Payload)) != nil {
+		return data
+	}
+	return nil
+}
+
+// encodeSeparatedKey encodes the key that comes before a separator. It stays as it is unless the topic's keys have a type.
+func (e *Encoder) encodeSeparatedKey(buf []byte, r *format.ProducerRecord) (_, key []byte, err error) {
+	if c := e.complete(Choice{}, keySide); !c.hasSchema() && c.simple == "" && c.window == "" {
+		if a, err := e.find(keySide, &c, true); a == nil {
+			return buf, r.Key, err
+		}
+	}
+	return e.encodeBytes(buf, r, keySide, r.Key)
+}
+
+// encodeBytes encodes a key or value that is JSON, or else text.
+func (e *Encoder) encodeBytes(buf []byte, r *format.ProducerRecord, s *side, text []byte) (_, data []byte, err error) {
+	if !json.Valid(text) {
+		text = format.AppendJSONBytes(nil, text)
+	}
+	err = withParsed(text, func(v *value.Value) (err error) {
+		buf, data, err = e.encode(buf, r, s, v, Choice{})
+		return err
+	})
+	return buf, data, err
+}
+
 // EncodeMissing implements format.Encoder.
-func (e *Encoder) EncodeMissing(buf []byte, r *format.ProducerRecord, decoded []byte, hasKey, hasValue bool) ([]byte, error) {
-	if hasValue && bytes.HasPrefix(decoded, []byte(`{"key":null,`)) { // so the value needn't pass the strict parser
+func (e *Encoder) EncodeMissing(buf []byte, r *format.ProducerRecord, decoded []byte, hasKey, hasValue bool) (_ []byte, err error) {
+	if decoded == nil {
+		return e.encodeChosen(buf, r)
+	}
+	hasKey, hasValue = e.keeps(keySide, r.Key, hasKey), e.keeps(valueSide, r.Value, hasValue)
+	lacksKey := bytes.HasPrefix(decoded, []byte(`{"key":null,`)) || !bytes.Contains(decoded, []byte(`"key`))
+	if hasValue && (hasKey || lacksKey && r.Key == nil) {
 		return buf, nil
 	}
 	parsed := false
-	err := withParsed(decoded, func(v *value.Value) (err error) {
+	err = withParsed(decoded, func(v *value.Value) (err error) {
 		parsed, err = true, checkMembers(v)
 		if err == nil && !hasKey {
-			buf, r.Key, err = e.encodeMember(buf, r, keySide, v)
+			buf, r.Key, err = e.encodeMember(buf, r, keySide, v, r.Key)
 		}
 		if err == nil && !hasValue {
-			buf, r.Value, err = e.encodeMember(buf, r, valueSide, v)
+			buf, r.Value, err = e.encodeMember(buf, r, valueSide, v, r.Value)
 		}
 		return err
 	})
@@ -90,6 +129,34 @@ func (e *Encoder) EncodeMissing(buf []byte, r *format.ProducerRecord, decoded []
 		err = fmt.Errorf(`in the field "decoded": %w`, err)
 	}
 	return buf, err
+}
+
+// keeps reports whether a line has a key or value that is stored as it is. If the user has chosen a schema, it is encoded again.
+func (e *Encoder) keeps(s *side, data []byte, isGiven bool) bool {
+	return isGiven && (data == nil || !e.chosen(s).hasSchema())
+}
+
+// chosen returns the user's choice for a side.
+func (e *Encoder) chosen(s *side) *Choice {
+	if s == keySide {
+		return &e.key
+	}
+	return &e.value
+}
+
+// encodeChosen encodes the text of a record with the schemas that the user has chosen, if any.
+func (e *Encoder) encodeChosen(buf []byte, r *format.ProducerRecord) (_ []byte, err error) {
+	if !e.keeps(keySide, r.Key, true) {
+		if buf, r.Key, err = e.encodeBytes(buf, r, keySide, r.Key); err != nil {
+			return buf, fmt.Errorf("key: %w", err)
+		}
+	}
+	if !e.keeps(valueSide, r.Value, true) {
+		if buf, r.Value, err = e.encodeBytes(buf, r, valueSide, r.Value); err != nil {
+			return buf, fmt.Errorf("value: %w", err)
+		}
+	}
+	return buf, nil
 }
 
 func checkMembers(decoded *value.Value) error {
@@ -104,12 +171,14 @@ func checkMembers(decoded *value.Value) error {
 	return nil
 }
 
-// encodeMember encodes one side of the field "decoded".
-func (e *Encoder) encodeMember(buf []byte, r *format.ProducerRecord, s *side, decoded *value.Value) (_, data []byte, err error) {
+// encodeMember encodes one side of the field "decoded". given is what the line has besides.
+func (e *Encoder) encodeMember(buf []byte, r *format.ProducerRecord, s *side, decoded *value.Value, given []byte) (_, data []byte, err error) {
 	v := decoded.Member(s.name)
 	switch {
 	case v == nil && decoded.Member("error") != nil:
-		return buf, nil, fmt.Errorf("the %s wasn't decoded, so keep the field %[1]q", s.name)
+		return buf, nil, fmt.Errorf("the %s wasn't decoded, so it can only be copied: keep the field %[1]q, and choose no schema for it", s.name)
+	case v == nil && given != nil:
+		return e.encodeBytes(buf, r, s, given)
 	case v == nil && s == valueSide:
 		return buf, nil, errors.New(`missing field "value", also in "decoded"; a tombstone has "value":null`)
 	case v == nil:
@@ -125,106 +194,4 @@ func (e *Encoder) encodeMember(buf []byte, r *format.ProducerRecord, s *side, de
 		err = fmt.Errorf("decoded.%s: %w", s.name, err)
 	}
 	return buf, data, err
-}
-
-// encode appends a key or value to buf, and also returns the part that it has appended. null is a tombstone, or no key,
-// even if the schema has such a value.
-func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, c Choice) (_, data []byte, err error) {
-	if v.Kind == value.Null {
-		return buf, nil, nil
-	}
-	c = e.complete(c, s)
-	start := len(buf)
-	encodeInner := func(buf []byte, v *value.Value) ([]byte, error) {
-		if c.number != "" {
-			return c.number.Encode(buf, v)
-		}
-		return e.appendWithSchema(buf, r, s, v, &c)
-	}
-	if c.window != "" {
-		buf, err = c.window.Encode(buf, v, encodeInner)
-	} else {
-		buf, err = encodeInner(buf, v)
-	}
-	if err != nil {
-		return buf[:start], nil, err
-	}
-	return buf, buf[start:len(buf):len(buf)], nil
-}
-
-// complete applies the encoder's own choice and the options of the topic to the choice of a line.
-func (e *Encoder) complete(c Choice, s *side) Choice {
-	own, number := &e.value, e.serde.Value
-	if s == keySide {
-		own, number, c.window = &e.key, e.serde.Key, cmp.Or(c.window, e.serde.Window)
-	}
-	if c.Message = cmp.Or(own.Message, c.Message); own.hasSchema() {
-		c.ID, c.Subject, c.number = own.ID, own.Subject, ""
-	} else if !c.hasSchema() {
-		c.number = cmp.Or(c.number, number)
-	}
-	return c
-}
-
-// appendWithSchema appends the ID and the payload. If the record has a header for the ID, that gets it instead, because
-// deserializers prefer it.
-func (e *Encoder) appendWithSchema(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, c *Choice) ([]byte, error) {
-	if e.serde.Apicurio != "" || c.ID.Global || slices.ContainsFunc(r.Headers, func(h batch.RecordHeader) bool { return serde.HasApicurioID(h.Key, s.name) }) {
-		return buf, fmt.Errorf("%w: klogfs reads Apicurio's IDs, but writes only Confluent's format", format.ErrNoSchema)
-	}
-	a, err := e.find(s, c, v)
-	if err != nil {
-		return buf, err
-	} else if a == nil {
-		return appendPlain(buf, v)
-	}
-	compiled := e.r.encoders.of(a, &a.encoder)
-	if compiled.err != nil {
-		return buf, fmt.Errorf("%w: schema %s can't be used: %w", format.ErrNoSchema, a.id, compiled.err)
-	}
-	if len(v.Raw) > largePayload { // an encoder decodes its result, to check the limits
-		e.r.decoders.large <- struct{}{}
-		defer func() { <-e.r.decoders.large }()
-	}
-	start := len(buf)
-	buf = a.id.AppendWire(buf)
-	begun := len(buf)
-	if buf, err = compiled.result.Encode(buf, v, c.Variant); err == nil && len(buf)-begun > schema.MaxPayload {
-		err = fmt.Errorf("it has more than %d MiB", schema.MaxPayload>>20)
-	}
-	if err != nil {
-		return buf, fmt.Errorf("doesn't fit schema %s: %w", a.id, err)
-	}
-	if i := lastHeader(r.Headers, s.header); i >= 0 {
-		if a.schema.Type == schema.Protobuf {
-			begun += protobuf.IndexesSize(buf[begun:])
-		}
-		r.Headers[i].Value = slices.Clone(buf[start:begun])
-		buf = slices.Delete(buf, start, begun)
-	}
-	return buf, nil
-}
-
-func lastHeader(headers []batch.RecordHeader, name string) int {
-	for i, h := range slices.Backward(headers) {
-		if string(h.Key) == name {
-			return i
-		}
-	}
-	return -1
-}
-
-// isPlain reports whether a key can be one without a schema. Others may have a subject that is named after their record.
-func isPlain(key *value.Value) bool {
-	_, err := key.Chars()
-	return err == nil || key.Kind == value.Number || key.Kind == value.Bool
-}
-
-// appendPlain appends a key as text.
-func appendPlain(buf []byte, key *value.Value) ([]byte, error) {
-	if key.Kind != value.Object {
-		return append(buf, key.Text...), nil
-	}
-	text, err := key.Chars()
-	return append(buf, text...), err
 }

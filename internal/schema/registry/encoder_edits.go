@@ -2,6 +2,7 @@ package registry
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"sync"
 
@@ -17,9 +18,9 @@ var texts = sync.Pool{New: func() any { return new([maxPooledText]byte) }}
 // Disagrees implements format.Encoder.
 func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, hasValue bool) string {
 	switch {
-	case hasValue && e.disagrees(r, valueSide, r.Value, decoded):
+	case e.keeps(valueSide, r.Value, hasValue) && e.disagrees(r, valueSide, r.Value, decoded):
 		return valueSide.name
-	case hasKey && e.disagrees(r, keySide, r.Key, decoded):
+	case e.keeps(keySide, r.Key, hasKey) && e.disagrees(r, keySide, r.Key, decoded):
 		return keySide.name
 	}
 	return ""
@@ -27,6 +28,9 @@ func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, ha
 
 // disagrees reports whether data has a known schema, and the field "decoded" has something else for it.
 func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
+	if s.hasSimpleType(decoded) {
+		return e.simpleDisagrees(r, s, data, decoded)
+	}
 	buf := texts.Get().(*[maxPooledText]byte)
 	defer texts.Put(buf)
 	name := append(append(append(buf[:0], '"'), s.name...), `":`...)
@@ -53,6 +57,27 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 			again, _ := e.decode(nil, &edited, s, encoded)
 			differs = !bytes.Equal(again, text)
 		}
+		return nil
+	})
+	return differs
+}
+
+// hasSimpleType reports whether the field "decoded", as klogfs prints it, has a number or a window for a side.
+func (s *side) hasSimpleType(decoded []byte) bool {
+	at := bytes.LastIndex(decoded, []byte(s.about))
+	if at < 0 {
+		return false
+	}
+	about, _, _ := bytes.Cut(decoded[at:], []byte("}"))
+	return slices.ContainsFunc([]string{`"window"`, `"int"`, `"long"`, `"double"`}, func(word string) bool { return bytes.Contains(about, []byte(word)) }) &&
+		!bytes.Contains(about, []byte(`"branches"`))
+}
+
+// simpleDisagrees is like disagrees, for such a side. It has only one encoding, so the bytes can be compared.
+func (e *Encoder) simpleDisagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
+	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
+		_, encoded, err := e.encodeMember(nil, &format.ProducerRecord{Headers: slices.Clone(r.Headers)}, s, v, nil)
+		differs = v.Member(s.name) != nil && !errors.Is(err, format.ErrNoSchema) && !bytes.Equal(encoded, data)
 		return nil
 	})
 	return differs

@@ -8,7 +8,6 @@ import (
 	"klogfs/internal/schema/avro"
 	"klogfs/internal/schema/jsonschema"
 	"klogfs/internal/schema/protobuf"
-	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
 
@@ -19,10 +18,10 @@ type schemaName struct {
 	subject string
 }
 
-// find returns the schema for a key or value. It returns nil for a key that is plain text.
-func (e *Encoder) find(s *side, c *Choice, v *value.Value) (*answer, error) {
+// find returns the schema for a key or value. If the topic has none for its keys, it returns nil for one that may be plain.
+func (e *Encoder) find(s *side, c *Choice, mayBePlain bool) (*answer, error) {
 	name := schemaName{s, c.ID, c.Subject}
-	mayLack := s == keySide && !c.hasSchema() && isPlain(v)
+	mayLack := s == keySide && !c.hasSchema() && mayBePlain
 	if known, ok := e.schemas.Load(name); ok && (known.(*answer) != nil || mayLack) {
 		return known.(*answer), nil
 	}
@@ -33,6 +32,7 @@ func (e *Encoder) find(s *side, c *Choice, v *value.Value) (*answer, error) {
 	if known, _ := e.schemas.LoadOrStore(name, a); known.(*answer) != nil { // another goroutine may have seen another version
 		return known.(*answer), nil
 	}
+	e.schemas.Store(name, a)
 	return a, nil
 }
 
@@ -48,6 +48,8 @@ func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 			return nil, fmt.Errorf("subject %.100q: %w", subject, err)
 		case found.ID == 0 && mayLack:
 			return nil, nil
+		case found.NoRegistry != "":
+			return nil, fmt.Errorf("subject %.100q: %s", subject, found.NoRegistry)
 		case found.ID == 0:
 			return nil, missingSubject(subject, name.side, found.Candidates)
 		default:
@@ -59,6 +61,9 @@ func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 		s = s.ForKeys()
 	}
 	a := newAnswer(id, s, err)
+	if a.err != nil && name.id == id {
+		return nil, fmt.Errorf("%w; if the ID is from another registry, name a subject with --%s-schema, or remove it from decoded.%s", a.err, name.side.name, name.side.about)
+	}
 	return a, a.err
 }
 

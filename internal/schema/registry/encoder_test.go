@@ -112,7 +112,7 @@ func TestEncodeRecords(t *testing.T) {
 		{
 			"", `{"decoded":{"key":"plain","value":{"Closed":{"id":"a"}},"valueSchema":{"subject":"events"}}}`,
 			`{"key":"plain","value":"\u0000\u0000\u0000\u0000\u0003\u0002\u0002a","headers":[],` +
-				`"decoded":{"key":"plain","value":{"id":"a"},"valueSchema":{"id":3,"branches":{".":"Closed"}}}}`,
+				`"decoded":{"key":"plain","value":{"id":"a"},"keySchema":{"type":"text"},"valueSchema":{"id":3,"branches":{".":"Closed"}}}}`,
 		},
 		{
 			"", `{"headers":[["__value_schema_id","old"]],"decoded":{"value":{"n":1},"valueSchema":{"id":4,"message":"B"}}}`,
@@ -121,7 +121,7 @@ func TestEncodeRecords(t *testing.T) {
 		},
 		{
 			"", `{"key":"k","decoded":{"value":{"n": 1.0},"valueSchema":{"id":5}}}`,
-			`{"key":"k","value":"\u0000\u0000\u0000\u0000\u0005{\"n\":1.0}","headers":[],"decoded":{"key":"k","value":{"n":1.0},"valueSchema":{"id":5}}}`,
+			`{"key":"k","value":"\u0000\u0000\u0000\u0000\u0005{\"n\":1.0}","headers":[],"decoded":{"key":"k","value":{"n":1.0},"keySchema":{"type":"text"},"valueSchema":{"id":5}}}`,
 		},
 		{"", `{"decoded":{"key":42,"value":null}}`, `{"key":"42","value":null,"headers":[]}`},
 	} {
@@ -211,7 +211,10 @@ func TestKeysDuringOutage(t *testing.T) {
 	s.version("t-value", 1, 1, withField("a"), "")
 	checkError(t, s.write("t", format.JSONL, `{"decoded":{"key":"k","value":{"a":"x"}}}`), `subject "t-key": unreachable`)
 	must(t, s.write("t", format.Decoded, `{"a":"x"}`))
-	checkError(t, newSite(t).write("t", format.JSONL, `{"value":"v","decoded":{"key":"k"}}`), "the topic _schemas isn't here")
+
+	none := newSite(t) // without any registry, keys can only be plain
+	must(t, none.write("t", format.JSONL, `{"decoded":{"key":"k","value":7,"valueSchema":{"type":"int"}}}`))
+	checkError(t, none.write("t", format.Decoded, `7`), "the topic _schemas isn't here")
 }
 
 func openWith(t *testing.T, opts registry.Options) *site {
@@ -238,12 +241,12 @@ func TestOtherSerializers(t *testing.T) {
 		{"long-keys,int-values", long(7), "\xff\xff\xff\xfe", nil, `{"key":7,"value":-2,"keySchema":{"type":"long"},"valueSchema":{"type":"int"}}`},
 		{"other=long-keys", long(7), "v", nil, ""},
 		{"t*=LONG-KEYS", "short", "v", nil, ""},
-		{"windowed-keys", "k" + start, "1", nil, `{"key":{"key":"k",` + time + `},"value":1,"keySchema":{"window":"time"}}`},
-		{"windowed-keys", string(encoded(1, "x")) + start, "1", nil, `{"key":{"key":{"a":"x"},` + time + `},"value":1,"keySchema":{"id":1,"window":"time"}}`},
-		{"window-store-keys", start + "\x00\x00\x00\x02", "1", nil, `{"key":{"key":"",` + time + `,"sequence":2},"value":1,"keySchema":{"window":"store"}}`},
+		{"windowed-keys", "k" + start, "1", nil, `{"key":{"key":"k",` + time + `},"value":1,"keySchema":{"type":"text","window":"time"},"valueSchema":{"type":"json"}}`},
+		{"windowed-keys", string(encoded(1, "x")) + start, "1", nil, `{"key":{"key":{"a":"x"},` + time + `},"value":1,"keySchema":{"id":1,"window":"time"},"valueSchema":{"type":"json"}}`},
+		{"window-store-keys", start + "\x00\x00\x00\x02", "1", nil, `{"key":{"key":"",` + time + `,"sequence":2},"value":1,"keySchema":{"type":"text","window":"store"},"valueSchema":{"type":"json"}}`},
 		{"windowed-keys", "only some text", "1", nil, ""},
-		{"apicurio", "k", "\x00" + long(1) + "\x02x", nil, `{"key":"k","value":{"a":"x"},"valueSchema":{"id":"global-1"}}`},
-		{"apicurio", "k", "\x02x", header("apicurio.value.contentId", long(1)), `{"key":"k","value":{"a":"x"},"valueSchema":{"id":1}}`},
+		{"apicurio", "k", "\x00" + long(1) + "\x02x", nil, `{"key":"k","value":{"a":"x"},"keySchema":{"type":"text"},"valueSchema":{"id":"global-1"}}`},
+		{"apicurio", "k", "\x02x", header("apicurio.value.contentId", long(1)), `{"key":"k","value":{"a":"x"},"keySchema":{"type":"text"},"valueSchema":{"id":1}}`},
 		{"debezium", "k", "\x00" + long(1) + "\x02x", header("apicurio.value.contentId", long(1)), ""},
 		// MirrorMaker's heartbeat, checkpoint and offset sync.
 		{"debezium", "\x00\x01a\x00\x06backup", "\x00\x00" + start, nil, ""},

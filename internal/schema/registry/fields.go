@@ -73,6 +73,7 @@ func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, e
 		return dst, err
 	} else if len(w.B) == begun {
 		w.String(string(f.data))
+		f.describe("type", string(serde.Text))
 	}
 	e.serde.Window.Decode(&w, window)
 	f.describe("window", string(e.serde.Window))
@@ -80,7 +81,7 @@ func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, e
 }
 
 // appendField appends the JSON of a field. It appends nothing if that is no number of the given type, and has no ID.
-func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Number) ([]byte, error) {
+func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Type) ([]byte, error) {
 	if number.Fits(f.data) {
 		w := schema.Writer{B: dst}
 		number.Decode(&w, f.data)

@@ -109,7 +109,7 @@ func TestLongKeys(t *testing.T) {
 		logstore.ProducerRecord{Key: encoded(1, "ab"), Value: []byte("v")})
 	text := readAll(t, s.topic("t").View(format.JSONL))
 	checkCount(t, text, `"decoded"`, 1)
-	checkCount(t, text, `"decoded":{"key":{"a":"ab"},"value":"v","keySchema":`, 1)
+	checkCount(t, text, `"decoded":{"key":{"a":"ab"},"value":"v","keySchema":{"id":1},"valueSchema":{"type":"text"}}`, 1)
 	s.log.CheckCounts(t, map[string]int{"records not decoded": 0})
 }
 

@@ -113,8 +113,14 @@ func (r *Registry) Latest(subject string, tp logstore.TopicPartition) (found sch
 		}
 	}
 	known := r.topic.catchUp(r.ctx, 0, r.opts.Patience)
-	if found = known.Latest(subject, tp.Topic); !known.isWhole || found.ID == 0 && err != nil {
+	found = known.Latest(subject, tp.Topic)
+	switch {
+	case !known.isWhole || found.ID == 0 && err != nil:
 		return schema.Lookup{}, cmp.Or(err, errors.New(known.notFound))
+	case found.Error != "":
+		return schema.Lookup{}, errors.New(found.Error)
+	case known.isAbsent:
+		found.NoRegistry = known.notFound
 	}
 	return found, nil
 }

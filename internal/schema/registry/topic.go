@@ -55,8 +55,8 @@ type contents struct {
 	catalog.Snapshot
 	// notFound is the error message for all others.
 	notFound string
-	// isWhole is set if the topic was read to its end.
-	isWhole bool
+	// isWhole is set if the topic was read to its end, or is absent.
+	isWhole, isAbsent bool
 }
 
 func (c contents) find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
@@ -69,7 +69,7 @@ func (c contents) find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema
 
 func (t *topic) init(name string, log *slog.Logger) {
 	t.name, t.log, t.catalog = name, log, catalog.New()
-	t.known.Store(&contents{t.catalog.Snapshot(), schema.ErrNotFound.Error(), false})
+	t.known.Store(&contents{Snapshot: t.catalog.Snapshot(), notFound: schema.ErrNotFound.Error()})
 }
 
 // catchUp returns the contents that the topic had within maxAge. If reading it takes too long, it returns earlier ones.
@@ -77,7 +77,7 @@ func (t *topic) catchUp(ctx context.Context, maxAge, patience time.Duration) con
 	if t.logs == nil || t.reading.Await(ctx, maxAge, patience, func() { t.update(ctx) }) {
 		return *t.known.Load()
 	}
-	return contents{t.known.Load().Snapshot, fmt.Sprintf("not found yet, because reading the topic %s takes long: try again", t.name), false}
+	return contents{t.known.Load().Snapshot, fmt.Sprintf("not found yet, because reading the topic %s takes long: try again", t.name), false, false}
 }
 
 // update reads the new records. After a failure it pauses as long as that took, so that readers don't wait for one timeout
@@ -101,7 +101,7 @@ func (t *topic) update(ctx context.Context) {
 	case t.isDamaged:
 		notFound += ", which has records that can't be read"
 	}
-	t.known.Store(&contents{t.catalog.Snapshot(), notFound, err == nil && logs > 0})
+	t.known.Store(&contents{t.catalog.Snapshot(), notFound, err == nil, logs == 0})
 }
 
 // read adds the new records of all partitions to the catalog, and returns the number of these. It begins a new catalog if

@@ -11,8 +11,8 @@ import (
 // Options say what the records of a topic have.
 type Options struct {
 	// Key and Value are empty for all but numbers. With a Window, Key is the type of the key inside of it.
-	Key      Number   `json:"key,omitzero"`
-	Value    Number   `json:"value,omitzero"`
+	Key      Type     `json:"key,omitzero"`
+	Value    Type     `json:"value,omitzero"`
 	Window   Window   `json:"window,omitzero"`
 	Apicurio Apicurio `json:"apicurio,omitzero"`
 	// Debezium makes Debezium's dates, times and decimals look like those of Avro.

@@ -2,6 +2,7 @@ package where
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -12,22 +13,22 @@ import (
 type direct func(input any) (output any, ok bool)
 
 // directCondition returns a function whose output is true if the query has such an output, or nil.
-func directCondition(q *gojq.Query) direct {
+func (c *Condition) directCondition(q *gojq.Query) direct {
 	if t := plainTerm(q); t != nil && isCall(t.Func, "select", 1) { // its output is the record, which is true
 		q = t.Func.Args[0]
 	}
-	return directQuery(q)
+	return c.directQuery(q)
 }
 
 // directQuery returns the function for a query, or nil if the query isn't simple enough.
-func directQuery(q *gojq.Query) direct {
+func (c *Condition) directQuery(q *gojq.Query) direct {
 	switch {
 	case q == nil || len(q.FuncDefs) > 0 || len(q.Patterns) > 0:
 		return nil
 	case q.Term != nil:
-		return directTerm(q.Term)
+		return c.directTerm(q.Term)
 	}
-	left, right := directQuery(q.Left), directQuery(q.Right)
+	left, right := c.directQuery(q.Left), c.directQuery(q.Right)
 	switch {
 	case left == nil || right == nil:
 		return nil
@@ -36,17 +37,17 @@ func directQuery(q *gojq.Query) direct {
 	case q.Op == gojq.OpAnd || q.Op == gojq.OpOr:
 		return logic(left, right, q.Op == gojq.OpOr)
 	}
-	return comparison(left, right, q.Op)
+	return c.comparison(left, right, q.Op)
 }
 
-func directTerm(t *gojq.Term) (f direct) {
+func (c *Condition) directTerm(t *gojq.Term) (f direct) {
 	switch {
 	case t.Type == gojq.TermTypeIdentity:
 		f = func(v any) (any, bool) { return v, true }
 	case t.Type == gojq.TermTypeIndex:
 		f = directField(t.Index)
 	case t.Type == gojq.TermTypeQuery:
-		f = directQuery(t.Query)
+		f = c.directQuery(t.Query)
 	case t.Type == gojq.TermTypeNull:
 		f = constant(nil)
 	case t.Type == gojq.TermTypeTrue || t.Type == gojq.TermTypeFalse:
@@ -127,7 +128,7 @@ func logic(left, right direct, decisive bool) direct {
 	}
 }
 
-func comparison(left, right direct, op gojq.Operator) direct {
+func (c *Condition) comparison(left, right direct, op gojq.Operator) direct {
 	less, equal, greater := op == gojq.OpLt || op == gojq.OpLe || op == gojq.OpNe,
 		op == gojq.OpEq || op == gojq.OpLe || op == gojq.OpGe,
 		op == gojq.OpGt || op == gojq.OpGe || op == gojq.OpNe
@@ -137,7 +138,20 @@ func comparison(left, right direct, op gojq.Operator) direct {
 	return func(v any) (any, bool) {
 		l, leftOK := left(v)
 		r, rightOK := right(v)
+		if isNumberInString(l, r) || isNumberInString(r, l) {
+			c.isMixed.Store(true)
+		}
 		order := gojq.Compare(l, r)
 		return order < 0 && less || order == 0 && equal || order > 0 && greater, leftOK && rightOK
 	}
+}
+
+// isNumberInString reports whether a is a string with a number, and b a number.
+func isNumberInString(a, b any) bool {
+	text, ok := a.(string)
+	if !ok || gojq.TypeOf(b) != "number" {
+		return false
+	}
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil
 }

@@ -91,7 +91,9 @@ func findSlip(text string, q *gojq.Query, record *shape) error {
 			index = "." + f.name
 		}
 		meant := ".value" + index
-		if near := usertext.NearMiss(f.name, recordFields); near != "" {
+		if f.name == "decoded" { // as records.jsonl has it
+			meant = ".value or .key, which are decoded"
+		} else if near := usertext.NearMiss(f.name, recordFields); near != "" {
 			meant = "." + near + " or " + meant
 		}
 		return fmt.Errorf("%s: a record has no field %s, only .%s: did you mean %s?",

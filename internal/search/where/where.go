@@ -12,6 +12,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/itchyny/gojq"
 
@@ -24,6 +25,16 @@ type Condition struct {
 	expressions []expression
 	// record has what any of them can see.
 	record shape
+	// isMixed is set after a string with a number was compared with a number.
+	isMixed atomic.Bool
+}
+
+// Warning returns a likely mistake that the records so far have shown, or nil.
+func (c *Condition) Warning() error {
+	if c.isMixed.Load() {
+		return errors.New("--where has compared a number with a string, which is always greater: add tonumber for a decimal, or tostring for a key of digits")
+	}
+	return nil
 }
 
 type expression struct {
@@ -53,7 +64,7 @@ func Compile(expressions ...string) (*Condition, error) {
 		if err := findSlip(text, query, &c.record); err != nil {
 			return nil, err
 		}
-		c.expressions = append(c.expressions, expression{code: code, direct: directCondition(query)})
+		c.expressions = append(c.expressions, expression{code: code, direct: c.directCondition(query)})
 	}
 	return c, nil
 }

@@ -218,7 +218,7 @@ func TestAgainstJQ(t *testing.T) {
 
 func TestCommonConditionsAreDirect(t *testing.T) {
 	for _, text := range []string{`.value.qty > 3`, `select(.value.a.b == "x" and (.headers."trace-id" | not))`} {
-		if q, err := gojq.Parse(text); err != nil || directCondition(q) == nil {
+		if q, err := gojq.Parse(text); err != nil || new(Condition).directCondition(q) == nil {
 			t.Errorf("%s needs gojq: %v", text, err)
 		}
 	}

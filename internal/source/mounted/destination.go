@@ -26,7 +26,7 @@ type destination struct {
 	topic string
 
 	mu      sync.Mutex
-	read    time.Time // when the status was
+	read    time.Time // when the status was read
 	config  *config.Topic
 	logs    []produce.Log // each is a *partitionWriter
 	offline []string

@@ -191,7 +191,7 @@ func checkAllFail(t *testing.T, text []byte, n int) {
 
 func splitLines(text []byte) [][]byte { return slices.Collect(bytes.Lines(text)) }
 
-var schemaFields = regexp.MustCompile(`,"(key|value)Schema":\{"id":.*`)
+var schemaFields = regexp.MustCompile(`,"(key|value)Schema":\{"(id|type)":.*`)
 
 // decodedFields returns the field "decoded" of each record without what it says about schemas, or null.
 func decodedFields(t *testing.T, records []byte) (fields [][]byte) {

@@ -19,14 +19,14 @@ type encoded interface {
 
 // prepare encodes a chunk, or leaves that to its partition.
 func (e *encoder) prepare(c chunk, parts []produce.Log, keyless int) (encoded, error) {
-	if to, ok := parts[keyless].(source.LineLog); ok && e.opts.AnyCodec && e.opts.Syntax.IsPlain() && areAllGood(c.text, parts[keyless].Encoding()) {
-		return passed{to, c.text, int64(c.lines)}, nil
+	if to, ok := parts[keyless].(source.LineLog); ok && e.opts.AnyCodec && e.opts.Syntax.IsPlain() && topicTakesAll(c.text, parts[keyless].Encoding()) {
+		return plainLines{to, c.text, int64(c.lines)}, nil
 	}
 	return produce.Encode(&e.opts.Syntax, c.text, parts, keyless)
 }
 
-// areAllGood reports whether a topic is certain to take lines as values. Only encoding them tells which one is bad.
-func areAllGood(lines []byte, to produce.Encoding) bool {
+// topicTakesAll reports whether a topic is certain to take lines as values. Only encoding them tells which one is bad.
+func topicTakesAll(lines []byte, to produce.Encoding) bool {
 	rules := to.Config.Rules(to.Now)
 	if rules.Check(to.Now, false) != nil {
 		return false
@@ -43,18 +43,18 @@ func areAllGood(lines []byte, to produce.Encoding) bool {
 	return true
 }
 
-// passed is lines that a partition encodes itself.
-type passed struct {
+// plainLines is lines that a partition encodes itself.
+type plainLines struct {
 	to      source.LineLog
 	lines   []byte
 	records int64
 }
 
-func (p passed) Records() int64            { return p.records }
-func (passed) Warnings() []produce.Warning { return nil }
-func (passed) Release()                    {}
+func (p plainLines) Records() int64            { return p.records }
+func (plainLines) Warnings() []produce.Warning { return nil }
+func (plainLines) Release()                    {}
 
-func (p passed) Store(ctx context.Context) (stored, reached int, err error) {
+func (p plainLines) Store(ctx context.Context) (stored, reached int, err error) {
 	stored, err = p.to.StoreLines(ctx, p.lines)
 	if errors.Is(err, produce.ErrUnconfirmed) {
 		return stored, len(p.lines), err
