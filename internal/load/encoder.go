@@ -68,7 +68,7 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 	return nil
 }
 
-// sendGood sends the lines before the first bad one, and returns where that begins. If there is none, the chunk's text
+// sendGood sends the lines before the first bad one, and returns where that begins. If all are good, the chunk's text
 // may be overwritten at once.
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
 	parts, keyless, err := e.to.choose(ctx, len(c.text))

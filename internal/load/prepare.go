@@ -50,10 +50,16 @@ type plainLines struct {
 	records int64
 }
 
-func (p plainLines) Records() int64            { return p.records }
-func (plainLines) Warnings() []produce.Warning { return nil }
-func (plainLines) Release()                    {}
+// Records implements encoded.
+func (p plainLines) Records() int64 { return p.records }
 
+// Warnings implements encoded. Values have none.
+func (plainLines) Warnings() []produce.Warning { return nil }
+
+// Release implements encoded.
+func (plainLines) Release() {}
+
+// Store implements encoded.
 func (p plainLines) Store(ctx context.Context) (stored, reached int, err error) {
 	stored, err = p.to.StoreLines(ctx, p.lines)
 	if errors.Is(err, produce.ErrUnconfirmed) {

@@ -10,7 +10,7 @@ type Result struct {
 	// Records is the number of records up to Last. After a dry run, it is the number of good ones.
 	Records int64
 	Last    Position
-	// Doubt has the first and the last of the records after Last that may be stored too. It is nil if there are none.
+	// Doubt has the first and the last of the records after Last that may be stored too. It is nil without such records.
 	Doubt *[2]Position
 	// Unsynced is set if the records couldn't be made durable.
 	Unsynced bool

@@ -9,7 +9,7 @@ const syncBytes = 16 << 20
 type syncer struct {
 	sync     func() error
 	unsynced int
-	// running gets the result of the sync in the background. It is nil if there is none.
+	// running gets the result of the sync in the background. It is nil while no sync runs.
 	running chan error
 	// err is the first error. A later sync may succeed although records were lost.
 	err error

@@ -18,7 +18,7 @@ type place struct {
 	v     *value.Value
 }
 
-// A choice has the reading for a place, or the reason why there is none.
+// A choice has the reading for a place, or the reason why no reading fits.
 type choice struct {
 	reading
 	err       error
