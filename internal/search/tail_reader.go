@@ -15,7 +15,7 @@ type backReader struct {
 	// The offsets before unread weren't read yet. The next step reads step of them, and keeps about most hits.
 	unread, step int64
 	most         int
-	// hits has the selected records of the last step that weren't taken. err is why there are none before them.
+	// hits has the selected records of the last step that weren't taken. err is why no earlier ones can be read.
 	hits []hit
 	err  error
 	// The batches of the last step have their largest timestamps between oldest and bound. No unread record is taken to be

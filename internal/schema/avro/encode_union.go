@@ -62,7 +62,7 @@ func (b *builder) remember(p place, c choice) {
 	b.choices[p], b.steps = c, b.steps+steps
 }
 
-// appendReadings appends the readings that the outside of a value allows. If there is none, but only one branch besides
+// appendReadings appends the readings that the outside of a value allows. If it allows no reading, but only one branch besides
 // null, it appends that, because its error says most.
 func appendReadings(readings []reading, n *node, v *value.Value) []reading {
 	s, other := shapeOf(v), -1
@@ -95,7 +95,7 @@ func (b *builder) addReading(n *node, v *value.Value, r reading) error {
 }
 
 // choose tries each reading, and overwrites the slice. A reading that needs defaults counts as much as one that doesn't:
-// a user who leaves out the fields that tell two records apart may mean either.
+// without the fields that tell two records apart, the user may mean either.
 func (b *builder) choose(n *node, v *value.Value, readings []reading) choice {
 	var likeliest failure
 	start, fitting := len(b.out), readings[:0]

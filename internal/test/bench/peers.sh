@@ -38,7 +38,7 @@ look() {
 write_klogfs() { warmed "store_write.$codec" append "$mnt/$codec"; }
 write_file() { warmed "file_write.$codec" append "$work/file"; }
 
-# klogfs produce syncs its records, so cat is measured with a sync too.
+# klogfs produce syncs a store that it has opened, so cat is measured with a sync too.
 append_synced() { append "$1" && sync "$1-0/write"; }
 write_synced() {
 	klogfs_topic synced --config "compression.type=$codec"
@@ -191,8 +191,8 @@ tables() {
 	echo "| work | klogfs | beside it |"
 	echo "| --- | --- | --- |"
 	for codec in $codecs; do
-		pair "\`klogfs produce\` to a store, $codec" "store_produce.$codec" '`cat > write`' "store_write.$codec"
-		pair "\`klogfs produce\` to its mount, $codec" "mount_produce.$codec" '`cat > write` and `sync`' "synced_write.$codec"
+		pair "\`klogfs produce\` to a store, $codec" "store_produce.$codec" '`cat > write` and `sync`' "synced_write.$codec"
+		pair "\`klogfs produce\` to its mount, $codec" "mount_produce.$codec" '`cat > write`' "store_write.$codec"
 	done
 	pair '`cat records.jsonl`' k_jsonl '`kcat -J`' b_jsonl
 	pair "\`klogfs mirror --once\` of $((6 * lines)) lines, with the sync" k_mirror 'franz-go to `/dev/null`' b_mirror
