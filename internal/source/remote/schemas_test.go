@@ -111,7 +111,7 @@ func TestSchemaAppears(t *testing.T) {
 	s.must(err)
 	text, err := r.ReadPart(t.Context(), record.PartJSON)
 	s.must(err)
-	if size, err := r.PartSize(record.PartJSON); !strings.HasSuffix(string(text), `"decoded":{"key":null,"value":{"a":"v"}}}`+"\n") || size != int64(len(text)) {
+	if size, err := r.PartSize(record.PartJSON); !strings.HasSuffix(string(text), `"decoded":{"key":null,"value":{"a":"v"},"valueSchema":{"id":1}}}`+"\n") || size != int64(len(text)) {
 		t.Errorf("%q has the size %d, %v", text, size, err)
 	}
 }
