@@ -235,8 +235,9 @@ func (d *Decoder) Reclaimable() bool {
 // records of the last batch are not valid.
 func (d *Decoder) Trim(most int) {
 	if d.held > int64(most) {
-		d.Budget.release(d.held, d.buf)
-		d.held, d.buf = 0, nil
+		held, buf := d.held, d.buf
+		d.held, d.buf = 0, nil // first, because the next decoder may collect garbage as soon as it gets the memory
+		d.Budget.release(held, buf)
 	}
 	if cap(d.buf) > most {
 		d.buf = nil
