@@ -94,6 +94,9 @@ func (e *Encoder) encodeSeparatedKey(buf []byte, r *format.ProducerRecord) (_, k
 
 // encodeBytes encodes a key or value that is JSON, or else text.
 func (e *Encoder) encodeBytes(buf []byte, r *format.ProducerRecord, s *side, text []byte) (_, data []byte, err error) {
+	if schema.SplitWith(text, nil, new(schema.Payload)) != nil { // a schema for strings would take it, ID and all
+		return buf, nil, errors.New(`it has a schema ID, but the line has no "decoded" to encode; read it with klogfs cat --format jsonl`)
+	}
 	if !json.Valid(text) {
 		text = format.AppendJSONBytes(nil, text)
 	}

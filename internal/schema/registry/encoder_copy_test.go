@@ -51,6 +51,9 @@ func TestCopyToOtherRegistry(t *testing.T) {
 	_, err := w.Write([]byte(from.records("t")))
 	must(t, err)
 	must(t, compare(to.records("t")+strings.Join(got, "\n"), to.records("want")))
+
+	_, err = w.Write([]byte(`{"key":"\u0000\u0000\u0000\u0000\u0001\u0002k","value":null}` + "\n")) // as kcat -J has it
+	checkError(t, err, "key: it has a schema ID")
 }
 
 func TestKeysBeforeSeparator(t *testing.T) {
