@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"weak"
 )
 
 // DefaultMaxBytes is the maximum size of a batch's decompressed records for a decoder
@@ -35,8 +34,8 @@ type Budget struct {
 	keepers map[*func()]struct{}
 	// garbage is the number of released bytes that the process may still have.
 	garbage int64
-	// spares are released buffers, which the next garbage collection frees unless a decoder reuses them.
-	spares []weak.Pointer[[]byte]
+	// spares are the released buffers that the process may still have.
+	spares []spare
 }
 
 // freeBytes is the memory that each decoder may use without the budget.
@@ -127,10 +126,10 @@ func (b *Budget) buffer(size int) []byte {
 func (b *Budget) takeSpare(size int) (found []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.spares = slices.DeleteFunc(b.spares, func(spare weak.Pointer[[]byte]) bool {
-		buf := spare.Value()
-		if buf != nil && found == nil && cap(*buf) == size {
-			found, b.garbage = *buf, max(b.garbage-int64(size), 0)
+	b.spares = slices.DeleteFunc(b.spares, func(s spare) bool {
+		buf := s.bytes()
+		if found == nil && len(buf) == size {
+			found, b.garbage = buf[:0], max(b.garbage-int64(size), 0)
 			return true
 		}
 		return buf == nil
@@ -144,22 +143,27 @@ func (b *Budget) makeRoom() {
 	b.collecting.Lock()
 	defer b.collecting.Unlock()
 	b.mu.Lock()
-	collect := b.garbage > 0 && b.used+b.garbage > b.size
+	collect, spares := b.garbage > 0 && b.used+b.garbage > b.size, b.spares
 	if collect {
 		b.garbage, b.spares = 0, nil
 	}
 	b.mu.Unlock()
-	if collect {
-		debug.FreeOSMemory()
+	if !collect {
+		return
+	}
+	debug.FreeOSMemory()
+	// A stale pointer can keep a buffer alive, even one in a register of an unrelated goroutine.
+	for _, s := range spares {
+		dropPages(s.bytes())
 	}
 }
 
-// release returns n bytes to the budget. buf is their buffer, or nil if it can't be reused.
+// release returns n bytes to the budget. buf is their buffer, or nil if the budget didn't provide it.
 func (b *Budget) release(n int64, buf []byte) {
 	b.mu.Lock()
 	b.used, b.garbage = b.used-n, b.garbage+n
 	if buf != nil {
-		b.spares = append(b.spares, weak.Make(&buf))
+		b.spares = append(b.spares, newSpare(buf))
 	}
 	b.mu.Unlock()
 	select {

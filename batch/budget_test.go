@@ -119,3 +119,28 @@ func batchOf(t testing.TB, codec Codec, value []byte) []byte {
 	}
 	return raw
 }
+
+// TestSpareHasOneUser checks that a released buffer is reused, but not twice, and that making room doesn't touch it then.
+func TestSpareHasOneUser(t *testing.T) {
+	const size = 3 << 20
+	b := NewBudget(10 << 20)
+	buffer := func(d *Decoder, size int) []byte {
+		buf, err := d.Buffer(size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return buf
+	}
+	first, second := Decoder{Budget: b}, Decoder{Budget: b}
+	released := buffer(&first, size)
+	first.Trim(0)
+	reused, other := buffer(&second, size), buffer(&first, size)
+	if &reused[0] != &released[0] || &other[0] == &released[0] {
+		t.Fatalf("after the release of %p, the buffers are %p and %p", released, reused, other)
+	}
+	reused[size/2] = 1
+	buffer(&first, 7<<20) // needs the room of other
+	if reused[size/2] != 1 {
+		t.Error("a buffer that is in use was dropped")
+	}
+}

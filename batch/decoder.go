@@ -26,6 +26,7 @@ type Decoder struct {
 	Expect int
 
 	buf       []byte // decompressed records
+	raw       []byte // the result of Buffer
 	converted []byte // records of formats 0 and 1, as those of format 2
 	mended    []byte // lz4 of format 0
 	held      int64  // bytes of the budget
@@ -198,6 +199,27 @@ func (d *Decoder) acquire(n int64) error {
 // batch's bytes, which the caller is about to read, take this memory. Hold returns only the
 // error of Context.
 func (d *Decoder) Hold(size int) error {
+	err := d.hold(size)
+	if d.Holds() {
+		d.Budget.makeRoom()
+	}
+	return err
+}
+
+// Buffer is like Hold, but also returns the size bytes to read the batch into. They are valid until Trim, or until the
+// decoder has another batch.
+func (d *Decoder) Buffer(size int) ([]byte, error) {
+	if err := d.hold(size); err != nil {
+		return nil, err
+	}
+	if !d.Holds() {
+		return make([]byte, size), nil
+	}
+	d.raw = d.Budget.buffer(size)[:size]
+	return d.raw, nil
+}
+
+func (d *Decoder) hold(size int) error {
 	d.Trim(0)
 	if d.Budget == nil {
 		return nil
@@ -205,7 +227,6 @@ func (d *Decoder) Hold(size int) error {
 	if err := d.acquire(min(int64(size), d.Budget.Size())); err != nil {
 		return err
 	}
-	d.Budget.makeRoom()
 	const perByte = time.Nanosecond // estimated time to read and check it
 	d.decoded, d.took = time.Now(), time.Duration(size)*perByte
 	return nil
@@ -236,7 +257,10 @@ func (d *Decoder) Reclaimable() bool {
 func (d *Decoder) Trim(most int) {
 	if d.held > int64(most) {
 		held, buf := d.held, d.buf
-		d.held, d.buf = 0, nil // first, because the next decoder may collect garbage as soon as it gets the memory
+		if d.raw != nil {
+			buf = d.raw
+		}
+		d.held, d.buf, d.raw = 0, nil, nil // first, because the next decoder may collect garbage as soon as it gets the memory
 		d.Budget.release(held, buf)
 	}
 	if cap(d.buf) > most {

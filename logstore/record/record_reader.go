@@ -91,9 +91,9 @@ func (r *Reader) yield() {
 // drop releases the batch. The caller must hold mu.
 func (r *Reader) drop() {
 	r.rewind()
-	if r.d != nil {
-		r.d.Release()
-		r.d, r.rec = nil, batch.Record{}
+	if d := r.d; d != nil {
+		r.d, r.rec = nil, batch.Record{} // first, because rec refers to the memory that the next reader gets
+		d.Release()
 	}
 }
 

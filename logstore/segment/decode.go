@@ -31,21 +31,24 @@ func (s *Segment) ReadBatch(d *batch.Decoding, pos int64, size int) error {
 
 // DecodeBatch is like ReadBatch, without the cache.
 func (s *Segment) DecodeBatch(d *batch.Decoding, pos int64, size int) error {
-	if err := s.reserve(&d.Decoder, &d.Records, pos, size); err != nil {
+	b, err := s.reserve(&d.Decoder, &d.Records, pos, size)
+	if err != nil {
 		return err
 	}
-	if cap(d.Buf) < size {
-		d.Buf = make([]byte, size)
+	if b == nil {
+		if cap(d.Buf) < size {
+			d.Buf = make([]byte, size)
+		}
+		b = d.Buf[:size]
 	}
-	d.Buf = d.Buf[:size]
-	if err := s.ReadFull(d.Buf, pos); err != nil {
+	if err := s.ReadFull(b, pos); err != nil {
 		return err
 	}
-	if err := s.decode(&d.Decoder, d.Buf, &d.Records, pos); err != nil {
+	if err := s.decode(&d.Decoder, b, &d.Records, pos); err != nil {
 		return err
 	}
-	if size > batch.KeptBuffer {
-		d.Buf = nil // uncompressed records still refer to it
+	if cap(d.Buf) > batch.KeptBuffer {
+		d.Buf = nil
 	}
 	if err := d.Records.Validate(); err != nil {
 		return s.Corruption(pos, err)
@@ -84,25 +87,26 @@ func (s *Segment) decode(dec *batch.Decoder, b []byte, recs *batch.Records, pos 
 
 // reserve prepares for decoding a large batch. It returns an error if the batch is larger than the
 // memory for decoding, or if its checksum is wrong. If the batch isn't compressed, reserve waits for
-// the memory that it needs. dec holds this memory, and recs no longer keeps that of the last batch.
-func (s *Segment) reserve(dec *batch.Decoder, recs *batch.Records, pos int64, size int) error {
+// the memory that it needs, and returns it: the caller reads the batch into it. dec holds this memory,
+// and recs no longer keeps that of the last batch.
+func (s *Segment) reserve(dec *batch.Decoder, recs *batch.Records, pos int64, size int) ([]byte, error) {
 	if size <= batch.KeptBuffer {
-		return nil
+		return nil, nil
 	}
 	if int64(size) > s.Env.Shared.Budget.Size() {
-		return s.Corruption(pos, batch.ErrTooLarge)
+		return nil, s.Corruption(pos, batch.ErrTooLarge)
 	}
 	b, err := s.Peek(pos, pos+int64(size))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	h, err := batch.ParseHeader(b)
 	if err != nil {
-		return s.Corruption(pos, err)
+		return nil, s.Corruption(pos, err)
 	}
 	if err := s.CheckCRC(pos, &h); err != nil || h.Attributes.Codec() != batch.CodecNone {
-		return err
+		return nil, err
 	}
 	dec.Budget, *recs = s.Env.Shared.Budget, batch.Records{}
-	return dec.Hold(size)
+	return dec.Buffer(size)
 }

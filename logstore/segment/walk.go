@@ -188,15 +188,16 @@ func (w *Walker) batch() ([]byte, error) {
 // Decode decodes the current batch. If its checksum is wrong, the current step becomes one of
 // damage.
 func (w *Walker) Decode(dec *batch.Decoder, recs *batch.Records) error {
-	err := w.Segment.reserve(dec, recs, w.Pos, w.Header.Size())
-	if err == nil {
-		var b []byte
-		if b, err = w.batch(); err != nil {
-			return err
-		}
-		err = w.Segment.decode(dec, b, recs, w.Pos)
-		w.scanner.Trim(batch.KeptBuffer) // if recs refers to a large batch, recs keeps it
+	b, err := w.Segment.reserve(dec, recs, w.Pos, w.Header.Size())
+	if b != nil {
+		err = w.Segment.ReadFull(b, w.Pos)
+	} else if err == nil {
+		b, err = w.batch()
 	}
+	if err == nil {
+		err = w.Segment.decode(dec, b, recs, w.Pos)
+	}
+	w.scanner.Trim(batch.KeptBuffer)
 	switch {
 	case err == nil:
 		return nil

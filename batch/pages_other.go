@@ -1,0 +1,6 @@
+//go:build !linux
+
+package batch
+
+// dropPages leaves b to the garbage collector.
+func dropPages([]byte) {}
