@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
 	"klogfs/logstore/format"
@@ -80,7 +77,7 @@ func (e *Encoded) Warnings() (all []Warning) {
 // stored, and none after reached is. Those between are in doubt: a cluster hasn't confirmed them, or only some
 // partitions have taken theirs. Without an error, both are the end of the lines.
 func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
-	done, errs := e.storeEach(ctx)
+	done, errs := e.lines.storeEach(ctx, e.partitions)
 	stored = e.size
 	for i, enc := range e.lines.encoders {
 		if enc == nil || len(enc.batches) == 0 {
@@ -101,31 +98,4 @@ func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
 		reached = max(reached, end)
 	}
 	return stored, max(stored, reached), cmp.Or(errs...)
-}
-
-// storeEach returns how many batches each partition has stored, and its error. After an error, it begins no other partition.
-func (e *Encoded) storeEach(ctx context.Context) (done []int, errs []error) {
-	done, errs = make([]int, len(e.partitions)), make([]error, len(e.partitions))
-	var g errgroup.Group
-	g.SetLimit(mostAtOnce)
-	var failed atomic.Bool
-	for i, enc := range e.lines.encoders {
-		if enc == nil {
-			continue
-		}
-		store := func() error {
-			if !failed.Load() {
-				done[i], errs[i] = e.partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
-				failed.CompareAndSwap(false, errs[i] != nil)
-			}
-			return nil
-		}
-		if e.lines.to.RequestBytes > 0 {
-			g.Go(store)
-		} else {
-			_ = store() // errs has the error
-		}
-	}
-	_ = g.Wait() // errs has the errors
-	return done, errs
 }

@@ -206,40 +206,51 @@ func (e *encodedLines) store(ctx context.Context, partitions []Log, size int) (n
 	return size, records, nil
 }
 
+// storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
+func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
+	done, errs := e.storeEach(ctx, partitions)
+	for i, enc := range e.encoders {
+		for j := range done[i] {
+			records += enc.batches[j].Records
+		}
+	}
+	switch err = cmp.Or(errs...); {
+	case err == nil:
+		return size, records, nil
+	case (records > 0 || errors.Is(errors.Join(errs...), ErrUnconfirmed)) && !errors.Is(err, ErrUnconfirmed):
+		err = fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
+	}
+	return 0, records, err
+}
+
 // mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
 const mostAtOnce = 32
 
-// storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
-func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
+// storeEach returns how many batches each partition has stored, and its error. After an error, it begins no other partition.
+func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []int, errs []error) {
+	done, errs = make([]int, len(partitions)), make([]error, len(partitions))
 	var g errgroup.Group
 	g.SetLimit(mostAtOnce)
-	var stored atomic.Int64
-	var failed, unconfirmed atomic.Bool
+	var failed atomic.Bool
 	for i, enc := range e.encoders {
 		if enc == nil {
 			continue
 		}
-		g.Go(func() error {
-			if failed.Load() {
-				return nil
+		store := func() error {
+			if !failed.Load() {
+				done[i], errs[i] = partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
+				failed.CompareAndSwap(false, errs[i] != nil)
 			}
-			done, err := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
-			for _, b := range enc.batches[:done] {
-				stored.Add(b.Records)
-			}
-			failed.CompareAndSwap(false, err != nil)
-			unconfirmed.CompareAndSwap(false, errors.Is(err, ErrUnconfirmed))
-			return err
-		})
+			return nil
+		}
+		if e.to.RequestBytes > 0 {
+			g.Go(store)
+		} else {
+			_ = store() // errs has the error
+		}
 	}
-	err, records = g.Wait(), stored.Load()
-	switch {
-	case err == nil:
-		return size, records, nil
-	case (records > 0 || unconfirmed.Load()) && !errors.Is(err, ErrUnconfirmed):
-		err = fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
-	}
-	return 0, records, err
+	_ = g.Wait() // errs has the errors
+	return done, errs
 }
 
 // encodeFor is like encodeLines, for a target. It also returns the partitions to store the result in.
