@@ -1,8 +1,10 @@
 package batch
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -142,5 +144,24 @@ func TestSpareHasOneUser(t *testing.T) {
 	buffer(&first, 7<<20) // needs the room of other
 	if reused[size/2] != 1 {
 		t.Error("a buffer that is in use was dropped")
+	}
+}
+
+// TestCompressedBatchInBuffer checks that the bytes of a compressed batch stay while they are decompressed, even if they
+// are the decoder's own.
+func TestCompressedBatchInBuffer(t *testing.T) {
+	value := make([]byte, 2<<20)
+	rand.NewChaCha8([32]byte{}).Read(value)
+	raw := batchOf(t, CodecGzip, value)
+	d := Decoder{Budget: NewBudget(4 << 20)}
+	b, err := d.Buffer(len(raw))
+	if err != nil {
+		t.Fatal(err)
+	}
+	copy(b, raw)
+	var rs Records
+	var r Record
+	if err := d.Decode(b, &rs); err != nil || !rs.Next(&r) || !bytes.Equal(r.Value, value) {
+		t.Errorf("the value has changed: %v", err)
 	}
 }

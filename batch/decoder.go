@@ -162,6 +162,7 @@ func (d *Decoder) reserve(size int, format int8) error {
 	if cap(d.buf) >= size {
 		return nil
 	}
+	d.raw = nil // it must not become a spare, because it may be what is decompressed
 	d.Trim(0)
 	if d.Budget == nil || size <= freeBytes {
 		d.buf = make([]byte, 0, size)
@@ -195,19 +196,9 @@ func (d *Decoder) acquire(n int64) error {
 	return err
 }
 
-// Hold acquires size bytes of the budget for a batch that isn't compressed, until Trim. The
-// batch's bytes, which the caller is about to read, take this memory. Hold returns only the
-// error of Context.
-func (d *Decoder) Hold(size int) error {
-	err := d.hold(size)
-	if d.Holds() {
-		d.Budget.makeRoom()
-	}
-	return err
-}
-
-// Buffer is like Hold, but also returns the size bytes to read the batch into. They are valid until Trim, or until the
-// decoder has another batch.
+// Buffer returns size bytes to read a batch into that isn't compressed. They are not zeroed. The decoder holds them in its
+// budget until Trim or the next large batch: then another decoder may overwrite them. Buffer returns only the error of
+// Context.
 func (d *Decoder) Buffer(size int) ([]byte, error) {
 	if err := d.hold(size); err != nil {
 		return nil, err
@@ -217,6 +208,15 @@ func (d *Decoder) Buffer(size int) ([]byte, error) {
 	}
 	d.raw = d.Budget.buffer(size)[:size]
 	return d.raw, nil
+}
+
+// Hold is like Buffer, for a caller that allocates the bytes itself.
+func (d *Decoder) Hold(size int) error {
+	err := d.hold(size)
+	if d.Holds() {
+		d.Budget.makeRoom()
+	}
+	return err
 }
 
 func (d *Decoder) hold(size int) error {
@@ -253,7 +253,7 @@ func (d *Decoder) Reclaimable() bool {
 }
 
 // Trim releases the decoder's buffers if they are larger than most bytes. Afterwards the
-// records of the last batch are not valid.
+// records of the last batch are not valid: another decoder may overwrite them.
 func (d *Decoder) Trim(most int) {
 	if d.held > int64(most) {
 		held, buf := d.held, d.buf
