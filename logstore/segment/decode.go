@@ -96,17 +96,29 @@ func (s *Segment) reserve(dec *batch.Decoder, recs *batch.Records, pos int64, si
 	if int64(size) > s.Env.Shared.Budget.Size() {
 		return nil, s.Corruption(pos, batch.ErrTooLarge)
 	}
-	b, err := s.Peek(pos, pos+int64(size))
-	if err != nil {
-		return nil, err
-	}
-	h, err := batch.ParseHeader(b)
-	if err != nil {
-		return nil, s.Corruption(pos, err)
-	}
-	if err := s.CheckCRC(pos, &h); err != nil || h.Attributes.Codec() != batch.CodecNone {
+	h, err := s.verifiedHeader(pos, size)
+	if err != nil || h.Attributes.Codec() != batch.CodecNone {
 		return nil, err
 	}
 	dec.Budget, *recs = s.Env.Shared.Budget, batch.Records{}
 	return dec.Buffer(size)
+}
+
+// verifiedHeader returns the header of the batch at pos if its checksum matches. Like decode, it corrects a wrong length
+// or format version.
+func (s *Segment) verifiedHeader(pos int64, size int) (batch.Header, error) {
+	b, err := s.Peek(pos, pos+int64(size))
+	if err != nil {
+		return batch.Header{}, err
+	}
+	if h, err := batch.ParseHeader(b); err == nil && h.Magic < batch.Magic && h.Size() == size {
+		if err := s.CheckCRC(pos, &h); !batch.IsCorruption(err) {
+			return h, err
+		}
+	}
+	h, err := batch.RestoreHeader(b, int64(size))
+	if err != nil { // it is a message of format 0 or 1, or other fields are wrong, too
+		return h, s.Corruption(pos, batch.ErrCRC)
+	}
+	return h, s.CheckCRC(pos, &h)
 }

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"sync"
@@ -207,12 +208,10 @@ func (w *Walker) Decode(dec *batch.Decoder, recs *batch.Records) error {
 	case !errors.Is(err, batch.ErrCRC) || w.Header.Magic < batch.Magic && w.Segment.CheckCRC(w.Pos, &w.Header) == nil:
 		return w.Segment.Corruption(w.Pos, err) // the batch is damaged, but its length is right
 	}
+	before := w.Header
 	w.markDamaged()
-	switch {
-	case w.IOErr != nil:
-		return w.IOErr
-	case w.Err == nil: // the length was wrong and has been corrected
+	if w.IOErr == nil && w.Err == nil && w.Header != before { // the length was wrong and has been corrected
 		return w.Decode(dec, recs)
 	}
-	return w.Err
+	return cmp.Or(w.IOErr, w.Err, err)
 }

@@ -3,6 +3,7 @@ package segment
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/batch"
@@ -69,6 +70,37 @@ func TestWalkWithFlippedBits(t *testing.T) {
 			}
 			edit(t, s, layout.SuffixLog, pos+i, header[i])
 		}
+	}
+}
+
+// A batch that is too large for the kept buffers is also read if only its length or its format version is wrong.
+func TestLargeBatchWithFlippedBits(t *testing.T) {
+	const lengthEnd, format = 11, 16
+	value := strings.Repeat("x", batch.KeptBuffer+100)
+	s, _ := newSegment(t, nil)
+	s.Env.Shared.Budget = batch.NewBudget(4 * batch.KeptBuffer)
+	appendBatch(t, s, 1, value)
+	size := int(s.Size())
+	appendBatch(t, s, 1, "after")
+	seal(t, s)
+	header, err := s.Peek(0, s.Size())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range []int64{lengthEnd, format} {
+		for bit := range 3 {
+			edit(t, s, layout.SuffixLog, i, header[i]^1<<bit)
+			got, n := walkAll(t, reopen(s))
+			if n != 0 || !slices.Equal(got, []string{"0" + value, "1after"}) {
+				t.Errorf("byte %d, bit %d: %d records and %d damaged parts", i, bit, len(got), n)
+			}
+			d := batch.NewDecoding()
+			if err := reopen(s).DecodeBatch(d, 0, size); err != nil {
+				t.Errorf("byte %d, bit %d: %v", i, bit, err)
+			}
+			d.Release()
+		}
+		edit(t, s, layout.SuffixLog, i, header[i])
 	}
 }
 
