@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -77,7 +76,7 @@ func (e *Encoded) Warnings() (all []Warning) {
 // stored, and none after reached is. Those between are in doubt: a cluster hasn't confirmed them, or only some
 // partitions have taken theirs. Without an error, both are the end of the lines.
 func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
-	done, errs := e.lines.storeEach(ctx, e.partitions)
+	done, errs, err := e.lines.storeEach(ctx, e.partitions)
 	stored = e.size
 	for i, enc := range e.lines.encoders {
 		if enc == nil || len(enc.batches) == 0 {
@@ -97,5 +96,5 @@ func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
 		}
 		reached = max(reached, end)
 	}
-	return stored, max(stored, reached), cmp.Or(errs...)
+	return stored, max(stored, reached), err
 }

@@ -208,13 +208,13 @@ func (e *encodedLines) store(ctx context.Context, partitions []Log, size int) (n
 
 // storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
 func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
-	done, errs := e.storeEach(ctx, partitions)
+	done, errs, err := e.storeEach(ctx, partitions)
 	for i, enc := range e.encoders {
 		for j := range done[i] {
 			records += enc.batches[j].Records
 		}
 	}
-	switch err = cmp.Or(errs...); {
+	switch {
 	case err == nil:
 		return size, records, nil
 	case (records > 0 || errors.Is(errors.Join(errs...), ErrUnconfirmed)) && !errors.Is(err, ErrUnconfirmed):
@@ -226,8 +226,9 @@ func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size i
 // mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
 const mostAtOnce = 32
 
-// storeEach returns how many batches each partition has stored, and its error. After an error, it begins no other partition.
-func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []int, errs []error) {
+// storeEach returns how many batches each partition has stored, its error, and the error that came first. After that, it
+// begins no other partition.
+func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []int, errs []error, first error) {
 	done, errs = make([]int, len(partitions)), make([]error, len(partitions))
 	var g errgroup.Group
 	g.SetLimit(mostAtOnce)
@@ -241,16 +242,15 @@ func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []
 				done[i], errs[i] = partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
 				failed.CompareAndSwap(false, errs[i] != nil)
 			}
-			return nil
+			return errs[i]
 		}
 		if e.to.RequestBytes > 0 {
 			g.Go(store)
-		} else {
-			_ = store() // errs has the error
+		} else if err := store(); err != nil {
+			return done, errs, err
 		}
 	}
-	_ = g.Wait() // errs has the errors
-	return done, errs
+	return done, errs, g.Wait()
 }
 
 // encodeFor is like encodeLines, for a target. It also returns the partitions to store the result in.
