@@ -72,14 +72,13 @@ var rpkTombstone = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"
 // complete gives a record the key and the value that only the field "decoded" has. seen has the fields of the line.
 func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	hasKey, hasValue := seen&fieldKey != 0, seen&fieldValue != 0
-	hasDecoded := seen&fieldDecoded != 0 && e != nil && string(bytes.TrimSpace(p.decoded)) != "null"
-	if !hasDecoded {
-		if !hasValue && !rpkTombstone().Match(p.line) {
-			return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
-		}
-		p.decoded, hasKey, hasValue = nil, true, true
-	} else {
+	switch {
+	case seen&fieldDecoded != 0 && e != nil && string(bytes.TrimSpace(p.decoded)) != "null":
 		p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue)
+	case hasValue || rpkTombstone().Match(p.line):
+		p.decoded, hasKey, hasValue = nil, true, true
+	default:
+		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
 	}
 	if e != nil {
 		p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)

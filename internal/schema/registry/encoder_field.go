@@ -34,7 +34,7 @@ func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value
 		buf, err = encodeInner(buf, v)
 	}
 	if err != nil {
-		if v.Kind == value.Null && !errors.Is(err, format.ErrNoSchema) {
+		if v.Kind == value.Null && !errors.Is(err, format.ErrNoSchema) { // the schema is known, and doesn't take null
 			err = nil
 		}
 		return buf[:start], nil, err

@@ -23,9 +23,6 @@ const (
 	JSON Type = format.JSONType
 )
 
-// IsNumber reports whether the type is one of the numbers.
-func (n Type) IsNumber() bool { return n == Int || n == Long || n == Double }
-
 // Fits reports whether the type is a number with the size of data.
 func (n Type) Fits(data []byte) bool {
 	return n == Int && len(data) == 4 || (n == Long || n == Double) && len(data) == 8
