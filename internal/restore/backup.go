@@ -36,6 +36,8 @@ type backup struct {
 	// topics has the selected topics, and parts their partitions in order.
 	topics map[string]*topic
 	parts  []*part
+	// byOldName has the same topics by the names that they have in the backup.
+	byOldName map[string]*topic
 	// unselected is set for the other topics of the backup.
 	unselected map[string]bool
 	// recoveryPoints tell where logs ended that are lost.
@@ -49,7 +51,9 @@ type backup struct {
 
 // topic is a topic to restore.
 type topic struct {
-	name, id   string
+	name, id string
+	// oldName is the name in the backup.
+	oldName    string
 	partitions int32
 	replicas   int
 	config     map[string]string
@@ -73,6 +77,8 @@ type part struct {
 	// targets get a replica. The first one leads.
 	targets []*target
 	written logcopy.Result
+	// selection has the records for a running cluster.
+	selection *logcopy.Selection
 	// seenEpoch is the highest leader epoch that a group has seen.
 	seenEpoch int32
 }
@@ -83,6 +89,14 @@ func (p *part) destination() logcopy.Destination {
 		dest.Dirs = append(dest.Dirs, filepath.Join(t.staging(), p.String()))
 	}
 	return dest
+}
+
+// end returns the offset after the last record that is restored.
+func (p *part) end() int64 {
+	if p.selection != nil {
+		return p.selection.End
+	}
+	return p.log.End
 }
 
 func (t *topic) indexInterval() int {
@@ -139,7 +153,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 		err = b.chooseMoment(ctx, opts)
 	}
 	if err == nil {
-		err = b.findTopics(opts.Topics)
+		err = b.findTopics(opts.Topics, opts.Rename)
 	}
 	if err != nil {
 		b.close()
@@ -162,7 +176,7 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	case p.Topic == layout.TransactionsTopic:
 		p.log = logcopy.Empty(0)
 	case p.source == nil || p.source.Offline() != nil && !b.inUse: // verify reports both
-		p.log = logcopy.Empty(b.recoveryPoints[p.TopicPartition])
+		p.log = logcopy.Empty(b.recoveryPoints[p.origin()])
 	default:
 		if p.log, err = logcopy.Freeze(p.source, b.inUse); err == nil {
 			p.log.Unmarked = b.unmarked
@@ -178,7 +192,7 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 const mostMissing = 10_000
 
 // findTopics finds the selected topics and their partitions.
-func (b *backup) findTopics(selection mirror.Selection) error {
+func (b *backup) findTopics(selection mirror.Selection, names map[string]string) error {
 	logs := map[layout.TopicPartition]*partition.Log{}
 	for _, p := range b.store.Partitions() {
 		logs[p.TopicPartition()] = p.Files()
@@ -203,15 +217,18 @@ func (b *backup) findTopics(selection mirror.Selection) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
 		return fmt.Errorf("%s has no topics to restore", usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}
+	if err := b.rename(names); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
 		if int(t.partitions) > len(logs)+mostMissing {
-			return fmt.Errorf("topic %s would have %d partitions, far more than the backup has: leave it out with --exclude", name, t.partitions)
+			return fmt.Errorf("topic %s would have %d partitions, far more than the backup has: leave it out with --exclude", t.oldName, t.partitions)
 		}
 		t.id = cmp.Or(t.id, layout.NewUUID())
 		for number := range t.partitions {
-			tp := layout.TopicPartition{Topic: name, Partition: number}
-			t.parts = append(t.parts, &part{TopicPartition: tp, topic: t, source: logs[tp]})
+			p := &part{TopicPartition: layout.TopicPartition{Topic: name, Partition: number}, topic: t}
+			p.source, t.parts = logs[p.origin()], append(t.parts, p)
 		}
 		b.parts = append(b.parts, t.parts...)
 	}

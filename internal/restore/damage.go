@@ -24,11 +24,16 @@ const alwaysVerified = 1 << 30
 // verify checks the backup. It reads all batches, unless that would take much longer than restoring them.
 func (r *restore) verify(ctx context.Context) error {
 	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || r.report.Bytes <= alwaysVerified
+	return r.check(ctx, r.report.Verified)
+}
+
+// check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.
+func (r *restore) check(ctx context.Context, all bool) error {
 	progress, end := r.Progress("check")
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
-		Quick: !r.report.Verified, Gaps: true, Progress: progress,
-		Topics: func(name string) bool { return r.topics[name] != nil || name == layout.MetadataTopic },
+		Quick: !all, Gaps: true, Progress: progress,
+		Topics: func(name string) bool { return r.byOldName[name] != nil || name == layout.MetadataTopic },
 		Found:  func(f check.Finding) { findings = append(findings, f) },
 	})
 	if end(); err != nil {
@@ -85,12 +90,12 @@ func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 		}
 	}
 	for _, p := range r.parts {
-		switch {
-		case p.source == nil && damaged[p.String()]:
+		switch name := p.origin().String(); {
+		case p.source == nil && damaged[name]:
 		case p.source == nil:
-			add(r.store.LogDirs()[0], p.String(), "", "the backup doesn't have this partition")
+			add(r.store.LogDirs()[0], name, "", "the backup doesn't have this partition")
 		case p.source.TopicID() != "" && p.source.TopicID() != p.topic.id:
-			add(p.source.LogDir(), p.String(), layout.PartitionMetadataFile, fmt.Sprintf("it has ID %s, but the topic has %s: the records are from another topic with this name", p.source.TopicID(), p.topic.id))
+			add(p.source.LogDir(), name, layout.PartitionMetadataFile, fmt.Sprintf("it has ID %s, but the topic has %s: the records are from another topic with this name", p.source.TopicID(), p.topic.id))
 		}
 	}
 	return findings
@@ -99,7 +104,7 @@ func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 // partOf returns the partition of a finding, or nil if it isn't restored from that log directory.
 func (r *restore) partOf(f *check.Finding) *part {
 	tp, _ := layout.ParseTopicPartition(f.TopicPartition) // no partition has the zero value
-	if p := r.part(tp.Topic, tp.Partition); p != nil && (p.source == nil || p.source.LogDir() == f.LogDir) {
+	if p := r.partFrom(tp.Topic, tp.Partition); p != nil && (p.source == nil || p.source.LogDir() == f.LogDir) {
 		return p
 	}
 	return nil

@@ -60,14 +60,14 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 				l.shareGroups[string(record.Key)] = record
 			}
 		}
-		p := r.part(parsed.Topic, parsed.Partition)
+		p := r.partFrom(parsed.Topic, parsed.Partition)
 		if ok && r.unselected[parsed.Topic] {
 			r.readsOthers[parsed.Group] = true
 		}
 		if !ok || p == nil || parsed.TopicID != [16]byte{} && layout.FormatUUID(parsed.TopicID) != p.topic.id && !p.topic.adopted {
 			return
 		}
-		p.seenEpoch = max(p.seenEpoch, parsed.LeaderEpoch)
+		p.seenEpoch, parsed.Topic = max(p.seenEpoch, parsed.LeaderEpoch), p.Topic
 		key, c := commitKey{parsed.Group, p.TopicPartition}, &commit{parsed, record.Offset, record.Late}
 		if c.replaces(l.commits[key]) {
 			l.commits[key] = c
@@ -95,7 +95,7 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 			return err
 		}
 		for key, c := range l.commits {
-			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).log.End)
+			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).end())
 			r.groups[key], names[c.Group] = c, true
 			if c.late && (r.Until != nil || !r.store.IsMirror()) {
 				late = append(late, c.Group)

@@ -264,7 +264,7 @@ func (r *restore) cut(ctx context.Context) error {
 		if r.Until != nil {
 			h, err = p.log.Cut(ctx, *r.until)
 		} else {
-			h, err = p.log.CutAtMarker(ctx, *r.until, r.ends[p.TopicPartition])
+			h, err = p.log.CutAtMarker(ctx, *r.until, r.ends[p.origin()])
 		}
 		mu.Lock()
 		defer mu.Unlock()

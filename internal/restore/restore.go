@@ -46,6 +46,8 @@ type Options struct {
 	Existing bool
 	// Topics selects the topics. Kafka's internal ones are restored unless they are excluded.
 	Topics mirror.Selection
+	// Rename has new names for some of the selected topics, by their names in the backup.
+	Rename map[string]string
 	// Until, if not nil, is the time of the newest batches to restore, in milliseconds since 1970.
 	Until *int64
 	// ClusterID is the ID of the new cluster. If it is empty, the cluster gets a random one.
@@ -148,6 +150,7 @@ func (r *restore) planNew(context.Context) error {
 		}
 		first++
 	}
+	r.warnOfRenamedACLs()
 	return r.setPasswords()
 }
 

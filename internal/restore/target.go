@@ -184,7 +184,7 @@ func (t *target) checkpoints(old map[string]map[layout.TopicPartition]int64) map
 
 // firstDirty returns the offset at which the cleaner of the new broker must begin.
 func (p *part) firstDirty() int64 {
-	cleaned, _ := p.source.Dir.Cleaned(p.TopicPartition)
+	cleaned, _ := p.source.Dir.Cleaned(p.origin())
 	if cleaned > p.source.EndOffset() { // the log was truncated, and nothing is known to be clean
 		return p.written.Start
 	}

@@ -41,7 +41,7 @@ func (b *backup) warnOfTiered() {
 
 // remoteStart returns the log start offset that includes tiered storage, or 0 if the backup doesn't tell.
 func (p *part) remoteStart() int64 {
-	if start, ok := p.source.Dir.Checkpoints().LogStarts[p.TopicPartition]; ok {
+	if start, ok := p.source.Dir.Checkpoints().LogStarts[p.origin()]; ok {
 		return start
 	}
 	if epochs, err := p.source.ReadEpochs(); err == nil && len(epochs) > 0 { // verify reports the error

@@ -96,6 +96,8 @@ type GroupOffset struct {
 	Partition
 	Topic  string
 	Offset int64
+	// Metadata is what the consumer keeps with the offset.
+	Metadata string
 }
 
 // CommitOffsets commits offsets for a group. It returns ErrActiveGroup if the group has members.
@@ -107,7 +109,7 @@ func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []Grou
 			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, TopicID: o.TopicID})
 		}
 		part, topic := kmsg.NewOffsetCommitRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
-		part.Partition, part.Offset = o.Number, o.Offset
+		part.Partition, part.Offset, part.Metadata = o.Number, o.Offset, &o.Metadata
 		topic.Partitions = append(topic.Partitions, part)
 	}
 	resp, err := askCoordinator[*kmsg.OffsetCommitResponse](ctx, c, "Read", group, req)

@@ -148,9 +148,18 @@ type TopicConfig struct {
 
 // TopicConfigs calls found with the configuration of each of some topics.
 func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(name string, config TopicConfig)) error {
+	return c.topicConfigs(ctx, c.anyBroker(), theCluster, names, found)
+}
+
+// TopicConfigsOf is like TopicConfigs, but asks one broker.
+func (c *Client) TopicConfigsOf(ctx context.Context, b Broker, names []string, found func(name string, config TopicConfig)) error {
+	return c.topicConfigs(ctx, checked{c, pooled{&c.pool, b.Address}}, b.String(), names, found)
+}
+
+func (c *Client) topicConfigs(ctx context.Context, from kmsg.Requestor, peer string, names []string, found func(string, TopicConfig)) error {
 	const atOnce = 500 // each has some kilobytes
 	for names := range slices.Chunk(names, atOnce) {
-		resp, err := configsRequest(names).RequestWith(ctx, c.anyBroker())
+		resp, err := configsRequest(names).RequestWith(ctx, from)
 		if errors.Is(err, ErrUnsupported) {
 			for _, name := range names {
 				found(name, TopicConfig{Err: err})
@@ -158,7 +167,7 @@ func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(na
 			continue
 		}
 		if err != nil {
-			return c.explain(theCluster, err)
+			return c.explain(peer, err)
 		}
 		for i := range resp.Resources {
 			found(resp.Resources[i].ResourceName, c.newTopicConfig(&resp.Resources[i]))

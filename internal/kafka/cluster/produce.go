@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -36,38 +37,102 @@ type Produced struct {
 // Produce appends record batches with acks=all, and returns a result for each. They are in flight together, so only their
 // sequence numbers keep the leader from storing one after another that it has refused.
 func (c *Client) Produce(ctx context.Context, r Replica, batches ...[]byte) []Produced {
-	requests, results := make([]kmsg.Request, len(batches)), make([]Produced, len(batches))
-	for i, batch := range batches {
-		req := kmsg.NewPtrProduceRequest()
-		req.Acks, req.TimeoutMillis = -1, 10_000
-		req.Topics = []kmsg.ProduceRequestTopic{{
-			Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.Number, Records: batch}},
-		}}
-		requests[i] = r.request(req, produceWithIDs)
+	return c.produce(ctx, r.Broker, []Append{{&r, batches}}, false)[0]
+}
+
+// Append is some batches for a partition.
+type Append struct {
+	Replica *Replica
+	Batches [][]byte
+}
+
+// ProduceMany is like Produce, for several partitions of one leader. Those of a topic must be next to each other. Only the
+// last batch of each partition waits for the replicas, so the earlier ones may get lost if that fails.
+func (c *Client) ProduceMany(ctx context.Context, leader Broker, appends []Append) [][]Produced {
+	return c.produce(ctx, leader, appends, true)
+}
+
+// produce sends one request for each batch of a partition, because a request can't have two. The last one has the last
+// batches of all partitions.
+func (c *Client) produce(ctx context.Context, leader Broker, appends []Append, onlyLastWaits bool) [][]Produced {
+	depth, results := 0, make([][]Produced, len(appends))
+	for _, a := range appends {
+		depth = max(depth, len(a.Batches))
+	}
+	requests := make([]kmsg.Request, depth)
+	for i := range requests {
+		req := produceRequest(appends, depth-i)
+		if onlyLastWaits && i < depth-1 {
+			req.Acks = 1
+		}
+		requests[i] = appends[0].Replica.request(req, produceWithIDs)
 	}
 	answers, err := []answer(nil), c.checkOffered(ctx, kmsg.Produce)
 	if err == nil {
-		answers, err = c.pool.pipeline(ctx, r.Broker.Address, requests)
+		answers, err = c.pool.pipeline(ctx, leader.Address, requests)
 	}
-	for i := range results {
-		switch {
-		case err != nil:
-			results[i].Err = c.explain(r.Broker.String(), err)
-		case answers[i].err != nil:
-			results[i].Err = c.explain(r.Broker.String(), answers[i].err)
-		default:
-			results[i] = c.produced(&r, answers[i].resp.(*kmsg.ProduceResponse))
+	for i := range depth {
+		var stored map[producedTo]*kmsg.ProduceResponseTopicPartition
+		failed := err
+		if failed == nil {
+			stored, failed = answers[i].byPartition()
+		}
+		for j, a := range appends {
+			switch {
+			case len(a.Batches) < depth-i:
+			case failed != nil:
+				results[j] = append(results[j], Produced{Err: c.explain(leader.String(), failed)})
+			default:
+				results[j] = append(results[j], c.produced(a.Replica, stored))
+			}
 		}
 	}
 	return results
 }
 
-func (c *Client) produced(r *Replica, resp *kmsg.ProduceResponse) Produced {
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return Produced{Err: r.incomplete()}
+// produceRequest returns a request with the nth batch from the end of each partition that has that many.
+func produceRequest(appends []Append, n int) *kmsg.ProduceRequest {
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks, req.TimeoutMillis = -1, 10_000
+	for _, a := range appends {
+		if len(a.Batches) < n {
+			continue
+		}
+		if len(req.Topics) == 0 || req.Topics[len(req.Topics)-1].Topic != a.Replica.Topic {
+			req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: a.Replica.Topic, TopicID: a.Replica.TopicID})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: a.Replica.Number, Records: a.Batches[len(a.Batches)-n]})
 	}
-	p := &resp.Topics[0].Partitions[0]
-	if p.ErrorCode == kerr.DuplicateSequenceNumber.Code {
+	return req
+}
+
+// producedTo is a partition in an answer, which has either the name or the ID of its topic.
+type producedTo struct {
+	topic string
+	Partition
+}
+
+// byPartition returns the parts of an answer to a produce request.
+func (a answer) byPartition() (map[producedTo]*kmsg.ProduceResponseTopicPartition, error) {
+	if a.err != nil {
+		return nil, a.err
+	}
+	all := map[producedTo]*kmsg.ProduceResponseTopicPartition{}
+	for _, t := range a.resp.(*kmsg.ProduceResponse).Topics {
+		for i, p := range t.Partitions {
+			all[producedTo{t.Topic, Partition{t.TopicID, p.Partition}}] = &t.Partitions[i]
+		}
+	}
+	return all, nil
+}
+
+func (c *Client) produced(r *Replica, answers map[producedTo]*kmsg.ProduceResponseTopicPartition) Produced {
+	p := cmp.Or(answers[producedTo{"", r.Partition}], answers[producedTo{r.Topic, Partition{Number: r.Number}}])
+	switch {
+	case p == nil:
+		return Produced{Err: r.incomplete()}
+	case p.ErrorCode == kerr.DuplicateSequenceNumber.Code:
 		return Produced{Offset: -1}
 	}
 	return Produced{p.BaseOffset, withMessage(c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)}

@@ -69,20 +69,38 @@ func (c *Client) CreateTopic(ctx context.Context, b Broker, name string, partiti
 		}
 		partitions, replicas = cmp.Or(max(partitions, 0), usualPartitions), cmp.Or(max(replicas, 0), usualReplicas)
 	}
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
-	for key, value := range config {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	failed, err := c.CreateTopics(ctx, b, []NewTopic{{name, partitions, replicas, config}}, false)
+	return cmp.Or(err, failed[name])
+}
+
+// NewTopic is a topic to create.
+type NewTopic struct {
+	Name       string
+	Partitions int32
+	Replicas   int16
+	Config     map[string]string
+}
+
+// CreateTopics creates topics with one request, and returns the error of each by its name. With onlyCheck, it creates
+// nothing, but returns the same errors.
+func (c *Client) CreateTopics(ctx context.Context, b Broker, topics []NewTopic, onlyCheck bool) (map[string]error, error) {
+	req, failed := kmsg.NewPtrCreateTopicsRequest(), map[string]error{}
+	req.ValidateOnly = onlyCheck
+	for _, t := range topics {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: t.Partitions, ReplicationFactor: t.Replicas}
+		for key, value := range t.Config {
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+		}
+		req.Topics, failed[t.Name] = append(req.Topics, topic), noResult(b, t.Name)
 	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = append(req.Topics, topic)
 	resp, err := askController(ctx, c, b, req, func(resp *kmsg.CreateTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(resp.Topics) != 1 {
-		return noResult(b, name)
+	for _, t := range resp.Topics {
+		failed[t.Topic] = withMessage(c.topicError(t.ErrorCode, "Create", t.Topic), t.ErrorMessage)
 	}
-	return withMessage(c.topicError(resp.Topics[0].ErrorCode, "Create", name), resp.Topics[0].ErrorMessage)
+	return failed, nil
 }
 
 // GrowTopic adds partitions to a topic until it has as many as given.
@@ -140,27 +158,40 @@ func (c *Client) TopicConfig(ctx context.Context, b Broker, name string) (TopicC
 // AlterTopicConfig sets some keys of a topic's configuration, and removes those whose value is nil. With onlyCheck, it
 // changes nothing, but returns the same errors.
 func (c *Client) AlterTopicConfig(ctx context.Context, b Broker, name string, changes map[string]*string, onlyCheck bool) error {
+	failed, err := c.AlterTopicConfigs(ctx, b, map[string]map[string]*string{name: changes}, onlyCheck)
+	return cmp.Or(err, failed[name])
+}
+
+// AlterTopicConfigs is like AlterTopicConfig, for several topics. It returns the error of each by its name.
+func (c *Client) AlterTopicConfigs(ctx context.Context, b Broker, topics map[string]map[string]*string, onlyCheck bool) (map[string]error, error) {
+	failed := map[string]error{}
 	if !c.offers(ctx, kmsg.IncrementalAlterConfigs, 0) {
-		return c.replaceTopicConfig(ctx, b, name, changes, onlyCheck)
-	}
-	topic := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
-	for key, value := range changes {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
-		if value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
+		for name, changes := range topics {
+			failed[name] = c.replaceTopicConfig(ctx, b, name, changes, onlyCheck)
 		}
-		topic.Configs = append(topic.Configs, change)
+		return failed, nil
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources, req.ValidateOnly = append(req.Resources, topic), onlyCheck
+	req.ValidateOnly = onlyCheck
+	for name, changes := range topics {
+		topic := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
+		for key, value := range changes {
+			change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
+			if value == nil {
+				change.Op = kmsg.IncrementalAlterConfigOpDelete
+			}
+			topic.Configs = append(topic.Configs, change)
+		}
+		req.Resources, failed[name] = append(req.Resources, topic), noResult(b, name)
+	}
 	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, b, req)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(resp.Resources) != 1 {
-		return noResult(b, name)
+	for _, r := range resp.Resources {
+		failed[r.ResourceName] = withMessage(c.topicError(r.ErrorCode, "AlterConfigs", r.ResourceName), r.ErrorMessage)
 	}
-	return withMessage(c.topicError(resp.Resources[0].ErrorCode, "AlterConfigs", name), resp.Resources[0].ErrorMessage)
+	return failed, nil
 }
 
 // replaceTopicConfig is AlterTopicConfig with the older request, which replaces all keys. It undoes a change that another

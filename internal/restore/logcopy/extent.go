@@ -1,0 +1,64 @@
+package logcopy
+
+import (
+	"context"
+	"math"
+
+	"klogfs/batch"
+	"klogfs/logstore/segment"
+)
+
+// extent returns the offsets from the first record at or after a time, if that isn't nil, to the cut. Unlike a copy, it
+// can begin and end within a batch.
+func (l *Log) extent(ctx context.Context, since *int64, d *batch.Decoding) (e Extent, err error) {
+	e = Extent{Start: l.Start, End: l.End}
+	if l.cut != nil {
+		err = l.walk(ctx, l.firstLate, len(l.segs), func(_ place, w *segment.Walker) (_ bool, err error) {
+			if !w.Header.Attributes.Transactional() { // a part of a transaction isn't restored
+				e.End, err = l.firstAfter(w, d, l.until, e.End)
+			}
+			return false, err
+		})
+	}
+	if since != nil && err == nil {
+		e.Start, err = l.offsetAfter(ctx, *since-1, d)
+	}
+	e.Start = min(e.Start, e.End)
+	return e, err
+}
+
+// offsetAfter returns the offset of the first record with a timestamp after a time, or math.MaxInt64.
+func (l *Log) offsetAfter(ctx context.Context, after int64, d *batch.Decoding) (int64, error) {
+	const none = math.MaxInt64
+	offset := int64(none)
+	for i := 0; i < len(l.segs) && offset == none; i++ {
+		newest, err := l.segs[i].MaxTimestamp()
+		if err == nil && newest > after {
+			err = l.walk(ctx, place{i, 0}, i+1, func(_ place, w *segment.Walker) (_ bool, err error) {
+				if h := &w.Header; intact(w) && !h.Attributes.Control() && h.MaxTimestamp > after {
+					offset, err = l.firstAfter(w, d, after, none)
+				}
+				return offset == none, err
+			})
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return offset, nil
+}
+
+// firstAfter returns the offset of the first record in the current batch with a timestamp after a time, or otherwise.
+func (l *Log) firstAfter(w *segment.Walker, d *batch.Decoding, after, otherwise int64) (int64, error) {
+	offset := otherwise
+	err := (&Batch{&w.Header, w, d, l.Start, math.MaxInt64}).Records(func(r *batch.Record) bool {
+		if r.Timestamp > after {
+			offset = r.Offset
+		}
+		return r.Timestamp <= after
+	})
+	if l.rewrite && batch.IsCorruption(err) {
+		return otherwise, nil
+	}
+	return offset, err
+}

@@ -1,0 +1,214 @@
+package logcopy
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sort"
+
+	"klogfs/batch"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
+)
+
+// Extent says which records of a log are restored. It stays valid while the log grows.
+type Extent struct {
+	// Start is the first offset, and End the one after the last. Both may be within a batch.
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Commits has the producers whose transaction is open at End, and counts as committed.
+	Commits []int64 `json:"commits,omitempty"`
+}
+
+// Totals describe some batches.
+type Totals struct {
+	Records, Batches, Bytes int64
+	// Largest is the size of the largest batch.
+	Largest int
+	// Oldest and Newest are the lowest and the highest of the batches' largest timestamps, in milliseconds since 1970.
+	Oldest, Newest int64
+}
+
+// Add adds other batches.
+func (t *Totals) Add(other Totals) {
+	if t.Batches == 0 {
+		*t = other
+	} else if other.Batches > 0 {
+		*t = Totals{
+			t.Records + other.Records, t.Batches + other.Batches, t.Bytes + other.Bytes,
+			max(t.Largest, other.Largest), min(t.Oldest, other.Oldest), max(t.Newest, other.Newest),
+		}
+	}
+}
+
+// Selection is the committed records of a log within an extent. Several goroutines may not read it at once.
+type Selection struct {
+	Extent
+	Totals
+	// Ended counts the transactions that are open at End, or that damage has interrupted. Torn is as in Result.
+	Ended [Unknown + 1]int
+	Torn  bool
+
+	log *Log
+	// dropped has the offsets of each producer's transactions that weren't committed, in order.
+	dropped map[int64][]layout.OffsetRange
+}
+
+// Survey says which records of a log are wanted.
+type Survey struct {
+	// Since, if not nil, leaves out the records before the first one with this timestamp or a later one.
+	Since   *int64
+	Decided Decided
+	// Earlier, if not nil, is the extent that an earlier run has found. It replaces Since and the cut.
+	Earlier *Extent
+	// Progress is called with the number of bytes that were just read.
+	Progress func(bytes int64)
+}
+
+// transaction is what a producer has written since its last marker.
+type transaction struct {
+	first int64
+	Totals
+}
+
+// Select verifies the checksums of the log, and finds its committed records. It goes by the markers, and trusts no
+// transaction index. Unless SkipDamage was called, it returns a *batch.CorruptionError for damage.
+func (l *Log) Select(ctx context.Context, s Survey) (_ *Selection, err error) {
+	c := &Selection{log: l, dropped: map[int64][]layout.OffsetRange{}}
+	d := batch.NewDecoding()
+	defer d.Release()
+	if s.Earlier != nil {
+		c.Extent = *s.Earlier
+	} else if c.Extent, err = l.extent(ctx, s.Since, d); err != nil {
+		return nil, err
+	}
+	open, err := c.scan(ctx, d, s.Progress)
+	if err != nil {
+		return nil, cmp.Or(l.checkUnchanged(), err)
+	}
+	if s.Earlier == nil {
+		var outcomes map[int64]Outcome
+		outcomes, c.Torn, err = l.outcomes(ctx, slices.Collect(maps.Keys(open)), s.Decided)
+		for producer, outcome := range outcomes {
+			if c.Ended[outcome]++; outcome == Committed {
+				c.Commits = append(c.Commits, producer)
+			}
+		}
+	}
+	for producer := range open {
+		c.end(open, producer, slices.Contains(c.Commits, producer), c.End)
+	}
+	return c, err
+}
+
+// scan adds up the batches, and returns the transactions that stay open.
+func (c *Selection) scan(ctx context.Context, d *batch.Decoding, progress func(int64)) (map[int64]*transaction, error) {
+	open, next := map[int64]*transaction{}, c.Start
+	return open, c.walk(ctx, c.Start, func(w *segment.Walker) (bool, error) {
+		progress(w.Stop - w.Pos)
+		marker, totals, err := c.inspect(w, d)
+		damaged := c.log.rewrite && batch.IsCorruption(err)
+		if damaged || c.log.rewrite && w.Pos == 0 && next < w.Segment.Base && !c.log.source.EverCleaned() {
+			for producer := range open { // what is lost may have been its abort marker
+				c.Ended[Aborted]++
+				c.end(open, producer, false, next)
+			}
+		}
+		switch h := &w.Header; {
+		case damaged:
+			return true, nil
+		case err != nil:
+			return false, err
+		case marker != nil:
+			c.end(open, h.ProducerID, marker.Commits(), h.BaseOffset)
+		case totals.Records == 0:
+		case h.Attributes.Transactional():
+			if open[h.ProducerID] == nil {
+				open[h.ProducerID] = &transaction{first: h.BaseOffset}
+			}
+			open[h.ProducerID].Add(totals)
+		default:
+			c.Add(totals)
+		}
+		next = w.NextOffset
+		return true, nil
+	})
+}
+
+// end ends the transaction of a producer before an offset, if it has one.
+func (c *Selection) end(open map[int64]*transaction, producer int64, commit bool, before int64) {
+	if t := open[producer]; t != nil && commit {
+		c.Add(t.Totals)
+	} else if t != nil {
+		c.dropped[producer] = append(c.dropped[producer], layout.OffsetRange{From: t.first, To: before})
+	}
+	delete(open, producer)
+}
+
+// isDropped reports whether a batch belongs to a transaction that wasn't committed.
+func (c *Selection) isDropped(h *batch.Header) bool {
+	ranges := c.dropped[h.ProducerID]
+	i := sort.Search(len(ranges), func(i int) bool { return ranges[i].To > h.BaseOffset })
+	return h.Attributes.Transactional() && i < len(ranges) && ranges[i].From <= h.BaseOffset
+}
+
+// inspect verifies the current batch, and returns its marker, or the totals of its records within the extent.
+func (c *Selection) inspect(w *segment.Walker, d *batch.Decoding) (*txn.Marker, Totals, error) {
+	if err := c.log.verify(w, d); err != nil {
+		return nil, Totals{}, err
+	}
+	h := &w.Header
+	if h.Attributes.Control() {
+		marker := txn.ReadMarker(w, d)
+		return marker, Totals{}, w.Err
+	}
+	totals := Totals{int64(h.Count), 1, int64(h.Size()), h.Size(), h.MaxTimestamp, h.MaxTimestamp}
+	if b := (Batch{h, w, d, c.Start, c.End}); !b.isWithin() {
+		totals.Records = 0
+		err := b.Records(func(*batch.Record) bool { totals.Records++; return true })
+		return nil, totals, err
+	}
+	return nil, totals, nil
+}
+
+// verify returns an error if the current step of a walk is damaged. If damage is skipped, no such batch may get to a
+// broker, so it also decodes the records.
+func (l *Log) verify(w *segment.Walker, d *batch.Decoding) error {
+	switch {
+	case w.Err != nil:
+		return w.Err
+	case l.rewrite:
+		if err := w.Decode(&d.Decoder, &d.Records); err != nil {
+			return err
+		}
+		return d.Records.Validate()
+	}
+	if _, err := w.Verify(); err != nil || w.Err != nil || !w.Restored {
+		return cmp.Or(err, w.Err)
+	}
+	return w.Segment.Corruption(w.Pos, batch.ErrLength)
+}
+
+// walk calls visit for the batches and the damage from an offset to End, until visit returns false.
+func (c *Selection) walk(ctx context.Context, from int64, visit func(*segment.Walker) (bool, error)) error {
+	segs := c.log.segs
+	first := sort.Search(len(segs), func(i int) bool { return segs[i].Next() > from })
+	if first == len(segs) || from >= c.End {
+		return nil
+	}
+	pos, err := segs[first].SeekOffset(from)
+	if err != nil {
+		return err
+	}
+	return c.log.walk(ctx, place{first, pos}, len(segs), func(_ place, w *segment.Walker) (bool, error) {
+		switch {
+		case w.Before >= c.End, intact(w) && w.Header.LeastOffset() >= c.End:
+			return false, nil
+		case intact(w) && w.Header.LastOffset() < from:
+			return true, nil
+		}
+		return visit(w)
+	})
+}
