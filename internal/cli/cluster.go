@@ -124,11 +124,16 @@ func (c *clusterClient) address() string { return cluster.Scheme + strings.Join(
 // commandClient returns the client of the cluster that a command names, or nil for another source. It reads the file only
 // once, because that may be a pipe.
 func commandClient(c *cli.Context) (*clusterClient, error) {
-	const key = "cluster"
 	address := c.Args().First()
 	if flagged := flaggedSources(c.String); len(flagged) > 0 {
 		address = flagged[0].Cluster
 	}
+	return clientAt(c, address)
+}
+
+// clientAt is like commandClient, for a command that has the address elsewhere. Later calls of commandClient return the same client.
+func clientAt(c *cli.Context, address string) (*clusterClient, error) {
+	const key = "cluster"
 	client, ok := c.App.Metadata[key].(*clusterClient)
 	if ok || !open.IsCluster(address) {
 		return client, nil

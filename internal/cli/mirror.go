@@ -90,7 +90,7 @@ func mirrorAction(c *cli.Context) error {
 	ctx, stop := daemon.UntilSignal(c.Context)
 	defer stop()
 
-	client, err := dialToMirror(ctx, c, opts.Log)
+	client, err := dialCluster(ctx, c, opts.Log)
 	if err != nil {
 		return mirrorError(err, opts.Once)
 	}
@@ -120,7 +120,7 @@ func mirrorAction(c *cli.Context) error {
 	}), opts.Once)
 }
 
-func dialToMirror(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
+func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
 	client, err := loggedInClient(c, log)
 	if err != nil {
 		return nil, err
@@ -141,12 +141,8 @@ func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err 
 	if opts.Timeout <= 0 {
 		return opts, nil, usage("--timeout %v is not above 0", opts.Timeout)
 	}
-	if text := c.String("rate"); c.IsSet("rate") {
-		rate, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
-		if err != nil || rate == 0 {
-			return opts, nil, usage("--rate %q is not a number of bytes such as 50MB", text)
-		}
-		opts.Rate = int64(min(rate, math.MaxInt64))
+	if opts.Rate, err = rateFlag(c); err != nil {
+		return opts, nil, err
 	}
 	if text := c.String("keep"); c.IsSet("keep") {
 		age, err := timestamp.ParseDuration(text)
@@ -155,6 +151,16 @@ func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err 
 		}
 	}
 	return opts, keep, nil
+}
+
+// rateFlag parses --rate. It returns 0 without that flag.
+func rateFlag(c *cli.Context) (int64, error) {
+	text := c.String("rate")
+	rate, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
+	if c.IsSet("rate") && (err != nil || rate == 0) {
+		return 0, usage("--rate %q is not a number of bytes such as 50MB", text)
+	}
+	return int64(min(rate, math.MaxInt64)), nil
 }
 
 // topicSelection parses --topic and --exclude.

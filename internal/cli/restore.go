@@ -31,18 +31,22 @@ import (
 func restoreCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
-		Usage:     "turn a backup into log directories on which new Kafka brokers start",
-		ArgsUsage: "DIR [ID=]TARGET...",
-		Description: `  klogfs restore /backup/kafka /var/lib/kafka/data
+		Usage:     "restore a backup into a running cluster, or into log directories for new brokers",
+		ArgsUsage: "DIR kafka://HOST:PORT | DIR [ID=]TARGET...",
+		Description: `  klogfs restore /backup/kafka kafka://broker:9092 --topic orders
+  klogfs restore /backup/kafka /var/lib/kafka/data
   klogfs restore --until 2026-12-17T14:00 --topic 'orders*' /backup/kafka node1 node2 node3
 
 DIR is a mirror, a klogfs store, a broker's log directory, or a copy of raw/. It is only
-read, and may be in use. Each TARGET must be missing or empty, and becomes the log.dirs of
-one broker. Their node.id is 1, 2, 3 and so on, unless you write ID=TARGET.
+read, and may be in use. If --topic names one topic that was deleted, the command takes the
+copy that the mirror has set aside.
 
-The new cluster has the backup's topics, offsets, consumer groups, ACLs and quotas. Open
-transactions are aborted. Retention and the expiry of offsets are off. The command prints
-the script that turns them on, and saves it in each TARGET.
+` + restoreClusterHelp + `
+
+Each TARGET must be missing or empty, and becomes the log.dirs of one broker. Their node.id is
+1, 2, 3 and so on, unless you write ID=TARGET. The new cluster has the backup's topics, offsets,
+consumer groups, ACLs and quotas. Open transactions are aborted. Retention and the expiry of
+offsets are off. The command prints the script that turns them on, and saves it in each TARGET.
 
 With --until, a group gets its last commit up to that time. If compaction has left none, it
 gets its first later one, and may skip records. The command names such groups. A compacted
@@ -55,10 +59,11 @@ the records. Without --verify, it misses damage within a file, and a lost .txnin
 which consumers get aborted records.
 
 docs/restore.md has the details.` + exitHelp("restore"),
-		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "until", Usage: "end each partition before its first batch, or in a running cluster its first record, with a timestamp after `TIME`, such as 2026-12-17T14:00 or -15m"},
 			&cli.StringSliceFlag{Name: "topic", Usage: "restore the topics that match `GLOB`, and their groups; may be repeated (default: all)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't restore the topics that match `GLOB`; may be repeated"},
+			&cli.StringSliceFlag{Name: "rename", Usage: "restore a topic under another name, with its groups' offsets: `OLD=NEW`; may be repeated"},
 			&cli.StringSliceFlag{Name: "controller", Usage: "also write the log directory of a controller that is not a broker: `ID=DIR`; may be repeated"},
 			&cli.StringFlag{Name: "cluster-id", Usage: "give the new cluster this `ID` instead of a random one"},
 			&cli.StringFlag{Name: "scram-passwords", Usage: "read the passwords of SCRAM users from `FILE`, which has lines user=password"},
@@ -66,11 +71,13 @@ docs/restore.md has the details.` + exitHelp("restore"),
 			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what to do if the backup is damaged: stop and restore nothing, or skip the damage"},
 			boolFlag("into-existing", "fill new topics of an existing cluster: each TARGET is a log directory of a stopped broker"),
 			boolFlag("print-create", "only print a script that creates the topics for --into-existing; takes no TARGET"),
-		},
+		}, restoreClusterFlags()),
 		OnUsageError: usageError,
 		Action:       restoreAction,
 	}
 }
+
+const waitingForMirror = "klogfs: waiting for the mirror, so that transactions are whole"
 
 func restoreAction(c *cli.Context) error {
 	opts, err := restoreOptions(c)
@@ -84,7 +91,7 @@ func restoreAction(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
 	stderr, begun := c.App.ErrWriter, time.Now()
-	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
+	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, waitingForMirror) })
 	opts.Warn = func(message string) { warn(c, "%s", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {
@@ -92,6 +99,9 @@ func restoreAction(c *cli.Context) error {
 			waiting()
 		}
 		return progressTo(ctx, stderr, step)
+	}
+	if isClusterRestore(c) {
+		return restoreIntoCluster(ctx, c, opts)
 	}
 	if c.Bool("print-create") {
 		script, err := restore.CreateScript(ctx, opts)
@@ -110,6 +120,11 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	return skippedDamage(report)
+}
+
+// skippedDamage returns the error of a restore that has left out damage, or nil.
+func skippedDamage(report *restore.Report) error {
 	if report.Damage > 0 {
 		return fmt.Errorf("%w in %s: everything else was restored", errDamaged, plural(report.Damage, "place", "places"))
 	}
@@ -127,7 +142,7 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 	case c.Bool("print-create") && (len(opts.Backup) == 0 || c.NArg() > 1):
 		return opts, usage("--print-create needs DIR, and takes no TARGET")
 	case !c.Bool("print-create") && (len(opts.Backup) == 0 || c.NArg() < 2):
-		return opts, usage("restore needs DIR and TARGET")
+		return opts, usage("restore needs DIR and TARGET, or DIR and kafka://HOST:PORT")
 	case newOnly && (opts.Existing || c.Bool("print-create")):
 		return opts, usage("--controller, --cluster-id and --scram-passwords are only for a new cluster")
 	case c.IsSet("cluster-id") && layout.ParseUUID(opts.ClusterID) == [16]byte{}:
@@ -149,6 +164,12 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 	if opts.Topics, err = topicSelection(c); err != nil {
 		return opts, err
 	}
+	if opts.Rename, err = parseRenames(c.StringSlice("rename")); err != nil {
+		return opts, err
+	}
+	if err := checkRestoreTarget(c); err != nil || isClusterRestore(c) {
+		return opts, cmp.Or(err, checkNotMounts(opts.Backup))
+	}
 	if opts.Brokers, opts.Controllers, err = parseNodes(c.Args().Tail(), c.StringSlice("controller")); err != nil {
 		return opts, err
 	}
@@ -156,6 +177,22 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		opts.Passwords, err = readPasswords(c.String("scram-passwords"))
 	}
 	return opts, cmp.Or(err, checkNotMounts(opts.Backup))
+}
+
+// parseRenames parses words of the form OLD=NEW.
+func parseRenames(words []string) (map[string]string, error) {
+	names := map[string]string{}
+	for _, word := range usertext.SplitList(strings.Join(words, ",")) {
+		old, name, _ := strings.Cut(word, "=")
+		switch {
+		case old == "" || name == "":
+			return nil, usage("--rename %q is not OLD=NEW", word)
+		case names[old] != "":
+			return nil, usage("--rename gives %q two names", old)
+		}
+		names[old] = name
+	}
+	return names, nil
 }
 
 // parseNodes parses words of the form [ID=]DIR. Without an ID, a broker's is its position.
@@ -174,7 +211,7 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 		case node.Dir == "":
 			return nil, nil, usage("a TARGET is empty")
 		case open.IsCluster(node.Dir):
-			return nil, nil, usage("%s is a cluster, but a TARGET is a directory: docs/restore.md shows how to restore into a cluster that exists", node.Dir)
+			return nil, nil, usage("%s is a cluster, and must be the only target", node.Dir)
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
 		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.Dir == node.Dir }):

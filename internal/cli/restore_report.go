@@ -26,12 +26,7 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 	if !r.Verified {
 		fmt.Fprintln(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
 	}
-	if !r.Newest.IsZero() {
-		fmt.Fprintf(w, "klogfs: the newest record is from %s\n", r.Newest.Format(time.RFC3339))
-	}
-	if !r.Complete.IsZero() {
-		fmt.Fprintf(w, "klogfs: the mirror was last up to date at %s\n", r.Complete.Format(time.RFC3339))
-	}
+	printTimes(w, r)
 	if cut := plural(int(r.CutOffsets), "offset", "offsets"); until != nil {
 		fmt.Fprintf(w, "klogfs: left out %s after %s\n", cut, time.UnixMilli(*until).Format(time.RFC3339Nano))
 	} else if r.CutOffsets > 0 {
@@ -41,6 +36,20 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 		fmt.Fprintf(w, "klogfs: ended open transactions with %s and %s\n",
 			plural(r.Aborts, "abort marker", "abort markers"), plural(r.Commits, "commit marker", "commit markers"))
 	}
+	printTorn(w, r)
+}
+
+// printTimes says how recent the backup is.
+func printTimes(w io.Writer, r *restore.Report) {
+	if !r.Newest.IsZero() {
+		fmt.Fprintf(w, "klogfs: the newest record is from %s\n", r.Newest.Format(time.RFC3339))
+	}
+	if !r.Complete.IsZero() {
+		fmt.Fprintf(w, "klogfs: the mirror was last up to date at %s\n", r.Complete.Format(time.RFC3339))
+	}
+}
+
+func printTorn(w io.Writer, r *restore.Report) {
 	if r.MayBeTorn {
 		fmt.Fprintln(w, "klogfs: a transaction that was being committed when the backup ended may be committed in some partitions only; an earlier --until avoids that")
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"klogfs/internal/base/usertext"
 )
 
 // retentionKeys are set to −1 in restored topics. Otherwise a broker would delete old records a few minutes after its start.
@@ -22,7 +24,7 @@ func (b *backup) adaptConfigs() {
 		b.cluster.GroupConfigs[name] = changed.adapt("group "+name, config, adaptForGroup)
 	}
 	for _, change := range slices.Sorted(maps.Keys(changed)) {
-		b.warn(change + " for the new cluster in " + list(changed[change]))
+		b.warn(change + " for the new cluster in " + usertext.Summary(changed[change]))
 	}
 }
 

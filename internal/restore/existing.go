@@ -69,13 +69,13 @@ func (r *restore) resume() error {
 		}
 	}
 	if len(partial) > 0 {
-		return fmt.Errorf("an earlier restore was killed before it changed any log: remove %s", list(partial))
+		return fmt.Errorf("an earlier restore was killed before it changed any log: remove %s", usertext.Summary(partial))
 	}
 	if len(ready) == 0 {
 		return nil
 	}
 	return cmp.Or(replaceAll(ready), error(&UnfinishedError{
-		fmt.Errorf("this run has only finished an earlier one that was interrupted, in %s; its scripts are there", list(finished)),
+		fmt.Errorf("this run has only finished an earlier one that was interrupted, in %s; its scripts are there", usertext.Summary(finished)),
 	}))
 }
 
@@ -129,10 +129,10 @@ func (r *restore) checkCreated(broker *logstore.Store) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("the cluster of %s lacks partitions of %s: %s", log.LogDir(), list(missing), createFirst)
+		return fmt.Errorf("the cluster of %s lacks partitions of %s: %s", log.LogDir(), usertext.Summary(missing), createFirst)
 	}
 	if len(retained) > 0 {
-		return fmt.Errorf("the cluster of %s would delete the old records of %s: give these topics the configuration that klogfs restore --print-create prints", log.LogDir(), list(retained))
+		return fmt.Errorf("the cluster of %s would delete the old records of %s: give these topics the configuration that klogfs restore --print-create prints", log.LogDir(), usertext.Summary(retained))
 	}
 	return nil
 }
@@ -254,6 +254,7 @@ func (t *target) keepTopicIDs() error {
 
 // CreateScript returns a shell script that creates the selected topics of a backup in a cluster, for Options.Existing.
 func CreateScript(ctx context.Context, opts Options) (string, error) {
+	opts.Backup = findSetAside(opts)
 	b, err := describeBackup(ctx, opts, false)
 	if err != nil {
 		return "", err

@@ -103,7 +103,7 @@ func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) err
 		}
 		for key := range l.shareGroups {
 			name, _ := coordinator.ShareGroupOf([]byte(key))
-			names[name] = names[name] || !r.Existing
+			names[name] = names[name] || !r.Existing && !r.running
 		}
 		if err := f(p, l); err != nil {
 			return fmt.Errorf("restore %s: %w", p, err)

@@ -9,6 +9,7 @@
 //  5. writes the metadata from which the new cluster begins (metadata.go), and moves everything into place (target.go).
 //
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
+// IntoCluster takes the first two steps, and leaves the rest to package replay (running.go).
 package restore
 
 import (
@@ -18,12 +19,12 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
@@ -65,6 +66,9 @@ type Options struct {
 	// Progress is called at the start of each step that can take long. The results may be nil. Otherwise, several
 	// goroutines call the first with numbers of bytes, and Run calls the second at the end of the step.
 	Progress func(step string) (func(done, total int64), func())
+
+	// running is set if the target is a running cluster.
+	running bool
 }
 
 // Report describes a restore.
@@ -124,7 +128,8 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 			err = &UnfinishedError{errors.Join(err, closing)}
 		}
 	}()
-	if r.backup, err = openBackup(ctx, opts); err != nil {
+	r.Backup = findSetAside(opts)
+	if r.backup, err = openBackup(ctx, r.Options); err != nil {
 		return nil, err
 	}
 	defer r.close()
@@ -260,18 +265,8 @@ func (r *restore) warnOf(parts []*part, condition func(*part) bool, format strin
 // warnOf warns if there are any names. format has a %s for them.
 func warnOf(warn func(string), names []string, format string) {
 	if len(names) > 0 {
-		warn(fmt.Sprintf(format, list(names)))
+		warn(fmt.Sprintf(format, usertext.Summary(names)))
 	}
-}
-
-// list returns the first of some names, and the number of the others.
-func list(names []string) string {
-	const most = 10
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
 // isInternal reports whether a topic has the state of Kafka's coordinators. Such a log refers to members, producers and

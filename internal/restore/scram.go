@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 )
 
@@ -42,7 +43,7 @@ func (r *restore) setPasswords() error {
 		}
 	}
 	if len(unused) > 0 {
-		return fmt.Errorf("there is a password for %s, but the backup has no such SCRAM user", list(slices.Collect(maps.Keys(unused))))
+		return fmt.Errorf("there is a password for %s, but the backup has no such SCRAM user", usertext.Summary(slices.Collect(maps.Keys(unused))))
 	}
 	warnOf(r.Warn, locked, "a mirror has no passwords, so these SCRAM users can't log in: %s; "+
 		"restore with --scram-passwords, or set them later with kafka-configs.sh")

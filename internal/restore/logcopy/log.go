@@ -3,6 +3,8 @@
 // Freeze takes a log as it is at that moment, Cut may end it earlier, and Copy writes it. A copy has complete indexes,
 // leader epochs and a producer snapshot, and no open transaction. Unless batches must change, Copy reads only the
 // headers of those after the newest producer snapshot, and lets the file system share the bytes if it can.
+//
+// Select is for a running cluster, which takes only records: it finds the committed ones.
 package logcopy
 
 import (

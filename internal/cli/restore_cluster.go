@@ -1,0 +1,213 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/batch"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore"
+	"klogfs/internal/restore/replay"
+	"klogfs/internal/source/open"
+	"klogfs/logstore/disk"
+)
+
+const restoreClusterHelp = `A running cluster gets the topics with the settings that it accepts, and their committed
+records. These get new offsets, so the groups' offsets are translated. A group with members is
+left alone. The command reads all records back, and only then turns compaction on. Retention
+stays off. It saves the scripts for those groups and for retention, and the table of offsets:
+a row says that so many records from old_offset on have the offsets from new_offset on.
+
+If it is interrupted, run the same command again, with the same --state-dir. It then takes the
+records that the backup had the first time. To begin a topic anew, delete it.
+
+A topic that exists keeps the settings that it has. If it is empty, it gets the backup's
+partitions and other settings. With --append, a group that hasn't read the topic's records to
+their end is left alone. Batches are sent as they are, unless they have gaps or LogAppendTime,
+or are too large, or tiny. ACLs, quotas, users, share groups and the settings of groups aren't
+restored. The user needs Create, Write, Read and AlterConfigs on the topics, Alter to add
+partitions, and Read on the groups; before Kafka 2.8, also IdempotentWrite on the cluster.`
+
+// restoreClusterFlags returns the flags of restore that are only for a running cluster.
+func restoreClusterFlags() []cli.Flag {
+	return append([]cli.Flag{
+		&cli.StringFlag{Name: "since", Usage: "for a running cluster: begin each partition with its first record from `TIME` on"},
+		boolFlag("append", "for a running cluster: add to topics that have records"),
+		boolFlag("dry-run", "for a running cluster: only print the plan"),
+		&cli.IntFlag{Name: "replication-factor", DefaultText: "as in the backup, up to the number of brokers", Usage: "for a running cluster: create topics with `N` replicas"},
+		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send, and then read back, at most `BYTES` per second, for example 50MB"},
+		&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "for a running cluster: fail after `DURATION` without progress"},
+		&cli.StringFlag{Name: "state-dir", DefaultText: "~/.local/state/klogfs/restore", Usage: "for a running cluster: keep the progress, the table of offsets and the scripts in `DIR`"},
+	}, loginFlags()...)
+}
+
+func isClusterRestore(c *cli.Context) bool { return c.NArg() == 2 && open.IsCluster(c.Args().Get(1)) }
+
+// checkRestoreTarget refuses the flags that are for the other kind of target.
+func checkRestoreTarget(c *cli.Context) error {
+	others, kind := flagNames(restoreClusterFlags()), "a running cluster: give kafka://HOST:PORT as the target"
+	if isClusterRestore(c) {
+		others, kind = []string{"controller", "cluster-id", "scram-passwords", "into-existing"}, "log directories, not for a running cluster"
+	}
+	if open.IsCluster(c.Args().First()) {
+		return usage("the backup comes first, and is a directory: klogfs mirror copies a cluster to one")
+	}
+	if i := slices.IndexFunc(others, c.IsSet); i >= 0 {
+		return usage("--%s is only for %s", others[i], kind)
+	}
+	return nil
+}
+
+func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Options) (err error) {
+	begun, out := time.Now(), newProgressLine(c.App.ErrWriter)
+	running, err := runningOptions(c, opts.Until)
+	if err != nil {
+		return err
+	}
+	for i, dir := range opts.Backup {
+		if opts.Backup[i], err = disk.Resolve(dir); err != nil {
+			return err
+		}
+	}
+	stateDir, err := restoreStateDir(c, opts.Backup)
+	if err != nil {
+		return err
+	}
+	if _, err := clientAt(c, c.Args().Get(1)); err != nil {
+		return err
+	}
+	client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
+	if err != nil {
+		return restoreError(err)
+	}
+	defer client.Close()
+	journal, err := replay.OpenJournal(stateDir, client.ID(), restoreSelection(c, &opts), running.DryRun)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, journal.Close()) }()
+	if journal.Resumes {
+		fmt.Fprintf(out, "klogfs: going on with the restore in %s\n", usertext.ShellPath(journal.Dir))
+	}
+	running.Cluster, opts.Progress = client, func(step string) (func(done, total int64), func()) { return showRestore(out, step) }
+	opts.Warn = func(message string) { fmt.Fprintf(out, "klogfs: warning: %s\n", usertext.Escape(message)) }
+	report, err := restore.IntoCluster(ctx, opts, running, journal)
+	switch {
+	case report != nil && running.DryRun:
+		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err)
+	case report != nil:
+		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
+	}
+	if err != nil {
+		return clusterRestoreError(err, journal.HasBegun() && !running.DryRun)
+	}
+	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup))
+}
+
+// runningOptions parses the flags for a running cluster.
+func runningOptions(c *cli.Context, until *int64) (opts restore.RunningOptions, err error) {
+	replicas := c.Int("replication-factor")
+	opts.Options = replay.Options{Append: c.Bool("append"), DryRun: c.Bool("dry-run"), Replicas: int16(replicas), Timeout: c.Duration("timeout")}
+	if c.IsSet("replication-factor") && (replicas < 1 || replicas > math.MaxInt16) {
+		return opts, usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
+	}
+	if opts.Timeout <= 0 {
+		return opts, usage("--timeout %v is not above 0", opts.Timeout)
+	}
+	if c.IsSet("since") {
+		since, err := timeFlag(c, "since", time.Now())
+		if opts.Since = &since; err != nil {
+			return opts, err
+		}
+		if until != nil && since > *until {
+			return opts, usage("--since %s is after --until %s", c.String("since"), c.String("until"))
+		}
+	}
+	opts.Rate, err = rateFlag(c)
+	return opts, err
+}
+
+// restoreStateDir returns the directory for the journals.
+func restoreStateDir(c *cli.Context, backup []string) (string, error) {
+	dir := c.String("state-dir")
+	if base := os.Getenv("XDG_STATE_HOME"); dir == "" && filepath.IsAbs(base) {
+		dir = filepath.Join(base, "klogfs", "restore")
+	} else if dir == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return "", usage("%v: give --state-dir", err)
+		}
+		dir = filepath.Join(home, ".local", "state", "klogfs", "restore")
+	}
+	real, err := disk.Resolve(dir)
+	if err != nil {
+		return "", fmt.Errorf("%w: give another --state-dir", err)
+	}
+	if slices.ContainsFunc(backup, func(backup string) bool { return disk.Within(real, backup) }) {
+		return "", usage("%s is within the backup, which is never written to: give another --state-dir", usertext.ShellPath(dir))
+	}
+	return real, nil
+}
+
+// restoreSelection returns the arguments that say what is restored. Two commands with the same ones are the same restore.
+func restoreSelection(c *cli.Context, opts *restore.Options) string {
+	var flags []string
+	add := func(flag string, values ...string) {
+		for _, value := range values {
+			flags = append(flags, fmt.Sprintf(" --%s %s", flag, usertext.ShellWord(value)))
+		}
+	}
+	add("topic", opts.Topics.Include...)
+	add("exclude", opts.Topics.Exclude...)
+	for old, name := range opts.Rename {
+		add("rename", old+"="+name)
+	}
+	for _, flag := range []string{"since", "until"} {
+		if c.IsSet(flag) {
+			add(flag, c.String(flag))
+		}
+	}
+	slices.Sort(flags)
+	return usertext.ShellPath(strings.Join(opts.Backup, ",")) + strings.Join(flags, "")
+}
+
+// clusterArguments returns the arguments with which another command reaches the same cluster.
+func clusterArguments(c *cli.Context) string {
+	words := usertext.ShellWord(c.Args().Get(1))
+	if c.IsSet("command-config") {
+		words += " --command-config " + usertext.ShellPath(c.String("command-config"))
+	}
+	if c.IsSet("proxy") {
+		words += " --proxy URL" // it may have a password
+	}
+	for _, rule := range c.StringSlice("connect-to") {
+		words += " --connect-to " + usertext.ShellWord(rule)
+	}
+	return words
+}
+
+// clusterRestoreError adds advice to an error. begun is set if the cluster may have been changed.
+func clusterRestoreError(err error, begun bool) error {
+	switch {
+	case !begun:
+		return restoreError(err)
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted: the same command goes on")
+	case errors.Is(err, restore.ErrDamaged):
+		return fmt.Errorf("%w: the restore is unfinished, and goes on with --on-corrupt skip", errDamaged)
+	case batch.IsCorruption(err):
+		return fmt.Errorf("%w: %w; the restore is unfinished, and goes on with --on-corrupt skip", errDamaged, err)
+	}
+	return fmt.Errorf("%w; the restore is unfinished, and the same command goes on", err)
+}

@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore"
+	"klogfs/internal/restore/replay"
+)
+
+// showRestore shows the progress of a step: all the time in a terminal, and otherwise in a line now and then.
+func showRestore(out *progressLine, step string) (progress func(done, total int64), end func()) {
+	if step == restore.StepWait {
+		fmt.Fprintln(out, waitingForMirror)
+		return nil, func() {}
+	}
+	type sample struct {
+		at   time.Time
+		done int64
+	}
+	var done, total atomic.Int64
+	var recent []sample
+	// The first call has what earlier runs have done, which says nothing about the rate.
+	first := sync.OnceFunc(func() { recent = []sample{{time.Now(), done.Load()}} })
+	interval, show := 5*time.Second, func(text string) { fmt.Fprintln(out, "klogfs:", text) }
+	if out.terminal != nil {
+		interval, show = 250*time.Millisecond, out.show
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		const window = 20 // samples
+		for timelimit.Sleep(ctx, interval) == nil {
+			first()
+			now := sample{time.Now(), done.Load()}
+			recent = append(recent[max(len(recent)-window, 0):], now)
+			rate := float64(now.done-recent[0].done) / max(now.at.Sub(recent[0].at), time.Millisecond).Seconds()
+			show(step + " " + transferText(now.done, max(total.Load(), now.done), rate))
+		}
+	})
+	progress = func(bytes, all int64) {
+		done.Store(bytes)
+		total.Store(all)
+		first()
+	}
+	return progress, func() {
+		cancel()
+		wg.Wait()
+		out.erase()
+	}
+}
+
+// transferText describes how far a transfer has got, with the time left if it moves.
+func transferText(done, total int64, rate float64) string {
+	text := fmt.Sprintf("%3d%%  %s of about %s", 100*done/max(total, 1), humanize.Bytes(uint64(done)), humanize.Bytes(uint64(total)))
+	if rate <= 0 {
+		return text
+	}
+	return fmt.Sprintf("%s  %s/s  %v left", text, humanize.Bytes(uint64(rate)), time.Duration(float64(total-done)/rate+0.5)*time.Second)
+}
+
+// printRestorePlan prints what a restore into a cluster would do.
+func printRestorePlan(w io.Writer, r *replay.Report) error {
+	var out strings.Builder
+	for _, t := range r.Topics {
+		action, from := "fill", ""
+		if t.Create {
+			action = "create"
+		} else if t.Append {
+			action = "append to"
+		}
+		if t.OldName != t.Name {
+			from = " from " + t.OldName
+		}
+		replicas := plural(int(t.Replicas), "replica", "replicas")
+		if t.Replicas < 0 {
+			replicas = "the default number of replicas"
+		}
+		fmt.Fprintf(&out, "%s topic %s%s: %s, %s, %s, %s\n", action, t.Name, from,
+			plural(t.Partitions, "partition", "partitions"), replicas, plural(int(t.Records), "record", "records"), humanize.Bytes(uint64(t.Bytes)))
+		if t.Restored > 0 {
+			fmt.Fprintf(&out, "  restored so far: at least %s\n", plural(int(t.Restored), "record", "records"))
+		}
+		first := map[string]*string{}
+		for key, value := range t.First {
+			first[key] = &value
+		}
+		printChanges(&out, "at first", first)
+		printChanges(&out, "when verified", t.Final)
+		printChanges(&out, "left to you", t.Retention)
+	}
+	for _, group := range r.Groups {
+		fmt.Fprintf(&out, "commit the offsets of group %s\n", usertext.ShellWord(group))
+	}
+	for _, group := range slices.Sorted(maps.Keys(r.Left)) {
+		fmt.Fprintf(&out, "leave group %s alone: %v\n", usertext.ShellWord(group), r.Left[group])
+	}
+	_, err := io.WriteString(w, out.String())
+	return err
+}
+
+// printChanges prints a line with some changes of a configuration, if there are any.
+func printChanges(w io.Writer, when string, changes map[string]*string) {
+	var words []string
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		words = append(words, key+"="+usertext.Escape(*cmp.Or(changes[key], new("(default)"))))
+	}
+	if len(words) > 0 {
+		fmt.Fprintf(w, "  %s: %s\n", when, strings.Join(words, " "))
+	}
+}
+
+// printReplayed says what was restored into a cluster, and what is left to do. arguments are those that name the cluster.
+func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, arguments string, took time.Duration) {
+	var partitions, records, bytes int64
+	for _, t := range r.Topics {
+		partitions, records, bytes = partitions+int64(t.Partitions), records+t.Restored, bytes+t.Bytes
+	}
+	fmt.Fprintf(w, "klogfs: restored %s, %s and %s, and verified %s, %s, in %v\n", plural(len(r.Topics), "topic", "topics"),
+		plural(int(partitions), "partition", "partitions"), plural(len(r.Groups), "group", "groups"), plural(int(records), "record", "records"),
+		humanize.Bytes(uint64(bytes)), took.Round(10*time.Millisecond))
+	printTimes(w, &r.Backup)
+	if until != nil {
+		fmt.Fprintf(w, "klogfs: left out the records after %s\n", time.UnixMilli(*until).Format(time.RFC3339Nano))
+	}
+	if r.Backup.Aborts > 0 {
+		fmt.Fprintf(w, "klogfs: left out %s\n", plural(r.Backup.Aborts, "transaction that was open in a partition", "transactions that were open in a partition"))
+	}
+	printTorn(w, &r.Backup)
+	fmt.Fprintf(w, "klogfs: the table of old and new offsets is in %s\n", usertext.ShellPath(r.OffsetsFile))
+	for _, group := range slices.Sorted(maps.Keys(r.Left)) {
+		fmt.Fprintf(w, "klogfs: left group %s alone: %v\n", usertext.ShellWord(group), r.Left[group])
+	}
+	if r.GroupsFile != "" {
+		fmt.Fprintf(w, "klogfs: to move those groups, stop their consumers, and run: sh %s %s\n", usertext.ShellPath(r.GroupsFile), arguments)
+	}
+	if r.RetentionFile != "" {
+		fmt.Fprintf(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s %s\n", usertext.ShellPath(r.RetentionFile), arguments)
+	}
+}

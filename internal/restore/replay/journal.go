@@ -1,0 +1,232 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+)
+
+// The files of a restore that isn't finished.
+const (
+	journalFile = "journal.json"
+	rowsFile    = "offsets.partial"
+)
+
+const journalVersion = 1
+
+// Journal remembers how far a restore has got, so that the same command can go on. Each restore has a directory, in which
+// its results stay.
+type Journal struct {
+	state
+	// Dir exists once the restore has begun. Resumes is set if an earlier run has begun it.
+	Dir     string
+	Resumes bool
+
+	lock io.Closer
+	// mu guards state, rows and buffered while saveDuring runs. saving is held while the files are written.
+	mu, saving sync.Mutex
+	rows       *os.File
+	buffered   []byte
+}
+
+// OpenJournal returns the journal of a command that hasn't finished, or a new one. Unless readOnly is set, it creates stateDir,
+// and keeps other processes from running the command until Close.
+func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
+	key := fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
+	j := &Journal{
+		state: state{Version: journalVersion, ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}, Committed: map[string]bool{}},
+		Dir:   filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
+	}
+	if !readOnly {
+		if err = os.MkdirAll(stateDir, 0o700); err == nil {
+			j.lock, err = disk.OS{}.Lock(filepath.Join(stateDir, "."+key+".lock"))
+		}
+		if errors.Is(err, logstore.ErrLocked) {
+			return nil, errors.New("another process runs this restore: wait for it, or stop it")
+		} else if err != nil {
+			return nil, fmt.Errorf("%w: give a --state-dir that you can write to", err)
+		}
+	}
+	all, err := unfinished(stateDir, "-"+key)
+	if err != nil {
+		return nil, errors.Join(err, j.Close())
+	}
+	for dir, s := range all {
+		j.state, j.Dir, j.Resumes = *s, dir, true
+	}
+	return j, nil
+}
+
+// unfinished returns the journals in those directories of stateDir whose names end with a suffix.
+func unfinished(stateDir, suffix string) (map[string]*state, error) {
+	entries, err := os.ReadDir(stateDir)
+	if layout.IgnoreMissing(err) != nil {
+		return nil, err
+	}
+	all := map[string]*state{}
+	for _, e := range entries {
+		if !e.IsDir() || !dirName().MatchString(e.Name()) || !strings.HasSuffix(e.Name(), suffix) {
+			continue
+		}
+		dir := filepath.Join(stateDir, e.Name())
+		s, err := readState(dir)
+		if layout.IgnoreMissing(err) != nil {
+			return nil, fmt.Errorf("read the journal in %s: %w: to begin anew, delete the topics of that restore, and remove the directory", usertext.ShellPath(dir), err)
+		} else if err == nil {
+			all[dir] = s
+		}
+	}
+	return all, nil
+}
+
+var dirName = lazy.Regexp(`^\d{8}T[\d.]+Z-[0-9a-f]+$`)
+
+func readState(dir string) (*state, error) {
+	var s state
+	file, err := os.ReadFile(filepath.Join(dir, journalFile))
+	if err == nil {
+		err = json.Unmarshal(file, &s)
+	}
+	if err == nil && s.Version != journalVersion {
+		err = fmt.Errorf("it has version %d, which this release of klogfs doesn't know", s.Version)
+	}
+	return &s, err
+}
+
+// HasBegun reports whether this run or an earlier one may have changed the cluster.
+func (j *Journal) HasBegun() bool { return j.Resumes || j.rows != nil }
+
+// Extents returns what the first run has selected of each partition of a topic, or nil if it didn't have the topic.
+func (j *Journal) Extents(topic string) (extents []*logcopy.Extent) {
+	if t := j.Topics[topic]; t != nil {
+		for _, p := range t.Partitions {
+			extents = append(extents, &p.Extent)
+		}
+	}
+	return extents
+}
+
+// begin creates the files, or removes the rows that are ahead of the marks.
+func (j *Journal) begin() (err error) {
+	if err := (disk.OS{}).Mkdir(j.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if j.rows, err = os.OpenFile(filepath.Join(j.Dir, rowsFile), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o666); err != nil {
+		return err
+	}
+	info, err := j.rows.Stat()
+	if err == nil && info.Size() < j.RowBytes {
+		err = fmt.Errorf("%s is too short: to begin anew, delete the topics, and remove its directory", j.rows.Name())
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
+}
+
+// update calls a function that changes the state, and saves it.
+func (j *Journal) update(change func()) error {
+	j.mu.Lock()
+	change()
+	j.mu.Unlock()
+	return j.save()
+}
+
+// advance sets the mark of a partition, and adds the rows of the records that it has passed.
+func (j *Journal) advance(p *partition, m mark, rows []row) error {
+	const mostBuffered = 1 << 20
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, row := range rows {
+		j.buffered = row.append(j.buffered, p.index)
+	}
+	if p.Mark, j.RowBytes = m, j.RowBytes+int64(len(rows))*rowSize; len(j.buffered) < mostBuffered {
+		return nil
+	}
+	return j.flush()
+}
+
+// flush writes the buffered rows. The caller must hold mu.
+func (j *Journal) flush() error {
+	n, err := j.rows.Write(j.buffered)
+	j.buffered = slices.Delete(j.buffered, 0, n)
+	return err
+}
+
+// save makes the state durable.
+func (j *Journal) save() error {
+	j.saving.Lock()
+	defer j.saving.Unlock()
+	j.mu.Lock()
+	file, err := json.Marshal(&j.state)
+	err = cmp.Or(err, j.flush())
+	j.mu.Unlock()
+	if err = cmp.Or(err, j.rows.Sync()); err != nil {
+		return err
+	}
+	return layout.ReplaceFile(disk.OS{}, filepath.Join(j.Dir, journalFile), file)
+}
+
+// saveDuring calls a function, and saves the state each second, and after an error.
+func (j *Journal) saveDuring(ctx context.Context, f func(context.Context) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	ended, end := context.WithCancel(ctx)
+	defer end()
+	g.Go(func() error {
+		err := f(ctx)
+		if err == nil {
+			end()
+		}
+		return err
+	})
+	g.Go(func() (err error) {
+		for err == nil && timelimit.Sleep(ended, time.Second) == nil {
+			err = j.save()
+		}
+		return err
+	})
+	if err := g.Wait(); err != nil {
+		return errors.Join(err, j.save())
+	}
+	return nil
+}
+
+// Finish removes the journal. From then on, the same command is a new restore.
+func (j *Journal) Finish() error {
+	if err := os.Remove(filepath.Join(j.Dir, journalFile)); err != nil {
+		return err
+	}
+	return cmp.Or(os.Remove(j.rows.Name()), disk.OS{}.SyncDir(j.Dir))
+}
+
+// Close lets other processes run the command.
+func (j *Journal) Close() (err error) {
+	if j.rows != nil {
+		err = j.rows.Close()
+	}
+	if j.lock != nil {
+		err = errors.Join(err, j.lock.Close())
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore/layout"
+)
+
+// again is an error after which another attempt may succeed.
+type again struct{ error }
+
+func isTemporary(err error) bool {
+	return errors.As(err, new(again)) || cluster.IsTemporary(err) || cluster.IsUnanswered(err)
+}
+
+// retry calls a function until it succeeds or fails for good. It gives up after Timeout without progress.
+func (r *replay) retry(ctx context.Context, attempt func() error) error {
+	const firstPause, lastPause, silence = 10 * time.Millisecond, time.Second, 3 * time.Second
+	steps, since, pause, warned := int64(-1), time.Time{}, firstPause, false
+	for {
+		err := attempt()
+		switch n := r.steps.Load(); {
+		case err == nil:
+			r.steps.Add(1)
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case !isTemporary(err):
+			return err
+		case n != steps:
+			steps, since, pause, warned = n, time.Now(), firstPause, false
+		case time.Since(since) > r.Timeout:
+			return fmt.Errorf("no progress for %v: %w", r.Timeout, err)
+		case time.Since(since) > silence && !warned:
+			r.Warn("waiting for the cluster: " + err.Error())
+			warned = true
+		}
+		if err := timelimit.Sleep(ctx, pause); err != nil {
+			return err
+		}
+		pause = min(pause*3/2, lastPause)
+	}
+}
+
+// withMetadata is like retry, and passes each attempt new metadata, and any broker.
+func (r *replay) withMetadata(ctx context.Context, attempt func(cluster.Metadata, cluster.Broker) error) error {
+	return r.retry(ctx, func() error {
+		m, err := r.Cluster.Metadata(ctx)
+		if err != nil {
+			return err
+		}
+		for _, b := range m.Brokers { // a random one, in case one is down
+			return attempt(m, b)
+		}
+		return again{errors.New("the cluster has no brokers")}
+	})
+}
+
+// A pass is one attempt to work on partitions, with the leaders that one answer of the cluster names.
+type pass struct {
+	brokers int
+
+	mu sync.Mutex
+	// err is the first lasting error, or else the first one. After deadline, all work should stop.
+	err      error
+	deadline time.Time
+}
+
+// fail notes that a partition needs another pass. The others go on for a moment, so that a lasting problem doesn't hold them up.
+func (a *pass) fail(p *partition, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch err = fmt.Errorf("%s: %w", p.TopicPartition, err); {
+	case !isTemporary(err) && (a.err == nil || isTemporary(a.err)):
+		a.err, a.deadline = err, time.Now()
+	case a.err == nil:
+		a.err, a.deadline = err, time.Now().Add(time.Second)
+	}
+}
+
+// isOver reports whether the work should stop.
+func (a *pass) isOver() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err != nil && !time.Now().Before(a.deadline)
+}
+
+// A share is the partitions that one broker leads in a pass, in order.
+type share struct {
+	*pass
+	broker cluster.Broker
+	parts  []*partition
+}
+
+// onLeaders calls work for all leaders at once, with those of some partitions that are pending. It does that again until no
+// partition fails.
+func (r *replay) onLeaders(ctx context.Context, parts []*partition, pending func(*partition) bool, work func(share)) error {
+	if !slices.ContainsFunc(parts, pending) {
+		return nil
+	}
+	return r.withMetadata(ctx, func(m cluster.Metadata, _ cluster.Broker) error {
+		a, byLeader := &pass{}, map[cluster.Broker][]*partition{}
+		for _, p := range parts {
+			if !pending(p) {
+				continue
+			}
+			if err := p.findLeader(m); err != nil {
+				a.fail(p, err)
+			} else {
+				byLeader[p.leader.Broker] = append(byLeader[p.leader.Broker], p)
+			}
+		}
+		a.brokers = len(byLeader)
+		var wg sync.WaitGroup
+		for b, parts := range byLeader {
+			wg.Go(func() { work(share{a, b, parts}) })
+		}
+		wg.Wait()
+		return cmp.Or(ctx.Err(), a.err)
+	})
+}
+
+// findLeader sets leader.
+func (p *partition) findLeader(m cluster.Metadata) error {
+	t, ok := m.Topics[p.Topic]
+	switch {
+	case !ok || t.Err == nil && int(p.Partition) >= len(t.Leaders):
+		return cluster.ErrUnknownTopic
+	case t.Err != nil:
+		return t.Err
+	case p.topic.Begun && t.ID != p.topic.ID:
+		return errors.New("the topic was deleted and created again")
+	}
+	leader := t.Leaders[p.Partition]
+	broker, ok := m.Brokers[leader.ID]
+	if !ok {
+		return cluster.ErrNoLeader
+	}
+	next := cluster.Replica{
+		Partition: cluster.Partition{TopicID: layout.ParseUUID(t.ID), Number: p.Partition}, Topic: p.Topic, Broker: broker, LeaderEpoch: leader.Epoch,
+	}
+	p.leader, p.known = next, p.known && next == p.leader
+	return nil
+}
+
+// ends asks the leader for the cluster.Earliest or cluster.Latest offsets. It leaves out the partitions that fail.
+func (r *replay) ends(ctx context.Context, s share, at int64) map[*partition]int64 {
+	replicas, offsets := make([]cluster.Replica, len(s.parts)), map[*partition]int64{}
+	for i, p := range s.parts {
+		replicas[i] = p.leader
+	}
+	ends, err := r.Cluster.Ends(ctx, s.broker, replicas, at)
+	for _, p := range s.parts {
+		switch end, ok := ends[p.TopicPartition]; {
+		case !ok:
+			s.fail(p, cmp.Or(err, cluster.ErrNoLeader))
+		case end.Err != nil:
+			s.fail(p, end.Err)
+		default:
+			offsets[p] = end.Offset
+		}
+	}
+	return offsets
+}

@@ -1,0 +1,150 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"math"
+
+	"klogfs/batch"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/layout"
+)
+
+const (
+	// largestBuilt limits the uncompressed size of the batches that are built.
+	largestBuilt = 900 << 10
+	// Each batch costs a request. So smaller batches than these are merged, if a log has more than fewBatches. A
+	// compressed one must be compressed again for that.
+	leastPlain, leastCompressed, fewBatches = 128 << 10, 4 << 10, 256
+)
+
+// parcel is a batch to send.
+type parcel struct {
+	batch.Header
+	bytes []byte
+	// old has the offsets of its records in the backup.
+	old []layout.OffsetRange
+}
+
+// packer turns the batches of a backup into those of the restore's producer.
+type packer struct {
+	producer int64
+	// buf has the bytes of all parcels since reset.
+	buf     []byte
+	builder batch.Builder
+	headers []batch.RecordHeader
+}
+
+// packing is one call of pack.
+type packing struct {
+	*packer
+	p       *partition
+	parcels []parcel
+	next    batch.Producer
+	// It is full with most parcels, or when buf has the length end.
+	most, end int
+	// open has the offsets in the builder, which compresses with codec. It is nil if no batch is being built.
+	open  []layout.OffsetRange
+	codec batch.Codec
+	// room is how large that batch may be.
+	room int
+}
+
+// pack returns the next batches of a partition: at most a number of them, and about some bytes. They are valid until buf is
+// reused. last reports whether there are no others.
+func (k *packer) pack(ctx context.Context, p *partition, most, bytes int) (_ []parcel, last bool, _ error) {
+	s := packing{
+		packer: k, p: p, next: batch.Producer{ID: k.producer, Epoch: p.Mark.Epoch, BaseSequence: p.Mark.Sequence},
+		most: most, end: len(k.buf) + bytes, room: min(p.maxBatch-p.maxBatch/16, largestBuilt, bytes), // compression can add bytes
+	}
+	last = true
+	err := p.source.Each(ctx, p.Mark.Next, func(b *logcopy.Batch) (_ bool, err error) {
+		if p.sendsWhole(b) {
+			last, err = s.addWhole(b)
+		} else {
+			last, err = s.addRecords(b)
+		}
+		return last, err
+	})
+	err = cmp.Or(err, s.finish())
+	return s.parcels, last, err
+}
+
+// sendsWhole reports whether a batch is sent as it is. A broker refuses one with gaps, or with LogAppendTime.
+func (p *partition) sendsWhole(b *logcopy.Batch) bool {
+	least := leastCompressed
+	if b.Attributes.Codec() == batch.CodecNone {
+		least = leastPlain
+	}
+	return b.IsWhole() && b.TimestampType() == batch.CreateTime && b.Size() <= p.maxBatch && (b.Size() >= least || p.source.Batches <= fewBatches)
+}
+
+// makeRoom finishes the batch that is being built, and reports whether another one may follow.
+func (s *packing) makeRoom() (bool, error) {
+	err := s.finish()
+	return err == nil && len(s.parcels) < s.most && len(s.buf) < s.end, err
+}
+
+// addWhole adds a batch, and reports whether there was room.
+func (s *packing) addWhole(b *logcopy.Batch) (added bool, err error) {
+	const attributesAt = 21
+	if added, err = s.makeRoom(); !added {
+		return false, err
+	}
+	start := len(s.buf)
+	if s.buf, err = b.AppendTo(s.buf); err != nil {
+		return false, err
+	}
+	// It is no longer in a transaction. A delete horizon stays as the base of the timestamps.
+	binary.BigEndian.PutUint16(s.buf[start+attributesAt:], uint16(b.Attributes.Codec()))
+	batch.SetBaseOffset(s.buf[start:], 0)
+	batch.SetPartitionLeaderEpoch(s.buf[start:], -1)
+	batch.SetProducer(s.buf[start:], s.next)
+	return true, s.seal(start, []layout.OffsetRange{{From: b.BaseOffset, To: b.NextOffset()}})
+}
+
+// addRecords adds the records of a batch to new ones, and reports whether there was room for all.
+func (s *packing) addRecords(b *logcopy.Batch) (added bool, err error) {
+	codec := b.Attributes.Codec()
+	added = true
+	reading := b.Records(func(r *batch.Record) bool {
+		s.headers = r.AppendHeaders(s.headers[:0])
+		if s.open == nil || codec != s.codec || s.builder.LenWith(r.Timestamp, r.Key, r.Value, s.headers) > s.room {
+			if added, err = s.makeRoom(); !added {
+				return false
+			}
+			s.codec = codec
+			s.builder.Begin(s.buf, batch.BuilderOptions{Codec: codec, Producer: new(s.next)})
+		}
+		s.builder.Append(r.Timestamp, r.Key, r.Value, s.headers)
+		if n := len(s.open); n > 0 && s.open[n-1].To == r.Offset {
+			s.open[n-1].To++
+		} else {
+			s.open = append(s.open, layout.OffsetRange{From: r.Offset, To: r.Offset + 1})
+		}
+		return true
+	})
+	return added, cmp.Or(err, reading)
+}
+
+// finish finishes the batch that is being built, if there is one.
+func (s *packing) finish() (err error) {
+	if s.open == nil {
+		return nil
+	}
+	start, old := len(s.buf), s.open
+	s.open = nil
+	if s.buf, err = s.builder.Finish(); err != nil {
+		return err
+	}
+	return s.seal(start, old)
+}
+
+// seal makes a parcel of the end of buf.
+func (s *packing) seal(start int, old []layout.OffsetRange) error {
+	h, err := batch.ParseHeader(s.buf[start:])
+	s.parcels = append(s.parcels, parcel{h, s.buf[start:], old})
+	s.next.BaseSequence = (s.next.BaseSequence + h.Count) & math.MaxInt32
+	return err
+}

@@ -1,0 +1,111 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+)
+
+// beginAnew is the advice if the cluster doesn't have what was sent.
+const beginAnew = "delete the topic, and run the command again"
+
+// cursor is a range of offsets in the cluster that is being read. If end is −1, it ends at the high watermark.
+type cursor struct {
+	at, end int64
+	// foreign counts the records of other producers.
+	foreign int64
+}
+
+func (c *cursor) isDone() bool { return c.end >= 0 && c.at >= c.end }
+
+// visitor gets a batch of the restore's producer, whose checksum is right.
+type visitor func(p *partition, h *batch.Header, bytes []byte) error
+
+// read reads the logs of a share until their cursors are done, or they fail.
+func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *cursor, visit visitor) {
+	const memory, leastBytes, mostBytes = 24 << 20, 256 << 10, 4 << 20
+	session, reading := r.Cluster.NewSession(s.broker), map[cluster.Partition]*partition{}
+	defer session.Close()
+	for _, p := range s.parts {
+		if c := cursorOf(p); !c.isDone() {
+			reading[p.fetchID()] = p
+			session.Set(p.fetchID(), p.position(c.at))
+		}
+	}
+	for more := true; more && len(reading) > 0; more = !s.isOver() {
+		answers, err := session.Fetch(ctx, min(max(memory/s.brokers, leastBytes), mostBytes, r.limit.Burst()))
+		bytes, before := 0, len(reading)
+		for _, a := range answers {
+			p := reading[a.Partition]
+			c := cursorOf(p)
+			failed := r.readAnswer(p, c, &a, visit)
+			if bytes += len(a.Batches); failed != nil {
+				s.fail(p, failed)
+			}
+			if failed != nil || c.isDone() {
+				delete(reading, a.Partition)
+				session.Remove(a.Partition)
+			} else {
+				session.Set(a.Partition, p.position(c.at))
+			}
+		}
+		if bytes == 0 && len(reading) == before {
+			for _, p := range reading {
+				s.fail(p, cmp.Or(err, error(again{errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync")})))
+			}
+			return
+		}
+		r.limit.Wait(ctx, bytes, func() {})
+	}
+}
+
+// fetchID identifies the partition in a session, also if the cluster has no topic IDs.
+func (p *partition) fetchID() cluster.Partition {
+	id := p.leader.Partition
+	if id.TopicID == [16]byte{} {
+		binary.BigEndian.PutUint64(id.TopicID[:], uint64(p.topic.parts[0].index)+1)
+	}
+	return id
+}
+
+func (p *partition) position(offset int64) cluster.Position {
+	return cluster.Position{Topic: p.Topic, Offset: offset, LastEpoch: -1, LeaderEpoch: p.leader.LeaderEpoch, ByName: p.leader.TopicID == [16]byte{}}
+}
+
+// readAnswer moves a cursor past the batches of an answer.
+func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit visitor) error {
+	switch {
+	case errors.Is(a.Err, cluster.ErrOutOfRange):
+		return fmt.Errorf("the cluster has deleted or lost offset %d: %s", c.at, beginAnew)
+	case a.Err != nil:
+		return a.Err
+	case c.end < 0:
+		c.end = a.HighWatermark
+	}
+	for h, bytes := range batch.All(a.Batches) {
+		switch {
+		case h.NextOffset() <= c.at:
+			continue
+		case h.BaseOffset >= c.end:
+			c.at = c.end
+			return nil
+		case h.ProducerID != *r.journal.Producer && !h.Attributes.Control():
+			c.foreign += int64(h.Count)
+		case h.ProducerID != *r.journal.Producer:
+		case !batch.VerifyCRC(bytes, h):
+			return fmt.Errorf("the cluster's batch at offset %d is damaged: %s", h.BaseOffset, beginAnew)
+		default:
+			if err := visit(p, h, bytes); err != nil {
+				return err
+			}
+		}
+		c.at = h.NextOffset()
+		r.steps.Add(1)
+	}
+	return nil
+}

@@ -1,0 +1,226 @@
+// Package replay restores topics and groups into a running cluster, through Kafka's protocol.
+//
+// Run
+//
+//  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go),
+//  2. creates the topics, with settings that keep all records as they are (topics.go),
+//  3. sends the records (send.go, pack.go), and notes their new offsets (offsets.go),
+//  4. reads them back (read.go, verify.go),
+//  5. gives the topics their own settings, and commits the offsets of the groups (groups.go).
+//
+// All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
+// again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
+// which batches it has (catch_up.go). So the journal may be behind the cluster, but never ahead of it.
+package replay
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/base/byterate"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/layout"
+)
+
+// Cluster has the methods of cluster.Client that a restore needs.
+type Cluster interface {
+	ID() string
+	Metadata(context.Context) (cluster.Metadata, error)
+	CreateTopics(ctx context.Context, b cluster.Broker, topics []cluster.NewTopic, onlyCheck bool) (map[string]error, error)
+	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
+	TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error)
+	TopicConfigsOf(ctx context.Context, b cluster.Broker, names []string, found func(string, cluster.TopicConfig)) error
+	AlterTopicConfigs(ctx context.Context, b cluster.Broker, topics map[string]map[string]*string, onlyCheck bool) (map[string]error, error)
+	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
+	NewProducer(context.Context, cluster.Replica) (id int64, epoch int16, _ error)
+	ProduceMany(ctx context.Context, leader cluster.Broker, appends []cluster.Append) [][]cluster.Produced
+	NewSession(cluster.Broker) cluster.Session
+	Members(ctx context.Context, group string) (map[layout.TopicPartition]cluster.Member, error)
+	Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]cluster.Commit, error)
+	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
+}
+
+// Options are the options of a restore into a cluster.
+type Options struct {
+	Cluster Cluster
+	// Append allows topics that have records.
+	Append bool
+	// DryRun makes Run only plan.
+	DryRun bool
+	// Replicas is the replication factor of new topics. 0 means that of the backup, if the cluster accepts it.
+	Replicas int16
+	// Rate limits the bytes per second that are sent, and that are read back. 0 means no limit.
+	Rate int64
+	// Timeout is how long the cluster may fail without any progress.
+	Timeout time.Duration
+}
+
+// Backup is what is restored.
+type Backup struct {
+	// Topics must be sorted by name.
+	Topics  []Topic
+	Commits []Commit
+	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.
+	Warn     func(string)
+	Progress func(step string) (func(done, total int64), func())
+}
+
+// Topic is a topic of a backup.
+type Topic struct {
+	// Name is for the cluster. OldName and OldID are those in the backup. The ID may be empty.
+	Name, OldName, OldID string
+	Replicas             int
+	Config               map[string]string
+	Logs                 []*logcopy.Selection
+}
+
+// Commit is the offset of a group in the backup. Its topic has the new name.
+type Commit struct {
+	Group string
+	layout.TopicPartition
+	Offset   int64
+	Metadata string
+}
+
+// Report describes a restore, or what it would do.
+type Report struct {
+	Topics []TopicReport
+	// Groups has the groups that get their offsets, and Left the reason why each of the others doesn't.
+	Groups []string
+	Left   map[string]error
+	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
+	OffsetsFile, RetentionFile, GroupsFile string
+}
+
+// TopicReport describes the restore of a topic.
+type TopicReport struct {
+	Name, OldName string
+	Partitions    int
+	logcopy.Totals
+	Plan
+	// Restored is the number of records that are known to be in the cluster.
+	Restored int64
+}
+
+// replay is one call of Run.
+type replay struct {
+	Options
+	Backup
+	journal *Journal
+	topics  []*topic
+	parts   []*partition
+	limit   byterate.Limit
+	// steps grows with all progress.
+	steps  atomic.Int64
+	report Report
+}
+
+// topic is a topic that is being restored.
+type topic struct {
+	*topicState
+	source Topic
+	totals logcopy.Totals
+	parts  []*partition
+}
+
+// partition is a partition that is being restored. Only one goroutine at a time uses it.
+type partition struct {
+	*partitionState
+	layout.TopicPartition
+	topic  *topic
+	source *logcopy.Selection
+	// index is its place in replay.parts.
+	index  int
+	leader cluster.Replica
+	// maxBatch is the size of the largest batch that the leader accepts.
+	maxBatch int
+	// inDoubt is set if the log may have batches after the mark.
+	inDoubt bool
+	// known is set if the leader has just stored a batch. Only then is it sure to check sequence numbers.
+	known bool
+	// refused is the mark at which the leader last refused a sequence number.
+	refused *mark
+}
+
+// Run restores a backup, or goes on with the restore in the journal. If only some groups have failed, it returns both a
+// report and an error.
+func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*Report, error) {
+	r := &replay{Options: opts, Backup: backup, journal: journal, limit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}}}
+	if err := r.plan(ctx); err != nil {
+		return nil, err
+	}
+	if opts.DryRun {
+		r.describe()
+		return &r.report, r.planGroups(ctx)
+	}
+	if err := journal.begin(); err != nil {
+		return nil, err
+	}
+	err := journal.saveDuring(ctx, r.restore)
+	if r.describe(); r.report.OffsetsFile == "" {
+		return nil, err
+	}
+	return &r.report, err
+}
+
+func (r *replay) restore(ctx context.Context) error {
+	steps := []func(context.Context) error{r.createTopics, r.prepareLogs, r.send, r.verify, r.releaseTopics, r.restoreGroups}
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// describe adds the topics to the report.
+func (r *replay) describe() {
+	for _, t := range r.topics {
+		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.Plan}
+		for _, p := range t.parts {
+			described.Restored += p.Mark.Records
+		}
+		r.report.Topics = append(r.report.Topics, described)
+	}
+}
+
+// warnOf warns if there are any names. format has a %s for them.
+func (r *replay) warnOf(names []string, format string) {
+	if len(names) > 0 {
+		r.Warn(fmt.Sprintf(format, usertext.Summary(names)))
+	}
+}
+
+// startProgress begins a step that goes through all records. Call advance when a partition has got from one number of records to
+// another.
+func (r *replay) startProgress(step string, done func(*partition) int64) (advance func(p *partition, from, to int64), end func()) {
+	var bytes atomic.Int64
+	var total int64
+	for _, p := range r.parts {
+		total += p.source.Bytes
+		bytes.Add(p.sizeOf(done(p)))
+	}
+	show, end := r.Progress(step)
+	advance = func(p *partition, from, to int64) {
+		if r.steps.Add(1); show != nil {
+			show(bytes.Add(p.sizeOf(to)-p.sizeOf(from)), total)
+		}
+	}
+	if show != nil {
+		show(bytes.Load(), total)
+	}
+	return advance, end
+}
+
+// sizeOf estimates the size that some of the records have in the backup.
+func (p *partition) sizeOf(records int64) int64 {
+	return int64(float64(p.source.Bytes) * min(float64(records)/float64(max(p.source.Records, 1)), 1))
+}
+
+// hasShrunk reports whether retention or compaction has removed records from the backup since the first run.
+func (p *partition) hasShrunk() bool { return p.source.Records < p.Records }

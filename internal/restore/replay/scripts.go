@@ -1,0 +1,64 @@
+package replay
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+)
+
+// writeScript saves a shell script, and returns its path. It does nothing if there are no commands.
+func (r *replay) writeScript(name, purpose string, commands []string) (string, error) {
+	if len(commands) == 0 {
+		return "", nil
+	}
+	name = filepath.Join(r.journal.Dir, name)
+	script := fmt.Sprintf(`#!/bin/sh
+# %s
+# It passes its arguments to klogfs: kafka://HOST:PORT [--command-config FILE]
+code=0
+%s
+exit $code
+`, purpose, strings.Join(commands, "\n"))
+	return name, layout.ReplaceFile(disk.OS{}, name, []byte(script))
+}
+
+// retentionScript returns the commands that turn retention on. Those topics whose final settings were refused get them, too.
+func (r *replay) retentionScript(refused map[*topic]error) (commands []string) {
+	for _, t := range r.topics {
+		changes := maps.Clone(t.Retention)
+		if refused[t] != nil {
+			maps.Copy(changes, t.Final)
+		}
+		flags := ""
+		for _, key := range slices.Sorted(maps.Keys(changes)) {
+			if value := changes[key]; value != nil {
+				flags += " --config " + usertext.ShellWord(key+"="+*value)
+			} else {
+				flags += " --delete-config " + key
+			}
+		}
+		if flags != "" {
+			commands = append(commands, fmt.Sprintf(`klogfs topic alter "$@" %s%s || code=1`, usertext.ShellWord("--topic="+t.Name), flags))
+		}
+	}
+	return commands
+}
+
+// groupsScript returns the commands that commit the offsets of the groups that were left alone.
+func (r *replay) groupsScript(groups map[string][]*translation) (commands []string) {
+	for _, group := range slices.Sorted(maps.Keys(r.report.Left)) {
+		var offsets strings.Builder
+		for _, t := range groups[group] {
+			fmt.Fprintf(&offsets, "%s,%d,%d\n", t.Topic, t.Partition, t.new)
+		}
+		commands = append(commands, fmt.Sprintf("klogfs groups \"$@\" %s --reset-offsets --from-file /dev/stdin --execute <<'END' || code=1\n%sEND",
+			usertext.ShellWord("--group="+group), &offsets))
+	}
+	return commands
+}

@@ -1,0 +1,82 @@
+package replay
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+
+	"klogfs/batch"
+	"klogfs/internal/restore/logcopy"
+)
+
+// state is the content of journalFile.
+type state struct {
+	Version   int    `json:"version"`
+	ClusterID string `json:"clusterId"`
+	// Command has the arguments that say what is restored.
+	Command string `json:"command"`
+	// Backup, Since and Until are what the first run has made of them.
+	Backup []string `json:"backup"`
+	Since  *int64   `json:"since,omitempty"`
+	Until  *int64   `json:"until,omitempty"`
+
+	Producer *int64                 `json:"producerId,omitempty"`
+	Topics   map[string]*topicState `json:"topics"`
+	// RowBytes is how much of rowsFile belongs to the marks.
+	RowBytes int64 `json:"rowBytes"`
+	// Committed is set for the groups that have got their offsets.
+	Committed map[string]bool `json:"committed"`
+}
+
+type topicState struct {
+	Name    string `json:"name"`
+	OldName string `json:"oldName"`
+	OldID   string `json:"oldId"`
+	Plan
+	// Begun is set once records may have been sent. ID is then that of the cluster's topic, if it has one.
+	Begun bool   `json:"begun"`
+	ID    string `json:"id"`
+	// Verified is set once the records were read back. From then on, compaction may remove some.
+	Verified bool `json:"verified"`
+	// FirstRow is the position in rowsFile before which rows are for a deleted topic with this name.
+	FirstRow   int64             `json:"firstRow"`
+	Partitions []*partitionState `json:"partitions"`
+}
+
+type partitionState struct {
+	// Extent and Records are what the first run has found in the backup.
+	Extent  logcopy.Extent `json:"extent"`
+	Records int64          `json:"records"`
+	// Start is where the cluster's log ended before the restore.
+	Start int64 `json:"start"`
+	Mark  mark  `json:"mark"`
+}
+
+// mark says how far a partition is known to be stored.
+type mark struct {
+	// Next is the offset in the backup from which on records are missing. Offset is the one in the cluster after the last batch.
+	Next   int64 `json:"next"`
+	Offset int64 `json:"offset"`
+	// Epoch and Sequence are for the next batch.
+	Epoch    int16 `json:"epoch"`
+	Sequence int32 `json:"sequence"`
+	digest
+}
+
+// digest has the number of records in some batches, and a checksum of their checksums.
+type digest struct {
+	Records int64  `json:"records"`
+	Sum     uint32 `json:"sum"`
+}
+
+func (d *digest) add(h *batch.Header) {
+	d.Records += int64(h.Count)
+	d.Sum = crc32.Update(d.Sum, crc32.IEEETable, binary.BigEndian.AppendUint32(nil, h.CRC))
+}
+
+// pass moves the mark past a batch that has a base offset in the cluster, and ends before next in the backup.
+func (m *mark) pass(h *batch.Header, base, next int64) {
+	m.add(h)
+	m.Next, m.Offset = next, base+int64(h.Count)
+	m.Epoch, m.Sequence = h.ProducerEpoch, (h.BaseSequence+h.Count)&math.MaxInt32
+}

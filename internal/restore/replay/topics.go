@@ -1,0 +1,172 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore/layout"
+)
+
+// createTopics gives the cluster the topics, with their partitions and their first settings.
+func (r *replay) createTopics(ctx context.Context) error {
+	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun })
+	return r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) (config, bool) { return t.First, m.Topics[t.Name].Leaders == nil }, false)
+		if err == nil && slices.ContainsFunc(chunk, func(t *topic) bool { return failed[t] == nil && m.Topics[t.Name].Leaders == nil }) {
+			r.steps.Add(1) // a quota may let only some through
+		}
+		for _, t := range chunk {
+			reason := failed[t]
+			if has := len(m.Topics[t.Name].Leaders); err == nil && reason == nil && has > 0 && has < len(t.parts) {
+				reason = r.Cluster.GrowTopic(ctx, b, t.Name, int32(len(t.parts)))
+			}
+			if errors.Is(reason, cluster.ErrTopicExists) { // the metadata is outdated
+				reason = again{reason}
+			}
+			if reason != nil {
+				return fmt.Errorf("prepare topic %s: %w", t.Name, reason)
+			}
+		}
+		return err
+	})
+}
+
+// prepareLogs waits until the leaders have the first settings, and notes where their logs end.
+func (r *replay) prepareLogs(ctx context.Context) error {
+	begun, ends := time.Now(), make([]int64, len(r.parts))
+	pending := func(p *partition) bool { return p.maxBatch == 0 && !p.topic.Verified }
+	err := r.onLeaders(ctx, r.parts, pending, func(s share) {
+		latest := r.ends(ctx, s, cluster.Latest)
+		limits, failed := r.checkLeader(ctx, s, time.Since(begun) < 5*time.Second)
+		for p, end := range latest {
+			if limit, ok := limits[p.Topic]; ok {
+				p.maxBatch, ends[p.index] = limit, end
+				r.steps.Add(1)
+			} else {
+				s.fail(p, cmp.Or(failed, cluster.ErrUnknownTopic))
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	producer, err := r.producer(ctx)
+	if err != nil {
+		return err
+	}
+	return r.journal.update(func() {
+		r.journal.Producer = &producer
+		for _, p := range r.parts {
+			if !p.topic.Begun {
+				p.Start, p.Mark.Offset = ends[p.index], ends[p.index]
+			}
+		}
+		for _, t := range r.topics {
+			if id := t.parts[0].leader.TopicID; !t.Begun && id != [16]byte{} {
+				t.ID = layout.FormatUUID(id)
+			}
+			t.Begun = true
+		}
+	})
+}
+
+// checkLeader returns the size of the largest batch for each topic whose settings are fit, and the first reason why one isn't.
+// early is set as long as a broker may not yet know of a change.
+func (r *replay) checkLeader(ctx context.Context, s share, early bool) (limits map[string]int, failed error) {
+	topics := map[string]*topic{}
+	for _, p := range s.parts {
+		topics[p.Topic] = p.topic
+	}
+	limits = map[string]int{}
+	err := r.Cluster.TopicConfigsOf(ctx, s.broker, slices.Collect(maps.Keys(topics)), func(name string, c cluster.TopicConfig) {
+		t, effective := topics[name], config(c.Inherited).with(c.Own)
+		switch {
+		case t == nil:
+			return
+		case errors.Is(c.Err, cluster.ErrUnsupported):
+			effective, c.Err = t.First, nil
+		case c.Err == nil:
+			if c.Err = t.check(effective); c.Err != nil && early {
+				c.Err = again{c.Err}
+			}
+		}
+		if failed = cmp.Or(failed, c.Err); c.Err == nil {
+			limits[name] = int(max(min(effective.number(maxBatchKey, defaultMaxBatch), effective.number(segmentSizeKey, math.MaxInt32)), 1))
+		}
+	})
+	return limits, cmp.Or(err, failed)
+}
+
+// producer returns the ID of the restore's producer.
+func (r *replay) producer(ctx context.Context) (id int64, _ error) {
+	if r.journal.Producer != nil {
+		return *r.journal.Producer, nil
+	}
+	err := r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) (err error) {
+		id, _, err = r.Cluster.NewProducer(ctx, cluster.Replica{Topic: r.topics[0].Name, Broker: b})
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("register an idempotent producer: %w", err)
+	}
+	return id, nil
+}
+
+// releaseTopics gives the topics their own settings, except for retention.
+func (r *replay) releaseTopics(ctx context.Context) error {
+	refused := map[*topic]error{}
+	err := r.inChunks(ctx, r.topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
+		changes, err := r.finalChanges(ctx, b, chunk)
+		if err != nil || len(changes) == 0 {
+			return err
+		}
+		failed, err := r.Cluster.AlterTopicConfigs(ctx, b, changes, false)
+		for _, t := range chunk {
+			if reason := failed[t.Name]; isRefusal(reason) {
+				refused[t] = reason
+			} else if reason != nil {
+				return fmt.Errorf("give topic %s its own settings: %w", t.Name, reason)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, t := range r.topics {
+		if reason := refused[t]; reason != nil {
+			r.Warn(fmt.Sprintf("topic %s keeps the settings of the restore, and the script for retention has its own: %v", t.Name, reason))
+		}
+	}
+	r.report.RetentionFile, err = r.writeScript("enable-retention.sh",
+		"Turns retention on again. The brokers then delete what is too old, for good. With --delete-config, a topic gets their default.", r.retentionScript(refused))
+	return err
+}
+
+// finalChanges returns Final by the names of some topics. If the brokers compact by default, a new topic without a policy of its
+// own keeps the one that it had in the backup.
+func (r *replay) finalChanges(ctx context.Context, b cluster.Broker, topics []*topic) (map[string]map[string]*string, error) {
+	c, err := r.Cluster.TopicConfig(ctx, b, topics[0].Name)
+	if err != nil && !errors.Is(err, cluster.ErrUnsupported) {
+		return nil, err
+	}
+	changes := map[string]map[string]*string{}
+	for _, t := range topics {
+		final := maps.Clone(t.Final)
+		if !t.Append && final[policyKey] == nil && strings.Contains(c.Broker["log."+policyKey], "compact") {
+			delete(final, policyKey)
+		}
+		if len(final) > 0 {
+			changes[t.Name] = final
+		}
+	}
+	return changes, nil
+}
