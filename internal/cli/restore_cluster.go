@@ -60,9 +60,6 @@ func checkRestoreTarget(c *cli.Context) error {
 	if isClusterRestore(c) {
 		others, kind = []string{"controller", "cluster-id", "scram-passwords", "into-existing"}, "log directories, not for a running cluster"
 	}
-	if open.IsCluster(c.Args().First()) {
-		return usage("the backup comes first, and is a directory: klogfs mirror copies a cluster to one")
-	}
 	if i := slices.IndexFunc(others, c.IsSet); i >= 0 {
 		return usage("--%s is only for %s", others[i], kind)
 	}

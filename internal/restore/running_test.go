@@ -1,0 +1,306 @@
+package restore_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore"
+	"klogfs/internal/restore/replay"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/testbatch"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore/layout"
+)
+
+// counted returns a backup with the values 1 to n in a-0, of which group g has read two.
+func counted(t *testing.T, n int64, config map[string]string) *source {
+	s := newSource(t, "__consumer_offsets-0")
+	teststore.NewTopic(t, s.Store, "a", config)
+	s.count("a-0", n)
+	s.commit(1, noProducer, "g", "a-0", 2)
+	return s
+}
+
+func (s *server) has(partition, want string) {
+	s.t.Helper()
+	if got := values(s.t, s.store, partition); got != want {
+		s.t.Errorf("%s has %q, want %q", partition, got, want)
+	}
+}
+
+func (s *server) hasConfig(topic, want string) {
+	s.t.Helper()
+	if got := s.config(topic); got != want {
+		s.t.Errorf("%s has %s, want %s", topic, got, want)
+	}
+}
+
+func (s *server) offset(group string) int64 {
+	s.t.Helper()
+	commits, err := s.Commits(s.t.Context(), group)
+	s.must(err)
+	if c, ok := commits[group][layout.TopicPartition{Topic: "a"}]; ok {
+		return c.Offset
+	}
+	return -1
+}
+
+// interrupt begins a restore, and ends it after the first batch was stored.
+func (s *server) interrupt(backup string) outcome {
+	s.t.Helper()
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
+		defer cancel()
+		return send(appends)
+	}})
+	a.ctx = ctx
+	return s.refuses(backup, a, "canceled")
+}
+
+func fileHas(t *testing.T, name, want string) {
+	t.Helper()
+	if file, err := os.ReadFile(name); !strings.Contains(string(file), want) {
+		t.Errorf("%s lacks %q: %v\n%s", name, want, err, file)
+	}
+}
+
+func TestIntoClusterSettings(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	backup := counted(t, 3, map[string]string{"cleanup.policy": "compact,delete", "retention.ms": "60000", "segment.ms": "7000"}).closed()
+	dry := attempt{running: restore.RunningOptions{Options: replay.Options{DryRun: true}}}
+	o := s.restore(backup, dry)
+	files, err := os.ReadDir(s.stateDir)
+	if s.must(err); !o.RunningReport.Topics[0].Create || len(s.store.Partitions()) > 0 || len(files) > 0 {
+		t.Errorf("a dry run has changed something, or doesn't create the topic: %+v", o.RunningReport.Topics)
+	}
+	s.interrupt(backup)
+	s.hasConfig("a", "[cleanup.policy:delete message.timestamp.after.max.ms:9223372036854775806 message.timestamp.before.max.ms:9223372036854775806 "+
+		"message.timestamp.type:CreateTime retention.bytes:-1 retention.ms:-1 segment.ms:7000]")
+	o = s.restore(backup, attempt{})
+	s.hasConfig("a", "[cleanup.policy:compact,delete retention.bytes:-1 retention.ms:-1 segment.ms:7000]")
+	fileHas(t, o.RunningReport.RetentionFile, `klogfs topic alter "$@" --topic=a --delete-config retention.bytes --config retention.ms=60000 `)
+}
+
+func TestIntoClusterRefusedSettings(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	backup := counted(t, 3, map[string]string{"retention.ms": "60000", "segment.ms": "7000", "min.insync.replicas": "2"}).closed()
+	a := via(&flaky{Cluster: s, refuse: func(key, value string) error {
+		if key == "segment.ms" || key+value == "retention.ms-1" {
+			return cluster.ErrPolicy
+		}
+		return nil
+	}})
+	s.refuses(backup, a, "topic a keeps retention.ms=60000, which would delete its records from 19")
+	if len(s.store.Partitions()) > 0 {
+		t.Error("the topic was created")
+	}
+	a.running.Since = new(int64(100))
+	s.restore(backup, a).says("a: leaving out segment.ms=7000, which the cluster refuses: not allowed", "doesn't let retention be turned off for a",
+		"lowering min.insync.replicas to the replication factor, 1")
+	s.hasConfig("a", "[min.insync.replicas:1 retention.bytes:-1 retention.ms:60000]")
+}
+
+func TestIntoClusterIntoEmptyTopic(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, map[string]string{"segment.ms": "7000", "delete.retention.ms": "5", "compression.type": "lz4"})
+	backup.must(backup.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
+	backup.count("a-1", 2)
+	teststore.NewTopic(t, s.store, "a", map[string]string{"segment.ms": "9000", "compression.type": "gzip", "message.timestamp.type": "LogAppendTime"})
+	s.restore(backup.closed(), attempt{}).says("a: the topic exists, and keeps its own segment.ms")
+	if got := s.records("a-1"); !slices.Equal(got, []string{`1 "1" false "1" false []`, `2 "2" false "2" false []`}) {
+		t.Errorf("got %q", got)
+	}
+	s.hasConfig("a", "[compression.type:gzip delete.retention.ms:5 message.timestamp.type:LogAppendTime retention.bytes:-1 retention.ms:-1 segment.ms:9000]")
+}
+
+func TestIntoClusterAppends(t *testing.T) {
+	t.Parallel()
+	s, source := newServer(t), counted(t, 3, map[string]string{"cleanup.policy": "compact"})
+	source.commit(1, noProducer, "behind", "a-0", 1)
+	source.commit(1, noProducer, "done", "a-0", 1)
+	backup, p := source.closed(), teststore.NewTopic(t, s.store, "a", nil)
+	teststore.Produce(t, p, "x", "y")
+	for group, offset := range map[string]int64{"behind": 1, "done": 2} {
+		s.must(s.CommitOffsets(t.Context(), group, []cluster.GroupOffset{{Partition: cluster.Partition{TopicID: layout.ParseUUID(p.Files().TopicID())}, Topic: "a", Offset: offset}}))
+	}
+	s.refuses(backup, attempt{}, "the cluster already has records in a")
+
+	other := sync.OnceFunc(func() { teststore.Produce(t, p, "z") })
+	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
+		defer other()
+		return send(appends)
+	}})
+	a.running.Append = true
+	o := s.restore(backup, a)
+	o.says("other producers wrote to a-0", "these groups go on in the restored records, after the records that the topics had before: g\n")
+	s.has("a-0", "x y 1 z 2 3")
+	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1]")
+	if got := []int64{s.offset("g"), s.offset("behind"), s.offset("done")}; !slices.Equal(got, []int64{5, 1, 3}) {
+		t.Errorf("the groups have the offsets %v", got)
+	}
+	fileHas(t, o.OffsetsFile, "records\na,a,0,0,2,1\na,a,0,1,4,2\n")
+	fileHas(t, o.RunningReport.GroupsFile, "--group=behind --reset-offsets --from-file /dev/stdin --execute <<'END' || code=1\na,0,3\nEND")
+}
+
+func TestIntoClusterGroupFails(t *testing.T) {
+	t.Parallel()
+	s, source := newServer(t), counted(t, 3, nil)
+	source.commit(1, noProducer, "active", "a-0", 1)
+	source.commit(1, noProducer, "denied", "a-0", 1)
+	backup, refusals := source.closed(), map[string]error{"active": cluster.ErrActiveGroup, "denied": cluster.ErrDenied}
+	a := via(&flaky{Cluster: s, commit: func(group string) error { return refusals[group] }})
+	s.refuses(backup, a, "group denied: access denied")
+
+	refusals["denied"], refusals["g"] = nil, errors.New("the group was moved again")
+	if o := s.restore(backup, a); fmt.Sprint(o.RunningReport.Groups, o.Left) != "[denied g] map[active:it has members]" {
+		t.Errorf("restored %v, left %v", o.RunningReport.Groups, o.Left)
+	}
+	if got := []int64{s.offset("g"), s.offset("denied"), s.offset("active")}; !slices.Equal(got, []int64{2, 1, -1}) {
+		t.Errorf("the groups have the offsets %v", got)
+	}
+}
+
+func TestIntoClusterAfterChanges(t *testing.T) {
+	t.Parallel()
+	t.Run("the backup has grown and shrunk", func(t *testing.T) {
+		s, source := newServer(t), counted(t, 7, nil)
+		source.value("a-0", 8, 1, "open")
+		source.value("a-0", 9, noProducer, "9")
+		s.interrupt(source.dir)
+		source.marker("a-0", 10, 1, batch.ControlCommit)
+		source.value("a-0", 11, noProducer, "11")
+		_, err := source.part("a-0").DeleteRecords(3)
+		s.must(err)
+		s.restore(source.closed(), attempt{}).says("has removed records from the backup since the restore began")
+		s.has("a-0", "1 4 5 6 7 9")
+	})
+	t.Run("the topic was deleted", func(t *testing.T) {
+		s, backup := newServer(t), counted(t, 3, nil).closed()
+		s.interrupt(backup)
+		s.must(s.DeleteTopic(t.Context(), s.Seeds()[0], "a", [16]byte{}))
+		fileHas(t, s.restore(backup, attempt{}).OffsetsFile, "records\na,a,0,0,0,3\n")
+		s.has("a-0", "1 2 3")
+	})
+	t.Run("restored records were deleted", func(t *testing.T) {
+		s, backup := newServer(t), counted(t, 3, nil).closed()
+		s.interrupt(backup)
+		_, err := teststore.Partition(t, s.store, "a-0").DeleteRecords(1)
+		s.must(err)
+		s.refuses(backup, attempt{}, "a-0: the cluster has deleted or lost offset 0: delete the topic")
+	})
+	t.Run("another backup or command", func(t *testing.T) {
+		s, backup := newServer(t), counted(t, 3, nil).closed()
+		o := s.interrupt(backup)
+		s.refuses(backup, attempt{command: "other", running: restore.RunningOptions{Options: replay.Options{Append: true}}}, "an unfinished restore of")
+		s.must(os.RemoveAll(backup))
+		s.must(os.Rename(counted(t, 3, nil).closed(), backup))
+		s.refuses(backup, attempt{}, "the backup no longer has the topic a that this restore has begun with")
+		fixture.WriteFile(t, filepath.Join(o.journal, "journal.json"), []byte("{"))
+		if _, err := replay.OpenJournal(s.stateDir, s.ID(), "", true); err == nil || !strings.Contains(err.Error(), "to begin anew") {
+			t.Errorf("got %v", err)
+		}
+		s.has("a-0", "1")
+	})
+}
+
+// TestIntoClusterVerifies has a cluster that confirms what it hasn't stored.
+func TestIntoClusterVerifies(t *testing.T) {
+	t.Parallel()
+	for want, change := range map[string]func(b []byte){
+		"offset 0 in the cluster differs from the next record of the backup": func(b []byte) { b[len(b)-2]++; batch.SetLastOffsetDelta(b, 0) },
+		"a-0 has 0 restored records, but the backup has 1":                   func(b []byte) { batch.SetProducerID(b, -1) },
+	} {
+		s := newServer(t)
+		s.refuses(counted(t, 1, map[string]string{"cleanup.policy": "compact"}).closed(), via(&flaky{
+			Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
+				change(appends[0].Batches[0])
+				return send(appends)
+			},
+		}), want)
+		if config := s.config("a"); s.offset("g") >= 0 || !strings.Contains(config, "cleanup.policy:delete") {
+			t.Errorf("the group was committed, or the topic has %s", config)
+		}
+	}
+}
+
+func TestIntoClusterBatches(t *testing.T) {
+	t.Parallel()
+	random, s := rand.New(rand.NewPCG(1, 1)), newServer(t)
+	noise := func(b *batch.Builder) {
+		for range 100 {
+			b.AppendValue(1, fmt.Append(nil, random.Perm(200)))
+		}
+	}
+	var log []byte
+	var whole [][]byte
+	for codec := range batch.CodecZstd {
+		b := testbatch.At(t, int64(codec)*100, batch.BuilderOptions{Codec: codec + 1, Level: 1}, noise)
+		log, whole = append(log, b...), append(whole, b[batch.HeaderSize:])
+	}
+	backup := testbatch.Broker(t, map[int64][]byte{0: append(log, testbatch.Log(t, 400, 1400, "")...)})
+	s.restore(backup, attempt{})
+	got := s.batches("p-0")
+	if len(got) != 5 || !slices.EqualFunc(got[:4], whole, func(got, want []byte) bool { return bytes.Equal(got[batch.HeaderSize:], want) }) {
+		t.Errorf("got %d batches, want the four compressed ones as they were, and one for the small ones", len(got))
+	}
+
+	// The leader takes less than it says, and then forgets the producer.
+	limit, forgot := 10_000, false
+	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
+		h, _ := batch.ParseHeader(appends[0].Batches[0])
+		if slices.ContainsFunc(appends[0].Batches, func(b []byte) bool { return len(b) > limit }) {
+			return allFail(appends, cluster.ErrTooLarge)
+		} else if h.BaseSequence > 0 && h.ProducerEpoch == 0 {
+			forgot = true
+			return allFail(appends, cluster.ErrSequence)
+		}
+		return send(appends)
+	}})
+	a.Rename = map[string]string{"p": "split"}
+	if s.restore(backup, a); !slices.Equal(s.records("split-0"), s.records("p-0")) || !forgot {
+		t.Error("the records differ")
+	}
+	limit, a.Rename["p"] = 100, "tiny"
+	s.refuses(backup, a, "tiny-0: the record at offset 0 of the backup has")
+}
+
+func TestIntoClusterGivesUp(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, _ func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
+		return allFail(appends, cluster.ErrNoLeader)
+	}})
+	a.running.Timeout = 300 * time.Millisecond
+	s.refuses(counted(t, 1, nil).closed(), a, "no progress for 300ms: a-0: the partition has no leader")
+}
+
+func TestIntoClusterDamage(t *testing.T) {
+	t.Parallel()
+	marker := testbatch.Marker(t, 3, 1, batch.ControlAbort)
+	marker[len(marker)-1]++
+	marker[len(marker)-3]++
+	log := slices.Concat(testbatch.Values(t, 0, 1, "a"), testbatch.Txn(t, 1, 1, 2), marker, testbatch.Marker(t, 4, 1, batch.ControlCommit), testbatch.Log(t, 5, 500, ""))
+	s, backup := newServer(t), testbatch.Broker(t, map[int64][]byte{0: log, 500: testbatch.Log(t, 500, 501, "")})
+	if s.refuses(backup, attempt{}, restore.ErrDamaged.Error()).says("damage: "); len(s.store.Partitions()) > 0 {
+		t.Error("the topic was created")
+	}
+	if o := s.restore(backup, attempt{Options: restore.Options{SkipDamage: true}}); o.Backup.Damage == 0 {
+		t.Error("no damage was reported")
+	}
+	s.has("p-0", "a "+strings.Join(strings.Fields(testbatch.Lines(5, 501, "")), " "))
+}
