@@ -120,6 +120,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/produce.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/restore_running.sh
 	internal/test/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.

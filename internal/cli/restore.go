@@ -54,6 +54,19 @@ topic lacks keys whose values were replaced later and then compacted, unless the
 archive (klogfs mirror --keep). Topics, settings and ACLs are the newest ones. Records that
 retention has deleted don't come back.
 
+A broker's disk has only its own replicas, and a missing partition counts as damage. Give several
+brokers' directories as DIR, separated by commas. Each partition comes from the first that has
+it, even if that replica was behind. If a broker was killed, records that it deleted in its last
+minute may come back.
+
+With --on-corrupt skip, a running cluster gets no transaction that was open at the damage. A
+TARGET never uses lost offsets again, and aborts a transaction whose marker is lost with a
+segment. If only its commit marker is damaged, it ends as the producer's next one does. In a
+compacted topic, a lost segment can look like cleaned records.
+
+If --into-existing is killed, run it again. It either finishes or lists files to remove, and exits
+with 1 in both cases. A later restore numbers its scripts: commit-offsets-2.sh.
+
 With reflinks, a TARGET shares the backup's blocks. Over 1 GiB, the command then doesn't read
 the records. Without --verify, it misses damage within a file, and a lost .txnindex, without
 which consumers get aborted records.

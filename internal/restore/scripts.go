@@ -48,7 +48,8 @@ func (r *restore) retentionScript() string {
 		fmt.Fprintf(script, "for topic in %s; do\n\tkafka-configs.sh \"$@\" --alter --topic \"$topic\"%s\ndone\n", strings.Join(topics[flags], " "), flags)
 	}
 	if len(r.groups) > 0 && !r.Existing {
-		script.WriteString("# Restored offsets never expire. This commits them again, so that they do. Active groups do that themselves.\n" +
+		script.WriteString("# Restored offsets never expire. This commits them again, so that they do. Active groups do that themselves,\n" +
+			"# so their errors are harmless. Other groups lose the metadata strings of their offsets.\n" +
 			"kafka-consumer-groups.sh \"$@\" --reset-offsets --all-groups --all-topics --to-current --execute\n")
 	}
 	return script.String()

@@ -39,12 +39,12 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 	}
 	for more := true; more && len(reading) > 0; more = !s.isOver() {
 		answers, err := session.Fetch(ctx, min(max(memory/s.brokers, leastBytes), mostBytes, r.limit.Burst()))
-		bytes, before := 0, len(reading)
+		bytes, moved := 0, false
 		for _, a := range answers {
 			p := reading[a.Partition]
 			c := cursorOf(p)
 			failed := r.readAnswer(p, c, &a, visit)
-			if bytes += len(a.Batches); failed != nil {
+			if bytes, moved = bytes+len(a.Batches), moved || failed != nil || c.isDone() || c.at > a.Asked.Offset; failed != nil {
 				s.fail(p, failed)
 			}
 			if failed != nil || c.isDone() {
@@ -54,7 +54,7 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 				session.Set(a.Partition, p.position(c.at))
 			}
 		}
-		if bytes == 0 && len(reading) == before {
+		if !moved {
 			for _, p := range reading {
 				s.fail(p, cmp.Or(err, error(again{errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync")})))
 			}

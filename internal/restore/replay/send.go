@@ -77,8 +77,8 @@ func (s *sender) sendAll(ctx context.Context, own share, bytes int) {
 			own.fail(own.parts[len(loads)], err)
 			return
 		}
-		s.limit.Wait(ctx, len(k.buf), func() {})
 		s.sendRound(ctx, own, loads)
+		s.limit.Wait(ctx, len(k.buf), func() {})
 		if own.parts = slices.DeleteFunc(own.parts, func(p *partition) bool { return p.inDoubt || !p.isUnsent() }); own.isOver() {
 			return
 		}

@@ -145,12 +145,14 @@ func testRestorePage(t *testing.T, c *kafkaClient) {
 		"2026-12-17T14:00", now.Add(-time.Minute).Format("2006-01-02T15:04"),
 		"localhost:19092", kafkatest.ReserveAddr(t), "localhost:19093", kafkatest.ReserveAddr(t))
 	shell.MustRun(t, console.Example{Command: "mkdir disk1 disk2 disk3"})
-	shell.MustRun(t, console.Load(t, "docs/restore.md", "Restore a cluster", "A new cluster", "An earlier state", "A running cluster")...)
+	shell.MustRun(t, console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier state")...)
+	shell.MustRun(t, console.Example{Command: "export XDG_STATE_HOME=$PWD/state"})
+	shell.MustRun(t, console.Load(t, "docs/restore.md", "A running cluster")...)
 
 	checkEqual(t, "values of the earlier state", newMount(t, dir+"/earlier").read("orders-0", "values"), []byte(`{"a":"\t"}`+"\n\xff\n\n"))
 	records := fmt.Sprintf("%d 1 k 10 {\"a\":\"\\t\"} \n%d -1  2 \xff\n h=1\n%d 2 k\t -1  \n",
 		now.Add(-time.Hour).UnixMilli(), now.Add(-2*time.Hour).UnixMilli(), now.UnixMilli())
-	checkEqual(t, "records that were produced again", c.kcat("orders", 0, "-f", `%T %K %k %S %s %h\n`), []byte(records+records))
+	checkEqual(t, "restored records", c.kcat("orders-old", 0, "-f", `%T %K %k %S %s %h\n`), []byte(records))
 }
 
 func testClusterPage(t *testing.T, c *testCluster) {
