@@ -164,11 +164,7 @@ func (m *Mirror) AddTopic(name, id string, partitions int32, settings map[string
 			return nil, err
 		}
 	}
-	var logs []*partition.Log
-	for _, p := range s.catalog.partitionsOf(name) {
-		logs = append(logs, p.log)
-	}
-	return logs, nil
+	return m.Logs(name), nil
 }
 
 // Configure replaces the configuration of a topic. It does nothing if there is no such topic.

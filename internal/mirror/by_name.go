@@ -47,6 +47,9 @@ func (c *identified) FindTopics(ctx context.Context, b cluster.Broker, names []s
 
 func (c *identified) identify(topics map[string]cluster.Topic) {
 	copied := c.store.TopicIDs()
+	if strings.HasPrefix(copied[layout.GroupsTopic], PolledPrefix) { // which says nothing about the cluster's topic
+		delete(copied, layout.GroupsTopic)
+	}
 	copied[layout.GroupsTopic] = cmp.Or(copied[layout.GroupsTopic], c.store.GroupsTopicID())
 	for name, t := range topics {
 		if id := copied[name]; t.Err != nil || t.ID != "" && (t.ID == id || !strings.HasPrefix(id, madeUp)) {

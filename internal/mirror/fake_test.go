@@ -23,6 +23,7 @@ type fakeCluster struct {
 	// down has the errors of the brokers that don't answer. Broker 0 is the one that answers Metadata.
 	down     map[int32]error
 	settings cluster.Settings
+	fakeGroups
 }
 
 type fakeTopic struct {

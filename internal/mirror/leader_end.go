@@ -15,7 +15,9 @@ var errWithheld = errors.New("the high watermark is behind the log end offset: s
 	"or lower the topic's min.insync.replicas")
 
 // isTemporary is like cluster.IsTemporary. A high watermark usually follows within milliseconds.
-func isTemporary(err error) bool { return cluster.IsTemporary(err) || errors.Is(err, errWithheld) }
+func isTemporary(err error) bool {
+	return cluster.IsTemporary(err) || errors.Is(err, errWithheld) || errors.Is(err, errTopicsInDoubt)
+}
 
 // leaderEnd is a log end offset of the leader that the copy must reach. A fetch only tells the high watermark. That
 // stands still while too few replicas are in sync, and a new leader's may be below records that were acknowledged.

@@ -2,8 +2,9 @@
 //
 // Each partition has a replica, and each broker a fetcher. These goroutines work together:
 //
-//	topics.go     reads the metadata, adds and sets aside topics, and assigns replicas to the fetchers of their leaders
+//	topics.go     reads the metadata, adds topics, sets them aside (aside.go), and assigns replicas to their leaders' fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go)
+//	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster, and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up
@@ -39,6 +40,9 @@ type Cluster interface {
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
 	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
 	NewSession(cluster.Broker) cluster.Session
+	VisibleGroups(context.Context) ([]string, error)
+	CommitsOfEach(ctx context.Context, groups []string) map[string]cluster.GroupCommits
+	AllGroupsACL() string
 }
 
 // Options configure a mirror.
@@ -59,6 +63,7 @@ type Mirror struct {
 	opts    Options
 	limit   *rate.Limiter
 	started time.Time
+	poller  *poller
 
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
@@ -84,10 +89,12 @@ type Mirror struct {
 
 // New returns a mirror that copies a cluster to a store.
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
-	return &Mirror{
+	m := &Mirror{
 		cluster: &identified{Cluster: c, store: store, log: opts.Log}, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
+	m.poller = newPoller(m)
+	return m
 }
 
 // CaughtUp returns a channel that is closed when all records were copied that the cluster had at the start.
@@ -101,6 +108,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 	topics, describer := newTopicFollower(m), newDescriber(m)
 	g.Go(func() error { return topics.run(running) })
 	g.Go(func() error { return describer.run(running) })
+	g.Go(func() error { return m.poller.run(running) })
 	g.Go(func() error { return m.maintain(running) })
 	g.Go(func() error { return m.report(running) })
 	err := g.Wait()

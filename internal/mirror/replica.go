@@ -122,12 +122,15 @@ func (r *replica) hasCommits() bool { return r.log.TopicPartition().Topic == lay
 
 // isWorthWaitingFor reports whether the replica hasn't caught up, but will probably do so soon.
 func (r *replica) isWorthWaitingFor() bool {
-	const election = 30 * time.Second
-	patience := min(election, r.m.opts.Timeout/2)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	err := r.problem()
-	return !r.caughtUp && (err == nil || isTemporary(err) && time.Since(r.m.started) < patience)
+	return !r.caughtUp && r.m.mayEndSoon(r.problem())
+}
+
+// mayEndSoon reports whether a single run should wait for commits in spite of a problem, which may be nil.
+func (m *Mirror) mayEndSoon(problem error) bool {
+	const election = 30 * time.Second
+	return problem == nil || isTemporary(problem) && time.Since(m.started) < min(election, m.opts.Timeout/2)
 }
 
 // positionFor returns what a fetcher should fetch. ok is false if the replica isn't assigned to it.

@@ -10,11 +10,15 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/status"
+	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
 // errSilent is the reason if a single run makes no progress without an error.
 var errSilent = errors.New("the brokers send no records: look for errors in the leader's log, or elect another leader")
+
+// groupsTask is the name of the poller in problems.
+const groupsTask = "ask for the offsets of groups"
 
 // survey is the state of all topics and replicas.
 type survey struct {
@@ -37,6 +41,11 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	for name, err := range set.failed {
 		s.count(name, false, err)
 	}
+	if polls := m.poller.current(); polls.isWaiting() {
+		s.count(groupsTask, false, polls.err)
+	} else if polls.err != nil {
+		s.problems.add(groupsTask, polls.err)
+	}
 	committed := m.committed.Load()
 	for r := range set.replicas {
 		p, caughtUp, err := r.status(now)
@@ -44,8 +53,11 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		if !caughtUp && err == nil && p.Records > 0 || errors.Is(err, errWithheld) {
 			name = fmt.Sprintf("%s from offset %d", name, p.LogEndOffset)
 		}
+		if r.hasCommits() && cluster.LacksACL(err) { // the poller is about to take over
+			caughtUp, err = false, nil
+		}
 		s.count(name, caughtUp, err)
-		s.lag = status.Lag{Records: s.lag.Records + p.Records, Bytes: s.lag.Bytes + p.Bytes, Seconds: max(s.lag.Seconds, p.Seconds)}
+		s.lag = addLag(s.lag, p.Lag)
 		if partitions != nil {
 			if p.Missed = m.store.Missed(r.log.TopicPartition()); err != nil {
 				p.Error = err.Error()
@@ -57,6 +69,11 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.waiting++ // those that were counted before may need more records now
 	}
 	return s
+}
+
+// addLag returns the lag of the partitions of a and b together.
+func addLag(a, b status.Lag) status.Lag {
+	return status.Lag{Records: a.Records + b.Records, Bytes: a.Bytes + b.Bytes, Seconds: max(a.Seconds, b.Seconds)}
 }
 
 func (s *survey) count(name string, caughtUp bool, err error) {
@@ -184,11 +201,16 @@ func (m *Mirror) writeStatus(running bool) error {
 	}
 	s := m.Status()
 	s.Running = running
-	file, err := json.MarshalIndent(s, "", "  ")
+	return writeJSON(m.store, layout.MirrorStatusFile, s)
+}
+
+// writeJSON replaces a file at the root of a mirror.
+func writeJSON(store *logstore.Mirror, name string, v any) error {
+	file, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	return m.store.ReplaceFile(layout.MirrorStatusFile, append(file, '\n'))
+	return store.ReplaceFile(name, append(file, '\n'))
 }
 
 // lastComplete returns when the partitions were last complete according to the status file, by their names.

@@ -31,7 +31,7 @@ func matches(topic string, patterns ...string) bool {
 // names returns the selected topics that are known by name. Only for these can the cluster be asked why it doesn't
 // list them.
 func (s Selection) names() []string {
-	return slices.DeleteFunc(append([]string{layout.GroupsTopic}, s.Include...), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(s.Include), func(name string) bool {
 		return layout.ValidateTopic(name) != nil || !s.Has(name)
 	})
 }

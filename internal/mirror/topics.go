@@ -58,17 +58,26 @@ type topicFollower struct {
 	fetching sync.WaitGroup
 	// complete has replica.complete of the last run, by the name of the partition.
 	complete map[string]time.Time
+	// existed has the last time at which the metadata of this run had a topic of the store, by its name.
+	existed map[string]time.Time
+	// asked is when the metadata was asked for that is being applied.
+	asked  time.Time
+	source groupsSource
 }
 
 func newTopicFollower(m *Mirror) *topicFollower {
-	return &topicFollower{Mirror: m, next: &topicSet{byName: map[string]topic{}}, fetchers: map[cluster.Broker]*fetcher{}, complete: m.lastComplete()}
+	return &topicFollower{
+		Mirror: m, next: &topicSet{byName: map[string]topic{}}, fetchers: map[cluster.Broker]*fetcher{},
+		complete: m.lastComplete(), existed: map[string]time.Time{},
+	}
 }
 
 func (f *topicFollower) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer f.fetching.Wait()
 	defer cancel()
-	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), f.opts.Topics.Has); len(left) > 0 {
+	followed := func(name string) bool { return f.opts.Topics.Has(name) || name == layout.GroupsTopic }
+	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), followed); len(left) > 0 {
 		f.opts.Log.Info("topics of the copy aren't selected, and stay as they are", slog.Int("topics", len(left)), slog.String("first", left[0]))
 	}
 	for {
@@ -88,6 +97,7 @@ func (f *topicFollower) run(ctx context.Context) error {
 
 // update reads the metadata and applies it.
 func (f *topicFollower) update(ctx context.Context) error {
+	f.asked = time.Now()
 	meta, err := f.cluster.Metadata(ctx)
 	if err != nil {
 		return err
@@ -97,12 +107,20 @@ func (f *topicFollower) update(ctx context.Context) error {
 	if err := f.checkNotRebuilt(ctx, meta); err != nil {
 		return err
 	}
-	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.opts.Topics.Has(name) })
+	f.chooseGroupsSource(ctx, meta)
+	maps.DeleteFunc(meta.Topics, func(name string, _ cluster.Topic) bool { return !f.copies(name) })
 	f.removeDeleted(ctx, meta)
+	groupsErr := f.resumeCopyingGroups()
+	if groupsErr != nil {
+		delete(meta.Topics, layout.GroupsTopic)
+	}
 	f.addNew(ctx, meta)
 	f.addFailed()
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if err := cmp.Or(groupsErr, f.groupsTopicProblem()); err != nil {
+		f.next.failed[layout.GroupsTopic] = err
 	}
 	for _, pattern := range f.opts.Topics.Unmatched(listed) {
 		if f.next.failed[pattern] == nil {
@@ -115,7 +133,23 @@ func (f *topicFollower) update(ctx context.Context) error {
 	f.assign(ctx, meta.Brokers)
 	f.topics.Store(f.next)
 	f.advanced.send()
+	if s := f.poller.current(); s.isWaiting() && s.err == nil {
+		f.poller.wake.send()
+	}
 	return nil
+}
+
+// copies reports whether a topic of the cluster should be copied.
+func (f *topicFollower) copies(name string) bool {
+	return f.opts.Topics.Has(name) && (name != layout.GroupsTopic || f.source.obstacle == nil)
+}
+
+// stopCopying removes the replicas of a topic. They no longer change their logs.
+func (f *topicFollower) stopCopying(name string, reason error) {
+	for _, r := range f.next.byName[name].replicas {
+		r.suspend(reason)
+	}
+	delete(f.next.byName, name)
 }
 
 // checkNotRebuilt returns ErrRebuilt if the cluster has lost its __consumer_offsets, unless that is excluded by its
@@ -143,21 +177,17 @@ func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metada
 func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) {
 	missing := map[string]string{} // topic IDs by name; empty for topics that were never copied
 	for _, name := range f.opts.Topics.names() {
-		if _, ok := meta.Topics[name]; !ok {
+		if _, ok := meta.Topics[name]; !ok && f.copies(name) {
 			missing[name] = ""
 		}
 	}
 	for name, id := range f.store.TopicIDs() {
-		if f.opts.Topics.Has(name) && meta.Topics[name].ID != id {
+		if f.copies(name) && meta.Topics[name].ID != id && (name != layout.GroupsTopic || polledID(f.store) == "") {
 			missing[name] = id
 		}
 	}
 	for _, name := range f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed) {
-		for _, r := range f.next.byName[name].replicas {
-			r.suspend(cluster.ErrUnknownTopic)
-		}
-		delete(f.next.byName, name)
-		if dir, err := f.store.SetTopicAside(name); err != nil {
+		if dir, err := f.setAside(ctx, name); err != nil {
 			f.next.failed[name] = err
 		} else {
 			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", dir))
@@ -244,6 +274,7 @@ func (f *topicFollower) addFailed() {
 	}
 	for name, id := range f.store.TopicIDs() {
 		if f.next.failed[name] != nil && f.next.byName[name].replicas == nil {
+			f.existed[name] = f.lastExisted(name) // the replicas take their times from complete
 			f.add(name, cluster.Topic{ID: id}, nil)
 		}
 	}
@@ -267,8 +298,14 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 			f.steps.Add(1)
 		}
 	}
-	if len(replicas) > 0 {
-		f.next.byName[name] = topic{t, replicas}
+	if len(replicas) == 0 {
+		return
+	}
+	if f.next.byName[name].replicas == nil {
+		f.poller.askAgain()
+	}
+	if f.next.byName[name] = (topic{t, replicas}); len(t.Leaders) > 0 {
+		f.existed[name] = f.asked
 	}
 }
 
@@ -282,7 +319,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 		}
 	}
 	// A single run needs the records of all commits, so it copies the commits first.
-	onlyCommits := f.opts.Once && slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor)
+	onlyCommits := f.opts.Once && (f.poller.isWorthWaitingFor() || slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor))
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
 		for i, r := range t.replicas {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
@@ -92,6 +93,9 @@ func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
 
 // describeMirror adds what layout.ClusterFile has.
 func (b *backup) describeMirror() {
+	if t := b.topics[layout.GroupsTopic]; t != nil && strings.HasPrefix(t.id, mirror.PolledPrefix) {
+		delete(t.config, mirror.HistorySetting) // a broker would have to load a week of commits at each start
+	}
 	var d mirror.Description
 	file, err := b.store.RootFile(layout.ClusterFile)
 	if err == nil {

@@ -1,0 +1,101 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/mirror/status"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
+)
+
+// setAside removes a deleted topic from the mirror. It returns a directory that is a backup of the topic, with its settings
+// and the offsets of its groups.
+func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, err error) {
+	last := f.next.byName[name]
+	f.stopCopying(name, cluster.ErrUnknownTopic)
+	if name == layout.GroupsTopic {
+		return f.store.SetTopicAside(name)
+	}
+	f.poller.writing.Lock()
+	defer f.poller.writing.Unlock()
+	history := offsetHistory{topic: name, id: f.store.TopicIDs()[name], existed: f.lastExisted(name)}
+	if polledID(f.store) == "" {
+		history.existed = history.existed.Add(-clockSkew)
+	}
+	dir, err = f.store.SetBackupAside(name, func(backup *logstore.Mirror) error {
+		err := cmp.Or(history.copy(ctx, f.store, backup), f.describeBackup(name, last, backup))
+		if err != nil || !f.poller.current().on { // Kafka writes the tombstones of a topic that is copied
+			return err
+		}
+		return f.poller.log.deleteTopic(name)
+	})
+	switch {
+	case err == nil:
+		delete(f.existed, name)
+	case last.replicas != nil && f.store.Logs(name) != nil: // they have the lag, and new ones would look like progress
+		last.Leaders = nil
+		f.next.byName[name] = last
+	}
+	return dir, err
+}
+
+// clockSkew is how far the clock of a coordinator, or the metadata of another broker, may be behind.
+const clockSkew = time.Minute
+
+// lastExisted returns the last time at which the cluster is known to have had a topic of the store.
+func (f *topicFollower) lastExisted(name string) time.Time {
+	if at, ok := f.existed[name]; ok {
+		return at
+	}
+	var last time.Time
+	for _, log := range f.store.Logs(name) {
+		if at := cmp.Or(f.complete[log.Name()], log.ModTime()); at.After(last) {
+			last = at
+		}
+	}
+	return last
+}
+
+// describeBackup writes the files that a restore needs besides the logs. seen is empty if this run hasn't had the topic.
+func (f *topicFollower) describeBackup(name string, seen topic, backup *logstore.Mirror) error {
+	var last Description
+	f.readJSON(layout.ClusterFile, &last)
+	t := TopicDescription{ID: f.store.TopicIDs()[name], Partitions: len(f.store.Logs(name)), ReplicationFactor: seen.ReplicationFactor}
+	if known := last.Topics[name]; known.ID == t.ID {
+		t.ReplicationFactor, t.Config = cmp.Or(t.ReplicationFactor, known.ReplicationFactor), known.Config
+	}
+	d := Description{ClusterID: f.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]TopicDescription{name: t}}
+	return cmp.Or(writeJSON(backup, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)), writeJSON(backup, layout.ClusterFile, d))
+}
+
+// backupStatus returns the status of a stopped mirror that has only one topic, so that a restore can tell what it lacks.
+func (f *topicFollower) backupStatus(name string, replicas []*replica) *status.Status {
+	s := &status.Status{}
+	if replicas == nil {
+		f.readJSON(layout.MirrorStatusFile, s)
+	} else {
+		s.Updated, s.Partitions = time.Now().Truncate(time.Millisecond), map[string]status.Partition{}
+	}
+	for _, r := range replicas {
+		p, _, _ := r.status(s.Updated) // its problem is that the topic was deleted
+		p.Missed = f.store.Missed(r.log.TopicPartition())
+		s.Partitions[r.name] = p
+	}
+	own := &status.Status{
+		Summary:    status.Summary{ClusterID: f.cluster.ID(), Keep: f.store.Keep(), Updated: s.Updated, Problems: []string{}},
+		Partitions: map[string]status.Partition{},
+	}
+	for _, log := range f.store.Logs(name) {
+		p, ok := s.Partitions[log.Name()]
+		if !ok {
+			own.Updated = f.lastExisted(name).Truncate(time.Millisecond)
+			continue
+		}
+		p.Error = ""
+		own.Partitions[log.Name()], own.Lag = p, addLag(own.Lag, p.Lag)
+	}
+	return own
+}
