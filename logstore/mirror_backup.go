@@ -3,6 +3,7 @@ package logstore
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 
@@ -34,8 +35,7 @@ func (m *Mirror) reserveAside(name string) (dir string, err error) {
 		return "", fmt.Errorf("%s: %w", name, ErrUnknownTopic)
 	}
 	if record.Aside != "" {
-		err := layout.IgnoreMissing(layout.RemoveAll(s.opts.Disk, filepath.Join(m.Dir(), record.Aside)))
-		if err := errors.Join(err, s.opts.Disk.SyncDir(m.Dir())); err != nil {
+		if err := m.removeUnfinished(name, filepath.Join(m.Dir(), record.Aside)); err != nil {
 			return "", err
 		}
 	}
@@ -46,6 +46,16 @@ func (m *Mirror) reserveAside(name string) (dir string, err error) {
 	record.Aside = filepath.Base(dir)
 	_, err = s.writeRecord(name, record)
 	return dir, err
+}
+
+// removeUnfinished deletes a directory that was reserved for a topic. It keeps one that has records of the topic, as it may
+// if the mirror is a copy whose files are from different moments.
+func (m *Mirror) removeUnfinished(name, dir string) error {
+	d := m.s.opts.Disk
+	if _, err := d.Stat(filepath.Join(dir, TopicPartition{Topic: name}.String())); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(layout.IgnoreMissing(layout.RemoveAll(d, dir)), d.SyncDir(m.Dir()))
 }
 
 // prepareBackup writes a mirror that lacks only the directories of a topic's partitions.

@@ -46,11 +46,22 @@ The copy has the cluster's offsets, timestamps, headers, transactions and consum
 groups. DIR must be missing, empty, or a copy of the same cluster. The command
 continues where it stopped. DIR/status.json shows the lag of each partition.
 
+If __consumer_offsets is hidden, denied or not selected, the mirror asks the coordinators
+for the offsets of the copied topics: each second, or less often with many groups. That
+needs Describe on the groups, and finds no share groups. It writes the changes to a
+__consumer_offsets of its own, which continues an earlier copy, and keeps them for 7 days
+or a longer --keep. Once it can copy the cluster's topic, it sets its own aside, and lacks
+groups until it has caught up.
+
+A deleted topic moves to DIR/TOPIC-0.TIME-stray, with its settings and its groups' offsets.
+It may include those that were deleted up to a minute before it. klogfs restore takes that
+directory as a backup.
+
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
 With --once, the exit code is 0 only if it has synced every record that the leaders had at
 the start. No group is then ahead of the copied records, as it can be while a mirror runs.`,
 		Flags: append([]cli.Flag{
-			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all, with __consumer_offsets)"},
+			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
 			&cli.StringFlag{
 				Name: "keep", DefaultText: "as in the last run, at first cluster",

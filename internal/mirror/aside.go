@@ -21,10 +21,7 @@ func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, 
 	}
 	f.poller.writing.Lock()
 	defer f.poller.writing.Unlock()
-	history := offsetHistory{topic: name, id: f.store.TopicIDs()[name], existed: f.lastExisted(name)}
-	if polledID(f.store) == "" {
-		history.existed = history.existed.Add(-clockSkew)
-	}
+	history := offsetHistory{topic: name, id: f.store.TopicIDs()[name], existed: f.lastExisted(name).Add(-clockSkew)}
 	dir, err = f.store.SetBackupAside(name, func(backup *logstore.Mirror) error {
 		err := cmp.Or(history.copy(ctx, f.store, backup), f.describeBackup(name, last, backup))
 		if err != nil || !f.poller.current().on { // Kafka writes the tombstones of a topic that is copied

@@ -16,8 +16,8 @@ import (
 
 // offsetHistory selects the records of __consumer_offsets that are about a deleted topic, as if it still existed.
 //
-// Nothing tells the tombstones of its deletion from those of a group's, except their time. So only those count that are older
-// than the last time at which the topic existed. In doubt, a group keeps its offsets.
+// Kafka writes the same tombstones for the deletion of a topic as for that of a group. So only those count that are older than
+// the last time at which the topic existed, or that the poller has marked. In doubt, a group keeps its offsets.
 type offsetHistory struct {
 	topic, id string
 	existed   time.Time
@@ -35,7 +35,7 @@ func (h *offsetHistory) copy(ctx context.Context, from, to *logstore.Mirror) err
 		keys := map[offsetKey]keyState{}
 		visit := func(r *batch.Record) {
 			if c, ok := h.selects(r, keys); ok {
-				records = append(records, commitRecord{c, r.Timestamp})
+				records = append(records, commitRecord{OffsetCommit: c, timestamp: r.Timestamp})
 			}
 		}
 		end := log.EndOffset()
@@ -83,7 +83,7 @@ func (h *offsetHistory) selects(r *batch.Record, keys map[offsetKey]keyState) (c
 	switch known := c.TopicID != [16]byte{} && !strings.HasPrefix(h.id, madeUp); {
 	case c.Tombstone && keys[key] != committed:
 		return c, false
-	case c.Tombstone && r.Timestamp >= h.existed.UnixMilli():
+	case c.Tombstone && r.Timestamp >= h.existed.UnixMilli() && !hasHeader(r, topicExistsHeader):
 		keys[key] = deletedWithTopic
 		return c, false
 	case c.Tombstone:
@@ -94,4 +94,13 @@ func (h *offsetHistory) selects(r *batch.Record, keys map[offsetKey]keyState) (c
 	}
 	keys[key], c.TopicID = committed, id
 	return c, true
+}
+
+func hasHeader(r *batch.Record, name string) bool {
+	for key := range r.Headers() {
+		if string(key) == name {
+			return true
+		}
+	}
+	return false
 }

@@ -113,6 +113,19 @@ func TestBackupOfDeletedTopic(t *testing.T) {
 	}
 }
 
+// TestBackupLacksGroupOfLastPoll: the tombstones of a single run are as new as the run, however long ago the group was deleted.
+func TestBackupLacksGroupOfLastPoll(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.copyTopicToDelete(true)
+		w.deleteOffsets("g", "")
+		w.pass(day)
+		w.must(w.once())
+		w.deleteTopic("a")
+		w.must(w.once())
+		w.checkHistory(w.aside(1)[0], "g", "1 2 -")
+	})
+}
+
 func TestCrashWhileTopicIsSetAside(t *testing.T) {
 	for _, polled := range []bool{false, true} {
 		crashAtEachStep(t, func(w *world, crash func()) {

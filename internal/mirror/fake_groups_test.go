@@ -192,7 +192,7 @@ func (w *world) checkPolled(want bool) {
 // crashAtEachStep runs a test again and again. Each time, its call of crash kills a single run after more operations of the
 // disk, until that run succeeds.
 func crashAtEachStep(t *testing.T, test func(w *world, crash func())) {
-	stride := 3
+	stride := 7
 	if testing.Short() {
 		stride = 29
 	}

@@ -76,8 +76,9 @@ func (g *groupsLog) open(partitions int) error {
 	return nil
 }
 
-// appendAt appends commits and tombstones with a time. After an error, the logs may have some of them.
-func (g *groupsLog) appendAt(at time.Time, commits []coordinator.OffsetCommit) error {
+// appendAt appends commits and tombstones with a time. topicsExist says that their topics were seen after they were
+// made. After an error, the logs may have some of them.
+func (g *groupsLog) appendAt(at time.Time, commits []coordinator.OffsetCommit, topicsExist bool) error {
 	if len(commits) == 0 {
 		return nil
 	}
@@ -91,7 +92,7 @@ func (g *groupsLog) appendAt(at time.Time, commits []coordinator.OffsetCommit) e
 	for _, c := range commits {
 		c.CommitTimestamp = at.UnixMilli()
 		number := coordinator.PartitionFor(c.Group, int32(len(g.logs)))
-		byLog[number] = append(byLog[number], commitRecord{c, at.UnixMilli()})
+		byLog[number] = append(byLog[number], commitRecord{c, at.UnixMilli(), topicsExist})
 	}
 	var failed error
 	for number, records := range byLog {
@@ -103,7 +104,18 @@ func (g *groupsLog) appendAt(at time.Time, commits []coordinator.OffsetCommit) e
 // commitRecord is a commit with the timestamp of its record.
 type commitRecord struct {
 	coordinator.OffsetCommit
-	timestamp int64
+	timestamp   int64
+	topicExists bool
+}
+
+// topicExistsHeader marks a tombstone that the deletion of its topic can't have caused.
+const topicExistsHeader = "klogfs.topic.exists"
+
+func (r *commitRecord) headers() []batch.RecordHeader {
+	if r.Tombstone && r.topicExists {
+		return []batch.RecordHeader{{Key: []byte(topicExistsHeader)}}
+	}
+	return nil
 }
 
 // appendTo appends records to one of the logs. Each timestamp gets its own batch, because a restore cuts between batches.
@@ -113,7 +125,7 @@ func (g *groupsLog) appendTo(log *partition.Log, records []commitRecord) error {
 	for len(records) > 0 {
 		timestamp := records[0].timestamp
 		for b.Begin(nil, batch.BuilderOptions{}); len(records) > 0 && records[0].timestamp == timestamp && b.Len() < batchSize; records = records[1:] {
-			b.Append(timestamp, records[0].Key(), records[0].Value(), nil)
+			b.Append(timestamp, records[0].Key(), records[0].Value(), records[0].headers())
 		}
 		encoded, err := b.Finish()
 		if err == nil {
@@ -143,7 +155,7 @@ func (g *groupsLog) deleteTopic(name string) error {
 			}
 		}
 	}
-	if err := g.appendAt(time.Now(), tombstones); err != nil {
+	if err := g.appendAt(time.Now(), tombstones, false); err != nil {
 		return err
 	}
 	for _, log := range g.logs {

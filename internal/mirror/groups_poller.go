@@ -135,7 +135,7 @@ func (p *poller) poll(ctx context.Context, expectsGroups bool) *poll {
 	defer p.writing.Unlock()
 	if p.current().on {
 		poll.dropSetAside()
-		poll.failed = cmp.Or(p.log.appendAt(answered, poll.changes), poll.failed)
+		poll.failed = cmp.Or(p.log.appendAt(answered, poll.changes, true), poll.failed)
 	}
 	return poll
 }

@@ -35,7 +35,10 @@ type secureBroker struct {
 	stores string
 }
 
-var securePlainUsers = []string{"no-read", "no-describe", "loses-topic", "loses-config", "loses-cluster", "no-group", "only-reads", "only-writes", "application", "searcher"}
+var securePlainUsers = []string{
+	"no-read", "no-describe", "loses-topic", "loses-config", "loses-cluster", "no-group", "only-reads", "only-writes", "application", "searcher",
+	"hidden-offsets", "unread-offsets", "some-groups", "loses-offsets",
+}
 
 func secureStart(t *testing.T) *secureBroker {
 	k := kafkatest.Require(t)
