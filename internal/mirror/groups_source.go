@@ -149,7 +149,7 @@ func (f *topicFollower) tryFetch(ctx context.Context, t cluster.Topic, brokers m
 // resumeCopyingGroups takes __consumer_offsets back from the poller if it can be copied. What the poller has written is set
 // aside, because its offsets aren't the leaders'.
 func (f *topicFollower) resumeCopyingGroups() error {
-	if f.source.obstacle != nil {
+	if !f.copies(layout.GroupsTopic) {
 		return nil
 	}
 	if f.poller.current().on {

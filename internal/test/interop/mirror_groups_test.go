@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/kafkatest"
 )
 
 // TestMirrorOfGroups checks that a mirror has the groups of its topics, whether or not it can copy __consumer_offsets.
@@ -23,6 +24,7 @@ func TestMirrorOfGroups(t *testing.T) {
 	s := secureStart(t)
 	t.Run("first group", s.mirrorsFirstGroup) // first, because the cluster has no group yet
 	t.Run("polls", s.pollsGroups)
+	t.Run("older versions", s.pollsOlderVersions)
 	t.Run("denied groups", s.mirrorsDeniedGroups)
 	t.Run("changes of source", s.changesGroupsSource)
 	t.Run("deleted topic", s.backsUpDeletedTopic)
@@ -146,6 +148,23 @@ func (s *secureBroker) pollsGroups(t *testing.T) {
 		t.Errorf("the restored %s has the configuration %v", offsetsTopic, config)
 	}
 	r.checkLogs()
+}
+
+// pollsOlderVersions polls servers that have no topic IDs, and that take one group in a request.
+func (s *secureBroker) pollsOlderVersions(t *testing.T) {
+	for _, offered := range []versions{oldest, eventHubs, redpanda} {
+		c := newKafkaClient(t, s.Addr())
+		m := c.newMirror("--topic", "orders", "--connect-to", s.Addr()+"="+kafkatest.Proxy{Versions: offered}.Start(t, s.Addr()))
+		c.commitOffset("stays", "orders", 1)
+		c.commitOffset("goes", "orders", 2)
+		m.once()
+		mounted := newMount(t, m.dir)
+		mounted.waitForOffset(t, "goes", "orders", 2)
+		c.removeGroup("goes")
+		m.once()
+		mounted.waitForNoGroup(t, "goes")
+		mounted.waitForOffset(t, "stays", "orders", 1)
+	}
 }
 
 // mirrorsDeniedGroups checks the warnings, and that a lost ACL deletes no offsets.
