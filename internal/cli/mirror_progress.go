@@ -48,10 +48,9 @@ func showMirror(out *progressLine, m *mirror.Mirror, once bool, run func() error
 func progressText(earlier, now status.Summary) string {
 	total := now.CopiedBytes + now.Bytes
 	rate := float64(now.CopiedBytes-earlier.CopiedBytes) / max(now.Updated.Sub(earlier.Updated), time.Millisecond).Seconds()
-	text := fmt.Sprintf("%3d%%  %s of about %s", 100*now.CopiedBytes/max(total, 1), humanize.Bytes(uint64(now.CopiedBytes)), humanize.Bytes(uint64(total)))
+	text := transferText(now.CopiedBytes, total, rate)
 	switch {
 	case rate > 0:
-		return fmt.Sprintf("%s  %s/s  %v left", text, humanize.Bytes(uint64(rate)), time.Duration(float64(now.Bytes)/rate+0.5)*time.Second)
 	case len(now.Problems) > 0:
 		return text + "  " + now.Problems[0]
 	case total == 0:

@@ -15,6 +15,7 @@ import (
 // and the offsets of its groups.
 func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, err error) {
 	last := f.next.byName[name]
+	f.failures.set(deleteTask, f.followLogStarts()) // otherwise a restore would bring back the records that were deleted last
 	f.stopCopying(name, cluster.ErrUnknownTopic)
 	if name == layout.GroupsTopic {
 		return f.store.SetTopicAside(name)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/time/rate"
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
@@ -139,7 +138,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 		f.update(f.replicas[answers[i].Partition])
 	}
 	f.setState(now, nil)
-	f.m.pace(ctx, bytes)
+	f.m.limit.Wait(ctx, bytes, func() { f.m.pacing.Store(true) })
 	if full.Load() {
 		// Fetching goes on, because its answers tell which records can be deleted.
 		sleep(ctx, 2*time.Second, nil)
@@ -182,20 +181,4 @@ func (m *Mirror) fetchBytes() int {
 		brokers = max(set.brokers, 1)
 	}
 	return min(max(shared/brokers, least), most, m.limit.Burst())
-}
-
-// newLimiter returns a limiter of bytes per second, or one without a limit for 0.
-func newLimiter(perSecond int64) *rate.Limiter {
-	const largestBurst = 1 << 30
-	if perSecond == 0 {
-		return rate.NewLimiter(rate.Inf, largestBurst)
-	}
-	return rate.NewLimiter(rate.Limit(perSecond), int(min(perSecond/10+1, largestBurst)))
-}
-
-// pace waits as long as it may take to fetch some bytes.
-func (m *Mirror) pace(ctx context.Context, bytes int) {
-	for ; m.opts.Rate > 0 && bytes > 0 && m.limit.WaitN(ctx, min(bytes, m.limit.Burst())) == nil; bytes -= m.limit.Burst() {
-		m.pacing.Store(true)
-	}
 }

@@ -23,8 +23,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/time/rate"
 
+	"klogfs/internal/base/byterate"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -61,7 +61,7 @@ type Mirror struct {
 	cluster Cluster
 	store   *logstore.Mirror
 	opts    Options
-	limit   *rate.Limiter
+	limit   byterate.Limit
 	started time.Time
 	poller  *poller
 
@@ -90,7 +90,7 @@ type Mirror struct {
 // New returns a mirror that copies a cluster to a store.
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 	m := &Mirror{
-		cluster: &identified{Cluster: c, store: store, log: opts.Log}, store: store, opts: opts, limit: newLimiter(opts.Rate), started: time.Now(),
+		cluster: &identified{Cluster: c, store: store, log: opts.Log}, store: store, opts: opts, limit: byterate.New(opts.Rate), started: time.Now(),
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 	m.poller = newPoller(m)
@@ -126,10 +126,13 @@ func (m *Mirror) maintain(ctx context.Context) error {
 			return err
 		}
 		m.failures.set("sync", err)
-		m.failures.set("delete records", m.followLogStarts())
+		m.failures.set(deleteTask, m.followLogStarts())
 	}
 	return ctx.Err()
 }
+
+// deleteTask is the name of followLogStarts in problems.
+const deleteTask = "delete records"
 
 func (m *Mirror) followLogStarts() error {
 	m.truncating.Lock()

@@ -30,6 +30,8 @@ type backup struct {
 	warn  func(string)
 	// inUse is set if another process writes to the backup.
 	inUse bool
+	// onlyTopics is set for a running cluster, which gets no ACLs, quotas, users or configurations of groups.
+	onlyTopics bool
 	moment
 	// cluster has the features, ACLs, quotas, users and the configurations of groups.
 	cluster *metalog.Image
@@ -141,7 +143,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{warn: opts.Warn}
+	b := &backup{warn: opts.Warn, onlyTopics: opts.running}
 	if b.store, err = logstore.Open(opts.Backup, logstore.Options{ReadOnly: true, MustExist: true, ByHand: true}); err != nil {
 		return nil, err
 	}

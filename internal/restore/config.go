@@ -20,6 +20,9 @@ func (b *backup) adaptConfigs() {
 			t.config["cleanup.policy"] = "compact" // so that retention deletes no state
 		}
 	}
+	if b.onlyTopics {
+		clear(b.cluster.GroupConfigs)
+	}
 	for name, config := range b.cluster.GroupConfigs {
 		b.cluster.GroupConfigs[name] = changed.adapt("group "+name, config, adaptForGroup)
 	}

@@ -106,7 +106,9 @@ func (b *backup) describeMirror() {
 		return
 	}
 	for _, field := range slices.Sorted(maps.Keys(d.Outdated)) {
-		b.warn(fmt.Sprintf("%s in %s may be outdated or missing: %s", field, layout.ClusterFile, d.Outdated[field]))
+		if !b.onlyTopics || field == "topics" {
+			b.warn(fmt.Sprintf("%s in %s may be outdated or missing: %s", field, layout.ClusterFile, d.Outdated[field]))
+		}
 	}
 	for name, t := range b.topics {
 		if described := d.Topics[name]; described.ID == t.id {
@@ -116,6 +118,9 @@ func (b *backup) describeMirror() {
 			maps.Copy(config, described.Config)
 			t.config, t.replicas = config, cmp.Or(max(described.ReplicationFactor, 0), t.replicas)
 		}
+	}
+	if b.onlyTopics {
+		return
 	}
 	maps.Copy(b.cluster.Features, d.Features)
 	maps.Copy(b.cluster.GroupConfigs, d.GroupConfigs)

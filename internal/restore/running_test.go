@@ -186,7 +186,10 @@ func TestIntoClusterAfterChanges(t *testing.T) {
 		source.value("a-0", 11, noProducer, "11")
 		_, err := source.part("a-0").DeleteRecords(3)
 		s.must(err)
-		s.restore(source.closed(), attempt{}).says("has removed records from the backup since the restore began")
+		o := s.restore(source.closed(), attempt{})
+		if o.says("has removed records from the backup since the restore began"); o.Backup.Aborts != 1 {
+			t.Errorf("%d open transactions are reported", o.Backup.Aborts)
+		}
 		s.has("a-0", "1 4 5 6 7 9")
 	})
 	t.Run("the topic was deleted", func(t *testing.T) {

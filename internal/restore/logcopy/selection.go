@@ -20,6 +20,9 @@ type Extent struct {
 	End   int64 `json:"end"`
 	// Commits has the producers whose transaction is open at End, and counts as committed.
 	Commits []int64 `json:"commits,omitempty"`
+	// Ended counts the transactions that are open at End, or that damage has interrupted. Torn is as in Result.
+	Ended [Unknown + 1]int `json:"ended,omitzero"`
+	Torn  bool             `json:"torn,omitempty"`
 }
 
 // Totals describe some batches.
@@ -43,13 +46,10 @@ func (t *Totals) Add(other Totals) {
 	}
 }
 
-// Selection is the committed records of a log within an extent. Several goroutines may not read it at once.
+// Selection is the committed records of a log within an extent. It is not safe for concurrent use.
 type Selection struct {
 	Extent
 	Totals
-	// Ended counts the transactions that are open at End, or that damage has interrupted. Torn is as in Result.
-	Ended [Unknown + 1]int
-	Torn  bool
 
 	log *Log
 	// dropped has the offsets of each producer's transactions that weren't committed, in order.
@@ -88,7 +88,9 @@ func (l *Log) Select(ctx context.Context, s Survey) (_ *Selection, err error) {
 	if err != nil {
 		return nil, cmp.Or(l.checkUnchanged(), err)
 	}
-	if s.Earlier == nil {
+	if s.Earlier != nil {
+		c.Ended = s.Earlier.Ended
+	} else {
 		var outcomes map[int64]Outcome
 		outcomes, c.Torn, err = l.outcomes(ctx, slices.Collect(maps.Keys(open)), s.Decided)
 		for producer, outcome := range outcomes {

@@ -28,7 +28,7 @@ type Plan struct {
 	Retention map[string]*string `json:"retention"`
 }
 
-// plan decides what happens to the topics that no earlier run has planned. It changes nothing in the cluster.
+// plan decides what happens to the topics that no earlier run has planned. It changes no topic and no group.
 func (r *replay) plan(ctx context.Context) error {
 	var m cluster.Metadata
 	err := r.withMetadata(ctx, func(current cluster.Metadata, _ cluster.Broker) error {
@@ -49,6 +49,9 @@ func (r *replay) plan(ctx context.Context) error {
 	}
 	clear(r.journal.Committed)
 	if err := r.checkOtherRestores(m, unplanned); err != nil {
+		return err
+	}
+	if err := r.checkAbilities(ctx, unplanned); err != nil {
 		return err
 	}
 	if err := r.findRecords(ctx, m, unplanned); err != nil {
@@ -118,6 +121,30 @@ func (r *replay) checkOtherRestores(m cluster.Metadata, topics []*topic) error {
 		}
 	}
 	return err
+}
+
+// checkAbilities finds out before anything is changed whether the user can produce, and can give the topics their settings.
+func (r *replay) checkAbilities(ctx context.Context, topics []*topic) error {
+	err := r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
+		failed, err := r.configure(ctx, b, chunk, func(*topic) (config, bool) { return config{timestampTypeKey: "CreateTime"}, false }, true)
+		for _, t := range chunk {
+			if cluster.LacksACL(failed[t]) { // other errors are about topics that don't exist yet
+				return fmt.Errorf("topic %s: %w", t.Name, failed[t])
+			}
+		}
+		return err
+	})
+	if err != nil || r.DryRun || r.journal.Producer != nil {
+		return err
+	}
+	return r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) error {
+		id, _, err := r.Cluster.NewProducer(ctx, cluster.Replica{Topic: topics[0].Name, Broker: b})
+		if err != nil {
+			return fmt.Errorf("register an idempotent producer, which stores each record once: %w", err)
+		}
+		r.journal.Producer = &id
+		return nil
+	})
 }
 
 // findRecords sets Append for the topics that have records, and refuses them unless that is allowed.

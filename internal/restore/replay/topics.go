@@ -58,12 +58,7 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	producer, err := r.producer(ctx)
-	if err != nil {
-		return err
-	}
 	return r.journal.update(func() {
-		r.journal.Producer = &producer
 		for _, p := range r.parts {
 			if !p.topic.Begun {
 				p.Start, p.Mark.Offset = ends[p.index], ends[p.index]
@@ -103,21 +98,6 @@ func (r *replay) checkLeader(ctx context.Context, s share, early bool) (limits m
 		}
 	})
 	return limits, cmp.Or(err, failed)
-}
-
-// producer returns the ID of the restore's producer.
-func (r *replay) producer(ctx context.Context) (id int64, _ error) {
-	if r.journal.Producer != nil {
-		return *r.journal.Producer, nil
-	}
-	err := r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) (err error) {
-		id, _, err = r.Cluster.NewProducer(ctx, cluster.Replica{Topic: r.topics[0].Name, Broker: b})
-		return err
-	})
-	if err != nil {
-		return 0, fmt.Errorf("register an idempotent producer: %w", err)
-	}
-	return id, nil
 }
 
 // releaseTopics gives the topics their own settings, except for retention.

@@ -1,0 +1,41 @@
+package restore_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"klogfs/internal/mirror"
+	"klogfs/internal/restore"
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
+)
+
+func TestDeletedTopic(t *testing.T) {
+	t.Parallel()
+	root := newSource(t, "other-0").closed()
+	for day, records := range map[int]int64{1: 1, 2: 2, 3: 3} {
+		s := newSource(t, "a-0")
+		s.count("a-0", records)
+		if day < 3 { // the last one is what an unclean election has left
+			fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
+		}
+		s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(layout.TopicPartition{Topic: "a"}, time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)))))
+	}
+	opts := restore.Options{Topics: mirror.Selection{Include: []string{"a"}}}
+	r := run(t, root, opts)
+	if r.says("topic a was deleted at 2026-01-02T00:00:00Z: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
+		t.Error("another copy was restored")
+	}
+
+	s := teststore.Open(t, root, logstore.Options{})
+	teststore.Produce(t, teststore.NewTopic(t, s, "a", nil), "new")
+	teststore.Close(t, s)
+	r = run(t, root, opts)
+	if r.says("an earlier topic a was deleted at 2026-01-02T00:00:00Z"); values(t, r.open(), "a-0") != "new" {
+		t.Error("the deleted topic was restored")
+	}
+}
