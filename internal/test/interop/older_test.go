@@ -71,6 +71,7 @@ func TestOlderReleases(t *testing.T) {
 		// The second broker passes no request on to the controller.
 		s := &olderServer{kafkaClient: newKafkaClient(t, brokers[0].Addr()), args: []string{"kafka://" + brokers[1].Addr()}}
 		s.test(t, "old")
+		t.Run("restore", s.restores)
 		// Such a topic takes no idempotent batches.
 		s.run(0, "topic create", "--topic", "messages", "--config", "message.format.version=0.10.2")
 		m := newMount(t, s.args[0], "--timeout", endlessTimeout)
@@ -80,7 +81,9 @@ func TestOlderReleases(t *testing.T) {
 	t.Run("3.9.2", func(t *testing.T) {
 		b := kafkatest.RequireRelease(t, "3.9.2").NewBroker(t, t.TempDir(), nil)
 		b.Start()
-		(&olderServer{kafkaClient: newKafkaClient(t, b.Addr()), args: []string{"kafka://" + b.Addr()}}).test(t, "old")
+		s := &olderServer{kafkaClient: newKafkaClient(t, b.Addr()), args: []string{"kafka://" + b.Addr()}}
+		s.test(t, "old")
+		t.Run("restore", s.restores)
 	})
 }
 
@@ -100,6 +103,7 @@ func TestHostedServices(t *testing.T) {
 		"ids-but-not-in-metadata": with(redpanda, versions{kmsg.Metadata: 9, kmsg.Fetch: 17, kmsg.Produce: 13, kmsg.OffsetCommit: 10, kmsg.DeleteTopics: 6}),
 	} {
 		t.Run(topic, func(t *testing.T) { behind(t, offered).test(t, topic) })
+		t.Run("restore "+topic, func(t *testing.T) { behind(t, offered).restores(t) })
 	}
 	t.Run("upgrade", func(t *testing.T) {
 		s := behind(t, redpanda)
