@@ -93,7 +93,7 @@ func (c *testCluster) fillPlainTopics() {
 	c.createTopic("tiny", 1, 3, nil)
 	// No two of these records fit in a batch.
 	records := slices.DeleteFunc(variedRecords("tiny", 0, 2500, 260, longAgo), func(r *kgo.Record) bool { return len(r.Value) == 0 })
-	c.produce(records, kgo.ProducerBatchMaxBytes(512), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	c.produce(records, kgo.ProducerBatchMaxBytes(512))
 	for id := range int32(kafkatest.ClusterSize) {
 		waitForReplica(c.t, c.Node(id+1).LogDir(), "tiny-0", "a batch for each record", func(r *replica) bool { return len(r.batches) >= len(records) })
 	}
