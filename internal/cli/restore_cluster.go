@@ -46,7 +46,7 @@ func restoreClusterFlags() []cli.Flag {
 		boolFlag("append", "for a running cluster: add to topics that have records"),
 		boolFlag("dry-run", "for a running cluster: only print the plan"),
 		&cli.IntFlag{Name: "replication-factor", DefaultText: "as in the backup, up to the number of brokers", Usage: "for a running cluster: create topics with `N` replicas"},
-		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send, and then read back, at most `BYTES` per second, for example 50MB"},
+		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send and read back at most `BYTES` per second, for example 50MB"},
 		&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "for a running cluster: fail after `DURATION` without progress"},
 		&cli.StringFlag{Name: "state-dir", DefaultText: "~/.local/state/klogfs/restore", Usage: "for a running cluster: keep the progress, the table of offsets and the scripts in `DIR`"},
 	}, loginFlags()...)

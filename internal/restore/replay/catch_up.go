@@ -2,7 +2,6 @@ package replay
 
 import (
 	"context"
-	"fmt"
 
 	"klogfs/batch"
 	"klogfs/logstore/layout"
@@ -28,7 +27,7 @@ func (s *sender) catchUp(ctx context.Context, all share) {
 		case end.Err != nil:
 			all.fail(p, end.Err)
 		case end.Offset >= 0 && end.Offset < p.Mark.Offset:
-			all.fail(p, fmt.Errorf("the cluster has lost the offsets %d to %d: %s", end.Offset, p.Mark.Offset-1, beginAnew))
+			all.fail(p, lostOffset(end.Offset))
 		default:
 			cursors[p], doubtful.parts = &cursor{at: p.Mark.Offset, end: end.Offset}, append(doubtful.parts, p)
 		}

@@ -9,60 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
-
-// again is an error after which another attempt may succeed.
-type again struct{ error }
-
-func isTemporary(err error) bool {
-	return errors.As(err, new(again)) || cluster.IsTemporary(err) || cluster.IsUnanswered(err)
-}
-
-// retry calls a function until it succeeds or fails for good. It gives up after Timeout without progress.
-func (r *replay) retry(ctx context.Context, attempt func() error) error {
-	const firstPause, lastPause, silence = 10 * time.Millisecond, time.Second, 3 * time.Second
-	steps, since, pause, warned := int64(-1), time.Time{}, firstPause, false
-	for {
-		err := attempt()
-		switch n := r.steps.Load(); {
-		case err == nil:
-			r.steps.Add(1)
-			return nil
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case !isTemporary(err):
-			return err
-		case n != steps:
-			steps, since, pause, warned = n, time.Now(), firstPause, false
-		case time.Since(since) > r.Timeout:
-			return fmt.Errorf("no progress for %v: %w", r.Timeout, err)
-		case time.Since(since) > silence && !warned:
-			r.Warn("waiting for the cluster: " + err.Error())
-			warned = true
-		}
-		if err := timelimit.Sleep(ctx, pause); err != nil {
-			return err
-		}
-		pause = min(pause*3/2, lastPause)
-	}
-}
-
-// withMetadata is like retry, and passes each attempt new metadata, and any broker.
-func (r *replay) withMetadata(ctx context.Context, attempt func(cluster.Metadata, cluster.Broker) error) error {
-	return r.retry(ctx, func() error {
-		m, err := r.Cluster.Metadata(ctx)
-		if err != nil {
-			return err
-		}
-		for _, b := range m.Brokers { // a random one, in case one is down
-			return attempt(m, b)
-		}
-		return again{errors.New("the cluster has no brokers")}
-	})
-}
 
 // A pass is one attempt to work on partitions, with the leaders that one answer of the cluster names.
 type pass struct {
@@ -82,15 +31,22 @@ func (a *pass) fail(p *partition, err error) {
 	case !isTemporary(err) && (a.err == nil || isTemporary(a.err)):
 		a.err, a.deadline = err, time.Now()
 	case a.err == nil:
-		a.err, a.deadline = err, time.Now().Add(time.Second)
+		a.err, a.deadline = err, cmp.Or(a.deadline, time.Now().Add(time.Second))
 	}
+}
+
+// stop makes the work stop.
+func (a *pass) stop() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.deadline = time.Now()
 }
 
 // isOver reports whether the work should stop.
 func (a *pass) isOver() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.err != nil && !time.Now().Before(a.deadline)
+	return !a.deadline.IsZero() && !time.Now().Before(a.deadline)
 }
 
 // A share is the partitions that one broker leads in a pass, in order.

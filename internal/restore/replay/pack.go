@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"klogfs/batch"
 	"klogfs/internal/restore/logcopy"
@@ -27,10 +28,30 @@ type parcel struct {
 	old []layout.OffsetRange
 }
 
+// next returns the offset in the backup after its records.
+func (p *parcel) next() int64 { return p.old[len(p.old)-1].To }
+
+// load is what a round sends to one partition. last is set if that is the rest.
+type load struct {
+	p       *partition
+	parcels []parcel
+	last    bool
+}
+
+// position says how far a partition is packed. That is ahead of its mark, and holds only if all these batches get stored.
+type position struct {
+	p *partition
+	// The fields are like those of mark, partition and load.
+	next        int64
+	epoch       int16
+	sequence    int32
+	known, last bool
+}
+
 // packer turns the batches of a backup into those of the restore's producer.
 type packer struct {
 	producer int64
-	// buf has the bytes of all parcels since reset.
+	// buf has the bytes of all parcels of a round.
 	buf     []byte
 	builder batch.Builder
 	headers []batch.RecordHeader
@@ -39,7 +60,6 @@ type packer struct {
 // packing is one call of pack.
 type packing struct {
 	*packer
-	p       *partition
 	parcels []parcel
 	next    batch.Producer
 	// It is full with most parcels, or when buf has the length end.
@@ -51,24 +71,45 @@ type packing struct {
 	room int
 }
 
-// pack returns the next batches of a partition: at most a number of them, and about some bytes. They are valid until buf is
-// reused. last reports whether there are no others.
-func (k *packer) pack(ctx context.Context, p *partition, most, bytes int) (_ []parcel, last bool, _ error) {
-	s := packing{
-		packer: k, p: p, next: batch.Producer{ID: k.producer, Epoch: p.Mark.Epoch, BaseSequence: p.Mark.Sequence},
-		most: most, end: len(k.buf) + bytes, room: min(p.maxBatch-p.maxBatch/16, largestBuilt, bytes), // compression can add bytes
-	}
-	last = true
-	err := p.source.Each(ctx, p.Mark.Next, func(b *logcopy.Batch) (_ bool, err error) {
-		if p.sendsWhole(b) {
-			last, err = s.addWhole(b)
-		} else {
-			last, err = s.addRecords(b)
+// packRound returns the next batches of the first partitions, about some bytes in all. They are valid until the next call. If
+// it fails, the error is about the partition after those of the loads.
+func (k *packer) packRound(ctx context.Context, queue []position, bytes int) (loads []load, _ error) {
+	const mostPartitions, leastShare = 1000, 512 << 10
+	k.buf = slices.Grow(k.buf[:0], bytes+leastShare+defaultMaxBatch) // the last partition and its last batch may go beyond
+	for i := 0; i < min(len(queue), mostPartitions) && len(k.buf) < bytes; i++ {
+		l, err := k.pack(ctx, &queue[i], min(max(bytes/len(queue), leastShare), bytes))
+		if err != nil {
+			return loads, err
 		}
-		return last, err
+		loads = append(loads, l)
+	}
+	return loads, nil
+}
+
+// pack returns about some bytes of a partition, and moves its position past them.
+func (k *packer) pack(ctx context.Context, at *position, bytes int) (load, error) {
+	const mostInFlight = 256
+	p := at.p
+	s := packing{
+		packer: k, next: batch.Producer{ID: k.producer, Epoch: at.epoch, BaseSequence: at.sequence},
+		most: mostInFlight, end: len(k.buf) + bytes, room: min(p.maxBatch-p.maxBatch/16, largestBuilt, bytes), // compression can add bytes
+	}
+	if !at.known { // the leader could store the second batch without the first
+		s.most = 1
+	}
+	at.known, at.last = true, true
+	err := p.source.Each(ctx, at.next, func(b *logcopy.Batch) (_ bool, err error) {
+		if p.sendsWhole(b) {
+			at.last, err = s.addWhole(b)
+		} else {
+			at.last, err = s.addRecords(b)
+		}
+		return at.last, err
 	})
-	err = cmp.Or(err, s.finish())
-	return s.parcels, last, err
+	if err = cmp.Or(err, s.finish()); len(s.parcels) > 0 {
+		at.next, at.sequence = s.parcels[len(s.parcels)-1].next(), s.next.BaseSequence
+	}
+	return load{p, s.parcels, at.last}, err
 }
 
 // sendsWhole reports whether a batch is sent as it is. A broker refuses one with gaps, or with LogAppendTime.

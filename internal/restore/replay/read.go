@@ -14,11 +14,15 @@ import (
 // beginAnew is the advice if the cluster doesn't have what was sent.
 const beginAnew = "delete the topic, and run the command again"
 
-// cursor is a range of offsets in the cluster that is being read. If end is −1, it ends at the high watermark.
+func lostOffset(offset int64) error {
+	return fmt.Errorf("the cluster has deleted or lost offset %d: %s", offset, beginAnew)
+}
+
+// cursor reads a log of the cluster at least up to end, or for −1 up to the high watermark.
 type cursor struct {
 	at, end int64
-	// foreign counts the records of other producers.
-	foreign int64
+	// foreign is set after a batch of another producer, and mixed if one of the restore has followed.
+	foreign, mixed bool
 }
 
 func (c *cursor) isDone() bool { return c.end >= 0 && c.at >= c.end }
@@ -28,7 +32,6 @@ type visitor func(p *partition, h *batch.Header, bytes []byte) error
 
 // read reads the logs of a share until their cursors are done, or they fail.
 func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *cursor, visit visitor) {
-	const memory, leastBytes, mostBytes = 24 << 20, 256 << 10, 4 << 20
 	session, reading := r.Cluster.NewSession(s.broker), map[cluster.Partition]*partition{}
 	defer session.Close()
 	for _, p := range s.parts {
@@ -38,7 +41,7 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 		}
 	}
 	for more := true; more && len(reading) > 0; more = !s.isOver() {
-		answers, err := session.Fetch(ctx, min(max(memory/s.brokers, leastBytes), mostBytes, r.limit.Burst()))
+		answers, err := session.Fetch(ctx, bytesAtOnce(s.brokers, r.readLimit))
 		bytes, moved := 0, false
 		for _, a := range answers {
 			p := reading[a.Partition]
@@ -60,7 +63,7 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 			}
 			return
 		}
-		r.limit.Wait(ctx, bytes, func() {})
+		r.readLimit.Wait(ctx, bytes, func() {})
 	}
 }
 
@@ -81,7 +84,7 @@ func (p *partition) position(offset int64) cluster.Position {
 func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit visitor) error {
 	switch {
 	case errors.Is(a.Err, cluster.ErrOutOfRange):
-		return fmt.Errorf("the cluster has deleted or lost offset %d: %s", c.at, beginAnew)
+		return lostOffset(c.at)
 	case a.Err != nil:
 		return a.Err
 	case c.end < 0:
@@ -91,18 +94,15 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 		switch {
 		case h.NextOffset() <= c.at:
 			continue
-		case h.BaseOffset >= c.end:
-			c.at = c.end
-			return nil
-		case h.ProducerID != *r.journal.Producer && !h.Attributes.Control():
-			c.foreign += int64(h.Count)
 		case h.ProducerID != *r.journal.Producer:
+			c.foreign = true
 		case !batch.VerifyCRC(bytes, h):
 			return fmt.Errorf("the cluster's batch at offset %d is damaged: %s", h.BaseOffset, beginAnew)
 		default:
 			if err := visit(p, h, bytes); err != nil {
 				return err
 			}
+			c.mixed = c.foreign
 		}
 		c.at = h.NextOffset()
 		r.steps.Add(1)

@@ -111,10 +111,12 @@ type TopicReport struct {
 type replay struct {
 	Options
 	Backup
-	journal *Journal
-	topics  []*topic
-	parts   []*partition
-	limit   byterate.Limit
+	journal              *Journal
+	topics               []*topic
+	parts                []*partition
+	sendLimit, readLimit byterate.Limit
+	// view is nil if the metadata must be read again.
+	view *view
 	// steps grows with all progress.
 	steps  atomic.Int64
 	report Report
@@ -128,7 +130,7 @@ type topic struct {
 	parts  []*partition
 }
 
-// partition is a partition that is being restored. Only one goroutine at a time uses it.
+// partition is a partition that is being restored. Except for check, only one goroutine at a time changes it.
 type partition struct {
 	*partitionState
 	layout.TopicPartition
@@ -145,12 +147,17 @@ type partition struct {
 	known bool
 	// refused is the mark at which the leader last refused a sequence number.
 	refused *mark
+	// check belongs to the goroutine that reads the batches back.
+	check check
 }
 
 // Run restores a backup, or goes on with the restore in the journal. If only some groups have failed, it returns both a
 // report and an error.
 func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*Report, error) {
-	r := &replay{Options: opts, Backup: backup, journal: journal, limit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}}}
+	r := &replay{
+		Options: opts, Backup: backup, journal: journal, sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate),
+		report: Report{Left: map[string]error{}},
+	}
 	if err := r.plan(ctx); err != nil {
 		return nil, err
 	}
@@ -196,12 +203,12 @@ func (r *replay) warnOf(names []string, format string) {
 	}
 }
 
-// startProgress begins a step that goes through all records. Call advance when a partition has got from one number of records to
+// startProgress begins a step that goes through the records of some partitions. Call advance when a partition has got from one number of records to
 // another.
-func (r *replay) startProgress(step string, done func(*partition) int64) (advance func(p *partition, from, to int64), end func()) {
+func (r *replay) startProgress(step string, parts []*partition, done func(*partition) int64) (advance func(p *partition, from, to int64), end func()) {
 	var bytes atomic.Int64
 	var total int64
-	for _, p := range r.parts {
+	for _, p := range parts {
 		total += p.source.Bytes
 		bytes.Add(p.sizeOf(done(p)))
 	}

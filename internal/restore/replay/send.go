@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"klogfs/internal/base/byterate"
 	"klogfs/internal/kafka/cluster"
 )
 
@@ -30,22 +31,31 @@ func (p *partition) isUnsent() bool { return p.inDoubt || p.Mark.Next < p.source
 
 // send sends the records after the marks.
 func (r *replay) send(ctx context.Context) error {
-	progress, end := r.startProgress(StepSend, func(p *partition) int64 { return p.Mark.Records })
+	progress, end := r.startProgress(StepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
 	defer end()
 	s := &sender{replay: r, progress: progress}
 	s.packers.New = func() any { return &packer{producer: *r.journal.Producer} }
 	return r.onLeaders(ctx, r.parts, (*partition).isUnsent, func(all share) {
-		// Several connections let a broker work on one request while the next is packed, or waits for replicas.
-		const connections, mostPerBroker, memory, leastBytes, mostBytes = 9, 3, 24 << 20, 256 << 10, 4 << 20
+		// Several connections let a broker work on one request while another one waits for replicas.
+		const connections, mostPerBroker = 9, 3
 		s.catchUp(ctx, all)
-		lanes := min(max(connections/all.brokers, 1), mostPerBroker)
-		bytes := min(max(memory/(lanes*all.brokers), leastBytes), mostBytes, r.limit.Burst())
+		lanes := min(max(connections/all.brokers, 1), mostPerBroker, len(all.parts))
+		sent, stop := r.readBehind(ctx, all)
+		defer stop()
 		var wg sync.WaitGroup
 		for _, parts := range divide(all.parts, lanes) {
-			wg.Go(func() { s.sendAll(ctx, share{all.pass, all.broker, parts}, bytes) })
+			wg.Go(func() {
+				s.sendAll(ctx, share{all.pass, all.broker, parts}, bytesAtOnce(lanes*all.brokers, r.sendLimit), sent)
+			})
 		}
 		wg.Wait()
 	})
+}
+
+// bytesAtOnce returns how much each of some connections transfers in one round trip.
+func bytesAtOnce(connections int, limit byterate.Limit) int {
+	const shared, least = 8 << 20, 256 << 10
+	return min(max(shared/connections, least), limit.Burst())
 }
 
 // divide returns the partitions that are ready to be sent in some lists of about the same size.
@@ -60,71 +70,55 @@ func divide(parts []*partition, n int) [][]*partition {
 	return lists
 }
 
-// load is what a round sends to one partition. last is set if that is the rest.
-type load struct {
-	p       *partition
-	parcels []parcel
-	last    bool
-}
-
-// sendAll sends some partitions in rounds of some bytes, until they are complete or have failed.
-func (s *sender) sendAll(ctx context.Context, own share, bytes int) {
-	k := s.packers.Get().(*packer)
+// sendAll sends some partitions in rounds of some bytes, until they are complete or have failed. It packs each round while
+// the last one is in flight, and calls sent after each.
+func (s *sender) sendAll(ctx context.Context, own share, bytes int, sent func()) {
+	k, spare := s.packers.Get().(*packer), s.packers.Get().(*packer)
 	defer s.packers.Put(k)
-	for len(own.parts) > 0 && ctx.Err() == nil {
-		loads, err := s.packRound(ctx, k, own.parts, bytes)
+	defer s.packers.Put(spare)
+	queue := make([]position, len(own.parts))
+	for i, p := range own.parts {
+		queue[i] = position{p: p, next: p.Mark.Next, epoch: p.Mark.Epoch, sequence: p.Mark.Sequence, known: p.known}
+	}
+	var round []load
+	for len(queue)+len(round) > 0 && ctx.Err() == nil {
+		results := make(chan [][]cluster.Produced, 1)
+		go func() { results <- s.produce(ctx, own.broker, round) }()
+		next, err := k.packRound(ctx, queue, bytes)
+		for i, results := range <-results {
+			if err := s.confirm(round[i], results); err != nil {
+				round[i].p.inDoubt, round[i].p.known = true, false
+				own.fail(round[i].p, err)
+			}
+		}
 		if err != nil {
-			own.fail(own.parts[len(loads)], err)
+			own.fail(queue[len(next)].p, err)
 			return
 		}
-		s.sendRound(ctx, own, loads)
-		s.limit.Wait(ctx, len(k.buf), func() {})
-		if own.parts = slices.DeleteFunc(own.parts, func(p *partition) bool { return p.inDoubt || !p.isUnsent() }); own.isOver() {
-			return
+		if len(round) > 0 {
+			sent()
+			if s.sendLimit.Wait(ctx, len(spare.buf), func() {}); own.isOver() {
+				return
+			}
 		}
+		queue = slices.DeleteFunc(queue, func(at position) bool { return at.p.inDoubt || at.last })
+		round, k, spare = slices.DeleteFunc(next, func(l load) bool { return l.p.inDoubt }), spare, k
 	}
 }
 
-// packRound returns the next batches of the first partitions. If that fails, the error is about the next partition.
-func (s *sender) packRound(ctx context.Context, k *packer, parts []*partition, bytes int) (loads []load, _ error) {
-	const mostInFlight, mostPartitions, leastShare = 256, 1000, 512 << 10
-	k.buf = k.buf[:0]
-	each := min(max(bytes/len(parts), leastShare), bytes)
-	for _, p := range parts {
-		if len(k.buf) >= bytes || len(loads) == mostPartitions {
-			break
-		}
-		most := 1 // a leader that doesn't know the producer could store the second batch without the first
-		if p.known {
-			most = mostInFlight
-		}
-		parcels, last, err := k.pack(ctx, p, most, each)
-		if err != nil {
-			return loads, err
-		}
-		loads = append(loads, load{p, parcels, last})
+// produce returns the results for each load of a round.
+func (s *sender) produce(ctx context.Context, leader cluster.Broker, round []load) [][]cluster.Produced {
+	if !slices.ContainsFunc(round, func(l load) bool { return len(l.parcels) > 0 }) {
+		return make([][]cluster.Produced, len(round))
 	}
-	return loads, nil
-}
-
-func (s *sender) sendRound(ctx context.Context, own share, loads []load) {
-	appends := make([]cluster.Append, len(loads))
-	for i, l := range loads {
+	appends := make([]cluster.Append, len(round))
+	for i, l := range round {
 		appends[i].Replica = &l.p.leader
 		for _, parcel := range l.parcels {
 			appends[i].Batches = append(appends[i].Batches, parcel.bytes)
 		}
 	}
-	results := make([][]cluster.Produced, len(loads))
-	if slices.ContainsFunc(loads, func(l load) bool { return len(l.parcels) > 0 }) {
-		results = s.Cluster.ProduceMany(ctx, own.broker, appends)
-	}
-	for i, l := range loads {
-		if err := s.confirm(l, results[i]); err != nil {
-			l.p.inDoubt, l.p.known = true, false
-			own.fail(l.p, err)
-		}
-	}
+	return s.Cluster.ProduceMany(ctx, leader, appends)
 }
 
 // confirm moves the mark past a load, if all of it was stored.
@@ -140,7 +134,7 @@ func (s *sender) confirm(l load, results []cluster.Produced) error {
 		for _, old := range parcel.old {
 			rows, offset = addRow(rows, row{old.From, offset, old.To - old.From}), offset+old.To-old.From
 		}
-		m.pass(&parcel.Header, result.Offset, parcel.old[len(parcel.old)-1].To)
+		m.pass(&parcel.Header, result.Offset, parcel.next())
 	}
 	if p.known = true; l.last {
 		m.Next = p.source.End

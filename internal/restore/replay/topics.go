@@ -63,6 +63,7 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 			if !p.topic.Begun {
 				p.Start, p.Mark.Offset = ends[p.index], ends[p.index]
 			}
+			p.check.at = p.Start
 		}
 		for _, t := range r.topics {
 			if id := t.parts[0].leader.TopicID; !t.Begun && id != [16]byte{} {

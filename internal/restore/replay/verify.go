@@ -6,38 +6,72 @@ import (
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
 )
 
 // check is what was read back of a partition.
 type check struct {
 	cursor
 	digest
-	// next and matched are the next offset in the backup, and the number of its records that were found.
-	next, matched int64
 }
 
-// verify reads the records back, and compares their number and the checksums of their batches with what was sent. A
-// broker that compresses them again changes the checksums. Then it compares each record with the backup.
+func checkOf(p *partition) *cursor { return &p.check.cursor }
+
+// readBehind reads batches back while later ones are sent, and while the leader still has them in memory. Call sent when
+// marks have moved. It ignores errors, because verify goes on where it has stopped, and meets them again.
+func (r *replay) readBehind(ctx context.Context, all share) (sent, stop func()) {
+	own, moved, ended := share{&pass{brokers: all.brokers}, all.broker, all.parts}, make(chan struct{}, 1), make(chan struct{})
+	go func() {
+		defer close(ended)
+		for range moved {
+			if own.isOver() {
+				return
+			}
+			r.journal.mu.Lock()
+			for _, p := range own.parts {
+				p.check.end = p.Mark.Offset
+			}
+			r.journal.mu.Unlock()
+			r.read(ctx, own, checkOf, func(p *partition, h *batch.Header, _ []byte) error { p.check.add(h); return nil })
+		}
+	}()
+	sent = func() {
+		select {
+		case moved <- struct{}{}:
+		default:
+		}
+	}
+	return sent, func() {
+		own.stop()
+		close(moved)
+		<-ended
+	}
+}
+
+// verify reads the rest of the batches back, and compares the numbers of their records and their checksums with what was sent.
+// A broker that compresses them again changes the checksums. Then it compares each record with the backup.
 func (r *replay) verify(ctx context.Context) error {
 	parts := slices.DeleteFunc(slices.Clone(r.parts), func(p *partition) bool { return p.topic.Verified })
-	checks, err := r.readBack(ctx, parts, func(*partition, *check, []byte) error { return nil })
-	if err != nil {
+	if err := r.readBack(ctx, parts, func(*partition, []byte) error { return nil }); err != nil {
 		return err
 	}
 	var changed []*partition
 	var mixed []string
 	for _, p := range parts {
-		switch c := checks[p]; {
+		switch c := &p.check; {
 		case c.Records != p.Mark.Records || c.Records != p.source.Records && !p.hasShrunk():
 			return fmt.Errorf("%s has %d restored records, but the backup has %d, and %d were sent: %s", p.TopicPartition, c.Records, p.source.Records, p.Mark.Records, beginAnew)
 		case c.Sum != p.Mark.Sum:
 			changed = append(changed, p)
 		}
-		if checks[p].foreign > 0 {
+		if p.check.mixed {
 			mixed = append(mixed, p.String())
 		}
 	}
 	if err := r.compare(ctx, changed); err != nil {
+		return err
+	}
+	if err := r.checkEnds(ctx, parts); err != nil {
 		return err
 	}
 	r.warnOf(mixed, "other producers wrote to %s during the restore: their records are between the restored ones, and the groups skip those before their offsets")
@@ -50,43 +84,53 @@ func (r *replay) verify(ctx context.Context) error {
 
 // compare compares each record of some partitions with the backup.
 func (r *replay) compare(ctx context.Context, parts []*partition) error {
-	checks, err := r.readBack(ctx, parts, func(p *partition, c *check, bytes []byte) error {
-		rows, next, err := p.match(ctx, bytes, c.next)
+	next, matched := make([]int64, len(r.parts)), make([]int64, len(r.parts))
+	for _, p := range parts {
+		p.check = check{cursor: cursor{at: p.Start}}
+	}
+	err := r.readBack(ctx, parts, func(p *partition, bytes []byte) error {
+		rows, after, err := p.match(ctx, bytes, next[p.index])
 		for _, row := range rows {
-			c.next, c.matched = next, c.matched+row.count
+			next[p.index], matched[p.index] = after, matched[p.index]+row.count
 		}
 		return err
 	})
 	for _, p := range parts {
-		if c := checks[p]; err == nil && c.matched != p.source.Records {
-			err = fmt.Errorf("%s lacks the backup's records from offset %d on: %s", p.TopicPartition, c.next, beginAnew)
+		if err == nil && matched[p.index] != p.source.Records {
+			err = fmt.Errorf("%s lacks the backup's records from offset %d on: %s", p.TopicPartition, next[p.index], beginAnew)
 		}
 	}
 	return err
 }
 
-// readBack reads the batches that were sent to some partitions, and calls visit with each.
-func (r *replay) readBack(ctx context.Context, parts []*partition, visit func(*partition, *check, []byte) error) (map[*partition]*check, error) {
-	checks := map[*partition]*check{}
+// readBack reads the batches that were sent to some partitions and aren't yet in their checks, and calls visit with each.
+func (r *replay) readBack(ctx context.Context, parts []*partition, visit func(*partition, []byte) error) error {
 	for _, p := range parts {
-		checks[p] = &check{cursor: cursor{at: p.Start, end: p.Mark.Offset}}
+		p.check.end = p.Mark.Offset
 	}
-	if len(parts) == 0 {
-		return checks, nil
-	}
-	progress, end := r.startProgress(StepVerify, func(p *partition) int64 {
-		if checks[p] == nil {
-			return p.source.Records
-		}
-		return 0
-	})
+	progress, end := r.startProgress(StepVerify, parts, func(p *partition) int64 { return p.check.Records })
 	defer end()
-	return checks, r.onLeaders(ctx, parts, func(p *partition) bool { return !checks[p].isDone() }, func(s share) {
-		r.read(ctx, s, func(p *partition) *cursor { return &checks[p].cursor }, func(p *partition, h *batch.Header, bytes []byte) error {
-			c := checks[p]
-			progress(p, c.Records, c.Records+int64(h.Count))
-			c.add(h)
-			return visit(p, c, bytes)
+	return r.onLeaders(ctx, parts, func(p *partition) bool { return !p.check.isDone() }, func(s share) {
+		r.read(ctx, s, checkOf, func(p *partition, h *batch.Header, bytes []byte) error {
+			progress(p, p.check.Records, p.check.Records+int64(h.Count))
+			p.check.add(h)
+			return visit(p, bytes)
 		})
+	})
+}
+
+// checkEnds checks that the logs still have the batches that were read back, which may be hours ago.
+func (r *replay) checkEnds(ctx context.Context, parts []*partition) error {
+	return r.onLeaders(ctx, parts, func(p *partition) bool { return p.Mark.Records > 0 }, func(s share) {
+		for p, start := range r.ends(ctx, s, cluster.Earliest) {
+			if start > p.Start {
+				s.fail(p, lostOffset(p.Start))
+			}
+		}
+		for p, end := range r.ends(ctx, s, cluster.Latest) {
+			if end < p.Mark.Offset { // a new leader's high watermark may be behind
+				s.fail(p, again{lostOffset(end)})
+			}
+		}
 	})
 }

@@ -37,7 +37,7 @@ into_topic() {
 }
 
 restore() {
-	command time -a -o "$results/peak" -f %M "$klogfs" restore --state-dir "$work/state" "$work/$name" "kafka://$addr" 2>"$work/klogfs.log" ||
+	command time -a -o "$results/peak" -f %M "$klogfs" restore --state-dir "$work/state" "$backup" "kafka://$addr" 2>"$work/klogfs.log" ||
 		die "$(cat "$work/klogfs.log")"
 }
 run_klogfs() { into_topic "$row.klogfs" restore; }
@@ -45,7 +45,7 @@ run_peer() { into_topic "$row.client" client t produce "$codec"; }
 
 # measure ROUND_TRIP NAME CODEC PARTITIONS prints a row.
 measure() {
-	row=$1.$2 name=$2 codec=$3 partitions=$4 addr=$direct
+	row=$1.$2 backup=$work/$2 codec=$3 partitions=$4 addr=$direct
 	[ "$1" = 0ms ] || addr=$far
 	for ((round = 1; round <= rounds; round++)); do both run_klogfs run_peer; done
 	awk -v row="| ${1%ms} ms | $2 |" -v k="$(median "$row.klogfs")" -v p="$(median "$row.client")" 'BEGIN { printf "%s %d ms | %d ms, %.1f × |\n", row, p, k, p / k }'
