@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -89,6 +90,9 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return restoreError(err)
 	}
 	defer client.Close()
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50) // most of the heap is buffers, which cost little to collect
+	}
 	journal, err := replay.OpenJournal(stateDir, client.ID(), restoreSelection(c, &opts), running.DryRun)
 	if err != nil {
 		return err

@@ -115,7 +115,7 @@ func (m *model) newBatch(base, producer int64) ([]byte, int64) {
 	}
 	b := testbatch.At(m.t, base, opts, func(b *batch.Builder) {
 		for offset := base; offset < base+count; offset++ {
-			values := [][]byte{nil, {}, fmt.Append(nil, m.Perm(m.IntN(200)))}
+			values := [][]byte{nil, {}, fmt.Append(nil, m.Perm(m.IntN(60)))}
 			headers := []batch.RecordHeader{{Key: []byte("h"), Value: values[m.IntN(2)]}}
 			b.Append(10*offset, fmt.Append(nil, offset), values[min(m.IntN(8), 2)], headers[:m.IntN(2)])
 		}
@@ -201,7 +201,7 @@ func TestIntoClusterSelects(t *testing.T) {
 func TestIntoClusterSurvives(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
-		m, s := newModel(t, seed, 300), newServer(t)
+		m, s := newModel(t, seed, []int{300, 300, 3000}[seed]), newServer(t) // the last one merges batches
 		var mu sync.Mutex
 		var kill context.CancelFunc
 		stored, faults := map[[2]int32]bool{}, 0

@@ -255,7 +255,7 @@ func TestIntoClusterBatches(t *testing.T) {
 		b := testbatch.At(t, int64(codec)*100, batch.BuilderOptions{Codec: codec + 1, Level: 1}, noise)
 		log, whole = append(log, b...), append(whole, b[batch.HeaderSize:])
 	}
-	backup := testbatch.Broker(t, map[int64][]byte{0: append(log, testbatch.Log(t, 400, 1400, "")...)})
+	backup := testbatch.Broker(t, map[int64][]byte{0: append(log, testbatch.Log(t, 400, 3000, "")...)})
 	s.restore(backup, attempt{})
 	got := s.batches("p-0")
 	if len(got) != 5 || !slices.EqualFunc(got[:4], whole, func(got, want []byte) bool { return bytes.Equal(got[batch.HeaderSize:], want) }) {

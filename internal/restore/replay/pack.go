@@ -15,9 +15,11 @@ import (
 const (
 	// largestBuilt limits the uncompressed size of the batches that are built.
 	largestBuilt = 900 << 10
-	// Each batch costs a request. So smaller batches than these are merged, if a log has more than fewBatches. A
-	// compressed one must be compressed again for that.
-	leastPlain, leastCompressed, fewBatches = 128 << 10, 4 << 10, 256
+	// Each batch costs the leader an append. So smaller batches than these are merged, although a compressed one must be
+	// compressed again for that.
+	leastPlain, leastCompressed = 128 << 10, 4 << 10
+	// That isn't worth it for so few batches in a backup, or in a partition.
+	fewInBackup, fewInPartition = 2000, 4
 )
 
 // parcel is a batch to send.
@@ -51,6 +53,8 @@ type position struct {
 // packer turns the batches of a backup into those of the restore's producer.
 type packer struct {
 	producer int64
+	// batches is the number of batches in the backup.
+	batches int64
 	// buf has the bytes of all parcels of a round.
 	buf     []byte
 	builder batch.Builder
@@ -99,7 +103,7 @@ func (k *packer) pack(ctx context.Context, at *position, bytes int) (load, error
 	}
 	at.known, at.last = true, true
 	err := p.source.Each(ctx, at.next, func(b *logcopy.Batch) (_ bool, err error) {
-		if p.sendsWhole(b) {
+		if k.sendsWhole(p, b) {
 			at.last, err = s.addWhole(b)
 		} else {
 			at.last, err = s.addRecords(b)
@@ -113,12 +117,13 @@ func (k *packer) pack(ctx context.Context, at *position, bytes int) (load, error
 }
 
 // sendsWhole reports whether a batch is sent as it is. A broker refuses one with gaps, or with LogAppendTime.
-func (p *partition) sendsWhole(b *logcopy.Batch) bool {
+func (k *packer) sendsWhole(p *partition, b *logcopy.Batch) bool {
 	least := leastCompressed
 	if b.Attributes.Codec() == batch.CodecNone {
 		least = leastPlain
 	}
-	return b.IsWhole() && b.TimestampType() == batch.CreateTime && b.Size() <= p.maxBatch && (b.Size() >= least || p.source.Batches <= fewBatches)
+	merged := b.Size() < least && k.batches > fewInBackup && p.source.Batches > fewInPartition
+	return b.IsWhole() && b.TimestampType() == batch.CreateTime && b.Size() <= p.maxBatch && !merged
 }
 
 // makeRoom finishes the batch that is being built, and reports whether another one may follow.

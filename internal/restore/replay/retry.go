@@ -19,7 +19,8 @@ func isTemporary(err error) bool {
 
 // retry calls a function until it succeeds or fails for good. It gives up after Timeout without progress.
 func (r *replay) retry(ctx context.Context, attempt func() error) error {
-	const firstPause, lastPause, silence = 10 * time.Millisecond, time.Second, 3 * time.Second
+	const lastPause, silence = time.Second, 3 * time.Second
+	firstPause := min(10*time.Millisecond+time.Duration(len(r.parts))*100*time.Microsecond, lastPause) // the work of an attempt grows with them
 	steps, since, pause, warned := int64(-1), time.Time{}, firstPause, false
 	for {
 		err := attempt()

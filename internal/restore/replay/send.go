@@ -34,7 +34,11 @@ func (r *replay) send(ctx context.Context) error {
 	progress, end := r.startProgress(StepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
 	defer end()
 	s := &sender{replay: r, progress: progress}
-	s.packers.New = func() any { return &packer{producer: *r.journal.Producer} }
+	var batches int64
+	for _, t := range r.topics {
+		batches += t.totals.Batches
+	}
+	s.packers.New = func() any { return &packer{producer: *r.journal.Producer, batches: batches} }
 	return r.onLeaders(ctx, r.parts, (*partition).isUnsent, func(all share) {
 		// Several connections let a broker work on one request while another one waits for replicas.
 		const connections, mostPerBroker = 9, 3
