@@ -208,7 +208,7 @@ func TestIntoClusterSurvives(t *testing.T) {
 		a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
 			mu.Lock()
 			defer mu.Unlock()
-			fault, arrived := faults < 30 && m.IntN(2) == 0, slices.Clone(appends)
+			fault, arrived := faults == 0 || faults < 30 && m.IntN(2) == 0, slices.Clone(appends)
 			for i, a := range arrived {
 				if fault {
 					arrived[i].Batches = a.Batches[:m.IntN(len(a.Batches)+1)]
@@ -229,7 +229,7 @@ func TestIntoClusterSurvives(t *testing.T) {
 			if !fault {
 				return results
 			}
-			if faults++; faults%3 == 0 {
+			if faults++; faults%3 == 1 {
 				kill()
 			}
 			return allFail(appends, cluster.ErrNoLeader)

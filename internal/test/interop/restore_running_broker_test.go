@@ -54,7 +54,9 @@ func TestRestoreIntoBroker(t *testing.T) {
 		{"DeletedTopic", (*brokerRestore).bringsBackDeletedTopic},
 		{"HostileDefaults", (*brokerRestore).withHostileDefaults}, // last, because they stay
 	} {
-		t.Run(test.name, func(t *testing.T) { test.run(&brokerRestore{newKafkaClient(t, s.Addr()), s, orders, m.dir, t.TempDir()}) })
+		t.Run(test.name, func(t *testing.T) {
+			test.run(&brokerRestore{newKafkaClient(t, s.Addr()), s, orders, m.dir, t.TempDir()})
+		})
 	}
 }
 
