@@ -59,10 +59,11 @@ brokers' directories as DIR, separated by commas. Each partition comes from the 
 it, even if that replica was behind. If a broker was killed, records that it deleted in its last
 minute may come back.
 
-With --on-corrupt skip, a running cluster gets no transaction that was open at the damage. A
-TARGET never uses lost offsets again, and aborts a transaction whose marker is lost with a
-segment. If only its commit marker is damaged, it ends as the producer's next one does. In a
-compacted topic, a lost segment can look like cleaned records.
+With --on-corrupt skip, a running cluster gets no transaction that was open at the damage, up
+to its producer's next marker. A TARGET never uses lost offsets again, and aborts a transaction
+whose marker is lost with a segment. If only its commit marker is damaged, it ends as the
+producer's next one does. In a compacted topic, a lost segment can look like cleaned
+records.
 
 If --into-existing is killed, run it again. It either finishes or lists files to remove, and exits
 with 1 in both cases. A later restore numbers its scripts: commit-offsets-2.sh.

@@ -19,6 +19,7 @@ import (
 // Reasons why __consumer_offsets isn't copied, besides cluster.ErrDenied.
 var (
 	errNotSelected = errors.New("it isn't selected")
+	errHasHistory  = errors.New("the archive would lose the history of the offsets")
 	errNotListed   = errors.New("the cluster doesn't list it")
 )
 
@@ -57,6 +58,8 @@ func (f *topicFollower) chooseGroupsSource(ctx context.Context, meta cluster.Met
 	case !listed:
 		s.obstacle = f.whyNotListed(ctx, meta)
 		exists = cluster.LacksACL(s.obstacle) || f.store.GroupsTopicID() != ""
+	case polledID(f.store) != "" && f.store.Keep() != layout.KeepCluster && !f.needsGroupsTopic():
+		s.obstacle = errHasHistory
 	case f.opts.Topics.Has(name):
 		s.obstacle = f.whyNotReadable(ctx, t, meta.Brokers)
 	}

@@ -291,6 +291,23 @@ func TestChangeOfSource(t *testing.T) {
 	}
 }
 
+func TestArchiveKeepsPolling(t *testing.T) {
+	simulatePolling(t, func(w *world) {
+		w.keep = new(layout.KeepForever)
+		for offset := range int64(2) {
+			w.commit("g", "a", offset+1)
+			w.must(w.once())
+			obstacles["hidden"](w, false)
+		}
+		w.checkPolled(true)
+		w.checkHistory(dir, "g", "1 2")
+
+		w.opts.Topics.Include = []string{"a", layout.GroupsTopic}
+		w.must(w.once())
+		w.checkPolled(false)
+	})
+}
+
 func TestCrashWhileCopyIsContinued(t *testing.T) {
 	crashAtEachStep(t, func(w *world, crash func()) {
 		w.copyWithOpenTransaction()

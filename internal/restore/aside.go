@@ -2,42 +2,68 @@ package restore
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
+	"strings"
+
+	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/layout"
 )
 
-// findSetAside returns the log directories to restore. If the only selected topic was deleted, that is the newest copy that the
-// mirror has set aside.
-func findSetAside(opts Options) []string {
+// findSetAside returns the log directories to restore. If the only selected topic was deleted, that is the copy that the mirror
+// has set aside. If the mirror has a new topic with that name, others names the copies.
+func findSetAside(opts Options) (dirs []string, others string, _ error) {
 	if len(opts.Backup) != 1 || len(opts.Topics.Include) != 1 {
-		return opts.Backup
+		return opts.Backup, "", nil
 	}
 	root, name := opts.Backup[0], opts.Topics.Include[0]
-	dir, at := newestAside(root, name)
-	switch {
-	case dir == "":
-		return opts.Backup
-	case exists(filepath.Join(root, layout.TopicPartition{Topic: name}.String())):
-		opts.Warn(fmt.Sprintf("an earlier topic %s was deleted at %s: to restore that one instead, give %s as the backup", name, at.Format(time.RFC3339), usertext.ShellPath(dir)))
-		return opts.Backup
+	copies, sizes := copiesOf(root, name)
+	described := make([]string, len(copies))
+	for i, dir := range copies {
+		described[i] = fmt.Sprintf("%s (%s)", usertext.ShellPath(dir), humanize.Bytes(sizes[i]))
 	}
-	opts.Warn(fmt.Sprintf("topic %s was deleted at %s: restoring the copy in %s", name, at.Format(time.RFC3339), usertext.ShellPath(dir)))
-	return []string{dir}
+	switch others = strings.Join(described, " or "); {
+	case len(copies) == 0:
+		return opts.Backup, "", nil
+	case exists(filepath.Join(root, layout.TopicPartition{Topic: name}.String())):
+		opts.Warn(fmt.Sprintf("an earlier topic %s was deleted: to restore that one instead, give %s as the backup", name, others))
+		return opts.Backup, others, nil
+	case len(copies) > 1:
+		return nil, "", fmt.Errorf("topic %s was deleted more than once: give %s as the backup", name, others)
+	}
+	opts.Warn(fmt.Sprintf("topic %s was deleted: restoring the copy in %s", name, others))
+	return copies, "", nil
 }
 
-// newestAside returns the newest directory in which a mirror has set a whole topic aside, or "".
-func newestAside(root, topic string) (newest string, when time.Time) {
-	entries, _ := os.ReadDir(root) // opening the backup reports the error
+// copiesOf returns the directories in which a mirror has set a whole topic aside, the oldest first, and the sizes of their logs.
+// Empty ones count only if there are no others: a client may have created the topic again.
+func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
+	var empty string
+	entries, _ := os.ReadDir(root) // opening the backup reports the errors of all these files
 	for _, e := range entries {
 		dir := filepath.Join(root, e.Name())
-		if at, ok := layout.ParseAsideName(e.Name()); ok && at.After(when) &&
-			exists(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) && exists(filepath.Join(dir, layout.ClusterFile)) {
-			newest, when = dir, at
+		if _, ok := layout.ParseAsideName(e.Name()); !ok ||
+			!exists(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) || !exists(filepath.Join(dir, layout.ClusterFile)) {
+			continue
+		}
+		var size uint64
+		logs, _ := fs.Glob(os.DirFS(dir), topic+"-*/*"+layout.SuffixLog)
+		for _, log := range logs {
+			if info, err := os.Stat(filepath.Join(dir, log)); err == nil {
+				size += uint64(info.Size())
+			}
+		}
+		if size == 0 {
+			empty = dir
+		} else {
+			dirs, sizes = append(dirs, dir), append(sizes, size)
 		}
 	}
-	return newest, when
+	if dirs == nil && empty != "" {
+		return []string{empty}, []uint64{0}
+	}
+	return dirs, sizes
 }

@@ -3,6 +3,7 @@ package restore_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 func TestDeletedTopic(t *testing.T) {
 	t.Parallel()
 	root := newSource(t, "other-0").closed()
-	for day, records := range map[int]int64{1: 1, 2: 2, 3: 3} {
+	for day, records := range map[int]int64{1: 2, 2: 0, 3: 3} {
 		s := newSource(t, "a-0")
 		s.count("a-0", records)
 		if day < 3 { // the last one is what an unclean election has left
@@ -27,15 +28,20 @@ func TestDeletedTopic(t *testing.T) {
 	}
 	opts := restore.Options{Topics: mirror.Selection{Include: []string{"a"}}}
 	r := run(t, root, opts)
-	if r.says("topic a was deleted at 2026-01-02T00:00:00Z: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
+	if r.says("topic a was deleted: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
 		t.Error("another copy was restored")
+	}
+
+	fixture.WriteFile(t, filepath.Join(root, "a-0.20260103T000000Z-stray", layout.ClusterFile), []byte("{}"))
+	if r := try(t, root, opts); r.err == nil || !regexp.MustCompile(`more than once: give .*0101T.* \(140 B\) or .*0103T.* \(210 B\) as`).MatchString(r.err.Error()) {
+		t.Errorf("got %v", r.err)
 	}
 
 	s := teststore.Open(t, root, logstore.Options{})
 	teststore.Produce(t, teststore.NewTopic(t, s, "a", nil), "new")
 	teststore.Close(t, s)
 	r = run(t, root, opts)
-	if r.says("an earlier topic a was deleted at 2026-01-02T00:00:00Z"); values(t, r.open(), "a-0") != "new" {
+	if r.says("an earlier topic a was deleted", "20260101T000000Z-stray"); values(t, r.open(), "a-0") != "new" {
 		t.Error("the deleted topic was restored")
 	}
 }

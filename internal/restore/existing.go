@@ -254,7 +254,10 @@ func (t *target) keepTopicIDs() error {
 
 // CreateScript returns a shell script that creates the selected topics of a backup in a cluster, for Options.Existing.
 func CreateScript(ctx context.Context, opts Options) (string, error) {
-	opts.Backup = findSetAside(opts)
+	var err error
+	if opts.Backup, _, err = findSetAside(opts); err != nil {
+		return "", err
+	}
 	b, err := describeBackup(ctx, opts, false)
 	if err != nil {
 		return "", err

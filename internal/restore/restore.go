@@ -128,7 +128,9 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 			err = &UnfinishedError{errors.Join(err, closing)}
 		}
 	}()
-	r.Backup = findSetAside(opts)
+	if r.Backup, _, err = findSetAside(opts); err != nil {
+		return nil, err
+	}
 	if r.backup, err = openBackup(ctx, r.Options); err != nil {
 		return nil, err
 	}

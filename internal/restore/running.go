@@ -27,8 +27,12 @@ type RunningReport struct {
 // IntoCluster restores a backup into a running cluster, or goes on with the restore in the journal. It can return both a report
 // and an error. The caller must finish the journal.
 func IntoCluster(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (_ *RunningReport, err error) {
+	var setAside string
 	if !journal.Resumes {
-		journal.Backup, journal.Since, journal.Until = findSetAside(opts), running.Since, opts.Until
+		journal.Since, journal.Until = running.Since, opts.Until
+		if journal.Backup, setAside, err = findSetAside(opts); err != nil {
+			return nil, err
+		}
 	}
 	opts.Backup, opts.Until, opts.running = journal.Backup, journal.Until, true
 	r := &restore{Options: opts}
@@ -42,7 +46,7 @@ func IntoCluster(ctx context.Context, opts Options, running RunningOptions, jour
 			return nil, err
 		}
 	}
-	report, err := replay.Run(ctx, running.Options, r.toReplay(), journal)
+	report, err := replay.Run(ctx, running.Options, r.toReplay(setAside), journal)
 	if report == nil {
 		return nil, err
 	}
@@ -93,15 +97,15 @@ func (r *restore) selectRecords(ctx context.Context, journal *replay.Journal) er
 	return nil
 }
 
-// toReplay returns the selected records, and the groups that read them.
-func (r *restore) toReplay() replay.Backup {
+// toReplay returns the selected records, and the groups that read them. setAside is as in replay.Topic.
+func (r *restore) toReplay(setAside string) replay.Backup {
 	b := replay.Backup{Warn: r.Warn, Progress: r.Progress}
 	for _, p := range r.parts {
 		if p.selection == nil {
 			continue
 		}
 		if t := p.topic; p.Partition == 0 {
-			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config})
+			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: setAside})
 		}
 		t := &b.Topics[len(b.Topics)-1]
 		if t.Logs = append(t.Logs, p.selection); p.source != nil {

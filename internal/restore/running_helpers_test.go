@@ -23,6 +23,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
+	"klogfs/logstore/config"
 )
 
 // server is a running cluster: klogfs serve, with a real client. Tests with Kafka's brokers are in internal/test/interop.
@@ -33,8 +34,10 @@ type server struct {
 	stateDir string
 }
 
-func newServer(t *testing.T) *server {
-	s := &server{t: t, store: teststore.Open(t, t.TempDir(), logstore.Options{}), stateDir: t.TempDir()}
+func newServer(t *testing.T) *server { return newServerWith(t, nil) }
+
+func newServerWith(t *testing.T, properties config.Server) *server {
+	s := &server{t: t, store: teststore.Open(t, t.TempDir(), logstore.Options{Config: properties}), stateDir: t.TempDir()}
 	log := slog.New(slog.DiscardHandler)
 	stored, err := open.StoredOf(s.store, log)
 	s.must(err)

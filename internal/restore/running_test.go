@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,9 +17,9 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
 
@@ -55,6 +54,12 @@ func (s *server) offset(group string) int64 {
 		return c.Offset
 	}
 	return -1
+}
+
+func (s *server) setOffset(group string, offset int64) {
+	s.t.Helper()
+	id := layout.ParseUUID(teststore.Partition(s.t, s.store, "a-0").Files().TopicID())
+	s.must(s.CommitOffsets(s.t.Context(), group, []cluster.GroupOffset{{Partition: cluster.Partition{TopicID: id}, Topic: "a", Offset: offset}}))
 }
 
 // interrupt begins a restore, and ends it after the first batch was stored.
@@ -112,7 +117,7 @@ func TestIntoClusterRefusedSettings(t *testing.T) {
 	a.running.Since = new(int64(100))
 	s.restore(backup, a).says("a: leaving out segment.ms=7000, which the cluster refuses: not allowed", "doesn't let retention be turned off for a",
 		"lowering min.insync.replicas to the replication factor, 1")
-	s.hasConfig("a", "[min.insync.replicas:1 retention.bytes:-1 retention.ms:60000]")
+	s.hasConfig("a", "[cleanup.policy:delete min.insync.replicas:1 retention.bytes:-1 retention.ms:60000]")
 }
 
 func TestIntoClusterIntoEmptyTopic(t *testing.T) {
@@ -128,6 +133,16 @@ func TestIntoClusterIntoEmptyTopic(t *testing.T) {
 	s.hasConfig("a", "[compression.type:gzip delete.retention.ms:5 message.timestamp.type:LogAppendTime retention.bytes:-1 retention.ms:-1 segment.ms:9000]")
 }
 
+func TestIntoClusterThatCompactsByDefault(t *testing.T) {
+	t.Parallel()
+	s, backup := newServerWith(t, config.Server{"log.cleanup.policy": "compact"}), counted(t, 3, nil).closed()
+	teststore.NewTopic(t, s.store, "empty", nil)
+	for _, name := range []string{"new", "empty"} {
+		s.restore(backup, attempt{Options: restore.Options{Rename: map[string]string{"a": name}}})
+		s.hasConfig(name, "[cleanup.policy:delete retention.bytes:-1 retention.ms:-1]")
+	}
+}
+
 func TestIntoClusterAppends(t *testing.T) {
 	t.Parallel()
 	s, source := newServer(t), counted(t, 3, map[string]string{"cleanup.policy": "compact"})
@@ -135,10 +150,14 @@ func TestIntoClusterAppends(t *testing.T) {
 	source.commit(1, noProducer, "done", "a-0", 1)
 	backup, p := source.closed(), teststore.NewTopic(t, s.store, "a", nil)
 	teststore.Produce(t, p, "x", "y")
-	for group, offset := range map[string]int64{"behind": 1, "done": 2} {
-		s.must(s.CommitOffsets(t.Context(), group, []cluster.GroupOffset{{Partition: cluster.Partition{TopicID: layout.ParseUUID(p.Files().TopicID())}, Topic: "a", Offset: offset}}))
-	}
+	s.setOffset("behind", 1)
+	s.setOffset("done", 2)
 	s.refuses(backup, attempt{}, "the cluster already has records in a")
+
+	dry := attempt{running: restore.RunningOptions{Options: replay.Options{Append: true, DryRun: true}}}
+	if left := s.restore(backup, dry).Left; len(left) != 1 || left["behind"] == nil {
+		t.Errorf("the plan leaves %v alone", left)
+	}
 
 	other := sync.OnceFunc(func() { teststore.Produce(t, p, "z") })
 	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
@@ -173,52 +192,6 @@ func TestIntoClusterGroupFails(t *testing.T) {
 	if got := []int64{s.offset("g"), s.offset("denied"), s.offset("active")}; !slices.Equal(got, []int64{2, 1, -1}) {
 		t.Errorf("the groups have the offsets %v", got)
 	}
-}
-
-func TestIntoClusterAfterChanges(t *testing.T) {
-	t.Parallel()
-	t.Run("the backup has grown and shrunk", func(t *testing.T) {
-		s, source := newServer(t), counted(t, 7, nil)
-		source.value("a-0", 8, 1, "open")
-		source.value("a-0", 9, noProducer, "9")
-		s.interrupt(source.dir)
-		source.marker("a-0", 10, 1, batch.ControlCommit)
-		source.value("a-0", 11, noProducer, "11")
-		_, err := source.part("a-0").DeleteRecords(3)
-		s.must(err)
-		o := s.restore(source.closed(), attempt{})
-		if o.says("has removed records from the backup since the restore began"); o.Backup.Aborts != 1 {
-			t.Errorf("%d open transactions are reported", o.Backup.Aborts)
-		}
-		s.has("a-0", "1 4 5 6 7 9")
-	})
-	t.Run("the topic was deleted", func(t *testing.T) {
-		s, backup := newServer(t), counted(t, 3, nil).closed()
-		s.interrupt(backup)
-		s.must(s.DeleteTopic(t.Context(), s.Seeds()[0], "a", [16]byte{}))
-		fileHas(t, s.restore(backup, attempt{}).OffsetsFile, "records\na,a,0,0,0,3\n")
-		s.has("a-0", "1 2 3")
-	})
-	t.Run("restored records were deleted", func(t *testing.T) {
-		s, backup := newServer(t), counted(t, 3, nil).closed()
-		s.interrupt(backup)
-		_, err := teststore.Partition(t, s.store, "a-0").DeleteRecords(1)
-		s.must(err)
-		s.refuses(backup, attempt{}, "a-0: the cluster has deleted or lost offset 0: delete the topic")
-	})
-	t.Run("another backup or command", func(t *testing.T) {
-		s, backup := newServer(t), counted(t, 3, nil).closed()
-		o := s.interrupt(backup)
-		s.refuses(backup, attempt{command: "other", running: restore.RunningOptions{Options: replay.Options{Append: true}}}, "an unfinished restore of")
-		s.must(os.RemoveAll(backup))
-		s.must(os.Rename(counted(t, 3, nil).closed(), backup))
-		s.refuses(backup, attempt{}, "the backup no longer has the topic a that this restore has begun with")
-		fixture.WriteFile(t, filepath.Join(o.journal, "journal.json"), []byte("{"))
-		if _, err := replay.OpenJournal(s.stateDir, s.ID(), "", true); err == nil || !strings.Contains(err.Error(), "to begin anew") {
-			t.Errorf("got %v", err)
-		}
-		s.has("a-0", "1")
-	})
 }
 
 // TestIntoClusterVerifies has a cluster that confirms what it hasn't stored.
@@ -297,7 +270,8 @@ func TestIntoClusterDamage(t *testing.T) {
 	marker := testbatch.Marker(t, 3, 1, batch.ControlAbort)
 	marker[len(marker)-1]++
 	marker[len(marker)-3]++
-	log := slices.Concat(testbatch.Values(t, 0, 1, "a"), testbatch.Txn(t, 1, 1, 2), marker, testbatch.Marker(t, 4, 1, batch.ControlCommit), testbatch.Log(t, 5, 500, ""))
+	log := slices.Concat(testbatch.Values(t, 0, 1, "a"), testbatch.Txn(t, 1, 1, 2), marker, testbatch.Txn(t, 4, 1, 1),
+		testbatch.Marker(t, 5, 1, batch.ControlCommit), testbatch.Log(t, 6, 500, ""))
 	s, backup := newServer(t), testbatch.Broker(t, map[int64][]byte{0: log, 500: testbatch.Log(t, 500, 501, "")})
 	if s.refuses(backup, attempt{}, restore.ErrDamaged.Error()).says("damage: "); len(s.store.Partitions()) > 0 {
 		t.Error("the topic was created")
@@ -305,5 +279,5 @@ func TestIntoClusterDamage(t *testing.T) {
 	if o := s.restore(backup, attempt{Options: restore.Options{SkipDamage: true}}); o.Backup.Damage == 0 {
 		t.Error("no damage was reported")
 	}
-	s.has("p-0", "a "+strings.Join(strings.Fields(testbatch.Lines(5, 501, "")), " "))
+	s.has("p-0", "a "+strings.Join(strings.Fields(testbatch.Lines(6, 501, "")), " "))
 }

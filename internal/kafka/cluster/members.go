@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -32,6 +33,25 @@ func (c *Client) Members(ctx context.Context, group string) (map[layout.TopicPar
 		}
 	}
 	return members, nil
+}
+
+// HasMembers reports whether a group of any protocol has members, even if they have no partitions.
+func (c *Client) HasMembers(ctx context.Context, group string) (bool, error) {
+	g, err := c.describeClassic(ctx, group)
+	if !errors.Is(err, ErrUnknownGroup) {
+		return err == nil && len(g.Members) > 0, err
+	}
+	coordinator, err := c.coordinator(ctx, group)
+	if err != nil {
+		return false, err
+	}
+	req := kmsg.NewPtrListGroupsRequest()
+	req.StatesFilter = []string{"Assigning", "Reconciling", "Stable", "NotReady"}
+	resp, err := ask[*kmsg.ListGroupsResponse](ctx, c, coordinator, req)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == group }), codeError(resp.ErrorCode)
 }
 
 // newMembers is like Members, for a group with the protocol of KIP-848.

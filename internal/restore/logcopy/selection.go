@@ -71,6 +71,8 @@ type Survey struct {
 type transaction struct {
 	first int64
 	Totals
+	// damaged is set if it may have lost records, or its abort marker.
+	damaged bool
 }
 
 // Select verifies the checksums of the log, and finds its committed records. It goes by the markers, and trusts no
@@ -113,9 +115,11 @@ func (c *Selection) scan(ctx context.Context, d *batch.Decoding, progress func(i
 		marker, totals, err := c.inspect(w, d)
 		damaged := c.log.rewrite && batch.IsCorruption(err)
 		if damaged || c.log.rewrite && w.Pos == 0 && next < w.Segment.Base && !c.log.source.EverCleaned() {
-			for producer := range open { // what is lost may have been its abort marker
-				c.Ended[Aborted]++
-				c.end(open, producer, false, next)
+			for _, t := range open {
+				if !t.damaged {
+					c.Ended[Aborted]++
+				}
+				t.damaged = true
 			}
 		}
 		switch h := &w.Header; {
@@ -141,7 +145,7 @@ func (c *Selection) scan(ctx context.Context, d *batch.Decoding, progress func(i
 
 // end ends the transaction of a producer before an offset, if it has one.
 func (c *Selection) end(open map[int64]*transaction, producer int64, commit bool, before int64) {
-	if t := open[producer]; t != nil && commit {
+	if t := open[producer]; t != nil && commit && !t.damaged {
 		c.Add(t.Totals)
 	} else if t != nil {
 		c.dropped[producer] = append(c.dropped[producer], layout.OffsetRange{From: t.first, To: before})

@@ -27,7 +27,7 @@ func (s *sender) catchUp(ctx context.Context, all share) {
 		case end.Err != nil:
 			all.fail(p, end.Err)
 		case end.Offset >= 0 && end.Offset < p.Mark.Offset:
-			all.fail(p, lostOffset(end.Offset))
+			all.fail(p, p.lostOffset(end.Offset))
 		default:
 			cursors[p], doubtful.parts = &cursor{at: p.Mark.Offset, end: end.Offset}, append(doubtful.parts, p)
 		}

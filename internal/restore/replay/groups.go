@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -28,31 +27,35 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var skipping sync.Map
+	var skipping []string
 	err = r.eachGroup(ctx, func(ctx context.Context, group string) error {
 		r.journal.mu.Lock()
-		done := r.journal.Committed[group]
+		commits := slices.DeleteFunc(slices.Clone(groups[group]), func(t *translation) bool { return t.p.topic.Committed[group] }) // it may have read on since
 		r.journal.mu.Unlock()
-		if done { // it may have read on since
+		if len(commits) == 0 {
 			return nil
 		}
-		skips, err := r.commit(ctx, group, groups[group])
+		skips, err := r.checkUnread(ctx, group, commits)
+		if err == nil {
+			err = r.commit(ctx, group, commits)
+		}
 		if err != nil {
 			return err
 		}
-		if skips {
-			skipping.Store(group, true)
-		}
 		r.journal.mu.Lock()
 		defer r.journal.mu.Unlock()
-		r.journal.Committed[group] = true
+		for _, t := range commits {
+			t.p.topic.Committed[group] = true
+		}
+		if skips {
+			skipping = append(skipping, usertext.ShellWord(group))
+		}
 		return nil
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	r.warnOf(slices.DeleteFunc(slices.Clone(r.report.Groups), func(group string) bool { _, ok := skipping.Load(group); return !ok }),
-		"these groups go on in the restored records, after the records that the topics had before: %s")
+	r.warnOf(skipping, "these groups go on in the restored records, after the records that the topics had before: %s")
 	var writing error
 	r.report.OffsetsFile = filepath.Join(r.journal.Dir, offsetsFile)
 	r.report.GroupsFile, writing = r.writeScript("commit-offsets.sh",
@@ -60,37 +63,46 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	return cmp.Or(err, writing)
 }
 
-// commit commits the offsets of a group. It reports whether the group has had none in a topic that had records.
-func (r *replay) commit(ctx context.Context, group string, commits []*translation) (skips bool, err error) {
-	slices.SortFunc(commits, func(a, b *translation) int { return cmp.Compare(a.p.index, b.p.index) })
-	var current map[string]map[layout.TopicPartition]cluster.Commit
-	if slices.ContainsFunc(commits, func(t *translation) bool { return t.p.topic.Append }) {
-		if current, err = r.Cluster.Commits(ctx, group); err != nil {
-			return false, err
-		}
+// checkUnread returns errUnread if a group is in the midst of the records that a topic had before. It reports whether the group
+// has no offset for such records.
+func (r *replay) checkUnread(ctx context.Context, group string, commits []*translation) (skips bool, _ error) {
+	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return !t.p.topic.Append || t.p.Start == 0 })
+	if len(commits) == 0 {
+		return false, nil
 	}
-	offsets := make([]cluster.GroupOffset, len(commits))
-	for i, t := range commits {
-		if c, ok := current[group][t.TopicPartition]; ok && t.p.topic.Append && c.Offset < t.p.Start {
+	current, err := r.Cluster.Commits(ctx, group)
+	for _, t := range commits {
+		c, ok := current[group][t.TopicPartition]
+		if skips = skips || !ok; ok && c.Offset < t.p.Start {
 			return false, errUnread
-		} else if !ok && t.p.topic.Append && t.p.Start > 0 {
-			skips = true
 		}
-		offsets[i] = cluster.GroupOffset{
-			Partition: cluster.Partition{TopicID: layout.ParseUUID(t.p.topic.ID), Number: t.Partition}, Topic: t.Topic, Offset: t.new, Metadata: t.Metadata,
-		}
-	}
-	if err = r.Cluster.CommitOffsets(ctx, group, offsets); errors.Is(err, cluster.ErrActiveGroup) {
-		return false, errMembers
 	}
 	return skips, err
 }
 
-// planGroups finds the groups that have members now.
+func (r *replay) commit(ctx context.Context, group string, commits []*translation) error {
+	offsets := make([]cluster.GroupOffset, len(commits))
+	for i, t := range commits {
+		offsets[i] = cluster.GroupOffset{
+			Partition: cluster.Partition{TopicID: layout.ParseUUID(t.p.topic.ID), Number: t.Partition}, Topic: t.Topic, Offset: t.new, Metadata: t.Metadata,
+		}
+	}
+	err := r.Cluster.CommitOffsets(ctx, group, offsets)
+	if errors.Is(err, cluster.ErrActiveGroup) {
+		return errMembers
+	}
+	return err
+}
+
+// planGroups finds the groups that would be left alone now.
 func (r *replay) planGroups(ctx context.Context) error {
+	groups := r.translations()
 	return r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		members, err := r.Cluster.Members(ctx, group)
-		if len(members) > 0 {
+		if _, err := r.checkUnread(ctx, group, groups[group]); err != nil {
+			return err
+		}
+		active, err := r.Cluster.HasMembers(ctx, group)
+		if active {
 			return errMembers
 		}
 		return err

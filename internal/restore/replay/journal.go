@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -35,6 +35,9 @@ const (
 
 const journalVersion = 1
 
+// giveUp is the advice for a journal that is damaged.
+const giveUp = "to give that restore up, remove its directory; its topics keep their records and settings"
+
 // Journal remembers how far a restore has got, so that the same command can go on. Each restore has a directory, in which
 // its results stay.
 type Journal struct {
@@ -55,7 +58,7 @@ type Journal struct {
 func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
 	key := fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
 	j := &Journal{
-		state: state{Version: journalVersion, ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}, Committed: map[string]bool{}},
+		state: state{ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}},
 		Dir:   filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
 	}
 	if !readOnly {
@@ -92,7 +95,7 @@ func unfinished(stateDir, suffix string) (map[string]*state, error) {
 		dir := filepath.Join(stateDir, e.Name())
 		s, err := readState(dir)
 		if layout.IgnoreMissing(err) != nil {
-			return nil, fmt.Errorf("read the journal in %s: %w: to begin anew, delete the topics of that restore, and remove the directory", usertext.ShellPath(dir), err)
+			return nil, fmt.Errorf("read the journal in %s: %w: "+giveUp, usertext.ShellPath(dir), err)
 		} else if err == nil {
 			all[dir] = s
 		}
@@ -101,18 +104,6 @@ func unfinished(stateDir, suffix string) (map[string]*state, error) {
 }
 
 var dirName = lazy.Regexp(`^\d{8}T[\d.]+Z-[0-9a-f]+$`)
-
-func readState(dir string) (*state, error) {
-	var s state
-	file, err := os.ReadFile(filepath.Join(dir, journalFile))
-	if err == nil {
-		err = json.Unmarshal(file, &s)
-	}
-	if err == nil && s.Version != journalVersion {
-		err = fmt.Errorf("it has version %d, which this release of klogfs doesn't know", s.Version)
-	}
-	return &s, err
-}
 
 // HasBegun reports whether this run or an earlier one may have changed the cluster.
 func (j *Journal) HasBegun() bool { return j.Resumes || j.rows != nil }
@@ -135,12 +126,12 @@ func (j *Journal) begin() (err error) {
 	if j.rows, err = os.OpenFile(filepath.Join(j.Dir, rowsFile), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o666); err != nil {
 		return err
 	}
-	info, err := j.rows.Stat()
-	if err == nil && info.Size() < j.RowBytes {
-		err = fmt.Errorf("%s is too short: to begin anew, delete the topics, and remove its directory", j.rows.Name())
-	}
-	if err != nil {
+	sum := crc32.NewIEEE()
+	if _, err := io.Copy(sum, io.NewSectionReader(j.rows, 0, j.RowBytes)); err != nil {
 		return err
+	}
+	if sum.Sum32() != j.RowSum {
+		return fmt.Errorf("%s is damaged: %s", j.rows.Name(), giveUp)
 	}
 	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
 }
@@ -158,9 +149,11 @@ func (j *Journal) advance(p *partition, m mark, rows []row) error {
 	const mostBuffered = 1 << 20
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	start := len(j.buffered)
 	for _, row := range rows {
 		j.buffered = row.append(j.buffered, p.index)
 	}
+	j.RowSum = crc32.Update(j.RowSum, crc32.IEEETable, j.buffered[start:])
 	if p.Mark, j.RowBytes = m, j.RowBytes+int64(len(rows))*rowSize; len(j.buffered) < mostBuffered {
 		return nil
 	}
@@ -179,7 +172,7 @@ func (j *Journal) save() error {
 	j.saving.Lock()
 	defer j.saving.Unlock()
 	j.mu.Lock()
-	file, err := json.Marshal(&j.state)
+	file, err := j.encode()
 	err = cmp.Or(err, j.flush())
 	j.mu.Unlock()
 	if err = cmp.Or(err, j.rows.Sync()); err != nil {

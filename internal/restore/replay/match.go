@@ -34,7 +34,7 @@ func (p *partition) match(ctx context.Context, bytes []byte, next int64) (rows [
 		return has && same, err
 	})
 	if err == nil && (has && !p.hasShrunk() || d.Records.Err() != nil) {
-		err = fmt.Errorf("offset %d in the cluster differs from the next record of the backup, from offset %d on: %s", got.Offset, next, beginAnew)
+		err = fmt.Errorf("offset %d in the cluster differs from the next record of the backup, from offset %d on: %s", got.Offset, next, p.beginAnew())
 	}
 	return rows, next, err
 }

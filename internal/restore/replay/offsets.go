@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,8 +58,6 @@ func (r *replay) eachRow(visit func(*partition, row)) error {
 		}
 		i, next := field(0), row{field(1), field(2), field(3)}
 		switch {
-		case i < 0 || i >= int64(len(last)):
-			return fmt.Errorf("%s is damaged at position %d", r.journal.rows.Name(), pos)
 		case pos < r.parts[i].topic.FirstRow, last[i].count > 0 && last[i].extend(next):
 			continue
 		case last[i].count > 0:
@@ -82,17 +81,29 @@ type translation struct {
 	new int64
 }
 
-// translate writes offsetsFile, and returns the new offsets of each group.
-func (r *replay) translate() (_ map[string][]*translation, err error) {
-	parts := map[layout.TopicPartition]*partition{}
+// translations returns the commits of each group, in the order of their partitions, without their new offsets.
+func (r *replay) translations() map[string][]*translation {
+	parts, groups := map[layout.TopicPartition]*partition{}, map[string][]*translation{}
 	for _, p := range r.parts {
 		parts[p.TopicPartition] = p
 	}
+	for _, c := range r.Commits {
+		groups[c.Group] = append(groups[c.Group], &translation{Commit: c, p: parts[c.TopicPartition]})
+	}
+	for _, commits := range groups {
+		slices.SortFunc(commits, func(a, b *translation) int { return cmp.Compare(a.p.index, b.p.index) })
+	}
+	return groups
+}
+
+// translate writes offsetsFile, and returns the translations with their new offsets.
+func (r *replay) translate() (map[string][]*translation, error) {
 	// ahead has the commits of each partition that are after the rows so far, in order, and ends the new offset after these rows.
-	groups, ahead, ends := map[string][]*translation{}, make([][]*translation, len(r.parts)), make([]int64, len(r.parts))
-	for _, c := range slices.SortedFunc(slices.Values(r.Commits), func(a, b Commit) int { return cmp.Compare(a.Offset, b.Offset) }) {
-		t := &translation{Commit: c, p: parts[c.TopicPartition]}
-		groups[c.Group], ahead[t.p.index], ends[t.p.index] = append(groups[c.Group], t), append(ahead[t.p.index], t), t.p.Start
+	groups, ahead, ends := r.translations(), make([][]*translation, len(r.parts)), make([]int64, len(r.parts))
+	all := slices.Concat(slices.Collect(maps.Values(groups))...)
+	slices.SortFunc(all, func(a, b *translation) int { return cmp.Compare(a.Offset, b.Offset) })
+	for _, t := range all {
+		ahead[t.p.index], ends[t.p.index] = append(ahead[t.p.index], t), t.p.Start
 	}
 	file, err := os.Create(filepath.Join(r.journal.Dir, offsetsFile))
 	if err != nil {

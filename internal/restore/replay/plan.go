@@ -43,11 +43,13 @@ func (r *replay) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.forgetOutdated(ctx, m); err != nil {
+		return err
+	}
 	unplanned, err := r.addTopics(m)
 	if err != nil || len(unplanned) == 0 {
 		return err
 	}
-	clear(r.journal.Committed)
 	if err := r.checkOtherRestores(m, unplanned); err != nil {
 		return err
 	}
@@ -63,16 +65,40 @@ func (r *replay) plan(ctx context.Context) error {
 	return r.planSettings(ctx, unplanned)
 }
 
-// addTopics sets topics and parts. It returns the topics that are new, or that were deleted since an earlier run.
+// forgetOutdated removes the plans of earlier runs for topics that aren't as these have left them.
+func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
+	var unsure []string
+	for name, t := range r.journal.Topics {
+		if current, exists := m.Topics[name]; !exists || t.Begun && t.ID != current.ID {
+			delete(r.journal.Topics, name)
+		} else if !t.Begun {
+			unsure = append(unsure, name)
+		}
+	}
+	configs, err := r.readConfigs(ctx, unsure)
+	for name, c := range configs {
+		if err == nil && !r.journal.Topics[name].isIn(c) {
+			delete(r.journal.Topics, name)
+		}
+	}
+	return err
+}
+
+// isIn reports whether a topic's configuration has got First. Nobody else sets anyTime.
+func (p *Plan) isIn(c cluster.TopicConfig) bool {
+	return c.Err != nil || c.Own[beforeKey] == anyTime || c.Own[differenceKey] == anyTime || maps.Equal(config(c.Own).with(p.First), config(c.Own))
+}
+
+// addTopics sets topics and parts. It returns the topics without a plan.
 func (r *replay) addTopics(m cluster.Metadata) (unplanned []*topic, _ error) {
 	var shrunk []string
 	for _, source := range r.Topics {
 		t := &topic{topicState: r.journal.Topics[source.Name], source: source}
-		current, exists := m.Topics[source.Name]
+		_, exists := m.Topics[source.Name]
 		if t.topicState != nil && t.OldID != source.OldID {
 			return nil, r.journal.Outdated(source.OldName)
 		}
-		if t.topicState == nil || !exists || t.Begun && t.ID != current.ID {
+		if t.topicState == nil {
 			t.topicState, unplanned = newTopicState(source, r.journal.RowBytes), append(unplanned, t)
 			t.Create, r.journal.Topics[source.Name] = !exists, t.topicState
 		}
@@ -94,7 +120,7 @@ func (r *replay) addTopics(m cluster.Metadata) (unplanned []*topic, _ error) {
 }
 
 func newTopicState(source Topic, firstRow int64) *topicState {
-	t := &topicState{Name: source.Name, OldName: source.OldName, OldID: source.OldID, FirstRow: firstRow}
+	t := &topicState{Name: source.Name, OldName: source.OldName, OldID: source.OldID, FirstRow: firstRow, Committed: map[string]bool{}}
 	for _, log := range source.Logs {
 		t.Partitions = append(t.Partitions, &partitionState{Extent: log.Extent, Records: log.Records, Mark: mark{Next: log.Start}})
 	}
@@ -103,7 +129,7 @@ func newTopicState(source Topic, firstRow int64) *topicState {
 
 // Outdated returns the error for a topic that has changed in the backup since the first run.
 func (j *Journal) Outdated(topic string) error {
-	return fmt.Errorf("the backup no longer has the topic %s that this restore has begun with: to begin anew, delete the restored topics, and remove %s",
+	return fmt.Errorf("the backup no longer has the topic %s that this restore has begun with: to give that restore up, remove %s",
 		topic, usertext.ShellPath(j.Dir))
 }
 
@@ -162,6 +188,9 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 		defer mu.Unlock()
 		for p, start := range starts {
 			p.topic.Append = p.topic.Append || ends[p] > start
+			if int(p.Partition) < len(p.topic.parts) {
+				p.topic.parts[p.Partition].Start = ends[p] // for a dry run
+			}
 		}
 	})
 	if err != nil {
@@ -170,6 +199,8 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	var used, wider []string
 	for _, t := range topics {
 		switch partitions := len(m.Topics[t.Name].Leaders); {
+		case t.Append && t.source.SetAside != "" && t.OldID == m.Topics[t.Name].ID:
+			return fmt.Errorf("topic %s was created again, and the mirror has that one: to restore the deleted one, give %s as the backup, with --append or --rename", t.Name, t.source.SetAside)
 		case t.Append && !r.Append:
 			used = append(used, t.Name)
 		case t.Append && partitions < len(t.parts):

@@ -11,11 +11,16 @@ import (
 	"klogfs/internal/kafka/cluster"
 )
 
-// beginAnew is the advice if the cluster doesn't have what was sent.
-const beginAnew = "delete the topic, and run the command again"
+// beginAnew returns the advice if the cluster doesn't have what was sent.
+func (p *partition) beginAnew() string {
+	if p.topic.Append {
+		return fmt.Sprintf("the restore has written from offset %d on; the topic has other records, too, so restore into a new one with --rename", p.Start)
+	}
+	return "delete the topic, and run the command again"
+}
 
-func lostOffset(offset int64) error {
-	return fmt.Errorf("the cluster has deleted or lost offset %d: %s", offset, beginAnew)
+func (p *partition) lostOffset(offset int64) error {
+	return fmt.Errorf("the cluster has deleted or lost offset %d: %s", offset, p.beginAnew())
 }
 
 // cursor reads a log of the cluster at least up to end, or for −1 up to the high watermark.
@@ -84,7 +89,7 @@ func (p *partition) position(offset int64) cluster.Position {
 func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit visitor) error {
 	switch {
 	case errors.Is(a.Err, cluster.ErrOutOfRange):
-		return lostOffset(c.at)
+		return p.lostOffset(c.at)
 	case a.Err != nil:
 		return a.Err
 	case c.end < 0:
@@ -97,7 +102,7 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 		case h.ProducerID != *r.journal.Producer:
 			c.foreign = true
 		case !batch.VerifyCRC(bytes, h):
-			return fmt.Errorf("the cluster's batch at offset %d is damaged: %s", h.BaseOffset, beginAnew)
+			return fmt.Errorf("the cluster's batch at offset %d is damaged: %s", h.BaseOffset, p.beginAnew())
 		default:
 			if err := visit(p, h, bytes); err != nil {
 				return err

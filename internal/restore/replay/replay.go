@@ -40,7 +40,7 @@ type Cluster interface {
 	NewProducer(context.Context, cluster.Replica) (id int64, epoch int16, _ error)
 	ProduceMany(ctx context.Context, leader cluster.Broker, appends []cluster.Append) [][]cluster.Produced
 	NewSession(cluster.Broker) cluster.Session
-	Members(ctx context.Context, group string) (map[layout.TopicPartition]cluster.Member, error)
+	HasMembers(ctx context.Context, group string) (bool, error)
 	Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]cluster.Commit, error)
 	CommitOffsets(ctx context.Context, group string, offsets []cluster.GroupOffset) error
 }
@@ -77,6 +77,8 @@ type Topic struct {
 	Replicas             int
 	Config               map[string]string
 	Logs                 []*logcopy.Selection
+	// SetAside, if not empty, names the directories with deleted topics that had this name.
+	SetAside string
 }
 
 // Commit is the offset of a group in the backup. Its topic has the new name.

@@ -3,6 +3,7 @@ package replay
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,12 +13,11 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// writeScript saves a shell script, and returns its path. It does nothing if there are no commands.
+// writeScript saves a shell script, and returns its path. Without commands, it only removes that of an earlier run.
 func (r *replay) writeScript(name, purpose string, commands []string) (string, error) {
-	if len(commands) == 0 {
-		return "", nil
+	if name = filepath.Join(r.journal.Dir, name); len(commands) == 0 {
+		return "", layout.IgnoreMissing(os.Remove(name))
 	}
-	name = filepath.Join(r.journal.Dir, name)
 	script := fmt.Sprintf(`#!/bin/sh
 # %s
 # It passes its arguments to klogfs: kafka://HOST:PORT [--command-config FILE]

@@ -59,7 +59,13 @@ func (c config) deletes() bool {
 
 // planSettings sets First, Final and Retention.
 func (r *replay) planSettings(ctx context.Context, topics []*topic) error {
-	current, err := r.readConfigs(ctx, topics)
+	var existing []string
+	for _, t := range topics {
+		if !t.Create {
+			existing = append(existing, t.Name)
+		}
+	}
+	current, err := r.readConfigs(ctx, existing)
 	if err != nil {
 		return err
 	}
@@ -96,18 +102,12 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic) error {
 	return nil
 }
 
-// readConfigs returns the configurations of the topics that exist.
-func (r *replay) readConfigs(ctx context.Context, topics []*topic) (map[string]cluster.TopicConfig, error) {
-	var names []string
-	for _, t := range topics {
-		if !t.Create {
-			names = append(names, t.Name)
-		}
-	}
+// readConfigs returns the configurations of some topics. They have an error only if the cluster can't describe any.
+func (r *replay) readConfigs(ctx context.Context, names []string) (map[string]cluster.TopicConfig, error) {
 	configs := map[string]cluster.TopicConfig{}
 	return configs, r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) (failed error) {
 		err := r.Cluster.TopicConfigsOf(ctx, b, names, func(name string, c cluster.TopicConfig) {
-			if configs[name] = (cluster.TopicConfig{Own: c.Own, Inherited: c.Inherited}); !errors.Is(c.Err, cluster.ErrUnsupported) {
+			if configs[name] = (cluster.TopicConfig{Own: c.Own, Inherited: c.Inherited, Err: c.Err}); !errors.Is(c.Err, cluster.ErrUnsupported) {
 				failed = cmp.Or(failed, c.Err)
 			}
 		})
@@ -128,6 +128,9 @@ func (r *replay) ownSettings(ctx context.Context, topics []*topic, current map[s
 			} else if cmp.Or(old, current[t.Name].Inherited[key]) != value {
 				note(t, "the topic exists, and keeps its own "+key)
 			}
+		}
+		if !t.Append && config(current[t.Name].Inherited).compacts() && added[t].with(current[t.Name].Own)[policyKey] == "" {
+			added[t][policyKey] = "delete" // as in the backup
 		}
 		if t.Replicas > 0 && added[t].number(minInSyncKey, 0) > int64(t.Replicas) {
 			added[t][minInSyncKey] = strconv.Itoa(int(t.Replicas))

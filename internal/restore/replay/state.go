@@ -2,16 +2,53 @@ package replay
 
 import (
 	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"hash/crc32"
 	"math"
+	"os"
+	"path/filepath"
 
 	"klogfs/batch"
 	"klogfs/internal/restore/logcopy"
 )
 
-// state is the content of journalFile.
+// sealedState is the content of journalFile. A wrong mark could lose records, so the state has a checksum.
+type sealedState struct {
+	Version int             `json:"version"`
+	Sum     uint32          `json:"sum"`
+	State   json.RawMessage `json:"state"`
+}
+
+func (s *state) encode() ([]byte, error) {
+	text, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(nil, `{"version":%d,"sum":%d,"state":%s}`, journalVersion, crc32.ChecksumIEEE(text), text), nil
+}
+
+func readState(dir string) (*state, error) {
+	var sealed sealedState
+	file, err := os.ReadFile(filepath.Join(dir, journalFile))
+	if err == nil {
+		err = json.Unmarshal(file, &sealed)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case sealed.Version != journalVersion:
+		return nil, fmt.Errorf("it has version %d, which this release of klogfs doesn't know", sealed.Version)
+	case sealed.Sum != crc32.ChecksumIEEE(sealed.State):
+		return nil, errors.New("its checksum is wrong")
+	}
+	var s state
+	return &s, json.Unmarshal(sealed.State, &s)
+}
+
+// state is what a journal remembers.
 type state struct {
-	Version   int    `json:"version"`
 	ClusterID string `json:"clusterId"`
 	// Command has the arguments that say what is restored.
 	Command string `json:"command"`
@@ -24,8 +61,8 @@ type state struct {
 	Topics   map[string]*topicState `json:"topics"`
 	// RowBytes is how much of rowsFile belongs to the marks.
 	RowBytes int64 `json:"rowBytes"`
-	// Committed is set for the groups that have got their offsets.
-	Committed map[string]bool `json:"committed"`
+	// RowSum is the checksum of these bytes.
+	RowSum uint32 `json:"rowSum"`
 }
 
 type topicState struct {
@@ -38,6 +75,8 @@ type topicState struct {
 	ID    string `json:"id"`
 	// Verified is set once the records were read back. From then on, compaction may remove some.
 	Verified bool `json:"verified"`
+	// Committed is set for the groups that have got their offsets.
+	Committed map[string]bool `json:"committed"`
 	// FirstRow is the position in rowsFile before which rows are for a deleted topic with this name.
 	FirstRow   int64             `json:"firstRow"`
 	Partitions []*partitionState `json:"partitions"`

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
@@ -18,50 +17,73 @@ import (
 // createTopics gives the cluster the topics, with their partitions and their first settings.
 func (r *replay) createTopics(ctx context.Context) error {
 	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun })
-	return r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
-		failed, err := r.configure(ctx, b, chunk, func(t *topic) (config, bool) { return t.First, m.Topics[t.Name].Leaders == nil }, false)
-		if err == nil && slices.ContainsFunc(chunk, func(t *topic) bool { return failed[t] == nil && m.Topics[t.Name].Leaders == nil }) {
-			r.steps.Add(1) // a quota may let only some through
+	created := map[*topic]bool{}
+	var doubtful []string // an earlier run or a lost request may have created them, or somebody else
+	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
+		chunk = slices.DeleteFunc(slices.Clone(chunk), func(t *topic) bool { return created[t] })
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) (config, bool) { return t.First, t.Create }, false)
+		if err != nil {
+			return err
 		}
 		for _, t := range chunk {
 			reason := failed[t]
-			if has := len(m.Topics[t.Name].Leaders); err == nil && reason == nil && has > 0 && has < len(t.parts) {
-				reason = r.Cluster.GrowTopic(ctx, b, t.Name, int32(len(t.parts)))
+			if t.Create && errors.Is(reason, cluster.ErrTopicExists) {
+				reason, doubtful = nil, append(doubtful, t.Name)
 			}
-			if errors.Is(reason, cluster.ErrTopicExists) { // the metadata is outdated
-				reason = again{reason}
+			if !t.Create && reason == nil && len(m.Topics[t.Name].Leaders) < len(t.parts) {
+				if reason = r.Cluster.GrowTopic(ctx, b, t.Name, int32(len(t.parts))); errors.Is(reason, cluster.ErrTopicExists) {
+					reason = nil
+				}
 			}
-			if reason != nil {
-				return fmt.Errorf("prepare topic %s: %w", t.Name, reason)
+			if created[t] = reason == nil; created[t] {
+				r.steps.Add(1) // a quota may let only some through
+			} else if err == nil {
+				err = fmt.Errorf("prepare topic %s: %w", t.Name, reason)
 			}
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	configs, err := r.readConfigs(ctx, doubtful)
+	for name, c := range configs {
+		if err == nil && !r.journal.Topics[name].isIn(c) {
+			err = fmt.Errorf("somebody else has just created topic %s: stop its producers", name)
+		}
+	}
+	return err
 }
 
 // prepareLogs waits until the leaders have the first settings, and notes where their logs end.
 func (r *replay) prepareLogs(ctx context.Context) error {
-	begun, ends := time.Now(), make([]int64, len(r.parts))
+	begun, ends, used := time.Now(), make([]int64, len(r.parts)), make([]bool, len(r.parts))
 	pending := func(p *partition) bool { return p.maxBatch == 0 && !p.topic.Verified }
 	err := r.onLeaders(ctx, r.parts, pending, func(s share) {
-		latest := r.ends(ctx, s, cluster.Latest)
+		earliest, latest := r.ends(ctx, s, cluster.Earliest), r.ends(ctx, s, cluster.Latest)
 		limits, failed := r.checkLeader(ctx, s, time.Since(begun) < 5*time.Second)
 		for p, end := range latest {
-			if limit, ok := limits[p.Topic]; ok {
-				p.maxBatch, ends[p.index] = limit, end
+			start, known := earliest[p]
+			if limit, ok := limits[p.Topic]; ok && known {
+				p.maxBatch, ends[p.index], used[p.index] = limit, end, end > start
 				r.steps.Add(1)
-			} else {
+			} else if known {
 				s.fail(p, cmp.Or(failed, cluster.ErrUnknownTopic))
 			}
 		}
 	})
+	for _, p := range r.parts {
+		if err == nil && used[p.index] && !p.topic.Begun && !r.Append {
+			err = fmt.Errorf("topic %s has got records since the restore began: stop its producers, and then add --append, or delete the topic", p.Topic)
+		}
+	}
 	if err != nil {
 		return err
 	}
 	return r.journal.update(func() {
 		for _, p := range r.parts {
 			if !p.topic.Begun {
-				p.Start, p.Mark.Offset = ends[p.index], ends[p.index]
+				p.Start, p.Mark.Offset, p.topic.Append = ends[p.index], ends[p.index], p.topic.Append || used[p.index]
 			}
 			p.check.at = p.Start
 		}
@@ -132,8 +154,8 @@ func (r *replay) releaseTopics(ctx context.Context) error {
 	return err
 }
 
-// finalChanges returns Final by the names of some topics. If the brokers compact by default, a new topic without a policy of its
-// own keeps the one that it had in the backup.
+// finalChanges returns Final by the names of some topics. A new topic without a policy of its own keeps "delete", unless that
+// is known to be the default of the brokers.
 func (r *replay) finalChanges(ctx context.Context, b cluster.Broker, topics []*topic) (map[string]map[string]*string, error) {
 	c, err := r.Cluster.TopicConfig(ctx, b, topics[0].Name)
 	if err != nil && !errors.Is(err, cluster.ErrUnsupported) {
@@ -142,7 +164,7 @@ func (r *replay) finalChanges(ctx context.Context, b cluster.Broker, topics []*t
 	changes := map[string]map[string]*string{}
 	for _, t := range topics {
 		final := maps.Clone(t.Final)
-		if !t.Append && final[policyKey] == nil && strings.Contains(c.Broker["log."+policyKey], "compact") {
+		if t.Create && final[policyKey] == nil && c.Broker["log."+policyKey] != "delete" {
 			delete(final, policyKey)
 		}
 		if len(final) > 0 {

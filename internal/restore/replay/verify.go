@@ -60,7 +60,7 @@ func (r *replay) verify(ctx context.Context) error {
 	for _, p := range parts {
 		switch c := &p.check; {
 		case c.Records != p.Mark.Records || c.Records != p.source.Records && !p.hasShrunk():
-			return fmt.Errorf("%s has %d restored records, but the backup has %d, and %d were sent: %s", p.TopicPartition, c.Records, p.source.Records, p.Mark.Records, beginAnew)
+			return fmt.Errorf("%s has %d restored records, but the backup has %d, and %d were sent: %s", p.TopicPartition, c.Records, p.source.Records, p.Mark.Records, p.beginAnew())
 		case c.Sum != p.Mark.Sum:
 			changed = append(changed, p)
 		}
@@ -97,7 +97,7 @@ func (r *replay) compare(ctx context.Context, parts []*partition) error {
 	})
 	for _, p := range parts {
 		if err == nil && matched[p.index] != p.source.Records {
-			err = fmt.Errorf("%s lacks the backup's records from offset %d on: %s", p.TopicPartition, next[p.index], beginAnew)
+			err = fmt.Errorf("%s lacks the backup's records from offset %d on: %s", p.TopicPartition, next[p.index], p.beginAnew())
 		}
 	}
 	return err
@@ -124,12 +124,12 @@ func (r *replay) checkEnds(ctx context.Context, parts []*partition) error {
 	return r.onLeaders(ctx, parts, func(p *partition) bool { return p.Mark.Records > 0 }, func(s share) {
 		for p, start := range r.ends(ctx, s, cluster.Earliest) {
 			if start > p.Start {
-				s.fail(p, lostOffset(p.Start))
+				s.fail(p, p.lostOffset(p.Start))
 			}
 		}
 		for p, end := range r.ends(ctx, s, cluster.Latest) {
 			if end < p.Mark.Offset { // a new leader's high watermark may be behind
-				s.fail(p, again{lostOffset(end)})
+				s.fail(p, again{p.lostOffset(end)})
 			}
 		}
 	})
