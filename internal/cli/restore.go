@@ -18,6 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
@@ -32,7 +33,7 @@ func restoreCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
 		Usage:     "restore a backup into a running cluster, or into log directories for new brokers",
-		ArgsUsage: "DIR kafka://HOST:PORT | DIR [ID=]TARGET...",
+		ArgsUsage: "DIR kafka://HOST:PORT|[ID=]TARGET...",
 		Description: `  klogfs restore /backup/kafka kafka://broker:9092 --topic orders
   klogfs restore /backup/kafka /var/lib/kafka/data
   klogfs restore --until 2026-12-17T14:00 --topic 'orders*' /backup/kafka node1 node2 node3
@@ -91,8 +92,6 @@ docs/restore.md has the details.` + exitHelp("restore"),
 	}
 }
 
-const waitingForMirror = "klogfs: waiting for the mirror, so that transactions are whole"
-
 func restoreAction(c *cli.Context) error {
 	opts, err := restoreOptions(c)
 	if err != nil {
@@ -105,7 +104,7 @@ func restoreAction(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
 	stderr, begun := c.App.ErrWriter, time.Now()
-	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, waitingForMirror) })
+	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
 	opts.Warn = func(message string) { warn(c, "%s", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {
@@ -209,6 +208,8 @@ func parseRenames(words []string) (map[string]string, error) {
 	return names, nil
 }
 
+var looksLikeAddress = lazy.Regexp(`^\w+:/|^[^/]+:\d{4,5}$`)
+
 // parseNodes parses words of the form [ID=]DIR. Without an ID, a broker's is its position.
 func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []restore.Node, err error) {
 	var nodes []restore.Node
@@ -226,6 +227,8 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 			return nil, nil, usage("a TARGET is empty")
 		case open.IsCluster(node.Dir):
 			return nil, nil, usage("%s is a cluster, and must be the only target", node.Dir)
+		case looksLikeAddress().MatchString(node.Dir):
+			return nil, nil, usage("a TARGET looks like an address: write kafka://HOST:PORT for a cluster, or begin a directory with ./")
 		case strings.Contains(node.Dir, ","):
 			return nil, nil, usage("%s has a comma, which log.dirs can't have: give each TARGET as an argument of its own", node.Dir)
 		case slices.ContainsFunc(nodes, func(n restore.Node) bool { return n.Dir == node.Dir }):

@@ -34,11 +34,14 @@ If it is interrupted, run the same command again, with the same --state-dir. It 
 records that the backup had the first time. To begin a topic anew, delete it.
 
 A topic that exists keeps the settings that it has. If it is empty, it gets the backup's
-partitions and other settings. With --append, a group that hasn't read the topic's records to
-their end is left alone. Batches are sent as they are, unless they have gaps or LogAppendTime,
-or are too large, or tiny. ACLs, quotas, users, share groups and the settings of groups aren't
-restored. The user needs Create, Write, Read and AlterConfigs on the topics, Alter to add
-partitions, and Read on the groups; before Kafka 2.8, also IdempotentWrite on the cluster.`
+partitions and other settings. With --append, a group with an offset before the end of the
+topic's records is left alone, and a group without one skips them. In a compacted topic, the
+backup's values then replace newer ones.
+
+Batches are sent as they are, unless they have gaps or LogAppendTime, or are too large, or tiny.
+ACLs, quotas, users, share groups and the settings of groups aren't restored. The user needs
+Create, Write, Read and AlterConfigs on the topics, Alter to add partitions, and Read on the
+groups; before Kafka 2.8, also IdempotentWrite on the cluster.`
 
 // restoreClusterFlags returns the flags of restore that are only for a running cluster.
 func restoreClusterFlags() []cli.Flag {
@@ -60,6 +63,9 @@ func checkRestoreTarget(c *cli.Context) error {
 	others, kind := flagNames(restoreClusterFlags()), "a running cluster: give kafka://HOST:PORT as the target"
 	if isClusterRestore(c) {
 		others, kind = []string{"controller", "cluster-id", "scram-passwords", "into-existing"}, "log directories, not for a running cluster"
+	}
+	if open.IsCluster(c.Args().First()) {
+		return fmt.Errorf("%w; to restore into a cluster, give the backup first", errCluster)
 	}
 	if i := slices.IndexFunc(others, c.IsSet); i >= 0 {
 		return usage("--%s is only for %s", others[i], kind)
@@ -101,7 +107,13 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	if journal.Resumes {
 		fmt.Fprintf(out, "klogfs: going on with the restore in %s\n", usertext.ShellPath(journal.Dir))
 	}
-	running.Cluster, opts.Progress = client, func(step string) (func(done, total int64), func()) { return showRestore(out, step) }
+	asForDisks := opts.Progress
+	running.Cluster, opts.Progress = client, func(step string) (func(done, total int64), func()) {
+		if step == restore.StepWait {
+			return asForDisks(step)
+		}
+		return showRestore(out, step)
+	}
 	opts.Warn = func(message string) { fmt.Fprintf(out, "klogfs: warning: %s\n", usertext.Escape(message)) }
 	report, err := restore.IntoCluster(ctx, opts, running, journal)
 	switch {

@@ -22,10 +22,6 @@ import (
 
 // showRestore shows the progress of a step: all the time in a terminal, and otherwise in a line now and then.
 func showRestore(out *progressLine, step string) (progress func(done, total int64), end func()) {
-	if step == restore.StepWait {
-		fmt.Fprintln(out, waitingForMirror)
-		return nil, func() {}
-	}
 	type sample struct {
 		at   time.Time
 		done int64

@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 )
 
@@ -66,4 +67,20 @@ func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
 		return []string{empty}, []uint64{0}
 	}
 	return dirs, sizes
+}
+
+// adviseOfDeleted returns the end of a message that names the deleted topics that match some patterns, or "".
+func adviseOfDeleted(root string, patterns []string) string {
+	var names []string
+	logs, _ := fs.Glob(os.DirFS(root), "*/*-0") // the pattern is valid
+	for _, log := range logs {
+		dir, name := filepath.Dir(log), strings.TrimSuffix(filepath.Base(log), "-0")
+		if _, aside := layout.ParseAsideName(dir); aside && !isInternal(name) && (mirror.Selection{Include: patterns}).Has(name) {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "; the mirror has set aside " + usertext.Summary(names) + ": restore each deleted topic with a command of its own, and --topic NAME"
 }

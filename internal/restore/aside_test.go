@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +33,9 @@ func TestDeletedTopic(t *testing.T) {
 		t.Error("another copy was restored")
 	}
 
+	if r := try(t, root, restore.Options{Topics: mirror.Selection{Include: []string{"a*"}}}); r.err == nil || !strings.Contains(r.err.Error(), "has set aside a: ") {
+		t.Errorf("got %v", r.err)
+	}
 	fixture.WriteFile(t, filepath.Join(root, "a-0.20260103T000000Z-stray", layout.ClusterFile), []byte("{}"))
 	if r := try(t, root, opts); r.err == nil || !regexp.MustCompile(`more than once: give .*0101T.* \(140 B\) or .*0103T.* \(210 B\) as`).MatchString(r.err.Error()) {
 		t.Errorf("got %v", r.err)

@@ -203,8 +203,8 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 		return err
 	}
 	if unmatched := selection.Unmatched(slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
-		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics",
-			strings.Join(unmatched, ", "), usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
+		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics%s",
+			strings.Join(unmatched, ", "), usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")), adviseOfDeleted(b.store.LogDirs()[0], unmatched))
 	}
 	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
 	b.unselected = map[string]bool{}

@@ -276,7 +276,7 @@ func (r *restore) cut(ctx context.Context) error {
 	if r.Until == nil {
 		return err
 	}
-	if r.report.CutOffsets > 0 && !slices.ContainsFunc(r.copied(), func(p *part) bool { return p.log.End > p.log.Start }) {
+	if !r.running && r.report.CutOffsets > 0 && !slices.ContainsFunc(r.copied(), func(p *part) bool { return p.log.End > p.log.Start }) {
 		r.Warn("no record is as old as --until, so all topics are empty")
 	}
 	r.warnOf(r.parts, func(p *part) bool { return cutAt[p] != nil && cutAt[p].MaxTimestamp > time.Now().UnixMilli() },

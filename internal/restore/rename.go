@@ -30,8 +30,11 @@ func (b *backup) rename(names map[string]string) error {
 		t := b.byOldName[old]
 		t.oldName, b.topics[t.name] = old, t
 		if other := taken[layout.CollisionKey(t.name)]; other != nil && (t.name != old || other.name != other.oldName) {
-			return fmt.Errorf("--rename: %s and %s would be restored as %s and %s, which Kafka takes for the same name: choose another one, or --exclude a topic",
-				other.oldName, old, other.name, t.name)
+			name := t.name
+			if other.name != name {
+				name += " (Kafka doesn't tell dots from underscores)"
+			}
+			return fmt.Errorf("--rename: %s and %s would both be restored as %s: choose another name, or --exclude a topic", other.oldName, old, name)
 		}
 		taken[layout.CollisionKey(t.name)] = t
 	}

@@ -21,7 +21,7 @@ func TestRename(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	for rename, want := range map[[2]string]string{
-		{"a", "b"}: "a and b would be restored as b and b", {"a", "c_d"}: "Kafka takes for the same name", {"x", "y"}: "the backup has no topic x",
+		{"a", "b"}: "a and b would both be restored as b: ", {"a", "c_d"}: "dots from underscores", {"x", "y"}: "the backup has no topic x",
 		{"a", "a/b"}: "invalid topic", {"a", "__consumer_offsets"}: "internal topics can't be renamed",
 	} {
 		if r := try(t, backup, restore.Options{Rename: map[string]string{rename[0]: rename[1]}}); r.err == nil || !strings.Contains(r.err.Error(), want) {

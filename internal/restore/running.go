@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 
 	"klogfs/batch"
@@ -92,6 +93,9 @@ func (r *restore) selectRecords(ctx context.Context, journal *replay.Journal) er
 	}
 	for _, p := range parts {
 		p.written = logcopy.Result{Ended: p.selection.Ended, Torn: p.selection.Torn, Timestamp: p.selection.Newest}
+	}
+	if (journal.Since != nil || journal.Until != nil) && !slices.ContainsFunc(parts, func(p *part) bool { return p.selection.Records > 0 }) {
+		r.Warn("no committed record is within --since and --until, so all topics are empty")
 	}
 	r.summarize(parts)
 	return nil

@@ -126,7 +126,7 @@ func TestIntoClusterIntoEmptyTopic(t *testing.T) {
 	backup.must(backup.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
 	backup.count("a-1", 2)
 	teststore.NewTopic(t, s.store, "a", map[string]string{"segment.ms": "9000", "compression.type": "gzip", "message.timestamp.type": "LogAppendTime"})
-	s.restore(backup.closed(), attempt{}).says("a: the topic exists, and keeps its own segment.ms")
+	s.restore(backup.closed(), attempt{}).says("a: the topic exists, and doesn't get the backup's segment.ms")
 	if got := s.records("a-1"); !slices.Equal(got, []string{`1 "1" false "1" false []`, `2 "2" false "2" false []`}) {
 		t.Errorf("got %q", got)
 	}
@@ -166,7 +166,7 @@ func TestIntoClusterAppends(t *testing.T) {
 	}})
 	a.running.Append = true
 	o := s.restore(backup, a)
-	o.says("other producers wrote to a-0", "these groups go on in the restored records, after the records that the topics had before: g\n")
+	o.says("other producers wrote to a-0", "and skip them: g\n")
 	s.has("a-0", "x y 1 z 2 3")
 	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1]")
 	if got := []int64{s.offset("g"), s.offset("behind"), s.offset("done")}; !slices.Equal(got, []int64{5, 1, 3}) {
@@ -261,8 +261,8 @@ func TestIntoClusterGivesUp(t *testing.T) {
 	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, _ func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
 		return allFail(appends, cluster.ErrNoLeader)
 	}})
-	a.running.Timeout = 300 * time.Millisecond
-	s.refuses(counted(t, 1, nil).closed(), a, "no progress for 300ms: a-0: the partition has no leader")
+	a.running.Timeout, a.running.Rate = 7*time.Second, 1
+	s.refuses(counted(t, 1, nil).closed(), a, "no progress for 7s: a-0: the partition has no leader").says("waiting for the cluster: ")
 }
 
 func TestIntoClusterDamage(t *testing.T) {

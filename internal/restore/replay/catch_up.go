@@ -39,7 +39,7 @@ func (s *sender) catchUp(ctx context.Context, all share) {
 		}
 		m := p.Mark
 		m.pass(h, h.BaseOffset, next)
-		s.progress(p, p.Mark.Records, m.Records)
+		s.advance(p, p.Mark.Records, m.Records)
 		return s.journal.advance(p, m, rows)
 	})
 	for p, c := range cursors {

@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
@@ -20,6 +19,8 @@ var (
 	errMembers = errors.New("it has members")
 	errUnread  = errors.New("it would skip records that the topic had before")
 )
+
+const skipWarning = "these groups have no offsets for the records that the topics had before, and skip them: %s"
 
 // restoreGroups writes the table of offsets, and commits the new offsets of the groups.
 func (r *replay) restoreGroups(ctx context.Context) error {
@@ -55,7 +56,7 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	r.warnOf(skipping, "these groups go on in the restored records, after the records that the topics had before: %s")
+	r.warnOf(skipping, skipWarning)
 	var writing error
 	r.report.OffsetsFile = filepath.Join(r.journal.Dir, offsetsFile)
 	r.report.GroupsFile, writing = r.writeScript("commit-offsets.sh",
@@ -97,16 +98,26 @@ func (r *replay) commit(ctx context.Context, group string, commits []*translatio
 // planGroups finds the groups that would be left alone now.
 func (r *replay) planGroups(ctx context.Context) error {
 	groups := r.translations()
-	return r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		if _, err := r.checkUnread(ctx, group, groups[group]); err != nil {
+	var mu sync.Mutex
+	var skipping []string
+	err := r.eachGroup(ctx, func(ctx context.Context, group string) error {
+		skips, err := r.checkUnread(ctx, group, groups[group])
+		if err != nil {
 			return err
 		}
 		active, err := r.Cluster.HasMembers(ctx, group)
 		if active {
 			return errMembers
 		}
+		mu.Lock()
+		defer mu.Unlock()
+		if skips {
+			skipping = append(skipping, usertext.ShellWord(group))
+		}
 		return err
 	})
+	r.warnOf(skipping, skipWarning)
+	return err
 }
 
 // eachGroup calls a function for each group, and adds the results to the report. It returns the first error that isn't a
@@ -118,17 +129,16 @@ func (r *replay) eachGroup(ctx context.Context, f func(context.Context, string) 
 	}
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
 	results := make([]error, len(groups))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
+	running := make(chan struct{}, 16)
+	var wg sync.WaitGroup
 	for i, group := range groups {
-		g.Go(func() error {
-			if results[i] = r.retry(ctx, func() error { return f(ctx, group) }); isTemporary(results[i]) {
-				return fmt.Errorf("group %s: %w", usertext.ShellWord(group), results[i]) // the others would wait as long
-			}
-			return nil
+		running <- struct{}{}
+		wg.Go(func() {
+			results[i] = r.retry(ctx, func() error { return f(ctx, group) })
+			<-running
 		})
 	}
-	first = g.Wait()
+	wg.Wait()
 	for i, group := range groups {
 		if err := results[i]; err == nil {
 			r.report.Groups = append(r.report.Groups, group)

@@ -45,6 +45,8 @@ type Journal struct {
 	// Dir exists once the restore has begun. Resumes is set if an earlier run has begun it.
 	Dir     string
 	Resumes bool
+	// Finished is the directory of the last such restore that has finished, or "".
+	Finished string
 
 	lock io.Closer
 	// mu guards state, rows and buffered while saveDuring runs. saving is held while the files are written.
@@ -78,7 +80,11 @@ func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal
 	for dir, s := range all {
 		j.state, j.Dir, j.Resumes = *s, dir, true
 	}
-	return j, nil
+	done, err := fs.Glob(os.DirFS(stateDir), "*-"+key+"/"+offsetsFile)
+	if len(done) > 0 && !j.Resumes {
+		j.Finished = filepath.Join(stateDir, filepath.Dir(done[len(done)-1]))
+	}
+	return j, err
 }
 
 // unfinished returns the journals in those directories of stateDir whose names end with a suffix.

@@ -56,6 +56,7 @@ func (r *replay) eachRow(visit func(*partition, row)) error {
 		if _, err := io.ReadFull(in, b[:]); err != nil {
 			return fmt.Errorf("read %s: %w", r.journal.rows.Name(), err)
 		}
+		r.progress()
 		i, next := field(0), row{field(1), field(2), field(3)}
 		switch {
 		case pos < r.parts[i].topic.FirstRow, last[i].count > 0 && last[i].extend(next):

@@ -210,6 +210,9 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 			wider = append(wider, t.Name)
 		}
 	}
+	if r.journal.Finished != "" && slices.ContainsFunc(topics, func(t *topic) bool { return t.Append }) {
+		r.Warn("the cluster may have these records already: the same restore has finished before, in " + usertext.ShellPath(r.journal.Finished))
+	}
 	if len(used) > 0 {
 		return fmt.Errorf("the cluster already has records in %s: choose another name with --rename OLD=NEW, leave them out with --exclude, or add to them with --append",
 			usertext.Summary(used))

@@ -68,7 +68,7 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 			}
 			return
 		}
-		r.readLimit.Wait(ctx, bytes, func() {})
+		r.readLimit.Wait(ctx, bytes, r.progress)
 	}
 }
 
@@ -108,9 +108,9 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 				return err
 			}
 			c.mixed = c.foreign
+			r.progress()
 		}
 		c.at = h.NextOffset()
-		r.steps.Add(1)
 	}
 	return nil
 }

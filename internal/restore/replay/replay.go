@@ -119,9 +119,10 @@ type replay struct {
 	sendLimit, readLimit byterate.Limit
 	// view is nil if the metadata must be read again.
 	view *view
-	// steps grows with all progress.
-	steps  atomic.Int64
-	report Report
+	// steps grows with all progress. failure is the error of the last attempt, or nil.
+	steps   atomic.Int64
+	failure atomic.Pointer[error]
+	report  Report
 }
 
 // topic is a topic that is being restored.
@@ -160,17 +161,17 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		Options: opts, Backup: backup, journal: journal, sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate),
 		report: Report{Left: map[string]error{}},
 	}
-	if err := r.plan(ctx); err != nil {
+	if err := r.watch(ctx, r.plan); err != nil {
 		return nil, err
 	}
 	if opts.DryRun {
 		r.describe()
-		return &r.report, r.planGroups(ctx)
+		return &r.report, r.watch(ctx, r.planGroups)
 	}
 	if err := journal.begin(); err != nil {
 		return nil, err
 	}
-	err := journal.saveDuring(ctx, r.restore)
+	err := journal.saveDuring(ctx, func(ctx context.Context) error { return r.watch(ctx, r.restore) })
 	if r.describe(); r.report.OffsetsFile == "" {
 		return nil, err
 	}
@@ -216,7 +217,7 @@ func (r *replay) startProgress(step string, parts []*partition, done func(*parti
 	}
 	show, end := r.Progress(step)
 	advance = func(p *partition, from, to int64) {
-		if r.steps.Add(1); show != nil {
+		if r.progress(); show != nil {
 			show(bytes.Add(p.sizeOf(to)-p.sizeOf(from)), total)
 		}
 	}

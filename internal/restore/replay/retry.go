@@ -1,9 +1,11 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"klogfs/internal/base/timelimit"
@@ -17,35 +19,64 @@ func isTemporary(err error) bool {
 	return errors.As(err, new(again)) || cluster.IsTemporary(err) || cluster.IsUnanswered(err)
 }
 
-// retry calls a function until it succeeds or fails for good. It gives up after Timeout without progress.
+// retry calls a function until it succeeds or fails for good. watch ends the context if that takes too long.
 func (r *replay) retry(ctx context.Context, attempt func() error) error {
-	const lastPause, silence = time.Second, 3 * time.Second
+	const lastPause = time.Second
 	firstPause := min(10*time.Millisecond+time.Duration(len(r.parts))*100*time.Microsecond, lastPause) // the work of an attempt grows with them
-	steps, since, pause, warned := int64(-1), time.Time{}, firstPause, false
-	for {
-		err := attempt()
-		switch n := r.steps.Load(); {
+	for pause := firstPause; ctx.Err() == nil; pause = min(pause*3/2, lastPause) {
+		steps := r.steps.Load()
+		switch err := attempt(); {
 		case err == nil:
-			r.steps.Add(1)
+			r.progress()
+			r.failure.Store(nil)
 			return nil
 		case ctx.Err() != nil:
-			return ctx.Err()
 		case !isTemporary(err):
 			return err
-		case n != steps:
-			steps, since, pause, warned = n, time.Now(), firstPause, false
-		case time.Since(since) > r.Timeout:
-			return fmt.Errorf("no progress for %v: %w", r.Timeout, err)
-		case time.Since(since) > silence && !warned:
-			r.Warn("waiting for the cluster: " + err.Error())
-			warned = true
+		default:
+			r.failure.Store(&err)
 		}
-		if err := timelimit.Sleep(ctx, pause); err != nil {
-			return err
+		if r.steps.Load() != steps {
+			pause = firstPause
 		}
-		pause = min(pause*3/2, lastPause)
+		_ = timelimit.Sleep(ctx, pause) // the loop ends with the context
 	}
+	return ctx.Err()
 }
+
+// watch calls a function, and ends its context after Timeout without progress. Before that, it says why it waits.
+func (r *replay) watch(ctx context.Context, f func(context.Context) error) error {
+	const silence, interval = 5 * time.Second, 100 * time.Millisecond
+	ctx, cancel := context.WithCancel(ctx)
+	var stalled error
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		// It counts intervals, because the time in which this process is suspended says nothing about the cluster.
+		for steps, idle := int64(0), time.Duration(0); stalled == nil && timelimit.Sleep(ctx, interval) == nil; idle += interval {
+			cause := *cmp.Or(r.failure.Load(), &errSilent)
+			switch n := r.steps.Load(); {
+			case n != steps:
+				steps, idle = n, 0
+			case idle >= r.Timeout:
+				stalled = fmt.Errorf("no progress for %v: %w", r.Timeout, cause)
+			case idle == silence:
+				r.Warn("waiting for the cluster: " + cause.Error())
+			}
+		}
+	})
+	err := f(ctx)
+	cancel()
+	if watching.Wait(); err != nil {
+		return cmp.Or(stalled, err)
+	}
+	return nil
+}
+
+var errSilent = errors.New("a broker doesn't answer")
+
+// progress notes that the restore isn't stuck.
+func (r *replay) progress() { r.steps.Add(1) }
 
 // view is an answer of the cluster, and the broker to ask if any will do.
 type view struct {

@@ -22,7 +22,7 @@ const (
 // sender sends the records.
 type sender struct {
 	*replay
-	progress func(p *partition, from, to int64)
+	advance func(p *partition, from, to int64)
 	// packers keeps their buffers from one pass to the next.
 	packers sync.Pool
 }
@@ -31,9 +31,9 @@ func (p *partition) isUnsent() bool { return p.inDoubt || p.Mark.Next < p.source
 
 // send sends the records after the marks.
 func (r *replay) send(ctx context.Context) error {
-	progress, end := r.startProgress(StepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
+	advance, end := r.startProgress(StepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
 	defer end()
-	s := &sender{replay: r, progress: progress}
+	s := &sender{replay: r, advance: advance}
 	var batches int64
 	for _, t := range r.topics {
 		batches += t.totals.Batches
@@ -89,21 +89,25 @@ func (s *sender) sendAll(ctx context.Context, own share, bytes int, sent func())
 		results := make(chan [][]cluster.Produced, 1)
 		go func() { results <- s.produce(ctx, own.broker, round) }()
 		next, err := k.packRound(ctx, queue, bytes)
+		stored := false
 		for i, results := range <-results {
 			if err := s.confirm(round[i], results); err != nil {
 				round[i].p.inDoubt, round[i].p.known = true, false
 				own.fail(round[i].p, err)
+			} else {
+				stored = true
 			}
 		}
 		if err != nil {
 			own.fail(queue[len(next)].p, err)
 			return
 		}
-		if len(round) > 0 {
+		if stored {
 			sent()
-			if s.sendLimit.Wait(ctx, len(spare.buf), func() {}); own.isOver() {
-				return
-			}
+			s.sendLimit.Wait(ctx, len(spare.buf), s.progress)
+		}
+		if len(round) > 0 && own.isOver() {
+			return
 		}
 		queue = slices.DeleteFunc(queue, func(at position) bool { return at.p.inDoubt || at.last })
 		round, k, spare = slices.DeleteFunc(next, func(l load) bool { return l.p.inDoubt }), spare, k
@@ -143,7 +147,7 @@ func (s *sender) confirm(l load, results []cluster.Produced) error {
 	if p.known = true; l.last {
 		m.Next = p.source.End
 	}
-	s.progress(p, p.Mark.Records, m.Records)
+	s.advance(p, p.Mark.Records, m.Records)
 	return s.journal.advance(p, m, rows)
 }
 
@@ -156,7 +160,7 @@ func (s *sender) refusal(p *partition, failed *parcel, err error) error {
 		return fmt.Errorf("the record at offset %d of the backup has %d bytes: %w: raise %s for the topic", failed.old[0].From, failed.Size(), err, maxBatchKey)
 	case errors.Is(err, cluster.ErrTooLarge):
 		p.maxBatch = max(min(p.maxBatch, failed.Size())/2, 1)
-		s.steps.Add(1)
+		s.progress()
 		return again{err}
 	case !errors.Is(err, cluster.ErrSequence):
 		return err

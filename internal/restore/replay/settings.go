@@ -82,7 +82,11 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic) error {
 	if err != nil {
 		return err
 	}
+	var overwritten []string
 	for _, t := range topics {
+		if t.Append && effective[t].compacts() {
+			overwritten = append(overwritten, t.Name)
+		}
 		t.First, t.Final, t.Retention = added[t].with(held[t]), map[string]*string{}, map[string]*string{}
 		for key, value := range held[t] {
 			later := t.Final
@@ -99,6 +103,7 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic) error {
 			return err
 		}
 	}
+	r.warnOf(overwritten, "the backup's values come last, so they replace newer ones with the same keys in the compacted %s")
 	return nil
 }
 
@@ -126,7 +131,7 @@ func (r *replay) ownSettings(ctx context.Context, topics []*topic, current map[s
 			if old, set := current[t.Name].Own[key]; !set && !t.Append {
 				added[t][key] = value
 			} else if cmp.Or(old, current[t.Name].Inherited[key]) != value {
-				note(t, "the topic exists, and keeps its own "+key)
+				note(t, "the topic exists, and doesn't get the backup's "+key)
 			}
 		}
 		if !t.Append && config(current[t.Name].Inherited).compacts() && added[t].with(current[t.Name].Own)[policyKey] == "" {

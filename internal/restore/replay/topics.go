@@ -36,7 +36,7 @@ func (r *replay) createTopics(ctx context.Context) error {
 				}
 			}
 			if created[t] = reason == nil; created[t] {
-				r.steps.Add(1) // a quota may let only some through
+				r.progress() // a quota may let only some through
 			} else if err == nil {
 				err = fmt.Errorf("prepare topic %s: %w", t.Name, reason)
 			}
@@ -66,7 +66,7 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 			start, known := earliest[p]
 			if limit, ok := limits[p.Topic]; ok && known {
 				p.maxBatch, ends[p.index], used[p.index] = limit, end, end > start
-				r.steps.Add(1)
+				r.progress()
 			} else if known {
 				s.fail(p, cmp.Or(failed, cluster.ErrUnknownTopic))
 			}
