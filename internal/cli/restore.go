@@ -48,12 +48,19 @@ Each TARGET must be missing or empty, and becomes the log.dirs of one broker. Th
 1, 2, 3 and so on, unless you write ID=TARGET. The new cluster has the backup's topics, offsets,
 consumer groups, ACLs and quotas. Open transactions are aborted. Retention and the expiry of
 offsets are off. The command prints the script that turns them on, and saves it in each TARGET.
+Replicas are spread evenly, without regard to racks. Kafka counts the first election as unclean,
+although all replicas are equal.
 
 With --until, a group gets its last commit up to that time. If compaction has left none, it
 gets its first later one, and may skip records. The command names such groups. A compacted
 topic lacks keys whose values were replaced later and then compacted, unless the backup is an
 archive (klogfs mirror --keep). Topics, settings and ACLs are the newest ones. Records that
 retention has deleted don't come back.
+
+Transactions stay whole only if __transaction_state wasn't yet compacted at the time of the cut,
+and the brokers' clocks agree. A producer whose clock is ahead can still cut its transaction
+short. The command warns of that if the transaction ends within 1,000 batches after the cut. For
+a store that runs, it warns if a group has only offsets from after the restored transactions.
 
 A broker's disk has only its own replicas, and a missing partition counts as damage. Give several
 brokers' directories as DIR, separated by commas. Each partition comes from the first that has

@@ -58,13 +58,16 @@ delay_pid=$! direct=$addr
 LC_ALL=C sort "$input" >"$work/sorted"
 for codec in none lz4 zstd; do backup $codec $codec 1; done
 backup tiny none 1 -X batch.num.messages=10
-backup wide zstd 5000 -X linger.ms=1000
 
+measure 0ms none none 1 >/dev/null # the broker compiles its code meanwhile
+rm "$results"/*
 echo '| round trip | backup | franz-go | klogfs |'
 echo '| --- | --- | --- | --- |'
 for trip in 0ms "$delay"; do
 	for codec in none lz4 zstd; do measure "$trip" $codec $codec 1; done
 done
 measure 0ms tiny none 1
-rounds=1 measure 0ms wide zstd 5000
+backup wide zstd 5000 -X linger.ms=1000 -X sticky.partitioning.linger.ms=0
+rounds=1
+measure 0ms wide zstd 5000
 echo "peak memory: $(($(sort -n "$results/peak" | tail -n 1) / 1024)) MiB"
