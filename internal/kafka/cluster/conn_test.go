@@ -120,7 +120,7 @@ func (b *idleBroker) answer(c *net.TCPConn, req kmsg.Request) kmsg.Response {
 	case *kmsg.ProduceResponse:
 		resp.Topics = []kmsg.ProduceResponseTopic{{Partitions: make([]kmsg.ProduceResponseTopicPartition, 1)}}
 	case *kmsg.CreateTopicsResponse:
-		resp.Topics = []kmsg.CreateTopicsResponseTopic{{ErrorCode: kerr.TopicAlreadyExists.Code}}
+		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: "t", ErrorCode: kerr.TopicAlreadyExists.Code}}
 	case *kmsg.FetchResponse:
 		if req := req.(*kmsg.FetchRequest); req.SessionEpoch > 0 && req.SessionID != b.session {
 			resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
