@@ -6,7 +6,7 @@
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
-delay=${DELAY:-20ms}
+delay=${DELAY:-20ms} action=produce
 
 # backup NAME CODEC PARTITIONS [KCAT_FLAG...]: mirrors a topic with the input to a directory with that name.
 backup() {
@@ -41,7 +41,7 @@ restore() {
 		die "$(cat "$work/klogfs.log")"
 }
 run_klogfs() { into_topic "$row.klogfs" restore; }
-run_peer() { into_topic "$row.client" client t produce "$codec"; }
+run_peer() { into_topic "$row.client" client t "$action" "$codec"; }
 
 # measure ROUND_TRIP NAME CODEC PARTITIONS prints a row.
 measure() {
@@ -68,6 +68,6 @@ for trip in 0ms "$delay"; do
 done
 measure 0ms tiny none 1
 backup wide zstd 5000 -X linger.ms=1000 -X sticky.partitioning.linger.ms=0
-rounds=1
+rounds=1 action=spread
 measure 0ms wide zstd 5000
 echo "peak memory: $(($(sort -n "$results/peak" | tail -n 1) / 1024)) MiB"

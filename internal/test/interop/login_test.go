@@ -114,6 +114,7 @@ func TestLogins(t *testing.T) {
 	t.Run("tunnel", b.behindTunnel)
 	t.Run("page", b.runsPage)
 	t.Run("renewal", b.renews)
+	t.Run("restore", b.restores)
 }
 
 func (b *loginBroker) withOAuth(t *testing.T) {

@@ -2,6 +2,7 @@
 //
 //	client BROKER TOPIC consume COUNT
 //	client BROKER TOPIC produce none|lz4|zstd < lines
+//	client BROKER TOPIC spread none|lz4|zstd < lines    gives all partitions the same share
 package main
 
 import (
@@ -17,9 +18,9 @@ import (
 )
 
 func main() {
-	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce}
+	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce, "spread": spread}
 	if len(os.Args) != 5 || actions[os.Args[3]] == nil {
-		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC")
+		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC | spread CODEC")
 	}
 	if err := actions[os.Args[3]](kgo.SeedBrokers(os.Args[1]), os.Args[2], os.Args[4]); err != nil {
 		log.Fatal(err)
@@ -53,14 +54,21 @@ func consume(seed kgo.Opt, topic, count string) error {
 }
 
 // produce sends each line of standard input as a value, idempotently and with acks=all.
-func produce(seed kgo.Opt, topic, codecName string) error {
+func produce(seed kgo.Opt, topic, codecName string) error { return produceWith(topic, codecName, seed) }
+
+// spread is like produce, but uses all partitions. By default, the client fills few of them with large batches.
+func spread(seed kgo.Opt, topic, codecName string) error {
+	return produceWith(topic, codecName, seed, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+}
+
+func produceWith(topic, codecName string, opts ...kgo.Opt) error {
 	codec, ok := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}[codecName]
 	if !ok {
 		return fmt.Errorf("unknown codec %q", codecName)
 	}
-	client, err := kgo.NewClient(seed, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec), kgo.MaxBufferedRecords(200_000))
+	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec), kgo.MaxBufferedRecords(200_000))...)
 	if err != nil {
 		return err
 	}
