@@ -68,6 +68,6 @@ for trip in 0ms "$delay"; do
 done
 measure 0ms tiny none 1
 backup wide zstd 5000 -X linger.ms=1000 -X sticky.partitioning.linger.ms=0
-rounds=1 action=spread
+rounds=$(((rounds + 1) / 2)) action=spread # these take long
 measure 0ms wide zstd 5000
 echo "peak memory: $(($(sort -n "$results/peak" | tail -n 1) / 1024)) MiB"
