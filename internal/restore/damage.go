@@ -15,8 +15,8 @@ import (
 // ErrDamaged is returned if the backup is damaged. Options.Damaged was called for each place.
 var ErrDamaged = errors.New("the backup is damaged")
 
-// StepCheck is the step of Options.Progress in which the backup is checked.
-const StepCheck = "check"
+// stepCheck is the step of Options.Progress in which the backup is checked.
+const stepCheck = "check"
 
 // problem is damage in a file of the log directory itself.
 type problem struct{ file, text string }
@@ -32,7 +32,7 @@ func (r *restore) verify(ctx context.Context) error {
 
 // check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.
 func (r *restore) check(ctx context.Context, all bool) error {
-	progress, end := r.Progress(StepCheck)
+	progress, end := r.Progress(stepCheck)
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
 		Quick: !all, Gaps: true, Progress: progress,

@@ -76,7 +76,7 @@ func (r *restore) selectRecords(ctx context.Context, journal *replay.Journal) er
 			parts, total = append(parts, p), total+bytes
 		}
 	}
-	progress, end := r.Progress(StepCheck)
+	progress, end := r.Progress(stepCheck)
 	var done atomic.Int64
 	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
 		p.selection, err = p.log.Select(ctx, logcopy.Survey{Since: journal.Since, Decided: r.decided, Earlier: earlier[p], Progress: func(bytes int64) {

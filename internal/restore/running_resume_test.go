@@ -131,3 +131,21 @@ func TestIntoClusterDamagedRows(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(s.interrupt(backup).journal, "offsets.partial"), make([]byte, 32))
 	s.refuses(backup, attempt{}, "offsets.partial is damaged")
 }
+
+// damaging is a cluster that damages the rows of a journal once the records are verified.
+type damaging struct{ *server }
+
+func (d damaging) TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error) {
+	files, err := filepath.Glob(filepath.Join(d.stateDir, "*", "offsets.partial"))
+	d.must(err)
+	fixture.WriteFile(d.t, files[0], bytes.Repeat([]byte{1}, 32))
+	return d.server.TopicConfig(ctx, b, name)
+}
+
+func TestIntoClusterRowsDamagedMeanwhile(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	if s.refuses(counted(t, 3, nil).closed(), via(damaging{s}), "offsets.partial is damaged"); s.offset("g") >= 0 {
+		t.Error("the group was committed")
+	}
+}

@@ -132,6 +132,14 @@ func (j *Journal) begin() (err error) {
 	if j.rows, err = os.OpenFile(filepath.Join(j.Dir, rowsFile), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o666); err != nil {
 		return err
 	}
+	if err := j.checkRows(); err != nil {
+		return err
+	}
+	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
+}
+
+// checkRows verifies the checksum of rowsFile. No rows may be buffered.
+func (j *Journal) checkRows() error {
 	sum := crc32.NewIEEE()
 	if _, err := io.Copy(sum, io.NewSectionReader(j.rows, 0, j.RowBytes)); err != nil {
 		return err
@@ -139,7 +147,7 @@ func (j *Journal) begin() (err error) {
 	if sum.Sum32() != j.RowSum {
 		return fmt.Errorf("%s is damaged: %s", j.rows.Name(), giveUp)
 	}
-	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
+	return nil
 }
 
 // update calls a function that changes the state, and saves it.

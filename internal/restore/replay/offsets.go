@@ -48,6 +48,9 @@ func addRow(rows []row, next row) []row {
 
 // eachRow calls visit with the rows in the journal. Those of a partition come in order, and are as long as possible.
 func (r *replay) eachRow(visit func(*partition, row)) error {
+	if err := r.journal.checkRows(); err != nil { // they may have been on disk for hours
+		return err
+	}
 	last := make([]row, len(r.parts))
 	in := bufio.NewReader(io.NewSectionReader(r.journal.rows, 0, r.journal.RowBytes))
 	var b [rowSize]byte

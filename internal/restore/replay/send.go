@@ -15,8 +15,8 @@ import (
 
 // Steps of Backup.Progress.
 const (
-	StepSend   = "send"
-	StepVerify = "verify"
+	stepSend   = "send"
+	stepVerify = "verify"
 )
 
 // sender sends the records.
@@ -31,7 +31,7 @@ func (p *partition) isUnsent() bool { return p.inDoubt || p.Mark.Next < p.source
 
 // send sends the records after the marks.
 func (r *replay) send(ctx context.Context) error {
-	advance, end := r.startProgress(StepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
+	advance, end := r.startProgress(stepSend, r.parts, func(p *partition) int64 { return p.Mark.Records })
 	defer end()
 	s := &sender{replay: r, advance: advance}
 	var batches int64

@@ -108,7 +108,7 @@ func (r *replay) readBack(ctx context.Context, parts []*partition, visit func(*p
 	for _, p := range parts {
 		p.check.end = p.Mark.Offset
 	}
-	progress, end := r.startProgress(StepVerify, parts, func(p *partition) int64 { return p.check.Records })
+	progress, end := r.startProgress(stepVerify, parts, func(p *partition) int64 { return p.check.Records })
 	defer end()
 	return r.onLeaders(ctx, parts, func(p *partition) bool { return !p.check.isDone() }, func(s share) {
 		r.read(ctx, s, checkOf, func(p *partition, h *batch.Header, bytes []byte) error {
