@@ -1,7 +1,7 @@
-// Package program tells from the command line of a process whether it works with an estimated file size.
+// Package program tells from /proc what a caller is: which program it runs, and whether it is being killed.
 //
-// Only programs that are known to do so are listed. The opposite list can't exist: most programs that need exact sizes
-// are called python3, node or java.
+// Only programs that are known to work with an estimated file size are listed. The opposite list can't exist: most programs
+// that need exact sizes are called python3, node or java.
 package program
 
 import (
