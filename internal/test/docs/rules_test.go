@@ -3,10 +3,14 @@ package docs
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/urfave/cli/v2"
 	"github.com/yuin/goldmark/ast"
+
+	klogfs "klogfs/internal/cli"
 )
 
 var (
@@ -71,16 +75,33 @@ func TestNoDates(t *testing.T) {
 	}
 }
 
-// TestLength checks that the manual stays short enough to be read.
+// TestLength checks that the manual stays short enough to be read. It consists of the pages and all of --help.
 func TestLength(t *testing.T) {
-	const mostWords = 28_000
-	words := 0
+	const mostWords = 44_000
+	inPages := 0
 	for name, content := range readFiles(t, ".md") {
 		if isManual(name) || path.Dir(name) == "." {
-			words += len(strings.Fields(content))
+			inPages += len(strings.Fields(content))
 		}
 	}
-	if words > mostWords {
+	inHelp := wordsOfHelp(t, nil, klogfs.App().Commands)
+	t.Logf("the pages have %d words, and --help has %d", inPages, inHelp)
+	if words := inPages + inHelp; words > mostWords {
 		t.Errorf("the manual has %d words: cut it to %d", words, mostWords)
 	}
+}
+
+// wordsOfHelp counts the words in the help of a command, and of all commands below it.
+func wordsOfHelp(t *testing.T, command []string, subcommands []*cli.Command) int {
+	t.Helper()
+	words := len(strings.Fields(help(command...)))
+	if words == 0 {
+		t.Errorf("the command %q has no help", command)
+	}
+	for _, sub := range subcommands {
+		if !sub.Hidden {
+			words += wordsOfHelp(t, append(slices.Clone(command), sub.Name), sub.Subcommands)
+		}
+	}
+	return words
 }
