@@ -204,7 +204,8 @@ func (s *Store) openPartitions() {
 	begun := time.Now()
 	var g errgroup.Group
 	g.SetLimit(4 * runtime.GOMAXPROCS(0))
-	for _, p := range s.catalog.all() {
+	// The first append to each log waits for the committed offsets, so these must not wait for a large log.
+	for _, p := range slices.Concat(s.catalog.partitionsOf(layout.GroupsTopic), s.withoutGroups()) {
 		if !p.log.IsReady() {
 			g.Go(func() error {
 				p.log.Open() // the partition remembers an error
@@ -228,4 +229,9 @@ func (s *Store) openPartitions() {
 			s.log.Warn("can't write checkpoints, continuing without them", slog.String("log-dir", d.Path), slog.Any("cause", err))
 		}
 	}
+}
+
+// withoutGroups returns all partitions except those of __consumer_offsets.
+func (s *Store) withoutGroups() []*Partition {
+	return slices.DeleteFunc(s.catalog.all(), func(p *Partition) bool { return p.TopicPartition().Topic == layout.GroupsTopic })
 }

@@ -147,6 +147,7 @@ func newStore(opts Options) *Store {
 	s.views.Refresh, s.views.Background = s.refreshPartition, s.queueTask
 	s.cleaner = s.newCleaner()
 	s.groups = newGroups(s)
+	s.logs.BeforeAppend = s.groups.BeforeAppend
 	return s
 }
 

@@ -31,11 +31,21 @@ type commitLog struct {
 	shortened int64 // TimesShortened of the partition when it was read
 	// open has the first offsets of the transactions that were open, by producer. Their commits were left out.
 	open map[int64]int64
-	// pending has what these commits are for, by producer and group.
-	pending map[int64]map[string]map[layout.TopicPartition]bool
+	// pending has these commits, by producer and group.
+	pending map[int64]map[string]map[layout.TopicPartition]pendingCommit
 	commits map[string]map[layout.TopicPartition]Committed
 	// shareGroups has the keys of the records that describe each share group.
 	shareGroups map[string]map[string]bool
+}
+
+// A pendingCommit is a commit of an open transaction.
+type pendingCommit struct {
+	Committed
+	// at is the offset of its record.
+	at int64
+	// void is set if it won't be the group's offset, even if the transaction is committed: it is a tombstone, or
+	// a later commit counts already.
+	void bool
 }
 
 // read reads the new records of a partition of __consumer_offsets. Commits of transactions are
@@ -49,7 +59,7 @@ func (g *Groups) read(p *partition.Log) error {
 	l, open := g.logs[p], p.Txns.Open()
 	if l == nil || end < l.next || shortened != l.shortened {
 		l = &commitLog{next: p.LogStartOffset(), shortened: shortened, commits: map[string]map[layout.TopicPartition]Committed{}}
-		l.shareGroups, l.pending = map[string]map[string]bool{}, map[int64]map[string]map[layout.TopicPartition]bool{}
+		l.shareGroups, l.pending = map[string]map[string]bool{}, map[int64]map[string]map[layout.TopicPartition]pendingCommit{}
 		g.logs[p] = l
 	}
 	for producer, first := range l.open {
@@ -76,12 +86,27 @@ func (l *commitLog) addPending(producer int64, r *batch.Record) {
 		return
 	}
 	if l.pending[producer] == nil {
-		l.pending[producer] = map[string]map[layout.TopicPartition]bool{}
+		l.pending[producer] = map[string]map[layout.TopicPartition]pendingCommit{}
 	}
 	if l.pending[producer][c.Group] == nil {
-		l.pending[producer][c.Group] = map[layout.TopicPartition]bool{}
+		l.pending[producer][c.Group] = map[layout.TopicPartition]pendingCommit{}
 	}
-	l.pending[producer][c.Group][layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = true
+	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	l.pending[producer][c.Group][tp] = pendingCommit{committedOf(&c), r.Offset, c.Tombstone}
+}
+
+// voidPending notes that a later commit has replaced those of the open transactions.
+func (l *commitLog) voidPending(group string, tp layout.TopicPartition) {
+	for _, byGroup := range l.pending {
+		if c, ok := byGroup[group][tp]; ok {
+			c.void = true
+			byGroup[group][tp] = c
+		}
+	}
+}
+
+func committedOf(c *coordinator.OffsetCommit) Committed {
+	return Committed{c.Offset, c.LeaderEpoch, c.Metadata, c.CommitTimestamp, c.TopicID}
 }
 
 // apply updates the commits with a record.
@@ -92,6 +117,7 @@ func (l *commitLog) apply(r *batch.Record) {
 		return
 	}
 	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
+	l.voidPending(c.Group, tp)
 	if c.Tombstone {
 		delete(l.commits[c.Group], tp)
 		if len(l.commits[c.Group]) == 0 {
@@ -102,7 +128,7 @@ func (l *commitLog) apply(r *batch.Record) {
 	if l.commits[c.Group] == nil {
 		l.commits[c.Group] = map[layout.TopicPartition]Committed{}
 	}
-	l.commits[c.Group][tp] = Committed{c.Offset, c.LeaderEpoch, c.Metadata, c.CommitTimestamp, c.TopicID}
+	l.commits[c.Group][tp] = committedOf(&c)
 }
 
 // applyShareGroup updates the share groups with a record that isn't a commit.

@@ -90,10 +90,8 @@ func (g *Groups) deleteCommits(selected func(layout.TopicPartition, Committed) b
 }
 
 // Settle must be called when the logs of all partitions are open. It deletes the commits for
-// partitions that were deleted while the store was being opened. It also resets offsets past the
-// end of a log: the log may have lost records that a group had read, in a crash or because somebody
-// restored an older copy. Otherwise, the group would skip the next records. If the store is closed
-// meanwhile, the next start does the rest.
+// partitions that were deleted while the store was being opened, and does for all logs what
+// BeforeAppend does for one. If the store is closed meanwhile, the next start does the rest.
 func (g *Groups) Settle() {
 	defer close(g.settled)
 	g.committing.Lock()
@@ -102,45 +100,5 @@ func (g *Groups) Settle() {
 		g.warnNotDeleted(g.deleteCommits(selected))
 	}
 	g.deleted = nil
-	g.resetPastEnd()
-}
-
-// resetPastEnd resets the offsets of all groups. The caller must hold committing.
-func (g *Groups) resetPastEnd() {
-	if !g.env.Writable() {
-		return
-	}
-	groups, err := g.List()
-	for _, group := range groups {
-		err = errors.Join(err, g.resetToEnd(group))
-	}
-	if err != nil && !g.env.Logs.Closed.Load() {
-		g.env.Logs.Log.Error("can't compare all committed offsets with the ends of the logs", slog.Any("cause", err))
-	}
-}
-
-// resetToEnd durably resets the offsets of a group that are past the end of a log.
-func (g *Groups) resetToEnd(group string) error {
-	all, err := g.Get(group)
-	if err != nil {
-		return err
-	}
-	reset := map[layout.TopicPartition]int64{}
-	for tp, c := range all {
-		p, err := g.env.Partition(tp)
-		if err != nil || p.CheckOpen() != nil || c.Offset <= p.OpenedEnd() {
-			continue
-		}
-		reset[tp] = p.OpenedEnd()
-		g.env.Logs.Log.Warn("committed offset is past the end of the log, resetting it to the end", slog.String("group", group),
-			slog.String("partition", tp.String()), slog.Int64("committed", c.Offset), slog.Int64("end", p.OpenedEnd()))
-	}
-	if len(reset) == 0 {
-		return nil
-	}
-	if err := g.commit(group, reset); err != nil {
-		return err
-	}
-	// Once the log has grown past the old offset, no later start could repeat the reset.
-	return g.Sync(group)
+	g.resetAll()
 }

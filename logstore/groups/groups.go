@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -39,6 +40,8 @@ type Groups struct {
 	deleted []func(layout.TopicPartition, Committed) bool
 	// settled is closed when Settle has finished.
 	settled chan struct{}
+	// allReset is set once no log needs BeforeAppend any more.
+	allReset atomic.Bool
 
 	mu   locks.Mutex[locks.GroupsMu]
 	logs map[*partition.Log]*commitLog // the partitions of __consumer_offsets that were read
@@ -180,13 +183,15 @@ func (g *Groups) refresh(logs []*partition.Log) error {
 func (g *Groups) current(commits map[layout.TopicPartition]Committed, least int64) map[layout.TopicPartition]Committed {
 	valid := make(map[layout.TopicPartition]Committed, len(commits))
 	for tp, c := range commits {
-		if !tp.CanExist() || c.Offset < least {
-			continue
-		}
-		topic, _ := g.env.Logs.Topic(tp.Topic)
-		if topic.Adopted || topic.ID == "" || c.mayBeFor(topic.ID) {
+		if c.Offset >= least && g.applies(tp, c) {
 			valid[tp] = c
 		}
 	}
 	return valid
+}
+
+// applies reports whether a commit is for the partition that has its name now.
+func (g *Groups) applies(tp layout.TopicPartition, c Committed) bool {
+	topic, _ := g.env.Logs.Topic(tp.Topic)
+	return tp.CanExist() && (topic.Adopted || topic.ID == "" || c.mayBeFor(topic.ID))
 }

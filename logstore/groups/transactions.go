@@ -2,10 +2,11 @@ package groups
 
 import (
 	"fmt"
-	"maps"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
 )
 
@@ -29,17 +30,25 @@ func (g *Groups) RecordInTransaction(producer int64, epoch int16, group string, 
 		if err != nil {
 			return fmt.Errorf("commit for group %q: %w", group, err)
 		}
-		var b batch.Builder
-		b.Begin(nil, batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: epoch, BaseSequence: p.NextSequence(producer, epoch)}, Transactional: true})
-		for _, c := range g.toRecords(group, commits) {
-			b.Append(c.CommitTimestamp, c.Key(), c.Value(), nil)
-		}
-		encoded, err := b.Finish()
-		if err == nil {
-			_, err = produce.New(p).AppendBatch(encoded)
-		}
+		_, err = appendInTransaction(p, producer, epoch, g.toRecords(group, commits))
 		return err
 	})
+}
+
+// appendInTransaction appends commits to a producer's transaction in a partition of __consumer_offsets. It returns the
+// offset of the first one.
+func appendInTransaction(p *partition.Log, producer int64, epoch int16, commits []coordinator.OffsetCommit) (int64, error) {
+	var b batch.Builder
+	b.Begin(nil, batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: epoch, BaseSequence: p.NextSequence(producer, epoch)}, Transactional: true})
+	for _, c := range commits {
+		b.Append(c.CommitTimestamp, c.Key(), c.Value(), nil)
+	}
+	encoded, err := b.Finish()
+	if err != nil {
+		return 0, err
+	}
+	info, err := produce.New(p).AppendBatch(encoded)
+	return info.FirstOffset, err
 }
 
 // Pending returns the partitions for which open transactions have commits of a group. Get doesn't return these commits.
@@ -52,16 +61,10 @@ func (g *Groups) Pending(group string) (map[layout.TopicPartition]bool, error) {
 	}
 	for _, p := range logs {
 		for _, byGroup := range g.logs[p].pending {
-			maps.Copy(pending, byGroup[group])
+			for tp := range byGroup[group] {
+				pending[tp] = true
+			}
 		}
 	}
 	return pending, nil
-}
-
-// ResetPastEnd resets offsets as Settle does. A transaction coordinator calls it after it has written the markers that a
-// crash had left out, because the commits of these transactions didn't count until then.
-func (g *Groups) ResetPastEnd() {
-	g.committing.Lock()
-	defer g.committing.Unlock()
-	g.resetPastEnd()
 }

@@ -28,6 +28,9 @@ func (p *Log) AppendBatches(data []byte, batches []segment.Batch, now int64) (in
 // appending calls a function with mu held, and then syncs the log if flush.messages says so. Others append during that
 // sync, and share the next one.
 func (p *Log) appending(write func() error) error {
+	if err := p.admit(); err != nil {
+		return err
+	}
 	due, err := func() (bool, error) {
 		p.mu.Lock()
 		defer p.mu.Unlock()

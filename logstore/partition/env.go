@@ -26,6 +26,9 @@ type Env struct {
 	WriteCheckpoints func(*logdir.Dir) error
 	// AllowGaps records that offsets can be missing between the segments of logs, each from an offset on.
 	AllowGaps func(from map[*Log]int64) error
+	// BeforeAppend, if not nil, is called before each append to a log, until it has succeeded for that log. No lock of
+	// the log is held. Its error is that of the append.
+	BeforeAppend func(*Log) error
 	// WentOffline, if not nil, is called when one of our own logs goes offline.
 	WentOffline func()
 

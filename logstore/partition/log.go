@@ -106,6 +106,8 @@ type opening struct {
 	ready                  chan struct{}
 	bytesRead, bytesToRead atomic.Int64
 	openedEnd              int64 // the end offset then
+	// admitted is set once Env.BeforeAppend has succeeded.
+	admitted atomic.Bool
 	// lost has the offsets that were missing at the end.
 	lost atomic.Pointer[OffsetRange]
 }
@@ -193,7 +195,7 @@ func (p *Log) active() *segment.Segment {
 	return segs[len(segs)-1]
 }
 
-// checkWritable returns an error if records can't be appended. The caller must hold mu.
+// checkWritable returns an error if records can't be appended. The answer lasts only while the caller holds mu.
 func (p *Log) checkWritable() error {
 	switch {
 	case !p.Env.Own:

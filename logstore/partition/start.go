@@ -71,6 +71,21 @@ func (p *Log) CheckOpen() error {
 	return nil
 }
 
+// admit returns nil if the store lets the log grow.
+func (p *Log) admit() error {
+	if p.admitted.Load() || p.Shared.BeforeAppend == nil {
+		return nil
+	}
+	if err := p.checkWritable(); err != nil {
+		return err
+	}
+	if err := p.Shared.BeforeAppend(p); err != nil {
+		return err
+	}
+	p.admitted.Store(true)
+	return nil
+}
+
 // Progress returns how much of the log has been read to open it.
 func (p *Log) Progress() Progress { return Progress{p.bytesRead.Load(), p.bytesToRead.Load()} }
 

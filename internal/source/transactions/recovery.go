@@ -39,15 +39,10 @@ func (c *Coordinator) recover() {
 			c.log.Error("transactions can't be used yet", slog.Any("cause", err))
 		}
 	}
-	hasCommits := false
 	for _, t := range all {
 		t.mu.Lock()
-		hasCommits = hasCommits || t.state.Status == coordinator.PrepareCommit
 		t.logError(t.complete())
 		t.unlock()
-	}
-	if hasCommits {
-		c.store.GroupCoordinator().ResetPastEnd()
 	}
 }
 

@@ -1,0 +1,185 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"klogfs/batch"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// A log may have lost records that a group had read, in a crash or because somebody restored an older copy. The group's
+// offset is then past the end, and the group would skip the next records. Once the log has grown, no start can see that
+// any more. So the reset must be durable before the first append.
+
+// BeforeAppend must succeed before a log takes its first write. It durably resets the offsets that are past the end of
+// that log, also those in open transactions. It waits until __consumer_offsets is open, but for no other log.
+func (g *Groups) BeforeAppend(p *partition.Log) error {
+	own := p.TopicPartition()
+	if g.allReset.Load() || !g.env.Writable() || own.Topic == layout.GroupsTopic {
+		return nil
+	}
+	for _, log := range g.env.Partitions(layout.GroupsTopic) {
+		if err := log.AwaitReady(context.Background()); err != nil {
+			return err
+		}
+	}
+	g.committing.Lock()
+	defer g.committing.Unlock()
+	// A reset is an append to __consumer_offsets, which groups can read, too.
+	unread, err := g.reset(func(tp layout.TopicPartition) bool { return tp == own || tp.Topic == layout.GroupsTopic })
+	mayHaveLost := !p.Dir.Clean.Load() || p.Lost() != nil
+	if mayHaveLost {
+		err = errors.Join(err, unread)
+	}
+	if err != nil {
+		return fmt.Errorf("%s takes no writes until the offsets committed for it are checked, which needs %s: %w", own, layout.GroupsTopic, err)
+	}
+	return nil
+}
+
+// resetAll resets the offsets for all logs, which must be open. The caller must hold committing.
+func (g *Groups) resetAll() {
+	if !g.env.Writable() {
+		return
+	}
+	err := errors.Join(g.reset(func(layout.TopicPartition) bool { return true }))
+	if err == nil {
+		g.allReset.Store(true)
+	} else if !g.env.Logs.Closed.Load() {
+		g.env.Logs.Log.Error("can't compare all committed offsets with the ends of the logs, the first write to each log tries again", slog.Any("cause", err))
+	}
+}
+
+// reset durably resets the offsets past the ends of the selected logs. unread is the error if some commits can't be read,
+// and err that of writing the others. The caller must hold committing.
+func (g *Groups) reset(selected func(layout.TopicPartition) bool) (unread, err error) {
+	var resets []reset
+	var readable []*partition.Log
+	g.mu.Lock()
+	for _, log := range g.env.Partitions(layout.GroupsTopic) {
+		if failed := g.refresh([]*partition.Log{log}); failed != nil {
+			unread = cmp.Or(unread, failed)
+			continue
+		}
+		readable = append(readable, log)
+		resets = append(resets, g.resetsIn(log, selected)...)
+	}
+	g.mu.Unlock()
+	for _, r := range resets {
+		if err := g.write(r); err != nil {
+			return unread, err
+		}
+	}
+	// Also without a reset: the last process may have written one, and was killed before it synced.
+	for _, log := range readable {
+		if err := log.Sync(); err != nil && !log.Deleted() {
+			return unread, err
+		}
+	}
+	return unread, nil
+}
+
+// A reset has new commits of a group.
+type reset struct {
+	log     *partition.Log // the partition of __consumer_offsets with the old ones
+	group   string
+	commits map[layout.TopicPartition]Committed
+	// producer has the open transaction that they belong to. It is noProducer if they count at once.
+	producer int64
+}
+
+const noProducer = -1
+
+// resetsIn returns the resets that a partition of __consumer_offsets needs, in the order to write them. The caller must
+// hold mu.
+func (g *Groups) resetsIn(log *partition.Log, selected func(layout.TopicPartition) bool) []reset {
+	l := g.logs[log]
+	var resets []reset
+	changed := map[groupPartition]bool{}
+	for group, commits := range l.commits {
+		lowered := map[layout.TopicPartition]Committed{}
+		for tp, c := range commits {
+			if !selected(tp) {
+				continue
+			}
+			if atEnd, past := g.limit(group, tp, c); past {
+				lowered[tp] = atEnd
+				changed[groupPartition{group, tp}] = true
+			}
+		}
+		if len(lowered) > 0 {
+			resets = append(resets, reset{log, group, lowered, noProducer})
+		}
+	}
+	// The reset of a pending commit joins its transaction, so that it counts only if that is committed. The newest
+	// record wins, so the pending commits that came after one that is reset are written again.
+	for _, p := range l.pendingInOrder(selected) {
+		c, past := g.limit(p.group, p.tp, p.Committed)
+		if past || changed[p.groupPartition] && g.applies(p.tp, c) {
+			changed[p.groupPartition] = true
+			resets = append(resets, reset{log, p.group, map[layout.TopicPartition]Committed{p.tp: c}, p.producer})
+		}
+	}
+	return resets
+}
+
+type groupPartition struct {
+	group string
+	tp    layout.TopicPartition
+}
+
+// A listedCommit is a pending commit, with what it is for.
+type listedCommit struct {
+	pendingCommit
+	groupPartition
+	producer int64
+}
+
+// pendingInOrder returns the commits for the selected partitions that may still become valid, oldest first.
+func (l *commitLog) pendingInOrder(selected func(layout.TopicPartition) bool) []listedCommit {
+	var all []listedCommit
+	for producer, byGroup := range l.pending {
+		for group, commits := range byGroup {
+			for tp, c := range commits {
+				if !c.void && selected(tp) {
+					all = append(all, listedCommit{c, groupPartition{group, tp}, producer})
+				}
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b listedCommit) int { return cmp.Compare(a.at, b.at) })
+	return all
+}
+
+// limit returns a commit at the end of the log, and true, if c is past that end. Otherwise, it returns c.
+func (g *Groups) limit(group string, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
+	p, err := g.env.Partition(tp)
+	if err != nil || p.CheckOpen() != nil || c.Offset <= p.EndOffset() || !g.applies(tp, c) {
+		return c, false
+	}
+	g.env.Logs.Log.Warn("committed offset is past the end of the log, resetting it to the end", slog.String("group", group),
+		slog.String("partition", tp.String()), slog.Int64("committed", c.Offset), slog.Int64("end", p.EndOffset()))
+	return Committed{Offset: p.EndOffset(), LeaderEpoch: -1}, true
+}
+
+// write appends the commits of a reset.
+func (g *Groups) write(r reset) error {
+	commits := g.toRecords(r.group, r.commits)
+	if r.producer == noProducer {
+		return appendCommits(r.log, commits)
+	}
+	epoch := r.log.LastRecords()[r.producer].Epoch
+	at, err := appendInTransaction(r.log, r.producer, epoch, commits)
+	if err != nil || r.log.Txns.Open()[r.producer] != at {
+		return err
+	}
+	// A marker has ended the transaction since it was read, so the commits have begun one that nobody would end.
+	ended := fmt.Errorf("a transaction of group %q has just ended: %w", r.group, partition.ErrRecovering)
+	return errors.Join(ended, r.log.EndTransaction(r.producer, epoch, batch.ControlAbort))
+}
