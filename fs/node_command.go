@@ -49,7 +49,7 @@ func (n *commandNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, 
 }
 
 func (n *commandNode) handle(ctx context.Context, flags uint32) *commandHandle {
-	return &commandHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags)}
+	return &commandHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags), authors: authors{}}
 }
 
 // commandHandle is a file that is open for writing.
@@ -59,7 +59,11 @@ type commandHandle struct {
 
 	mu   sync.Mutex
 	by   openFile
-	text string
+	text string // the line so far
+	// authors are those of text.
+	authors authors
+	// cut is set if the beginning of the line was discarded. Its rest must not run.
+	cut bool
 }
 
 // Write collects a line. It runs the line before it returns, so that the writing process gets the
@@ -68,30 +72,49 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	text := h.text + string(data)
+	ended := strings.HasSuffix(text, "\n")
+	if h.cut {
+		h.cut = !ended
+		return 0, h.errno(errCutLine)
+	}
 	if len(text) > h.n.maxLine {
-		h.text = "" // closing the file must not run its beginning
+		h.text, h.cut = "", !ended // closing the file must not run its beginning
 		err := cmp.Or(usertext.CheckEncoding([]byte(text)), fmt.Errorf("the text is over %d bytes; write one short line", h.n.maxLine))
 		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
 	}
+	if h.text == "" {
+		clear(h.authors)
+	}
 	h.text, h.by.user = text, callerID(ctx)
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)
-	if strings.HasSuffix(text, "\n") {
+	if ended {
 		return uint32(len(data)), h.run(ctx)
 	}
+	h.authors.add(h.by.opener)
+	h.authors.add(h.by.user)
 	return uint32(len(data)), 0
 }
 
+var errCutLine = fmt.Errorf("the beginning of the line was discarded; write the whole line again: %w", syscall.EINVAL)
+
 // Flush runs a line that has no newline, unless a process that may continue to write has the file
 // open. If klogfs can't see the process, Flush runs the line as well: otherwise the process
-// wouldn't get the error.
+// wouldn't get the error. It discards the line of a killed writer.
 func (h *commandHandle) Flush(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
-	unfinished, by := h.text != "", h.by
-	h.mu.Unlock()
-	if pid := callerID(ctx); !unfinished || pid != 0 && !by.isLastClose(pid) {
+	defer h.mu.Unlock()
+	if h.text == "" {
 		return 0
 	}
-	return h.finish(ctx)
+	complete, err := h.authors.closing(callerID(ctx), func(thread uint32) bool { return thread == 0 || h.by.isLastClose(thread) })
+	if err != nil {
+		h.text, h.cut = "", true
+		return h.errno(err)
+	}
+	if !complete {
+		return 0
+	}
+	return h.run(ctx)
 }
 
 // Release runs a line that has no newline and that no Flush has run.

@@ -79,7 +79,7 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 	}
 	if h, ok := f.(*configHandle); ok {
 		n.m.writers.add(ctx, n.StableAttr().Ino) // some programs set the mode next, and write then
-		return h.truncate(size)
+		return h.truncate(ctx, size)
 	}
 	return n.errno(n.configure(ctx, config.Change{Replace: true}))
 }
@@ -87,22 +87,31 @@ func (n *configNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.Se
 // configure changes the configuration, unless the topic was deleted. There may be a new topic
 // with the same name.
 func (n *configNode) configure(ctx context.Context, change config.Change) error {
+	if n.of.deleted() {
+		return logstore.ErrDeleted
+	}
+	var omissions []omission
 	var err error
-	switch {
-	case n.of.deleted():
-		err = logstore.ErrDeleted
-	case change.Replace && len(change.Values) == 0:
-		err = n.m.checkEmptied(ctx, n.of.topic)
+	if change.Replace {
+		omissions, err = n.m.checkOmissions(ctx, n.of.topic, change.Values)
 	}
-	if err == nil {
-		err = n.m.store.Configure(ctx, n.of.topic, change)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := n.m.store.Configure(ctx, n.of.topic, change); err != nil {
+		return err
+	}
+	for _, o := range omissions {
+		n.m.warn(n.path(), 0, o.String(), "> replaces all keys, and >> changes only those that you write")
+	}
+	return nil
 }
+
+func (n *configNode) path() string { return path.Join(tree.TopicsDir, n.of.topic, "config") }
 
 // errno is like Mount.errno, for an error of this file.
 func (n *configNode) errno(err error) syscall.Errno {
-	return n.m.errno("configure topic", path.Join(tree.TopicsDir, n.of.topic, "config"), err)
+	return n.m.errno("configure topic", n.path(), err)
 }
 
 // Open opens the configuration for reading or writing.
@@ -117,9 +126,10 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: n.newOpenFile(ctx, flags), memory: memoryShare{of: &n.m.memory},
+		n: n, by: n.newOpenFile(ctx, flags), authors: authors{}, memory: memoryShare{of: &n.m.memory},
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
+	h.authors.add(callerID(ctx))
 	if !h.appends && !h.emptied {
 		h.text = slices.Clip(n.data)
 	}
@@ -131,22 +141,24 @@ type configHandle struct {
 	n       *configNode
 	appends bool
 
-	mu     sync.Mutex
-	by     openFile
-	memory memoryShare
+	mu      sync.Mutex
+	by      openFile
+	authors authors
+	memory  memoryShare
 	// text is the content of the file, or what was appended. Its bytes never change.
 	text    []byte
 	changed bool
 	tried   bool // whether a write was attempted
 	checked int  // the length of the text that was checked last
-	refused bool // whether a write was refused: then nothing is applied
+	refused bool // whether a write was refused or a writer killed: then nothing is applied
 	emptied bool // whether the file was truncated
 }
 
 // truncate shortens the text, as a program does that rewrites the file in place.
-func (h *configHandle) truncate(size uint64) syscall.Errno {
+func (h *configHandle) truncate(ctx context.Context, size uint64) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.authors.add(callerID(ctx))
 	switch {
 	case size == 0:
 		h.text, h.emptied = nil, true
@@ -177,6 +189,7 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tried, h.by.user = true, callerID(ctx)
+	h.authors.add(callerID(ctx))
 	if h.n.of.deleted() {
 		return 0, syscall.ESTALE
 	}
@@ -215,18 +228,26 @@ func (h *configHandle) Write(ctx context.Context, data []byte, off int64) (uint3
 }
 
 // Flush applies what was written, unless a process that may continue to write has the file open:
-// an incomplete configuration could delete records.
+// an incomplete configuration could delete records. For the same reason, it discards the text of a killed writer.
 func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	onlyEmptied := h.emptied && !h.tried
-	if !h.changed && !onlyEmptied || !h.by.isLastClose(callerID(ctx)) {
+	if !h.changed && !onlyEmptied {
+		return 0
+	}
+	complete, err := h.authors.closing(callerID(ctx), h.by.isLastClose)
+	if err != nil {
+		h.refused, h.changed, h.tried = true, false, true
+		return h.n.errno(err)
+	}
+	if !complete {
 		return 0
 	}
 	if !onlyEmptied {
 		return h.apply(ctx)
 	}
-	err := h.n.m.checkEmptied(ctx, h.n.of.topic) // Release applies it, but can't return an error
+	_, err = h.n.m.checkOmissions(ctx, h.n.of.topic, nil) // Release applies it, but can't return an error
 	h.tried = err != nil
 	return h.n.errno(err)
 }

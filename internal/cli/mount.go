@@ -87,7 +87,7 @@ func mountFlags() []cli.Flag {
 		boolFlag("read-only", "never write to the log directories or the cluster"),
 		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
 		boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
-		boolFlag("allow-delete", "allow rmdir to delete topics and partitions, an emptied config to shorten retention, and clients of --listen to delete topics, records and groups"),
+		boolFlag("allow-delete", "allow rmdir to delete topics and partitions, a config that leaves out keys to delete records, and clients of --listen to delete topics, records and groups"),
 		boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),
 		&cli.IntFlag{Name: "list-limit", Value: 1000, Usage: "list only the newest `N` offsets in offset/, or all if N is 0"},
 		isolationFlag(),

@@ -30,6 +30,7 @@ type Client interface {
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
 	DeleteTopic(ctx context.Context, b cluster.Broker, name string, id [16]byte) error
 	TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error)
+	BrokerConfig(ctx context.Context, b cluster.Broker) (map[string]string, error)
 	AlterTopicConfig(ctx context.Context, b cluster.Broker, name string, changes map[string]*string, onlyCheck bool) error
 
 	Groups(ctx context.Context) ([]string, error)

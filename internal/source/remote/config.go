@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
@@ -120,13 +121,47 @@ func (s *Store) EffectiveConfig(ctx context.Context, name string) (map[string]co
 // topicDefaults returns the broker's values that apply to the keys that the topic doesn't set, as far as klogfs knows these.
 func (s *Store) topicDefaults(ctx context.Context, name string) (config.Server, error) {
 	c, err := s.configOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
 	defaults := config.Server{}
-	for key, value := range c.Broker {
-		if config.ValidateServer(config.Server{key: value}) == nil {
-			defaults[key] = value
+	addValid(defaults, c.Broker)
+	for key, value := range c.Inherited {
+		if broker := config.ServerKeyFor(key); broker != "" {
+			addValid(defaults, map[string]string{broker: value})
 		}
 	}
+	const retention = "log.retention.ms"
+	if _, known := defaults[retention]; !known {
+		defaults[retention], err = s.defaultRetention(ctx)
+	}
 	return defaults, err
+}
+
+// defaultRetention returns a broker's retention in milliseconds, or "" if the broker doesn't tell it. The description of a
+// topic with its own retention.ms lacks that, if the broker has it in hours or minutes.
+func (s *Store) defaultRetention(ctx context.Context) (string, error) {
+	values := config.Server{}
+	err := s.retry(ctx, func(ctx context.Context) error {
+		return s.askAny(ctx, func(ctx context.Context, b cluster.Broker) error {
+			all, err := s.client.BrokerConfig(ctx, b)
+			addValid(values, all)
+			return err
+		})
+	})
+	if err != nil && !errors.Is(err, source.ErrTimeout) && ctx.Err() == nil {
+		return "", nil //nolint:nilerr // few users may describe brokers, and hosted clusters refuse it in many ways
+	}
+	return values.InMilliseconds()["log.retention.ms"], err
+}
+
+// addValid adds those of a broker's values that klogfs understands.
+func addValid(to config.Server, values map[string]string) {
+	for key, value := range config.Normalize(values) {
+		if config.ValidateServer(config.Server{key: value}) == nil {
+			to[key] = value
+		}
+	}
 }
 
 // Configure changes a topic's configuration.
