@@ -41,6 +41,7 @@ var readmeExamples = []struct {
 	{logDirs, `ls -l orders-0/segments/                list the segment files, as they are on disk`},
 	{logDirs, `cat topics/users/keys/42                read the newest value of a key in a compacted topic`},
 	{reads, `cat groups/<group>/orders-0/values      read what a group has not read yet, and commit unless read-only`},
+	{reads, `cat groups/<group>/orders-0/unread      read the same records, and commit nothing`},
 	{reads, `cat groups/<group>/orders-0/lag         see how many records the group is behind`},
 	{writes, `echo 5 > groups/<group>/orders-0/offset  set the next offset that the group reads`},
 	{logDirs, `rsync -a --delete raw/ /backup/         make a backup, which you can also mount`},

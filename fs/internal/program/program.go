@@ -1,4 +1,4 @@
-// Package program tells from /proc what a caller is: which program it runs, and whether it is being killed.
+// Package program tells from /proc what a caller is: which program it runs, whether it has DuckDB, and whether it is being killed.
 //
 // Only programs that are known to work with an estimated file size are listed. The opposite list can't exist: most programs
 // that need exact sizes are called python3, node or java.

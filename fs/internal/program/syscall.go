@@ -15,22 +15,42 @@ import (
 // attributes then, but only to check its mode.
 func ChecksAccess(thread uint32) bool {
 	const open, access = 2, 21 // only amd64 still has these
+	number, _, ok := systemCall(thread)
+	if !ok {
+		return false
+	}
+	switch number {
+	case unix.SYS_OPENAT, unix.SYS_OPENAT2, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
+		return true
+	}
+	return runtime.GOARCH == "amd64" && (number == open || number == access)
+}
+
+// readSize returns how many bytes a thread has asked for in read(2) or pread(2), or false if that is unknown. The kernel
+// passes on at most 1 MiB at a time.
+func readSize(thread uint32) (uint64, bool) {
+	const count = 2 // the index of the argument
+	number, args, ok := systemCall(thread)
+	if !ok || number != unix.SYS_READ && number != unix.SYS_PREAD64 || len(args) <= count {
+		return 0, false
+	}
+	size, err := strconv.ParseUint(args[count], 0, 64)
+	return size, err == nil
+}
+
+// systemCall returns the system call in which a thread waits, or false if klogfs may not see it.
+func systemCall(thread uint32) (number int, args []string, ok bool) {
 	for range 100 {
 		state, err := os.ReadFile(fmt.Sprintf("/proc/%d/syscall", thread))
-		if strings.HasPrefix(string(state), "running") { // it has sent its request, and is about to sleep
-			time.Sleep(time.Millisecond)
-			continue
+		fields := strings.Fields(string(state))
+		if err != nil || len(fields) == 0 {
+			break
 		}
-		field, _, _ := strings.Cut(string(state), " ")
-		number, parseErr := strconv.Atoi(field)
-		if err != nil || parseErr != nil {
-			return false
+		if fields[0] != "running" {
+			number, err = strconv.Atoi(fields[0])
+			return number, fields[1:], err == nil
 		}
-		switch number {
-		case unix.SYS_OPENAT, unix.SYS_OPENAT2, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
-			return true
-		}
-		return runtime.GOARCH == "amd64" && (number == open || number == access)
+		time.Sleep(time.Millisecond) // it has sent its request, and is about to sleep
 	}
-	return false
+	return 0, nil, false
 }

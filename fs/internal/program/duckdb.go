@@ -1,0 +1,71 @@
+package program
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// DuckDB reads a file to its end to find its format, and opens it again for the rows. It may also return only some of
+// them, or fail. Its requests are those of a worker that polls, so only /proc can tell the two apart.
+
+var (
+	// duckDBName matches the names of DuckDB's own program, also with a version.
+	duckDBName = regexp.MustCompile(`^duckdb([-_.]?v?[0-9][0-9.]*)?$`)
+	// duckDBLibrary matches the name of a library with DuckDB, such as _duckdb.cpython-313-x86_64-linux-gnu.so or libduckdb.so.1.
+	duckDBLibrary = regexp.MustCompile(`^(_|lib)?duckdb.*\.(so|node)\b`)
+)
+
+// DuckDB tells whether a process has DuckDB.
+type DuckDB int
+
+const (
+	// NoDuckDB is also the result if klogfs may not look at the process.
+	NoDuckDB DuckDB = iota
+	// IsDuckDB means that the process runs DuckDB's own program.
+	IsDuckDB
+	// HasDuckDB means that the process has loaded the library. Its other code may read files, too: see ReadsLikeDuckDB.
+	HasDuckDB
+)
+
+// DuckDBIn returns whether the process of a thread has DuckDB.
+func DuckDBIn(thread uint32) DuckDB {
+	p := Of(thread)
+	if p.Use != Unknown {
+		return NoDuckDB
+	}
+	exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", thread)) // without it, the command line decides
+	if duckDBName.MatchString(p.Name) || duckDBName.MatchString(path.Base(exe)) {
+		return IsDuckDB
+	}
+	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", thread)) // without them, no library is known
+	if mapsDuckDB(string(maps)) {
+		return HasDuckDB
+	}
+	return NoDuckDB
+}
+
+// mapsDuckDB reports whether the text of /proc/<id>/maps has DuckDB's library.
+func mapsDuckDB(maps string) bool {
+	for line := range strings.Lines(maps) {
+		if strings.Contains(line, "duckdb") && duckDBLibrary.MatchString(path.Base(line)) {
+			return true
+		}
+	}
+	return false
+}
+
+// ReadsLikeDuckDB reports whether DuckDB may have made the read in which a thread waits. It must be the first read of
+// a file. isFile reports whether an inode number is that of the file.
+//
+// DuckDB opens files without O_CLOEXEC, which Python, Node, Go and Rust always set. Arrow and Java may not, but they read
+// far less at a time than the buffer that DuckDB has for JSON. Its other readers stop at the file's size.
+func ReadsLikeDuckDB(thread uint32, isFile func(ino string) bool) bool {
+	const leastBuffer = 16 << 20
+	if size, ok := readSize(thread); ok && size < leastBuffer {
+		return false
+	}
+	return !closesOnExec(thread, isFile)
+}

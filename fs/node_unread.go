@@ -1,0 +1,178 @@
+package fs
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"sync"
+	"syscall"
+
+	gofs "github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"klogfs/fs/internal/program"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore"
+)
+
+// unreadFile describes the two views of the records that a group hasn't read, in one format.
+type unreadFile struct {
+	// committing is the name of the view that commits what was read, and plain that of the view that never does.
+	committing, plain string
+	format            logstore.Format
+	kind              kind
+}
+
+var unreadFiles = []unreadFile{
+	{nameValues, "unread", logstore.FormatValues, kindUnreadValues},
+	{nameJSONL, "unread.jsonl", logstore.FormatJSONL, kindUnreadJSONL},
+	{nameDecoded, "unread.decoded.jsonl", logstore.FormatDecoded, kindUnreadDecoded},
+}
+
+// enterUnread looks up a view of the records that the group hasn't read.
+func (n *committedNode) enterUnread(ctx context.Context, name string, file unreadFile, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+	p, err := n.m.store.Partition(ctx, n.tp)
+	if err != nil {
+		return nil, n.m.errno("look up", n.Path(nil), err)
+	}
+	at, err := n.m.store.GroupPosition(ctx, n.group, n.tp)
+	if err != nil {
+		return nil, n.m.errno("look up", n.Path(nil), err)
+	}
+	unread := logstore.Everything()
+	unread.From = at.Next
+	group, _ := tree.Escape(n.group) // it was looked up by this name
+	path := tree.GroupsDir + "/" + group + "/" + p.Name() + "/" + name
+	if name == file.plain {
+		return n.enterView(ctx, n.m.newView(p, file.kind, path, file.format, unread), out)
+	}
+	v := &unreadNode{
+		viewNode: viewNode{node: node{m: n.m}, p: p, name: path, number: n.m.viewNumber(p, file.kind, path), format: file.format, only: unread},
+		group:    n.group, plain: file.plain,
+	}
+	return n.enterView(ctx, v, out)
+}
+
+// unreadNode shows the records that a group hadn't read at the lookup, and later ones. It commits those that were read.
+type unreadNode struct {
+	viewNode
+	group string
+	plain string // the name of the view that never commits
+}
+
+// Open opens the view.
+func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
+		return nil, 0, n.denied()
+	}
+	if !n.m.mayWrite(ctx) {
+		return n.viewNode.Open(ctx, flags)
+	}
+	r, err := n.m.store.OpenGroup(ctx, n.group, n.p.TopicPartition(), n.format)
+	if err != nil {
+		return nil, 0, n.m.errno("open view", n.p.Name(), err)
+	}
+	if r.Position().Next != n.only.From {
+		// Another consumer has committed since the lookup. The file behaves as if it had been opened before that: it has
+		// the records of the lookup, and commits nothing.
+		r.Close()
+		return n.viewNode.Open(ctx, flags)
+	}
+	opener := callerID(ctx)
+	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), consumers: newConsumers(opener), duckDB: program.DuckDBIn(opener)}
+	h.by.opener, h.by.user = opener, opener
+	return h, fuse.FOPEN_DIRECT_IO, 0
+}
+
+// unreadHandle is an unreadNode that is open.
+type unreadHandle struct {
+	*viewHandle
+	file  *unreadNode
+	group GroupReader
+
+	mu        sync.Mutex
+	by        openFile
+	consumers consumers
+	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
+	duckDB program.DuckDB
+	// killedBy is the signal that has ended a consumer, or 0. Then the file never commits: later readers begin after
+	// the records that the consumer has taken.
+	killedBy syscall.Signal
+	warned   bool
+}
+
+// Read reads the text.
+func (h *unreadHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	h.noteReader(callerID(ctx))
+	return h.viewHandle.Read(ctx, dest, off)
+}
+
+func (h *unreadHandle) noteReader(thread uint32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.by.user = thread
+	h.consumers.add(thread)
+	if h.duckDB != program.HasDuckDB {
+		return
+	}
+	h.duckDB = program.NoDuckDB
+	// A child that has inherited the file is no DuckDB: that opens its files itself.
+	if processOf(thread) == h.consumers.opener && program.ReadsLikeDuckDB(thread, h.by.hasNumber) {
+		h.duckDB = program.IsDuckDB
+	}
+}
+
+// Flush is called at each close(2). It commits what was read to the end, unless a process that
+// may still be working on the records has the file open.
+func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
+	thread := callerID(ctx)
+	h.mu.Lock()
+	if h.killedBy == 0 {
+		h.killedBy = h.consumers.killedAtClose(thread)
+	}
+	by := h.by
+	h.mu.Unlock()
+	if !h.group.Pending() || !by.isLastClose(thread) {
+		return 0
+	}
+	return h.commit(ctx)
+}
+
+// Release closes the view. It commits what no Flush has committed.
+func (h *unreadHandle) Release(ctx context.Context) syscall.Errno {
+	errno := h.commit(ctx)
+	_ = h.viewHandle.Release(ctx) // it never fails
+	return errno
+}
+
+func (h *unreadHandle) commit(ctx context.Context) syscall.Errno {
+	if h.abandoned.Load() || !h.group.Pending() || !h.isConsumed() {
+		return 0
+	}
+	return h.n.m.errno("commit at close", h.n.p.Name(), h.group.CommitContext(ctx))
+}
+
+// isConsumed reports whether the records that were read count as consumed. If they don't, it warns once.
+func (h *unreadHandle) isConsumed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.killedBy == 0 {
+		h.killedBy = h.consumers.killed()
+	}
+	var reason string
+	switch {
+	case h.killedBy != 0:
+		reason = "the reader was killed by " + unix.SignalName(h.killedBy) + ", so the next one gets the same records"
+	case h.duckDB == program.IsDuckDB:
+		dir := path.Dir(h.file.name)
+		reason = fmt.Sprintf("DuckDB reads a file twice, and may return only some rows; query %s/%s, and then write to %[1]s/%[3]s", dir, h.file.plain, nameOffset)
+	default:
+		return true
+	}
+	if !h.warned {
+		h.warned = true
+		h.file.m.warn(h.file.name, 0, "nothing was committed", reason)
+	}
+	return false
+}
