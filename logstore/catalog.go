@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/base/callback"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -26,6 +27,8 @@ type catalog struct {
 	ignored map[*logdir.Dir]map[string]string
 	// changed is the function of Store.OnTopicChange.
 	changed func(topic string)
+	// afterChange has the functions of Store.AfterTopicChange.
+	afterChange callback.List
 }
 
 func newCatalog() *catalog {

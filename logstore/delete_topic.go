@@ -29,6 +29,7 @@ func (s *Store) DeleteTopic(name string) error {
 	id, err := s.deleteTopic(name, "")
 	if err == nil {
 		s.groups.TopicDeleted(name, id)
+		s.catalog.afterChange.Call() // the offsets have outlasted the partitions
 	}
 	return err
 }
@@ -60,6 +61,7 @@ func (s *Store) DeletePartition(tp layout.TopicPartition) error {
 	err := s.deletePartition(tp)
 	if err == nil {
 		s.groups.PartitionDeleted(tp, topic.ID)
+		s.catalog.afterChange.Call() // the offsets have outlasted the partition
 	}
 	return err
 }
@@ -139,6 +141,9 @@ func (s *Store) drop(parts []*Partition) {
 		if p.log.Env.Own {
 			p.log.Dir.ForgetCleaned(p.TopicPartition()) // from now on, no pass of the cleaner sets it again
 		}
+	}
+	if len(parts) > 0 {
+		s.catalog.afterChange.Call()
 	}
 }
 

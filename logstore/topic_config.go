@@ -109,6 +109,7 @@ func (s *Store) alterTopic(name string, change func(map[string]string) map[strin
 		return err
 	}
 	s.configure(record.Config, s.catalog.partitionsOf(name)...)
+	s.catalog.afterChange.Call()
 	s.log.Info("topic configured", slog.String("topic", name), slog.Any("config", record.Config))
 	return nil
 }

@@ -73,6 +73,13 @@ func (s *Store) OnTopicChange(changed func(topic string)) {
 	s.catalog.changed = changed
 }
 
+// AfterTopicChange adds a function that is called after partitions were deleted or a topic was configured, until stop is
+// called. The change waits for the function, so that a cache is cleared before anybody learns of it. The function must
+// not use the store.
+func (s *Store) AfterTopicChange(changed func()) (stop func()) {
+	return s.catalog.afterChange.Add(changed)
+}
+
 // CheckNewTopic returns the error that CreateTopic would return for a name and a configuration. It creates nothing.
 func (s *Store) CheckNewTopic(name string, settings map[string]string) error {
 	if err := cmp.Or(layout.ValidateNewTopic(name), config.ValidateTopic(settings), s.checkWritable()); err != nil {

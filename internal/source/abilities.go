@@ -29,6 +29,9 @@ type Abilities struct {
 	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
+	// AfterTopicChange calls a function after partitions were deleted or a topic has gained or lost its keys, until stop is
+	// called. If this process makes the change, the function returns before the change does.
+	AfterTopicChange func(changed func()) (stop func())
 	// RoomForConfig returns an error if the disk has no room for size more bytes of configuration.
 	RoomForConfig func(size int) error
 	Raw           RawStore
@@ -45,12 +48,13 @@ type Mountable struct{ Can Abilities }
 
 func (m *Mountable) abilities() *Abilities { return &m.Can }
 
-// AbilitiesOf returns the abilities of a store. A type that wraps one gets none, because they would bypass its methods.
+// AbilitiesOf returns the abilities of a store. A type that wraps one gets none that would bypass its methods.
 func AbilitiesOf(s Store) *Abilities {
-	if can := s.abilities(); any(s) == any(can.Source) {
+	can := s.abilities()
+	if any(s) == any(can.Source) {
 		return can
 	}
-	return &Abilities{Source: s.abilities().Source}
+	return &Abilities{Source: can.Source, AfterTopicChange: can.AfterTopicChange}
 }
 
 // RawStore shows the files of a store as those of a single log directory.

@@ -58,7 +58,7 @@ func New(store *logstore.Store) *Store {
 	s.Can = source.Abilities{
 		Source: s, Describe: s.describe, Metrics: s.collect,
 		TopicDefaults: func(context.Context, string) (config.Server, error) { return store.TopicDefaults(), nil },
-		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s,
+		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 	}
 	if store.IsMirror() {
 		s.Can.Mirror = (&status.Reader{Dir: store.LogDirs()[0]}).Read

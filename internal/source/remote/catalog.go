@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/base/callback"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
@@ -33,6 +34,8 @@ const (
 // catalog is what is known about the cluster.
 type catalog struct {
 	listed timelimit.Task
+	// afterDeletion is called when a topic is known to be deleted.
+	afterDeletion callback.List
 
 	// mu also guards the partitions of the topics, and their leaders. Maps of brokers and slices are never changed,
 	// only replaced.
@@ -156,6 +159,7 @@ func (s *Store) forget(t *Topic) {
 	for _, p := range t.partitions() {
 		s.cache.drop(&p.cached)
 	}
+	c.afterDeletion.Call()
 }
 
 // update adds a topic, or updates its partitions. It ignores what is older than that which is known.
