@@ -65,6 +65,7 @@ type Mount struct {
 	started time.Time
 	server  *fuse.Server
 	root    *rootNode
+	known   *knownNodes
 	writing writeHandles
 	writers recentWriters
 	removed removals
@@ -82,6 +83,8 @@ type Mount struct {
 	errors        errorsFile
 	memory        openMemory
 	lastXattrs    lastXattrs
+	// stopWatching makes the store stop reporting changes of topics.
+	stopWatching func()
 }
 
 // New mounts a store. When it returns without an error, the mount can be used. The caller must
@@ -107,7 +110,8 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
 		NullPermissions: true, UID: opts.UID, GID: opts.GID,
 	})
-	raw, m.measuring.limits = renumbering{raw, &m.inodeNumbers}, diskLimits
+	m.known = newKnownNodes(raw, m.root.EmbeddedInode())
+	raw, m.measuring.limits = renumbering{m.known, &m.inodeNumbers}, diskLimits
 	if m.info.Slow() {
 		raw, m.measuring.limits = interrupts{raw}, networkLimits
 	}
@@ -118,6 +122,10 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m.server, err = fuse.NewServer(counted, point, m.mountOptions())
 	if err != nil {
 		return nil, markUnknownOption(mountError(point, err), opts.Extra)
+	}
+	m.stopWatching = func() {}
+	if m.can.AfterTopicChange != nil {
+		m.stopWatching = m.can.AfterTopicChange(m.known.expire)
 	}
 	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
 	// process that is killed while it waits for its own answer never ends.
@@ -183,6 +191,7 @@ func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir
 // Wait returns when the mount has ended.
 func (m *Mount) Wait() {
 	m.server.Wait()
+	m.stopWatching()
 	m.finishBehind()
 	m.removed.flush()
 }

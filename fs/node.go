@@ -74,15 +74,8 @@ func (n *dirNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 	return n.node.Setattr(ctx, f, in, out)
 }
 
-// deletable is a directory that belongs to a topic or partition, which can be deleted.
-type deletable interface{ deleted() bool }
-
-// Getattr returns the attributes. For a deleted directory it returns ESTALE, so that the kernel
-// looks up the name again.
+// Getattr returns the attributes.
 func (n *dirNode) Getattr(_ context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	if d, ok := n.Operations().(deletable); ok && d.deleted() {
-		return syscall.ESTALE
-	}
 	n.attr(&out.Attr)
 	out.SetTimeout(nameTimeout)
 	return 0

@@ -50,10 +50,8 @@ type keysNode struct {
 	id  uint32
 }
 
-func (n *keysNode) deleted() bool { return n.log.Deleted() }
-
-// Opendir fails if the topic was deleted.
-func (n *keysNode) Opendir(context.Context) syscall.Errno { return staleIf(n.log.Deleted()) }
+// deleted reports whether the topic was deleted, or is no longer compacted. Only the policy of a writable store is known at once.
+func (n *keysNode) deleted() bool { return n.log.Deleted() || n.log.Writable() && !n.log.Compacted() }
 
 // await waits until the keys are known, or the caller is terminated.
 func (n *keysNode) await(ctx context.Context) syscall.Errno {

@@ -25,9 +25,6 @@ func newPartitionNode(m *Mount, p Partition) *partitionNode {
 
 func (n *partitionNode) deleted() bool { return n.p.Deleted() }
 
-// Opendir fails if the partition was deleted. The kernel then looks up the name again.
-func (n *partitionNode) Opendir(context.Context) syscall.Errno { return staleIf(n.p.Deleted()) }
-
 // Fsync makes the records durable.
 func (n *partitionNode) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno {
 	return n.m.sync(n.p)
@@ -142,9 +139,6 @@ func (n *partitionNode) Readdir(context.Context) (gofs.DirStream, syscall.Errno)
 
 // Lookup finds an entry of the directory.
 func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
-	if n.p.Deleted() {
-		return nil, syscall.ESTALE
-	}
 	for _, e := range partitionEntries {
 		if e.name == name && n.has(e.kind) {
 			if e.kind != kindPartitionStatus {

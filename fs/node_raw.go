@@ -66,9 +66,6 @@ type rawPartitionNode struct {
 
 func (n *rawPartitionNode) deleted() bool { return n.p.Deleted() }
 
-// Opendir fails if the partition was deleted.
-func (n *rawPartitionNode) Opendir(ctx context.Context) syscall.Errno { return n.deletedErrno(ctx) }
-
 // deletedErrno returns the errno for a directory whose partition was deleted, 0 if it wasn't. If
 // there is a new partition with the same name, ESTALE makes the kernel look it up.
 func (n *rawPartitionNode) deletedErrno(ctx context.Context) syscall.Errno {

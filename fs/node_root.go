@@ -125,11 +125,11 @@ func (n *rootNode) Rmdir(ctx context.Context, name string) syscall.Errno {
 	if _, errno := n.m.partition(ctx, name); errno != 0 {
 		return errno
 	}
-	return n.m.deletion(name, func() error { return n.m.store.DeletePartition(ctx, tp) }, tp)
+	return n.m.deletion(name, func() error { return n.m.store.DeletePartition(ctx, tp) })
 }
 
 // deletion calls remove, which deletes some partitions of a topic, if the mount allows deletions.
-func (m *Mount) deletion(name string, remove func() error, parts ...logstore.TopicPartition) syscall.Errno {
+func (m *Mount) deletion(name string, remove func() error) syscall.Errno {
 	if !m.store.Writable() {
 		return syscall.EROFS
 	}
@@ -139,36 +139,5 @@ func (m *Mount) deletion(name string, remove func() error, parts ...logstore.Top
 		m.refused(name, errors.New(refusal))
 		return syscall.EPERM
 	}
-	errno := m.errno("rmdir", name, remove())
-	go m.forgetDeleted(parts)
-	return errno
-}
-
-// forgetDeleted makes the kernel look up the directories of deleted partitions and topics again.
-// It must not run within a request, during which the kernel holds the lock of a directory.
-// NotifyEntry would be more direct, but it waits for the lock of the parent directory. If klogfs
-// were killed while a process holds that lock and waits for an answer, both would hang forever.
-func (m *Mount) forgetDeleted(parts []logstore.TopicPartition) {
-	for i, tp := range parts {
-		if i == 0 {
-			forgetIfDeleted(m.root.GetChild(tree.TopicsDir), tp.Topic)
-		}
-		forgetIfDeleted(m.root.EmbeddedInode(), tp.String())
-		forgetIfDeleted(m.root.GetChild(tree.RawDir), tp.String())
-	}
-}
-
-// forgetIfDeleted does that for a directory in dir, which is nil if the kernel doesn't know it.
-func forgetIfDeleted(dir *gofs.Inode, name string) {
-	if dir == nil {
-		return
-	}
-	child := dir.GetChild(name)
-	if child == nil {
-		return
-	}
-	if d, ok := child.Operations().(deletable); ok && d.deleted() {
-		const attributes = -1                  // but no content
-		_ = child.NotifyContent(attributes, 0) // ENOENT if the kernel doesn't know it any more
-	}
+	return m.errno("rmdir", name, remove())
 }

@@ -66,15 +66,10 @@ func (n *topicsNode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse
 
 // Rmdir deletes a topic, if the mount allows it.
 func (n *topicsNode) Rmdir(ctx context.Context, name string) syscall.Errno {
-	t, err := n.m.store.Topic(ctx, name)
-	if err != nil {
+	if _, err := n.m.store.Topic(ctx, name); err != nil {
 		return n.m.errno("rmdir", name, err)
 	}
-	parts := make([]logstore.TopicPartition, len(t.Partitions))
-	for i, number := range t.Partitions {
-		parts[i] = logstore.TopicPartition{Topic: name, Partition: number}
-	}
-	return n.m.deletion(name, func() error { return n.m.store.DeleteTopic(ctx, name) }, parts...)
+	return n.m.deletion(name, func() error { return n.m.store.DeleteTopic(ctx, name) })
 }
 
 // topicNode is the directory of a topic: its configuration, and links to its partitions.
@@ -102,9 +97,6 @@ var topicWriters = []struct {
 
 // deleted reports whether the topic was deleted. There may be a new one with the same name.
 func (n *topicNode) deleted() bool { return n.first.Deleted() }
-
-// Opendir fails if the topic was deleted.
-func (n *topicNode) Opendir(context.Context) syscall.Errno { return staleIf(n.deleted()) }
 
 // Lookup finds an entry.
 func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
