@@ -160,6 +160,7 @@ func (c *catalog) add(parts ...*Partition) {
 		}
 		c.partitions[tp.Topic][tp.Partition] = p
 		c.byDir[p.log.Dir]++
+		p.log.Dir.CountPartition(tp, 1)
 		delete(c.ignored[p.log.Dir], tp.String())
 		c.changed(tp.Topic)
 	}
@@ -176,6 +177,7 @@ func (c *catalog) remove(parts ...*Partition) {
 		}
 		delete(c.partitions[tp.Topic], tp.Partition)
 		c.byDir[p.log.Dir]--
+		p.log.Dir.CountPartition(tp, -1)
 		c.changed(tp.Topic)
 		if len(c.partitions[tp.Topic]) == 0 {
 			delete(c.partitions, tp.Topic)

@@ -12,6 +12,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 )
 
 // maxPartitions is how many partitions a topic can be given. Each needs a directory with five files.
@@ -23,6 +24,11 @@ func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
 	from, to := record.Partitions, record.Partitions+n
 	if n > maxPartitions-from {
 		return config.Invalidf("a topic can't have more than %d partitions", maxPartitions)
+	}
+	for _, d := range s.dirs {
+		if err := d.FillReserve(); err != nil { // otherwise, attempts on a full disk would use it up
+			return err
+		}
 	}
 	if err := s.clearNames(name, from, to); err != nil {
 		return err
@@ -47,6 +53,7 @@ func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
 		return errors.Join(err, s.deleteUnfinished(name, record, added, inDoubt))
 	}
 	s.catalog.add(added...)
+	s.fillReserves()
 	return nil
 }
 
@@ -131,7 +138,11 @@ func (s *Store) createPartitions(topic string, from, to int32, record layout.Top
 	s.configure(record.Config, created...)
 	for _, p := range created {
 		g.Go(func() error {
-			if err := p.log.CreateNew(record.ID); err != nil {
+			err := p.log.CreateNew(record.ID)
+			if partition.IsFull(err) {
+				p.log.Dir.NoteFull(0)
+			}
+			if err != nil {
 				return fmt.Errorf("create %s: %w", p.log.Env.Dir, err)
 			}
 			return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -16,7 +17,7 @@ import (
 //  1. The marker files record that the topic, or its last partition, is being deleted. From then on,
 //     lookups don't find it, and nothing can be appended.
 //  2. Its directories are renamed, so that they are no longer partitions.
-//  3. The topic is removed from the marker files, and the directories are deleted in the background.
+//  3. The topic is removed from the marker files, and the directories are deleted.
 //
 // If step 1 fails, the topic is unchanged. If step 2 fails, the deletion is finished when the topic is
 // deleted again, when a topic or partition with that name is created, or at the next start. After step
@@ -98,7 +99,7 @@ func (s *Store) deletePartitions(name string, from int32, aside string) error {
 	}
 	deleting := record.WithDeletion(from, dirsOf(parts))
 	deleting.Aside = aside
-	inDoubt, err := s.writeRecord(name, deleting)
+	inDoubt, err := s.recordDeletion(name, deleting, parts)
 	if err != nil && !inDoubt {
 		return err
 	}
@@ -218,8 +219,8 @@ func (s *Store) deleteUnfinished(name string, record layout.Topic, parts []*Part
 }
 
 // deleteDirs renames the directories of partitions as a broker does before it deletes them, and deletes
-// them in the background. It skips missing ones, because an earlier attempt may have renamed them. The
-// caller must hold changing.
+// them. It skips missing ones, because an earlier attempt may have renamed them. The caller must hold
+// changing.
 func (s *Store) deleteDirs(dirs []string) error {
 	var renamed []string
 	var err error
@@ -228,7 +229,8 @@ func (s *Store) deleteDirs(dirs []string) error {
 		parent, name := filepath.Dir(dir), filepath.Base(dir)
 		to := filepath.Join(parent, layout.DeletedName(name))
 		parents[parent] = true
-		if err = s.opts.Disk.Rename(dir, to); err == nil {
+		err = s.dirAt(parent).UseReserve(func() error { return s.opts.Disk.Rename(dir, to) }) // the name is longer
+		if err == nil {
 			renamed = append(renamed, to)
 		} else if err = layout.IgnoreMissing(err); err != nil {
 			break
@@ -237,8 +239,13 @@ func (s *Store) deleteDirs(dirs []string) error {
 	for parent := range parents {
 		err = errors.Join(err, s.opts.Disk.SyncDir(parent))
 	}
-	s.deleteInBackground(renamed)
+	s.removeRenamed(renamed)
 	return err
+}
+
+// dirAt returns the log directory with a path.
+func (s *Store) dirAt(path string) *logdir.Dir {
+	return s.dirs[slices.IndexFunc(s.dirs, func(d *logdir.Dir) bool { return d.Path == path })]
 }
 
 // moveDirs moves the directories of a mirror's partitions into a directory beside them. Like deleteDirs, it skips
@@ -257,16 +264,23 @@ func (s *Store) moveDirs(dirs []string, aside string) error {
 	return errors.Join(d.SyncDir(aside), d.SyncDir(root))
 }
 
-// deleteInBackground deletes the renamed directories of partitions.
-func (s *Store) deleteInBackground(dirs []string) {
+// removeRenamed deletes the renamed directories of partitions in the background. On a full disk, it does that at
+// once, because the next steps need the space.
+func (s *Store) removeRenamed(dirs []string) {
 	if len(dirs) == 0 {
 		return
 	}
-	s.background.Go(func() {
+	remove := func() {
 		for _, dir := range dirs {
 			if err := layout.RemoveAll(s.opts.Disk, dir); err != nil {
 				s.log.Warn("can't delete the directory of a deleted partition, the next start will do it", slog.String("directory", dir), slog.Any("cause", err))
 			}
 		}
-	})
+	}
+	if s.recentlyFull() {
+		remove()
+		s.fillReserves()
+	} else {
+		s.background.Go(remove)
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 )
 
 // findDirs identifies the log directories. It neither creates nor locks anything, so a mistyped path
@@ -268,16 +269,22 @@ func (s *Store) writeMarkers(topics map[string]layout.Topic) error {
 // writeChanges writes new records of topics to the marker files. The record of a deleted topic is nil. The
 // caller must hold changing.
 func (s *Store) writeChanges(changed map[string]*layout.Topic) error {
-	if slices.ContainsFunc(s.dirs, func(d *logdir.Dir) bool { return !d.CanAppendMarker() }) {
-		topics := s.catalog.records()
-		for name, record := range changed {
-			delete(topics, name)
-			if record != nil {
-				topics[name] = *record
-			}
+	if !slices.ContainsFunc(s.dirs, func(d *logdir.Dir) bool { return !d.CanAppendMarker() }) {
+		if err := s.appendChanges(changed); !partition.IsFull(err) { // only a new file can come from the reserve
+			return err
 		}
-		return s.writeMarkers(topics)
 	}
+	topics := s.catalog.records()
+	for name, record := range changed {
+		delete(topics, name)
+		if record != nil {
+			topics[name] = *record
+		}
+	}
+	return s.writeMarkers(topics)
+}
+
+func (s *Store) appendChanges(changed map[string]*layout.Topic) error {
 	line, err := layout.EncodeChanges(changed)
 	for _, d := range s.dirs {
 		if err == nil {
@@ -318,20 +325,4 @@ func (s *Store) collectOffsets(d *logdir.Dir, c *logdir.Checkpoints) {
 			c.LogStarts[p.TopicPartition()] = start
 		}
 	}
-}
-
-// RoomForConfig returns an error wrapping ENOSPC if a log directory has no room for a topic's
-// configuration that is size bytes longer. Programs call it while a configuration is written,
-// because few programs notice an error of close.
-func (s *Store) RoomForConfig(size int) error {
-	for _, d := range s.dirs {
-		info, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.MarkerFile))
-		if err = layout.IgnoreMissing(err); err == nil {
-			err = d.CheckRoom(info.Size + int64(size))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -76,7 +76,7 @@ func (s *Store) scan(d *logdir.Dir, infos []disk.Info) (shown map[layout.TopicPa
 		}
 		shown[tp] = true
 	}
-	s.deleteInBackground(deleted)
+	s.removeRenamed(deleted)
 	s.stopIgnoring(d, names)
 	return shown, added, nil
 }

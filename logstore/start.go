@@ -31,6 +31,7 @@ func (s *Store) load() error {
 	s.recordTopics()
 	if s.Writable() {
 		s.finishDeletions()
+		s.fillReserves()
 		if err := s.repairTopics(); err != nil {
 			return err
 		}

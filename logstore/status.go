@@ -83,14 +83,16 @@ type DirUsage struct {
 	Segments, Bytes int64
 	// CorruptBatches is the number of damaged batches found since the store was opened.
 	CorruptBatches int
+	// Full is set if the store is writable, and the disk has no room for records.
+	Full bool
 }
 
-// Usage describes the content of each log directory. It doesn't read the disk, unless the directories
+// Usage describes the content of each log directory. It reads no log, unless the directories
 // belong to a broker.
 func (s *Store) Usage() []DirUsage {
 	usage := make([]DirUsage, len(s.dirs))
 	for i, d := range s.dirs {
-		usage[i].Path = d.Path
+		usage[i] = DirUsage{Path: d.Path, Full: d.Full()}
 	}
 	for _, p := range s.Partitions() {
 		u := &usage[slices.Index(s.dirs, p.log.Dir)]

@@ -171,6 +171,7 @@ func (s *Store) Close() error {
 	err := g.Wait()
 	s.logs.Segments.Handles.Close() // a reader may just have found new segments of a broker
 	if s.Writable() {
+		s.fillReserves()                                            // deletions may have made room
 		err = errors.Join(err, s.writeMarkers(s.catalog.records())) // an earlier error may have left them outdated
 		for _, d := range s.dirs {
 			err = errors.Join(err, s.writeCheckpoints(d), d.WriteCleaned())

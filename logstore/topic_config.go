@@ -111,5 +111,6 @@ func (s *Store) alterTopic(name string, change func(map[string]string) map[strin
 	s.configure(record.Config, s.catalog.partitionsOf(name)...)
 	s.catalog.afterChange.Call()
 	s.log.Info("topic configured", slog.String("topic", name), slog.Any("config", record.Config))
+	s.retainIfFull()
 	return nil
 }

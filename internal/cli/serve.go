@@ -19,6 +19,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 )
 
 func serveCommand() *cli.Command {
@@ -162,7 +163,7 @@ func runServer(ctx context.Context, c *cli.Context, server *serve.Server, listen
 	served, end := context.WithCancel(context.Background())
 	defer end()
 	if dir := c.String("state-dir"); dir != "" {
-		if err := server.WriteStatus(dir); err != nil {
+		if err := server.WriteStatus(dir); err != nil && !partition.IsFull(err) { // clients can free the disk
 			return serveHint(fmt.Errorf("%w: %w", source.ErrStateDir, err))
 		}
 		writing.Go(func() { server.KeepStatus(served, dir) })

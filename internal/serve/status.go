@@ -81,6 +81,8 @@ type Status struct {
 	Leaderless []string `json:"leaderless"`
 	// Offline has those of them that can't be read.
 	Offline []string `json:"offline,omitzero"`
+	// DiskFull lists the log directories whose disks have no room for records.
+	DiskFull []string `json:"diskFull,omitzero"`
 	// CorruptBatches is the number of damaged batches that were found since the start.
 	CorruptBatches int `json:"corruptBatches"`
 	activity.Endpoint
@@ -91,7 +93,7 @@ func (s *Server) Status() Status {
 	topics := s.source.Catalog(false).Topics
 	st := Status{
 		PID: os.Getpid(), Updated: time.Now(), Address: s.Address(), Protocol: s.Protocol(), StoredInfo: s.source.Info(),
-		Writable: s.writer != nil, Topics: len(topics), Leaderless: []string{}, Endpoint: s.endpoint(),
+		Writable: s.writer != nil, Topics: len(topics), Leaderless: []string{}, DiskFull: s.fullDirs(), Endpoint: s.endpoint(),
 	}
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)
@@ -109,6 +111,19 @@ func (s *Server) Status() Status {
 		}
 	}
 	return st
+}
+
+// fullDirs returns the log directories that have no room for the clients' records.
+func (s *Server) fullDirs() (paths []string) {
+	if s.writer == nil {
+		return nil
+	}
+	for _, dir := range s.writer.Usage() {
+		if dir.Full {
+			paths = append(paths, dir.Path)
+		}
+	}
+	return paths
 }
 
 func (s *Server) endpoint() activity.Endpoint {

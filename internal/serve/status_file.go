@@ -11,7 +11,9 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/condition"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // StatusFile is the name of the file with the Status.
@@ -33,7 +35,11 @@ func (s *Server) WriteStatus(dir string) error {
 		return err
 	}
 	path := filepath.Join(dir, StatusFile)
-	if err := os.WriteFile(path+layout.SuffixTemp, b, 0o644); err != nil {
+	err = os.WriteFile(path+layout.SuffixTemp, b, 0o644)
+	if partition.IsFull(err) { // the old file has the space, and must tell about the full disk
+		return layout.WriteFile(disk.OS{}, path, b, false)
+	}
+	if err != nil {
 		return err
 	}
 	return os.Rename(path+layout.SuffixTemp, path)

@@ -55,6 +55,7 @@ type StoredWriter interface {
 	AlterTopicConfig(name string, changes map[string]string) error
 	DeleteTopic(name string) error
 	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
+	Usage() []logstore.DirUsage
 	GroupCoordinator() *groups.Groups
 	Transactions() *transactions.Coordinator
 }

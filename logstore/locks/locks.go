@@ -64,6 +64,8 @@ type (
 	EpochsWriting [65]struct{}
 	// LogDirWriting is held while the checkpoint files of a log directory are replaced.
 	LogDirWriting [65]struct{}
+	// LogDirReserve is held while the room that a log directory keeps for deletions is taken or used.
+	LogDirReserve [67]struct{}
 )
 
 // Locks of what readers learn about a log.

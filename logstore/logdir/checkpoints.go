@@ -85,11 +85,15 @@ func (d *Dir) WriteCheckpoints(collect func(*Checkpoints)) error {
 	c := &Checkpoints{RecoveryPoints: map[layout.TopicPartition]int64{}, LogStarts: map[layout.TopicPartition]int64{}}
 	collect(c)
 	known, err := d.Checkpoints(), error(nil)
+	keep := keptForDeletion
+	if raisesLogStart(known, c) {
+		keep = 0
+	}
 	if !d.filesMatch || !maps.Equal(known.RecoveryPoints, c.RecoveryPoints) {
-		err = layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.RecoveryPointFile), layout.AppendOffsets(nil, c.RecoveryPoints))
+		err = d.replaceFile(layout.RecoveryPointFile, layout.AppendOffsets(nil, c.RecoveryPoints), keep)
 	}
 	if err == nil && (!d.filesMatch || !maps.Equal(known.LogStarts, c.LogStarts)) {
-		err = layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.LogStartFile), layout.AppendOffsets(nil, c.LogStarts))
+		err = d.replaceFile(layout.LogStartFile, layout.AppendOffsets(nil, c.LogStarts), keep)
 	}
 	d.filesMatch = err == nil
 	if err == nil {
@@ -97,6 +101,16 @@ func (d *Dir) WriteCheckpoints(collect func(*Checkpoints)) error {
 		d.checkpoints.Store(c)
 	}
 	return err
+}
+
+// raisesLogStart reports whether new checkpoints delete records.
+func raisesLogStart(old, next *Checkpoints) bool {
+	for tp, start := range next.LogStarts {
+		if start > old.LogStarts[tp] {
+			return true
+		}
+	}
+	return false
 }
 
 // MayContain reports whether the checkpoint files may contain a recovery point or a log start

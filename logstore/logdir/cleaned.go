@@ -2,7 +2,6 @@ package logdir
 
 import (
 	"maps"
-	"path/filepath"
 
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -81,7 +80,7 @@ func (d *Dir) WriteCleaned() error {
 	if current {
 		return nil
 	}
-	err := layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.CleanerFile), layout.AppendOffsets(nil, offsets))
+	err := d.replaceFile(layout.CleanerFile, layout.AppendOffsets(nil, offsets), keptForDeletion)
 	d.cleaned.mu.Lock()
 	defer d.cleaned.mu.Unlock()
 	d.cleaned.file, d.cleaned.inDoubt = offsets, err != nil

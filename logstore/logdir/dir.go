@@ -57,6 +57,9 @@ type Dir struct {
 	renumbered atomic.Bool
 	// failed is the error of the last write if the disk has caused it.
 	failed atomic.Pointer[error]
+
+	reserve reserve
+	full    fullness
 }
 
 // New returns the log directory at path.
@@ -110,6 +113,7 @@ func (d *Dir) Failed() error {
 // the directory are offline until a write succeeds.
 func (d *Dir) RecordWriteResult(err error) {
 	if err == nil {
+		d.noteWritten()
 		if d.failed.Load() != nil && d.failed.Swap(nil) != nil {
 			d.log.Info("log directory works again", slog.String("log-dir", d.Path))
 		}
@@ -124,12 +128,4 @@ func (d *Dir) RecordWriteResult(err error) {
 			return
 		}
 	}
-}
-
-// CheckRoom returns an error wrapping ENOSPC if the directory has less than size bytes free.
-func (d *Dir) CheckRoom(size int64) error {
-	if free := d.disk.Free(d.Path); free < size {
-		return fmt.Errorf("%s has %d bytes free, but %d are needed: %w", d.Path, free, size, unix.ENOSPC)
-	}
-	return nil
 }

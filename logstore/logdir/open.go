@@ -65,6 +65,8 @@ func mkdirAll(d disk.FS, path string) error {
 
 // Unlock releases the lock if the directory is locked.
 func (d *Dir) Unlock() error {
+	d.reserve.mu.Lock() // Full writes only while the directory is locked
+	defer d.reserve.mu.Unlock()
 	if d.lock == nil {
 		return nil
 	}
@@ -84,16 +86,18 @@ func (d *Dir) ReadTopics() (map[string]layout.Topic, error) {
 		return nil, err
 	}
 	d.marked.Store(true)
+	d.reserve.markerBytes.Store(int64(len(file)))
 	return m.Topics, nil
 }
 
 // WriteMarker replaces the marker file.
 func (d *Dir) WriteMarker(content []byte) error {
 	d.OutdateMarker()
-	if err := layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.MarkerFile), content); err != nil {
+	if err := d.replaceFile(layout.MarkerFile, content, 0); err != nil {
 		return fmt.Errorf("write %s of %s: %w", layout.MarkerFile, d.Path, err)
 	}
 	d.marker = markerFile{int64(len(content)), int64(len(content))}
+	d.reserve.markerBytes.Store(d.marker.size)
 	d.marked.Store(true)
 	return nil
 }
@@ -122,6 +126,7 @@ func (d *Dir) AppendMarker(change []byte) error {
 	}
 	marker.size += int64(len(change))
 	d.marker = marker
+	d.reserve.markerBytes.Store(marker.size)
 	return nil
 }
 
@@ -132,6 +137,7 @@ func (d *Dir) Marked() bool { return d.marked.Load() }
 // Claim makes a locked directory our own if it isn't yet. From then on, the shutdown doesn't count
 // as clean until WriteCleanShutdown is called. marker is the content of a new marker file.
 func (d *Dir) Claim(marker []byte) error {
+	d.wantReserve()
 	hasID := d.ID != ""
 	if !hasID {
 		d.ID = layout.NewUUID()
@@ -164,5 +170,5 @@ func (d *Dir) Claim(marker []byte) error {
 // WriteCleanShutdown creates the file that tells brokers and klogfs that the logs need no recovery
 // (CleanShutdownFileHandler).
 func (d *Dir) WriteCleanShutdown() error {
-	return layout.ReplaceFile(d.disk, filepath.Join(d.Path, layout.CleanShutdownFile), []byte(layout.CleanShutdown))
+	return d.replaceFile(layout.CleanShutdownFile, []byte(layout.CleanShutdown), keptForDeletion)
 }

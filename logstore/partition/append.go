@@ -49,7 +49,7 @@ func (p *Log) appendLocked(data []byte, batches []segment.Batch, now int64, writ
 	if err := p.checkWritable(); err != nil {
 		return 0, err
 	}
-	done, err := p.writeBatches(data, batches, now, written)
+	done, err := p.writeIfRoom(data, batches, now, written)
 	if !errors.Is(err, ErrOffline) {
 		p.Dir.RecordWriteResult(err)
 	}

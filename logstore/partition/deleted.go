@@ -38,8 +38,8 @@ func (p *Log) changeFiles(n int, change func(i int, suffix string) error) error 
 
 // deleteSegments renames the files of removed segments to end in SuffixDeleted, and deletes them
 // after file.delete.delay.ms (UnifiedLog.deleteSegmentFiles). Until then, a program that copies the
-// directory finds all files that it has listed. The snapshot of the producers at the offset keep is
-// not deleted, because another segment begins there; −1 keeps none.
+// directory finds all files that it has listed. A full disk ends that delay. The snapshot of the
+// producers at the offset keep is not deleted, because another segment begins there; −1 keeps none.
 func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 	var deleted []string
 	err := p.changeFiles(len(segs), func(i int, suffix string) error {
@@ -50,19 +50,25 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 		err := p.Env.Disk.Rename(name, name+layout.SuffixDeleted)
 		if err == nil {
 			deleted = append(deleted, name+layout.SuffixDeleted)
+		} else if IsFull(err) { // the name is longer
+			err = p.Env.Disk.Remove(name)
 		}
 		return layout.IgnoreMissing(err)
 	})
 	delay := config.Milliseconds(p.Env.Config.Load().FileDeleteDelayMs)
-	if err != nil || delay == 0 {
+	if err != nil || delay == 0 || p.Dir.RecentlyFull() {
 		return errors.Join(err, p.removeFiles(deleted))
 	}
 	p.deletions.Add(1)
+	p.Shared.delayed.Store(p, true)
 	time.AfterFunc(delay, func() {
 		if p.deleted.Load() || p.Shared.Closed.Load() {
+			p.Shared.delayed.Delete(p)
 			return // Close or the next start deletes them
 		}
-		p.deletions.Add(-1)
+		if p.deletions.Add(-1) == 0 {
+			p.Shared.delayed.Delete(p)
+		}
 		if err := p.removeFiles(deleted); err != nil {
 			p.Env.Log.Warn("can't remove the files of deleted segments, will retry at the next start", slog.Any("cause", err))
 		}
@@ -73,7 +79,7 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 // removeDeleted deletes the files that still exist because of file.delete.delay.ms. It is called
 // when the store closes or the disk is full.
 func (p *Log) removeDeleted() {
-	if p.deletions.Load() == 0 {
+	if p.deletions.Load() == 0 || p.deleted.Load() {
 		return
 	}
 	if err := p.removeSuffix(layout.SuffixDeleted); err != nil {

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"klogfs/logstore/layout"
@@ -35,6 +36,8 @@ type Env struct {
 	Appended AppendCounters
 	Removed  *RemovalCounters
 	ids      atomic.Uint32
+	// delayed has the logs with files that wait for file.delete.delay.ms, as keys.
+	delayed sync.Map
 	// readingTimestamps is set while a log is read for Status.
 	readingTimestamps atomic.Bool
 	// When the store closes, Closed is set and then Done is closed.

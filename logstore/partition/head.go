@@ -8,8 +8,6 @@ import (
 	"sort"
 	"sync/atomic"
 
-	"golang.org/x/sys/unix"
-
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/segment"
@@ -56,6 +54,9 @@ func removeHeads(e *Env, starts map[*Log]int64) error {
 		}
 	}
 	for d, parts := range dirs {
+		if d.RecentlyFull() {
+			e.removeDelayed()
+		}
 		err := e.WriteCheckpoints(d)
 		if IsFull(err) {
 			for _, p := range parts {
@@ -72,12 +73,10 @@ func removeHeads(e *Env, starts map[*Log]int64) error {
 				failed(p, fmt.Errorf("write the log start offset %d of %s: %w", starts[p], p.Name(), err))
 			}
 		}
+		_ = d.FillReserve() // before others take the space; if it is too little, the next append tries again
 	}
 	return errors.Join(errs...)
 }
-
-// IsFull reports whether an error means that the disk or the quota is full.
-func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
 // makeRoom deletes segments below an offset when a full disk has no room for a checkpoint. A log
 // without a checkpoint starts at its first segment, so none is needed. It deletes one segment at a
@@ -223,7 +222,7 @@ func (p *Log) DeleteRecords(before int64) (int64, error) {
 	case before < 0:
 		return 0, fmt.Errorf("offset %d of %s: %w", before, p.Name(), ErrOffsetOutOfRange)
 	}
-	err := removeHeads(p.Shared, map[*Log]int64{p: before})
+	err := p.deleteBelow(before)
 	if err == nil && p.Deleted() {
 		err = fmt.Errorf("%s: %w", p.Name(), layout.ErrDeleted)
 	}
@@ -231,4 +230,22 @@ func (p *Log) DeleteRecords(before int64) (int64, error) {
 		p.Env.Log.Info("records deleted", slog.Int64("below", before), slog.Int64("log-start-offset", p.LogStartOffset()))
 	}
 	return p.LogStartOffset(), err
+}
+
+// deleteBelow deletes the records below an offset. If these are all, the active segment may go, too.
+func (p *Log) deleteBelow(start int64) error {
+	starts := map[*Log]int64{p: start}
+	if !p.isWorthRolling(start) {
+		return removeHeads(p.Shared, starts)
+	}
+	_, err := p.rollToDelete(start)
+	if IsFull(err) { // older segments may free enough
+		if err = removeHeads(p.Shared, starts); err == nil {
+			_, err = p.rollToDelete(start)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return removeHeads(p.Shared, starts)
 }

@@ -92,7 +92,10 @@ func (p *Log) assumeNoProducers() error {
 	if len(p.Segments()) < 2 {
 		return nil
 	}
-	return p.snapshotProducers(p.active().Base, true)
+	if err := p.snapshotProducers(p.active().Base, true); !IsFull(err) {
+		return err
+	}
+	return nil // the log must open, so that its records can be deleted
 }
 
 // producerSnapshot is the file of a snapshot.
@@ -195,7 +198,13 @@ func (p *Log) replayProducers(s *segment.Segment, from int64, reindex bool) erro
 	for _, last := range slices.Sorted(maps.Keys(aborted)) {
 		entries = aborted[last].Append(entries)
 	}
-	return s.ReplaceTxnIndex(entries)
+	if s != p.active() {
+		return p.Dir.UseReserve(func() error { return s.ReplaceTxnIndex(entries) })
+	}
+	if err := s.ReplaceTxnIndex(entries); !IsFull(err) {
+		return err
+	}
+	return nil // a roll or a clean shutdown writes them
 }
 
 // ExpireProducers forgets the producers that have written nothing since a time in milliseconds

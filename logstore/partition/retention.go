@@ -8,6 +8,17 @@ import (
 
 // ApplyRetention deletes the segments that the configuration of their topics no longer retains.
 func ApplyRetention(e *Env, logs []*Log, now int64) error {
+	for {
+		before := e.Removed.Segments.Load()
+		err := retainOnce(e, logs, now)
+		// A full disk may have room to roll only a few logs at a time.
+		if !IsFull(err) || e.Removed.Segments.Load() == before {
+			return err
+		}
+	}
+}
+
+func retainOnce(e *Env, logs []*Log, now int64) error {
 	var errs []error
 	starts := map[*Log]int64{}
 	for _, p := range logs {
@@ -28,6 +39,9 @@ func (p *Log) retainedFrom(now int64) (int64, error) {
 	c, start, end := p.Env.Config.Load(), p.LogStartOffset(), p.EndOffset()
 	if !c.Delete {
 		return start, nil // deleteLogStartOffsetBreachedSegments
+	}
+	if p.isWorthRolling(start) {
+		return p.rollToDelete(start)
 	}
 	segs := p.Segments()
 	segs = segs[segmentsBelow(segs, start):]
@@ -54,19 +68,22 @@ func (p *Log) retainedFrom(now int64) (int64, error) {
 		}
 		excess -= size
 	}
-	return p.rollAt(end)
+	return p.rollToDelete(end)
 }
 
 // rollAt rolls the log if it still ends at the offset end. It returns the log start offset that
 // deletes all records below end, and none that were appended meanwhile.
-func (p *Log) rollAt(end int64) (int64, error) {
+func (p *Log) rollAt(end int64) (int64, error) { return p.rollWith(end, p.rollLocked) }
+
+// rollWith is like rollAt, and calls roll with mu held.
+func (p *Log) rollWith(end int64, roll func() error) (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.checkWritable(); err != nil {
 		return 0, err
 	}
 	if s := p.active(); p.EndOffset() == end && s.Size() > 0 {
-		if err := p.rollLocked(); err != nil {
+		if err := roll(); err != nil {
 			return 0, err
 		}
 	}

@@ -49,6 +49,8 @@ type Status struct {
 	Recovery *Progress `json:"recovery,omitempty"`
 	// Uncleanable is the reason if the cleaner skips the log for some time.
 	Uncleanable string `json:"uncleanable,omitempty"`
+	// DiskFull is set if the disk of our own log has no room for records.
+	DiskFull bool `json:"diskFull,omitempty"`
 	// Offline is the reason if the partition can't be written, or a broker's can't be read.
 	Offline string `json:"offline,omitempty"`
 }
@@ -83,6 +85,7 @@ func (p *Log) Status() Status {
 		LogStartOffset: p.LogStartOffset(), HighWatermark: p.EndOffset(), LogEndOffset: p.EndOffset(),
 		RecoveryPoint: p.recoveryPoint.Load(), Lost: p.Lost(), CorruptBatches: p.damagedBatches.count(), FirstTimestamp: -1, MaxTimestamp: -1,
 	}
+	st.DiskFull = p.Dir.Full()
 	if !p.Env.Own {
 		st.RecoveryPoint, st.Torn = p.Durable(), p.tornTail()
 	}

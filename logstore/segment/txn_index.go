@@ -41,7 +41,7 @@ func (s *Segment) WriteAborted() error {
 }
 
 // ReplaceTxnIndex replaces the entries of the transaction index. Without entries, it deletes the
-// file.
+// file. If they can't be written, WriteAborted tries again.
 func (s *Segment) ReplaceTxnIndex(entries []byte) error {
 	s.aborted = abortedTxns{written: int64(len(entries))}
 	name := s.Path(layout.SuffixTxn)
@@ -54,7 +54,11 @@ func (s *Segment) ReplaceTxnIndex(entries []byte) error {
 	case len(entries) == 0:
 		return s.Env.Disk.Remove(name)
 	}
-	return layout.WriteFile(s.Env.Disk, name, entries, true)
+	if err := layout.WriteFile(s.Env.Disk, name, entries, true); err != nil {
+		s.aborted = abortedTxns{pending: entries}
+		return err
+	}
+	return nil
 }
 
 // ResumeTxnIndex prepares for appending to the transaction index after a clean shutdown. files is

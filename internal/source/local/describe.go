@@ -20,6 +20,9 @@ func (s *Store) describe(st *tree.Status) {
 		st.Segments += dir.Segments
 		st.Bytes += dir.Bytes
 		st.CorruptBatches += dir.CorruptBatches
+		if dir.Full {
+			st.DiskFull = append(st.DiskFull, dir.Path)
+		}
 	}
 	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), s.LogDirs(), s.Ignored()
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()

@@ -54,6 +54,11 @@ func (s *Store) collectDir(to metric.To, u logstore.DirUsage) {
 	to.Gauge("klogfs_log_size_bytes", "Size of all logs.", u.Bytes, "log_dir", dir)
 	to.Gauge("klogfs_corrupt_batches", "Damaged batches found since the start.", int64(u.CorruptBatches), "log_dir", dir)
 	to.Gauge("klogfs_uncleanable_partitions", "Partitions that the cleaner skips for a while after an error.", int64(u.Uncleanable), "log_dir", dir)
+	full := int64(0)
+	if u.Full {
+		full = 1
+	}
+	to.Gauge("klogfs_log_dir_full", "1 if the disk of a writable log directory has no room for records, otherwise 0.", full, "log_dir", dir)
 	var st unix.Statfs_t
 	if err := unix.Statfs(u.Path, &st); err == nil { // otherwise its partitions are offline
 		to.Gauge("klogfs_log_dir_free_bytes", "Free space on the file system of a log directory.", int64(st.Bavail)*st.Bsize, "log_dir", dir)

@@ -25,6 +25,8 @@ type Status struct {
 	Topics     int    `json:"topics"`
 	Partitions int    `json:"partitions"`
 	Usage
+	// DiskFull lists the log directories whose disks have no room for records.
+	DiskFull []string `json:"diskFull,omitempty"`
 	// Recovering is the number of partitions that are still being read after a start,
 	// Recovery the progress.
 	Recovering int                 `json:"recovering"`
