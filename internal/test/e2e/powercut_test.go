@@ -20,6 +20,7 @@ import (
 // TestPowerCut records what klogfs writes to a disk, and simulates power failures at many moments of the recording. After each
 // one, the store must have all records that were synced before, at their offsets, and none that were deleted. The first disk
 // is new. Each later recording starts with the disk after a power failure, so that later failures can interrupt the recovery.
+// Some failures are followed by a second one, while one log is still being recovered and another has taken writes.
 // A write with O_DSYNC or RWF_DSYNC syncs as fsync(2) does.
 func TestPowerCut(t *testing.T) {
 	require(t, powercut.Needs...)
@@ -28,17 +29,26 @@ func TestPowerCut(t *testing.T) {
 	m := newModel(nil, true)
 	content := powercut.Format(t)
 	var recording *powercut.Recording
+	var groupAhead int64
 	for i := range crashes(t, 20, 1000) {
 		if i%cutsPerRecording == 0 {
-			recording = recordWork(t, m, rng, content)
+			recording, groupAhead = recordWork(t, m, rng, content)
 		}
 		n := rng.IntN(recording.Len() + 1)
 		if rng.IntN(4) == 0 {
 			n = rng.IntN(recording.Len()/10 + 1) // while klogfs starts
 		}
+		twice := rng.IntN(4) == 0
+		if i%cutsPerRecording == 0 {
+			n = recording.At(groupAhead)
+			twice = true
+		}
 		moment, left, err := recording.Cut(rng, n)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if twice {
+			cutDuringStart(t, m, rng, moment, left)
 		}
 		found := startAfterCut(t, m, moment, left)
 		if t.Failed() {
@@ -55,8 +65,8 @@ func TestPowerCut(t *testing.T) {
 }
 
 // recordWork mounts the store on a disk and works on it. It returns the recorded writes to the
-// disk.
-func recordWork(t *testing.T, m *model, rng *rand.Rand, content *os.File) *powercut.Recording {
+// disk, and a moment at which the group's offset is synced, but not the records before it.
+func recordWork(t *testing.T, m *model, rng *rand.Rand, content *os.File) (_ *powercut.Recording, groupAhead int64) {
 	t.Helper()
 	disk := powercut.Start(t, "powercut-device", content)
 	m.now = disk.Now
@@ -73,15 +83,19 @@ func recordWork(t *testing.T, m *model, rng *rand.Rand, content *os.File) *power
 	err := work(ctx, m, point, rng, 30)
 	cancel()
 	wg.Wait()
+	if err == nil {
+		err = commitUnsynced(m, point)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
+	groupAhead = disk.Now()
 	unmount(t, daemon, point)
 	recording, err := disk.Stop()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return recording
+	return recording, groupAhead
 }
 
 // writeBack syncs the file system at random times. So the disk also gets data that klogfs hasn't

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"sort"
 )
 
 const (
@@ -54,6 +55,11 @@ func newRecording(start *os.File, written []byte) *Recording {
 
 // Len returns the number of writes and flushes.
 func (r *Recording) Len() int { return len(r.entries) }
+
+// At returns the number of writes and flushes up to a moment.
+func (r *Recording) At(moment int64) int {
+	return sort.Search(len(r.entries), func(i int) bool { return r.entries[i].end > moment })
+}
 
 // Cut simulates a power failure after n writes and flushes. It returns this moment, and the
 // content that the disk may have afterwards. The content has everything that was flushed, and
