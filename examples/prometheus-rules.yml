@@ -30,11 +30,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't compact or delete old records, so logs grow; status.json says why"
       - alert: KlogfsDiskFull
-        expr: predict_linear(klogfs_log_dir_free_bytes[1h], 4 * 3600) < 0 or klogfs_log_dir_free_bytes / klogfs_log_dir_capacity_bytes < 0.05
+        expr: klogfs_log_dir_full == 1 or predict_linear(klogfs_log_dir_free_bytes[1h], 4 * 3600) < 0 or klogfs_log_dir_free_bytes / klogfs_log_dir_capacity_bytes < 0.05
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.log_dir }} will soon be full; lower retention.ms or retention.bytes"
+          summary: "{{ $labels.log_dir }} is full, or soon will be; lower retention.ms or retention.bytes"
       - alert: KlogfsRequestErrors
         expr: sum by (instance, errno) (rate(klogfs_request_errors_total{errno=~"EIO|ENOSPC|EDQUOT"}[5m])) > 0
         for: 5m

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/kafkatest"
 )
 
 // Commands that mount a small file system on the directory disk, and that fill it.
@@ -201,7 +202,7 @@ func TestCommandsFreeFullDisk(t *testing.T) {
 // TestClientsFreeFullDisk frees a full disk with the requests of Kafka's clients.
 func TestClientsFreeFullDisk(t *testing.T) {
 	t.Parallel()
-	addr := newClients(t).addr
+	addr := kafkatest.ReserveAddr(t)
 	d := newSmallDisk(t, smallTmpfs, "--listen", addr)
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	if err != nil {
@@ -229,4 +230,36 @@ func TestClientsFreeFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.awaitFreed("topic")
+}
+
+// TestServeShowsFullDisk: status.json of klogfs serve tells about a full disk, even if it is on that disk. A server starts there.
+func TestServeShowsFullDisk(t *testing.T) {
+	t.Parallel()
+	d := newSmallDisk(t, smallTmpfs)
+	d.kill()
+	serve := func() (stop func()) {
+		cmd := exec.Command("klogfs", "serve", "--listen", kafkatest.ReserveAddr(t), "--state-dir", "disk/state", "disk/store")
+		cmd.Dir = d.dir
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		return func() {
+			_ = cmd.Process.Kill()
+			_ = cmd.Wait() // it was killed
+		}
+	}
+	await := func(filter string) {
+		fixture.Until(t, func() error {
+			_, err := run(t, d.dir, "test -s disk/state/status.json && jq -e '"+filter+"' disk/state/status.json")
+			return err
+		})
+	}
+	stop := serve()
+	await(".diskFull == null")
+	stop()
+	d.run("{ " + fillByOthers + "; } 2> /dev/null; true")
+	defer serve()()
+	await(".diskFull | length == 1")
+	d.run("rm disk/other")
+	await(".diskFull == null")
 }
