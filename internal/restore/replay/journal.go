@@ -33,7 +33,8 @@ const (
 	rowsFile    = "offsets.partial"
 )
 
-const journalVersion = 1
+// JournalVersion is the version of journalFile and rowsFile. A new one needs archives in testdata/promises.
+const JournalVersion = 1
 
 // giveUp is the advice for a journal that is damaged.
 const giveUp = "to give that restore up, remove its directory; its topics keep their records and settings"

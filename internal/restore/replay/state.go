@@ -26,7 +26,7 @@ func (s *state) encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fmt.Appendf(nil, `{"version":%d,"sum":%d,"state":%s}`, journalVersion, crc32.ChecksumIEEE(text), text), nil
+	return fmt.Appendf(nil, `{"version":%d,"sum":%d,"state":%s}`, JournalVersion, crc32.ChecksumIEEE(text), text), nil
 }
 
 func readState(dir string) (*state, error) {
@@ -38,7 +38,7 @@ func readState(dir string) (*state, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case sealed.Version != journalVersion:
+	case sealed.Version != JournalVersion:
 		return nil, fmt.Errorf("it has version %d, which this release of klogfs doesn't know", sealed.Version)
 	case sealed.Sum != crc32.ChecksumIEEE(sealed.State):
 		return nil, errors.New("its checksum is wrong")
