@@ -1,12 +1,15 @@
 #!/bin/bash
-# write.sh store|mirror COMMIT builds klogfs from a commit, lets it write two archives, and tests them.
+# write.sh KIND COMMIT builds klogfs from a commit, lets it write two archives, and tests them.
 set -euo pipefail
 
 case $#:${1:-} in
 2:store) test=TestStoresOpen ;;
 2:mirror) test=TestMirrorsOpen ;;
+2:transactions) test=TestTransactionsGoOn ;;
+2:serve) test=TestServedGroupsGoOn ;;
+2:restore) test=TestRestoresGoOn ;;
 *)
-	echo "usage: $0 store|mirror COMMIT" >&2
+	echo "usage: $0 store|mirror|transactions|serve|restore COMMIT" >&2
 	exit 2
 	;;
 esac

@@ -17,6 +17,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"klogfs/internal/restore/replay"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
@@ -30,7 +31,7 @@ var (
 // format is a kind of directory that klogfs writes.
 type format struct {
 	name string
-	// marker is the file in an archive that has the version.
+	// marker is the pattern of a file in an archive that has the version.
 	marker string
 	// version is the version that the current code writes.
 	version int
@@ -39,7 +40,16 @@ type format struct {
 var (
 	storeFormat  = format{"store", "d1/klogfs.json", layout.MarkerVersion}
 	mirrorFormat = format{"mirror", "mirror/mirror.json", layout.MirrorVersion}
+	// transactionsFormat is a store that Kafka's producers have used.
+	transactionsFormat = format{"transactions", "data/klogfs.json", layout.MarkerVersion}
+	// serveFormat is the state directory of klogfs serve.
+	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
+	// restoreFormat is an interrupted restore into a running cluster.
+	restoreFormat = format{"restore", journalPattern, replay.JournalVersion}
 )
+
+// archivePath stands in an archive for the directory in which it was written.
+const archivePath = "/archive"
 
 // endings has the ways in which the writer of an archive ends.
 var endings = map[string]syscall.Signal{"stopped": syscall.SIGTERM, "killed": syscall.SIGKILL}
@@ -50,7 +60,7 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	for _, f := range []format{storeFormat, mirrorFormat} {
+	for _, f := range []format{storeFormat, mirrorFormat, transactionsFormat, serveFormat, restoreFormat} {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
 				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {
@@ -89,7 +99,7 @@ func (f format) forEach(t *testing.T, test func(t *testing.T, dir string)) {
 	t.Helper()
 	all := archives(t, f.name+"-*")
 	if len(all) == 0 {
-		t.Fatalf("there is no archive of a %s", f.name)
+		t.Fatalf("there is no archive %s-*", f.name)
 	}
 	for _, archive := range all {
 		t.Run(archive, func(t *testing.T) {
@@ -105,7 +115,29 @@ func (f format) forEach(t *testing.T, test func(t *testing.T, dir string)) {
 // prefix returns how the name of a directory's archive begins: with the format and its version.
 func (f format) prefix(t *testing.T, dir string) string {
 	t.Helper()
-	return fmt.Sprintf("%s-%v-", f.name, documents(t, readFile(t, dir, f.marker))[0].(map[string]any)["version"])
+	return fmt.Sprintf("%s-%v-", f.name, documents(t, readFile(t, find(t, dir, f.marker)[0]))[0].(map[string]any)["version"])
+}
+
+// find returns the paths in a directory that match a pattern. There must be some.
+func find(t *testing.T, dir, pattern string) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(dir), pattern)
+	check(t, err)
+	if len(names) == 0 {
+		t.Fatalf("%s has no %s", dir, pattern)
+	}
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+	}
+	return names
+}
+
+// realPath returns a path as klogfs stores it.
+func realPath(t *testing.T, path string) string {
+	t.Helper()
+	path, err := filepath.EvalSymlinks(path)
+	check(t, err)
+	return path
 }
 
 // pack writes a new archive with some subdirectories of dir.
@@ -132,6 +164,9 @@ func (f format) pack(t *testing.T, ending, dir string, subdirs ...string) {
 			if !entry.IsDir() {
 				content = readFile(t, dir, file)
 				h.Typeflag, h.Mode, h.Size = tar.TypeReg, 0o644, int64(len(content))
+			}
+			if bytes.Contains(content, []byte(realPath(t, dir))) {
+				t.Fatalf("%s has a path of this machine: replace it with %s", file, archivePath)
 			}
 			check(t, w.WriteHeader(h))
 			_, err = w.Write(content)

@@ -67,6 +67,15 @@ func (r *process) end(signal syscall.Signal) {
 	}
 }
 
+// stop ends the process, and fails if it has logged an error.
+func (r *process) stop() {
+	r.t.Helper()
+	r.end(syscall.SIGTERM)
+	if r.log.Count("level=ERROR") > 0 {
+		r.t.Errorf("%s has logged an error:\n%s", r.cmd.Args, &r.log)
+	}
+}
+
 // mount is a running klogfs mount.
 type mount struct {
 	*process
@@ -77,8 +86,7 @@ type mount struct {
 func (p program) mount(t *testing.T, dir, arguments string) *mount {
 	t.Helper()
 	fixture.Require(t, "/dev/fuse")
-	point, err := filepath.EvalSymlinks(t.TempDir())
-	check(t, err)
+	point := realPath(t, t.TempDir())
 	t.Cleanup(func() { // a killed process leaves its mount behind
 		left, err := mountinfo.GetMounts(mountinfo.SingleEntryFilter(point))
 		check(t, err)
@@ -95,15 +103,6 @@ func (p program) mount(t *testing.T, dir, arguments string) *mount {
 		return fmt.Errorf("%d partitions are recovering", status.Recovering)
 	})
 	return m
-}
-
-// stop unmounts, and fails if the mount has logged an error.
-func (m *mount) stop() {
-	m.t.Helper()
-	m.end(syscall.SIGTERM)
-	if m.log.Count("level=ERROR") > 0 {
-		m.t.Errorf("%s has logged an error:\n%s", m.cmd.Args, &m.log)
-	}
 }
 
 func (m *mount) path(name string) string { return filepath.Join(m.point, name) }
