@@ -1,7 +1,6 @@
 package transactions
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,11 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"klogfs/internal/base/boot"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -24,7 +21,7 @@ import (
 type file struct {
 	// NextProducerID is above all IDs that were given out.
 	NextProducerID int64 `json:"nextProducerId"`
-	// Boot is the result of bootOf when transactions were last begun.
+	// Boot is the result of boot.Of when transactions were last begun.
 	Boot string `json:"boot"`
 }
 
@@ -41,7 +38,7 @@ func readFile(dir string) (f file, _ error) {
 func IsCopy(dir string) bool {
 	f, _ := readFile(dir) // then it is unknown
 	then, _, _ := strings.Cut(f.Boot, " ")
-	now, _, _ := strings.Cut(bootOf(dir), " ")
+	now, _, _ := strings.Cut(boot.Of(dir), " ")
 	return then == "" || then != now
 }
 
@@ -65,7 +62,7 @@ func writeFiles(dirs []string, next int64, withBoot bool) error {
 	for _, dir := range dirs {
 		f := file{NextProducerID: next}
 		if withBoot {
-			f.Boot = bootOf(dir)
+			f.Boot = boot.Of(dir)
 		}
 		text, err := json.Marshal(f)
 		if err == nil {
@@ -76,22 +73,4 @@ func writeFiles(dirs []string, next int64, withBoot bool) error {
 		}
 	}
 	return failed
-}
-
-// bootOf returns a text that changes if a directory may have lost what wasn't synced: when the machine restarts, when its
-// disk is attached again, or when it is copied. It begins with the inode number, and is empty if the machine doesn't tell its boot.
-func bootOf(dir string) string {
-	var st unix.Stat_t
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil || unix.Stat(dir, &st) != nil {
-		return ""
-	}
-	device := fmt.Sprintf("%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))
-	parts := []string{strconv.FormatUint(st.Ino, 10), device, string(bytes.TrimSpace(boot))}
-	for _, name := range []string{"/diskseq", "/../diskseq"} { // of a disk, or of the disk around a partition
-		if attached, err := os.ReadFile("/sys/dev/block/" + device + name); err == nil {
-			parts = append(parts, string(bytes.TrimSpace(attached)))
-		}
-	}
-	return strings.Join(parts, " ")
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/boot"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -35,7 +36,7 @@ func (ids *producerIDs) read(dirs []string, log *slog.Logger) {
 			log.Warn("can't read "+layout.ProducersFile+", so new producer IDs follow the clock and the logs", slog.String("log-dir", dir), slog.Any("cause", err))
 		}
 		ids.passOver(f.NextProducerID - 1)
-		ids.sameBoot = ids.sameBoot && f.Boot != "" && f.Boot == bootOf(dir)
+		ids.sameBoot = ids.sameBoot && f.Boot != "" && f.Boot == boot.Of(dir)
 	}
 }
 
