@@ -193,6 +193,7 @@ func (s *Store) restoreMissing(name string, record *layout.Topic) error {
 			p = created[0]
 			p.log.Dir.ForgetCleaned(tp) // the cleaner must read all of the new log
 			p.log.RecordLoss()
+			renumberViews(record.ID, p)
 			s.catalog.add(p)
 		}
 		record.Dirs[i] = p.log.Dir.ID

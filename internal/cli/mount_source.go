@@ -90,8 +90,9 @@ func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options
 	if err != nil {
 		return nil, usage("--cache-size %q is not a size such as 1GB, or 0", c.String("cache-size"))
 	}
-	opts.CacheDir = cacheDir(opts.CacheDir)
-	s, err := openSource(c, from, source.Options{Options: opts, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
+	given := opts.CacheDir
+	opts.CacheDir = cacheDir(given)
+	s, err := openSource(c, from, source.Options{Options: opts, HistoryDir: given, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
 	if err != nil {
 		return nil, err
 	}

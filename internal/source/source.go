@@ -55,6 +55,8 @@ type Options struct {
 	Replicas int16
 	// CacheBytes is how many bytes of fetched batches are kept in a file in CacheDir.
 	CacheBytes int64
+	// HistoryDir, if it isn't "", keeps what the next mount needs to give views the same inode numbers.
+	HistoryDir string
 }
 
 // Info describes a source. It doesn't change while the source is open.

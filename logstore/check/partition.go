@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/internal/shifts"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -77,7 +78,7 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.checkQuorumState()
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
-	case info.Name == layout.BookmarkFile: // readers validate it
+	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName: // readers validate them
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):

@@ -35,9 +35,14 @@ func (t *segmentText) fileName() string {
 	if t.views.Log.ReadsCommitted() {
 		suffix = committedSuffix + suffix
 	}
+	return t.views.cachePath(layout.SegmentFile(t.seg.Base, suffix))
+}
+
+// cachePath returns the path of a file of the log in the cache directory.
+func (v *Views) cachePath(name string) string {
 	const hashSize = 8
-	dir := sha256.Sum256([]byte(t.views.Log.Dir.Path))
-	return filepath.Join(t.views.opts.CacheDir, hex.EncodeToString(dir[:hashSize]), t.views.Log.Name(), layout.SegmentFile(t.seg.Base, suffix))
+	dir := sha256.Sum256([]byte(v.Log.Dir.Path))
+	return filepath.Join(v.opts.CacheDir, hex.EncodeToString(dir[:hashSize]), v.Log.Name(), name)
 }
 
 // load reads the text index from its file. It returns false if that was done before. If there is no

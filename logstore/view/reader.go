@@ -102,6 +102,9 @@ func (r *Reader) ReadContext(ctx context.Context, pos int64, size int) (*Bytes, 
 		}
 		return nil, err
 	}
+	if w := r.view.views.watch.Load(); w != nil {
+		w.noteRead(r.view.format)
+	}
 	r.next = pos + int64(len(b.B))
 	if sequential && len(b.B) == size && r.ahead.results == nil {
 		r.ahead.start(r.ctx, r.fill)

@@ -168,7 +168,7 @@ func (t *texts) Sealed(s *segment.Segment) {
 // Retired removes the texts of a segment that was deleted or replaced.
 func (t *texts) Retired(s *segment.Segment) {
 	if left := t.views.Log.Segments(); len(left) > 0 && s.Base >= left[0].Base { // else the log start offset shows it
-		t.views.replacements.count.Add(1)
+		t.views.replaced.Add(1)
 	}
 	t.mu.Lock()
 	used := appendUsed(nil, t.bySegment[s])

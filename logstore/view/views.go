@@ -19,7 +19,7 @@ type Options struct {
 	// SkipCorrupt makes readers skip damaged batches. Otherwise they return an error there.
 	SkipCorrupt bool
 	// CacheDir is the directory for the text indexes of a broker's logs, and for those of committed records.
-	// If it is empty, these indexes are not saved.
+	// If it is empty, these indexes are not saved. It also has the histories of a broker's logs; see View.Numbering.
 	CacheDir string
 	// Schemas may be nil.
 	Schemas format.Registry
@@ -72,7 +72,11 @@ type Views struct {
 	// appended since.
 	wanted, measuring atomic.Bool
 	grown             atomic.Int64
-	replacements      replacements
+	// replaced is how many segments were cleaned or truncated since the log was opened.
+	replaced atomic.Int64
+	// watch is nil until a view is asked for its numbering. updating is full while it is opened or updated.
+	watch    atomic.Pointer[lossWatch]
+	updating chan struct{}
 }
 
 // viewSet has the views of all records in two formats, which are estimated from the same samples. The second format
@@ -111,7 +115,7 @@ func (s *viewSet) view(f format.Format) *View {
 
 // New returns the views of the log that newLog returns.
 func New(opts *Options, newLog func(partition.Observer) *partition.Log) *Views {
-	v := &Views{opts: opts}
+	v := &Views{opts: opts, updating: make(chan struct{}, 1)}
 	v.texts.views = v
 	v.Log = newLog(&v.texts)
 	v.formatters = format.NewFormatters(v.Log.TopicPartition(), opts.Schemas)
@@ -200,6 +204,9 @@ func (v *Views) measureGrown(bytes int64) {
 func (v *Views) SaveTexts() error {
 	if v.Log.Deleted() || !v.Log.IsReady() {
 		return nil
+	}
+	if w := v.watch.Load(); w != nil {
+		w.close()
 	}
 	var first error
 	for _, t := range v.texts.all() {

@@ -53,6 +53,12 @@ func (e *edition) Confirm(answers string) bool {
 		e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
 }
 
+// Matches is like Confirm, but also accepts the answers of another release. An upgrade must not give views new inode numbers.
+func (e *edition) Matches(answers string) bool {
+	var s saved
+	return json.Unmarshal([]byte(answers), &s) == nil && s.Serde == e.serde && e.keys.confirm(s.Keys) && e.values.confirm(s.Values)
+}
+
 func (all *answers) save() (s savedAnswers) {
 	all.mu.RLock()
 	defer all.mu.RUnlock()

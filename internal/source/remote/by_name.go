@@ -69,6 +69,7 @@ func (p *Partition) checkNewest(ctx context.Context, r cluster.Replica) error {
 func (p *Partition) replaced() error {
 	if !p.Deleted() {
 		p.s.opts.Log.Warn("the topic was created again, or has lost records", slog.String("partition", p.Name()))
+		p.s.replaced.Store(p.tp.Topic, time.Now().UnixNano())
 		p.s.forget(p.topic)
 	}
 	return p.checkExists()

@@ -10,7 +10,7 @@
 //	*_ahead.go    fetching and decoding before a reader asks
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers
-//	              (stream.go) and what shows that it has shifted (numbering.go)
+//	              (stream.go) and what shows that it has shifted (numbering.go, history.go)
 //	writer.go     lines become batches, which producer.go and flight.go send exactly once
 //	groups.go     consumer groups
 //

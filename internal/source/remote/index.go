@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"klogfs/logstore"
@@ -39,8 +40,8 @@ type index struct {
 	begun   time.Time
 	history *partition.Truncation
 	logEnd  int64
-	// truncations is how many the store had seen then.
-	truncations int
+	// numbering is the last result of Numbering while the log had not been truncated since.
+	numbering atomic.Pointer[uint64]
 
 	mu    sync.Mutex
 	marks []cursor
@@ -57,7 +58,7 @@ type index struct {
 func (p *Partition) newIndex(f format.Formatter, only logstore.Selection, first int64) *index {
 	start, log := cursor{offset: first}, p.state()
 	return &index{
-		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end, truncations: len(log.truncations),
+		p: p, format: f, only: only, first: first, begun: time.Now(), history: log.truncation, logEnd: log.end,
 		marks: []cursor{start}, end: start, truncation: log.truncation, damaged: map[int64]cursor{}, count: recordCount{next: first},
 	}
 }

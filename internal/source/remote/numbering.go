@@ -1,10 +1,16 @@
 package remote
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"math"
+	"syscall"
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
+	"klogfs/internal/shifts"
+	"klogfs/logstore"
 )
 
 // recordCount finds out whether the cleaner has removed records. Nothing tells a client when it runs, so the records of a
@@ -12,19 +18,38 @@ import (
 type recordCount struct {
 	// records is how many there are below the offset next.
 	records, next int64
-	// earlier is what the index before this one has found, and again how many records there are below its next now.
-	earlier compactions
+	// earlier is what the index before this one has found, and again how many records there are below its Next now.
+	earlier shifts.Count
 	again   int64
-	// result is nil until the text was read as far as the log went when the index was begun.
-	result *compactions
+	// result is nil until the text was read as far as earlier goes.
+	result *shifts.Count
+	// assumed is set if a numbering was given out while there was no result.
+	assumed bool
 }
 
-// compactions is the result of counting.
-type compactions struct {
-	records, next int64
-	// removed is how many offsets had no record when the count was last found to have fallen. So it doesn't change with
-	// each new transaction marker.
-	removed int64
+// continueCount lets a new index compare its count with that of the last one, which may be nil, or with the saved one.
+func (x *index) continueCount(old *index) {
+	c := &x.count
+	if old != nil && old.first == x.first && old.history == x.history {
+		c.earlier = old.counted()
+		old.mu.Lock()
+		c.assumed = old.count.assumed && old.count.result == nil
+		old.mu.Unlock()
+	}
+	if !x.isWhole() {
+		return
+	}
+	if h := x.p.history.Load(); h != nil {
+		h.noteTruncations()
+	}
+	if saved := x.p.savedHistory().Mark().Count; saved.First == x.first && isNewer(saved, c.earlier) {
+		c.earlier = saved
+	}
+}
+
+// isNewer reports whether a count knows more than another one.
+func isNewer(a, b shifts.Count) bool {
+	return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Removed, b.Removed), cmp.Compare(a.Next, b.Next)) > 0
 }
 
 // countRecords is called for each batch that a stream has passed.
@@ -37,40 +62,96 @@ func (x *index) countRecords(h *batch.Header) {
 	}
 	records := int64(max(h.Count, 1)) // the old formats have no count
 	c.records, c.next = c.records+records, h.NextOffset()
-	if c.next <= c.earlier.next {
+	if c.next <= c.earlier.Next {
 		c.again += records
 	}
 }
 
-// compactions returns the newest result of counting.
-func (x *index) compactions() compactions {
+// counted returns the newest result of counting.
+func (x *index) counted() shifts.Count {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	c := &x.count
-	if c.result == nil && x.end.offset >= min(x.logEnd, x.only.To) {
-		c.result = &compactions{c.records, c.next, c.earlier.removed}
-		if c.earlier.next == 0 || c.again != c.earlier.records {
-			c.result.removed = c.next - x.first - c.records
-		}
-	}
-	if c.result == nil {
+	atEnd := x.end.offset >= min(x.logEnd, x.only.To)
+	missing := c.next - x.first - c.records
+	switch {
+	case c.result != nil:
+	case x.end.offset < c.earlier.Next && !atEnd:
 		return c.earlier
+	case c.again != c.earlier.Records:
+		c.result = &shifts.Count{First: x.first, Removed: max(missing, c.earlier.Removed+1)}
+	default:
+		c.result = &shifts.Count{First: x.first, Removed: c.earlier.Removed, Whole: c.earlier.Whole}
 	}
-	c.result.records, c.result.next = c.records, c.next
+	if atEnd && !c.result.Whole { // the same in each mount, even without a saved count
+		c.result.Removed = max(missing, c.result.Removed)
+		c.result.Whole = true
+	}
+	c.result.Records = c.records
+	c.result.Next = c.next
 	return *c.result
 }
 
-// Numbering is like that of a view.View. It notices a compaction only after the whole text was read or measured.
+// isWhole reports whether the text has all records of the log.
+func (x *index) isWhole() bool { return x.only == logstore.Everything() }
+
+// Numbering is like that of a view.View. It notices a compaction when the text is next read or measured.
 func (t *Text) Numbering(ctx context.Context) (uint64, error) {
-	x, removed := t.index.Load(), int64(0)
-	c := t.p.topic.settings()
-	if !c.known {
-		c = t.p.topic.freshSettings(ctx)
+	x := t.index.Load()
+	h, err := t.p.openHistory(ctx)
+	if err != nil {
+		return 0, err
 	}
-	if !c.known || c.Compact {
-		removed = x.compactions().removed
+	schemaChanges, current := h.file.SchemaChanges(x.format)
+	h.noteShown(x)
+	if !current || x.history != t.p.LastTruncation() { // the readers keep their positions
+		if last := x.numbering.Load(); last != nil {
+			return *last, nil
+		}
+		return fingerprint.Of(x.begun.UnixNano()), nil
 	}
-	return fingerprint.Of(x.first, removed, int64(x.truncations), max(int64(x.format.Edition())-1, 0)), nil
+	// The order keeps the numbers that earlier releases have given.
+	number := fingerprint.Of(x.first, x.removed(ctx), h.file.History().Losses.Newest(x.first, x.only.To), schemaChanges)
+	x.numbering.Store(&number)
+	return number, nil
+}
+
+// removed returns the part of the numbering that a compaction changes.
+func (x *index) removed(ctx context.Context) int64 {
+	settings := x.p.topic.settings()
+	if !settings.known {
+		settings = x.p.topic.freshSettings(ctx)
+	}
+	if settings.known && !settings.Compact {
+		return 0
+	}
+	count := x.counted()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.count.assumed = x.count.result == nil
+	return count.Removed
+}
+
+// confirmNumbering must be called before a reader begins within the text. Its position may be from before a compaction
+// that the numbering doesn't show yet, because the text is too long to be measured for each stat. Finding the position
+// takes most of the same fetches.
+func (x *index) confirmNumbering(ctx context.Context) error {
+	x.mu.Lock()
+	assumed, earlier := x.count.assumed, x.count.earlier
+	x.mu.Unlock()
+	if !assumed {
+		return nil
+	}
+	if err := x.measure(ctx, earlier.Next, math.MaxInt64); err != nil {
+		return err
+	}
+	x.p.history.Load().noteShown(x)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.count.again == earlier.Records {
+		return nil
+	}
+	return fmt.Errorf("%s: a compaction has shifted the text, and the file has a new inode number: read it from its start: %w", x.p.Name(), syscall.ESTALE)
 }
 
 // Identity returns the ID of the topic, or "" if the cluster has none.

@@ -15,6 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/shifts"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -43,6 +44,9 @@ type Partition struct {
 	cached   cachedLog
 	producer producer
 	refused  atomic.Pointer[partition.RefusedLine]
+	// history is nil until a text is asked for its numbering. savedHistory reads its file once.
+	history      atomic.Pointer[history]
+	savedHistory func() *shifts.File
 
 	mu  sync.Mutex
 	log logState
@@ -76,6 +80,7 @@ type logState struct {
 func newPartition(t *Topic, number int32, id uint32) *Partition {
 	p := &Partition{s: t.s, topic: t, tp: logstore.TopicPartition{Topic: t.name, Partition: number}, id: id, leader: cluster.Leader{ID: -1, Epoch: -1}}
 	p.log = logState{epoch: -1, grown: t.s.started, truncation: &partition.Truncation{}}
+	p.savedHistory = sync.OnceValue(p.readHistory)
 	p.producer.p, p.Formatters = p, format.NewFormatters(p.tp, t.s.opts.Schemas)
 	return p
 }

@@ -20,6 +20,8 @@ const idleTime = 5 * time.Second
 // reader reads a Text at any position. It implements textfile.Stream. Its methods must be called one after the other.
 type reader struct {
 	text *Text
+	// begun is set by the first read.
+	begun bool
 
 	// mu keeps idle from freeing the stream while it is used.
 	mu     sync.Mutex
@@ -44,7 +46,17 @@ func (r *reader) SizeContext(ctx context.Context) (int64, error) {
 
 // ReadContext implements textfile.Stream.
 func (r *reader) ReadContext(ctx context.Context, pos int64, size int) (*view.Bytes, error) {
+	x := r.text.index.Load()
+	if !r.begun && pos > 0 {
+		if err := x.confirmNumbering(ctx); err != nil {
+			return nil, err
+		}
+	}
+	r.begun = true
 	b, err := r.read(ctx, pos, size)
+	if h := x.p.history.Load(); h != nil {
+		h.noteShown(x)
+	}
 	// The kernel may take a short read for the end of the file. So only damage, which lasts, waits for the next read.
 	if err != nil && (len(b.B) == 0 || !batch.IsCorruption(err)) {
 		r.putBack(b)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -46,6 +47,8 @@ type Store struct {
 	fetchRoom, decodeRoom allowance
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
+	// replaced has the time at which a topic without an ID was last found to have other records, by its name.
+	replaced sync.Map
 	// isKafka is set once the only broker has turned out not to be klogfs serve.
 	isKafka atomic.Bool
 	// deniedGroups has the groups whose offsets were denied, and deniedSizes the brokers that denied their logs' sizes.

@@ -93,9 +93,8 @@ func (t *Text) prepare(ctx context.Context, start, end int64) (x *index, err err
 		if x, err = t.resolve(ctx, start, end); err != nil {
 			return nil, err
 		}
-		if old, ok := t.p.s.indexes.Get(t.key); ok && old.first == x.first {
-			x.count.earlier = old.compactions()
-		}
+		old, _ := t.p.s.indexes.Get(t.key)
+		x.continueCount(old)
 	}
 	t.p.s.indexes.Add(t.key, x, x.memory())
 	t.index.CompareAndSwap(nil, x)

@@ -1,0 +1,97 @@
+package remote
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+	"testing"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
+	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
+)
+
+// numbering returns the numbering of a text, as a stat finds it without measuring a long one.
+func numbering(t *testing.T, p *Partition, only logstore.Selection) uint64 {
+	t.Helper()
+	timelimit.Sleep(t.Context(), compactedAge)
+	text := p.text(logstore.FormatValues, only)
+	if _, err := text.Announce(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	number, err := text.Numbering(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return number
+}
+
+// An unclean election changes the numbering of the lost records for good, whether a mount has seen it or not. A clean
+// one changes nothing.
+func TestNumberingAfterElection(t *testing.T) {
+	for _, mounted := range []bool{true, false} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c, opts := newFakeCluster(), source.Options{HistoryDir: t.TempDir()}
+			all, early := logstore.Everything(), offsets(0, 30)
+			c.fill(10, 10)
+			p := c.open(t, opts)
+			old, kept := numbering(t, p, all), numbering(t, p, early)
+			c.elect(10)
+			if p = c.open(t, opts); numbering(t, p, all) != old {
+				t.Error("a clean election has changed the numbering")
+			}
+			c.elect(4)
+			c.change(func() { c.epochs[0] = c.end() })
+			c.fill(9, 10)
+			if !mounted {
+				p = c.open(t, opts)
+			}
+			changed := numbering(t, p, all)
+			if changed == old || numbering(t, p, early) != kept {
+				t.Errorf("mounted %v: only the numbering of the lost records must change", mounted)
+			}
+			c.elect(13)
+			if numbering(t, c.open(t, opts), all) != changed {
+				t.Errorf("mounted %v: the next mount has another numbering", mounted)
+			}
+		})
+	}
+}
+
+// A stat can't know whether a long text was compacted. Then a reader that goes on at its old position gets an error
+// instead of other records, and the numbering changes.
+func TestNumberingOfLongText(t *testing.T) {
+	for _, mounted := range []bool{true, false} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c, opts, all := newFakeCluster(), source.Options{HistoryDir: t.TempDir()}, logstore.Everything()
+			c.config["cleanup.policy"] = "compact"
+			end := int64(len(c.fill(400, 100)))
+			p := c.open(t, opts)
+			old := numbering(t, p, all)
+			openAll(t, p).rest(0)
+			resume := func() (string, error) {
+				c.change(func() { c.epochs[c.epoch] = c.end() })
+				if !mounted {
+					p = c.open(t, opts)
+				}
+				if numbering(t, p, all) != old {
+					t.Fatal("the numbering has changed before the text was read")
+				}
+				r := p.Select(logstore.FormatValues, all).Open()
+				defer r.Close()
+				text, _, err := r.ReadText(t.Context(), end, 1<<20)
+				return string(text), err
+			}
+			want := c.fill(1, 100)
+			if got, err := resume(); err != nil || got != want {
+				t.Fatalf("mounted %v: got %d of %d bytes: %v", mounted, len(got), len(want), err)
+			}
+			c.change(func() { c.log = slices.Delete(c.log, 2, 3) })
+			c.fill(2, 100)
+			if _, err := resume(); !errors.Is(err, syscall.ESTALE) || numbering(t, p, all) == old {
+				t.Errorf("mounted %v: after a compaction, got %v, want ESTALE and another numbering", mounted, err)
+			}
+		})
+	}
+}
