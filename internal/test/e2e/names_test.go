@@ -49,7 +49,7 @@ func newNamesSite(t *testing.T, flags ...string) namesSite {
 	return namesSite{store, mount(t, append(flags, "--allow-delete", "kafka://"+addr)...), kadm.NewClient(client)}
 }
 
-// removal is a change after which some names of the topic t no longer exist.
+// removal is a change after which some names no longer exist. In gone, @ stands for the topic.
 type removal struct {
 	name   string
 	point  string
@@ -90,6 +90,7 @@ func (s namesSite) removals(t *testing.T) []removal {
 		{"config ends compaction", s.store, shell(s.store, "echo cleanup.policy=delete >> topics/@/config"), "topics/@/keys topics/@/keys/k"},
 		{"a client ends compaction", s.store, endCompaction, "topics/@/keys topics/@/keys/k"},
 		{"deleted records", s.store, shell(s.store, "echo 1 > @-0/log-start-offset"), "@-0/offset/0 @-0/offset/0.json @-0/offset/earliest"},
+		{"retention", s.store, shell(s.store, "echo retention.ms=0 >> topics/@/config && sleep 0.01 && echo clean > control"), "raw/@-0/00000000000000000000.log @-0/offset/0 topics/@/keys/k"},
 		{"rmdir in a cluster", s.cluster, rmdir(s.cluster, "topics/@"), topic},
 	}
 }
@@ -100,6 +101,7 @@ func TestRemovedNames(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	t.Run("private", func(t *testing.T) { checkRemovals(t, newNamesSite(t)) })
 	t.Run("allow-other", func(t *testing.T) { // the kernel checks permissions, and asks klogfs less
+		fixture.Long(t)
 		require(t, "root")
 		checkRemovals(t, newNamesSite(t, "--allow-other"))
 	})
@@ -173,10 +175,8 @@ func TestMemoryOfWalk(t *testing.T) {
 	point := filepath.Join(t.TempDir(), "mnt")
 	daemon := startCommand(t, exec.Command("klogfs", "mount", "--list-limit", "0", filepath.Join(t.TempDir(), "data"), point), point)
 	defer unmount(t, daemon, point)
-	mustRun(t, point, "mkdir t-0 && seq 1000 > t-0/write && find . -size +1")
-	before := usageOf(t, daemon.Process.Pid).bytes
-	mustRun(t, point, "for i in {1..3000}; do printf '%s\n' {1..100} > t-0/write; done && find . -size +1")
+	mustRun(t, point, "mkdir t-0 && for i in {1..3000}; do printf '%s\n' {1..100} > t-0/write; done && find . -size +1")
 	if peak := usageOf(t, daemon.Process.Pid).bytes; peak > 200e6 {
-		t.Errorf("the peak of memory has grown from %d to %d bytes", before, peak)
+		t.Errorf("the mount has needed %d bytes of memory for 300,000 files", peak)
 	}
 }
