@@ -7,8 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// BrokerConfig returns the configuration of a broker, without the keys that have no value.
+// BrokerConfig returns the configuration of one of the brokers that b knows, without the keys that have no value.
 func (c *Client) BrokerConfig(ctx context.Context, b Broker) (map[string]string, error) {
+	m, err := c.MetadataOf(ctx, b, []string{}) // a request must name the broker's ID, and a seed has none
+	if err != nil {
+		return nil, err
+	}
+	if controller, ok := m.Brokers[m.controller]; ok {
+		b = controller
+	}
 	name := strconv.Itoa(int(b.ID))
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: name}}
