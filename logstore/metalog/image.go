@@ -15,6 +15,8 @@ type Image struct {
 	Configs map[string]map[string]string
 	// GroupConfigs has the keys that were set for groups, by the name of the group.
 	GroupConfigs map[string]map[string]string
+	// BrokerConfigs has the keys that were set for running brokers, by node ID. Those for all brokers are under "".
+	BrokerConfigs map[string]map[string]string
 	// Features has the level of each feature, such as metadata.version.
 	Features map[string]int16
 	// ACLs are by their IDs, and Quotas by their clients and keys.
@@ -37,6 +39,7 @@ func NewImage() *Image {
 		Topics: map[string]*Topic{}, Configs: map[string]map[string]string{}, Features: map[string]int16{},
 		ACLs: map[string]*coordinator.ACLRecord{}, Quotas: map[string]*coordinator.QuotaRecord{},
 		SCRAMUsers: map[coordinator.SCRAMUser]*coordinator.SCRAMRecord{}, GroupConfigs: map[string]map[string]string{},
+		BrokerConfigs: map[string]map[string]string{},
 	}
 }
 
@@ -92,12 +95,20 @@ func (m *Image) configure(r *coordinator.ConfigRecord) {
 	case coordinator.TopicResource:
 		setKey(m.Configs, r)
 	case coordinator.GroupResource:
-		if m.GroupConfigs == nil {
-			m.GroupConfigs = map[string]map[string]string{}
-		}
-		if setKey(m.GroupConfigs, r); len(m.GroupConfigs[r.ResourceName]) == 0 {
-			delete(m.GroupConfigs, r.ResourceName)
-		}
+		setOrRemove(&m.GroupConfigs, r)
+	case coordinator.BrokerResource:
+		setOrRemove(&m.BrokerConfigs, r)
+	}
+}
+
+// setOrRemove is like setKey, but removes a resource that has no keys left.
+func setOrRemove(configs *map[string]map[string]string, r *coordinator.ConfigRecord) {
+	if *configs == nil {
+		*configs = map[string]map[string]string{}
+	}
+	setKey(*configs, r)
+	if len((*configs)[r.ResourceName]) == 0 {
+		delete(*configs, r.ResourceName)
 	}
 }
 

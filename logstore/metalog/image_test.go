@@ -36,7 +36,9 @@ func TestRemovals(t *testing.T) {
 	for _, r := range []coordinator.MetadataRecord{
 		&coordinator.TopicRecord{Name: "t", TopicID: "1"},
 		&coordinator.ConfigRecord{ResourceType: coordinator.TopicResource, ResourceName: "t", Name: "k", Value: new("v")},
-		&coordinator.ConfigRecord{ResourceType: 4, ResourceName: "1", Name: "of a broker", Value: new("v")},
+		&coordinator.ConfigRecord{ResourceType: coordinator.BrokerResource, ResourceName: "1", Name: "k", Value: new("v")},
+		&coordinator.ConfigRecord{ResourceType: coordinator.BrokerResource, ResourceName: "1", Name: "k"},
+		&coordinator.ConfigRecord{ResourceType: 16, ResourceName: "1", Name: "of client metrics", Value: new("v")},
 		&coordinator.RemoveTopicRecord{TopicID: "1"},
 		&coordinator.PartitionRecord{TopicID: "1"},
 		&coordinator.ACLRecord{ID: "2"},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strconv"
 	"strings"
 
 	"klogfs/batch"
@@ -18,7 +19,27 @@ import (
 func Read(log *partition.Log) (*Image, error) {
 	r := newReader(log)
 	err := r.refresh()
-	return r.image, cmp.Or(err, r.skipped)
+	return r.image, cmp.Or(err, r.skipped, findGap(log))
+}
+
+// findGap returns an error if offsets are missing, as those of a lost segment. Nobody compacts a metadata log.
+func findGap(log *partition.Log) error {
+	next := log.LogStartOffset()
+	for _, s := range log.Segments() {
+		w := s.Walk(0)
+		for w.Next() && w.Err == nil && w.Header.BaseOffset <= next {
+			next = max(next, w.Header.NextOffset())
+		}
+		err := w.IOErr
+		w.Close()
+		if err != nil {
+			return err
+		}
+	}
+	if next < log.EndOffset() {
+		return fmt.Errorf("%s lacks the records from offset %d", log.Name(), next)
+	}
+	return nil
 }
 
 // TopicConfigs are the topic configurations in a metadata log, which is read once and then for new
@@ -50,6 +71,20 @@ func (c *TopicConfigs) Topics(log *partition.Log) (map[string]Topic, error) {
 	return topics, err
 }
 
+// Image is like Get, but returns an image that has only the cluster's topics and their configurations. Like Read, it also
+// returns an error if some records were damaged.
+func (c *TopicConfigs) Image(log *partition.Log) (*Image, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.refresh(log)
+	image := NewImage()
+	for id, t := range c.reader.image.Topics {
+		image.Topics[id] = new(*t)
+		image.Configs[t.Name] = maps.Clone(c.reader.image.Configs[t.Name])
+	}
+	return image, cmp.Or(err, c.reader.skipped)
+}
+
 func (c *TopicConfigs) refresh(log *partition.Log) error {
 	if shortened := log.TimesShortened(); c.reader == nil || c.reader.log != log || shortened != c.shortened {
 		c.reader, c.shortened = newReader(log), shortened
@@ -76,7 +111,7 @@ func (c *reader) refresh() error {
 		}
 		c.next = start
 	}
-	records := partition.Cursor{Log: c.log, Offset: c.next, End: c.log.EndOffset()}
+	records := partition.Cursor{Log: c.log, Offset: c.next, End: c.log.EndOffset(), Damaged: c.skip}
 	defer records.Close()
 	for records.Next(c.apply) {
 	}
@@ -87,11 +122,14 @@ func (c *reader) refresh() error {
 // apply updates the image with a record.
 func (c *reader) apply(r *batch.Record) {
 	record, err := coordinator.ParseMetadata(r.Value)
-	if err != nil && c.skipped == nil {
-		c.skipped = fmt.Errorf("offset %d of %s: %w", r.Offset, c.log.Name(), err)
+	if err != nil {
+		c.skip(fmt.Errorf("offset %d of %s: %w", r.Offset, c.log.Name(), err))
 	}
 	c.image.Apply(record)
 }
+
+// skip notes that the image lacks records.
+func (c *reader) skip(reason error) { c.skipped = cmp.Or(c.skipped, reason) }
 
 // readSnapshot replaces the image by that in the newest snapshot in the directory of the log.
 // Without a readable snapshot, it keeps it.
@@ -108,8 +146,13 @@ func (c *reader) readSnapshot() error {
 		}
 	}
 	if newest == "" {
-		c.skipped = cmp.Or(c.skipped, fmt.Errorf("%s has no snapshot of the records below offset %d", c.log.Name(), c.log.LogStartOffset()))
+		c.skip(fmt.Errorf("%s has no snapshot of the records below offset %d", c.log.Name(), c.log.LogStartOffset()))
 		return nil
+	}
+	digits, _, _ := strings.Cut(newest, "-")
+	if end, err := strconv.ParseInt(digits, 10, 64); err == nil && (end < c.log.LogStartOffset() || end > c.log.EndOffset()) {
+		c.skip(fmt.Errorf("the newest snapshot of %s ends at offset %d, but the log has the offsets from %d to %d",
+			c.log.Name(), end, c.log.LogStartOffset(), c.log.EndOffset()))
 	}
 	f, err := env.Disk.Open(c.log.Path(newest))
 	if err != nil {

@@ -2,6 +2,7 @@ package metalog
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -34,8 +35,8 @@ func TestSnapshot(t *testing.T) {
 		cut, next = sc.End(), sc.Header().NextOffset()
 	}
 	for name, content := range map[string][]byte{
-		"00000000000000000300-0000000001.checkpoint": all[:cut],
-		layout.SegmentFile(next, layout.SuffixLog):   all[cut:],
+		fmt.Sprintf("%020d-0000000001.checkpoint", next): all[:cut],
+		layout.SegmentFile(next, layout.SuffixLog):       all[cut:],
 	} {
 		if err := os.WriteFile(filepath.Join(meta, name), content, 0o644); err != nil {
 			t.Fatal(err)

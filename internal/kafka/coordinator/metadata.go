@@ -46,8 +46,9 @@ type PartitionChangeRecord struct {
 
 // The values of ResourceType in a ConfigRecord (org.apache.kafka.common.config.ConfigResource).
 const (
-	TopicResource = 2
-	GroupResource = 32
+	TopicResource  = 2
+	BrokerResource = 4
+	GroupResource  = 32
 )
 
 // ConfigRecord sets a key of a configuration, or deletes it if Value is nil.
