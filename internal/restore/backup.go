@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/inventory"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore"
@@ -190,9 +191,6 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	return err
 }
 
-// mostMissing limits the empty partitions that a stray directory, such as orders-20261217, adds to a topic.
-const mostMissing = 10_000
-
 // findTopics finds the selected topics and their partitions.
 func (b *backup) findTopics(selection mirror.Selection, names map[string]string) error {
 	logs := map[layout.TopicPartition]*partition.Log{}
@@ -224,7 +222,7 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
-		if int(t.partitions) > len(logs)+mostMissing {
+		if int(t.partitions) > len(logs)+inventory.MostMissing {
 			return fmt.Errorf("topic %s would have %d partitions, far more than the backup has: leave it out with --exclude", t.oldName, t.partitions)
 		}
 		t.id = cmp.Or(t.id, layout.NewUUID())

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/inventory"
 	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
@@ -18,77 +19,78 @@ import (
 // describe finds out what the backup knows besides its logs. A store of klogfs has its topics in its marker file, a
 // mirror has more in layout.ClusterFile, and a broker has everything in its metadata log.
 func (b *backup) describe(logs map[layout.TopicPartition]*partition.Log) error {
-	b.cluster, b.topics = metalog.NewImage(), map[string]*topic{}
-	if metadata := logs[layout.TopicPartition{Topic: layout.MetadataTopic}]; metadata != nil && !metadata.Dir.Marked() {
-		b.describeBroker(metadata)
-	} else if err := b.describeStore(); err != nil {
+	contents, err := b.readContents(logs)
+	if err != nil {
 		return err
 	}
-	b.addUnrecorded(logs)
+	found := inventory.Take(contents)
+	for _, err := range found.Invalid {
+		b.damage = append(b.damage, problem{layout.TopicPartition{Topic: layout.MetadataTopic}.String(), err.Error()})
+	}
+	b.cluster = cmp.Or(contents.Cluster, metalog.NewImage())
+	b.topics = map[string]*topic{}
+	var unknown []string
+	for name, t := range found.Topics {
+		b.topics[name] = newTopic(t)
+		if t.Origin == inventory.FromLogs {
+			unknown = append(unknown, name)
+		}
+	}
+	warnOf(b.warn, unknown, "the backup has only the logs of %s: check their configuration and their number of partitions")
 	if b.store.IsMirror() {
 		b.describeMirror()
 	}
 	return nil
 }
 
-func (b *backup) describeBroker(metadata *partition.Log) {
-	var err error
-	if b.cluster, err = metalog.Read(metadata); err != nil {
-		b.damage = append(b.damage, problem{metadata.Name(), fmt.Sprintf("%v: topics, ACLs, quotas and users may be missing", err)})
+func newTopic(found *inventory.Topic) *topic {
+	t := &topic{
+		name: found.Name, id: found.ID, partitions: found.Partitions, replicas: cmp.Or(found.ReplicationFactor, defaultReplicas),
+		config: found.Config, adopted: found.Foreign,
 	}
-	for id, t := range b.cluster.Topics {
-		if err := layout.ValidateNewTopic(t.Name); err != nil {
-			b.damage = append(b.damage, problem{metadata.Name(), err.Error()})
-		} else if t.Partitions > 0 {
-			b.topics[t.Name] = &topic{
-				name: t.Name, id: id, partitions: t.Partitions, replicas: max(t.ReplicationFactor, 1), config: b.cluster.Configs[t.Name], adopted: true,
-			}
-		}
+	for number, replicas := range found.Logs {
+		t.partitions = max(t.partitions, min(number, math.MaxInt32-1)+1)           // a stray directory is refused, not left out
+		t.tiered = found.Origin == inventory.FromLogs && !replicas[0].Dir.Marked() // nothing says otherwise
 	}
+	return t
 }
 
-func (b *backup) describeStore() error {
+// readContents reads the metadata log or the marker file.
+func (b *backup) readContents(logs map[layout.TopicPartition]*partition.Log) (c inventory.Contents, err error) {
+	if metadata := logs[layout.TopicPartition{Topic: layout.MetadataTopic}]; metadata != nil && inventory.IsCurrentMetadata(metadata) {
+		c.Cluster, err = metalog.Read(metadata)
+		if err != nil {
+			b.damage = append(b.damage, problem{metadata.Name(), fmt.Sprintf("%v: topics, ACLs, quotas and users may be missing", err)})
+		}
+	} else if c.Recorded, err = b.readMarker(); err != nil {
+		return c, err
+	}
+	ids := map[string]string{}
+	for _, t := range b.store.Topics() {
+		ids[t.Name] = t.ID
+	}
+	for tp, log := range logs {
+		interrupted := tp.Partition >= c.Recorded[tp.Topic].Partitions && log.Dir.Marked() && log.Empty() // its creation was
+		if !interrupted {
+			c.Replicas = append(c.Replicas, inventory.Replica{Log: log, TopicID: ids[tp.Topic]})
+		}
+	}
+	return c, nil
+}
+
+func (b *backup) readMarker() (map[string]layout.Topic, error) {
 	file, err := b.store.RootFile(layout.MarkerFile)
 	if layout.IsGone(err) && b.store.IsMirror() {
 		b.damage = append(b.damage, problem{layout.MarkerFile, "the file is missing: it has what the topics got from their brokers' configuration, such as retention"})
 	}
 	if err != nil {
-		return layout.IgnoreMissing(err)
+		return nil, layout.IgnoreMissing(err)
 	}
 	m, err := layout.ParseStoreMetadata(file.Content)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for name, r := range m.Topics {
-		if !r.Deleting && r.Partitions > 0 && name != layout.MetadataTopic {
-			b.topics[name] = &topic{name: name, id: r.ID, partitions: r.Partitions, replicas: defaultReplicas, config: r.Config, adopted: r.Adopted}
-		}
-	}
-	return nil
-}
-
-// addUnrecorded adds the topics and partitions that only have logs.
-func (b *backup) addUnrecorded(logs map[layout.TopicPartition]*partition.Log) {
-	var unknown []string
-	recorded := maps.Clone(b.topics)
-	for tp, log := range logs {
-		t := b.topics[tp.Topic]
-		switch {
-		case tp.Topic == layout.MetadataTopic || recorded[tp.Topic] != nil && tp.Partition < t.partitions:
-			continue
-		case log.Dir.Marked() && log.Empty(): // its creation was interrupted
-			continue
-		case t == nil:
-			t = &topic{name: tp.Topic, id: log.TopicID(), replicas: defaultReplicas, config: map[string]string{}, adopted: true}
-			t.tiered = !log.Dir.Marked() // nothing says otherwise
-			b.topics[tp.Topic], unknown = t, append(unknown, tp.Topic)
-		}
-		t.partitions = max(t.partitions, min(tp.Partition, math.MaxInt32-1)+1)
-		if recorded[tp.Topic] == nil && log.EverCleaned() {
-			t.config["cleanup.policy"] = "compact"
-		}
-	}
-	warnOf(b.warn, unknown, "the backup has only the logs of %s: check their configuration and their number of partitions")
+	return m.Topics, nil
 }
 
 // describeMirror adds what layout.ClusterFile has.

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/kafka/inventory"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -23,9 +24,7 @@ import (
 // catalog has the topics, and what is needed to find them again.
 type catalog struct {
 	current atomic.Pointer[listing]
-	// metadata is the cluster's metadata log, or nil if no directory has it.
-	metadata atomic.Pointer[Log]
-	cluster  metalog.TopicConfigs
+	cluster metalog.TopicConfigs
 
 	mu sync.Mutex // held during a listing
 	// logs is kept between listings, because each knows what was verified.
@@ -39,7 +38,8 @@ type logKey struct {
 
 type listing struct {
 	source.Catalog
-	begun time.Time
+	topics map[string]*inventory.Topic
+	begun  time.Time
 }
 
 func (s *Set) Catalog(fresh bool) *source.Catalog {
@@ -57,174 +57,115 @@ func (s *Set) Catalog(fresh bool) *source.Catalog {
 	}
 	defer c.mu.Unlock()
 	if last = c.current.Load(); last == nil || last.begun.Before(now) { // callers that have waited share a listing
-		last = &listing{begun: time.Now()}
-		last.Catalog = s.list()
+		last = s.list()
 		c.current.Store(last)
 	}
 	return &last.Catalog
 }
 
-// found has the replicas of a topic's partitions on all disks.
-type found map[int32][]*logstore.Partition
-
 // list finds the topics. The caller must hold the catalog's lock.
-func (s *Set) list() source.Catalog {
-	onDisk, logs := s.findReplicas(), make(map[logKey]*Log, len(s.catalog.logs))
-	logOf := func(key logKey, replicas []*logstore.Partition) *Log {
-		l := s.catalog.logs[key]
-		if l == nil {
-			l = &Log{set: s}
+func (s *Set) list() *listing {
+	l := &listing{begun: time.Now()}
+	contents, parts := s.findReplicas()
+	logs := make(map[logKey]*Log, len(s.catalog.logs))
+	logOf := func(key logKey, replicas []*partition.Log) *Log {
+		log := s.catalog.logs[key]
+		if log == nil {
+			log = &Log{set: s}
 		}
-		l.setReplicas(replicas)
-		logs[key] = l
-		return l
-	}
-	var metadata *Log
-	if replicas := onDisk[layout.MetadataTopic].merged()[0]; len(replicas) > 0 {
-		metadata = logOf(logKey{}, replicas)
-	}
-	s.catalog.metadata.Store(metadata)
-	delete(onDisk, layout.MetadataTopic)
-	known := s.clusterTopics()
-	for name := range known {
-		if onDisk[name] == nil {
-			onDisk[name] = nil // all its partitions are on other disks
+		copies := make([]*logstore.Partition, len(replicas))
+		for i, replica := range replicas {
+			copies[i] = parts[replica]
 		}
+		log.setReplicas(copies)
+		logs[key] = log
+		return log
 	}
-	c := source.Catalog{ByName: make(map[string]*source.StoredTopic, len(onDisk)), ByID: make(map[[16]byte]*source.StoredTopic, len(onDisk))}
-	for _, name := range slices.Sorted(maps.Keys(onDisk)) {
-		id, parts := s.chooseTopic(name, onDisk[name], known[name].id)
-		t := &source.StoredTopic{Name: name, ID: layout.ParseUUID(cmp.Or(id, known[name].id))}
-		if t.ID == [16]byte{} || c.ByID[t.ID] != nil { // somebody may have copied a partition to another name
+	if replicas := metadataReplicas(contents.Replicas); len(replicas) > 0 {
+		contents.Cluster = s.readCluster(logOf(logKey{}, replicas))
+	}
+	l.topics = inventory.Take(contents).Topics
+	l.ByName = make(map[string]*source.StoredTopic, len(l.topics))
+	l.ByID = make(map[[16]byte]*source.StoredTopic, len(l.topics))
+	for _, name := range slices.Sorted(maps.Keys(l.topics)) {
+		found := l.topics[name]
+		s.reportLeftOut(found)
+		if found.Partitions == 0 {
+			continue
+		}
+		t := &source.StoredTopic{Name: name, ID: layout.ParseUUID(cmp.Or(found.LogID, found.ID)), Logs: make([]source.StoredLog, found.Partitions)}
+		if t.ID == [16]byte{} || l.ByID[t.ID] != nil { // somebody may have copied a partition to another name
 			t.ID = derivedID(name)
 		}
-		t.Logs = make([]source.StoredLog, s.countPartitions(name, parts, known[name].partitions))
-		for number, replicas := range parts {
-			if int(number) < len(t.Logs) {
+		for number, replicas := range found.Logs {
+			if number < found.Partitions {
 				t.Logs[number] = logOf(logKey{t.ID, number}, replicas)
 			}
 		}
-		if len(t.Logs) > 0 {
-			c.Topics, c.ByName[name], c.ByID[t.ID] = append(c.Topics, t), t, t
-		}
+		l.Topics = append(l.Topics, t)
+		l.ByName[name] = t
+		l.ByID[t.ID] = t
 	}
 	s.catalog.logs = logs
-	return c
+	return l
 }
 
-// namesakes has the topics with one name, by ID. A broker that was down may still have a topic that was deleted and
-// created again. The ID is empty if a disk doesn't tell it.
-type namesakes map[string]found
-
-func (n namesakes) merged() found {
-	all := found{}
-	for _, id := range slices.Sorted(maps.Keys(n)) {
-		for number, replicas := range n[id] {
-			all[number] = append(all[number], replicas...)
-		}
-	}
-	return all
-}
-
-func (s *Set) findReplicas() map[string]namesakes {
-	topics := map[string]namesakes{}
+// findReplicas returns what the stores have, and the partition of each log.
+func (s *Set) findReplicas() (inventory.Contents, map[*partition.Log]*logstore.Partition) {
+	contents := inventory.Contents{Recorded: map[string]layout.Topic{}}
+	parts := map[*partition.Log]*logstore.Partition{}
 	for _, store := range s.stores {
-		ids := map[string]string{}
+		topics := map[string]logstore.Topic{}
 		for _, t := range store.Topics() {
-			ids[t.Name] = t.ID
+			topics[t.Name] = t
 		}
 		for _, p := range store.Partitions() {
-			tp := p.TopicPartition()
-			id, listed := ids[tp.Topic]
+			t, listed := topics[p.TopicPartition().Topic]
 			if !listed {
 				continue // it has just appeared
 			}
-			if topics[tp.Topic] == nil {
-				topics[tp.Topic] = namesakes{}
-			}
-			if topics[tp.Topic][id] == nil {
-				topics[tp.Topic][id] = found{}
-			}
-			topics[tp.Topic][id][tp.Partition] = append(topics[tp.Topic][id][tp.Partition], p)
-		}
-	}
-	return topics
-}
-
-// chooseTopic returns the topic that has the current ID according to the metadata log, or else the one that was written last.
-func (s *Set) chooseTopic(name string, all namesakes, current string) (string, found) {
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(id string) bool { return id == "" })
-	if len(ids) < 2 {
-		return cmp.Or(ids...), all.merged()
-	}
-	if !slices.Contains(ids, current) {
-		current = slices.MaxFunc(ids, func(a, b string) int { return all[a].lastWrite().Compare(all[b].lastWrite()) })
-	}
-	s.conditions.Report(s.log, slog.LevelWarn, "the disks have several topics named "+name, fmt.Errorf("only the one with the ID %s is served", current))
-	return current, all[current]
-}
-
-func (f found) lastWrite() (last time.Time) {
-	for _, replicas := range f {
-		for _, p := range replicas {
-			if t := p.ModTime(); t.After(last) {
-				last = t
+			log := p.Files()
+			parts[log] = p
+			contents.Replicas = append(contents.Replicas, inventory.Replica{Log: log, TopicID: t.ID})
+			if log.Dir.Marked() && len(contents.Recorded[t.Name].Config) == 0 {
+				contents.Recorded[t.Name] = layout.Topic{Config: t.Config}
 			}
 		}
 	}
-	return last
+	return contents, parts
 }
 
-// countPartitions returns the number of a topic's partitions, which is at least what the metadata log says.
-func (s *Set) countPartitions(name string, parts found, count int32) int32 {
-	// Otherwise a stray directory, such as orders-20261217, would add millions of partitions.
-	const mostMissing = 10_000
-	most := max(count, int32(len(parts))) + mostMissing
-	for number := range parts {
-		if number < most {
-			count = max(count, number+1)
-			continue
+func metadataReplicas(all []inventory.Replica) (logs []*partition.Log) {
+	for _, r := range all {
+		if inventory.IsCurrentMetadata(r.Log) {
+			logs = append(logs, r.Log)
 		}
-		s.conditions.Report(s.log, slog.LevelWarn, fmt.Sprintf("%s-%d is not served", name, number), errFarBeyond)
 	}
-	return count
+	return logs
+}
+
+// reportLeftOut logs which directories with the name of a topic are not served.
+func (s *Set) reportLeftOut(t *inventory.Topic) {
+	if t.HasNamesakes {
+		s.conditions.Report(s.log, slog.LevelWarn, "the disks have several topics named "+t.Name, fmt.Errorf("only the one with the ID %s is served", t.LogID))
+	}
+	for _, number := range t.Strays {
+		s.conditions.Report(s.log, slog.LevelWarn, fmt.Sprintf("%s-%d is not served", t.Name, number), errFarBeyond)
+	}
 }
 
 var errFarBeyond = errors.New("its number is far above those of the topic's other partitions")
 
-type clusterTopic struct {
-	id         string
-	partitions int32
-}
-
-// clusterTopics returns the topics in the metadata log, by name.
-func (s *Set) clusterTopics() map[string]clusterTopic {
-	log := s.metadataLog()
-	if log == nil {
+// readCluster returns the topics in the best replica of the metadata log, or nil.
+func (s *Set) readCluster(metadata *Log) *metalog.Image {
+	at, err := metadata.refresh(0)
+	if err != nil {
+		s.reportMetadata(err)
 		return nil
 	}
-	byID, err := s.catalog.cluster.Topics(log)
+	cluster, err := s.catalog.cluster.Image(at.log)
 	s.reportMetadata(err)
-	topics := make(map[string]clusterTopic, len(byID))
-	for id, t := range byID {
-		if layout.ValidateNewTopic(t.Name) == nil {
-			topics[t.Name] = clusterTopic{id, t.Partitions}
-		}
-	}
-	return topics
-}
-
-// metadataLog returns the best replica of the metadata log, or nil. A store that was adopted has an outdated one.
-func (s *Set) metadataLog() *partition.Log {
-	l := s.catalog.metadata.Load()
-	if l == nil {
-		return nil
-	}
-	at, err := l.refresh(0)
-	if s.reportMetadata(err); err != nil || at.log.Dir.Marked() {
-		return nil
-	}
-	return at.log
+	return cluster
 }
 
 func (s *Set) reportMetadata(err error) {
@@ -242,25 +183,12 @@ func (s *Set) TopicConfig(t *source.StoredTopic) map[string]config.Value {
 
 // ownConfig returns the keys that were set for a topic.
 func (s *Set) ownConfig(t *source.StoredTopic) map[string]string {
-	if log := s.metadataLog(); log != nil {
-		own, err := s.catalog.cluster.Get(log, t.Name)
-		if s.reportMetadata(err); err == nil {
-			return own
-		}
+	if s.own != nil {
+		own, _ := s.own.TopicConfig(t.Name) // a topic that has just been deleted has none
+		return own
 	}
-	for _, store := range s.stores {
-		if own, err := store.TopicConfig(t.Name); err == nil && len(own) > 0 {
-			return own
-		}
-	}
-	// A copy of the topic needs this key, or retention would delete its oldest keys.
-	if t.Name == layout.GroupsTopic || t.Name == layout.TransactionsTopic || slices.ContainsFunc(t.Logs, wasCleaned) {
-		return map[string]string{"cleanup.policy": "compact"}
+	if found := s.catalog.current.Load().topics[t.Name]; found != nil {
+		return found.Config
 	}
 	return nil
-}
-
-func wasCleaned(log source.StoredLog) bool {
-	l, ok := log.(*Log)
-	return ok && !l.files().Dir.Marked() && l.files().EverCleaned()
 }
