@@ -97,6 +97,9 @@ func (s *Store) openDirs() error {
 			return err
 		}
 	}
+	if err := s.recordAdopted(); err != nil {
+		return fmt.Errorf("adopt: %w", err)
+	}
 	marker, err := encodeMarker(s.catalog.records())
 	for _, d := range s.dirs {
 		if err == nil {

@@ -26,7 +26,8 @@ type Options struct {
 	// created. The store shows what other processes append to them.
 	ReadOnly bool
 	// Adopt takes over the log directory of a broker, which must never use it again. The records,
-	// offsets and checkpoints stay as they are. Without Adopt, a broker's directory is only read.
+	// offsets and checkpoints stay as they are. Each topic's configuration is saved: that in the metadata log, else
+	// the policy and retention in Config, else no retention. Without Adopt, a broker's directory is only read.
 	Adopt bool
 	// MustExist makes Open return ErrNotLogDir if a directory is missing or empty. Otherwise, Open
 	// creates a log directory there.

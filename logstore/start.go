@@ -162,21 +162,6 @@ func (s *Store) foreignID(name string, record *layout.Topic) string {
 	return ""
 }
 
-// configForFound returns the configuration for a topic that was copied from a broker, whose own
-// configuration is unknown. It keeps all records that the broker kept, unless the store's configuration
-// says otherwise.
-func (s *Store) configForFound(topic string, parts []*Partition) map[string]string {
-	config := map[string]string{}
-	if _, ok := s.opts.Config["log.retention.ms"]; !ok {
-		config["retention.ms"] = "-1"
-	}
-	_, ok := s.opts.Config["log.cleanup.policy"]
-	if !ok && (topic == layout.GroupsTopic || topic == layout.TransactionsTopic || slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.EverCleaned() })) {
-		config["cleanup.policy"] = "compact"
-	}
-	return config
-}
-
 // restoreMissing creates the partitions whose directories somebody has removed, and records the log
 // directory of each partition.
 func (s *Store) restoreMissing(name string, record *layout.Topic) error {

@@ -58,6 +58,8 @@ type Store struct {
 	groups         *groups.Groups
 	cleaner        *clean.Cleaner
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
+	// doubts has the names of adopted topics by what is unknown about them. Only Open changes it.
+	doubts map[string][]string
 
 	retention     RetentionCounters
 	lastRetention atomic.Pointer[RetentionPass]
@@ -103,6 +105,9 @@ func (s *Store) open(dirs []string) error {
 		s.background.Wait()
 		return errors.Join(err, s.unlock())
 	}
+	for _, warning := range s.AdoptionWarnings() {
+		s.log.Warn(warning)
+	}
 	s.background.Go(s.syncRolled)
 	if s.Writable() {
 		s.every(config.FlushCheckpoint, s.writeNewCheckpoints)
@@ -127,7 +132,7 @@ func newStore(opts Options) *Store {
 		opts.KeyMemory = 64 << 20
 	}
 	s := &Store{
-		opts: opts, log: opts.Log, catalog: newCatalog(),
+		opts: opts, log: opts.Log, catalog: newCatalog(), doubts: map[string][]string{},
 		views:  view.NewOptions(),
 		rolled: newRolledLogs(), offline: make(chan struct{}),
 		tasks: locks.NewTurn[locks.StoreMeasuring](),

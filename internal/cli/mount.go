@@ -85,7 +85,7 @@ func mountFlags() []cli.Flag {
 		&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
 		&cli.BoolFlag{Name: "write-behind", Usage: "let a write of lines return before the cluster has them; close and fsync wait, and report errors"},
 		boolFlag("read-only", "never write to the log directories or the cluster"),
-		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent"),
+		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent; give the broker's server.properties with --config"),
 		boolFlag("wait-for-lock", "wait up to 30 seconds if another process has the store open, such as a mount that is just ending"),
 		boolFlag("allow-delete", "allow rmdir to delete topics and partitions, a config that leaves out keys to delete records, and clients of --listen to delete topics, records and groups"),
 		boolFlag("allow-other", "let other users access the mount, as file owners and permissions allow"),

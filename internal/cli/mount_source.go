@@ -68,6 +68,11 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	}
 	store := opened.(*local.Store).Store
 	announceNew(c.App.ErrWriter, store)
+	if c.String("log-file") != "" || c.Bool("syslog") { // otherwise the log has shown them
+		for _, warning := range store.AdoptionWarnings() {
+			warn(c, "%s", warning)
+		}
+	}
 	s := &mountSource{opened, store.Close, []any{slog.Any("logDirs", store.LogDirs())}, func() {}}
 	if store.Writable() {
 		s.close = daemon.MarkRecovered(store, opts.Log)
