@@ -34,8 +34,13 @@ func TestTake(t *testing.T) {
 		},
 	}
 	for _, r := range [][2]string{
-		{"both-0", "old"}, {"both-1", "new"}, {"recorded-1", "r"}, {"bare-1", ""}, {"bare-20261217", ""},
-		{layout.GroupsTopic + "-0", "g"}, {layout.MetadataTopic + "-0", "m"},
+		{"both-0", "old"},
+		{"both-1", "new"},
+		{"recorded-1", "r"},
+		{"bare-1", ""},
+		{"bare-20261217", ""},
+		{layout.GroupsTopic + "-0", "g"},
+		{layout.MetadataTopic + "-0", "m"},
 	} {
 		dir := t.TempDir()
 		tp, err := layout.ParseTopicPartition(r[0])

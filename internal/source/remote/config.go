@@ -150,7 +150,7 @@ func (s *Store) defaultRetention(ctx context.Context) (string, error) {
 		})
 	})
 	if err != nil && !errors.Is(err, source.ErrTimeout) && ctx.Err() == nil {
-		return "", nil //nolint:nilerr // few users may describe brokers, and hosted clusters refuse it in many ways
+		return "", nil // few users may describe brokers, and hosted clusters refuse it in many ways
 	}
 	return values.InMilliseconds()["log.retention.ms"], err
 }
