@@ -158,3 +158,13 @@ func (w *BatchWriter) Flush() error {
 
 // FlushContext is the same as Flush, which never waits.
 func (w *BatchWriter) FlushContext(context.Context) error { return w.Flush() }
+
+// Discard loses an incomplete batch, because its writer can't finish it. It returns an error with the cause, or nil if
+// there is no such batch.
+func (w *BatchWriter) Discard(cause error) error {
+	n := len(w.pending)
+	if w.Flush() == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; the unfinished batch of %d bytes was not stored", cause, n)
+}

@@ -3,6 +3,7 @@ package produce
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"klogfs/batch"
 	"klogfs/logstore/format"
@@ -32,7 +33,7 @@ func (e *LineError) Unwrap() error { return e.Err }
 // Encode encodes lines, each with its newline, for the partitions that Target.Choose has returned. The caller must
 // release the result. If several lines are bad, the *LineError may be about any of them.
 func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Encoded, error) {
-	e, err := encodeLines(s, nil, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
+	e, err := encodeLines(s, nil, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless, false})
 	if input, ok := errors.AsType[*inputError](err); ok {
 		return nil, &LineError{input.end, input.cause}
 	} else if err != nil {
@@ -76,25 +77,36 @@ func (e *Encoded) Warnings() (all []Warning) {
 // stored, and none after reached is. Those between are in doubt: a cluster hasn't confirmed them, or only some
 // partitions have taken theirs. Without an error, both are the end of the lines.
 func (e *Encoded) Store(ctx context.Context) (stored, reached int, err error) {
-	done, errs, err := e.lines.storeEach(ctx, e.partitions)
+	err = e.lines.store(ctx, e.partitions)
+	if err == nil {
+		return e.size, e.size, nil
+	}
 	stored = e.size
-	for i, enc := range e.lines.encoders {
+	for _, enc := range e.lines.encoders {
 		if enc == nil || len(enc.batches) == 0 {
 			continue
 		}
 		end, last := 0, enc.consumed[len(enc.batches)-1]
-		if done[i] > 0 {
-			end = enc.consumed[done[i]-1]
+		if enc.stored > 0 {
+			end = enc.consumed[enc.stored-1]
 		}
 		if end < last {
 			stored = min(stored, end)
-		} else if errs[i] != nil { // the batches were written, but the sync has failed
+		} else if enc.err != nil { // the batches were written, but the sync has failed
 			stored = 0
 		}
-		if errors.Is(errs[i], ErrUnconfirmed) {
+		if errors.Is(enc.err, ErrUnconfirmed) {
 			end = last
 		}
 		reached = max(reached, end)
 	}
 	return stored, max(stored, reached), err
+}
+
+// explain adds ErrUnconfirmed to the first error of Store, if another partition has returned that.
+func (e *Encoded) explain(err error) error {
+	if e.lines.isUnconfirmed() && !errors.Is(err, ErrUnconfirmed) {
+		return fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
+	}
+	return err
 }

@@ -3,6 +3,8 @@ package produce
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -42,6 +44,12 @@ type encoder struct {
 	now  int64
 	text int64 // size of the values in the open batch as lines of text
 	open bool  // whether a batch has been started
+	// dry is set if the records are only checked. Batches that are sure to fit are then not compressed.
+	dry bool
+
+	// stored is how many batches the partition has, and err why it may lack the others.
+	stored int
+	err    error
 }
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
@@ -68,6 +76,9 @@ func newEncoder(c *config.Topic, now int64) *encoder {
 	e.maxMessageBytes, e.segmentBytes = c.MaxMessageBytes, c.SegmentBytes
 	e.now, e.open, e.limit = now, false, limitOf(c)
 	e.rules = c.Rules(now)
+	e.dry = false
+	e.stored = 0
+	e.err = nil
 	return e
 }
 
@@ -168,6 +179,9 @@ func (e *encoder) finish() error {
 		return nil
 	}
 	e.open = false
+	if e.dry && e.builder.Len() <= e.targetSize {
+		return nil
+	}
 	start, records, end := len(e.data), e.builder.Count(), e.consumed[len(e.consumed)-1]
 	var err error
 	if e.data, err = e.builder.Finish(); err != nil {
@@ -198,6 +212,31 @@ func (e *encoder) appendFrom(other *encoder) {
 	e.batches = append(e.batches, other.batches...)
 	e.consumed = append(e.consumed, other.consumed...)
 	e.data = append(e.data, other.data...)
+}
+
+// resender is a Log that can take batches again which it has not confirmed, and still stores them only once.
+type resender interface {
+	// StoreAgain is like StoreBatches. It returns ErrUnconfirmed if it can no longer tell what is stored.
+	StoreAgain(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error)
+}
+
+// store appends the batches that the partition doesn't have yet.
+func (e *encoder) store(ctx context.Context, to Log) error {
+	if e.stored == len(e.batches) && e.err == nil {
+		return nil
+	}
+	data := e.data
+	for _, b := range e.batches[:e.stored] {
+		data = data[b.Size:]
+	}
+	var n int
+	if !errors.Is(e.err, ErrUnconfirmed) {
+		n, e.err = to.StoreBatches(ctx, data, e.batches[e.stored:], e.now)
+	} else if again, ok := to.(resender); ok {
+		n, e.err = again.StoreAgain(ctx, data, e.batches[e.stored:], e.now)
+	}
+	e.stored += n
+	return e.err
 }
 
 // inputError is returned for a part of the input that can't be encoded.

@@ -30,3 +30,40 @@ func (e RecordErrors) Error() string {
 
 // Unwrap returns the error of the first record.
 func (e RecordErrors) Unwrap() error { return e[0].Err }
+
+// LostLines is the error of a LineWriter. Lines count from 1, since the writer was created.
+type LostLines struct {
+	// Err is the cause. If writes fail one after the other for one cause, only To grows.
+	Err error
+	// Line is the line that is invalid, or that the topic refuses. It is 0 if the cause is another one.
+	Line int64
+	// From and To are the first and the last line that were not stored.
+	From, To int64
+	// InDoubt is set if some of these lines may be stored: a cluster hasn't confirmed them, or they belong to several partitions.
+	InDoubt bool
+
+	// target is the name of the partition or topic. It is set if Line is.
+	target string
+}
+
+// Error returns the cause and the lines.
+func (e *LostLines) Error() string {
+	cause := e.Err.Error()
+	if e.Line > 0 {
+		cause = fmt.Sprintf("append to %s: line %d: %s", e.target, e.Line, cause)
+	}
+	switch {
+	case e.InDoubt && e.From == e.To:
+		return fmt.Sprintf("%s; line %d is in doubt", cause, e.From)
+	case e.InDoubt:
+		return fmt.Sprintf("%s; lines %d to %d are in doubt", cause, e.From, e.To)
+	case e.From != e.To:
+		return fmt.Sprintf("%s; lines %d to %d were not stored", cause, e.From, e.To)
+	case e.Line > 0:
+		return cause + "; it was not stored"
+	}
+	return fmt.Sprintf("%s; line %d was not stored", cause, e.From)
+}
+
+// Unwrap returns Err.
+func (e *LostLines) Unwrap() error { return e.Err }

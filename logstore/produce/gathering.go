@@ -75,14 +75,13 @@ func (g *gathering) finish(p *Producer, f format.Format) {
 	go func() {
 		defer g.finish(p, f)
 		defer close(w.done)
-		e, partitions, err := encodeFor(p, &format.Syntax{Format: f}, nil, w.text)
+		e, err := encodeFor(p, &format.Syntax{Format: f}, nil, w.text, false)
 		if err != nil {
 			return
 		}
-		defer e.release()
-		if e.warnings == (warnings{}) { // else only the writer of that line can warn
-			_, _, err = e.store(context.Background(), partitions, len(w.text))
-			w.stored = err == nil
+		defer e.lines.release()
+		if e.lines.warnings == (warnings{}) { // else only the writer of that line can warn
+			w.stored = e.lines.store(context.Background(), e.partitions) == nil
 		}
 	}()
 }

@@ -158,7 +158,7 @@ func TestLargeBeforeCompression(t *testing.T) {
 
 // If the host refuses memory, nothing of the write is stored, and it can be repeated.
 func TestHostLimitsUnfinishedLines(t *testing.T) {
-	for _, end := range []string{"and too long", strings.Repeat("x", 2*pieceBytes)} {
+	for _, end := range []string{"and too long", strings.Repeat("x", pieceBytes)} {
 		p, _ := newProducer(t, nil)
 		w, host := p.NewLineWriter(), &testHost{limit: 10}
 		w.SetHost(host)

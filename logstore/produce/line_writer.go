@@ -2,41 +2,46 @@ package produce
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
-	"klogfs/logstore/partition"
 )
 
-// LineWriter appends a record for each line that is written to it. It is not safe for concurrent
-// use.
+// LineWriter appends a record for each line that is written to it. Each record is a whole line, whatever the caller does
+// after an error:
+//
+//   - A write that fails loses the lines that it touches: the unfinished line before it, and its own up to the next
+//     newline. The error is a *LostLines. Later lines are stored.
+//   - A write that repeats the failed one takes its place, and stores no line twice.
+//
+// It is not safe for concurrent use.
 type LineWriter struct {
 	hosted
 	to     Target
 	syntax format.Syntax
-	// pending is an unfinished line.
+	// lines is the number of lines before the current write, and pending the unfinished line after them.
+	lines   int64
 	pending []byte
 	trial   trial
+	// begun is how much of the program's buffer came before the current write, as far as that is known.
+	begun int
+	// failed is nil unless the last write has failed. The other fields are then as before that write, so that it can be repeated.
+	failed *failedWrite
+	// inLostLine is set if the current write begins with the rest of a lost line.
+	inLostLine bool
+	// partial has the batches of the failed write, if some of them may be stored.
+	partial *Encoded
 
-	// lines is the number of lines before the current request, and endsInLine is true if that ends within a line.
-	lines      int64
-	endsInLine bool
-	// skipped is the reason why the rest of the current line is dropped, or nil.
-	skipped error
-	last    previous
-
-	// encodingChecked is set after the first line. encodingErr refuses it and all that follows.
-	encodingChecked bool
-	encodingErr     error
+	// encodingChecked is set after the first line. If isUTF16 is set too, all lines are refused.
+	encodingChecked, isUTF16 bool
 	// warned is set for each kind of warning that was given.
 	warned [warningKinds]bool
 }
 
 var newline = []byte("\n")
+
+func countLines(b []byte) int64 { return int64(bytes.Count(b, newline)) }
 
 // NewLineWriter returns a writer that parses lines in the given format.
 func NewLineWriter(to Target, f format.Format) *LineWriter {
@@ -59,107 +64,116 @@ func (w *LineWriter) Write(b []byte) (int, error) { return w.WriteContext(contex
 
 // WriteContext is like Write. The context limits how long it waits for a cluster.
 func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
-	if w.encodingErr != nil {
-		return 0, w.encodingErr
+	if len(b) == 0 {
+		return 0, nil
 	}
 	defer w.releaseMemory()
-	last, repeated := w.last, w.last.isRepeatedBy(b)
-	if repeated && w.last.failsAgain() {
-		return 0, last.err
-	}
-	if w.last = (previous{mayGoOn: last.mayGoOn}); !repeated {
-		w.lines += last.lines
-	}
-	if !repeated && last.leavesGap() {
-		return 0, w.refuseGap(b, last.err)
-	}
-	skip, cause := 0, w.skipped
-	if cause != nil {
-		if skip = bytes.IndexByte(b, '\n') + 1; skip == 0 {
-			return 0, w.refuseUnfinished(nil)
-		}
-		w.skipped = nil
-		w.lines++
-	}
-	n, err := w.write(ctx, b[skip:])
-	w.last.note(b, n, err)
-	if err != nil && n == 0 {
-		if refused := w.last.lines > 0 || w.skipped != nil; !refused && (len(w.pending) > 0 || !bytes.HasSuffix(b, newline)) {
-			w.last.noteCut(b)
-		}
-		w.skipped = cmp.Or(w.skipped, cause) // the program writes the end of the long line again
+	repeated, err := w.resume(b)
+	if err != nil {
 		return 0, err
 	}
-	return skip + n, err
-}
-
-// refuseGap refuses a line that has a gap, because the program went on after a request that has failed. Bash
-// does so: it still writes the newline. jq goes on with the rest of its output.
-func (w *LineWriter) refuseGap(b []byte, cause error) error {
-	cause = fmt.Errorf("a part of the line is missing: %w", cause)
-	if w.pending, w.skipped, w.endsInLine = nil, nil, !bytes.HasSuffix(b, newline); w.endsInLine {
-		w.skipped = cause
+	first := w.lines + 1
+	if w.inLostLine {
+		first++
 	}
-	return w.refuse(1, b, cause)
+	stored, err := w.finishPartial(ctx, b)
+	if err == nil && stored < len(b) {
+		var n int
+		n, err = w.write(ctx, b[stored:])
+		stored += n
+	}
+	w.begun += stored
+	if err != nil {
+		return stored, w.fail(b[stored:], err)
+	}
+	if len(b) < pieceBytes {
+		w.begun = 0
+	}
+	if repeated && w.host != nil {
+		w.host.Warn(first, "a failed write was repeated", "the input is stored from this line on")
+	}
+	return stored, nil
 }
 
+// write returns how much of b it has taken.
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
-	last := bytes.LastIndexByte(b, '\n')
-	unfinished := len(b) - 1 - last
-	if last < 0 {
-		unfinished += len(w.pending)
+	from := 0
+	if w.inLostLine {
+		from = bytes.IndexByte(b, '\n') + 1
 	}
-	if cause := w.checkUnfinished(b, last, unfinished); cause != nil {
-		w.pending, w.skipped = nil, cause
-		err := w.refuseUnfinished(b[:last+1])
-		if len(b) >= pieceBytes {
-			// The kernel doesn't send the rest of this write(2). The program writes a new line next,
-			// or the same bytes again, which the kernel may split at another place.
-			w.skipped = nil
-			w.last.lines++
-			w.last.expect(b[:min(len(b)/2, pieceBytes)], alwaysFails, err)
-		}
-		return 0, err
+	if onlyLost := w.inLostLine && (from == 0 || from == len(b)); onlyLost || w.isUTF16 {
+		return 0, w.failed.err
 	}
-	if err := w.hold(max(unfinished, len(w.pending))); err != nil { // as with a full disk, the same write may succeed later
-		w.last.expect(b[:min(len(b), startBytes)], mustRepeat, err)
+	end := bytes.LastIndexByte(b, '\n') + 1
+	unfinished := b[end:]
+	if end == 0 {
+		unfinished = append(w.pending, b...) // pending keeps its length
+	}
+	if end > 0 || len(w.pending) == 0 {
+		w.trial = trial{}
+	}
+	if err := w.checkUnfinished(unfinished); err != nil {
+		return 0, w.badLine(b[:end], err)
+	}
+	if err := w.hold(max(len(unfinished), len(w.pending))); err != nil {
 		return 0, fmt.Errorf("append to %s: %w", w.to.Name(), err)
 	}
-	if last >= 0 {
-		w.endsInLine = last+1 < len(b)
-		if n, err := w.append(ctx, b[:last+1]); err != nil {
-			return n, err
-		}
+	if end == 0 {
+		w.pending = unfinished
+		w.failed = nil
+		return len(b), nil
 	}
-	w.pending = append(w.pending, b[last+1:]...)
+	n, err := w.append(ctx, b[:end], from)
+	w.advance(b[:n])
+	if err != nil {
+		return n, err
+	}
+	w.pending = append(w.pending, unfinished...)
 	return len(b), nil
 }
 
-// checkUnfinished returns an error if the line that is unfinished after b is too long. last is the position of the last
-// newline in b, and size the length of the line.
-func (w *LineWriter) checkUnfinished(b []byte, last, size int) error {
-	if last >= 0 || len(w.pending) == 0 {
-		w.trial = trial{}
+// advance notes that lines are stored. The first one began with pending.
+func (w *LineWriter) advance(lines []byte) {
+	if len(lines) == 0 {
+		return
 	}
-	if size == 0 {
+	w.lines += countLines(lines)
+	w.pending = w.pending[:0]
+	w.inLostLine = false
+	w.failed = nil
+	w.partial = nil
+}
+
+// Pending reports whether there is an unfinished line that Flush would append.
+func (w *LineWriter) Pending() bool { return len(w.pending) > 0 && w.failed == nil }
+
+// Flush ends the line. It appends an unfinished line as a record, unless a write has lost it.
+func (w *LineWriter) Flush() error { return w.FlushContext(context.Background()) }
+
+// FlushContext is like Flush. The context limits how long it waits for a cluster.
+func (w *LineWriter) FlushContext(ctx context.Context) (err error) {
+	if w.Pending() {
+		_, err = w.WriteContext(ctx, newline)
+	}
+	if w.failed != nil && !w.isUTF16 {
+		w.giveUp(newLine)
+		w.failed = nil
+	}
+	w.releaseMemory()
+	return err
+}
+
+// Discard loses an unfinished line, because its writer can't finish it. It returns a *LostLines with the cause, or nil
+// if there is no such line.
+func (w *LineWriter) Discard(cause error) error {
+	if !w.Pending() {
 		return nil
 	}
-	c := w.to.Config()
-	limit := limitOf(&c)
-	most := limit.longestLine(&w.syntax)
-	if size > most && (last < 0 && len(w.pending) > most && w.syntax.Format == format.JSONL || w.hasDecoded(b, last)) {
-		most += 2 * format.MaxDecoded // for the key and the value
-	}
-	if size > most {
-		return limit.exceeded("a line")
-	}
-	if w.syntax.Format != format.Values || !w.trial.due(&c, size) {
-		return nil
-	}
-	if last >= 0 {
-		return w.trial.try(&c, b[last+1:])
-	}
-	return w.trial.try(&c, append(w.pending, b...)) // pending keeps its length
+	lost := &LostLines{Err: cause, From: w.lines + 1, To: w.lines + 1}
+	w.failed = &failedWrite{err: lost, next: unknownPlace, cutOff: true}
+	w.pending = nil
+	w.holdLess(0)
+	return lost
 }
 
 // releaseMemory frees the buffer of a long line that has ended.
@@ -168,145 +182,10 @@ func (w *LineWriter) releaseMemory() {
 	if cap(w.pending) > 2*len(w.pending)+spare {
 		w.pending = bytes.Clone(w.pending)
 	}
-	w.holdLess(len(w.pending))
-}
-
-// checkEncoding refuses input in UTF-16, or warns if the lines are stored byte for byte. lines are the first ones.
-func (w *LineWriter) checkEncoding(lines []byte) error {
-	w.encodingChecked = true
-	start := append(w.pending, lines[:min(len(lines), pieceBytes)]...) // pending keeps its length
-	switch cause := usertext.CheckEncoding(start); {
-	case cause == nil && w.syntax.Format == format.TSV && w.host != nil:
-		if note := SpreadsheetWarning(start); note.End > 0 {
-			w.host.Warn(int64(bytes.Count(start[:note.End-1], newline))+1, note.Message, note.Detail)
-		}
-	case cause == nil:
-	case w.syntax.Format != format.Values:
-		w.pending, w.encodingErr = nil, w.refuse(1, lines, fmt.Errorf("%w: %w", format.ErrInvalidLine, cause))
-	case w.host != nil:
-		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
+	if w.partial != nil && w.hold(len(w.pending)+w.partial.size) != nil {
+		w.partial.lines = nil // a repetition then fails
 	}
-	return w.encodingErr
-}
-
-// hasDecoded reports whether the line that is unfinished after b has the field "decoded". That can be
-// far longer than the record. last is the position of the last newline in b.
-func (w *LineWriter) hasDecoded(b []byte, last int) bool {
-	if w.syntax.Format != format.JSONL {
-		return false
+	if w.partial == nil {
+		w.holdLess(len(w.pending))
 	}
-	field, line := []byte(`"decoded":`), b[last+1:]
-	if last < 0 {
-		line = append(w.pending, b...) // pending keeps its length
-	}
-	return bytes.Contains(line, field)
-}
-
-// Pending reports whether there is an unfinished line.
-func (w *LineWriter) Pending() bool { return len(w.pending) > 0 }
-
-// Flush appends an unfinished line as a record.
-func (w *LineWriter) Flush() error { return w.FlushContext(context.Background()) }
-
-// FlushContext is like Flush. The context limits how long it waits for a cluster.
-func (w *LineWriter) FlushContext(ctx context.Context) error {
-	defer w.holdLess(0)
-	if len(w.pending) == 0 || w.last.err != nil { // then it isn't a line that the user has written
-		w.pending = nil
-		return nil
-	}
-	line := w.pending
-	w.pending, w.endsInLine = nil, false
-	_, err := w.append(ctx, append(line, '\n'))
-	return err
-}
-
-// append appends complete lines, the first of which begins with pending. It returns how many bytes of
-// lines were stored. If there are only a few lines, they may share a batch with those of other
-// writers.
-func (w *LineWriter) append(ctx context.Context, lines []byte) (int, error) {
-	if !w.encodingChecked {
-		if err := w.checkEncoding(lines); err != nil {
-			return 0, err
-		}
-	}
-	to, canGather := w.to.(gatherer)
-	if few := BatchBytes / 4; !canGather || len(w.pending)+len(lines) > few || w.mayEncode(lines) {
-		return w.appendAlone(ctx, lines)
-	}
-	p := to.producer()
-	c, g := p.Env.Config.Load(), &p.gatherings[w.syntax.Format]
-	stored, alone := g.add(w.pending, lines, int(min(BatchBytes, c.MaxMessageBytes, c.SegmentBytes)))
-	if alone {
-		defer g.finish(p, w.syntax.Format)
-	}
-	if !stored {
-		return w.appendAlone(ctx, lines)
-	}
-	w.pending = w.pending[:0]
-	w.lines += int64(bytes.Count(lines, newline))
-	return len(lines), nil
-}
-
-// mayEncode reports whether lines may need the writer's own encoder. Then they can't share a batch with others.
-func (w *LineWriter) mayEncode(lines []byte) bool {
-	f := w.syntax.Format
-	return f == format.Decoded || f == format.JSONL && bytes.Contains(append(w.pending, lines...), []byte(`"decoded"`)) // pending keeps its length
-}
-
-func (w *LineWriter) appendAlone(ctx context.Context, lines []byte) (int, error) {
-	e, partitions, err := encodeFor(w.to, &w.syntax, w.pending, lines)
-	if input, ok := errors.AsType[*inputError](err); ok {
-		return 0, w.refuseInput(input, lines)
-	} else if err != nil {
-		return 0, err
-	}
-	defer e.release()
-	n, records, err := e.store(ctx, partitions, len(lines))
-	if n > 0 {
-		w.pending = w.pending[:0]
-	}
-	for kind, note := range e.warnings {
-		if note.End > 0 && note.End <= n && !w.warned[kind] && w.host != nil {
-			w.host.Warn(w.lines+int64(bytes.Count(lines[:note.End], newline)), note.Message, note.Detail)
-			w.warned[kind] = true
-		}
-	}
-	if w.syntax.Format != format.Values { // blank lines count, too
-		records = int64(bytes.Count(lines[:n], newline))
-	}
-	w.lines += records
-	return n, err
-}
-
-// refuseInput refuses a request because of an invalid line.
-func (w *LineWriter) refuseInput(input *inputError, lines []byte) error {
-	err := w.refuse(bytes.Count(lines[:input.end], newline), lines, input.cause)
-	if first := bytes.IndexByte(lines, '\n') + 1; len(w.pending) > 0 && input.end == first {
-		w.pending = nil // no ending would make it valid
-		w.last.expect(lines[:min(first, pieceBytes)], alwaysFails, err)
-	}
-	return err
-}
-
-// refuseUnfinished refuses a request because the line after the given ones is too long.
-func (w *LineWriter) refuseUnfinished(before []byte) error {
-	w.endsInLine = true
-	return w.refuse(bytes.Count(before, newline)+1, before, w.skipped)
-}
-
-// refuse returns the error for an invalid line, and passes it to the target. line is its number in
-// the current request, which contains the given lines.
-func (w *LineWriter) refuse(line int, lines []byte, cause error) error {
-	w.last.lines = int64(bytes.Count(lines, newline))
-	l := partition.RefusedLine{Format: w.syntax.Format.String(), Line: w.lines + int64(line), From: w.lines + 1, To: w.lines + w.last.lines, Cause: cause.Error()}
-	if w.endsInLine {
-		l.To++
-	}
-	w.to.Refuse(l)
-	lost := "it was not stored"
-	if l.From != l.To {
-		lost = fmt.Sprintf("lines %d to %d were not stored", l.From, l.To)
-	}
-	return fmt.Errorf("append to %s: line %d: %w; %s", w.to.Name(), l.Line, cause, lost)
 }

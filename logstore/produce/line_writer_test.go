@@ -24,7 +24,7 @@ func TestRefusedLines(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"max.message.bytes": "200000"})
 	w := NewLineWriter(p, format.TSV)
 	long := strings.Repeat("k\tv\n", pieceBytes/4)
-	const afterLong = 8 + pieceBytes/4
+	afterLong := int64(8 + pieceBytes/4)
 	for _, c := range []struct {
 		write          string
 		line, from, to int64 // 0 if the lines are stored

@@ -20,8 +20,9 @@ import (
 // destination describes where lines are written to.
 type destination struct {
 	Encoding
-	partitions int // the number of partitions
-	keyless    int // the partition for records without a key
+	partitions int  // the number of partitions
+	keyless    int  // the partition for records without a key
+	dry        bool // whether the records are only checked
 }
 
 // encodedLines contains the record batches of some lines. They come from a pool.
@@ -81,6 +82,7 @@ func (e *encodedLines) release() {
 func (e *encodedLines) encoder(partition int) *encoder {
 	if e.encoders[partition] == nil {
 		e.encoders[partition] = newEncoder(e.to.Config, e.to.Now)
+		e.encoders[partition].dry = e.to.dry
 		if e.to.RequestBytes > 0 {
 			e.encoders[partition].enlarge(e.to.RequestBytes)
 		}
@@ -179,57 +181,28 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	return e.encoder(partition).addRecordAt(r.Timestamp, &r, end)
 }
 
-// store appends the batches to the partitions. size is the size of the input. store returns how
-// many bytes of the input and how many records were stored.
-//
-// If only some of the batches for a single partition were stored, n tells which. In other cases, n
-// is 0 if there is an error: a record may not be durable, or some partitions may have stored theirs.
-func (e *encodedLines) store(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
+// mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
+const mostAtOnce = 32
+
+// store appends the batches that their partitions don't have yet, and returns the error that came first. After that, it
+// begins no other partition.
+func (e *encodedLines) store(ctx context.Context, partitions []Log) error {
 	if e.to.RequestBytes > 0 && len(partitions) > 1 {
-		return e.storeAtOnce(ctx, partitions, size)
+		return e.storeAtOnce(ctx, partitions)
 	}
 	for i, enc := range e.encoders {
 		if enc == nil {
 			continue
 		}
-		done, err := partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
-		for _, b := range enc.batches[:done] {
-			records += b.Records
-		}
-		if err != nil && len(partitions) == 1 && done > 0 && done < len(enc.batches) && !errors.Is(err, ErrUnconfirmed) {
-			return enc.consumed[done-1], records, err
-		}
-		if err != nil {
-			return 0, records, err
+		if err := enc.store(ctx, partitions[i]); err != nil {
+			return err
 		}
 	}
-	return size, records, nil
+	return nil
 }
 
 // storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
-func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log, size int) (n int, records int64, err error) {
-	done, errs, err := e.storeEach(ctx, partitions)
-	for i, enc := range e.encoders {
-		for j := range done[i] {
-			records += enc.batches[j].Records
-		}
-	}
-	switch {
-	case err == nil:
-		return size, records, nil
-	case (records > 0 || errors.Is(errors.Join(errs...), ErrUnconfirmed)) && !errors.Is(err, ErrUnconfirmed):
-		err = fmt.Errorf("%w; some of %w", err, ErrUnconfirmed)
-	}
-	return 0, records, err
-}
-
-// mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
-const mostAtOnce = 32
-
-// storeEach returns how many batches each partition has stored, its error, and the error that came first. After that, it
-// begins no other partition.
-func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []int, errs []error, first error) {
-	done, errs = make([]int, len(partitions)), make([]error, len(partitions))
+func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log) error {
 	var g errgroup.Group
 	g.SetLimit(mostAtOnce)
 	var failed atomic.Bool
@@ -237,31 +210,36 @@ func (e *encodedLines) storeEach(ctx context.Context, partitions []Log) (done []
 		if enc == nil {
 			continue
 		}
-		store := func() error {
-			if !failed.Load() {
-				done[i], errs[i] = partitions[i].StoreBatches(ctx, enc.data, enc.batches, enc.now)
-				failed.CompareAndSwap(false, errs[i] != nil)
+		g.Go(func() error {
+			if failed.Load() {
+				return nil
 			}
-			return errs[i]
-		}
-		if e.to.RequestBytes > 0 {
-			g.Go(store)
-		} else if err := store(); err != nil {
-			return done, errs, err
-		}
+			err := enc.store(ctx, partitions[i])
+			failed.CompareAndSwap(false, err != nil)
+			return err
+		})
 	}
-	return done, errs, g.Wait()
+	return g.Wait()
 }
 
-// encodeFor is like encodeLines, for a target. It also returns the partitions to store the result in.
-func encodeFor(to Target, s *format.Syntax, start, lines []byte) (*encodedLines, []Log, error) {
-	partitions, keyless, err := to.Choose(len(lines))
-	if err != nil {
-		return nil, nil, err
+// isUnconfirmed reports whether a cluster may have batches that don't count as stored.
+func (e *encodedLines) isUnconfirmed() bool {
+	return slices.ContainsFunc(e.encoders, func(enc *encoder) bool { return enc != nil && errors.Is(enc.err, ErrUnconfirmed) })
+}
+
+// encodeFor is like encodeLines, for a target. With dry, the result can't be stored.
+func encodeFor(to Target, s *format.Syntax, start, lines []byte, dry bool) (Encoded, error) {
+	size := len(lines)
+	if dry {
+		size = 0
 	}
-	e, err := encodeLines(s, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless})
+	partitions, keyless, err := to.Choose(size)
 	if err != nil {
-		return nil, nil, fmt.Errorf("append to %s: %w", to.Name(), err)
+		return Encoded{}, err
 	}
-	return e, partitions, nil
+	e, err := encodeLines(s, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless, dry})
+	if err != nil {
+		return Encoded{}, fmt.Errorf("append to %s: %w", to.Name(), err)
+	}
+	return Encoded{e, partitions, len(lines)}, nil
 }

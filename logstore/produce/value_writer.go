@@ -79,8 +79,11 @@ func (w *ValueWriter) ReadAt(b []byte, off int64) int {
 
 // Truncate changes the size of the value. It adds zeros if necessary.
 func (w *ValueWriter) Truncate(size int64) error {
+	if w.failed == nil {
+		w.failed = w.resize(max(size-w.start, 0))
+	}
 	w.begun = w.begun || size > w.start
-	return w.resize(max(size-w.start, 0))
+	return w.failed
 }
 
 func (w *ValueWriter) resize(size int64) error {
@@ -126,6 +129,18 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 		value = []byte{}
 	}
 	return Produce(ctx, w.to, format.ProducerRecord{Key: w.key, Value: value})
+}
+
+// Discard loses the value, because its writer can't finish it. Writes fail until Flush. It returns the error that they
+// get, or nil if there is no value.
+func (w *ValueWriter) Discard(cause error) error {
+	if !w.begun || w.failed != nil {
+		return nil
+	}
+	w.failed = fmt.Errorf("%w; the unfinished value of %d bytes was not stored", cause, len(w.value))
+	w.value = nil
+	w.holdLess(0)
+	return w.failed
 }
 
 // checkRoom returns an error that wraps ENOSPC if the value fits on no disk that it may be written

@@ -15,6 +15,9 @@ import (
 // errSeparate is returned if requests have shared a batch that is certainly not stored.
 var errSeparate = errors.New("the shared batch was not stored")
 
+// errCannotRepeat is returned for unconfirmed batches that the leader would take for new ones.
+var errCannotRepeat = errors.New("the write can't be repeated without the risk of duplicates: look at the last records, and write only the missing lines")
+
 // flight sends one request, or several small ones in one batch.
 type flight struct {
 	w        *producer
@@ -36,7 +39,12 @@ func (f *flight) run() (stored int, err error) {
 			return 0, errSeparate
 		}
 	}
-	f.w.sequence.begin(batches, f.requests[0].now)
+	switch r := f.requests[0]; {
+	case !r.again:
+		f.w.sequence.begin(batches, r.now)
+	case !f.w.sequence.awaits(batches, r.now):
+		return 0, fmt.Errorf("append to %s: %w", f.w.p.Name(), errCannotRepeat)
+	}
 	stored, mayHaveMore, err := f.deliver(batches)
 	if err == nil {
 		return stored, nil

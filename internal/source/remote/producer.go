@@ -34,6 +34,8 @@ type request struct {
 	batches [][]byte
 	size    int
 	now     int64 // when they were encoded
+	// again is set if the leader may have the batches already.
+	again bool
 	// done is closed when stored and err are set.
 	done   chan struct{}
 	stored int

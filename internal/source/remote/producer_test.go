@@ -119,24 +119,32 @@ func TestWriteAgain(t *testing.T) {
 	}
 }
 
-// TestUnconfirmedPiece checks that a program learns of an unconfirmed write. If the kernel has split its write(2), it
-// first gets only a short count, and writes the rest again.
-func TestUnconfirmedPiece(t *testing.T) {
-	fixture.Synctest(t, func(t *testing.T) {
-		c := newFakeCluster()
-		w := produce.NewLineWriter(c.open(t, source.Options{}), logstore.FormatValues)
-		if _, err := w.Write([]byte(strings.Repeat("first\n", 20_000))); err != nil {
-			t.Fatal(err)
-		}
-		c.change(func() { c.after = failWith(kerr.NetworkException) })
-		_, lost := w.Write([]byte("rest\n"))
-		c.change(func() { c.after = nil })
-		_, seen := w.Write([]byte("rest\nand more\n"))
-		_, later := w.Write([]byte("rest\nand more\n"))
-		if !errors.Is(lost, produce.ErrUnconfirmed) || !errors.Is(seen, produce.ErrUnconfirmed) || later != nil {
-			t.Errorf("the errors are %v, %v and %v", lost, seen, later)
-		}
-	})
+// TestRepeatedAfterTimeout lets a program repeat a write that was stored, but not confirmed. That must not store it twice.
+// After the write of another program, the leader can't tell the batch from a new one, so the repetition must fail.
+func TestRepeatedAfterTimeout(t *testing.T) {
+	for between, want := range map[string][]string{"": {"first", "doubt", "more", "last"}, "other\n": {"first", "doubt", "other", "last"}} {
+		fixture.Synctest(t, func(t *testing.T) {
+			c := newFakeCluster()
+			p := c.open(t, source.Options{})
+			w := produce.NewLineWriter(p, logstore.FormatValues)
+			_, first := w.Write([]byte("first\n"))
+			c.change(func() { c.after = failWith(kerr.NetworkException) })
+			for range 2 {
+				if _, err := w.Write([]byte("doubt\n")); !errors.Is(err, produce.ErrUnconfirmed) {
+					t.Fatalf("without an answer: %v", err)
+				}
+			}
+			c.change(func() { c.after = nil })
+			other := write(t.Context(), p, between)
+			if _, err := w.Write([]byte("doubt\nmore\n")); errors.Is(err, produce.ErrUnconfirmed) != (between != "") {
+				t.Errorf("the repetition after %q: %v", between, err)
+			}
+			_, last := w.Write([]byte("last\n"))
+			if err := errors.Join(first, other, last); err != nil || !slices.Equal(c.values(), want) {
+				t.Errorf("the log has %q, %v, want %q", c.values(), err, want)
+			}
+		})
+	}
 }
 
 // TestWriteGoesOn checks that parts of two lines never become one record, if a program goes on after an error.
@@ -146,7 +154,7 @@ func TestWriteGoesOn(t *testing.T) {
 		after, want    []string
 	}{
 		"both ends cut": {"one\nAAA", "aaa\ntwo\nBBB", []string{"bbb\nCCC", "ccc\nthree\n"}, []string{"one", "three"}},
-		"start cut":     {"one\nAAA", "aaa\n", []string{"two\n", "three\n"}, []string{"one", "three"}},
+		"start cut":     {"one\nAAA", "aaa\n", []string{"two\n", "three\n"}, []string{"one", "two", "three"}},
 		"end cut":       {"one\n", "two\nBBB", []string{"bbb\n", "three\n"}, []string{"one", "three"}},
 		"whole lines":   {"one\n", "two\n", []string{"three\n"}, []string{"one", "three"}},
 		"repeated":      {"one\nAAA", "aaa\nBBB", []string{"aaa\nBBB", "bbb\n"}, []string{"one", "AAAaaa", "BBBbbb"}},

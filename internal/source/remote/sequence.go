@@ -23,6 +23,8 @@ type sequence struct {
 	registered bool
 	// unconfirmed has the batches from the current one on that were sent, and that the leader may have.
 	unconfirmed []sentBatch
+	// encoded is when the batches of the last write were encoded.
+	encoded int64
 	// tooFew is when the leader last had too few replicas for one.
 	tooFew time.Time
 	// refused is when the cluster last refused an idempotent producer, and stored when it last took a batch, in storedEpoch.
@@ -48,14 +50,29 @@ func sentBatchOf(b []byte, now int64) sentBatch {
 // begin is called before the batches of a write. Too few replicas give EAGAIN, after which some programs write the same
 // again at once. Such batches keep their numbers, so that they are stored only once.
 func (s *sequence) begin(batches [][]byte, now int64) {
-	again := time.Since(s.tooFew) < time.Second && len(batches) >= len(s.unconfirmed)
-	for i := 0; again && i < len(s.unconfirmed); i++ {
-		b, old := sentBatchOf(batches[i], now), s.unconfirmed[i]
-		again = b.timestamp == old.timestamp && bytes.Equal(b.records, old.records)
-	}
+	again := time.Since(s.tooFew) < time.Second && s.beginsWithUnconfirmed(batches, now)
 	if s.isUnconfirmed() && !again {
 		s.restart()
 	}
+	s.encoded = now
+}
+
+// awaits reports whether batches are those of the last write, and the leader would still recognize the ones that it has.
+func (s *sequence) awaits(batches [][]byte, now int64) bool {
+	return s.registered && s.isUnconfirmed() && s.encoded == now && s.beginsWithUnconfirmed(batches, now)
+}
+
+func (s *sequence) beginsWithUnconfirmed(batches [][]byte, now int64) bool {
+	if len(batches) < len(s.unconfirmed) {
+		return false
+	}
+	for i, old := range s.unconfirmed {
+		b := sentBatchOf(batches[i], now)
+		if b.timestamp != old.timestamp || !bytes.Equal(b.records, old.records) {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *sequence) isUnconfirmed() bool { return len(s.unconfirmed) > 0 }

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"klogfs/internal/source"
@@ -92,6 +93,19 @@ func (p *Partition) StoreBatches(ctx context.Context, data []byte, batches []seg
 		return 0, nil
 	}
 	return p.producer.store(ctx, newRequest(data, batches, now))
+}
+
+// StoreAgain is like StoreBatches, for batches that have got produce.ErrUnconfirmed. They keep their numbers, so the leader
+// stores them once. After other writes to the partition, that is no longer possible, and they get the same error.
+func (p *Partition) StoreAgain(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error) {
+	r := newRequest(data, batches, now)
+	r.again = true
+	r.alone = true
+	n, err := p.producer.store(ctx, r)
+	if err != nil && n == 0 && !errors.Is(err, produce.ErrUnconfirmed) {
+		err = unconfirmed(err)
+	}
+	return n, err
 }
 
 // Writable implements source.Target.

@@ -178,7 +178,7 @@ func TestSentAgainAfterFailedSync(t *testing.T) {
 }
 
 // TestTopicWriteError checks that a writer to a topic gets the error of one partition, even if
-// another partition has stored its records. If the writer tries again, no record is missing.
+// another partition has stored its records. If the writer tries again, each record is stored once.
 func TestTopicWriteError(t *testing.T) {
 	d := &faultDisk{}
 	s := openStore(t, t.TempDir(), logstore.Options{Disk: d})
@@ -206,7 +206,7 @@ func TestTopicWriteError(t *testing.T) {
 	if n, err := w.Write([]byte(lines)); n != len(lines) || err != nil {
 		t.Errorf("%d, %v", n, err)
 	}
-	if got := teststore.Text(t, log.Partitions()[0], format.TSV) + teststore.Text(t, log.Partitions()[1], format.TSV); got != "21\t2\n21\t2\nabc\t1\n" {
+	if got := teststore.Text(t, log.Partitions()[0], format.TSV) + teststore.Text(t, log.Partitions()[1], format.TSV); got != "21\t2\nabc\t1\n" {
 		t.Errorf("%q", got)
 	}
 }

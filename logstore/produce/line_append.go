@@ -1,0 +1,153 @@
+package produce
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/logstore/format"
+)
+
+// append appends the whole lines of a write from a position on. The first one begins with pending. It returns how many
+// bytes of the write are done.
+func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error) {
+	if from == len(b) {
+		return from, nil
+	}
+	if err := w.checkEncoding(b[from:]); err != nil {
+		return 0, w.badLine(b[:from], err)
+	}
+	queue, isBehind := w.host.(queueHost)
+	if to, ok := w.to.(gatherer); ok && !isBehind && w.mayGather(b[from:]) {
+		// Each writer of a shared batch that fails tries again, so there must be only one batch.
+		p := to.producer()
+		c, g := p.Env.Config.Load(), &p.gatherings[w.syntax.Format]
+		stored, alone := g.add(w.pending, b[from:], int(min(BatchBytes, c.MaxMessageBytes-codecOverhead, c.SegmentBytes-codecOverhead)))
+		if stored {
+			return len(b), nil
+		}
+		if alone {
+			defer g.finish(p, w.syntax.Format)
+		}
+	}
+	if isBehind {
+		return w.appendBehind(ctx, queue, b, from)
+	}
+	e, err := w.encode(b, from, false)
+	if err != nil {
+		return 0, err
+	}
+	stored, reached, err := e.Store(ctx)
+	w.warn(&e, b, from, reached)
+	if reached > stored {
+		w.partial = &Encoded{e.lines, e.partitions, len(b)}
+		return 0, e.explain(err)
+	}
+	e.lines.release()
+	if stored == 0 {
+		return 0, err
+	}
+	return from + stored, err
+}
+
+// appendBehind checks lines, and leaves them to the host.
+func (w *LineWriter) appendBehind(ctx context.Context, to queueHost, b []byte, from int) (int, error) {
+	if !w.areShortValues(b[from:]) {
+		e, err := w.encode(b, from, true)
+		if err != nil {
+			return 0, err
+		}
+		w.warn(&e, b, from, e.size)
+		e.lines.release()
+	}
+	if err := to.Queue(ctx, w.lines+countLines(b[:from])+1, w.pending, b[from:]); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// areShortValues reports whether the topic is sure to take lines. It reads only a few of their bytes.
+func (w *LineWriter) areShortValues(lines []byte) bool {
+	c := w.to.Config()
+	most := int(min(c.MaxMessageBytes, c.SegmentBytes))/2 - codecOverhead
+	if !w.syntax.IsPlain() || c.Compact || len(w.pending) >= most {
+		return false
+	}
+	for room := most - len(w.pending); len(lines) > room; room = most {
+		end := bytes.LastIndexByte(lines[:room], '\n')
+		if end < 0 {
+			return false
+		}
+		lines = lines[end+1:]
+	}
+	return true
+}
+
+// mayGather reports whether lines may share a batch with those of other writers: they are few, and don't need this writer's encoder.
+func (w *LineWriter) mayGather(lines []byte) bool {
+	switch f := w.syntax.Format; {
+	case len(w.pending)+len(lines) > BatchBytes/4 || f == format.Decoded:
+		return false
+	case f == format.JSONL:
+		return !bytes.Contains(append(w.pending, lines...), []byte(`"decoded"`)) // pending keeps its length
+	}
+	return true
+}
+
+func (w *LineWriter) encode(b []byte, from int, dry bool) (Encoded, error) {
+	e, err := encodeFor(w.to, &w.syntax, w.pending, b[from:], dry)
+	if input, ok := errors.AsType[*inputError](err); ok {
+		return e, w.badLine(b[:from+input.end-1], input.cause)
+	}
+	return e, err
+}
+
+// warn passes on the warnings for the lines up to a position after from.
+func (w *LineWriter) warn(e *Encoded, b []byte, from, end int) {
+	for kind, note := range e.lines.warnings {
+		if note.End > 0 && note.End <= end && !w.warned[kind] && w.host != nil {
+			w.host.Warn(w.lines+countLines(b[:from+note.End]), note.Message, note.Detail)
+			w.warned[kind] = true
+		}
+	}
+}
+
+// checkUnfinished returns an error if the beginning of a line is too long already.
+func (w *LineWriter) checkUnfinished(line []byte) error {
+	if len(line) == 0 {
+		return nil
+	}
+	c := w.to.Config()
+	if err := CheckLength(&c, &w.syntax, line); err != nil {
+		return err
+	}
+	if w.syntax.Format != format.Values || !w.trial.due(&c, len(line)) {
+		return nil
+	}
+	return w.trial.try(&c, line)
+}
+
+// checkEncoding looks at the first lines. It refuses UTF-16, or warns if the lines are stored byte for byte.
+func (w *LineWriter) checkEncoding(lines []byte) error {
+	if w.encodingChecked {
+		return nil
+	}
+	w.encodingChecked = true
+	const sample = 64 << 10
+	start := append(w.pending, lines[:min(len(lines), sample)]...) // pending keeps its length
+	switch cause := usertext.CheckEncoding(start); {
+	case cause == nil && w.syntax.Format == format.TSV && w.host != nil:
+		if note := SpreadsheetWarning(start); note.End > 0 {
+			w.host.Warn(countLines(start[:note.End-1])+1, note.Message, note.Detail)
+		}
+	case cause == nil:
+	case w.syntax.Format != format.Values:
+		w.isUTF16 = true
+		return fmt.Errorf("%w: %w", format.ErrInvalidLine, cause)
+	case w.host != nil:
+		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
+	}
+	return nil
+}
