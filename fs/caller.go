@@ -50,6 +50,18 @@ func processOf(thread uint32) uint32 {
 	return uint32(process)
 }
 
+// threadsOf returns all threads of a thread's process, or only that one if klogfs can't see it.
+func threadsOf(thread uint32) []uint32 {
+	threads := []uint32{thread}
+	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", thread))
+	for _, task := range tasks {
+		if id, err := strconv.ParseUint(task.Name(), 10, 32); err == nil {
+			threads = append(threads, uint32(id))
+		}
+	}
+	return threads
+}
+
 // processField returns a field of /proc/<id>/status of a process or thread, "" if it is unknown.
 func processField(id, name string) string {
 	status, err := os.ReadFile("/proc/" + id + "/status")

@@ -36,15 +36,23 @@ const (
 	errorLineBytes = 1000
 )
 
-func (f *errorsFile) add(kind, text string) {
+func (f *errorsFile) add(kind, text string) { f.addKeeping(kind, text, kind) }
+
+// addKeeping adds a line, and never pushes out the one of the kind keep.
+func (f *errorsFile) addKeeping(kind, text, keep string) {
 	line := errorLine{time.Now(), usertext.Clip(kind, errorLineBytes), usertext.Escape(usertext.Clip(text, errorLineBytes)), 1}
+	keep = usertext.Clip(keep, errorLineBytes)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if i := slices.IndexFunc(f.lines, func(l errorLine) bool { return l.kind == line.kind }); i >= 0 {
 		line.times += f.lines[i].times
 		f.lines = slices.Delete(f.lines, i, i+1)
 	}
-	f.lines = append(f.lines[max(len(f.lines)+1-errorLines, 0):], line)
+	if len(f.lines) == errorLines {
+		oldest := slices.IndexFunc(f.lines, func(l errorLine) bool { return l.kind != keep })
+		f.lines = slices.Delete(f.lines, oldest, oldest+1)
+	}
+	f.lines = append(f.lines, line)
 }
 
 // errorsContent returns the content of the file.
@@ -66,10 +74,19 @@ func (m *Mount) errorsContent(context.Context) (content, error) {
 // mount.
 func (m *Mount) errno(operation, name string, err error) syscall.Errno {
 	errno := toErrno(err)
-	level := slog.LevelWarn
 	switch errno {
 	case 0, syscall.ENOENT, syscall.EEXIST, syscall.EINTR:
 		return errno
+	}
+	m.logFailure(operation, name, err)
+	m.refused(name, err)
+	return errno
+}
+
+func (m *Mount) logFailure(operation, name string, err error) {
+	errno := toErrno(err)
+	level := slog.LevelWarn
+	switch errno {
 	case syscall.EIO, syscall.ENOSPC, syscall.EDQUOT:
 		level = slog.LevelError
 	}
@@ -77,17 +94,20 @@ func (m *Mount) errno(operation, name string, err error) syscall.Errno {
 		level = slog.LevelInfo
 	}
 	m.log.Log(context.Background(), level, operation, slog.String("name", name), slog.Any("cause", err), slog.String("errno", errno.Error()))
-	m.refused(name, err)
-	return errno
 }
 
 // refused adds a line to the file errors.
 func (m *Mount) refused(path string, err error) {
-	text := fmt.Sprintf("%s: %v", path, err)
-	if remedy := remedyFor(err); remedy != "" {
-		text += "; " + remedy
-	}
+	text := path + ": " + withRemedy(err)
 	m.errors.add(text, text)
+}
+
+// withRemedy returns the text of an error, and what to do about it.
+func withRemedy(err error) string {
+	if remedy := remedyFor(err); remedy != "" {
+		return err.Error() + "; " + remedy
+	}
+	return err.Error()
 }
 
 // warn reports something that has succeeded, but probably not as the user means it. line is 0 if there is none. message

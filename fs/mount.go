@@ -68,6 +68,7 @@ type Mount struct {
 	known   *knownNodes
 	writing writeHandles
 	writers recentWriters
+	guests  recentWriters
 	removed removals
 	nodes   versions
 	reads   readFlags

@@ -61,10 +61,11 @@ func (n *keysNode) await(ctx context.Context) syscall.Errno {
 	return staleIf(n.log.Deleted())
 }
 
-func (n *keysNode) file(name string, key []byte) *keyNode {
+func (n *keysNode) file(ctx context.Context, name string, key []byte) *keyNode {
 	f := &keyNode{writeNode: writeNode{node: node{m: n.m}, to: n.log}, log: n.log, key: key, name: n.log.Name() + "/" + nameKeys + "/" + name}
 	f.open = func() Writer { return n.log.NewValueWriter(key) }
 	f.id = namedInode(syscall.S_IFREG, n.id, kindKey, string(key))
+	f.guest = n.m.guestOf(ctx, f.id)
 	return f
 }
 
@@ -78,7 +79,7 @@ func (n *keysNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 	if errno := n.await(ctx); errno != 0 {
 		return nil, errno
 	}
-	f := n.file(name, []byte(key))
+	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.isOpen(f.id) // must come first: the record may be appended in between
 	r, err := f.record()
 	if err != nil && (!errors.Is(err, logstore.ErrNoRecord) || !written) {
@@ -98,7 +99,10 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	case !ok:
 		return nil, nil, 0, syscall.EINVAL
 	}
-	f := n.file(name, []byte(key))
+	f := n.file(ctx, name, []byte(key))
+	if n.m.admitGuest(ctx, f.id, flags) {
+		f.guest = n.m.guestOf(ctx, f.id)
+	}
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, f.version(ctx))
 	return made, made.Operations().(*keyNode).handle(ctx, flags|syscall.O_TRUNC), fuse.FOPEN_DIRECT_IO, 0
@@ -117,7 +121,7 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 	if errno := n.await(ctx); errno != 0 {
 		return errno
 	}
-	f := n.file(name, []byte(key))
+	f := n.file(ctx, name, []byte(key))
 	written := n.m.writing.unlink(f.id)
 	err := n.log.DeleteKey([]byte(key))
 	if written && errors.Is(err, logstore.ErrNoRecord) {
@@ -197,10 +201,11 @@ type keyNode struct {
 
 // version returns the identity of the node, which is different for each record of the key.
 func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
+	id := n.guest.identify(n.id)
 	if n.r == nil {
-		return n.m.nodes.id(ctx, n.id)
+		return n.m.nodes.id(ctx, id)
 	}
-	return n.m.nodes.id(ctx, n.id, uint64(n.r.p.ID()), uint64(n.r.r.Offset()))
+	return n.m.nodes.id(ctx, id, uint64(n.r.p.ID()), uint64(n.r.r.Offset()))
 }
 
 // record returns the newest record of the key as a file.
@@ -223,6 +228,7 @@ func (n *keyNode) attr(a *fuse.Attr) {
 	if n.log.Writable() {
 		a.Mode |= writable &^ n.m.opts.Umask
 	}
+	n.guest.own(a)
 }
 
 // Getattr returns the attributes.
@@ -280,6 +286,7 @@ func (n *keyNode) lookUpAgain() syscall.Errno {
 // the present one.
 func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
 	if errno := n.m.nodes.write(ctx, n.StableAttr(), flags); errno != 0 {
+		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
 	}
 	h, fuseFlags, errno := n.writeNode.Open(ctx, flags)

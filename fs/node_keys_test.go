@@ -37,7 +37,7 @@ func (fakeValueWriter) Begin([]byte) {}
 func TestAppendToDamagedValue(t *testing.T) {
 	m := &Mount{log: slog.New(slog.DiscardHandler)}
 	keys := &keysNode{dirNode: dirNode{node: node{m: m}}, log: damagedTopic{p: &fakePartition{}}}
-	f := keys.file("k", []byte("k"))
+	f := keys.file(t.Context(), "k", []byte("k"))
 	if _, _, errno := f.Open(context.Background(), syscall.O_WRONLY|syscall.O_APPEND); errno != syscall.EIO {
 		t.Errorf("open returned %v", errno)
 	}

@@ -59,6 +59,12 @@ func (f *openFile) isLastClose(pid uint32) bool {
 	return visible || inSameProcess(pid, f.user)
 }
 
+// isOpenInUser reports whether the process that used the file last has it open, or may have.
+func (f *openFile) isOpenInUser() bool {
+	open, err := f.isOpenIn(fmt.Sprint(f.user))
+	return open || errors.Is(err, iofs.ErrPermission)
+}
+
 // hasNumber reports whether an inode number in /proc is that of the file.
 func (f *openFile) hasNumber(ino string) bool {
 	return ino == strconv.FormatUint(f.ino, 10) || f.shownIno != nil && ino == strconv.FormatUint(f.shownIno.Load(), 10)

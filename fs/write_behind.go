@@ -22,8 +22,8 @@ const (
 	behindLinger = 5 * time.Millisecond
 )
 
-// writeBehind takes lines at once, and produces them in the background. It stops at the first error, so that no later
-// lines follow a gap. All later calls return that error.
+// writeBehind takes lines that were checked, and produces them in the background. It stops at the first error, so that no
+// later lines follow a gap. All later calls return that error.
 type writeBehind struct {
 	// produce stores lines, and returns how many bytes of them it has taken. Only one call runs at a time.
 	produce func(lines []byte) (int, error)
@@ -31,11 +31,11 @@ type writeBehind struct {
 	report func(error)
 	// hurry ends the wait for more lines.
 	hurry chan struct{}
-	// lines is how many are stored. Only run uses it.
-	lines int64
 
 	mu     sync.Mutex
 	memory memoryShare
+	// lastTaken and lastStored are numbers of lines in the input.
+	lastTaken, lastStored int64
 	// waiting is what comes after the lines in flight. Of the taken bytes, stored are done.
 	waiting       []byte
 	taken, stored int64
@@ -48,20 +48,50 @@ type writeBehind struct {
 	progress chan struct{}
 }
 
-// write takes all of b, or returns an error. Without memory to keep it, it waits until b is stored.
-func (w *writeBehind) write(ctx context.Context, b []byte) (int, error) {
+// behindHost is the produce.Host of a file with a writeBehind.
+type behindHost struct {
+	*writeHandle
+	*writeBehind
+}
+
+// startBehind lets the writes to a file return before their lines are stored. It returns the host for its writer.
+func (h *writeHandle) startBehind() produce.Host {
+	storing := h.n.open()
+	h.behind = &writeBehind{
+		produce: func(lines []byte) (int, error) {
+			h.prepare(context.Background())
+			return storing.WriteContext(context.Background(), lines)
+		},
+		report: func(err error) { h.report("append", err) },
+		room:   leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &h.n.m.memory},
+	}
+	return behindHost{h, h.behind}
+}
+
+// Queue takes whole lines, or returns an error. The first one has a number, and begins with start. Without memory to keep
+// them, it waits until they are stored.
+func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.await(ctx, func() bool { return len(w.waiting) == 0 || len(w.waiting)+len(b) <= w.room }); err != nil {
-		return 0, err
+	size := len(start) + len(lines)
+	if number != w.lastTaken+1 { // lines were refused, and only consecutive ones can be counted
+		if err := w.awaitStored(ctx); err != nil {
+			return err
+		}
+		w.lastStored = number - 1
+	}
+	if err := w.await(ctx, func() bool { return len(w.waiting) == 0 || len(w.waiting)+size <= w.room }); err != nil {
+		return err
 	}
 	if w.closing {
-		return 0, logstore.ErrClosed
+		return logstore.ErrClosed
 	}
 	if w.waiting == nil {
 		w.waiting = (*behindBuffers.Get().(*[]byte))[:0]
 	}
-	w.waiting, w.taken = append(w.waiting, b...), w.taken+int64(len(b))
+	w.waiting = append(append(w.waiting, start...), lines...)
+	w.taken += int64(size)
+	w.lastTaken = number - 1 + countLines(lines)
 	if w.progress == nil {
 		w.progress = make(chan struct{})
 		go w.run()
@@ -70,14 +100,16 @@ func (w *writeBehind) write(ctx context.Context, b []byte) (int, error) {
 		w.endLinger()
 	}
 	if w.memory.Hold(int(w.taken-w.stored)) != nil {
-		_ = w.awaitStored(ctx) // b is taken, so the next call returns the error
+		_ = w.awaitStored(ctx) // the lines are taken, so the next call returns the error
 	}
-	return len(b), nil
+	return nil
 }
+
+func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
 
 var behindBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// wait returns when all that was written before the call is stored, except for an unfinished line.
+// wait returns when all that was written before the call is stored.
 func (w *writeBehind) wait(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -136,12 +168,14 @@ func (w *writeBehind) run() {
 
 		begun := time.Now()
 		n, err := w.produce(lines)
-		if w.lines += int64(bytes.Count(lines[:n], []byte("\n"))); err != nil {
-			err = stoppedAfter(w.lines, err)
-			w.report(err)
-		}
+		count := countLines(lines[:n])
 
 		w.mu.Lock()
+		w.lastStored += count
+		if err != nil {
+			err = stoppedAfter(w.lastStored, err)
+			w.report(err)
+		}
 		w.room = int(min(max(float64(n)/max(time.Since(begun), behindLinger).Seconds(), leastBehind), mostBehind)) // what takes a second
 		if w.stored += int64(n); err != nil {
 			w.err, w.waiting, w.taken = err, nil, w.stored
@@ -157,8 +191,11 @@ func (w *writeBehind) run() {
 // stoppedAfter returns the error of all calls after a failure.
 func stoppedAfter(lines int64, cause error) error {
 	stored := fmt.Sprint("the input is stored up to line ", lines)
-	if errors.Is(cause, produce.ErrUnconfirmed) {
+	if isInDoubt(cause) {
 		stored += ", and perhaps some of the later lines"
+	}
+	if lost, ok := errors.AsType[*produce.LostLines](cause); ok { // its numbers leave out the lines that were refused
+		cause = lost.Err
 	}
 	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
 		cause = errors.New(cause.Error())

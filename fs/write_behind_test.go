@@ -10,32 +10,59 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"klogfs/batch"
 	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore"
+	"klogfs/logstore/config"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/produce"
+	"klogfs/logstore/segment"
 )
 
-// gatedWriter is a writer whose writes each wait for a result.
-type gatedWriter struct {
-	fakeWriter
+// gatedLog is a partition whose appends each wait for a result.
+type gatedLog struct {
+	produce.Target
+	config  config.Topic
 	results chan error
+	records []string
 }
 
-func (w gatedWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
-	if err := <-w.results; err != nil {
+func (l *gatedLog) Name() string                           { return "t-0" }
+func (l *gatedLog) Config() config.Topic                   { return l.config }
+func (l *gatedLog) Choose(int) ([]produce.Log, int, error) { return []produce.Log{l}, 0, nil }
+func (l *gatedLog) Refuse(partition.RefusedLine)           {}
+func (l *gatedLog) Encoding() produce.Encoding             { return produce.Encoding{Config: &l.config} }
+func (l *gatedLog) CheckRoom(int64) error                  { return nil }
+
+func (l *gatedLog) StoreBatches(_ context.Context, data []byte, batches []segment.Batch, _ int64) (int, error) {
+	if err := <-l.results; err != nil {
 		return 0, err
 	}
-	return w.fakeWriter.WriteContext(ctx, b)
+	var decoder batch.Decoder
+	var records batch.Records
+	var r batch.Record
+	for _, b := range batches {
+		if err := decoder.Decode(data[:b.Size], &records); err != nil {
+			return 0, err
+		}
+		for records.Next(&r) {
+			l.records = append(l.records, string(r.Value))
+		}
+		data = data[b.Size:]
+	}
+	return len(batches), nil
 }
 
-func openBehind(t *testing.T, flags uint32) (*writeHandle, gatedWriter) {
-	w := gatedWriter{fakeWriter{&fakePartition{}}, make(chan error)}
+func openBehind(t *testing.T, flags uint32) (*writeHandle, *gatedLog) {
+	l := &gatedLog{config: config.NewTopic(nil, nil, batch.CodecNone), results: make(chan error)}
 	m := &Mount{log: slog.New(slog.DiscardHandler), opts: Options{WriteBehind: true}}
-	n := &writeNode{node: node{m: m}, to: w.p, open: func() Writer { return w }}
-	return n.handle(t.Context(), syscall.O_WRONLY|flags), w
+	n := &writeNode{node: node{m: m}, to: &fakePartition{}, open: func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }}
+	return n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND|flags), l
 }
 
 // waitsFor checks that a call returns only after the result of a write, and returns its errno.
-func waitsFor(t *testing.T, w gatedWriter, result error, call func() syscall.Errno) syscall.Errno {
+func waitsFor(t *testing.T, w *gatedLog, result error, call func() syscall.Errno) syscall.Errno {
 	t.Helper()
 	errno := make(chan syscall.Errno, 1)
 	go func() { errno <- call() }()
@@ -75,8 +102,8 @@ func TestWriteBehindWaits(t *testing.T) {
 				if got := waitsFor(t, w, result, func() syscall.Errno { return call(h) }); got != want {
 					t.Errorf("%s after %v: got %v, want %v", name, result, got, want)
 				}
-				if result == nil && !slices.Equal(w.p.records, []string{"a", "b"}) || result != nil && writeText(t, h, "c\n") != want {
-					t.Errorf("%s after %v: the log has %q, or the file goes on", name, result, w.p.records)
+				if result == nil && !slices.Equal(w.records, []string{"a", "b"}) || result != nil && writeText(t, h, "c\n") != want {
+					t.Errorf("%s after %v: the log has %q, or the file goes on", name, result, w.records)
 				}
 				if used := h.n.m.memory.used; used != 0 {
 					t.Errorf("%s after %v: %d bytes are still held", name, result, used)
@@ -116,8 +143,29 @@ func TestWriteBehindOfKilledWriter(t *testing.T) {
 		if got := h.Flush(killed); got != syscall.EINTR {
 			t.Errorf("close: %v", got)
 		}
-		if got := waitsFor(t, w, nil, func() syscall.Errno { return h.Release(killed) }); got != 0 || len(w.p.records) != 1 {
-			t.Errorf("release: %v, and the log has %q", got, w.p.records)
+		if got := waitsFor(t, w, nil, func() syscall.Errno { return h.Release(killed) }); got != 0 || len(w.records) != 1 {
+			t.Errorf("release: %v, and the log has %q", got, w.records)
+		}
+	})
+}
+
+// TestWriteBehindOfBadLine checks that a bad line fails its own write, and that a later error still counts the lines of
+// the input.
+func TestWriteBehindOfBadLine(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		h, w := openBehind(t, 0)
+		w.config.MaxMessageBytes = 1000
+		if good, bad := writeText(t, h, "a\n"), writeText(t, h, strings.Repeat("x", 950)+"\n"); good != 0 || bad != syscall.EMSGSIZE {
+			t.Fatalf("the writes: %v, %v", good, bad)
+		}
+		if errno := waitsFor(t, w, nil, func() syscall.Errno { return writeText(t, h, "b\n") }); errno != 0 {
+			t.Fatalf("the line after the bad one: %v", errno)
+		}
+		w.results <- nil
+		writeText(t, h, "c\n")
+		errno := waitsFor(t, w, source.ErrDenied, func() syscall.Errno { return h.Flush(t.Context()) })
+		if errno != syscall.EACCES || !slices.Equal(w.records, []string{"a", "b"}) || !strings.Contains(h.behind.err.Error(), "stored up to line 3;") {
+			t.Errorf("the log has %q, and the error is %v", w.records, h.behind.err)
 		}
 	})
 }

@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -94,7 +95,7 @@ func (f *partitionWriter) write(ctx context.Context, name string, data []byte) (
 	}
 	n, err := file.Write(data)
 	if err != nil {
-		err = f.explain(err, name)
+		err = f.explain(err, file)
 	}
 	return n, err
 }
@@ -129,22 +130,33 @@ func (f *partitionWriter) StoreBatches(ctx context.Context, data []byte, batches
 	return done, nil
 }
 
-// refusals are the errnos with which a cluster has certainly not stored a batch.
-var refusals = []syscall.Errno{syscall.EINVAL, syscall.EMSGSIZE, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.ESTALE}
+// refusals are the errnos with which a mount has certainly not stored a batch.
+var refusals = []syscall.Errno{syscall.EINVAL, syscall.EMSGSIZE, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.ESTALE, syscall.ENOSPC}
 
 // explain returns the mount's reason for the error of a write. It wraps produce.ErrUnconfirmed if more batches may be stored.
-func (f *partitionWriter) explain(cause error, name string) error {
-	m := f.to.m
-	if hasEnded(cause) {
-		return fmt.Errorf("the process of the mount %s has ended; %w", m.name, produce.ErrUnconfirmed)
-	}
-	err := m.withReason(cause, f.path(name))
+func (f *partitionWriter) explain(cause error, file *os.File) error {
+	failure, err := askFailure(file)
 	errno, _ := errors.AsType[syscall.Errno](cause)
 	switch {
-	case strings.Contains(err.Error(), produce.ErrUnconfirmed.Error()): // an errno can't tell both this and the cause
-		return &refusal{err.Error(), errors.Join(cause, produce.ErrUnconfirmed)}
-	case m.isCluster() && !slices.Contains(refusals, errno):
-		return fmt.Errorf("%w; %w", err, produce.ErrUnconfirmed)
+	case hasEnded(cause):
+		return fmt.Errorf("the process of the mount %s has ended; %w", f.to.m.name, produce.ErrUnconfirmed)
+	case err == nil && failure.InDoubt:
+		return &refusal{failure.Reason, errors.Join(cause, produce.ErrUnconfirmed)}
+	case err == nil && failure.Reason != "":
+		return &refusal{failure.Reason, cause}
+	case slices.Contains(refusals, errno): // the mount has been running since before an upgrade
+		return cause
 	}
-	return err
+	return fmt.Errorf("%w; %w", cause, produce.ErrUnconfirmed)
+}
+
+// askFailure asks an open file why its last write has failed.
+func askFailure(file *os.File) (failure tree.WriteFailure, _ error) {
+	var answer [tree.FailureBytes]byte
+	n, _, errno := unix.Syscall(unix.SYS_IOCTL, file.Fd(), tree.AskFailure, uintptr(unsafe.Pointer(&answer)))
+	if errno != 0 {
+		return failure, errno
+	}
+	err := json.Unmarshal(answer[:n], &failure)
+	return failure, err
 }

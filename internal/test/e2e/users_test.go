@@ -45,6 +45,11 @@ func TestOtherUsers(t *testing.T) {
 		{"--allow-other --umask 002", member, "cat groups/h/u-0/values && cat groups/h/u-0/offset && echo flush.ms=1 > topics/u/config", ""},
 		{"--allow-other --umask 0", stranger, "echo c > u-0/write", ""},
 		{"--allow-other --umask 0", stranger, "mkdir topics/w && echo cleanup.policy=compact > topics/w/config && echo v > topics/w/keys/k && rm topics/w/keys/k", ""},
+		// A copy can set times, which the kernel lets only an owner do. The user gets no other right with that.
+		{"--allow-other --umask 002", member, "cp -p /etc/passwd u-0/write && cp -p /etc/passwd topics/u/write.blob && [ $(stat -c %u u-0/write) = 4001 ]", ""},
+		{"--allow-other --umask 002", stranger, "cp -p /etc/passwd u-0/write", "Permission denied"},
+		{"--allow-other --umask 0", stranger, "cp -p /etc/passwd topics/w/keys/k && cp -p /etc/group topics/w/keys/k && cmp /etc/group topics/w/keys/k", ""},
+		{"--allow-other --umask 004", stranger, "cp -p /etc/passwd topics/w/keys/k && cat topics/w/keys/k", "Permission denied"},
 		{"--allow-other --umask 0", stranger, "echo 1 > groups/i/u-0/offset && rm -r groups/i && echo 1 > u-0/log-start-offset && echo clean > control", ""},
 	} {
 		daemon := startCommand(t, exec.Command("bash", "-c", "exec klogfs mount --uid 4001 --gid 4100 "+c.flags+` "$@"`, "bash", store, point), point)

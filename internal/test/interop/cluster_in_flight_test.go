@@ -63,7 +63,7 @@ func testClusterKillsInFlight(t *testing.T, c *testCluster) {
 	checkEqual(t, "klogfs cat", []byte(printed), log)
 }
 
-// testClusterWriteBehind checks that fsync and close wait for the cluster, and that they get its errors.
+// testClusterWriteBehind checks that fsync and close wait for the cluster, and that a bad line fails only its own write.
 func testClusterWriteBehind(t *testing.T, c *testCluster) {
 	const topic = "behind"
 	c.createTopic(topic, 1, 3, nil)
@@ -74,17 +74,11 @@ func testClusterWriteBehind(t *testing.T, c *testCluster) {
 	}
 	checkEqual(t, "after fsync", c.kcat(topic, 0), []byte("a\n"))
 
-	if _, err := file.WriteString("no JSON\n"); err != nil {
-		t.Errorf("the write has waited for its result: %v", err)
-	}
-	m.checkRefused(file.Sync(), syscall.EINVAL, "line 2", "stored up to line 1")
-	if _, err := file.WriteString(`{"value":"after a gap"}` + "\n"); !errors.Is(err, syscall.EINVAL) {
-		t.Errorf("a write after the error: %v", err)
-	}
-	if err := file.Close(); !errors.Is(err, syscall.EINVAL) {
-		t.Errorf("close after the error: %v", err)
+	m.checkRefused(errorOf(file.WriteString("no JSON\n")), syscall.EINVAL, "line 2", "it was not stored")
+	if err := errors.Join(errorOf(file.WriteString(`{"value":"after it"}`+"\n")), file.Close()); err != nil {
+		t.Errorf("a write after the bad line: %v", err)
 	}
 
 	m.startJob(":", `printf 'b\nunfinished' >> behind-0/write`).wait("exit status 0")
-	checkEqual(t, "after close", c.kcat(topic, 0), []byte("a\nb\nunfinished\n"))
+	checkEqual(t, "after close", c.kcat(topic, 0), []byte("a\nafter it\nb\nunfinished\n"))
 }

@@ -1,0 +1,129 @@
+package fs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"klogfs/fs/internal/program"
+)
+
+// Flush is called at each close(2). It finishes the record, unless a process that may continue to
+// write has the file open. If a process wrote a value through several open files, closing the
+// last one finishes it.
+func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
+	h.noteWriter(ctx)
+	if h.value == nil {
+		return h.closedBy(ctx)
+	}
+	var failed syscall.Errno
+	for _, o := range h.n.m.writing.ofProcess(h) {
+		if errno := o.closedBy(ctx); errno != 0 {
+			failed = errno
+		}
+	}
+	return failed
+}
+
+// closedBy finishes the record if a thread's close ends it.
+func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
+	thread := callerID(ctx)
+	if h.authors.has(thread) {
+		if cause := killed(thread); cause != nil {
+			h.mu.Lock()
+			h.discard(cause)
+			h.mu.Unlock()
+		}
+	}
+	if h.writes.Load() > 0 { // a writer still has the file open
+		return h.awaitBehind(ctx, "append at close")
+	}
+	return h.finish(ctx, func() bool { return h.endsRecord(thread) })
+}
+
+// endsRecord reports whether a close by a thread ends a record. If klogfs can't see the thread, it does: this is the last
+// chance to return an error. The caller must hold mu.
+func (h *writeHandle) endsRecord(thread uint32) bool {
+	if h.isEmptyValue() && h.emptyErr == nil {
+		h.emptyErr = killed(thread) // it may be the process that was about to write
+	}
+	if !h.w.Pending() {
+		return false
+	}
+	isLast := thread == 0 || h.by.isLastClose(thread)
+	if !isLast && (thread != h.by.opener || h.by.isOpenInUser()) {
+		return false
+	}
+	// If several processes are killed at once, none of them seems to have the file open when the first one closes it. The
+	// opener may be a shell with more commands for this record.
+	for _, suspect := range append(h.authors.all(), h.by.opener) {
+		if cause := killed(suspect); cause != nil {
+			h.discard(cause)
+			return false
+		}
+	}
+	return isLast
+}
+
+// killed returns an error if a signal is ending a thread.
+func killed(thread uint32) error {
+	if signal := program.KilledBy(thread); signal != 0 {
+		return fmt.Errorf("process %d was killed by %s: %w", processOf(thread), unix.SignalName(signal), syscall.ECANCELED)
+	}
+	return nil
+}
+
+// discard loses the unfinished record, and names it in the file errors. The caller must hold mu.
+func (h *writeHandle) discard(cause error) {
+	if w, ok := h.w.(interface{ Discard(cause error) error }); ok {
+		h.report("discard", w.Discard(cause))
+	}
+}
+
+// isEmptyValue reports whether the file was truncated, and nothing was written. The caller must hold mu.
+func (h *writeHandle) isEmptyValue() bool { return h.value != nil && h.emptied && !h.wrote }
+
+// Release finishes the record, because nobody can write any more. If the file was truncated and
+// nothing was written, it produces an empty value. Flush can't do that, because a shell closes a
+// copy of its descriptor before it writes. There is no empty value either if the process has
+// opened the file again and written there, as some versions of cp do.
+func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
+	defer func() {
+		h.n.m.writing.remove(h)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.release()
+	}()
+	if h.behind != nil { // nothing may end this wait: until then, the writer's memory is in use
+		ctx = context.WithoutCancel(ctx)
+	}
+	return h.finish(ctx, func() bool {
+		if !h.isEmptyValue() || h.n.m.writing.rewritten(h) {
+			return h.w.Pending()
+		}
+		if h.emptyErr != nil {
+			h.report("discard", fmt.Errorf("%w; nothing was written, and no empty value was stored", h.emptyErr))
+		}
+		return h.emptyErr == nil
+	})
+}
+
+// finish produces the unfinished record if due returns true. It holds mu for that call.
+func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno {
+	h.mu.Lock()
+	ends := due() && !h.unlinked
+	var err error
+	if ends {
+		err = h.w.FlushContext(ctx)
+		h.authors.clear()
+	}
+	sync := ends && h.sync
+	h.mu.Unlock() // other threads that write to the same open file must not wait for the disk
+	if err == nil && sync {
+		err = h.n.to.Sync()
+	}
+	return cmp.Or(h.report("append at close", err), h.awaitBehind(ctx, "append at close"))
+}

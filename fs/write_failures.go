@@ -1,0 +1,76 @@
+package fs
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/tree"
+	"klogfs/logstore/produce"
+)
+
+// failures is what an open file remembers of its errors.
+type failures struct {
+	mu sync.Mutex
+	// first is the kind of its first line in the file errors.
+	first string
+	// last is the error of the last write.
+	last error
+}
+
+func (f *failures) setLast(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.last = err
+}
+
+// report returns the errno for an error, and names in the log and in the file errors what was not stored. Writes that fail
+// one after the other for one cause share a line. The first line of a file outlasts its later ones.
+func (h *writeHandle) report(operation string, err error) syscall.Errno {
+	if err == nil {
+		return 0
+	}
+	path := h.n.Path(nil)
+	kind := fmt.Sprint(path, err)
+	if lost, ok := errors.AsType[*produce.LostLines](err); ok {
+		kind = fmt.Sprintln(path, lost.From, lost.Line, lost.Err)
+	}
+	h.failures.mu.Lock()
+	if h.failures.first == "" {
+		h.failures.first = kind
+	}
+	first := h.failures.first
+	h.failures.mu.Unlock()
+	h.n.m.logFailure(operation, path, err)
+	h.n.m.errors.addKeeping(kind, path+": "+withRemedy(err), first)
+	return toErrno(err)
+}
+
+// Ioctl answers tree.AskFailure.
+func (h *writeHandle) Ioctl(_ context.Context, request uint32, _ uint64, _, out []byte) (int32, syscall.Errno) {
+	if request != tree.AskFailure {
+		return 0, syscall.ENOTTY
+	}
+	h.failures.mu.Lock()
+	last := h.failures.last
+	h.failures.mu.Unlock()
+	failure := tree.WriteFailure{InDoubt: isInDoubt(last)}
+	if lost, ok := errors.AsType[*produce.LostLines](last); ok { // the caller numbers its lines itself
+		last = lost.Err
+	}
+	if last != nil {
+		failure.Reason = usertext.Escape(usertext.Clip(withRemedy(last), errorLineBytes))
+	}
+	answer, err := json.Marshal(failure)
+	return int32(copy(out, answer)), toErrno(err)
+}
+
+// isInDoubt reports whether a write that has failed may have stored records that it hasn't counted.
+func isInDoubt(err error) bool {
+	lost, ok := errors.AsType[*produce.LostLines](err)
+	return ok && lost.InDoubt || errors.Is(err, produce.ErrUnconfirmed)
+}

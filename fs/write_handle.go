@@ -1,0 +1,211 @@
+package fs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/produce"
+)
+
+// writeHandle is a writeNode that is open. Each handle has its own unfinished record.
+type writeHandle struct {
+	n       *writeNode
+	file    *writtenFile
+	sync    bool
+	appends bool // O_APPEND: the kernel's offsets must be ignored
+	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
+	writes atomic.Int32
+	// size is the size that an ordinary file would have.
+	size atomic.Int64
+	// behind is nil unless writes return before their lines are stored.
+	behind   *writeBehind
+	authors  authors
+	failures failures
+
+	mu sync.Mutex
+	memoryShare
+	by openFile
+	w  Writer
+	// value is w if everything that is written becomes a single value, otherwise nil.
+	value ValueWriter
+	wrote bool
+	// next is the offset after the last write. disorder is set if one had another offset, and fails all later ones.
+	next     int64
+	disorder error
+	// process is the process that opened the file. It is only set if value is. openedAt is
+	// writeHandles.count at that time.
+	process  string
+	openedAt int
+	// emptied is set if the file was created or truncated to 0. If nothing is written, the
+	// value is empty, unless emptyErr says why it isn't.
+	emptied  bool
+	emptyErr error
+	// unlinked is set when the file is deleted. Then nothing is produced any more.
+	unlinked bool
+}
+
+func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
+	h := &writeHandle{
+		n: n, by: n.newOpenFile(ctx, flags), w: n.open(), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0,
+		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
+	}
+	h.memoryShare = memoryShare{of: &n.m.memory, unlimited: true}
+	h.value, _ = h.w.(ValueWriter)
+	if h.value != nil {
+		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
+	}
+	var host produce.Host = h
+	if _, hasLines := h.w.(*produce.LineWriter); hasLines && n.m.opts.WriteBehind && !h.sync {
+		host = h.startBehind()
+	}
+	if w, ok := h.w.(interface{ SetHost(produce.Host) }); ok {
+		w.SetHost(host)
+	}
+	n.m.writers.add(ctx, n.id.Ino) // the file looks empty again
+	n.m.writing.add(h, n.id)
+	return h
+}
+
+// Warn implements produce.Host.
+func (h *writeHandle) Warn(line int64, message, detail string) {
+	h.n.m.warn(h.n.Path(nil), line, message, detail)
+}
+
+// Predecessors tells the writer how many processes have written the last line, or 0 if the caller is one of them.
+func (h *writeHandle) Predecessors() int {
+	if h.authors.has(h.by.user) {
+		return 0
+	}
+	return len(h.authors.all())
+}
+
+// Write produces what is written.
+func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
+	h.prepare(ctx)
+	h.writes.Add(1)
+	defer h.writes.Add(-1)
+	h.mu.Lock()
+	h.by.user = callerID(ctx)
+	h.wrote = true
+	continues := h.w.Pending()
+	n, err := h.write(ctx, data, off)
+	if hasNewline := h.value == nil && bytes.IndexByte(data, '\n') >= 0; hasNewline || !continues && err == nil {
+		h.authors.clear()
+	}
+	if err != nil || h.w.Pending() {
+		h.authors.add(h.by.user)
+	}
+	h.failures.setLast(err)
+	h.mu.Unlock()
+	h.noteWriter(ctx)
+	errno := h.report("append", err)
+	if n > 0 {
+		return uint32(n), 0 // write(2) returns only one of them; the program writes the rest, and gets the error then
+	}
+	return 0, errno
+}
+
+func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (n int, err error) {
+	switch {
+	case h.n.to.Deleted():
+		return 0, logstore.ErrDeleted
+	case h.value == nil:
+		if err := h.checkOrder(off); err != nil {
+			return 0, err
+		}
+		n, err = h.w.WriteContext(ctx, data)
+		h.next = off + int64(n)
+	case h.appends:
+		h.n.m.writing.noteWrite(h)
+		n, err = h.w.WriteContext(ctx, data)
+	default:
+		h.n.m.writing.noteWrite(h)
+		n, err = h.value.WriteAt(data, off)
+		h.size.Store(max(h.size.Load(), off+int64(n)))
+		return n, err
+	}
+	h.size.Add(int64(n))
+	return n, err
+}
+
+// checkOrder refuses parts that are written out of order, as by a parallel download. They would mix lines. A program may
+// begin again at 0 after a whole line, because the file looks empty.
+func (h *writeHandle) checkOrder(off int64) error {
+	if h.disorder == nil && !h.appends && off != h.next && (off != 0 || h.w.Pending()) {
+		h.disorder = fmt.Errorf("a write at byte %d follows one that ended at byte %d, but records can only be appended: this open file takes no more; "+
+			"write the parts in order, or to an ordinary file that you copy here: %w", off, h.next, syscall.EINVAL)
+		h.discard(fmt.Errorf("parts were written out of order: %w", syscall.EINVAL))
+	}
+	return h.disorder
+}
+
+func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Errno {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.emptied = h.emptied || size == 0
+	h.wrote = h.wrote || size > 0
+	h.authors.add(callerID(ctx))
+	h.size.Store(size)
+	return h.report("truncate", h.value.Truncate(size))
+}
+
+func (h *writeHandle) prepare(ctx context.Context) {
+	if to, ok := h.n.to.(source.PreparedTarget); ok {
+		to.Prepare(ctx)
+	}
+}
+
+// awaitBehind returns when the complete lines of earlier writes are stored.
+func (h *writeHandle) awaitBehind(ctx context.Context, operation string) syscall.Errno {
+	if h.behind == nil {
+		return 0
+	}
+	return h.n.errno(operation, h.behind.wait(ctx))
+}
+
+// noteWriter lets the caller set attributes and see the size, if the file has taken something.
+func (h *writeHandle) noteWriter(ctx context.Context) {
+	if h.n.guest != nil { // a copy may take longer than a guest is remembered
+		h.n.m.guests.add(ctx, h.n.id.Ino)
+	}
+	switch size := h.size.Load(); {
+	case size > 0 && h.appends:
+		h.n.m.writers.add(ctx, h.n.id.Ino)
+	case size > 0:
+		h.n.m.writers.addCopy(ctx, h.n.id.Ino, size)
+	}
+}
+
+// Read reads a value that is being written. Other files are empty.
+func (h *writeHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadResult, syscall.Errno) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.value == nil {
+		return reply{}, 0
+	}
+	return reply{b: b[:h.value.ReadAt(b, off)]}, 0
+}
+
+// Fsync makes durable what was appended. A value that is still being written becomes durable when
+// the file is closed.
+func (h *writeHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
+	if errno := h.awaitBehind(ctx, "fsync"); errno != 0 {
+		return errno
+	}
+	h.mu.Lock()
+	h.sync = h.sync || h.value != nil
+	h.mu.Unlock()
+	err := h.n.to.Sync()
+	if err != nil { // with O_DSYNC, this fails a write whose records are in the log
+		h.failures.setLast(fmt.Errorf("%w; %w", err, produce.ErrUnconfirmed))
+	}
+	return h.n.m.errno("fsync", h.n.to.Name(), err)
+}
