@@ -50,6 +50,15 @@ func processOf(thread uint32) uint32 {
 	return uint32(process)
 }
 
+// parentOf returns the parent of a process, or 0 if klogfs can't see it.
+func parentOf(process uint32) uint32 {
+	parent, err := strconv.ParseUint(processField(fmt.Sprint(process), "PPid"), 10, 32)
+	if err != nil {
+		return 0
+	}
+	return uint32(parent)
+}
+
 // threadsOf returns all threads of a thread's process, or only that one if klogfs can't see it.
 func threadsOf(thread uint32) []uint32 {
 	threads := []uint32{thread}

@@ -49,7 +49,7 @@ func (n *commandNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, 
 }
 
 func (n *commandNode) handle(ctx context.Context, flags uint32) *commandHandle {
-	return &commandHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags), authors: authors{}}
+	return &commandHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags)}
 }
 
 // commandHandle is a file that is open for writing.
@@ -61,7 +61,7 @@ type commandHandle struct {
 	by   openFile
 	text string // the line so far
 	// authors are those of text.
-	authors authors
+	authors processes
 	// cut is set if the beginning of the line was discarded. Its rest must not run.
 	cut bool
 }
@@ -83,7 +83,7 @@ func (h *commandHandle) Write(ctx context.Context, data []byte, _ int64) (uint32
 		return 0, h.errno(fmt.Errorf("%w: %w", err, syscall.EINVAL))
 	}
 	if h.text == "" {
-		clear(h.authors)
+		h.authors.clear()
 	}
 	h.text, h.by.user = text, callerID(ctx)
 	h.n.m.writers.add(ctx, h.n.StableAttr().Ino)

@@ -126,7 +126,7 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return nil, 0, errno
 	}
 	h := &configHandle{
-		n: n, by: n.newOpenFile(ctx, flags), authors: authors{}, memory: memoryShare{of: &n.m.memory},
+		n: n, by: n.newOpenFile(ctx, flags), memory: memoryShare{of: &n.m.memory},
 		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
 	}
 	h.authors.add(callerID(ctx))
@@ -143,7 +143,7 @@ type configHandle struct {
 
 	mu      sync.Mutex
 	by      openFile
-	authors authors
+	authors processes
 	memory  memoryShare
 	// text is the content of the file, or what was appended. Its bytes never change.
 	text    []byte

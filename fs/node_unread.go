@@ -9,7 +9,6 @@ import (
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
-	"golang.org/x/sys/unix"
 
 	"klogfs/fs/internal/program"
 	"klogfs/internal/source/tree"
@@ -80,7 +79,7 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 		return n.viewNode.Open(ctx, flags)
 	}
 	opener := callerID(ctx)
-	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), consumers: newConsumers(opener), duckDB: program.DuckDBIn(opener)}
+	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), opener: processOf(opener), duckDB: program.DuckDBIn(opener)}
 	h.by.opener, h.by.user = opener, opener
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }
@@ -91,15 +90,17 @@ type unreadHandle struct {
 	file  *unreadNode
 	group GroupReader
 
-	mu        sync.Mutex
-	by        openFile
-	consumers consumers
+	mu sync.Mutex
+	by openFile
+	// consumers may be working on what was read. opener is the process that opened the file.
+	consumers processes
+	opener    uint32
 	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
 	duckDB program.DuckDB
-	// killedBy is the signal that has ended a consumer, or 0. Then the file never commits: later readers begin after
+	// killed is set when a signal has ended a consumer. Then the file never commits: later readers begin after
 	// the records that the consumer has taken.
-	killedBy syscall.Signal
-	warned   bool
+	killed error
+	warned bool
 }
 
 // Read reads the text.
@@ -112,13 +113,13 @@ func (h *unreadHandle) noteReader(thread uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.by.user = thread
-	h.consumers.add(thread)
+	h.consumers.addWithAncestors(thread, h.opener)
 	if h.duckDB != program.HasDuckDB {
 		return
 	}
 	h.duckDB = program.NoDuckDB
 	// A child that has inherited the file is no DuckDB: that opens its files itself.
-	if processOf(thread) == h.consumers.opener && program.ReadsLikeDuckDB(thread, h.by.hasNumber) {
+	if processOf(thread) == h.opener && program.ReadsLikeDuckDB(thread, h.by.hasNumber) {
 		h.duckDB = program.IsDuckDB
 	}
 }
@@ -128,8 +129,8 @@ func (h *unreadHandle) noteReader(thread uint32) {
 func (h *unreadHandle) Flush(ctx context.Context) syscall.Errno {
 	thread := callerID(ctx)
 	h.mu.Lock()
-	if h.killedBy == 0 {
-		h.killedBy = h.consumers.killedAtClose(thread)
+	if h.killed == nil {
+		h.killed = h.consumers.killedAtClose(thread)
 	}
 	by := h.by
 	h.mu.Unlock()
@@ -157,13 +158,13 @@ func (h *unreadHandle) commit(ctx context.Context) syscall.Errno {
 func (h *unreadHandle) isConsumed() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.killedBy == 0 {
-		h.killedBy = h.consumers.killed()
+	if h.killed == nil {
+		h.killed = h.consumers.anyKilled()
 	}
 	var reason string
 	switch {
-	case h.killedBy != 0:
-		reason = "the reader was killed by " + unix.SignalName(h.killedBy) + ", so the next one gets the same records"
+	case h.killed != nil:
+		reason = h.killed.Error() + ", so the next reader gets the same records"
 	case h.duckDB == program.IsDuckDB:
 		dir := path.Dir(h.file.name)
 		reason = fmt.Sprintf("DuckDB reads a file twice, and may return only some rows; query %s/%s, and then write to %[1]s/%[3]s", dir, h.file.plain, nameOffset)

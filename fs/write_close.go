@@ -5,10 +5,6 @@ import (
 	"context"
 	"fmt"
 	"syscall"
-
-	"golang.org/x/sys/unix"
-
-	"klogfs/fs/internal/program"
 )
 
 // Flush is called at each close(2). It finishes the record, unless a process that may continue to
@@ -31,12 +27,10 @@ func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 // closedBy finishes the record if a thread's close ends it.
 func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
 	thread := callerID(ctx)
-	if h.authors.has(thread) {
-		if cause := killed(thread); cause != nil {
-			h.mu.Lock()
-			h.discard(cause)
-			h.mu.Unlock()
-		}
+	if cause := h.authors.killedAtClose(thread); cause != nil {
+		h.mu.Lock()
+		h.discard(cause)
+		h.mu.Unlock()
 	}
 	if h.writes.Load() > 0 { // a writer still has the file open
 		return h.awaitBehind(ctx, "append at close")
@@ -57,23 +51,14 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 	if !isLast && (thread != h.by.opener || h.by.isOpenInUser()) {
 		return false
 	}
-	// If several processes are killed at once, none of them seems to have the file open when the first one closes it. The
-	// opener may be a shell with more commands for this record.
-	for _, suspect := range append(h.authors.all(), h.by.opener) {
-		if cause := killed(suspect); cause != nil {
-			h.discard(cause)
-			return false
-		}
+	cause := h.authors.anyKilled()
+	if cause == nil && !h.authors.has(thread) { // the opener may be a shell with more commands for this record
+		cause = killed(h.by.opener)
 	}
-	return isLast
-}
-
-// killed returns an error if a signal is ending a thread.
-func killed(thread uint32) error {
-	if signal := program.KilledBy(thread); signal != 0 {
-		return fmt.Errorf("process %d was killed by %s: %w", processOf(thread), unix.SignalName(signal), syscall.ECANCELED)
+	if cause != nil {
+		h.discard(cause)
 	}
-	return nil
+	return isLast && cause == nil
 }
 
 // discard loses the unfinished record, and names it in the file errors. The caller must hold mu.

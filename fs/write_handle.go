@@ -26,8 +26,9 @@ type writeHandle struct {
 	// size is the size that an ordinary file would have.
 	size atomic.Int64
 	// behind is nil unless writes return before their lines are stored.
-	behind   *writeBehind
-	authors  authors
+	behind *writeBehind
+	// authors have written the unfinished record.
+	authors  processes
 	failures failures
 
 	mu sync.Mutex
@@ -37,9 +38,8 @@ type writeHandle struct {
 	// value is w if everything that is written becomes a single value, otherwise nil.
 	value ValueWriter
 	wrote bool
-	// next is the offset after the last write. disorder is set if one had another offset, and fails all later ones.
-	next     int64
-	disorder error
+	// stopped fails all later writes.
+	stopped error
 	// process is the process that opened the file. It is only set if value is. openedAt is
 	// writeHandles.count at that time.
 	process  string
@@ -84,7 +84,7 @@ func (h *writeHandle) Predecessors() int {
 	if h.authors.has(h.by.user) {
 		return 0
 	}
-	return len(h.authors.all())
+	return h.authors.count()
 }
 
 // Write produces what is written.
@@ -113,38 +113,39 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	return 0, errno
 }
 
-func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (n int, err error) {
-	switch {
-	case h.n.to.Deleted():
+func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, error) {
+	if h.n.to.Deleted() {
 		return 0, logstore.ErrDeleted
-	case h.value == nil:
-		if err := h.checkOrder(off); err != nil {
-			return 0, err
-		}
-		n, err = h.w.WriteContext(ctx, data)
-		h.next = off + int64(n)
-	case h.appends:
+	}
+	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
-		n, err = h.w.WriteContext(ctx, data)
-	default:
-		h.n.m.writing.noteWrite(h)
-		n, err = h.value.WriteAt(data, off)
+	}
+	if h.appends {
+		off = h.size.Load()
+	} else if h.value != nil {
+		n, err := h.value.WriteAt(data, off)
 		h.size.Store(max(h.size.Load(), off+int64(n)))
 		return n, err
 	}
-	h.size.Add(int64(n))
+	h.checkOrder(off)
+	if h.stopped != nil {
+		return 0, h.stopped
+	}
+	n, err := h.w.WriteContext(ctx, data)
+	h.size.Store(off + int64(n))
 	return n, err
 }
 
-// checkOrder refuses parts that are written out of order, as by a parallel download. They would mix lines. A program may
-// begin again at 0 after a whole line, because the file looks empty.
-func (h *writeHandle) checkOrder(off int64) error {
-	if h.disorder == nil && !h.appends && off != h.next && (off != 0 || h.w.Pending()) {
-		h.disorder = fmt.Errorf("a write at byte %d follows one that ended at byte %d, but records can only be appended: this open file takes no more; "+
-			"write the parts in order, or to an ordinary file that you copy here: %w", off, h.next, syscall.EINVAL)
-		h.discard(fmt.Errorf("parts were written out of order: %w", syscall.EINVAL))
+// checkOrder stops the file if parts are written out of order, as by a parallel download. They would mix lines. A program
+// may begin again at 0 after a whole line, because the file looks empty.
+func (h *writeHandle) checkOrder(off int64) {
+	size := h.size.Load()
+	if h.stopped != nil || off == size || off == 0 && !h.w.Pending() {
+		return
 	}
-	return h.disorder
+	h.discard(fmt.Errorf("parts were written out of order: %w", syscall.EINVAL))
+	h.stopped = fmt.Errorf("a write at byte %d follows one that ended at byte %d, so this open file takes no more; "+
+		"write the parts in order, or to an ordinary file that you copy here: %w", off, size, syscall.EINVAL)
 }
 
 func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Errno {
@@ -204,8 +205,13 @@ func (h *writeHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	h.sync = h.sync || h.value != nil
 	h.mu.Unlock()
 	err := h.n.to.Sync()
-	if err != nil { // with O_DSYNC, this fails a write whose records are in the log
+	if err != nil {
 		h.failures.setLast(fmt.Errorf("%w; %w", err, produce.ErrUnconfirmed))
+		h.mu.Lock()
+		if h.sync && h.value == nil { // this fails a write whose records are in the log, and the program may repeat it
+			h.stopped = fmt.Errorf("this open file takes no more after a failed sync: %w", err)
+		}
+		h.mu.Unlock()
 	}
 	return h.n.m.errno("fsync", h.n.to.Name(), err)
 }

@@ -63,6 +63,7 @@ func (w *LineWriter) resume(b []byte) (repeated bool, _ error) {
 	case sameStart && sameLine && (others == 0 || w.isAtLineStart()):
 		return true, nil
 	case sameStart && w.partial != nil: // it could store lines twice
+		f.next = unknownPlace
 		return false, f.err
 	case resembles && (next != newLine || !w.isAtLineStart()):
 		next = unknownPlace

@@ -153,7 +153,7 @@ func TestWriteGoesOn(t *testing.T) {
 		before, failed string
 		after, want    []string
 	}{
-		"both ends cut": {"one\nAAA", "aaa\ntwo\nBBB", []string{"bbb\nCCC", "ccc\nthree\n"}, []string{"one", "three"}},
+		"both ends cut": {"one\nAAA", "aaa\ntwo\nBBB", []string{"bbb\nCCC", "ccc\nthree\n"}, []string{"one", "CCCccc", "three"}},
 		"start cut":     {"one\nAAA", "aaa\n", []string{"two\n", "three\n"}, []string{"one", "two", "three"}},
 		"end cut":       {"one\n", "two\nBBB", []string{"bbb\n", "three\n"}, []string{"one", "three"}},
 		"whole lines":   {"one\n", "two\n", []string{"three\n"}, []string{"one", "three"}},
