@@ -49,13 +49,18 @@ func (n *commandNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, 
 }
 
 func (n *commandNode) handle(ctx context.Context, flags uint32) *commandHandle {
-	return &commandHandle{contentHandle: contentHandle{n.content}, n: n, by: n.newOpenFile(ctx, flags)}
+	return &commandHandle{
+		contentHandle: contentHandle{n.content}, n: n, syncsWrites: flags&syscall.O_DSYNC != 0,
+		by: n.newOpenFile(ctx, flags),
+	}
 }
 
 // commandHandle is a file that is open for writing.
 type commandHandle struct {
 	contentHandle
 	n *commandNode
+	// syncsWrites is set if the kernel sends an Fsync after each write, even in the middle of a line.
+	syncsWrites bool
 
 	mu   sync.Mutex
 	by   openFile
@@ -129,7 +134,7 @@ func (h *commandHandle) finish(ctx context.Context) syscall.Errno {
 
 // Fsync runs a line that has no newline, and makes the changes durable.
 func (n *commandNode) Fsync(ctx context.Context, f gofs.FileHandle, _ uint32) syscall.Errno {
-	if h, ok := f.(*commandHandle); ok {
+	if h, ok := f.(*commandHandle); ok && !h.syncsWrites {
 		if errno := h.finish(ctx); errno != 0 {
 			return errno
 		}

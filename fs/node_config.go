@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +128,7 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	}
 	h := &configHandle{
 		n: n, by: n.newOpenFile(ctx, flags), memory: memoryShare{of: &n.m.memory},
-		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
+		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0, syncsWrites: flags&syscall.O_DSYNC != 0,
 	}
 	h.authors.add(callerID(ctx))
 	if !h.appends && !h.emptied {
@@ -140,6 +141,8 @@ func (n *configNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 type configHandle struct {
 	n       *configNode
 	appends bool
+	// syncsWrites is set if the kernel sends an Fsync after each write, even in the middle of a line.
+	syncsWrites bool
 
 	mu      sync.Mutex
 	by      openFile
@@ -265,6 +268,9 @@ func (h *configHandle) apply(ctx context.Context) syscall.Errno {
 func (h *configHandle) Fsync(ctx context.Context, _ uint32) syscall.Errno {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.syncsWrites && !bytes.HasSuffix(h.text, []byte("\n")) {
+		return 0
+	}
 	return h.apply(ctx)
 }
 
