@@ -54,6 +54,7 @@ func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.
 	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
 		c := Cursor{Log: p, Offset: from, End: to, Damaged: func(err error) { damage = append(damage, err) }}
+		c.passedBelow = func() { damage = damage[:0] }
 		defer c.Close()
 		for more := true; more; damage = damage[:0] {
 			expected := c.Offset

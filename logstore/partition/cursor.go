@@ -29,8 +29,10 @@ type Cursor struct {
 	// Err is the error that stopped the cursor before End.
 	Err error
 
-	w       *segment.Walker
-	retries Retries
+	// passedBelow, if not nil, is called for each batch below Offset. Damage before it has no offsets of interest.
+	passedBelow func()
+	w           *segment.Walker
+	retries     Retries
 }
 
 // Close releases the files of the cursor.
@@ -70,6 +72,9 @@ func (c *Cursor) nextBatch() bool {
 			c.Close()
 			return false
 		case h.LastOffset() < c.Offset:
+			if c.passedBelow != nil {
+				c.passedBelow()
+			}
 		case c.shows(h):
 			return true
 		}

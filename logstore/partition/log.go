@@ -131,6 +131,7 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 		Shared: e, id: e.ids.Add(1), Dir: d, observer: o, opening: opening{ready: make(chan struct{})},
 	}
 	p.Env.Rebuilt, p.Env.Retired = p.saveIndexes, o.Retired
+	p.Env.HasGaps = p.hasGaps
 	p.Txns.Log, p.producers = p, txn.NewProducers(nil, 0)
 	p.Txns.Track(p.producers)
 	p.truncated.Store(&Truncation{})

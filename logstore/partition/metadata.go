@@ -57,16 +57,21 @@ func (p *Log) gapless() int64 {
 	if !p.Env.Own || !ok || record.Adopted {
 		return math.MaxInt64
 	}
+	return p.gaplessWith(&record, p.Durable())
+}
+
+// gaplessWith is gapless for a log that a store has created, with the topic's record and the recovery point.
+func (p *Log) gaplessWith(record *layout.Topic, durable int64) int64 {
 	to, ok := p.Dir.Cleaned(p.Env.TopicPartition)
 	cleaned := record.WasCleaned(p.Env.TopicPartition.Partition)
 	switch {
 	case !cleaned && to > p.LogStartOffset(): // a broker has cleaned it
 	case !cleaned:
 		return 0 // if there is a checkpoint, a crash stopped the first pass before it removed anything
-	case ok && p.Durable() > 0:
+	case ok && durable > 0:
 		// An interrupted pass leaves gaps beyond its checkpoint, but not beyond the recovery point
 		// (SyncUpTo).
-		return max(to, p.Durable())
+		return max(to, durable)
 	}
 	return math.MaxInt64
 }

@@ -137,17 +137,30 @@ func (p *Log) refreshTail(s *segment.Segment) error {
 	} else if err != nil || batch.AllZeros(head[:]) {
 		return err
 	}
+	if disprovesJump(s, info.Size) {
+		return p.reopen()
+	}
 	begun := time.Now()
 	if src := &p.source; src.tailOf == s && src.tailEnd == info.Size && !src.tail.Stale(info.ModTime, begun) {
 		return nil
 	}
 	// An incomplete or invalid batch here is one that is being written.
-	if _, err = s.Extend(info.Size, p.tailRules(p.Durable())); err != nil {
+	if _, err = s.Extend(info.Size, p.tailRules(s, p.Durable())); err != nil {
 		return err
 	}
 	p.source.tail.Done(info.ModTime, begun)
 	p.source.tailOf, p.source.tailEnd = s, info.Size
 	return nil
+}
+
+// disprovesJump reports whether a new batch shows that the last one has a wrong base offset. size is that of the file.
+func disprovesJump(s *segment.Segment, size int64) bool {
+	confirmed := s.ConfirmedNext()
+	if confirmed == s.Next() {
+		return false
+	}
+	h, err := s.HeaderBelow(s.Size(), size)
+	return err == nil && h.BaseOffset == confirmed+int64(s.LastHeader().LastOffsetDelta)+1
 }
 
 // refreshList finds new, deleted and replaced segments.
@@ -182,13 +195,15 @@ func (p *Log) refreshList() error {
 		switch {
 		case !s.Sealed() && replaced, !replaced && s.WasTruncated(infos[i].Info):
 			return p.reopen() // the log was truncated, because the cleaner never replaces the last segment
+		case !s.Sealed() && fresh.Sealed() && fresh.Next() < s.Next():
+			return p.reopen() // the name of the next segment shows that the last batch has a wrong base offset
 		case replaced:
 			continue // by the cleaner
 		}
 		delete(known, s.Base)
 		segs[i] = s
 		if fresh.Sealed() && !s.Sealed() {
-			if _, err := s.Extend(infos[i].Info.Size, p.tailRules(p.Durable())); err != nil {
+			if _, err := s.Extend(infos[i].Info.Size, p.tailRules(s, p.Durable())); err != nil {
 				return err
 			}
 			// Bytes that could not be read are now damage, and no longer a tail.

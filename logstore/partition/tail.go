@@ -114,18 +114,19 @@ func (p *Log) openTail(s *segment.Segment, trust bool, durable int64) (batch.Sto
 	if err != nil {
 		return batch.Unreadable, err
 	}
-	return s.OpenTail(info.Size, trust, p.tailRules(durable))
+	return s.OpenTail(info.Size, trust, p.tailRules(s, durable))
 }
 
-// tailRules returns what is known about records beyond the end of the log.
-func (p *Log) tailRules(durable int64) *segment.TailRules {
+// tailRules returns what is known about records beyond the end of a segment.
+func (p *Log) tailRules(s *segment.Segment, durable int64) *segment.TailRules {
 	gapless := p.gapless()
 	if p.Env.Mirror {
 		gapless = math.MaxInt64 // its segments follow each other without gaps, but the batches in them don't
 	}
 	return &segment.TailRules{
 		Durable: durable, Gapless: gapless,
-		EpochAt: func(offset int64) int32 { return EpochAt(p.epochs, offset) },
+		EpochAt:   func(offset int64) int32 { return EpochAt(p.epochs, offset) },
+		Witnesses: func(h *batch.Header, before int64) []int64 { return p.witnesses(s, h, before, durable) },
 		Progress: func(bytes int64) error {
 			p.bytesRead.Add(bytes)
 			if p.Shared.Closed.Load() {

@@ -115,7 +115,7 @@ func (p *Log) shortened(s *segment.Segment, offset int64) (*segment.Segment, err
 		return nil, err
 	}
 	short := segment.New(p.Env, segment.File{Base: s.Base})
-	if _, err := short.OpenTail(pos, true, p.tailRules(end)); err != nil {
+	if _, err := short.OpenTail(pos, true, p.tailRules(short, end)); err != nil {
 		return nil, errors.Join(err, short.File.Retire(layout.ErrDeleted))
 	}
 	return short, nil

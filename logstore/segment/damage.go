@@ -23,73 +23,21 @@ func (w *Walker) stopCause() error {
 	return nil
 }
 
-// baseOffsetWrong reports whether the base offset of the current batch is damaged. The caller has
-// found that offsets are missing before the batch. The base offset is wrong if the batch then
-// overlaps with the next batch or with the end of the log, and if it wouldn't without the gap.
-func (w *Walker) baseOffsetWrong() bool {
-	next := w.Before + int64(w.Header.LastOffsetDelta) + 1
-	if w.Stop < w.End {
-		h, ok := w.scanner.PeekHeader()
-		return ok && h.BaseOffset < w.Header.NextOffset() && w.validBatchAt(w.Stop) && (h.BaseOffset == next || w.nextOffsetsRight())
-	}
-	if w.pastPublished() {
-		return w.durable == next
-	}
-	return w.Segment.Next() == next
-}
-
-// nextOffsetsRight decides which of two overlapping batches has the wrong base offset. It returns
-// true if the offsets of the next batch are right, because the batch after it continues them.
-func (w *Walker) nextOffsetsRight() bool {
-	here, ok1 := w.decodedHeader(w.Pos)
-	next, ok2 := w.decodedHeader(w.Stop)
-	if !ok1 || !ok2 || here.BaseOffset == w.Before {
-		return false
-	}
-	stop := w.Stop + int64(next.Size())
-	after, ok := w.decodedHeader(stop)
-	return stop == w.End || ok && after.BaseOffset == next.NextOffset()
-}
-
-// decodedHeader returns the header of the batch at pos, or false if the batch is invalid. The
-// header of a compressed message of format 0 or 1 doesn't contain the first offset. So
-// decodedHeader decodes the message.
-func (w *Walker) decodedHeader(pos int64) (batch.Header, bool) {
-	h, err := w.Segment.HeaderBelow(pos, w.End)
-	if err != nil || int64(h.Size()) > w.End-pos {
-		return h, false
-	}
-	if h.LeastOffset() == h.BaseOffset {
-		return h, true
-	}
-	d := batch.NewDecoding()
-	defer d.Release()
-	err = w.Segment.ReadBatch(d, pos, h.Size())
-	return d.Records.Header, err == nil
-}
-
 // stepOverDamage makes the bytes from the end of the current step to the next valid batch a new
 // step. If the current batch has a wrong checksum, its length may be wrong, too. Then the damage
 // starts with this batch.
 func (w *Walker) stepOverDamage(cause error) {
-	if w.Err != nil || w.Pos < 0 {
-		w.skipDamage(w.Stop, w.Stop, w.NextOffset, cause)
-		return
-	}
-	valid, err := batch.CheckCRC(w.Segment, w.Pos, &w.Header)
+	afterBatch := w.Err == nil && w.Pos >= 0
+	outOfOrder := errors.Is(cause, batch.ErrOffsetOrder)
 	switch {
-	case err != nil:
-		w.IOErr = err
-	case !valid:
-		w.skipDamage(w.Pos, w.Pos+1, w.Before, batch.ErrCRC)
-	case errors.Is(cause, batch.ErrOffsetOrder):
-		// The checksum doesn't cover the base offset, so either of the two batches may have a
-		// wrong one. If the current batch continues the previous one, its offsets are right.
-		least := w.Before
-		if w.Header.BaseOffset == w.Before {
-			least = w.NextOffset
+	case afterBatch && !w.checksumRight(w.Pos, &w.Header):
+		if w.IOErr == nil {
+			w.skipDamage(w.Pos, w.Pos+1, w.Before, batch.ErrCRC)
 		}
-		w.skipDamage(w.Stop, w.Stop, least, cause)
+	case outOfOrder && w.stepOverMisplaced(), w.IOErr != nil:
+	case outOfOrder && afterBatch && w.Header.BaseOffset != w.Before:
+		// Either batch may be the wrong one: the header of a compressed message doesn't tell its first offset.
+		w.skipDamage(w.Stop, w.Stop, w.Before, cause)
 	default:
 		w.skipDamage(w.Stop, w.Stop, w.NextOffset, cause)
 	}
@@ -100,6 +48,7 @@ func (w *Walker) markDamaged() {
 	w.NextOffset = w.Before
 	if w.Before < w.skipBelow && w.validBatchAt(w.Stop) {
 		w.Err = w.Segment.Corruption(w.Pos, batch.ErrCRC)
+		w.scanner.ContinueAt(w.Before) // its last offset may be what is damaged
 		w.restoreHeader()
 		return
 	}
@@ -121,7 +70,7 @@ func (w *Walker) validBatchAt(pos int64) bool {
 func (w *Walker) skipDamage(pos, from, least int64, cause error) {
 	w.Pos, w.Stop = pos, w.End
 	w.Before, w.NextOffset = least, least
-	w.Err, w.Restored = w.Segment.Corruption(pos, cause), false
+	w.Err, w.Restored, w.misplaced = w.Segment.Corruption(pos, cause), false, nil
 	if w.NextOffset < w.skipBelow {
 		w.Stop, w.IOErr = w.findBatch(from, least)
 	}
@@ -136,7 +85,7 @@ func (w *Walker) skipDamage(pos, from, least int64, cause error) {
 // the next batch.
 func (w *Walker) restoreHeader() {
 	b, err := w.Segment.Peek(w.Pos, w.End)
-	if w.IOErr = err; err != nil || w.restoreWithSize(b, w.Stop-w.Pos) || w.Stop < w.End || w.Before >= w.durable {
+	if w.IOErr = err; err != nil || w.restoreWithSize(b, w.Stop-w.Pos) || w.Stop < w.End || w.rules == nil || w.Before >= w.rules.Durable {
 		return
 	}
 	// No valid batch follows, so the end of this one is unknown. But it was synced to disk. Try the

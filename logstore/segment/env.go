@@ -79,6 +79,8 @@ type Env struct {
 	Config atomic.Pointer[config.Topic]
 	// Renumbered reports whether the file system changes inode numbers.
 	Renumbered func() bool
+	// HasGaps, if not nil, reports whether offsets are likely to be missing between batches, as in a compacted log.
+	HasGaps func() bool
 	// Rebuilt is called after the indexes of a sealed segment were rebuilt from its log.
 	Rebuilt func(s *Segment, offsets, times []byte)
 	// Retired is called after a segment was deleted or replaced.

@@ -19,6 +19,9 @@ type TailRules struct {
 	Gapless int64
 	// EpochAt returns the leader epoch of an offset, or -1 if it is unknown.
 	EpochAt func(offset int64) int32
+	// Witnesses, if not nil, returns the base offsets that checkpoints and other files suggest for the last batch of
+	// a segment, one for each file. The batch before it ends at the offset before. It is only called if there is a doubt.
+	Witnesses func(h *batch.Header, before int64) []int64
 	// Progress is called with the number of bytes read. If it returns an error, reading stops.
 	Progress func(bytes int64) error
 	// Damaged is called for damage that stays in the log.
@@ -30,6 +33,9 @@ type TailRules struct {
 // has a valid batch, and otherwise at the start of the segment. It verifies the checksum of each
 // batch from there on. OpenTail returns the reason why it stopped.
 func (s *Segment) OpenTail(end int64, trust bool, rules *TailRules) (batch.StopReason, error) {
+	if !s.Env.Own {
+		defer func() { s.indexesOnDisk = nil }() // ReplaceIndexes is never called
+	}
 	for entries := end; trust; {
 		b, pos, err := s.resumeBuilder(end, entries)
 		if err != nil {
@@ -56,6 +62,7 @@ func (s *Segment) openTailAt(b *index.Builder, pos, end int64, rules *TailRules)
 	s.sealed.Store(false)
 	s.durable.Store(false)
 	s.startBuilder(b, 0)
+	s.forgetMisplaced() // they may be cut off
 	s.noProducers = pos == 0
 	return s.Extend(end, rules)
 }
@@ -63,65 +70,131 @@ func (s *Segment) openTailAt(b *index.Builder, pos, end int64, rules *TailRules)
 // Extend publishes the complete batches between the published end and the position end. It stops
 // before the first batch that is incomplete or invalid, and returns the reason.
 //
-// In a log that another process writes, Extend also publishes damage if a valid batch follows.
+// In a log that another process writes, Extend also publishes damage if a valid batch follows, and a
+// batch that has only a wrong base offset: no write is in progress there.
 func (s *Segment) Extend(end int64, rules *TailRules) (batch.StopReason, error) {
+	t := tail{pos: s.Size(), next: s.Next()}
+	t.Walker = s.walkTail(end, rules)
+	defer t.Close()
+	defer t.publish()
+	for t.Next() {
+		if t.Err == nil {
+			if err := t.verifyInTail(rules); err != nil {
+				return batch.Unreadable, err
+			}
+		}
+		if err := rules.Progress(t.Stop - t.Pos); err != nil {
+			return batch.Unreadable, err
+		}
+		if t.Err == nil && t.leftFromCrash(rules) {
+			return batch.Damaged, nil
+		}
+		t.add()
+	}
+	return t.finish()
+}
+
+// walkTail returns a Walker for the batches after the published ones.
+func (s *Segment) walkTail(end int64, rules *TailRules) *Walker {
 	skipBelow := rules.Durable
 	if !s.Env.Own {
 		skipBelow = math.MaxInt64
 	}
 	from, next := s.Size(), s.Next()
 	w := s.WalkTo(from, end, skipBelow)
-	defer w.Close()
-	w.durable = rules.Durable
-	if from == 0 || next > s.Base { // otherwise, the offset at an index entry isn't known yet
+	w.rules, w.hints.ix = rules, s.indexesOnDisk
+	w.gaps = w.gaps && (from == 0 || w.hints.ix != nil) // don't read the indexes whenever the log has grown
+	if from == 0 || next > s.Base {                     // otherwise, the offset at an index entry isn't known yet
 		w.ContinueAt(max(next, s.Base))
 	}
-	pos := from
-	defer func() {
-		s.next.Store(next)
-		s.size.Store(pos)
-	}()
-	var damage error
-	for w.Next() {
-		if w.Err == nil {
-			if err := w.verifyInTail(rules); err != nil {
-				return batch.Unreadable, err
-			}
-		}
-		if err := rules.Progress(w.Stop - w.Pos); err != nil {
-			return batch.Unreadable, err
-		}
-		if w.Err == nil && w.leftFromCrash(rules) {
-			return batch.Damaged, nil
-		}
-		if w.Err != nil {
-			damage = w.Err
-			continue
-		}
-		if damage != nil {
-			rules.Damaged(damage) // a valid batch follows, so this isn't a torn tail
-			damage = nil
-		}
-		s.mu.Lock()
-		s.builder.Resumed(w.Header.LastOffset(), w.Header.MaxTimestamp, w.Pos, w.Header.Size())
-		s.mu.Unlock()
-		next, pos = max(next, w.Header.NextOffset()), w.Stop
-		s.noProducers = s.noProducers && w.Header.ProducerID < 0
-		s.last = lastBatch{w.Pos, w.Header}
+	return w
+}
+
+// tail is the state of Extend.
+type tail struct {
+	*Walker
+	// pos and next are the end of the batches to publish.
+	pos, next int64
+	// damage is the damage after pos.
+	damage error
+	// endsMisplaced is true if the last batch to publish has a wrong base offset.
+	endsMisplaced bool
+	// lastAfter is the offset after which the last batch was expected. added is true if there is such a batch.
+	lastAfter int64
+	added     bool
+}
+
+// add takes the current step.
+func (t *tail) add() {
+	s := t.Segment
+	h, ok := t.original()
+	if !ok || t.Err != nil && t.Before >= t.skipBelow {
+		t.damage = t.Err
+		return
 	}
+	if t.damage != nil {
+		t.rules.Damaged(t.damage) // a valid batch follows, so this isn't a torn tail
+		t.damage = nil
+	}
+	t.endsMisplaced = t.misplaced != nil
+	if t.endsMisplaced {
+		t.rules.Damaged(t.Err)
+		s.rememberMisplaced(t.Pos, t.misplaced)
+	} else {
+		s.last = lastBatch{t.Pos, h}
+	}
+	s.mu.Lock()
+	s.builder.Resumed(h.LastOffset(), h.MaxTimestamp, t.Pos, h.Size())
+	s.mu.Unlock()
+	t.lastAfter, t.added = t.next, true
+	t.next, t.pos = max(t.next, h.NextOffset()), t.Stop
+	s.noProducers = s.noProducers && h.ProducerID < 0
+}
+
+// finish decides about damage at the end, and returns the reason why the walk has stopped.
+func (t *tail) finish() (batch.StopReason, error) {
+	durable := t.rules.Durable
 	switch {
-	case w.IOErr != nil:
-		return batch.Unreadable, w.IOErr
-	case damage == nil:
-		return w.scanner.Stop(), nil
-	case errors.Is(damage, batch.ErrTruncated): // the file ends within a batch, as in an older copy
+	case t.IOErr != nil:
+		return batch.Unreadable, t.IOErr
+	case t.damage == nil:
+		if t.endsMisplaced && t.next < durable {
+			t.next, t.Segment.endsInDamage = durable, true
+		}
+		return t.scanner.Stop(), nil
+	case errors.Is(t.damage, batch.ErrTruncated): // the file ends within a batch, as in an older copy
 		return batch.TornTail, nil
-	case next >= rules.Durable:
+	case t.next >= durable:
 		return batch.Damaged, nil
 	}
-	rules.Damaged(damage)
-	next, pos, s.endsInDamage = rules.Durable, end, true
+	t.rules.Damaged(t.damage)
+	t.next, t.pos, t.Segment.endsInDamage = durable, t.End, true
 	return batch.EndOfData, nil
+}
+
+// publish makes the batches visible.
+func (t *tail) publish() {
+	s := t.Segment
+	if t.added && !s.Env.Own {
+		s.jump.Store(t.unconfirmedJump())
+	}
+	s.next.Store(t.next)
+	s.size.Store(t.pos)
+}
+
+// unconfirmedJump returns the value for Segment.jump.
+func (t *tail) unconfirmedJump() *int64 {
+	last := t.Segment.last
+	if t.endsMisplaced || last.header.LeastOffset() <= t.lastAfter {
+		return nil
+	}
+	if t.Segment.Size() == last.pos && t.lastAfter == t.Segment.Base && last.pos > 0 {
+		return nil // OpenTail has begun at its index entry
+	}
+	if t.suspect(last.pos, last.header, t.lastAfter, true).count(last.header.BaseOffset) > 0 {
+		return nil
+	}
+	return new(t.lastAfter)
 }
 
 // verifyInTail verifies the checksum of the current batch, and that it has the expected offset.
@@ -129,7 +202,8 @@ func (w *Walker) verifyInTail(rules *TailRules) error {
 	if valid, err := w.Verify(); !valid {
 		return err
 	}
-	if w.afterGap && w.Before < rules.Durable && w.Before >= rules.Gapless {
+	afterGap := w.exact && w.Header.BaseOffset > w.Before
+	if afterGap && w.Before < rules.Durable && w.Before >= rules.Gapless {
 		w.skipDamage(w.Pos, w.Stop, w.Before, batch.ErrOffsetOrder)
 	}
 	return w.IOErr
@@ -165,9 +239,7 @@ func (s *Segment) resumeBuilder(end, below int64) (*index.Builder, int64, error)
 		s.Env.Log.Warn("index is unreadable, rebuilding it", slog.Int64("segment", s.Base), slog.Any("cause", err))
 		return nil, 0, nil
 	}
-	if s.Env.Own {
-		s.indexesOnDisk = &indexes{offsets: offsets, times: times}
-	}
+	s.indexesOnDisk = &indexes{offsets: offsets, times: times}
 	n := offsets.Len()
 	if n == 0 && end <= fewBytes {
 		s.indexesInvalid = false
@@ -190,7 +262,7 @@ func (s *Segment) resumeBuilder(end, below int64) (*index.Builder, int64, error)
 		return nil, 0, nil
 	}
 	e := times.At(t - 1)
-	w, found, err := s.walkToTime(&indexes{offsets, times, e.Timestamp, s.Base + int64(e.RelativeOffset)})
+	w, found, err := s.walkToTime(&indexes{offsets: offsets, times: times, maxTimestamp: e.Timestamp, maxOffset: s.Base + int64(e.RelativeOffset)})
 	if err != nil || !found {
 		return nil, 0, err
 	}

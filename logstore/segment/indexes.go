@@ -22,13 +22,15 @@ type indexes struct {
 	// maxTimestamp is the largest timestamp of the segment, and maxOffset the last offset of the
 	// batch that has it.
 	maxTimestamp, maxOffset int64
+	// unverified is true if the entries weren't compared with the log. Then they are only hints for a walk.
+	unverified bool
 }
 
 func (ix *indexes) bytes() int64 { return int64(cap(ix.offsets) + cap(ix.times)) }
 
 func snapshot(b *index.Builder) *indexes {
 	timestamp, offset := b.MaxTimestamp()
-	return &indexes{b.Offsets(), b.Times(), timestamp, offset}
+	return &indexes{offsets: b.Offsets(), times: b.Times(), maxTimestamp: timestamp, maxOffset: offset}
 }
 
 // CacheIndexes caches the indexes of a sealed segment, which are already in its index files.
@@ -40,14 +42,7 @@ func (s *Segment) CacheIndexes(b *index.Builder) {
 // indexes returns the segment's indexes. If the segment is sealed, they come from the cache or
 // from the index files. If the index files don't match the log, they are rebuilt.
 func (s *Segment) indexes() (*indexes, error) {
-	s.mu.RLock()
-	b := s.builder
-	if b != nil {
-		defer s.mu.RUnlock()
-		return snapshot(b), nil
-	}
-	s.mu.RUnlock()
-	if ix, ok := s.Env.Shared.indexes.Get(s); ok {
+	if ix := s.indexesInMemory(); ix != nil && !ix.unverified {
 		return ix, nil
 	}
 	ix, err := s.readSealedIndexes()
@@ -61,6 +56,18 @@ func (s *Segment) indexes() (*indexes, error) {
 	}
 	s.Env.Shared.indexes.Add(s, ix, ix.bytes())
 	return ix, nil
+}
+
+// indexesInMemory returns the indexes of the active segment, or those in the cache, or nil.
+func (s *Segment) indexesInMemory() *indexes {
+	s.mu.RLock()
+	if b := s.builder; b != nil {
+		defer s.mu.RUnlock()
+		return snapshot(b)
+	}
+	s.mu.RUnlock()
+	ix, _ := s.Env.Shared.indexes.Get(s)
+	return ix
 }
 
 // fewBytes is the size up to which a segment may have no entry in its offset index.
@@ -86,7 +93,7 @@ func (s *Segment) readSealedIndexes() (*indexes, error) {
 		return nil, nil // a sealed segment with timestamps has a closing entry
 	}
 	last := times.At(times.Len() - 1)
-	ix := &indexes{offsets, times, last.Timestamp, s.Base + int64(last.RelativeOffset)}
+	ix := &indexes{offsets: offsets, times: times, maxTimestamp: last.Timestamp, maxOffset: s.Base + int64(last.RelativeOffset)}
 	whole, err := s.endsWithClosingEntry(ix)
 	if err != nil || !whole {
 		return nil, err
@@ -186,6 +193,7 @@ func (s *Segment) walkToTime(ix *indexes) (w *Walker, found bool, err error) {
 		pos = int64(ix.offsets.At(i).Position)
 	}
 	w = s.Walk(pos)
+	w.hints.ix = ix
 	for w.Next() {
 		if w.Err != nil {
 			continue
@@ -204,7 +212,7 @@ func (s *Segment) walkToTime(ix *indexes) (w *Walker, found bool, err error) {
 }
 
 // rebuildIndexes builds the indexes from the batch headers in the log. They have no entries for
-// damaged parts.
+// damaged parts, except for misplaced batches.
 func (s *Segment) rebuildIndexes() (*indexes, error) {
 	b, err := s.buildIndexes(s.Size())
 	if err != nil {
@@ -217,7 +225,9 @@ func (s *Segment) rebuildIndexes() (*indexes, error) {
 	}
 	s.logRebuilt(level, b)
 	ix := snapshot(b)
-	s.Env.Rebuilt(s, ix.offsets, ix.times)
+	if !s.hasMisplaced.Load() { // the files may be all that shows the damage
+		s.Env.Rebuilt(s, ix.offsets, ix.times)
+	}
 	return ix, nil
 }
 
@@ -231,8 +241,8 @@ func (s *Segment) buildIndexes(end int64) (*index.Builder, error) {
 	w := s.WalkTo(0, end, math.MaxInt64)
 	defer w.Close()
 	for w.Next() {
-		if w.Err == nil {
-			b.Add(w.Header.LastOffset(), w.Header.MaxTimestamp, w.Pos, w.Header.Size())
+		if h, ok := w.original(); ok {
+			b.Add(h.LastOffset(), h.MaxTimestamp, w.Pos, h.Size())
 		}
 	}
 	return b, w.IOErr
@@ -247,6 +257,9 @@ func (s *Segment) SeekOffset(offset int64) (int64, error) {
 			return 0, err
 		}
 		i := ix.offsets.Search(offset - s.Base)
+		for i >= 0 && s.misplacedAt(int64(ix.offsets.At(i).Position)) != nil {
+			i--
+		}
 		if i < 0 {
 			return 0, nil
 		}

@@ -72,7 +72,7 @@ func TestIndexesAreRebuilt(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.name == "incomplete offset index" {
-				want = &indexes{want.offsets[:80], want.times, want.maxTimestamp, want.maxOffset}
+				want = &indexes{offsets: want.offsets[:80], times: want.times, maxTimestamp: want.maxTimestamp, maxOffset: want.maxOffset}
 			}
 			if diff := cmp.Diff(want, got, cmp.AllowUnexported(indexes{})); diff != "" {
 				t.Error(diff)

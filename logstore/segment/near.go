@@ -82,6 +82,7 @@ func (s *Segment) closingTimestamp() (int64, bool) {
 	closing, found := index.DecodeTime(last), false
 	w := s.Walk(int64(index.DecodeOffset(near).Position))
 	defer w.Close()
+	w.hints.ix = &indexes{offsets: near, times: last} // so that it reads no others
 	for w.Next() {
 		if w.Err != nil || w.Header.MaxTimestamp > closing.Timestamp {
 			return 0, false

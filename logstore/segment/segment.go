@@ -37,6 +37,8 @@ type Segment struct {
 	durable atomic.Bool
 	// last is the last batch that Extend has published.
 	last lastBatch
+	// jump is the offset after which the last batch was expected, if it begins later and nothing confirms that.
+	jump atomic.Pointer[int64]
 	// gone is true if the segment was deleted or replaced.
 	gone atomic.Bool
 	// maxTimestamp caches the result of MaxTimestamp, once the segment is sealed.
@@ -46,13 +48,16 @@ type Segment struct {
 	oldest atomic.Pointer[oldestBefore]
 
 	// builder holds the indexes of the active segment. It is nil if the segment is sealed. mu
-	// guards builder and searches.
+	// guards builder, searches and misplaced.
 	mu      locks.RWMutex[locks.SegmentMu]
 	builder *index.Builder
 	// searches remembers where damage ends. The key is the position where a search began.
 	searches map[int64]searchResult
-	// indexesOnDisk are the contents of the index files when OpenTail read them. ReplaceIndexes
-	// compares them with the new ones.
+	// misplaced has the batches with a wrong base offset that were found, by position.
+	misplaced    map[int64]*misplaced
+	hasMisplaced atomic.Bool
+	// indexesOnDisk are the contents of the index files when OpenTail read them. They are compared with the
+	// batches, and ReplaceIndexes compares them with the new ones.
 	indexesOnDisk *indexes
 	// indexesInvalid is true if OpenTail found that the index files of a log that was closed cleanly
 	// are missing or damaged. ReplaceIndexes then logs that it has rebuilt them.
@@ -81,6 +86,16 @@ func (s *Segment) Size() int64 { return s.size.Load() }
 // Next returns the offset after the last published record. For a sealed segment, it returns the
 // base offset of the next segment.
 func (s *Segment) Next() int64 { return s.next.Load() }
+
+// ConfirmedNext is like Next, but leaves out the last batch of a log that another process writes if offsets are missing
+// before it, and nothing confirms its base offset. Such a gap may be real, or damage that nothing shows.
+func (s *Segment) ConfirmedNext() int64 {
+	next := s.Next() // first, because Extend stores it last
+	if jump := s.jump.Load(); jump != nil && !s.Sealed() {
+		return min(next, *jump)
+	}
+	return next
+}
 
 // Sealed reports whether the segment no longer grows.
 func (s *Segment) Sealed() bool { return s.sealed.Load() }

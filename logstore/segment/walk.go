@@ -23,8 +23,11 @@ type Walker struct {
 	End int64
 	// skipBelow is the offset from which on damage ends the walk. The Walker skips earlier damage.
 	skipBelow int64
-	// durable is the recovery point, if the walk goes beyond the published end.
-	durable int64
+	// rules is set if the walk searches for the end of the log.
+	rules *TailRules
+	// gaps is true if the log is likely to have gaps. Then the indexes are compared with every batch.
+	gaps  bool
+	hints hints
 
 	// Pos and Stop are the start and the end of the current step. Header is the header of its
 	// batch, if Err is nil.
@@ -37,8 +40,12 @@ type Walker struct {
 	// offsetUnknown is true while Before is unknown: a walk that starts in the middle of a segment
 	// must first pass a valid batch.
 	offsetUnknown bool
-	// afterGap is true if the previous batch is valid and offsets are missing after it.
-	afterGap bool
+	// looksBack is true for the walk of checkFirst, which must not start another one.
+	looksBack bool
+	// exact is true if the previous batch is valid, and ends at Before.
+	exact bool
+	// misplaced is set if the current step is a batch with a wrong base offset.
+	misplaced *misplaced
 	// Restored is true if the length or the format version in the file is wrong. Header contains
 	// the right one.
 	Restored bool
@@ -60,6 +67,7 @@ func (s *Segment) Walk(pos int64) *Walker {
 // is below skipBelow.
 func (s *Segment) WalkTo(pos, end, skipBelow int64) *Walker {
 	w := &Walker{Segment: s, End: end, skipBelow: skipBelow, Stop: pos, Pos: -1, NextOffset: s.Base, Before: s.Base, offsetUnknown: pos > 0}
+	w.gaps = s.Env.HasGaps != nil && s.Env.HasGaps()
 	w.scanner = scanners.Get().(*batch.Scanner)
 	w.scanner.Reset(s, pos, end)
 	return w
@@ -112,14 +120,15 @@ func (w *Walker) step() {
 	w.Stop = w.Pos + int64(w.Header.Size())
 	w.offsetUnknown = w.offsetUnknown && (first || w.Err != nil)
 	w.Before, w.NextOffset = w.NextOffset, w.Header.NextOffset()
-	w.afterGap = w.Err == nil && !w.offsetUnknown && w.Header.BaseOffset > w.Before
+	w.exact = w.Err == nil && !w.offsetUnknown
 	old := w.oldFormat
-	w.Err, w.Restored, w.oldFormat = nil, false, w.Header.Magic < batch.Magic
+	w.Err, w.misplaced = nil, nil
+	w.Restored, w.oldFormat = false, w.Header.Magic < batch.Magic
 	if w.oldFormat && !old { // a single flipped bit turns format 2 into format 0
 		_, w.IOErr = w.Verify()
 	}
-	if w.IOErr == nil && w.Err == nil && w.afterGap && w.baseOffsetWrong() {
-		w.skipDamage(w.Pos, w.Stop, w.Before, batch.ErrOffsetOrder)
+	if w.IOErr == nil && w.Err == nil {
+		w.checkBaseOffset()
 	}
 }
 
