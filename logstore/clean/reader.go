@@ -2,6 +2,7 @@ package clean
 
 import (
 	"errors"
+	"math"
 
 	"klogfs/batch"
 	"klogfs/logstore/segment"
@@ -16,6 +17,9 @@ type reader struct {
 	pos  int64
 	// offset is the next offset after the last batch that was read from the segment.
 	offset int64
+	// last is the position of that batch, and gap is set if offsets were missing before a batch of the current chunk.
+	last int64
+	gap  bool
 	// careful makes each chunk a single batch, corrected as for readers.
 	careful bool
 }
@@ -24,6 +28,9 @@ type reader struct {
 func (r *reader) next(c *chunk) (bool, error) {
 	for len(r.segs) > 0 && r.pos >= r.segs[0].Size() {
 		r.segs, r.pos, r.offset = r.segs[1:], 0, 0
+	}
+	if r.offset == 0 {
+		r.last = r.pos
 	}
 	if len(r.segs) == 0 {
 		return false, nil
@@ -41,6 +48,8 @@ func (r *reader) next(c *chunk) (bool, error) {
 
 // readBatches reads as many whole batches as fit in a chunk, and at least one.
 func (r *reader) readBatches(c *chunk) error {
+	previous := r.last
+	r.gap = false
 	err := c.read(chunkBytes, c.seg.Size())
 	if err == nil {
 		err = r.split(c)
@@ -49,7 +58,23 @@ func (r *reader) readBatches(c *chunk) error {
 		return r.readBatch(c)
 	}
 	r.pos += int64(len(c.raw))
+	if err == nil && (r.gap || r.pos >= c.seg.Size() && r.offset < c.seg.Next()) {
+		err = checkOffsets(c.seg, previous, r.pos)
+	}
 	return err
+}
+
+// checkOffsets returns an error if a batch between two positions has a wrong base offset. Beside a gap, only the
+// indexes may show that, and the cleaner is about to replace them.
+func checkOffsets(s *segment.Segment, from, to int64) error {
+	w := s.WalkTo(from, to, math.MaxInt64)
+	defer w.Close()
+	for w.Next() {
+		if w.Err != nil {
+			return w.Err
+		}
+	}
+	return w.IOErr
 }
 
 // split finds the batches in a chunk, and cuts the chunk off behind the last whole one. It accepts
@@ -120,6 +145,7 @@ func (r *reader) add(c *chunk, h batch.Header, at int) error {
 		return c.seg.Corruption(c.pos+int64(at), batch.ErrOffsetOrder)
 	}
 	c.plans = append(c.plans, batchPlan{header: h, at: at})
-	r.offset = h.NextOffset()
+	r.gap = r.gap || h.BaseOffset > max(r.offset, c.seg.Base)
+	r.offset, r.last = h.NextOffset(), c.pos+int64(at)
 	return nil
 }
