@@ -161,6 +161,88 @@ func TestFlippedEpochWinsNothing(t *testing.T) {
 	}
 }
 
+// A flipped bit in the base offset of a replica's last batch looks like a gap. That replica must neither win, nor fill in
+// where the best one is damaged.
+func TestFlippedBaseOffsetWinsNothing(t *testing.T) {
+	for _, end := range []int64{4, 5, 6, 9} {
+		intact, want := newReplica(t, 1, 0, end)
+		for _, base := range []int64{4 ^ 1, 4 ^ 4, 8, 4 ^ 1<<16, 4 ^ -1<<63} {
+			if base < 4 && end == 4 {
+				continue // the damage is plain, and that replica is the only one to know of offset 4
+			}
+			flipped, log := newReplica(t, 1, 0, 5)
+			batch.SetBaseOffset(log[len(log)/5*4:], base)
+			fixture.WriteFile(t, firstSegment(flipped, "p-0"), log)
+			for _, dirs := range [][]string{{flipped, intact}, {intact, flipped}, {flipped, fixture.Copy(t, flipped), intact}} {
+				if len(dirs) == 3 && end == 4 {
+					continue // two replicas tell of the gap, and none contradicts it
+				}
+				if got, err := consume(firstLog(openSet(t, "", logstore.Options{}, dirs...)), 0, 1<<20, false); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("at %d, beside a log that ends at %d: got %d bytes, want %d: %v", base, end, len(got), len(want), err)
+				}
+			}
+		}
+	}
+	best, want := newReplica(t, 1, 0, 9)
+	size := len(want) / 9
+	fixture.EditFile(t, firstSegment(best, "p-0"), fixture.Flip(5*size-2))
+	flipped, _ := newReplica(t, 1, 0, 5)
+	fixture.EditFile(t, firstSegment(flipped, "p-0"), fixture.Flip(4*size+5))
+	if got, err := consume(firstLog(openSet(t, "", logstore.Options{}, best, flipped)), 0, 1<<20, false); !batch.IsCorruption(err) || !bytes.Equal(got, want[:4*size]) {
+		t.Errorf("both are damaged: got %d batches, %v", len(got)/size, err)
+	}
+}
+
+// A gap before the last batch counts if a file or another replica confirms it.
+func TestConfirmedGapWins(t *testing.T) {
+	lagging, _ := newReplica(t, 1, 0, 4)
+	withGap := func(name, content string) (dir string, log []byte) {
+		dir, log = newReplica(t, 1, 0, 5)
+		batch.SetBaseOffset(log[len(log)/5*4:], 20)
+		fixture.WriteFile(t, firstSegment(dir, "p-0"), log)
+		fixture.WriteFile(t, filepath.Join(dir, name), []byte(content))
+		return dir, log
+	}
+	const id = "PQosm9YERRCKZBcUN54Gyg"
+	for name, content := range map[string]string{
+		layout.RecoveryPointFile: "0\n1\np 0 21\n",
+		layout.HighWatermarkFile: "0\n1\np 0 21\n",
+		layout.MirrorFile:        `{"version":1,"clusterId":"x","keep":"forever","missed":{"` + id + `":{"0":[{"from":4,"to":20}]}}}`,
+		"another replica":        "",
+	} {
+		dir, want := withGap(name, content)
+		fixture.WriteFile(t, filepath.Join(dir, "p-0", layout.PartitionMetadataFile), layout.EncodePartitionMetadata(id))
+		fixture.WriteFile(t, filepath.Join(lagging, "p-0", layout.PartitionMetadataFile), layout.EncodePartitionMetadata(id))
+		dirs := []string{lagging, dir}
+		if content == "" {
+			dirs = append(dirs, fixture.Copy(t, dir))
+		}
+		if got, err := consume(firstLog(openSet(t, "", logstore.Options{}, dirs...)), 0, 1<<20, false); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: got %d bytes, want %d: %v", name, len(got), len(want), err)
+		}
+	}
+}
+
+// Another replica fills in for a batch with a flipped base offset, wherever that is.
+func TestOtherReplicaFillsInForBaseOffset(t *testing.T) {
+	for hit := range 5 {
+		for _, bit := range []int{0, 1, 2, 16, 63} {
+			longer, want := newReplica(t, 1, 0, 6)
+			shorter, _ := newReplica(t, 1, 0, 5)
+			log := slices.Clone(want)
+			batch.SetBaseOffset(log[hit*len(log)/6:], int64(hit)^1<<bit)
+			fixture.WriteFile(t, firstSegment(longer, "p-0"), log)
+			for from := range 6 {
+				s := openSet(t, "", logstore.Options{}, longer, shorter)
+				if got, err := consume(firstLog(s), int64(from), 1<<20, false); err != nil || !bytes.Equal(got, want[from*len(want)/6:]) {
+					t.Errorf("batch %d, bit %d, from %d: got %d bytes, %v", hit, bit, from, len(got), err)
+				}
+				s.Close()
+			}
+		}
+	}
+}
+
 // TestLostCommits checks that a group gets its commit from an intact replica, and that the log names the group otherwise.
 func TestLostCommits(t *testing.T) {
 	var log []byte

@@ -39,6 +39,8 @@ type replica struct {
 	log *partition.Log
 	// elected is the newest epoch of the checkpoint. Unlike Epoch, a flipped bit in a batch doesn't change it.
 	elected int32
+	// confirmed is like End, but without a last batch whose base offset may be damaged.
+	confirmed int64
 	// shortened is TimesShortened of the log, or −1 before the first refresh.
 	shortened int64
 	err       error
@@ -75,7 +77,7 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 	for i, r := range l.replicas {
 		l.replicas[i] = r.refreshed()
 	}
-	best := slices.MaxFunc(l.replicas, compareReplicas)
+	best := slices.MaxFunc(l.replicas, l.compare)
 	l.best.Store(best)
 	l.checked = now
 	if best.End != old.End {
@@ -102,7 +104,7 @@ func (r *replica) sharedEnd(other *replica, offset int64) int64 {
 	if err != nil || otherErr != nil || offset < other.Start || partition.EpochAt(ours, offset) != partition.EpochAt(theirs, offset) {
 		return offset
 	}
-	end := min(r.End, other.End)
+	end := min(r.End, other.confirmed)
 	for _, e := range slices.Concat(ours, theirs) {
 		if e.StartOffset > offset {
 			end = min(end, e.StartOffset)
@@ -111,17 +113,37 @@ func (r *replica) sharedEnd(other *replica, offset int64) int64 {
 	return end
 }
 
-// compareReplicas orders replicas as an election does: by leader epoch, and then by length. A replica with an older
-// epoch may be longer, but then its last records were never committed. Less damage breaks a tie.
-func compareReplicas(a, b *replica) int {
+// compare orders replicas as an election does: by leader epoch, and then by length. A replica with an older
+// epoch may be longer, but then its last records were never committed. Less doubt and less damage break a tie. The
+// caller must hold mu.
+func (l *Log) compare(a, b *replica) int {
 	usable := func(r *replica) int {
 		if r.err != nil {
 			return 0
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.elected, b.elected), cmp.Compare(a.End, b.End),
-		cmp.Compare(b.Start, a.Start), cmp.Compare(b.log.CorruptBatches(), a.log.CorruptBatches()))
+	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.elected, b.elected), cmp.Compare(l.sureEnd(a), l.sureEnd(b)),
+		cmp.Compare(b.End-b.confirmed, a.End-a.confirmed), cmp.Compare(b.Start, a.Start), cmp.Compare(b.log.CorruptBatches(), a.log.CorruptBatches()))
+}
+
+// sureEnd returns the end of a replica without a last batch that follows a gap, if only that batch tells of the gap: a
+// flipped bit in its base offset would look the same. The caller must hold mu.
+func (l *Log) sureEnd(r *replica) int64 {
+	end := r.confirmed
+	if end == r.End {
+		return end
+	}
+	for _, other := range l.replicas {
+		switch {
+		case other == r || other.err != nil:
+		case other.confirmed > r.confirmed:
+			return r.confirmed
+		case other.confirmed == r.confirmed && other.End == r.End:
+			end = r.End
+		}
+	}
+	return end
 }
 
 // refreshed returns the current state of the replica.
@@ -134,19 +156,20 @@ func (r *replica) refreshed() *replica {
 	now := replica{log: log, err: cmp.Or(poll(), log.CheckUsable())}
 	now.shortened = log.TimesShortened()
 	now.Start, now.End, now.Epoch, now.elected = log.LogStartOffset(), log.EndOffset(), r.Epoch, r.elected
+	now.confirmed = min(log.ConfirmedEnd(), now.End)
 	if now.err == nil && (now.End != r.End || now.shortened != r.shortened || r.err != nil) {
 		var epoch int32
 		epoch, now.err = log.LeaderEpoch()                    // after the end, so that it covers all batches below
 		now.Epoch, now.elected = max(now.Epoch, epoch), epoch // clients ignore metadata with a lower one
 		if !log.Writable() {                                  // an own store has no other replica
 			if epochs, _ := log.ReadEpochs(); len(epochs) > 0 { // without them, only the batches tell
-				now.elected = partition.EpochAt(epochs, now.End)
+				now.elected = partition.EpochAt(epochs, now.confirmed)
 			}
 		}
 	}
 	if now.err != nil {
 		now.err = fmt.Errorf("%s: %w: %w", log.Name(), partition.ErrOffline, now.err)
-	} else if r.err == nil && now.LogState == r.LogState && now.shortened == r.shortened {
+	} else if r.err == nil && now.LogState == r.LogState && now.confirmed == r.confirmed && now.shortened == r.shortened {
 		return r
 	}
 	return &now
