@@ -39,17 +39,19 @@ func TestDamage(t *testing.T) {
 		damage      func(dir string)
 		named, left string
 	}{
-		"a value":             {edit(3, fixture.Flip(2*batchSize-2)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
-		"a timestamp":         {edit(0, fixture.Flip(36)), "00000000000000000000.log", "2 3 4 5 6 7 8 9"},
-		"a length":            {edit(3, fixture.Flip(10)), "wrong length", "1 2 3 4 5 6 7 8 9"},
-		"an offset":           {edit(3, fixture.Flip(batchSize+5)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
-		"the last batch":      {edit(6, fixture.Flip(3*batchSize-2)), "00000000000000000006.log", "1 2 3 4 5 6 7 8"},
-		"a short segment":     {edit(3, func(b []byte) []byte { return b[:batchSize+9] }), "00000000000000000003.log", "1 2 3 4 7 8 9"},
-		"a short log":         {edit(6, func(b []byte) []byte { return b[:batchSize] }), "the log ends at 7", "1 2 3 4 5 6 7"},
-		"a missing segment":   {remove("a-0/*03.*"), "a segment between them is missing", "1 2 3 7 8 9"},
-		"the first segment":   {remove("a-0/*00.*"), "first segment begins at offset 3", "4 5 6 7 8 9"},
-		"all segments":        {remove("a-0/0*"), "the records between are lost", ""},
-		"a missing partition": {remove("a-0"), "a-0: the partition's directory is missing", ""},
+		"a value":                      {edit(3, fixture.Flip(2*batchSize-2)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
+		"a timestamp":                  {edit(0, fixture.Flip(36)), "00000000000000000000.log", "2 3 4 5 6 7 8 9"},
+		"a length":                     {edit(3, fixture.Flip(10)), "wrong length", "1 2 3 4 5 6 7 8 9"},
+		"an offset":                    {edit(3, fixture.Flip(batchSize+5)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
+		"the last offset":              {edit(6, fixture.Flip(2*batchSize+5)), "instead of 8", "1 2 3 4 5 6 7 8"},
+		"the last offset of a segment": {edit(3, fixture.Flip(2*batchSize+7)), "base offset 21 instead of 5", "1 2 3 4 5 7 8 9"},
+		"the last batch":               {edit(6, fixture.Flip(3*batchSize-2)), "00000000000000000006.log", "1 2 3 4 5 6 7 8"},
+		"a short segment":              {edit(3, func(b []byte) []byte { return b[:batchSize+9] }), "00000000000000000003.log", "1 2 3 4 7 8 9"},
+		"a short log":                  {edit(6, func(b []byte) []byte { return b[:batchSize] }), "the log ends at 7", "1 2 3 4 5 6 7"},
+		"a missing segment":            {remove("a-0/*03.*"), "a segment between them is missing", "1 2 3 7 8 9"},
+		"the first segment":            {remove("a-0/*00.*"), "first segment begins at offset 3", "4 5 6 7 8 9"},
+		"all segments":                 {remove("a-0/0*"), "the records between are lost", ""},
+		"a missing partition":          {remove("a-0"), "a-0: the partition's directory is missing", ""},
 		"another topic": {func(dir string) {
 			fixture.WriteFile(t, dir+"/a-0/partition.metadata", layout.EncodePartitionMetadata(layout.NewUUID()))
 		}, "from another topic", "1 2 3 4 5 6 7 8 9"},

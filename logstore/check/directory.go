@@ -55,6 +55,7 @@ func (d *directory) read(log *slog.Logger) error {
 	d.own, d.mirror = kind == logdir.Own || kind == logdir.Mirror, kind == logdir.Mirror
 	d.inUse() // remembers a process that stops during the check
 	d.Dir = logdir.New(d.disk, log, d.Path)
+	d.Mirror = d.mirror
 	if err := d.ReadCheckpoints(func(string, error) {}); err != nil { // fileProblem returns errors of the files
 		return err
 	}

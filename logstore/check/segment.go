@@ -48,6 +48,7 @@ func (c *segmentCheck) run(ctx context.Context) error {
 		}
 		c.checkGap()
 	}
+	c.checkJump()
 	info, err := c.seg.Env.Disk.Stat(c.seg.Path(layout.SuffixLog))
 	if err != nil {
 		return err
@@ -177,6 +178,15 @@ func (c *segmentCheck) checkGap() {
 		c.report(layout.SuffixLog, s.Size(), problem+", unless the cleaner has removed these records", recoverGap, false)
 	} else {
 		c.report(layout.SuffixLog, s.Size(), problem, "no repair: these offsets are lost", true)
+	}
+}
+
+// checkJump reports a gap before the last batch of the log that may be real, or a damaged base offset.
+func (c *segmentCheck) checkJump() {
+	if from := c.seg.ConfirmedNext(); from < c.seg.Next() && !c.EverCleaned() {
+		problem := fmt.Sprintf("the last record batch begins at offset %d instead of %d, and no index or checkpoint confirms that: its base offset may be damaged",
+			c.seg.LastHeader().BaseOffset, from)
+		c.report(layout.SuffixLog, c.end-int64(c.seg.LastHeader().Size()), problem, recoverGap, false)
 	}
 }
 

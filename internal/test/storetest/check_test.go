@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/batch"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -184,7 +185,7 @@ func TestCheckPredictsLoss(t *testing.T) {
 		had := readableLines(t, copied, logstore.Options{ReadOnly: true})
 		change := "nothing"
 		if round%2 == 1 {
-			change = damageSome(t, random, copied)
+			change = damageSome(t, random, copied, round%4 == 3)
 			flipped++
 		}
 		if checkPrediction(t, copied, had, fmt.Sprintf("round %d, %s", round, change)) {
@@ -196,8 +197,8 @@ func TestCheckPredictsLoss(t *testing.T) {
 	}
 }
 
-// damageSome flips a bit of a record in a random segment. It returns its position.
-func damageSome(t *testing.T, random *rand.Rand, dir string) string {
+// damageSome flips a bit of a record, or of the base offset of its batch, in a random segment. It returns its position.
+func damageSome(t *testing.T, random *rand.Rand, dir string, inBaseOffset bool) string {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "plain-0", "*"+layout.SuffixLog))
 	if err != nil {
@@ -212,11 +213,26 @@ func damageSome(t *testing.T, random *rand.Rand, dir string) string {
 			for range random.IntN(n) + 1 {
 				at += 1 + bytes.Index(b[at+1:], []byte("record "))
 			}
+			if inBaseOffset {
+				at = baseOffsetByte(random, b, at)
+			}
 			b[at] ^= 1
 		}
 		return b
 	})
 	return fmt.Sprintf("%s at %d", filepath.Base(name), at)
+}
+
+// baseOffsetByte returns the position of a byte in the base offset of the batch that has a position.
+func baseOffsetByte(random *rand.Rand, log []byte, at int) int {
+	pos := 0
+	for _, b := range batch.All(log) {
+		if pos+len(b) > at {
+			break
+		}
+		pos += len(b)
+	}
+	return pos + 5 + random.IntN(3)
 }
 
 // checkPrediction compares the result of a check with what a start does. It reports whether there

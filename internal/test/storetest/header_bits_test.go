@@ -13,6 +13,7 @@ import (
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/check"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/format"
@@ -42,9 +43,12 @@ func (l *flippedLog) mustRead() bool {
 	return l.byte >= length && l.byte < crc
 }
 
+// inLeaderEpoch reports whether the wrong bit is in the leader epoch. A negative one looks like that of an old format.
+func (l *flippedLog) inLeaderEpoch() bool { return l.byte >= 12 && l.byte < 16 }
+
 // TestFlippedHeaderBits changes each bit in the header of a durable batch. The records of the other
-// batches don't change. Those of the batch itself don't change or are damaged. The log ends at the
-// same offset, and new records are appended there.
+// batches don't change. Those of the batch itself are damaged, unless they can be read as before. A check
+// reports it. The log ends at the same offset, and new records are appended there.
 //
 // Damage below the recovery point comes from the disk, not from an incomplete write, so nothing is cut off. No checksum
 // covers the length, the format version or the base offset. klogfs reads a batch despite a wrong length or version if the
@@ -139,6 +143,9 @@ func flipped(t *testing.T, d *memdisk.Disk, at int64, change byte) *memdisk.Disk
 func (l *flippedLog) try(t *testing.T, name string, d *memdisk.Disk) {
 	t.Helper()
 	want := slices.Concat(l.batches...)
+	if sum, err := check.Run(t.Context(), []string{flippedDir}, check.Options{Disk: d}); err != nil || sum.Damage == 0 && !l.inLeaderEpoch() {
+		t.Fatalf("%s: check finds no damage: %v", name, err)
+	}
 	for _, readOnly := range []bool{true, false, false, true} {
 		s, err := logstore.Open([]string{flippedDir}, logstore.Options{Disk: d, ReadOnly: readOnly})
 		if err != nil {
@@ -169,7 +176,7 @@ func (l *flippedLog) check(t *testing.T, where string, p *logstore.Partition, wa
 	}
 	for i, value := range want {
 		got, err := valueAt(p, int64(i))
-		if err == nil && got != value || err != nil && (!damage(int64(i)) || !batch.IsCorruption(err)) {
+		if err == nil && (got != value || damage(int64(i))) || err != nil && (!damage(int64(i)) || !batch.IsCorruption(err)) {
 			t.Fatalf("%s: offset %d is %q, %v; want %q", where, i, got, err, value)
 		}
 	}
@@ -180,7 +187,7 @@ func (l *flippedLog) check(t *testing.T, where string, p *logstore.Partition, wa
 	text, err := textUntilDamage(p)
 	whole := strings.Join(want, "\n") + "\n"
 	before := strings.Join(append(slices.Clone(want[:from]), ""), "\n")
-	if text != whole && (text != before || !batch.IsCorruption(err) || !damage(from)) {
+	if (text != whole || damage(from)) && (text != before || !batch.IsCorruption(err) || !damage(from)) {
 		t.Fatalf("%s: the values are %q, %v", where, text, err)
 	}
 }
