@@ -166,7 +166,7 @@ func TestFlippedEpochWinsNothing(t *testing.T) {
 func TestFlippedBaseOffsetWinsNothing(t *testing.T) {
 	for _, end := range []int64{4, 5, 6, 9} {
 		intact, want := newReplica(t, 1, 0, end)
-		for _, base := range []int64{4 ^ 1, 4 ^ 4, 8, 4 ^ 1<<16, 4 ^ -1<<63} {
+		for _, base := range []int64{5, 0, 8, 4 ^ 1<<16, 4 ^ -1<<63} {
 			if base < 4 && end == 4 {
 				continue // the damage is plain, and that replica is the only one to know of offset 4
 			}
