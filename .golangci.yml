@@ -41,7 +41,7 @@ linters:
         engine:
           list-mode: lax
           files: ["**/logstore/**", "**/internal/kafka/**", "!$test"]
-          allow: ["klogfs/internal/base", "klogfs/internal/kafka", "klogfs/internal/shifts"]
+          allow: ["klogfs/internal/base", "klogfs/internal/kafka"]
           deny:
             - {pkg: "klogfs/internal", desc: "the engine and Kafka's protocol know nothing of sources, features or commands"}
         sources:

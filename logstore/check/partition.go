@@ -11,7 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/shifts"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/shifts"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )

@@ -8,7 +8,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/boot"
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/shifts"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/shifts"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/layout"
 )
 

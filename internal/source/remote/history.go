@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/shifts"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/disk"
 )
 
