@@ -113,16 +113,14 @@ func (p *processes) anyKilled() error {
 // an error if one of the processes was killed. A killed process never completes the text.
 func (p *processes) closing(thread uint32, isLastClose func(thread uint32) bool) (complete bool, _ error) {
 	err := p.killedAtClose(thread)
-	if err == nil && (killed(thread) != nil || !isLastClose(thread)) {
-		return false, nil
-	}
-	if err == nil {
+	complete = err == nil && killed(thread) == nil && isLastClose(thread)
+	if complete {
 		err = p.anyKilled()
 	}
 	if err != nil {
 		return false, fmt.Errorf("%w while it wrote the file, so its text was not applied; write it again", err)
 	}
-	return true, nil
+	return complete, nil
 }
 
 // killed returns an error if a signal is ending a thread.

@@ -110,5 +110,5 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 	if err == nil && sync {
 		err = h.n.to.Sync()
 	}
-	return cmp.Or(h.report("append at close", err), h.awaitBehind(ctx, "append at close"))
+	return cmp.Or(h.errno("append at close", err), h.awaitBehind(ctx, "append at close"))
 }

@@ -28,11 +28,17 @@ func (f *failures) setLast(err error) {
 	f.last = err
 }
 
-// report returns the errno for an error, and names in the log and in the file errors what was not stored. Writes that fail
-// one after the other for one cause share a line. The first line of a file outlasts its later ones.
-func (h *writeHandle) report(operation string, err error) syscall.Errno {
+// errno reports an error, and returns its errno.
+func (h *writeHandle) errno(operation string, err error) syscall.Errno {
+	h.report(operation, err)
+	return toErrno(err)
+}
+
+// report names in the log and in the file errors what was not stored. Writes that fail one after the other for one cause
+// share a line. The first line of a file outlasts its later ones.
+func (h *writeHandle) report(operation string, err error) {
 	if err == nil {
-		return 0
+		return
 	}
 	path := h.n.Path(nil)
 	kind := fmt.Sprint(path, err)
@@ -47,7 +53,6 @@ func (h *writeHandle) report(operation string, err error) syscall.Errno {
 	h.failures.mu.Unlock()
 	h.n.m.logFailure(operation, path, err)
 	h.n.m.errors.addKeeping(kind, path+": "+withRemedy(err), first)
-	return toErrno(err)
 }
 
 // Ioctl answers tree.AskFailure.

@@ -106,7 +106,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	h.failures.setLast(err)
 	h.mu.Unlock()
 	h.noteWriter(ctx)
-	errno := h.report("append", err)
+	errno := h.errno("append", err)
 	if n > 0 {
 		return uint32(n), 0 // write(2) returns only one of them; the program writes the rest, and gets the error then
 	}
@@ -155,7 +155,7 @@ func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Err
 	h.wrote = h.wrote || size > 0
 	h.authors.add(callerID(ctx))
 	h.size.Store(size)
-	return h.report("truncate", h.value.Truncate(size))
+	return h.errno("truncate", h.value.Truncate(size))
 }
 
 func (h *writeHandle) prepare(ctx context.Context) {

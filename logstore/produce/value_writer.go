@@ -134,7 +134,7 @@ func (w *ValueWriter) FlushContext(ctx context.Context) error {
 // Discard loses the value, because its writer can't finish it. Writes fail until Flush. It returns the error that they
 // get, or nil if there is no value.
 func (w *ValueWriter) Discard(cause error) error {
-	if !w.begun || w.failed != nil {
+	if intact := w.begun && w.failed == nil; !intact {
 		return nil
 	}
 	w.failed = fmt.Errorf("%w; the unfinished value of %d bytes was not stored", cause, len(w.value))
