@@ -57,6 +57,8 @@ func Tree() []Part {
 			logDirFile("topics/<topic>/keys/<key>", "The newest value of a key in a compacted topic. Read, write or remove it."),
 			file("groups/<group>/<p>/values groups/<group>/<p>/records.jsonl groups/<group>/<p>/decoded.jsonl",
 				"The records that a consumer group has not read yet. Reading them to the end commits. `ls` hides them."),
+			file("groups/<group>/<p>/unread groups/<group>/<p>/unread.jsonl groups/<group>/<p>/unread.decoded.jsonl",
+				"The same records. Reading them never commits. `ls` hides them."),
 			file("groups/<group>/<p>/offset", "The committed offset. Read, write or remove it."),
 			file("groups/<group>/<p>/lag", "How many records the group is behind."),
 			file("<p>/log-start-offset", "The first offset. Write an offset to delete the records before it."),
