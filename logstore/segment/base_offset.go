@@ -90,7 +90,7 @@ func (w *Walker) judge(disputed bool) {
 		return
 	}
 	h, ok := w.decodedHeader(w.Pos)
-	if !ok {
+	if !ok || h.BaseOffset == w.Before && !disputed { // a compressed message only seemed to follow a gap
 		return
 	}
 	this := w.suspect(w.Pos, h, w.Before, w.exact)
