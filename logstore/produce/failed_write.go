@@ -45,6 +45,23 @@ type failedWrite struct {
 	next place
 	// cutOff is set if the program was about to write more.
 	cutOff bool
+	// isBadLine is set if the write was one bad line, and the program has certainly got the error.
+	isBadLine bool
+}
+
+// skipBadLine returns the size of a refused line that b repeats before more text, or 0. A logger of Python or Java keeps
+// such a line in its buffer, and would never store another one.
+func (w *LineWriter) skipBadLine(b []byte) int {
+	f := w.failed
+	if f == nil || !f.isBadLine || len(b) == f.size || !f.isAtStartOf(b) || w.predecessors() > 0 {
+		return 0
+	}
+	w.advance(b[:f.size])
+	return f.size
+}
+
+func (f *failedWrite) isAtStartOf(b []byte) bool {
+	return f.size > 0 && len(b) >= f.size && maphash.Bytes(hashSeed, b[:f.size]) == f.hash
 }
 
 // resume loses the lines of a failed write, unless b repeats it. It returns an error if b must fail, too.
@@ -53,9 +70,13 @@ func (w *LineWriter) resume(b []byte) (repeated bool, _ error) {
 	if f == nil {
 		return false, nil
 	}
+	if f.isBadLine { // the next line of a shell loop may be the same
+		w.giveUp(newLine)
+		return false, nil
+	}
 	n := min(len(b), len(f.start))
 	sameStart := n > 0 && bytes.Equal(b[:n], f.start[:n])
-	sameLine := f.size > 0 && len(b) >= f.size && maphash.Bytes(hashSeed, b[:f.size]) == f.hash
+	sameLine := f.isAtStartOf(b)
 	resembles := sameLine || sameStart && len(b) < f.size
 	others := w.predecessors()
 	next := f.next
@@ -126,10 +147,9 @@ func (w *LineWriter) fail(b []byte, cause error) error {
 		f.next = unknownPlace
 	}
 	f.cutOff = f.lines > 0 && (isPiece || isFull)
-	isOneBadLine := w.isAtLineStart() && f.next == newLine && f.lines == 1 && f.err.Line > 0
-	if !isOneBadLine { // the next line of a shell loop may be the same
-		f.expect(b, w.partial)
-	}
+	isTold := w.begun == 0 || w.failed != nil // else write(2) returns how much it has taken
+	f.isBadLine = isTold && w.isAtLineStart() && f.next == newLine && f.lines == 1 && f.err.Line > 0 && !w.isUTF16
+	f.expect(b, w.partial)
 	w.failed = f
 	return f.err
 }

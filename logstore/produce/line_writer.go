@@ -13,7 +13,8 @@ import (
 //
 //   - A write that fails loses the lines that it touches: the unfinished line before it, and its own up to the next
 //     newline. The error is a *LostLines. Later lines are stored.
-//   - A write that repeats the failed one takes its place, and stores no line twice.
+//   - A write that repeats the failed one takes its place, and stores no line twice. If that was a single bad line, and
+//     more text follows it now, the line is left out.
 //
 // It is not safe for concurrent use.
 type LineWriter struct {
@@ -66,6 +67,11 @@ func (w *LineWriter) Write(b []byte) (int, error) { return w.WriteContext(contex
 func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
+	}
+	if skipped := w.skipBadLine(b); skipped > 0 {
+		w.begun = skipped
+		n, err := w.WriteContext(ctx, b[skipped:])
+		return skipped + n, err
 	}
 	defer w.releaseMemory()
 	repeated, err := w.resume(b)

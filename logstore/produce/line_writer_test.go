@@ -54,6 +54,36 @@ func TestRefusedLines(t *testing.T) {
 	}
 }
 
+// A logger that keeps a refused line in its buffer goes on, but only after it has got the error for that line.
+func TestBadLineStaysInBuffer(t *testing.T) {
+	p, _ := newProducer(t, nil)
+	w := NewLineWriter(p, format.TSV)
+	for _, c := range []struct {
+		write string
+		taken int
+	}{
+		{"bad\n", 0},
+		{"bad\n", 0},
+		{"bad\nk\t1\n", 8},
+		{"bad\n", 0},
+		{"bad\nworse\n", 4}, // write(2) returns no error for this
+		{"worse\nk\t2\n", 0},
+		{"k\t3\n", 4},
+		{"bad\n", 0},
+		{"bad\nworse\n", 4},
+		{"worse\n", 0},
+		{"worse\nk\t4\n", 10},
+	} {
+		n, err := w.Write([]byte(c.write))
+		if n != c.taken || (err == nil) != (n == len(c.write)) {
+			t.Fatalf("%q: %d, %v, want %d", c.write, n, err, c.taken)
+		}
+	}
+	if got := text(t, p, format.TSV); got != "k\t1\nk\t3\nk\t4\n" {
+		t.Errorf("the log has %q", got)
+	}
+}
+
 // A compacted topic refuses values without keys, and its status has the line.
 func TestValuesForCompactedTopic(t *testing.T) {
 	p, _ := newProducer(t, map[string]string{"cleanup.policy": "compact"})

@@ -89,6 +89,9 @@ func (p *modelProgram) run(buffer, last int) int {
 			if p.f.w.inLostLine { // no repetition saves a line that may be the rest of another
 				p.fail(taken, taken+1)
 			}
+			if l := p.lineAt[taken]; !l.good && end-taken == len(l.text) { // the error was about this line alone
+				l.failed = true
+			}
 			end = min(end+oneOf(p.f.random, 0, 50), last)
 			taken, err = p.write(taken, end)
 		}
