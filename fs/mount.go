@@ -72,6 +72,7 @@ type Mount struct {
 	removed removals
 	nodes   versions
 	reads   readFlags
+	appends requestSet
 	// measuring and inodeNumbers are for the attributes of views.
 	measuring    measuring
 	inodeNumbers inodeNumbers
@@ -116,7 +117,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if m.info.Slow() {
 		raw, m.measuring.limits = interrupts{raw}, networkLimits
 	}
-	counted := newRequests(requestFlags{raw, &m.reads})
+	counted := newRequests(requestFlags{raw, &m.reads, &m.appends})
 	m.registry = newRegistry(m.can.Metrics, counted)
 	m.metrics.registry = m.registry
 	addFusermountToPath()

@@ -83,7 +83,7 @@ func TestSignalsToReaders(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}}
 			h := n.opened(slowReader{test.takes})
-			raw := requestFlags{oneFile{h: h}, &n.m.reads}
+			raw := requestFlags{RawFileSystem: oneFile{h: h}, reads: &n.m.reads}
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
 			b := make([]byte, 10)
 			for _, flags := range []uint32{0, syscall.O_NONBLOCK} {

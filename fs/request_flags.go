@@ -13,6 +13,8 @@ import (
 type requestFlags struct {
 	fuse.RawFileSystem
 	reads *readFlags
+	// appends has the writes in progress with O_APPEND.
+	appends *requestSet
 }
 
 // readFlags has the flags of the reads in progress.
@@ -45,6 +47,10 @@ func (fs requestFlags) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte)
 // Write makes the data durable if the program asks for it: by opening the file with O_DSYNC, for one write
 // with RWF_DSYNC, or by the mount option sync.
 func (fs requestFlags) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
+	if in.Flags&syscall.O_APPEND != 0 {
+		fs.appends.Store(cancel, nil)
+		defer fs.appends.Delete(cancel)
+	}
 	n, status := fs.RawFileSystem.Write(cancel, in, data)
 	switch {
 	case status == fuse.OK && in.Flags&syscall.O_DSYNC != 0:

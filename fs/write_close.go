@@ -48,17 +48,32 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 		return false
 	}
 	isLast := thread == 0 || h.by.isLastClose(thread)
-	if !isLast && (thread != h.by.opener || h.by.isOpenInUser()) {
+	isAuthor := h.authors.has(thread)
+	isShell := thread == h.by.opener || h.shells.has(thread)
+	if !isLast && isAuthor {
+		h.noteShells(thread)
+	}
+	if !isLast && (!isShell || h.by.isOpenInUser()) {
 		return false
 	}
 	cause := h.authors.anyKilled()
-	if cause == nil && !h.authors.has(thread) { // the opener may be a shell with more commands for this record
-		cause = killed(h.by.opener)
+	if cause == nil && !isAuthor {
+		cause = cmp.Or(killed(h.by.opener), h.shells.anyKilled())
 	}
 	if cause != nil {
 		h.discard(cause)
 	}
 	return isLast && cause == nil
+}
+
+// noteShells remembers the ancestors of an author, up to the opener. In `timeout 5 script > write.blob`, the signal may
+// find the script between two commands.
+func (h *writeHandle) noteShells(author uint32) {
+	process := processOf(author)
+	opener := processOf(h.by.opener)
+	if process != opener {
+		h.shells.addWithAncestors(parentOf(process), opener)
+	}
 }
 
 // discard loses the unfinished record, and names it in the file errors. The caller must hold mu.
@@ -103,7 +118,7 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 	var err error
 	if ends {
 		err = h.w.FlushContext(ctx)
-		h.authors.clear()
+		h.forgetAuthors()
 	}
 	sync := ends && h.sync
 	h.mu.Unlock() // other threads that write to the same open file must not wait for the disk

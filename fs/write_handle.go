@@ -17,10 +17,11 @@ import (
 
 // writeHandle is a writeNode that is open. Each handle has its own unfinished record.
 type writeHandle struct {
-	n       *writeNode
-	file    *writtenFile
-	sync    bool
-	appends bool // O_APPEND: the kernel's offsets must be ignored
+	n    *writeNode
+	file *writtenFile
+	sync bool
+	// appends is set by O_APPEND, which make adds to a file that is open already. The kernel's offsets must then be ignored.
+	appends atomic.Bool
 	// writes is the number of writes in progress. They hold mu while they wait for a cluster.
 	writes atomic.Int32
 	// size is the size that an ordinary file would have.
@@ -28,7 +29,9 @@ type writeHandle struct {
 	// behind is nil unless writes return before their lines are stored.
 	behind *writeBehind
 	// authors have written the unfinished record.
-	authors  processes
+	authors processes
+	// shells have started those authors that have closed the file. They may have more commands for the record.
+	shells   processes
 	failures failures
 
 	mu sync.Mutex
@@ -38,6 +41,7 @@ type writeHandle struct {
 	// value is w if everything that is written becomes a single value, otherwise nil.
 	value ValueWriter
 	wrote bool
+	order writeOrder
 	// stopped fails all later writes.
 	stopped error
 	// process is the process that opened the file. It is only set if value is. openedAt is
@@ -55,8 +59,9 @@ type writeHandle struct {
 func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	h := &writeHandle{
 		n: n, by: n.newOpenFile(ctx, flags), w: n.open(), sync: flags&(syscall.O_DSYNC|syscall.O_SYNC) != 0,
-		appends: flags&syscall.O_APPEND != 0, emptied: flags&syscall.O_TRUNC != 0,
+		emptied: flags&syscall.O_TRUNC != 0,
 	}
+	h.appends.Store(flags&syscall.O_APPEND != 0)
 	h.memoryShare = memoryShare{of: &n.m.memory, unlimited: true}
 	h.value, _ = h.w.(ValueWriter)
 	if h.value != nil {
@@ -98,7 +103,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	continues := h.w.Pending()
 	n, err := h.write(ctx, data, off)
 	if hasNewline := h.value == nil && bytes.IndexByte(data, '\n') >= 0; hasNewline || !continues && err == nil {
-		h.authors.clear()
+		h.forgetAuthors()
 	}
 	if err != nil || h.w.Pending() {
 		h.authors.add(h.by.user)
@@ -120,7 +125,8 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
 	}
-	if h.appends {
+	if h.appends.Load() || h.n.m.appends.has(ctx) {
+		h.appends.Store(true)
 		off = h.size.Load()
 	} else if h.value != nil {
 		n, err := h.value.WriteAt(data, off)
@@ -133,19 +139,13 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	}
 	n, err := h.w.WriteContext(ctx, data)
 	h.size.Store(off + int64(n))
+	h.order.note(h.by.user, off+int64(n))
 	return n, err
 }
 
-// checkOrder stops the file if parts are written out of order, as by a parallel download. They would mix lines. A program
-// may begin again at 0 after a whole line, because the file looks empty.
-func (h *writeHandle) checkOrder(off int64) {
-	size := h.size.Load()
-	if h.stopped != nil || off == size || off == 0 && !h.w.Pending() {
-		return
-	}
-	h.discard(fmt.Errorf("parts were written out of order: %w", syscall.EINVAL))
-	h.stopped = fmt.Errorf("a write at byte %d follows one that ended at byte %d, so this open file takes no more; "+
-		"write the parts in order, or to an ordinary file that you copy here: %w", off, size, syscall.EINVAL)
+func (h *writeHandle) forgetAuthors() {
+	h.authors.clear()
+	h.shells.clear()
 }
 
 func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Errno {
@@ -178,7 +178,7 @@ func (h *writeHandle) noteWriter(ctx context.Context) {
 		h.n.m.guests.add(ctx, h.n.id.Ino)
 	}
 	switch size := h.size.Load(); {
-	case size > 0 && h.appends:
+	case size > 0 && h.appends.Load():
 		h.n.m.writers.add(ctx, h.n.id.Ino)
 	case size > 0:
 		h.n.m.writers.addCopy(ctx, h.n.id.Ino, size)
