@@ -120,7 +120,7 @@ func TestResetInTransaction(t *testing.T) {
 		"pending past the end":   {1, 6, 0, "g t-0 2", "g t-0 1"},
 		"the group's first":      {0, 6, 0, "g t-0 2", ""},
 		"both past the end":      {5, 6, 0, "g t-0 2", "g t-0 2"},
-		"a transaction rewinds":  {6, 1, 0, "g t-0 1", "g t-0 2"},
+		"a transaction rewinds":  {6, 1, 0, "g t-0 1", "g t-0 1"},
 		"a later commit rewinds": {0, 6, 1, "g t-0 1", "g t-0 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -145,6 +145,40 @@ func TestResetInTransaction(t *testing.T) {
 				checkOffsets(t, s, want)
 			}
 		})
+	}
+}
+
+// TestResetInterrupted: a crash after any record of a reset doesn't let a group skip what its transaction has rewound.
+func TestResetInterrupted(t *testing.T) {
+	const producer = 7
+	dir := afterLoss(t, func(s *logstore.Store) {
+		teststore.Commit(t, s, "g", "t-0", 6)
+		if err := s.GroupCoordinator().RecordInTransaction(producer, 3, "g", map[layout.TopicPartition]groups.Committed{lostLog: {Offset: 1}}); err != nil {
+			t.Fatal(err)
+		}
+	})
+	commits := filepath.Join(layout.GroupsTopic+"-0", layout.SegmentFile(0, layout.SuffixLog))
+	before, err := os.ReadFile(filepath.Join(dir, commits))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reset := fixture.Copy(t, dir)
+	teststore.Close(t, teststore.Open(t, reset, logstore.Options{}))
+	after, err := os.ReadFile(filepath.Join(reset, commits))
+	if err != nil || len(after) <= len(before) {
+		t.Fatalf("%d bytes of commits became %d, %v", len(before), len(after), err)
+	}
+	const lessThanBatch = 50
+	for size := len(before); size < len(after)+lessThanBatch; size += lessThanBatch {
+		crashed := fixture.Copy(t, dir)
+		if err := os.WriteFile(filepath.Join(crashed, commits), after[:min(size, len(after))], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s := teststore.Open(t, crashed, logstore.Options{})
+		if err := teststore.Partition(t, s, layout.GroupsTopic+"-0").Files().EndTransaction(producer, 3, batch.ControlCommit); err != nil {
+			t.Fatal(err)
+		}
+		checkOffsets(t, s, "g t-0 1")
 	}
 }
 
@@ -218,16 +252,22 @@ func (d closedCommits) List(name string) ([]disk.Info, error) {
 }
 
 // TestCommitsUnreadable: if the commits can't be read after a crash, any log may be behind one, and takes no writes.
+// The error tells a way out.
 func TestCommitsUnreadable(t *testing.T) {
 	dir := afterLoss(t, func(s *logstore.Store) { teststore.Commit(t, s, "g", "t-0", 6) })
 	s, err := logstore.Open([]string{dir}, logstore.Options{Disk: closedCommits{}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := teststore.Partition(t, s, "t-0").Append(logstore.ProducerRecord{Timestamp: -1}); !errors.Is(err, logstore.ErrOffline) {
+	_, err = teststore.Partition(t, s, "t-0").Append(logstore.ProducerRecord{Timestamp: -1})
+	if !errors.Is(err, logstore.ErrOffline) || !strings.Contains(err.Error(), "move the partition's directory") {
 		t.Errorf("a write: %v", err)
 	}
 	if err := s.Close(); !errors.Is(err, logstore.ErrOffline) {
 		t.Errorf("close: %v", err)
 	}
+	if err := os.Rename(filepath.Join(dir, layout.GroupsTopic+"-0"), filepath.Join(t.TempDir(), "aside")); err != nil {
+		t.Fatal(err)
+	}
+	teststore.Produce(t, teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "t-0"), "x")
 }

@@ -41,8 +41,6 @@ type commitLog struct {
 // A pendingCommit is a commit of an open transaction.
 type pendingCommit struct {
 	Committed
-	// at is the offset of its record.
-	at int64
 	// void is set if it won't be the group's offset, even if the transaction is committed: it is a tombstone, or
 	// a later commit counts already.
 	void bool
@@ -92,7 +90,7 @@ func (l *commitLog) addPending(producer int64, r *batch.Record) {
 		l.pending[producer][c.Group] = map[layout.TopicPartition]pendingCommit{}
 	}
 	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	l.pending[producer][c.Group][tp] = pendingCommit{committedOf(&c), r.Offset, c.Tombstone}
+	l.pending[producer][c.Group][tp] = pendingCommit{committedOf(&c), c.Tombstone}
 }
 
 // voidPending notes that a later commit has replaced those of the open transactions.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"klogfs/batch"
 	"klogfs/logstore/layout"
@@ -34,8 +33,9 @@ func (g *Groups) BeforeAppend(p *partition.Log) error {
 	// A reset is an append to __consumer_offsets, which groups can read, too.
 	unread, err := g.reset(func(tp layout.TopicPartition) bool { return tp == own || tp.Topic == layout.GroupsTopic })
 	mayHaveLost := !p.Dir.Clean.Load() || p.Lost() != nil
-	if mayHaveLost {
-		err = errors.Join(err, unread)
+	if mayHaveLost && unread != nil {
+		const wayOut = "remove the cause and start again, or give up the offsets in that partition: stop klogfs, and move the partition's directory out of the store"
+		err = errors.Join(err, fmt.Errorf("%w: %s", unread, wayOut))
 	}
 	if err != nil {
 		return fmt.Errorf("%s takes no writes until the offsets committed for it are checked, which needs %s: %w", own, layout.GroupsTopic, err)
@@ -96,76 +96,66 @@ type reset struct {
 
 const noProducer = -1
 
-// resetsIn returns the resets that a partition of __consumer_offsets needs, in the order to write them. The caller must
-// hold mu.
+// resetsIn returns the resets that a partition of __consumer_offsets needs. Each is right without the others, because a
+// crash or a marker may come between them. The caller must hold mu.
 func (g *Groups) resetsIn(log *partition.Log, selected func(layout.TopicPartition) bool) []reset {
 	l := g.logs[log]
 	var resets []reset
-	changed := map[groupPartition]bool{}
-	for group, commits := range l.commits {
+	add := func(producer int64, group string, commits map[layout.TopicPartition]Committed) {
 		lowered := map[layout.TopicPartition]Committed{}
 		for tp, c := range commits {
 			if !selected(tp) {
 				continue
 			}
-			if atEnd, past := g.limit(group, tp, c); past {
-				lowered[tp] = atEnd
-				changed[groupPartition{group, tp}] = true
+			if to, past := g.limit(l, group, tp, c); past {
+				lowered[tp] = to
 			}
 		}
 		if len(lowered) > 0 {
-			resets = append(resets, reset{log, group, lowered, noProducer})
+			resets = append(resets, reset{log, group, lowered, producer})
 		}
 	}
-	// The reset of a pending commit joins its transaction, so that it counts only if that is committed. The newest
-	// record wins, so the pending commits that came after one that is reset are written again.
-	for _, p := range l.pendingInOrder(selected) {
-		c, past := g.limit(p.group, p.tp, p.Committed)
-		if past || changed[p.groupPartition] && g.applies(p.tp, c) {
-			changed[p.groupPartition] = true
-			resets = append(resets, reset{log, p.group, map[layout.TopicPartition]Committed{p.tp: c}, p.producer})
+	for group, commits := range l.commits {
+		add(noProducer, group, commits)
+	}
+	// The reset of a pending commit joins its transaction, so that it counts only if that is committed.
+	for producer, byGroup := range l.pending {
+		for group, commits := range byGroup {
+			add(producer, group, withoutVoid(commits))
 		}
 	}
 	return resets
 }
 
-type groupPartition struct {
-	group string
-	tp    layout.TopicPartition
-}
-
-// A listedCommit is a pending commit, with what it is for.
-type listedCommit struct {
-	pendingCommit
-	groupPartition
-	producer int64
-}
-
-// pendingInOrder returns the commits for the selected partitions that may still become valid, oldest first.
-func (l *commitLog) pendingInOrder(selected func(layout.TopicPartition) bool) []listedCommit {
-	var all []listedCommit
-	for producer, byGroup := range l.pending {
-		for group, commits := range byGroup {
-			for tp, c := range commits {
-				if !c.void && selected(tp) {
-					all = append(all, listedCommit{c, groupPartition{group, tp}, producer})
-				}
-			}
+// withoutVoid returns the pending commits that may still become valid.
+func withoutVoid(pending map[layout.TopicPartition]pendingCommit) map[layout.TopicPartition]Committed {
+	commits := map[layout.TopicPartition]Committed{}
+	for tp, c := range pending {
+		if !c.void {
+			commits[tp] = c.Committed
 		}
 	}
-	slices.SortFunc(all, func(a, b listedCommit) int { return cmp.Compare(a.at, b.at) })
-	return all
+	return commits
 }
 
-// limit returns a commit at the end of the log, and true, if c is past that end. Otherwise, it returns c.
-func (g *Groups) limit(group string, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
+// limit returns the commit that replaces c, and true, if c is past the end of its log. The newest record wins, also over
+// an open transaction that rewinds the group. So the new offset is never above the one in that transaction.
+func (g *Groups) limit(l *commitLog, group string, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
 	p, err := g.env.Partition(tp)
 	if err != nil || p.CheckOpen() != nil || c.Offset <= p.EndOffset() || !g.applies(tp, c) {
 		return c, false
 	}
+	end := p.EndOffset()
+	offset := end
+	for _, byGroup := range l.pending {
+		pending, ok := byGroup[group][tp]
+		if ok && !pending.void && pending.Offset >= 0 && g.applies(tp, pending.Committed) {
+			offset = min(offset, pending.Offset)
+		}
+	}
 	g.env.Logs.Log.Warn("committed offset is past the end of the log, resetting it to the end", slog.String("group", group),
-		slog.String("partition", tp.String()), slog.Int64("committed", c.Offset), slog.Int64("end", p.EndOffset()))
-	return Committed{Offset: p.EndOffset(), LeaderEpoch: -1}, true
+		slog.String("partition", tp.String()), slog.Int64("committed", c.Offset), slog.Int64("end", end), slog.Int64("new", offset))
+	return Committed{Offset: offset, LeaderEpoch: -1}, true
 }
 
 // write appends the commits of a reset.
