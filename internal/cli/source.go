@@ -22,7 +22,6 @@ import (
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/partition"
 )
 
 // The placeholders for a source, and for a store: log directories or their mount. A flag can name them instead.
@@ -196,21 +195,13 @@ func withSource(c *cli.Context, from open.Address, opts source.Options, action f
 	return errors.Join(action(s), closeSource(s, opts.Log))
 }
 
-// closeSource closes the source of a command. If the records of a store are synced, a full disk is no failure: the
-// command may be a step towards freeing it.
+// closeSource closes the source of a command.
 func closeSource(s source.Source, log *slog.Logger) error {
 	err := s.Close()
-	store, ok := s.(*local.Store)
-	if !ok || !partition.IsFull(err) {
-		return err
+	if store, ok := s.(*local.Store); ok {
+		return daemon.IgnoreFullDisk(store.Store, err, log)
 	}
-	select {
-	case <-store.WentOffline():
-		return err
-	default:
-		log.Warn("no room for indexes or checkpoints, the next start will check the logs", slog.Any("cause", err))
-		return nil
-	}
+	return err
 }
 
 // owner names the writer of a read-only store, for error messages.

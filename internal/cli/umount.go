@@ -27,7 +27,8 @@ func umountCommand() *cli.Command {
   klogfs umount --force /mnt/log
 
 The command waits until the store is closed and can be mounted again. It fails if files
-in the mount are open, or if closing the store fails.
+in the mount are open, or if closing the store fails. A full disk is no failure if all
+records are synced.
 
 With --force it unmounts even if files are open, and does not wait. The store stays open
 until the last of these files is closed. Until then it can only be mounted read-only.`,

@@ -155,6 +155,26 @@ func (d *smallDisk) awaitFreed(way string) {
 	d.checkFreed()
 }
 
+// TestUnmountFullDisk: a mount ends without an error if it lacks only the room for indexes and checkpoints.
+func TestUnmountFullDisk(t *testing.T) {
+	t.Parallel()
+	d := newSmallDisk(t, smallTmpfs)
+	d.fill(fillByRecords)
+	records := d.run("cksum < mnt/t-0/values")
+	d.run("{ " + fillByOthers + "; } 2> /dev/null; klogfs umount mnt && test ! -e disk/store/.kafka_cleanshutdown")
+	if err := d.daemon.Wait(); err != nil {
+		t.Errorf("the mount has ended with %v", err)
+	}
+	d.mount()
+	if got := d.run("cksum < mnt/t-0/values"); got != records {
+		t.Errorf("the records have the checksum %s, want %s", got, records)
+	}
+	fixture.Until(t, func() error { // or the next klogfs umount would miss an error
+		_, err := run(t, d.dir, "test ! -s disk/store/.lock")
+		return err
+	})
+}
+
 // TestFreeWithoutInodes: a disk without free inodes is full, too. Records can still be deleted in all partitions, although
 // each needs a new segment for that.
 func TestFreeWithoutInodes(t *testing.T) {
