@@ -6,11 +6,9 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -60,16 +58,6 @@ func (s *Store) addPartitions(name string, record layout.Topic, n int32) error {
 	s.catalog.add(added...)
 	s.fillReserves()
 	return nil
-}
-
-// renumberViews gives the views of new partitions other inode numbers than those of former partitions, which had the same
-// names and topic ID.
-func renumberViews(topicID string, added ...*Partition) {
-	for _, p := range added {
-		log := p.log
-		history := shifts.Open(shifts.Options{Disk: log.Env.Disk, Path: log.Path(shifts.FileName), Topic: topicID, Gone: log.Deleted, Log: log.Env.Log})
-		history.Renew(time.Now().UnixNano())
-	}
 }
 
 // announce records in the marker files that n partitions are being created, so that a start can undo that. A single

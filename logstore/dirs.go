@@ -132,6 +132,7 @@ func (s *Store) lockDirs(isNew bool) error {
 		if d.New != isNew {
 			continue
 		}
+		s.noteRestored(d)
 		err := d.Lock()
 		if err == nil {
 			err = s.readDir(d)

@@ -35,6 +35,9 @@ func (s *Store) load() error {
 		if err := s.repairTopics(); err != nil {
 			return err
 		}
+		if err := s.renumberRestored(); err != nil {
+			return err
+		}
 	} else {
 		s.warnOfMissingDir()
 	}

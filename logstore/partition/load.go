@@ -1,11 +1,13 @@
 package partition
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -77,6 +79,11 @@ func (p *Log) RecordLoss() {
 	p.lost.Store(lost)
 	p.Env.Log.Error("log ends below its recovery point, records are lost",
 		slog.Int64("log-end-offset", lost.From), slog.Int64("recovery-point", lost.To))
+	if p.Env.Own && !p.Env.Mirror { // a mirror fetches the same records again
+		id := cmp.Or(p.TopicID(), p.recordedID())
+		history := shifts.Open(shifts.Options{Disk: p.Env.Disk, Path: p.Path(shifts.FileName), Topic: id, Gone: p.Deleted, Log: p.Env.Log})
+		history.LoseUnmarked(lost.From)
+	}
 }
 
 // missingBelow returns the offsets that are missing at the end of a log that was durable up to an

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -58,7 +59,9 @@ func (v *Views) newWatch() (*lossWatch, error) {
 	if err := log.CheckOpen(); err != nil {
 		return nil, err
 	}
-	opts := shifts.Options{Disk: log.Env.Disk, Topic: log.TopicID(), Gone: log.Deleted, Log: log.Env.Log}
+	// Without an ID, the history would count as that of another topic, and be replaced.
+	recorded, _ := log.Shared.Topic(log.TopicPartition().Topic)
+	opts := shifts.Options{Disk: log.Env.Disk, Topic: cmp.Or(log.TopicID(), recorded.ID), Gone: log.Deleted, Log: log.Env.Log}
 	switch {
 	case log.Env.Own:
 		opts.Path = log.Path(shifts.FileName)

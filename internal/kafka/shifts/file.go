@@ -154,6 +154,21 @@ func (f *File) Lose(from, to int64) {
 	f.save()
 }
 
+// LoseUnmarked notes that the log has lost the records from an offset on, unless the mark will tell that. The history may
+// be an older copy, like the log, and then views have shown more than it knows.
+func (f *File) LoseUnmarked(from int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mark.End > from {
+		return
+	}
+	// The same copy may come back again, so the ID can't be made from it.
+	f.history.Losses = f.history.Losses.With(Shift{From: from, To: math.MaxInt64, ID: time.Now().UnixNano()})
+	f.outdated = true
+	f.kept = true
+	f.save()
+}
+
 // Renew gives all views a number that depends on id. Use it for a log that has taken the name and the topic of another one.
 func (f *File) Renew(id int64) {
 	f.mu.Lock()
@@ -161,6 +176,7 @@ func (f *File) Renew(id int64) {
 	f.history = History{Topic: f.opts.Topic, Losses: lossOfAll(id)}
 	f.mark = Mark{}
 	f.outdated = true
+	f.kept = true
 	f.save()
 }
 
