@@ -64,8 +64,8 @@ a store that runs, it warns if a group has only offsets from after the restored 
 
 A broker's disk has only its own replicas, and a missing partition counts as damage. Give several
 brokers' directories as DIR, separated by commas. Each partition comes from the first that has
-it, even if that replica was behind. If a broker was killed, records that it deleted in its last
-minute may come back.
+it, even if that replica was behind, unless its last batch follows a gap that nothing confirms.
+If a broker was killed, records that it deleted in its last minute may come back.
 
 With --on-corrupt skip, a running cluster gets no transaction that was open at the damage, up
 to its producer's next marker. A TARGET never uses lost offsets again, and aborts a transaction

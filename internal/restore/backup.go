@@ -28,6 +28,8 @@ import (
 // backup is what is restored.
 type backup struct {
 	store *logstore.Store
+	// alone has single log directories of store, if replicas that it doesn't show are needed.
+	alone map[string]*logstore.Store
 	warn  func(string)
 	// inUse is set if another process writes to the backup.
 	inUse bool
@@ -144,8 +146,8 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{warn: opts.Warn, onlyTopics: opts.running}
-	if b.store, err = logstore.Open(opts.Backup, logstore.Options{ReadOnly: true, MustExist: true, ByHand: true}); err != nil {
+	b := &backup{warn: opts.Warn, onlyTopics: opts.running, alone: map[string]*logstore.Store{}}
+	if b.store, err = openReadOnly(opts.Backup); err != nil {
 		return nil, err
 	}
 	for _, dir := range b.store.LogDirs() {
@@ -172,6 +174,9 @@ func (b *backup) close() {
 		}
 	}
 	_ = b.store.Close() // it was only read
+	for _, store := range b.alone {
+		_ = store.Close()
+	}
 }
 
 func (b *backup) freeze(_ context.Context, p *part) (err error) {
@@ -228,7 +233,12 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 		t.id = cmp.Or(t.id, layout.NewUUID())
 		for number := range t.partitions {
 			p := &part{TopicPartition: layout.TopicPartition{Topic: name, Partition: number}, topic: t}
-			p.source, t.parts = logs[p.origin()], append(t.parts, p)
+			source, err := b.avoidJump(logs[p.origin()])
+			if err != nil {
+				return err
+			}
+			p.source = source
+			t.parts = append(t.parts, p)
 		}
 		b.parts = append(b.parts, t.parts...)
 	}

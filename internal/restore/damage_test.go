@@ -81,6 +81,32 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// TestJumpAmongReplicas: a last batch whose base offset nothing confirms doesn't beat an intact replica.
+func TestJumpAmongReplicas(t *testing.T) {
+	jump := append(testbatch.Log(t, 0, 2, "v"), testbatch.Values(t, 2+1<<16, 1, "v2")...)
+	for name, test := range map[string]struct {
+		other []byte
+		want  string
+		end   int64
+	}{
+		"longer":       {testbatch.Log(t, 0, 4, "v"), "v0 v1 v2 v3", 4},
+		"up to it":     {testbatch.Log(t, 0, 2, "v"), "v0 v1", 2},
+		"shorter":      {testbatch.Log(t, 0, 1, "v"), "v0 v1 v2", 3 + 1<<16},
+		"the same gap": {jump, "v0 v1 v2", 3 + 1<<16},
+	} {
+		t.Run(name, func(t *testing.T) {
+			first := testbatch.Broker(t, map[int64][]byte{0: jump})
+			second := testbatch.Broker(t, map[int64][]byte{0: test.other})
+			r := run(t, first, restore.Options{Backup: []string{second}})
+			r.says("may be damaged")
+			restored := r.open()
+			if got, end := values(t, restored, "p-0"), teststore.Partition(t, restored, "p-0").EndOffset(); got != test.want || end != test.end {
+				t.Errorf("got %q up to offset %d, want %q up to %d", got, end, test.want, test.end)
+			}
+		})
+	}
+}
+
 // TestHarmlessDamage: the restore names it, but needs nothing that is damaged.
 func TestHarmlessDamage(t *testing.T) {
 	s := newSource(t, "a-0", "b-0")
