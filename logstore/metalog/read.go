@@ -25,6 +25,7 @@ func Read(log *partition.Log) (*Image, error) {
 // findGap returns an error if offsets are missing, as those of a lost segment. Nobody compacts a metadata log.
 func findGap(log *partition.Log) error {
 	next := log.LogStartOffset()
+	end := log.EndOffset() // before the walk, because the log may grow
 	for _, s := range log.Segments() {
 		w := s.Walk(0)
 		for w.Next() && w.Err == nil && w.Header.BaseOffset <= next {
@@ -36,7 +37,7 @@ func findGap(log *partition.Log) error {
 			return err
 		}
 	}
-	if next < log.EndOffset() {
+	if next < end {
 		return fmt.Errorf("%s lacks the records from offset %d", log.Name(), next)
 	}
 	return nil
