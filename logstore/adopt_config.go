@@ -53,7 +53,8 @@ func (a *adoption) configure(t *inventory.Topic) map[string]string {
 	values := a.brokerValues(own)
 	policy, policySet := values["cleanup.policy"]
 	policyKnown := described && policySet
-	if !policyKnown && (t.HasState() || t.SeemsCompacted() && !strings.Contains(policy, "compact")) {
+	guessed := !policyKnown && (t.HasState() || t.SeemsCompacted() && !strings.Contains(policy, "compact"))
+	if guessed {
 		policy = "compact"
 		values["cleanup.policy"] = policy
 	}
@@ -76,6 +77,8 @@ func (a *adoption) configure(t *inventory.Topic) map[string]string {
 		a.doubt(t, "these topics keep records of any age, because their retention.ms is unknown; set it in their config")
 	case !described:
 		a.doubt(t, "no metadata log has the settings of these topics, so they get the given ones, or compaction if the cleaner has worked on them; check their config")
+	case guessed:
+		a.doubt(t, "these topics get compaction because the cleaner has worked on them, although the metadata log has no policy for them; check their config")
 	}
 	return settings
 }

@@ -140,6 +140,10 @@ func TestAdoptedSettings(t *testing.T) {
 				f["__cluster_metadata-0/00000000000000000009.log"] = testbatch.Values(t, 9, 1, "")
 			},
 		},
+		{
+			name: "once compacted", metadata: []string{"cleanup.policy=compact", "cleanup.policy"}, given: week, want: "compact 604800000 -1", warning: "has no policy",
+			change: func(f brokerFiles) { f[layout.CleanerFile] = []byte("0\n1\np 0 1\n") },
+		},
 		{name: "ZooKeeper", change: zooKeeper, want: "delete -1 -1", warning: "forever"},
 		{name: "ZooKeeper given", change: zooKeeper, given: year, want: "delete 31536000000 -1", warning: "the given ones"},
 		{name: "ZooKeeper kept more", change: zooKeeper, given: week, want: "delete -1 -1", warning: "the broker kept more"},
