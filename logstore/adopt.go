@@ -32,12 +32,12 @@ func (s *Store) recordAdopted() error {
 		return nil
 	}
 	// Recovery would cut off the metadata log at damage, and the rest would seem complete. So it is read as a broker's.
-	broker := newStore(Options{Disk: s.opts.Disk, Clock: s.opts.Clock, ReadOnly: true, ByHand: true, DecodeBudget: s.opts.DecodeBudget})
+	broker := s.newReader()
 	defer func() { _ = broker.Close() }() // it was only read
 	if err := broker.findPartitions(s.LogDirs()); err != nil {
 		return err
 	}
-	a := adoption{given: s.opts.Config, doubts: s.doubts, mayOpen: true, stopped: s.brokerStop()}
+	a := adoption{given: s.opts.Config, doubts: s.doubts, stopped: s.brokerStop()}
 	contents := inventory.Contents{Replicas: replicasOf(broker.catalog.all())}
 	if p := broker.catalog.partition(layout.TopicPartition{Topic: layout.MetadataTopic}); p != nil && inventory.IsCurrentMetadata(p.log) {
 		contents.Cluster, a.dynamic, a.damage = readMetadata(p.log)
@@ -68,14 +68,41 @@ func (s *Store) adoptedRecord(t *inventory.Topic) layout.Topic {
 	return record
 }
 
-// configForFound returns the configuration for a topic whose logs were copied into the store.
-func (s *Store) configForFound(topic string, parts []*Partition) map[string]string {
-	t := inventory.Take(inventory.Contents{Replicas: replicasOf(parts)}).Topics[topic]
-	if t == nil { // the metadata log
-		return keepAll(false)
+// newReader returns a read-only store without directories, whose logs can be opened before s has recovered its own.
+func (s *Store) newReader() *Store {
+	return newStore(Options{Disk: s.opts.Disk, Clock: s.opts.Clock, ReadOnly: true, ByHand: true, DecodeBudget: s.opts.DecodeBudget})
+}
+
+// foundTopics configures the topics whose logs were copied into a store.
+type foundTopics struct {
+	store *Store
+	// reader and topics are nil until a topic is found.
+	reader *Store
+	topics map[string]*inventory.Topic
+}
+
+// configure returns the configuration of a topic, like that of an adopted one which no metadata log describes.
+func (f *foundTopics) configure(name string) (map[string]string, error) {
+	s := f.store
+	if f.reader == nil {
+		f.reader = s.newReader()
+		if err := f.reader.findPartitions(s.LogDirs()); err != nil {
+			return nil, err
+		}
+		f.topics = inventory.Take(inventory.Contents{Replicas: replicasOf(f.reader.catalog.all())}).Topics
 	}
-	a := adoption{given: s.opts.Config, doubts: s.doubts}
-	return a.configure(t)
+	t := f.topics[name]
+	if t == nil { // the metadata log
+		return keepAll(false), nil
+	}
+	a := adoption{given: s.opts.Config, doubts: s.doubts, stopped: s.now()}
+	return a.configure(t), nil
+}
+
+func (f *foundTopics) close() {
+	if f.reader != nil {
+		_ = f.reader.Close() // it was only read
+	}
 }
 
 // findPartitions finds the partitions of a new, read-only store that have a log, without opening it.

@@ -17,8 +17,7 @@ type adoption struct {
 	dynamic, given config.Server
 	// damage is the reason if there is a metadata log, but it can't be trusted.
 	damage error
-	// mayOpen is set if the logs are only read. stopped is then when their broker stopped, in milliseconds since 1970.
-	mayOpen bool
+	// stopped is when the broker stopped, in milliseconds since 1970.
 	stopped int64
 	// doubts has the names of topics by what the user must know about them.
 	doubts map[string][]string
@@ -111,11 +110,8 @@ func (a *adoption) doubt(t *inventory.Topic, text string) {
 	}
 }
 
-// anyLog opens the logs of a topic, and reports whether a function returns true for one of them.
+// anyLog opens the read-only logs of a topic, and reports whether a function returns true for one of them.
 func (a *adoption) anyLog(t *inventory.Topic, f func(*partition.Log) bool) bool {
-	if !a.mayOpen {
-		return false
-	}
 	for _, replicas := range t.Logs {
 		for _, log := range replicas {
 			if !log.IsReady() {

@@ -278,3 +278,16 @@ func TestFoundTopicKeepsSettings(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// TestFoundTopicKeepsOldRecords: a copied log may be of a compacted topic, so the given retention must not empty it.
+func TestFoundTopicKeepsOldRecords(t *testing.T) {
+	t.Parallel()
+	d := memdisk.New()
+	teststore.Close(t, teststore.Open(t, "/logs", logstore.Options{Disk: d}))
+	brokerFiles{topicLog: newBrokerFiles(t)[topicLog]}.writeTo(t, d, "/logs")
+	s := teststore.Open(t, "/logs", logstore.Options{Disk: d, Config: config.Server{"log.retention.hours": "168"}})
+	got, warnings := retentionOf(t, s), strings.Join(s.AdoptionWarnings(), "\n")
+	if got != "delete -1 -1" || !strings.Contains(warnings, "forever") {
+		t.Errorf("got %s, with the warnings %q", got, warnings)
+	}
+}

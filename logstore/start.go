@@ -74,6 +74,8 @@ func (s *Store) finishDeletions() {
 // copied partitions there, they become part of their topic, unless a lower number is missing. If
 // partitions are missing, it creates them again.
 func (s *Store) repairTopics() error {
+	copied := foundTopics{store: s}
+	defer copied.close()
 	for name, record := range s.catalog.records() {
 		if record.Deleting {
 			continue // finishDeletions has failed
@@ -98,7 +100,10 @@ func (s *Store) repairTopics() error {
 		if slices.ContainsFunc(found, func(p *Partition) bool { return !p.log.Empty() }) {
 			record.Adopted = true
 			if record.Partitions == 0 {
-				record.Config = s.configForFound(name, found)
+				var err error
+				if record.Config, err = copied.configure(name); err != nil {
+					return err
+				}
 				s.configure(record.Config, found...)
 			}
 		}
