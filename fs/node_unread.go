@@ -81,7 +81,13 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	opener := callerID(ctx)
 	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), opener: processOf(opener), duckDB: program.DuckDBIn(opener)}
 	h.by.opener, h.by.user = opener, opener
+	h.isRclone = program.Of(opener).Name == "rclone"
 	return h, fuse.FOPEN_DIRECT_IO, 0
+}
+
+// advice ends a message for a program that can't commit by reading.
+func (n *unreadNode) advice() string {
+	return fmt.Sprintf("%s/%s, and then write to %[1]s/%[3]s", path.Dir(n.name), n.plain, nameOffset)
 }
 
 // unreadHandle is an unreadNode that is open.
@@ -97,6 +103,8 @@ type unreadHandle struct {
 	opener    uint32
 	// duckDB tells whether DuckDB reads the file. The first read turns HasDuckDB into one of the other values.
 	duckDB program.DuckDB
+	// isRclone is set for rclone. It reads a file again for its checksum, and would discard a good copy.
+	isRclone bool
 	// killed is set when a signal has ended a consumer. Then the file never commits: later readers begin after
 	// the records that the consumer has taken.
 	killed error
@@ -166,8 +174,9 @@ func (h *unreadHandle) isConsumed() bool {
 	case h.killed != nil:
 		reason = h.killed.Error() + ", so the next reader gets the same records"
 	case h.duckDB == program.IsDuckDB:
-		dir := path.Dir(h.file.name)
-		reason = fmt.Sprintf("DuckDB reads a file twice, and may return only some rows; query %s/%s, and then write to %[1]s/%[3]s", dir, h.file.plain, nameOffset)
+		reason = "DuckDB reads a file twice, and may return only some rows; query " + h.file.advice()
+	case h.isRclone:
+		reason = "rclone reads a file twice; copy " + h.file.advice()
 	default:
 		return true
 	}

@@ -193,6 +193,8 @@ func stoppedAfter(lines int64, cause error) error {
 	stored := fmt.Sprint("the input is stored up to line ", lines)
 	if isInDoubt(cause) {
 		stored += ", and perhaps some of the later lines"
+	} else if lines == 0 {
+		stored = "no line was stored"
 	}
 	if lost, ok := errors.AsType[*produce.LostLines](cause); ok { // its numbers leave out the lines that were refused
 		cause = lost.Err

@@ -93,7 +93,7 @@ func TestFullDisk(t *testing.T) {
 	daemon := startMount(t, store, point)
 	mustRun(t, point, "mkdir t-0 p-0 && echo first > t-0/write && echo cleanup.policy=compact > topics/p/config && echo a > topics/p/keys/old")
 	mustRun(t, dir, "dd if=/dev/zero of=disk/fill bs=64K 2> /dev/null; true")
-	out, err := run(t, point, "head -c 300000 /dev/zero | tr '\\0' x | fold -w 60000 > t-0/write")
+	out, err := run(t, point, "head -c 300000 /dev/zero | tr '\\0' x | fold -w 60000 | cat > t-0/write")
 	if err == nil || !strings.Contains(out, "No space left on device") {
 		t.Errorf("a write to the full disk: %q, %v", out, err)
 	}
