@@ -56,6 +56,9 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 	if !isLast && (!isShell || h.by.isOpenInUser()) {
 		return false
 	}
+	if isAuthor && h.authors.count() == 1 { // closedBy has looked at it
+		return isLast
+	}
 	cause := h.authors.anyKilled()
 	if cause == nil && !isAuthor {
 		cause = cmp.Or(killed(h.by.opener), h.shells.anyKilled())

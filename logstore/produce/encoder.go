@@ -44,7 +44,7 @@ type encoder struct {
 	now  int64
 	text int64 // size of the values in the open batch as lines of text
 	open bool  // whether a batch has been started
-	// dry is set if the records are only checked. Batches that are sure to fit are then not compressed.
+	// dry is set if the records are only checked. Those that are sure to fit are then not encoded.
 	dry bool
 
 	// stored is how many batches the partition has, and err why it may lack the others.
@@ -137,6 +137,9 @@ func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int
 	if err := e.rules.Check(timestamp, r.Key != nil); err != nil {
 		return &inputError{end, explainTimestamp(err, timestamp)}
 	}
+	if e.dry && batch.HeaderSize+batch.RecordSize(0, 0, r.Key, r.Value, r.Headers) <= e.targetSize {
+		return nil
+	}
 	if e.open && e.builder.Count() > 0 && e.builder.LenWith(timestamp, r.Key, r.Value, r.Headers) > e.targetSize {
 		if err := e.finish(); err != nil {
 			return err
@@ -179,9 +182,6 @@ func (e *encoder) finish() error {
 		return nil
 	}
 	e.open = false
-	if e.dry && e.builder.Len() <= e.targetSize {
-		return nil
-	}
 	start, records, end := len(e.data), e.builder.Count(), e.consumed[len(e.consumed)-1]
 	var err error
 	if e.data, err = e.builder.Finish(); err != nil {

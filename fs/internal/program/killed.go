@@ -13,8 +13,8 @@ import (
 func KilledBy(thread uint32) syscall.Signal {
 	// A thread gives up its memory before its files. This test must come first: execve(2) closes files while it holds a lock
 	// that a read of stat would wait for.
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", thread))
-	if err != nil || bytes.Contains(status, []byte("\nVmSize:")) {
+	pages, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", thread))
+	if err != nil || !bytes.HasPrefix(pages, []byte("0 ")) {
 		return 0
 	}
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", thread))
