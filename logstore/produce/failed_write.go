@@ -56,7 +56,7 @@ func (w *LineWriter) skipBadLine(b []byte) int {
 	if f == nil || !f.isBadLine || len(b) == f.size || !f.isAtStartOf(b) || w.predecessors() > 0 {
 		return 0
 	}
-	w.advance(b[:f.size])
+	w.advance(1)
 	return f.size
 }
 
@@ -127,7 +127,7 @@ func (w *LineWriter) finishPartial(ctx context.Context, b []byte) (int, error) {
 	if err := e.lines.store(ctx, e.partitions); err != nil {
 		return 0, e.explain(err)
 	}
-	w.advance(b[:e.size])
+	w.advance(countLines(b[:e.size]))
 	return e.size, nil
 }
 

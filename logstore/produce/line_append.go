@@ -14,6 +14,7 @@ import (
 // bytes of the write are done.
 func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error) {
 	if from == len(b) {
+		w.advance(1)
 		return from, nil
 	}
 	if err := w.checkEncoding(b[from:]); err != nil {
@@ -26,6 +27,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		c, g := p.Env.Config.Load(), &p.gatherings[w.syntax.Format]
 		stored, alone := g.add(w.pending, b[from:], int(min(BatchBytes, c.MaxMessageBytes-codecOverhead, c.SegmentBytes-codecOverhead)))
 		if stored {
+			w.advance(countLines(b))
 			return len(b), nil
 		}
 		if alone {
@@ -45,9 +47,14 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		w.partial = &Encoded{e.lines, e.partitions, len(b)}
 		return 0, e.explain(err)
 	}
-	e.lines.release()
-	if stored == 0 {
+	defer e.lines.release()
+	switch {
+	case stored == 0:
 		return 0, err
+	case err == nil && w.syntax.IsPlain(): // counting the newlines would take a pass over the text
+		w.advance(countLines(b[:from]) + e.Records())
+	default:
+		w.advance(countLines(b[:from+stored]))
 	}
 	return from + stored, err
 }
@@ -65,6 +72,7 @@ func (w *LineWriter) appendBehind(ctx context.Context, to queueHost, b []byte, f
 	if err := to.Queue(ctx, w.lines+countLines(b[:from])+1, w.pending, b[from:]); err != nil {
 		return 0, err
 	}
+	w.advance(countLines(b))
 	return len(b), nil
 }
 

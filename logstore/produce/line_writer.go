@@ -129,21 +129,16 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 		w.failed = nil
 		return len(b), nil
 	}
-	n, err := w.append(ctx, b[:end], from)
-	w.advance(b[:n])
-	if err != nil {
+	if n, err := w.append(ctx, b[:end], from); err != nil {
 		return n, err
 	}
 	w.pending = append(w.pending, unfinished...)
 	return len(b), nil
 }
 
-// advance notes that lines are stored. The first one began with pending.
-func (w *LineWriter) advance(lines []byte) {
-	if len(lines) == 0 {
-		return
-	}
-	w.lines += countLines(lines)
+// advance notes that a number of lines are done. The first one began with pending.
+func (w *LineWriter) advance(lines int64) {
+	w.lines += lines
 	w.pending = w.pending[:0]
 	w.inLostLine = false
 	w.failed = nil
