@@ -167,7 +167,7 @@ func (h *configHandle) truncate(ctx context.Context, size uint64) syscall.Errno 
 		h.text, h.emptied = nil, true
 	case h.appends && !h.emptied: // the changes have no positions in the file
 	case size > uint64(len(h.text)):
-		h.refused, h.changed, h.tried = true, false, true
+		h.abandon()
 		return syscall.EINVAL
 	case size < uint64(len(h.text)):
 		h.text, h.changed, h.tried = h.text[:size:size], !h.refused, true
@@ -241,7 +241,7 @@ func (h *configHandle) Flush(ctx context.Context) syscall.Errno {
 	}
 	complete, err := h.authors.closing(callerID(ctx), h.by.isLastClose)
 	if err != nil {
-		h.refused, h.changed, h.tried = true, false, true
+		h.abandon()
 		return h.n.errno(err)
 	}
 	if !complete {
@@ -285,4 +285,11 @@ func (h *configHandle) Release(ctx context.Context) syscall.Errno {
 		return h.apply(ctx)
 	}
 	return h.n.errno(h.n.configure(ctx, config.Change{Replace: true}))
+}
+
+// abandon makes sure that nothing of this open file is applied. The caller must hold mu.
+func (h *configHandle) abandon() {
+	h.refused = true
+	h.changed = false
+	h.tried = true
 }

@@ -74,7 +74,9 @@ func Open(opts Options) *File {
 			history = History{Topic: opts.Topic, Losses: lossOfAll(time.Now().UnixNano())}
 			mark = Mark{}
 		}
-		f.history, f.mark, f.saved = history, mark, mark
+		f.history = history
+		f.mark = mark
+		f.saved = mark
 		f.found = err == nil
 		f.kept = true
 		f.outdated = err != nil || path != opts.Path

@@ -175,7 +175,7 @@ func TestFlippedBaseOffsetWinsNothing(t *testing.T) {
 			fixture.WriteFile(t, firstSegment(flipped, "p-0"), log)
 			for _, dirs := range [][]string{{flipped, intact}, {intact, flipped}, {flipped, fixture.Copy(t, flipped), intact}} {
 				if len(dirs) == 3 && end == 4 {
-					continue // two replicas tell of the gap, and none contradicts it
+					continue // two replicas have the gap, and none contradicts it
 				}
 				if got, err := consume(firstLog(openSet(t, "", logstore.Options{}, dirs...)), 0, 1<<20, false); err != nil || !bytes.Equal(got, want) {
 					t.Errorf("at %d, beside a log that ends at %d: got %d bytes, want %d: %v", base, end, len(got), len(want), err)

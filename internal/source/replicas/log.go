@@ -127,7 +127,7 @@ func (l *Log) compare(a, b *replica) int {
 		cmp.Compare(b.End-b.confirmed, a.End-a.confirmed), cmp.Compare(b.Start, a.Start), cmp.Compare(b.log.CorruptBatches(), a.log.CorruptBatches()))
 }
 
-// sureEnd returns the end of a replica without a last batch that follows a gap, if only that batch tells of the gap: a
+// sureEnd returns the end of a replica without a last batch that follows a gap, if nothing else confirms the gap: a
 // flipped bit in its base offset would look the same. The caller must hold mu.
 func (l *Log) sureEnd(r *replica) int64 {
 	end := r.confirmed
