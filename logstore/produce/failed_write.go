@@ -77,7 +77,8 @@ func (w *LineWriter) resume(b []byte) (repeated bool, _ error) {
 	n := min(len(b), len(f.start))
 	sameStart := n > 0 && bytes.Equal(b[:n], f.start[:n])
 	sameLine := f.isAtStartOf(b)
-	resembles := sameLine || sameStart && len(b) < f.size
+	// The program may have changed the write, or try fewer bytes. Then it begins where the failed one did.
+	resembles := sameLine && !w.inLostLine || sameStart && len(b) < f.size
 	others := w.predecessors()
 	next := f.next
 	switch {
@@ -86,7 +87,7 @@ func (w *LineWriter) resume(b []byte) (repeated bool, _ error) {
 	case sameStart && w.partial != nil: // it could store lines twice
 		f.next = unknownPlace
 		return false, f.err
-	case resembles && (next != newLine || !w.isAtLineStart()):
+	case resembles && w.isAtLineStart() != (next == newLine):
 		next = unknownPlace
 	case next == newLine || others == 0:
 	case others == 1 && f.cutOff && b[0] != '\n': // the rest of the lost line will never come

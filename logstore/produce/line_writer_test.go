@@ -216,3 +216,24 @@ func TestBatchesStayWithinLimits(t *testing.T) {
 		}
 	}
 }
+
+// A program that drops its buffers goes on when a full disk has passed, even if all of them begin alike. Those of jq begin
+// with the newline of the line that didn't fit.
+func TestBuffersThatBeginAlike(t *testing.T) {
+	for _, end := range []string{"", "cut"} {
+		p, d := newProducer(t, nil)
+		w := p.NewLineWriter()
+		write(t, w, "first\nhalf")
+		failOn(d, "WriteAt", syscall.ENOSPC)
+		for i := range 3 {
+			if _, err := fmt.Fprintf(w, "\nlost %d\n%s", i, end); !errors.Is(err, syscall.ENOSPC) {
+				t.Fatal(err)
+			}
+		}
+		d.Fail(nil)
+		write(t, w, "\nlast\n")
+		if got := strings.Fields(text(t, p, format.Values)); !slices.Equal(got, []string{"first", "last"}) {
+			t.Errorf("with the end %q, the log has %q", end, got)
+		}
+	}
+}

@@ -104,7 +104,8 @@ func (p *modelProgram) run(buffer, last int) int {
 			return taken
 		}
 		if err != nil && p.habit == dropsStdio && end < last {
-			next := min(end+1+p.f.random.IntN(5), last)
+			restOfLine := max(bytes.IndexByte(p.text[end:], '\n'), 1)
+			next := min(end+oneOf(p.f.random, 1+p.f.random.IntN(5), restOfLine), last)
 			p.fail(end, next+1) // without the newline of a line, the next one is a part of it
 			p.f.newlines = -1 << 40
 			end = next

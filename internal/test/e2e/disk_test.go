@@ -115,10 +115,7 @@ func TestFullDisk(t *testing.T) {
 	if got := mustRun(t, point, "head -n 1 t-0/values"); got != "first" {
 		t.Errorf("after a start on the full disk, the first value is %q", got)
 	}
-	if out, err := run(t, dir, "klogfs umount mnt"); err == nil { // checkpoints can't be written
-		t.Errorf("umount on a full disk: %s", out)
-	}
-	_ = daemon.Wait() // it fails for the same reason
+	unmount(t, daemon, point) // checkpoints can't be written, but all records are synced
 	mustRun(t, dir, "rm disk/fill")
 	daemon = startMount(t, store, point)
 	if got := mustRun(t, point, "echo next > t-0/write; cat t-0/offset/"+end); got != "next" {
