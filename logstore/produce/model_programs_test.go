@@ -47,7 +47,9 @@ func (f *modelFile) runProgram() {
 	f.program++
 	p := &modelProgram{f: f, habit: habit(f.random.IntN(int(loops) + 1))}
 	buffer, total := oneOf(f.random, 1+f.random.IntN(10), 1+f.random.IntN(5000), 4096, 8192, 65536), 40_000
-	if buffer <= 10 {
+	if p.habit == dropsStdio {
+		buffer, total = blockBytes, 100_000
+	} else if buffer <= 10 {
 		total = 2000
 	} else if f.random.IntN(100) == 0 {
 		buffer, total = 1<<20+f.random.IntN(1<<20), 4<<20
@@ -75,6 +77,7 @@ func (f *modelFile) runProgram() {
 
 // run writes the text up to a position, and returns where it has stopped.
 func (p *modelProgram) run(buffer, last int) int {
+	wordsAreLines := p.f.random.IntN(2) == 0
 	for pos := 0; pos < last; {
 		end := min(pos+buffer, last)
 		switch p.habit {
@@ -104,8 +107,11 @@ func (p *modelProgram) run(buffer, last int) int {
 			return taken
 		}
 		if err != nil && p.habit == dropsStdio && end < last {
-			restOfLine := max(bytes.IndexByte(p.text[end:], '\n'), 1)
-			next := min(end+oneOf(p.f.random, 1+p.f.random.IntN(5), restOfLine), last)
+			word := 1 + p.f.random.IntN(5)
+			if wordsAreLines {
+				word = max(bytes.IndexByte(p.text[end:], '\n'), 1)
+			}
+			next := min(end+word, last)
 			p.fail(end, next+1) // without the newline of a line, the next one is a part of it
 			p.f.newlines = -1 << 40
 			end = next

@@ -51,6 +51,8 @@ type modelFile struct {
 	logs   []Log
 	// faults is the chance that a partition fails.
 	faults float64
+	// echoes counts the last writes of several lines that have failed only because earlier ones did, and mostEchoes is its peak.
+	echoes, mostEchoes int
 
 	// lines has the lines of all programs, with their newlines.
 	lines []*modelLine
@@ -113,6 +115,13 @@ func (f *modelFile) request(b []byte) (int, error) {
 	if (err != nil || f.w.Pending()) && !slices.Contains(f.authors, f.program) {
 		f.authors = append(f.authors, f.program)
 	}
+	lost, _ := errors.AsType[*LostLines](err)
+	if err == nil || len(f.named) == 0 || f.named[len(f.named)-1].Line != lost.Line {
+		f.echoes = 0
+	} else if countLines(b) > 1 && len(b) < pieceBytes {
+		f.echoes++
+		f.mostEchoes = max(f.mostEchoes, f.echoes)
+	}
 	f.note(err)
 	if err != nil && len(b) >= pieceBytes {
 		f.events["failed piece"] = true
@@ -154,6 +163,9 @@ func (f *modelFile) finish() error {
 	}
 	if err := f.w.Flush(); err != nil || last.failed {
 		return fmt.Errorf("the file doesn't go on, or its close returns %w", err)
+	}
+	if f.mostEchoes > 12 { // three programs may each try four times
+		return fmt.Errorf("%d writes in a row fail for an earlier one", f.mostEchoes)
 	}
 	count := map[string]int{}
 	for _, record := range f.stored {
@@ -201,6 +213,7 @@ func (l *modelLog) StoreAgain(_ context.Context, data []byte, batches []segment.
 	done, reached := len(batches), len(batches)
 	var err error
 	if f.random.Float64() < f.faults {
+		f.echoes = 0
 		done = f.random.IntN(len(batches))
 		reached, err = done, syscall.ENOSPC
 		if l.isCluster {
