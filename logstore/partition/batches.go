@@ -54,7 +54,11 @@ func (p *Log) DecodeBatches(d *batch.Decoding, from, to int64, skip func(*batch.
 	return func(yield func(*batch.Records, error) bool) {
 		var damage []error
 		c := Cursor{Log: p, Offset: from, End: to, Damaged: func(err error) { damage = append(damage, err) }}
-		c.passedBelow = func() { damage = damage[:0] }
+		c.passedBelow = func() {
+			if damageIsBelow(c.w, c.Offset) {
+				damage = damage[:0]
+			}
+		}
 		defer c.Close()
 		for more := true; more; damage = damage[:0] {
 			expected := c.Offset

@@ -29,7 +29,7 @@ type Cursor struct {
 	// Err is the error that stopped the cursor before End.
 	Err error
 
-	// passedBelow, if not nil, is called for each batch below Offset. Damage before it has no offsets of interest.
+	// passedBelow, if not nil, is called for each batch that seems to be below Offset.
 	passedBelow func()
 	w           *segment.Walker
 	retries     Retries
