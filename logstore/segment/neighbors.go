@@ -25,7 +25,7 @@ func (w *Walker) headerAt(pos int64) (batch.Header, bool) {
 }
 
 // endsTail reports whether the walk searches for the end of the log, and no complete batch begins at a position. h is
-// the header there, or zero if there is none.
+// the header there, or zero if that is invalid.
 func (w *Walker) endsTail(pos int64, h *batch.Header) bool {
 	return w.rules != nil && (h.Length == 0 || int64(h.Size()) > w.End-pos)
 }

@@ -62,7 +62,7 @@ func cutDuringStart(t *testing.T, m *model, rng *rand.Rand, moment int64, conten
 }
 
 // recordStart mounts the store on a disk, keeps one log from being recovered, and writes to the group's log. It returns the
-// recorded writes, where that log ended before, or −1 if there is none, and the moment when the records were synced.
+// recorded writes, where that log ended before (−1 if it was missing), and the moment when the records were synced.
 func recordStart(t *testing.T, content *os.File) (_ *powercut.Recording, end, synced int64) {
 	t.Helper()
 	disk := powercut.Start(t, "powercut-device", content)
