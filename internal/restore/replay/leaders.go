@@ -103,7 +103,7 @@ func (p *partition) findLeader(m cluster.Metadata) error {
 	next := cluster.Replica{
 		Partition: cluster.Partition{TopicID: layout.ParseUUID(t.ID), Number: p.Partition}, Topic: p.Topic, Broker: broker, LeaderEpoch: leader.Epoch,
 	}
-	p.leader, p.known = next, p.known && next == p.leader
+	p.leader = next
 	return nil
 }
 

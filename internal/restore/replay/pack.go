@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"math"
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
 )
@@ -43,7 +43,7 @@ type load struct {
 // position says how far a partition is packed. That is ahead of its mark, and holds only if all these batches get stored.
 type position struct {
 	p *partition
-	// The fields are like those of mark, partition and load.
+	// The fields are like those of mark and load. known is set if the leader checks sequence numbers.
 	next        int64
 	epoch       int16
 	sequence    int32
@@ -191,6 +191,6 @@ func (s *packing) finish() (err error) {
 func (s *packing) seal(start int, old []layout.OffsetRange) error {
 	h, err := batch.ParseHeader(s.buf[start:])
 	s.parcels = append(s.parcels, parcel{h, s.buf[start:], old})
-	s.next.BaseSequence = (s.next.BaseSequence + h.Count) & math.MaxInt32
+	s.next.BaseSequence = cluster.NextSequence(s.next.BaseSequence, h.Count)
 	return err
 }

@@ -146,8 +146,8 @@ type partition struct {
 	maxBatch int
 	// inDoubt is set if the log may have batches after the mark.
 	inDoubt bool
-	// known is set if the leader has just stored a batch. Only then is it sure to check sequence numbers.
-	known bool
+	// producer tells whether the leader checks sequence numbers. The numbers themselves are in the mark.
+	producer cluster.Idempotence
 	// refused is the mark at which the leader last refused a sequence number.
 	refused *mark
 	// check belongs to the goroutine that reads the batches back.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 
+	"klogfs/batch"
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/kafka/cluster"
 )
@@ -82,7 +82,7 @@ func (s *sender) sendAll(ctx context.Context, own share, bytes int, sent func())
 	defer s.packers.Put(spare)
 	queue := make([]position, len(own.parts))
 	for i, p := range own.parts {
-		queue[i] = position{p: p, next: p.Mark.Next, epoch: p.Mark.Epoch, sequence: p.Mark.Sequence, known: p.known}
+		queue[i] = position{p: p, next: p.Mark.Next, epoch: p.Mark.Epoch, sequence: p.Mark.Sequence, known: p.producer.WasJustKnown(p.leader)}
 	}
 	var round []load
 	for len(queue)+len(round) > 0 && ctx.Err() == nil {
@@ -92,7 +92,8 @@ func (s *sender) sendAll(ctx context.Context, own share, bytes int, sent func())
 		stored := false
 		for i, results := range <-results {
 			if err := s.confirm(round[i], results); err != nil {
-				round[i].p.inDoubt, round[i].p.known = true, false
+				round[i].p.inDoubt = true
+				round[i].p.producer.Failed()
 				own.fail(round[i].p, err)
 			} else {
 				stored = true
@@ -143,8 +144,9 @@ func (s *sender) confirm(l load, results []cluster.Produced) error {
 			rows, offset = addRow(rows, row{old.From, offset, old.To - old.From}), offset+old.To-old.From
 		}
 		m.pass(&parcel.Header, result.Offset, parcel.next())
+		p.producer.Acknowledged(p.leader, &parcel.Header)
 	}
-	if p.known = true; l.last {
+	if l.last {
 		m.Next = p.source.End
 	}
 	s.advance(p, p.Mark.Records, m.Records)
@@ -168,8 +170,10 @@ func (s *sender) refusal(p *partition, failed *parcel, err error) error {
 	m := p.Mark
 	// The first refusal may be due to a batch of an earlier run. If the log has none, the leader has forgotten the producer,
 	// and wants it to begin anew.
-	if p.refused != nil && *p.refused == m && m.Epoch < math.MaxInt16-1 {
-		m.Epoch, m.Sequence = m.Epoch+1, 0
+	numbers := cluster.Idempotence{Next: batch.Producer{Epoch: m.Epoch}}
+	if p.refused != nil && *p.refused == m && numbers.NewEpoch() {
+		m.Epoch = numbers.Next.Epoch
+		m.Sequence = numbers.Next.BaseSequence
 	}
 	p.refused = new(p.Mark)
 	return cmp.Or(s.journal.advance(p, m, nil), error(again{err}))

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math"
 	"os"
 	"path/filepath"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore/logcopy"
 )
 
@@ -117,5 +117,6 @@ func (d *digest) add(h *batch.Header) {
 func (m *mark) pass(h *batch.Header, base, next int64) {
 	m.add(h)
 	m.Next, m.Offset = next, base+int64(h.Count)
-	m.Epoch, m.Sequence = h.ProducerEpoch, (h.BaseSequence+h.Count)&math.MaxInt32
+	m.Epoch = h.ProducerEpoch
+	m.Sequence = cluster.NextSequence(h.BaseSequence, h.Count)
 }
