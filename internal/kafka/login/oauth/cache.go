@@ -21,6 +21,23 @@ const (
 // ErrUnavailable is returned if an issuer or a command may work at the next attempt.
 var ErrUnavailable = errors.New("can't get a token")
 
+// A BusyError is returned if an issuer wants to be asked later, or has dropped the connection. It wraps ErrUnavailable.
+type BusyError struct {
+	// Until is when a Cache asks the issuer again.
+	Until time.Time
+	cause error
+}
+
+func busy(cause error, wait time.Duration) error {
+	return &BusyError{Until: time.Now().Add(max(wait, pause)), cause: cause}
+}
+
+// Error returns the text of the cause.
+func (e *BusyError) Error() string { return e.cause.Error() }
+
+// Unwrap returns the cause.
+func (e *BusyError) Unwrap() error { return e.cause }
+
 // A Source returns a new token.
 type Source func(context.Context) (Token, error)
 
@@ -55,7 +72,8 @@ func (c *Cache) Get(ctx context.Context) (Token, error) {
 		return Token{}, ctx.Err()
 	}
 	// Without its monotonic reading, a time also passes while the machine sleeps.
-	if now := time.Now().Round(0); (now.After(c.renew) || c.rejected.Load()) && now.Sub(c.asked).Abs() >= pause {
+	now := time.Now().Round(0)
+	if (now.After(c.renew) || c.rejected.Load()) && c.mayAsk(now) {
 		token, err := c.source(ctx)
 		if err != nil && ctx.Err() != nil { // other callers have more time
 			return Token{}, err
@@ -66,6 +84,15 @@ func (c *Cache) Get(ctx context.Context) (Token, error) {
 		return token, nil
 	}
 	return Token{}, c.err
+}
+
+// mayAsk reports whether the pause after the last request is over.
+func (c *Cache) mayAsk(now time.Time) bool {
+	busy, isBusy := errors.AsType[*BusyError](c.err)
+	if isBusy {
+		return !time.Now().Before(busy.Until)
+	}
+	return now.Sub(c.asked).Abs() >= pause
 }
 
 // GetSoon is like Get, for a caller with little time. A renewal goes on without it.

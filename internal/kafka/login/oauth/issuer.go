@@ -6,14 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
+	"klogfs/internal/base/retryafter"
 	"klogfs/internal/base/usertext"
 )
 
@@ -83,14 +86,16 @@ func (i *Issuer) Token(ctx context.Context) (Token, error) {
 	if rotated, ok := i.Rotated.Load(given); ok {
 		form.Set("refresh_token", rotated.(string))
 	}
-	status, body, err := i.post(ctx, form)
+	resp, body, err := i.post(ctx, form)
 	if err != nil {
-		return Token{}, fmt.Errorf("%w from %s: %s", ErrUnavailable, i, describe(err))
+		return Token{}, i.noAnswer(err)
 	}
 	var a answer
-	if err := json.Unmarshal(body, &a); status != http.StatusOK {
-		return Token{}, i.refusal(status, &a, form)
-	} else if err != nil {
+	err = json.Unmarshal(body, &a)
+	if resp.StatusCode != http.StatusOK {
+		return Token{}, i.refusal(resp, &a, form)
+	}
+	if err != nil {
 		return Token{}, fmt.Errorf("%s didn't answer with a token in JSON: check the URL", i)
 	}
 	if given != "" && a.RefreshToken != "" {
@@ -119,12 +124,12 @@ func (i *Issuer) form() (url.Values, error) {
 }
 
 // post sends a form. It follows no redirect, which would pass the secrets on.
-func (i *Issuer) post(ctx context.Context, form url.Values) (status int, body []byte, _ error) {
+func (i *Issuer) post(ctx context.Context, form url.Values) (_ *http.Response, body []byte, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, i.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, i.URL.String(), strings.NewReader(form.Encode()))
 	if err != nil {
-		return 0, nil, errors.New("its URL is invalid")
+		return nil, nil, errors.New("its URL is invalid")
 	}
 	req.Close = true
 	req.Header = http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Accept": {"application/json"}, "User-Agent": {"klogfs"}}
@@ -136,11 +141,20 @@ func (i *Issuer) post(ctx context.Context, form url.Values) (status int, body []
 	}
 	resp, err := i.Transport.RoundTrip(req)
 	if err != nil {
-		return 0, nil, err
+		return nil, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read
 	body, err = usertext.ReadAll(resp.Body, maxAnswer)
-	return resp.StatusCode, body, err
+	return resp, body, err
+}
+
+// noAnswer returns the error for a request that has failed.
+func (i *Issuer) noAnswer(cause error) error {
+	err := fmt.Errorf("%w from %s: %s", ErrUnavailable, i, describe(cause))
+	if errors.Is(cause, io.EOF) || errors.Is(cause, io.ErrUnexpectedEOF) || errors.Is(cause, syscall.ECONNRESET) {
+		return busy(err, 0)
+	}
+	return err
 }
 
 // describe returns why a request has failed, without the local port.
@@ -155,7 +169,8 @@ func describe(err error) string {
 }
 
 // refusal returns the error for an answer without a token. It quotes only the fields that RFC 6749 has for people.
-func (i *Issuer) refusal(status int, a *answer, form url.Values) error {
+func (i *Issuer) refusal(resp *http.Response, a *answer, form url.Values) error {
+	status := resp.StatusCode
 	text := fmt.Sprintf("%s answered with HTTP status %d", i, status)
 	if a.Error != "" {
 		description, _, _ := strings.Cut(a.Description, "Trace ID") // Entra ID adds that and the time
@@ -163,8 +178,8 @@ func (i *Issuer) refusal(status int, a *answer, form url.Values) error {
 		text += " (" + Redact(strings.TrimSuffix(a.Error+": "+description, ": "), secrets...) + ")"
 	}
 	switch {
-	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests:
-		return fmt.Errorf("%w: %s", ErrUnavailable, text)
+	case retryafter.IsTemporary(status):
+		return busy(fmt.Errorf("%w: %s", ErrUnavailable, text), retryafter.Parse(resp.Header))
 	case status != http.StatusBadRequest && status != http.StatusUnauthorized && status != http.StatusForbidden:
 		return fmt.Errorf("%s: check the URL", text)
 	case !i.URLEncode && url.QueryEscape(i.ClientID+i.Secret) != i.ClientID+i.Secret && i.Secret != "":
