@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"syscall"
 
@@ -57,6 +58,7 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 		file := schema.File{Schema: s}
 		if err != nil {
 			file.Error = err.Error()
+			file.Unavailable = errors.Is(err, schema.ErrUnavailable)
 		} else {
 			file.ForKeys = s.Key
 		}

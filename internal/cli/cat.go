@@ -141,6 +141,8 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if err != nil {
 		return 0, err
 	}
+	// The end of the search ends a wait for the registry.
+	defer context.AfterFunc(ctx, schemas.Close)()
 	if from.Cluster == "" { // the search reports the problems of a cluster
 		store.Log = log
 	}

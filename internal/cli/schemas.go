@@ -23,8 +23,12 @@ import (
 	"klogfs/logstore"
 )
 
-// schemaPatience is how long a read of a mount waits for a source of schemas.
-const schemaPatience = 10 * time.Second
+const (
+	// schemaPatience is how long a read of a mount waits for the topic with the schemas.
+	schemaPatience = 10 * time.Second
+	// registryTimeout limits the requests for a schema and all of its references, with the pauses that a registry asks for.
+	registryTimeout = time.Minute
+)
 
 // schemaFlags returns the flags that say where schemas are, and what else to decode.
 func schemaFlags() []cli.Flag {
@@ -104,7 +108,7 @@ func registryClient(c *cli.Context, log *slog.Logger) (*client.Client, error) {
 
 func askServer(server *client.Client) registry.Finder {
 	return func(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
-		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(schemaPatience)) // for all references together
+		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(registryTimeout))
 		defer cancel()
 		s, err := server.FindFor(ctx, id, tp.Topic)
 		if errors.Is(err, schema.ErrNotFound) {

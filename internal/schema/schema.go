@@ -106,4 +106,6 @@ type File struct {
 	// ForKeys is Schema.Key.
 	ForKeys *Schema `json:"key,omitempty"`
 	Error   string  `json:"error,omitzero"`
+	// Unavailable is set if the error matches ErrUnavailable.
+	Unavailable bool `json:"unavailable,omitzero"`
 }

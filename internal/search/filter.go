@@ -2,8 +2,11 @@ package search
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 
 	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/internal/search/match"
 	"klogfs/internal/search/where"
 	"klogfs/logstore/format"
@@ -54,16 +57,39 @@ func (f *Filter) needsDecoding(lines *format.Formatter, recs *batch.Records) boo
 	return false
 }
 
-// selectsDecoded is like selects, but matches the JSON of a key or value that can be decoded.
-func (f *Filter) selectsDecoded(lines *format.Formatter, r *batch.Record) bool {
+// selectsDecoded is like selects, but matches the JSON of a key or value that can be decoded. It fails if it needs a schema
+// that is unavailable.
+func (f *Filter) selectsDecoded(lines *format.Formatter, r *batch.Record) (bool, error) {
 	d := lines.Decode(r, f.Key != nil)
 	if d == nil {
-		return f.selects(r)
+		return f.selects(r), nil
 	}
 	defer d.Release()
+	err := f.checkSchemas(lines.Schemas, d, r)
+	if err != nil {
+		return false, err
+	}
 	decoded := *r
-	decoded.Key, decoded.Value = matched(d.Key, r.Key), matched(d.Value, r.Value)
-	return f.selects(&decoded)
+	decoded.Key = matched(d.Key, r.Key)
+	decoded.Value = matched(d.Value, r.Value)
+	return f.selects(&decoded), nil
+}
+
+// checkSchemas returns an error if a pattern would see bytes only because a schema is unavailable.
+func (f *Filter) checkSchemas(schemas format.Schemas, d *format.Decoding, r *batch.Record) error {
+	if f.Key != nil && len(d.Key) == 0 {
+		_, err := schemas.AppendKey(nil, r)
+		if errors.Is(err, schema.ErrUnavailable) {
+			return fmt.Errorf("decode the key: %w", err)
+		}
+	}
+	if f.Value != nil && len(d.Value) == 0 {
+		_, err := schemas.AppendValue(nil, r)
+		if errors.Is(err, schema.ErrUnavailable) {
+			return fmt.Errorf("decode the value: %w", err)
+		}
+	}
+	return nil
 }
 
 // matched returns what patterns see of a key or value. A decoded string has no quotes, so that it matches as plain text does.

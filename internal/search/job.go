@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
@@ -45,10 +46,11 @@ type job struct {
 	notes []error
 	err   error
 
-	// where applies Filter.Where, if there is one. canceled is set if the context has ended it.
+	// where applies Filter.Where, if there is one.
 	where    func(*batch.Record) bool
 	failures failures
-	canceled error
+	// aborted is set if the job can't tell whether a record is selected, because the context has ended or a schema is unavailable.
+	aborted error
 
 	// The job of a walk has these in place of lines.
 	stepResult
@@ -138,17 +140,24 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 func (j *job) newWhere(ctx context.Context) func(*batch.Record) bool {
 	matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
 	return func(r *batch.Record) bool {
-		if j.canceled != nil {
-			return false
-		}
 		matches, err := matcher.Match(ctx, r)
-		if err != nil {
-			if j.canceled = ctx.Err(); j.canceled == nil {
-				j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
-			}
+		switch {
+		case err == nil:
+		case ctx.Err() != nil:
+			j.aborted = ctx.Err()
+		case errors.Is(err, schema.ErrUnavailable):
+			j.abortAt(r, err)
+		default:
+			j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
 		}
 		return matches
 	}
+}
+
+// abortAt ends the partition at a record whose schema is unavailable. It keeps only the text of the cause, because the search
+// would take an unavailable source of schemas for an unavailable partition.
+func (j *job) abortAt(r *batch.Record, cause error) {
+	j.aborted = fmt.Errorf("%s can't be searched from offset %d on: %s", j.s.TopicPartition, r.Offset, cause.Error())
 }
 
 // noteError notes the result of a batch, and reports whether it is damage that the search skips.

@@ -31,15 +31,24 @@ func (j *job) candidates(recs *batch.Records) candidates {
 
 func (c *candidates) next(r *batch.Record) bool {
 	j, filter := c.job, &c.job.s.opts.Filter
-	for skipToCandidate(c.recs, c.skippers) && c.recs.Next(r) {
+	for j.aborted == nil && skipToCandidate(c.recs, c.skippers) && c.recs.Next(r) {
 		if !j.only.Includes(r) || c.latest != nil && !c.latest.has(r.Offset) {
 			continue
 		}
-		if (c.isAll || c.decodes && filter.selectsDecoded(&j.s.format, r) || !c.decodes && filter.selects(r)) && (j.where == nil || j.where(r)) {
+		matches := c.isAll || c.decodes && j.selectsDecoded(r) || !c.decodes && filter.selects(r)
+		if matches && (j.where == nil || j.where(r)) {
 			return true
 		}
 	}
 	return false
+}
+
+func (j *job) selectsDecoded(r *batch.Record) bool {
+	selected, err := j.s.opts.Filter.selectsDecoded(&j.s.format, r)
+	if err != nil {
+		j.abortAt(r, err)
+	}
+	return selected
 }
 
 // scanBatch adds the selected records of a batch, until the memory is used up.
@@ -79,7 +88,7 @@ func (j *job) batchError(recs *batch.Records) error {
 	if err := recs.Err(); err != nil {
 		return fmt.Errorf("%s: batch at offset %d: %w", j.s.TopicPartition, recs.Header.BaseOffset, err)
 	}
-	return j.canceled
+	return j.aborted
 }
 
 // findHorizon ends the partition at its first record beyond the horizon. A lookup by time can't tell that: it also finds

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"klogfs/internal/base/retryafter"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/kafka/login/oauth"
 )
@@ -132,7 +133,7 @@ func (l loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 	case s.tokens != nil:
 		token, err := s.tokens().GetSoon(r.Context())
 		if err != nil {
-			return nil, outagef("gets no token: %v", err)
+			return nil, explainToken(err)
 		}
 		r.Header.Set("Authorization", "Bearer "+token.Value)
 	case s.user != nil:
@@ -155,6 +156,12 @@ func (l loggedIn) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		token, _ := oauth.NewToken(bearer) // an invalid one has no claims
 		return nil, outagef("answered with HTTP status 401: %s", token.Describe())
+	}
+	if retryafter.IsTemporary(response.StatusCode) { // the library's errors lack the header
+		_ = response.Body.Close() // it is never quoted
+		f := explainStatus(response.StatusCode)
+		f.retryAfter = retryafter.Parse(response.Header)
+		return nil, f
 	}
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
 	return response, nil

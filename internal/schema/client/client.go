@@ -70,49 +70,81 @@ func (c *Client) String() string {
 }
 
 // Find returns a schema with its references, even if they are soft-deleted. It returns schema.ErrNotFound for an unknown
-// ID, and wraps that error for a missing reference. A lasting problem always gives the same error text.
+// ID, and wraps that error for a missing reference. If the registry doesn't tell, the error matches schema.ErrUnavailable.
+// A lasting problem always gives the same error text.
 //
 // It uses the cache only if the registry doesn't provide the schema, because a registry that was reset assigns the same
 // IDs again.
 func (c *Client) Find(ctx context.Context, id schema.ID) (*schema.Schema, error) {
+	found, _, err := c.find(ctx, id)
+	return found, err
+}
+
+// find is like Find, and also reports whether a server has answered.
+func (c *Client) find(ctx context.Context, id schema.ID) (found *schema.Schema, answered bool, err error) {
 	found, text, err := c.ask(ctx, id)
+	answered = !errors.Is(err, schema.ErrUnavailable)
 	switch {
 	case c.cache == nil:
 	case err == nil:
 		c.cache.put(id, found)
 	case !errors.Is(ctx.Err(), context.Canceled):
-		if cached := c.cache.get(id); cached != nil && (text == "" || text == cached.Text) {
-			return cached, nil
+		cached := c.cache.get(id)
+		if cached != nil && (text == "" || text == cached.Text) {
+			return cached, answered, nil
 		}
 	}
-	return found, err
+	return found, answered, err
 }
 
-// ask tries each server until one answers. If only a reference is unavailable, it still returns the text of the schema.
+// ask asks for a schema. If only a reference is unavailable, it still returns the text of the schema.
 func (c *Client) ask(ctx context.Context, id schema.ID) (found *schema.Schema, text string, err error) {
-	failures, first := make([]string, len(c.servers)), int(c.first.Load())
-	for n := range c.servers {
-		i := (first + n) % len(c.servers)
-		s := c.servers[i]
+	err = c.askAny(ctx, func(s *server) error {
 		root, err := s.byID(ctx, id)
-		if err == nil {
-			text = root.Text
-			found, err = root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
+		if err != nil {
+			return err
 		}
+		text = root.Text
+		found, err = root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
+		return err
+	})
+	fails := errors.Is(err, schema.ErrUnavailable)
+	if ctx.Err() == nil && !c.failing.Swap(fails) && fails { // otherwise the cache would hide it
+		c.log.Warn("schema registry failed, trying its cache and the topic", slog.Any("cause", err))
+	}
+	return found, text, err
+}
+
+// askAny calls ask for each server until one answers. It waits for a server only after it has tried all others.
+func (c *Client) askAny(ctx context.Context, ask func(*server) error) error {
+	failures := make([]*failure, len(c.servers))
+	first := int(c.first.Load())
+	for n := range 2*len(c.servers) - 1 {
+		i := (first + n) % len(c.servers)
+		s := *c.servers[i]
+		s.triesOnce = n < len(c.servers)-1
+		if failures[i] != nil && !failures[i].temporary {
+			continue
+		}
+		err := ask(&s)
 		if err != nil && ctx.Err() != nil {
-			return nil, "", ctx.Err()
+			return schema.Unavailable(fmt.Errorf("registry %s didn't answer: %w", c, ctx.Err()))
 		}
 		f, failed := errors.AsType[*failure](err)
 		if !failed {
 			c.first.Store(int32(i))
-			c.failing.Store(false)
-			return found, text, err
+			return err
 		}
-		failures[i] = fmt.Sprintf("registry %s %s", s.url, f)
+		failures[i] = f
 	}
-	err = errors.New(strings.Join(failures, "; "))
-	if !c.failing.Swap(true) { // otherwise the cache would hide it
-		c.log.Warn("schema registry failed, trying its cache and the topic", slog.Any("cause", err))
+	return c.describe(failures)
+}
+
+// describe returns an error with the failure of each server.
+func (c *Client) describe(failures []*failure) error {
+	texts := make([]string, len(failures))
+	for i, f := range failures {
+		texts[i] = fmt.Sprintf("registry %s %s", c.servers[i].url, f)
 	}
-	return nil, text, err
+	return schema.Unavailable(errors.New(strings.Join(texts, "; ")))
 }

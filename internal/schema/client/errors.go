@@ -13,10 +13,13 @@ import (
 	"net/url"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"klogfs/internal/base/retryafter"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/login/oauth"
 	"klogfs/internal/kafka/tunnel"
 	"klogfs/internal/schema"
 )
@@ -27,14 +30,21 @@ type failure struct {
 	text string
 	// outage is true if other requests would fail too.
 	outage bool
+	// temporary is true if the request should be repeated. retryAfter is the wait that the server has asked for, or 0.
+	temporary  bool
+	retryAfter time.Duration
+	// status is that of the response, or 0.
+	status int
 }
 
 func (f *failure) Error() string { return f.text }
 
-func failf(format string, args ...any) *failure { return &failure{fmt.Sprintf(format, args...), false} }
+func failf(format string, args ...any) *failure {
+	return &failure{text: fmt.Sprintf(format, args...)}
+}
 
 func outagef(format string, args ...any) *failure {
-	return &failure{fmt.Sprintf(format, args...), true}
+	return &failure{text: fmt.Sprintf(format, args...), outage: true}
 }
 
 var errNoRegistry = failf("doesn't answer like a schema registry: check the port and the path")
@@ -84,13 +94,16 @@ func explain(err error) *failure {
 		return outagef("is unreachable: %v", errno)
 	case isOp, errors.As(err, new(*url.Error)), errors.Is(err, io.ErrUnexpectedEOF):
 		// A server that rejects the client's certificate sends an alert, but a reset can arrive first.
-		return outagef("closed the connection: check the port, and whether it needs https:// or a client certificate (%sssl.keystore.location)", prefix)
+		const hint = "check the port, and whether it needs https:// or a client certificate (" + prefix + "ssl.keystore.location)"
+		return &failure{text: "closed the connection: " + hint, outage: true, temporary: true}
 	}
 	return errNoRegistry
 }
 
 func explainStatus(status int) *failure {
 	f := failf("answered with HTTP status %d", status)
+	f.status = status
+	f.temporary = retryafter.IsTemporary(status)
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		f.text += ": give a valid user and password in the URL or with --schema-registry-config, or set " + bearerSource
@@ -100,8 +113,19 @@ func explainStatus(status int) *failure {
 		return errNoRegistry
 	case http.StatusBadRequest:
 		f.text += ": check whether it needs https://"
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		f.outage = true
+	}
+	return f
+}
+
+// explainToken describes why there is no token for the registry.
+func explainToken(err error) *failure {
+	f := outagef("gets no token: %v", err)
+	busy, isBusy := errors.AsType[*oauth.BusyError](err)
+	if isBusy {
+		f.temporary = true
+		f.retryAfter = time.Until(busy.Until)
 	}
 	return f
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
@@ -79,6 +80,9 @@ func mustNew(t *testing.T, cfg Config) *Client {
 	c, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, s := range c.servers {
+		s.firstPause = time.Microsecond
 	}
 	return c
 }

@@ -9,21 +9,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
 )
 
 const (
-	// requestTimeout limits one request, including its connection.
-	requestTimeout = 3 * time.Second
-	// retryDelay is how long a server isn't asked after it was unavailable.
-	retryDelay = 5 * time.Second
 	// maxResponse is the most bytes of a response. JSON needs more bytes than the schema in it.
 	maxResponse = 2 * schema.MaxSize
 	// maxRedirects is the most redirects of one request.
@@ -32,14 +25,12 @@ const (
 
 // A server is one address of a registry.
 type server struct {
-	url            string // without user and password
-	api            *sr.Client
-	http           *http.Client
-	timeout, delay time.Duration
-
-	mu      sync.Mutex
-	outage  *failure // the answer to all requests until retryAt
-	retryAt time.Time
+	url  string // without user and password
+	api  *sr.Client
+	http *http.Client
+	*pacer
+	// triesOnce is set if requests aren't repeated, because another server may answer.
+	triesOnce bool
 }
 
 // newServer returns the server with one of the URLs of some settings.
@@ -47,7 +38,7 @@ func newServer(s *login.Renewed[*settings], index int) (*server, error) {
 	address := public(s.Get().urls[index])
 	client := &http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}
 	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(client))
-	return &server{url: address, api: api, http: client, timeout: timelimit.Of(requestTimeout), delay: retryDelay}, err
+	return &server{url: address, api: api, http: client, pacer: newPacer()}, err
 }
 
 // checkRedirect keeps passwords, tokens and client certificates from other servers.
@@ -146,36 +137,26 @@ func convert(s contract, context string) (registered, error) {
 	return r, nil
 }
 
-// request calls send, unless the server was unavailable a moment ago. It returns schema.ErrNotFound, a *failure, or the
-// error of ctx.
+// request calls send, and again after a temporary failure. It returns schema.ErrNotFound, a *failure, or the error of ctx.
 func request[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (result T, err error) {
-	if err := s.currentOutage(); err != nil {
-		return result, err
+	pace := s.repeat
+	if s.triesOnce {
+		pace = s.once
 	}
-	limited, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	switch result, err = send(limited); {
-	case err == nil:
-		return result, nil
-	case ctx.Err() != nil:
+	f := pace(ctx, func(ctx context.Context) *failure {
+		result, err = send(ctx)
+		if err == nil || isNotFound(err) {
+			return nil
+		}
+		return explain(err)
+	})
+	switch {
+	case f != nil && ctx.Err() != nil:
 		return result, ctx.Err()
-	case isNotFound(err):
+	case f != nil:
+		return result, f
+	case err != nil:
 		return result, schema.ErrNotFound
 	}
-	f := explain(err)
-	if f.outage {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.outage, s.retryAt = f, time.Now().Add(s.delay)
-	}
-	return result, f
-}
-
-func (s *server) currentOutage() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Now().Before(s.retryAt) {
-		return s.outage
-	}
-	return nil
+	return result, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -17,12 +16,12 @@ import (
 // FindFor is like Find, for the records of a topic. A registry may have given the ID to the schemas of two subjects, and
 // answers with either. So FindFor prefers the topic's own subjects.
 func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*schema.Schema, error) {
-	byID, err := c.Find(ctx, id)
+	byID, answered, err := c.find(ctx, id)
 	if err != nil || id.Number == 0 || id.Global {
 		return byID, err
 	}
 	var chosen [2]*schema.Schema // nil if the registry doesn't tell
-	if !c.failing.Load() {
+	if answered {
 		chosen, err = c.servers[c.first.Load()].choose(ctx, id, topic, byID)
 	}
 	for i, field := range []string{"-value", "-key"} {
@@ -35,7 +34,7 @@ func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*sche
 		}
 	}
 	if err != nil && slices.Contains(chosen[:], nil) {
-		return nil, fmt.Errorf("its subjects are unknown: registry %s %w", c, err)
+		return nil, schema.Unavailable(fmt.Errorf("its subjects are unknown: registry %s %w", c, err))
 	}
 	found := *cmp.Or(chosen[0], byID)
 	if forKeys := cmp.Or(chosen[1], byID); !forKeys.Equal(&found) {
@@ -90,20 +89,24 @@ func (s *server) schemaOf(ctx context.Context, v schema.Version, byID *schema.Sc
 
 // optional sends a request that not all registries know, and not all users may send. It returns the zero value for such a
 // refusal, and an error only if a later request may get an answer.
-func optional[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (result T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	found, err := send(ctx)
-	if err == nil {
-		return found, nil
+func optional[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (T, error) {
+	return request(ctx, s, func(ctx context.Context) (none T, _ error) {
+		found, err := send(ctx)
+		if err != nil && isRefusal(explain(err)) {
+			return none, nil
+		}
+		return found, err
+	})
+}
+
+func isRefusal(f *failure) bool {
+	switch f.status {
+	case http.StatusUnauthorized: // the same credentials have just worked for the ID
+		return true
+	case http.StatusNotImplemented:
+		return true
 	}
-	if r, ok := errors.AsType[*sr.ResponseError](err); ok && r.StatusCode == http.StatusUnauthorized {
-		return result, nil // the same credentials have just worked for the ID
-	}
-	if f := explain(err); f.outage {
-		return result, f
-	}
-	return result, nil
+	return !f.outage && !f.temporary
 }
 
 // Latest looks for the latest version of a subject. It never uses the cache, because that may be outdated.
@@ -111,20 +114,26 @@ func (c *Client) Latest(ctx context.Context, subject, topic string) (schema.Look
 	if v := schema.NewVersion("", subject, 0); v.Context != "" { // Find would look for its ID in another context
 		return schema.Lookup{}, fmt.Errorf("give only its name, and end the registry's URL in /contexts/.%.100s", v.Context)
 	}
-	var failures []string
-	for n, first := 0, int(c.first.Load()); n < len(c.servers); n++ {
-		s := c.servers[(first+n)%len(c.servers)]
-		found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
-			return s.api.SchemaByVersion(ctx, subject, schema.Latest)
-		})
-		switch {
-		case errors.Is(err, schema.ErrNotFound):
-			others, _ := optional(ctx, s, s.api.Subjects) // they are only a hint
-			return schema.Missing(subject, topic, others), nil
-		case err == nil && found.ID > 0:
-			return schema.Lookup{ID: int32(found.ID)}, nil
-		}
-		failures = append(failures, fmt.Sprintf("registry %s %v", s.url, cmp.Or(err, error(errNoRegistry))))
+	var found schema.Lookup
+	err := c.askAny(ctx, func(s *server) (err error) {
+		found, err = s.latest(ctx, subject, topic)
+		return err
+	})
+	return found, err
+}
+
+func (s *server) latest(ctx context.Context, subject, topic string) (schema.Lookup, error) {
+	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
+		return s.api.SchemaByVersion(ctx, subject, schema.Latest)
+	})
+	switch {
+	case errors.Is(err, schema.ErrNotFound):
+		others, _ := optional(ctx, s, s.api.Subjects) // they are only a hint
+		return schema.Missing(subject, topic, others), nil
+	case err != nil:
+		return schema.Lookup{}, err
+	case found.ID <= 0:
+		return schema.Lookup{}, errNoRegistry
 	}
-	return schema.Lookup{}, errors.New(strings.Join(failures, "; "))
+	return schema.Lookup{ID: int32(found.ID)}, nil
 }

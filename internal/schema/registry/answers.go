@@ -59,6 +59,8 @@ type answers struct {
 	byID map[schema.ID]*answer
 	// size is that of the schemas in bytes.
 	size int
+	// unavailable is set if a source didn't tell whether it has one of the missing schemas.
+	unavailable bool
 	// frozen is nil until a limit is reached. Then it has the contents of the topic at that time, which give the
 	// same answers for all other IDs without remembering them.
 	frozen *contents
@@ -116,6 +118,7 @@ func (all *answers) add(id schema.ID, a *answer) *answer {
 		all.size += a.schema.Size()
 	} else {
 		all.missing.Add(1)
+		all.unavailable = all.unavailable || errors.Is(a.err, schema.ErrUnavailable)
 	}
 	if all.frozen == nil && (all.missing.Load() == all.mostMissing || all.size > mostAsked && len(all.e.r.asked.finders) > 0) {
 		all.frozen = all.e.r.topic.known.Load()
@@ -130,6 +133,9 @@ func (all *answers) frozenAnswer(id schema.ID) *answer {
 	s, err := all.pick(all.frozen.find(id, all.e.tp))
 	if err != nil && len(all.e.r.asked.finders) > 0 {
 		err = errNotAsked
+		if all.unavailable {
+			err = schema.Unavailable(err)
+		}
 	}
 	return newAnswer(id, s, err)
 }

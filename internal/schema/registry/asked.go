@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -32,7 +33,8 @@ func newAsked(finders []Finder) *asked {
 	return &asked{finders: finders, replies: cache.New[string, reply](askedMemory)}
 }
 
-// find returns a schema, or the error of the first finder. Without finders, it returns neither.
+// find returns a schema, or the error of the first finder that is unavailable, or else of the first one. Without finders, it
+// returns neither.
 func (a *asked) find(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 	if len(a.finders) == 0 {
 		return nil, nil
@@ -56,7 +58,9 @@ func (a *asked) ask(ctx context.Context, id schema.ID, tp logstore.TopicPartitio
 		if err == nil {
 			return reply{schema: s}
 		}
-		first = cmp.Or(first, err)
+		if first == nil || errors.Is(err, schema.ErrUnavailable) && !errors.Is(first, schema.ErrUnavailable) {
+			first = err
+		}
 	}
 	return reply{err: first, when: time.Now()}
 }

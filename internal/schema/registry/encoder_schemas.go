@@ -61,7 +61,7 @@ func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 		s = s.ForKeys()
 	}
 	a := newAnswer(id, s, err)
-	if a.err != nil && name.id == id {
+	if a.err != nil && name.id == id && !errors.Is(a.err, schema.ErrUnavailable) {
 		return nil, fmt.Errorf("%w; if the ID is from another registry, name a subject with --%s-schema, or remove it from decoded.%s", a.err, name.side.name, name.side.about)
 	}
 	return a, a.err

@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"errors"
+
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
@@ -93,7 +95,7 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 	if a == nil {
 		return dst, nil
 	}
-	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload)
+	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload) && !errors.Is(a.err, schema.ErrUnavailable)
 	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance
 		return dst, nil
 	}

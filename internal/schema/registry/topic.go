@@ -57,12 +57,18 @@ type contents struct {
 	notFound string
 	// isWhole is set if the topic was read to its end, or is absent.
 	isWhole, isAbsent bool
+	// hasFailed is set if reading it has failed, or takes too long.
+	hasFailed bool
 }
 
 func (c contents) find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 	s, err := c.Find(id, tp.Topic)
+	mayExist := c.hasFailed && errors.Is(err, schema.ErrNotFound)
 	if err == schema.ErrNotFound { //nolint:errorlint // a missing reference wraps it, and has a better message
 		err = errors.New(c.notFound)
+	}
+	if mayExist {
+		err = schema.Unavailable(err)
 	}
 	return s, err
 }
@@ -77,7 +83,8 @@ func (t *topic) catchUp(ctx context.Context, maxAge, patience time.Duration) con
 	if t.logs == nil || t.reading.Await(ctx, maxAge, patience, func() { t.update(ctx) }) {
 		return *t.known.Load()
 	}
-	return contents{t.known.Load().Snapshot, fmt.Sprintf("not found yet, because reading the topic %s takes long: try again", t.name), false, false}
+	notFound := fmt.Sprintf("not found yet, because reading the topic %s takes long: try again", t.name)
+	return contents{Snapshot: t.known.Load().Snapshot, notFound: notFound, hasFailed: true}
 }
 
 // update reads the new records. After a failure it pauses as long as that took, so that readers don't wait for one timeout
@@ -101,7 +108,7 @@ func (t *topic) update(ctx context.Context) {
 	case t.isDamaged:
 		notFound += ", which has records that can't be read"
 	}
-	t.known.Store(&contents{t.catalog.Snapshot(), notFound, err == nil, logs == 0})
+	t.known.Store(&contents{Snapshot: t.catalog.Snapshot(), notFound: notFound, isWhole: err == nil, isAbsent: logs == 0, hasFailed: err != nil})
 }
 
 // read adds the new records of all partitions to the catalog, and returns the number of these. It begins a new catalog if

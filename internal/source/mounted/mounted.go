@@ -149,7 +149,10 @@ func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records [
 func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 	var file schema.File
 	if err := readJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
-		return nil, err
+		return nil, schema.Unavailable(err)
+	}
+	if file.Unavailable {
+		return nil, schema.Unavailable(errors.New(file.Error))
 	}
 	if file.Schema == nil {
 		return nil, errors.New(file.Error)
