@@ -144,7 +144,7 @@ func (l commandLine) unknownFlags() (n int) {
 // find returns where a flag is first given, or nil.
 func (l commandLine) find(name string) *givenFlag {
 	for i, given := range l.flags {
-		if given.flag != nil && slices.Contains(given.flag.Names(), name) {
+		if given.flag != nil && slices.Contains(namesOf(given.flag), name) {
 			return &l.flags[i]
 		}
 	}

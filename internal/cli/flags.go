@@ -17,17 +17,30 @@ func flagsOf(command *cli.Command) []cli.Flag {
 	}
 	seen := map[string]bool{"help": true}
 	return slices.DeleteFunc(flags, func(f cli.Flag) bool {
-		name := f.Names()[0]
+		name := namesOf(f)[0]
 		repeated := seen[name]
 		seen[name] = true
 		return repeated
 	})
 }
 
+// namesOf is flag.Names for loops over many flags. The library applies a regular expression to each name in each call.
+func namesOf(flag cli.Flag) []string {
+	switch f := flag.(type) {
+	case *cli.StringFlag:
+		return append([]string{f.Name}, f.Aliases...)
+	case *cli.StringSliceFlag:
+		return append([]string{f.Name}, f.Aliases...)
+	case *cli.BoolFlag:
+		return append([]string{f.Name}, f.Aliases...)
+	}
+	return flag.Names()
+}
+
 // findFlag returns the flag with a name, or nil.
 func findFlag(flags []cli.Flag, name string) cli.Flag {
 	for _, f := range flags {
-		if slices.Contains(f.Names(), name) {
+		if slices.Contains(namesOf(f), name) {
 			return f
 		}
 	}
@@ -111,7 +124,7 @@ func placeholdersOf(command *cli.Command) []string {
 
 // longName returns the longest name of a flag.
 func longName(flag cli.Flag) string {
-	return slices.MaxFunc(flag.Names(), func(a, b string) int { return len(a) - len(b) })
+	return slices.MaxFunc(namesOf(flag), func(a, b string) int { return len(a) - len(b) })
 }
 
 // defaultText returns the default of a flag as its help text has it, or "".

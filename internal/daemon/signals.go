@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime/pprof"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -46,8 +46,20 @@ func (s *Signals) Stop() {
 
 func (s *Signals) printGoroutines() {
 	for range s.quit {
-		if err := pprof.Lookup("goroutine").WriteTo(s.out, 2); err != nil {
+		_, err := s.out.Write(allStacks())
+		if err != nil {
 			s.log.Error("print goroutines", slog.Any("cause", err))
+		}
+	}
+}
+
+// allStacks returns the stacks of all goroutines. Importing runtime/pprof for that would turn on the memory profiler.
+func allStacks() []byte {
+	for size := 1 << 20; ; size *= 2 {
+		text := make([]byte, size)
+		n := runtime.Stack(text, true)
+		if n < size {
+			return text[:n]
 		}
 	}
 }

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"regexp"
 	"strings"
+
+	"klogfs/internal/base/lazy"
 )
 
 // DuckDB reads a file to its end to find its format, and opens it again for the rows. It may also return only some of
@@ -13,9 +14,9 @@ import (
 
 var (
 	// duckDBName matches the names of DuckDB's own program, also with a version.
-	duckDBName = regexp.MustCompile(`^duckdb([-_.]?v?[0-9][0-9.]*)?$`)
+	duckDBName = lazy.Regexp(`^duckdb([-_.]?v?[0-9][0-9.]*)?$`)
 	// duckDBLibrary matches the name of a library with DuckDB, such as _duckdb.cpython-313-x86_64-linux-gnu.so or libduckdb.so.1.
-	duckDBLibrary = regexp.MustCompile(`^(_|lib)?duckdb.*\.(so|node)\b`)
+	duckDBLibrary = lazy.Regexp(`^(_|lib)?duckdb.*\.(so|node)\b`)
 )
 
 // DuckDB tells whether a process has DuckDB.
@@ -37,7 +38,7 @@ func DuckDBIn(thread uint32) DuckDB {
 		return NoDuckDB
 	}
 	exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", thread)) // without it, the command line decides
-	if duckDBName.MatchString(p.Name) || duckDBName.MatchString(path.Base(exe)) {
+	if duckDBName().MatchString(p.Name) || duckDBName().MatchString(path.Base(exe)) {
 		return IsDuckDB
 	}
 	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", thread)) // without them, no library is known
@@ -50,7 +51,7 @@ func DuckDBIn(thread uint32) DuckDB {
 // mapsDuckDB reports whether the text of /proc/<id>/maps has DuckDB's library.
 func mapsDuckDB(maps string) bool {
 	for line := range strings.Lines(maps) {
-		if strings.Contains(line, "duckdb") && duckDBLibrary.MatchString(path.Base(line)) {
+		if strings.Contains(line, "duckdb") && duckDBLibrary().MatchString(path.Base(line)) {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 
+	"klogfs/internal/base/lateinit"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"
 )
@@ -26,7 +27,9 @@ type validator struct {
 
 func newValidator(s *schema.Schema) (_ *validator, err error) {
 	defer recoverTo(&err)
-	v, c := new(validator), library.NewCompiler()
+	lateinit.JSONSchema()
+	v := new(validator)
+	c := library.NewCompiler()
 	c.DefaultDraft(library.Draft7)
 	c.UseLoader(loader{s})
 	c.AssertVocabs()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"klogfs/internal/base/lateinit"
 	"klogfs/internal/schema"
 )
 
@@ -25,10 +26,13 @@ const rootPath = "(schema)"
 //go:embed builtin
 var builtin embed.FS
 
-// standard finds the files that come with protoc, and no others.
-var standard = protocompile.WithStandardImports(protocompile.ResolverFunc(func(string) (protocompile.SearchResult, error) {
-	return protocompile.SearchResult{}, fs.ErrNotExist
-}))
+// findStandard finds the files that come with protoc, and no others.
+func findStandard(path string) (protocompile.SearchResult, error) {
+	none := protocompile.ResolverFunc(func(string) (protocompile.SearchResult, error) {
+		return protocompile.SearchResult{}, fs.ErrNotExist
+	})
+	return protocompile.WithStandardImports(none).FindFileByPath(path)
+}
 
 // A loader links a file and its imports, one after the other, so that the first error is always the same.
 type loader struct {
@@ -43,6 +47,7 @@ type loader struct {
 }
 
 func newLoader(references []schema.Reference) *loader {
+	lateinit.Protobuf()
 	l := &loader{references: map[string]string{}, symbols: map[string]symbol{}, exports: map[string]map[string]bool{}}
 	l.unwritten = map[protoreflect.FullName]bool{}
 	for _, r := range references {
@@ -66,7 +71,8 @@ func (l *loader) loadImport(path string) (bool, error) {
 	} else if ok {
 		return true, nil
 	}
-	if found, err := standard.FindFileByPath(path); err == nil {
+	found, err := findStandard(path)
+	if err == nil {
 		return true, l.link(path, protodesc.ToFileDescriptorProto(found.Desc))
 	}
 	if text, ok := l.references[path]; ok {

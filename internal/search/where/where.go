@@ -17,6 +17,7 @@ import (
 	"github.com/itchyny/gojq"
 
 	"klogfs/batch"
+	"klogfs/internal/base/lateinit"
 	"klogfs/logstore/format"
 )
 
@@ -47,6 +48,7 @@ type expression struct {
 
 // Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
 func Compile(expressions ...string) (*Condition, error) {
+	lateinit.JQ()
 	c := new(Condition)
 	for _, text := range expressions {
 		if strings.TrimSpace(text) == "" {

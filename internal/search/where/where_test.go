@@ -13,11 +13,15 @@ import (
 	"github.com/itchyny/gojq"
 
 	"klogfs/batch"
+	"klogfs/internal/base/lateinit"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
+
+// Some tests call the library themselves.
+func init() { lateinit.JQ() }
 
 func TestMain(m *testing.M) { fixture.Main(m) }
 

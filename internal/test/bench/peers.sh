@@ -171,6 +171,18 @@ mirror_klogfs() {
 }
 mirror_client() { timed b_mirror client large consume $((6 * lines)) >/dev/null; }
 
+# started NAME COMMAND...: measures how long a command takes, in µs. One run is too short for that.
+started() {
+	local name=$1 runs=100 from to i
+	shift
+	from=${EPOCHREALTIME/[.,]/}
+	for ((i = 0; i < runs; i++)); do "$@"; done >/dev/null
+	to=${EPOCHREALTIME/[.,]/}
+	echo $(((to - from) / runs)) >>"$results/$name"
+}
+start_version() { started k_version "$klogfs" --version; }
+start_kcat() { started b_version kcat -V; }
+
 # --- output -----------------------------------------------------------------
 
 # stream CODEC: prints a row of the first table.
@@ -196,6 +208,7 @@ tables() {
 	done
 	pair '`cat records.jsonl`' k_jsonl '`kcat -J`' b_jsonl
 	pair "\`klogfs mirror --once\` of $((6 * lines)) lines, with the sync" k_mirror 'franz-go to `/dev/null`' b_mirror
+	pair '`klogfs --version`' k_version '`kcat -V`' b_version µs
 	pair '`offset/<n>`' k_offset 'a bare go-fuse file' floor µs
 	pair '`time/<t>`' k_time '`offset/<n>`' k_offset2 µs
 	pair "\`cat\` of a sealed segment of 64 MiB, $repeat times" k_raw 'the file itself' n_raw
@@ -213,6 +226,7 @@ tables() {
 
 prepare
 go build -o "$work/bin/" ./internal/test/bench/lookup ./internal/test/bench/barefs ./internal/test/bench/biglog ./internal/test/bench/idle
+for ((round = 1; round <= rounds; round++)); do both start_version start_kcat; done
 mkdir "$work/file-0"
 for codec in $codecs; do
 	broker_topics --create --topic "$codec" --partitions 1

@@ -1,0 +1,11 @@
+//go:build !gc || go1.27
+
+package lateinit
+
+// These do nothing, because the runtime has initialized the libraries. To postpone that with a new release of Go, compare its
+// runtime.doInit1 with lateinit.go, and change the constraints of both files.
+var (
+	JSONSchema = func() {}
+	JQ         = func() {}
+	Protobuf   = func() {}
+)
