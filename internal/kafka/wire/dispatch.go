@@ -1,0 +1,139 @@
+package wire
+
+import (
+	"slices"
+	"time"
+)
+
+// mostOfKind is how many connections the requests of a kind are spread over. Several carry more than one, because each has
+// its own TCP window. A poll never shares its connection, so callers must share their polls.
+var mostOfKind = [kinds]int{Quick: 1, Admin: 1, Fetch: 3, Produce: 3}
+
+// enoughConns is the number of connections from which only a kind without any gets a new one.
+const enoughConns = 4
+
+// dispatch gives connections to the calls in the queue, and opens more if they help. The caller of all methods in this file
+// must hold mu.
+func (b *Broker) dispatch() {
+	for _, c := range slices.Clone(b.conns) {
+		c.retireIfUnfit()
+	}
+	var lacking [kinds]int
+	b.queue = slices.DeleteFunc(b.queue, func(c *Call) bool { return b.place(c, &lacking) })
+	b.openFor(lacking)
+}
+
+// place reports whether a call leaves the queue. lacking counts the calls that would have taken a new connection.
+func (b *Broker) place(c *Call, lacking *[kinds]int) bool {
+	after := c.req.After
+	switch {
+	case c.ended:
+		return true
+	case b.pool.ctx.Err() != nil:
+		c.fail(ErrClosed)
+		return true
+	case after != nil && after.err != nil:
+		c.fail(after.err)
+		return true
+	case b.isHeld(c.req.Kind):
+		return false
+	case after != nil && !after.ended:
+		return after.conn != nil && !after.conn.retired && after.conn.add(c)
+	}
+	kind := c.req.Kind
+	busy := b.busyWith(kind)
+	isFull := len(busy) > 0 && len(busy) >= b.mostFor(kind)
+	if idle := b.idleConn(); idle != nil && (!isFull || kind == Poll) {
+		return idle.add(c)
+	}
+	if !isFull || kind == Poll {
+		lacking[kind]++
+	}
+	shared := b.sharedConn(kind, busy, isFull)
+	return shared != nil && shared.add(c)
+}
+
+// sharedConn returns the busy connection on which a request follows others, or nil if it should wait.
+func (b *Broker) sharedConn(kind Kind, busy []*conn, isFull bool) *conn {
+	switch {
+	case len(busy) == 0 && b.logins.isBlocked():
+		return leastBusy(b.usable())
+	case kind == Poll && !b.logins.isBlocked():
+		return nil
+	case kind == Produce && !isFull && b.logins.isQuick() && (b.logins.opening > 0 || len(b.usable()) < enoughConns):
+		return nil // the requests after it would stay on this connection, too
+	}
+	return leastBusy(busy)
+}
+
+// mostFor returns how many connections a kind may have now. Under a quota, more than one don't help.
+func (b *Broker) mostFor(kind Kind) int {
+	if b.isLimited(kind) {
+		return 1
+	}
+	return mostOfKind[kind]
+}
+
+// openFor opens connections for the calls that have lacked one.
+func (b *Broker) openFor(lacking [kinds]int) {
+	if lacking == [kinds]int{} {
+		return
+	}
+	needed := 0
+	useful := 0
+	for kind := range kinds {
+		busy := len(b.busyWith(kind))
+		switch {
+		case kind == Poll:
+			needed += lacking[kind]
+		case lacking[kind] > 0 && busy == 0:
+			needed++
+		case lacking[kind] > 0:
+			useful += min(lacking[kind], b.mostFor(kind)-busy)
+		}
+	}
+	open := len(b.usable())
+	wanted := max(needed, min(needed+useful, enoughConns-open))
+	if open == 0 { // the first login shows whether any works
+		wanted = 1
+	}
+	for b.logins.opening < wanted && (open == 0 || !b.logins.isBlocked()) {
+		b.logins.opening++
+		go b.open()
+	}
+}
+
+// usable returns the connections that take requests.
+func (b *Broker) usable() []*conn {
+	return slices.DeleteFunc(slices.Clone(b.conns), func(c *conn) bool { return c.retired })
+}
+
+func (b *Broker) busyWith(kind Kind) []*conn {
+	return slices.DeleteFunc(b.usable(), func(c *conn) bool { return c.kind != kind || c.isIdle() && !c.isMuted() })
+}
+
+// idleConn returns the idle connection that has answered last, or nil. So those that aren't needed get closed.
+func (b *Broker) idleConn() (newest *conn) {
+	for _, c := range b.usable() {
+		if c.isIdle() && !c.isMuted() && (newest == nil || c.heard().After(newest.heard())) {
+			newest = c
+		}
+	}
+	return newest
+}
+
+func leastBusy(conns []*conn) *conn {
+	if len(conns) == 0 {
+		return nil
+	}
+	return slices.MinFunc(conns, func(a, b *conn) int { return len(a.calls) - len(b.calls) })
+}
+
+// dispatchAt makes sure that dispatch is called at a time.
+func (b *Broker) dispatchAt(at time.Time) {
+	time.AfterFunc(time.Until(at), func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.dispatch()
+	})
+}
