@@ -15,6 +15,9 @@ import (
 	"klogfs/logstore/partition"
 )
 
+// firstPause is the time to wait after the first of some failures in a row.
+const firstPause = 50 * time.Millisecond
+
 // fetcher fetches the partitions that one broker leads.
 type fetcher struct {
 	m      *Mirror
@@ -65,7 +68,8 @@ func (f *fetcher) setState(answered time.Time, err error) {
 
 func (f *fetcher) run(ctx context.Context) {
 	defer f.session.Close()
-	for failures := 0; ctx.Err() == nil; {
+	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
+	for ctx.Err() == nil {
 		f.readLeaderEnds(ctx)
 		if f.updateSession(); len(f.replicas) == 0 {
 			f.setState(time.Time{}, nil)
@@ -74,12 +78,12 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		switch answers, err := f.session.Fetch(ctx, f.m.fetchBytes()); {
 		case err == nil:
-			failures = 0
+			pauses.Reset()
 			f.apply(ctx, answers)
 		case errors.Is(err, cluster.ErrThrottled):
 			f.setState(time.Time{}, err)
 		case ctx.Err() == nil:
-			if failures++; failures == 1 {
+			if !pauses.HasFailed() {
 				for _, r := range f.replicas {
 					r.compareAgain()
 					f.notice(r)
@@ -87,7 +91,7 @@ func (f *fetcher) run(ctx context.Context) {
 			}
 			f.setState(time.Time{}, err)
 			f.m.outdated.send()
-			sleep(ctx, backoff(failures, 2*time.Second), nil)
+			sleep(ctx, pauses.Next(), nil)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // errTopicsInDoubt is the reason if a poll can't tell where an offset belongs.
-var errTopicsInDoubt = errors.New("a topic has just been created or deleted")
+var errTopicsInDoubt = cluster.Again(errors.New("a topic has just been created or deleted"))
 
 // poll compares the offsets that the coordinators have with those of the store.
 type poll struct {

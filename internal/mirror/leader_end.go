@@ -10,14 +10,10 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// errWithheld is the problem of a replica that has all records up to the high watermark, while the leader has more.
-var errWithheld = errors.New("the high watermark is behind the log end offset: start the brokers whose replicas are out of sync, " +
-	"or lower the topic's min.insync.replicas")
-
-// isTemporary is like cluster.IsTemporary. A high watermark usually follows within milliseconds.
-func isTemporary(err error) bool {
-	return cluster.IsTemporary(err) || errors.Is(err, errWithheld) || errors.Is(err, errTopicsInDoubt)
-}
+// errWithheld is the problem of a replica that has all records up to the high watermark, while the leader has more. The high
+// watermark usually follows within milliseconds.
+var errWithheld = cluster.Again(errors.New("the high watermark is behind the log end offset: " +
+	"start the brokers whose replicas are out of sync, or lower the topic's min.insync.replicas"))
 
 // leaderEnd is a log end offset of the leader that the copy must reach. A fetch only tells the high watermark. That
 // stands still while too few replicas are in sync, and a new leader's may be below records that were acknowledged.

@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/base/byterate"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -68,6 +69,8 @@ type Mirror struct {
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
 	failures failures
+	// clock stands still while a request waits for a quota.
+	clock timelimit.Clock
 	// seenConfigs has the settings that were read last, for the topics that are fetched by name.
 	seenConfigs sync.Map
 	// truncating is locked for reading during a truncation, and for writing while log start offsets are applied. An
@@ -104,6 +107,7 @@ func (m *Mirror) CaughtUp() <-chan struct{} { return m.caughtUp }
 // mirror has caught up. It waits while the disk is full, and returns ENOSPC only if the store must be opened again.
 // Other errors mean that waiting won't help. Run can be called only once.
 func (m *Mirror) Run(ctx context.Context) error {
+	ctx = timelimit.WithClock(ctx, &m.clock)
 	g, running := errgroup.WithContext(ctx)
 	topics, describer := newTopicFollower(m), newDescriber(m)
 	g.Go(func() error { return topics.run(running) })
@@ -173,9 +177,4 @@ func sleep(ctx context.Context, d time.Duration, wake signal) bool {
 	case <-time.After(d):
 	}
 	return ctx.Err() == nil
-}
-
-// backoff returns the time to wait after some failures in a row. It doubles with each.
-func backoff(failures int, most time.Duration) time.Duration {
-	return min(25*time.Millisecond<<min(failures, 16), most)
 }

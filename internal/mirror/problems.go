@@ -114,7 +114,7 @@ func (l *problemLog) update(ps problems, now time.Time) {
 		if l.began[message].IsZero() {
 			l.began[message] = now
 		}
-		if !l.logged[message] && (!isTemporary(p.err) || now.Sub(l.began[message]) >= grace) {
+		if !l.logged[message] && (!cluster.IsTemporary(p.err) || now.Sub(l.began[message]) >= grace) {
 			l.logged[message] = true
 			l.log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
 		}

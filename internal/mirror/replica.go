@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"strings"
 	"sync"
@@ -44,9 +45,9 @@ type replica struct {
 	progress
 
 	// err is the last of some failures in a row. The same leader is tried again at retry.
-	err      error
-	failures int
-	retry    time.Time
+	err    error
+	pauses cluster.Backoff
+	retry  time.Time
 }
 
 // progress is what a replica knows about its lag.
@@ -71,6 +72,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	r := &replica{
 		m: m, log: log, name: log.Name(), id: cluster.Partition{TopicID: layout.ParseUUID(topicID), Number: log.TopicPartition().Partition},
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
+		pauses:   cluster.Backoff{First: firstPause, Most: 30 * time.Second},
 	}
 	r.err = advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
 	r.stopped = r.err != nil
@@ -130,7 +132,10 @@ func (r *replica) isWorthWaitingFor() bool {
 // mayEndSoon reports whether a single run should wait for commits in spite of a problem, which may be nil.
 func (m *Mirror) mayEndSoon(problem error) bool {
 	const election = 30 * time.Second
-	return problem == nil || isTemporary(problem) && time.Since(m.started) < min(election, m.opts.Timeout/2)
+	if problem == nil || errors.Is(problem, cluster.ErrThrottled) {
+		return true
+	}
+	return cluster.IsTemporary(problem) && time.Since(m.started) < min(election, m.opts.Timeout/2)
 }
 
 // positionFor returns what a fetcher should fetch. ok is false if the replica isn't assigned to it.
@@ -194,12 +199,12 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 	switch r.err = advise(err, r.isByName()); {
 	case partition.IsFull(r.err):
 	case r.err != nil:
-		r.failures++
-		r.retry = now.Add(backoff(r.failures, 30*time.Second))
+		r.retry = now.Add(r.pauses.Next())
 		r.moveTo(nil)
 		r.m.outdated.send()
 	case a.Err == nil && a.Diverging == nil:
-		r.failures, r.confirmed = 0, true
+		r.pauses.Reset()
+		r.confirmed = true
 		r.initial.Store(false)
 		r.advance(now)
 	}

@@ -114,13 +114,15 @@ func (s *survey) causeOfWait() error {
 // report logs problems and writes the status, until there is a reason to end.
 func (m *Mirror) report(ctx context.Context) error {
 	log := problemLog{m.opts.Log, map[string]time.Time{}, map[string]bool{}}
-	written, progressed, steps := time.Now(), time.Now(), int64(0)
+	written, steps := time.Now(), int64(0)
+	progressed := m.clock.Now()
 	for sleep(ctx, m.interval()/100, nil) && sleep(ctx, m.interval()-time.Since(written), m.advanced) {
 		s, now := m.survey(nil), time.Now()
 		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[ErrFull.Error()] != nil {
-			progressed, steps = now, n
+			progressed = m.clock.Now()
+			steps = n
 		}
-		if err := m.reasonToEnd(s, now.Sub(progressed)); err != nil {
+		if err := m.reasonToEnd(s, m.clock.Now().Sub(progressed)); err != nil {
 			return err
 		}
 		if now.Sub(written) >= m.interval() {

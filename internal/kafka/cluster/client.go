@@ -6,46 +6,42 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/wire"
 )
 
-// Client is connected to a cluster. It connects again whenever that is necessary. All methods may be called by
-// several goroutines at once.
+// Client is connected to a cluster. It connects again whenever that is necessary, and waits as long as a quota demands. All
+// methods may be called by several goroutines at once.
 type Client struct {
-	kafka  *kgo.Client
 	config login.Config
-	pool   pool
+	pool   *wire.Pool
 	seeds  []string
 	id     string
 
-	offered    offered
-	reconnects reconnects // of sessions
+	offered      offered
+	peers        *Peers
+	coordinators coordinators
+	throttling   throttling
+	// queues has those for fetches and batches, and the pollers, by their queueKey.
+	queues sync.Map
 }
 
 // Dial connects to the cluster that has some brokers. One of them must answer.
 func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, error) {
-	const largestResponse = 1 << 30 // a fetch returns the first batch however large it is
-	opts := []kgo.Opt{
-		kgo.ClientID(config.ID()), kgo.DisableClientMetrics(), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.RequestTimeoutOverhead(cmp.Or(config.Timeout, 30*time.Second)), kgo.RequestRetries(3), kgo.BrokerMaxReadBytes(largestResponse),
-		kgo.Dialer(dialer(config).dial),
-	}
-	if mechanism := config.SASL(); mechanism != nil {
-		opts = append(opts, kgo.SASL(mechanism))
-	}
 	if failed, ok := errors.AsType[*login.Error](config.Prepare(ctx, brokers[0])); ok {
 		return nil, loginError(brokers[0], failed)
 	}
-	c := &Client{config: config, seeds: brokers, pool: pool{opts: opts, idle: map[line][]*kgo.Client{}}}
-	var err error
-	if c.kafka, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...), kgo.WithHooks(&c.reconnects)}, opts...)...); err != nil {
-		return nil, err
-	}
+	c := &Client{config: config, seeds: brokers}
+	c.peers = NewPeers(c.Seeds())
+	c.pool = wire.NewPool(wire.Config{
+		Dial: config.Dial, ClientID: config.ID(), SASL: config.SASL(), Timeout: cmp.Or(config.Timeout, 30*time.Second), Throttled: c.noteThrottle,
+	})
 	if err := c.identify(ctx); err != nil {
 		c.Close()
 		return nil, err
@@ -55,27 +51,28 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 
 // identify takes the cluster's ID and versions from the first broker that answers.
 func (c *Client) identify(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.config.Timeout, 15*time.Second))
+	ctx, cancel := timelimit.WithTimeout(ctx, cmp.Or(c.config.Timeout, 15*time.Second))
 	defer cancel()
 	type result struct {
-		id       string
-		versions *kmsg.ApiVersionsResponse
+		seed     Broker
+		metadata *kmsg.MetadataResponse
 		err      error
 	}
 	results := make(chan result, len(c.seeds))
-	for i, broker := range c.kafka.SeedBrokers() {
+	for _, seed := range c.Seeds() {
 		go func() {
-			id, versions, err := describeBroker(ctx, broker)
-			if err != nil {
-				err = c.explainDial(c.seeds[i], err)
-			}
-			results <- result{id, versions, err}
+			metadata, err := c.describeSeed(ctx, seed)
+			results <- result{seed, metadata, err}
 		}()
 	}
 	for range c.seeds {
 		r := <-results
 		if r.err == nil {
-			c.id, c.offered.versions, c.offered.asked = r.id, r.versions, time.Now()
+			c.id = text(r.metadata.ClusterID)
+			c.offered.versions = c.pool.Broker(r.seed.Address).Versions()
+			c.offered.asked = time.Now()
+			c.peers.AskFirst(r.seed)
+			c.peers.Set(brokersOf(r.metadata))
 			return nil
 		}
 		if err == nil || IsUnanswered(err) { // a wrong password says more than a broker that is down
@@ -85,30 +82,23 @@ func (c *Client) identify(ctx context.Context) (err error) {
 	return err
 }
 
-// describeBroker asks a broker for the ID of its cluster, and for its versions.
-func describeBroker(ctx context.Context, broker *kgo.Broker) (id string, _ *kmsg.ApiVersionsResponse, _ error) {
-	versions, err := versionsRequest().RequestWith(ctx, broker)
-	if err == nil {
-		err = checkVersions(versions)
+// describeSeed asks a broker for the ID and the brokers of its cluster.
+func (c *Client) describeSeed(ctx context.Context, seed Broker) (*kmsg.MetadataResponse, error) {
+	metadata, err := metadataRequest([]string{}).RequestWith(ctx, c.direct(seed))
+	if versions := c.pool.Broker(seed.Address).Versions(); versions != nil {
+		err = cmp.Or(checkVersions(versions), err)
 	}
 	if err != nil {
-		return "", nil, err
+		return nil, c.explainDial(seed.Address, err)
 	}
-	metadata, err := metadataRequest([]string{}).RequestWith(ctx, broker)
-	if err != nil {
-		return "", nil, err
-	}
-	return text(metadata.ClusterID), versions, nil
+	return metadata, nil
 }
 
 // ID returns the ID that the cluster had at Dial.
 func (c *Client) ID() string { return c.id }
 
 // Close closes all connections.
-func (c *Client) Close() {
-	c.kafka.Close()
-	c.pool.close()
-}
+func (c *Client) Close() { c.pool.Close() }
 
 // Seeds returns the brokers that were given to Dial. Their IDs are −1.
 func (c *Client) Seeds() []Broker {

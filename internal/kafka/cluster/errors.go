@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"strings"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/kafka/tunnel"
+	"klogfs/internal/kafka/wire"
 )
 
 var (
@@ -27,22 +25,12 @@ var (
 	ErrOutOfRange error = kerr.OffsetOutOfRange
 	// ErrNoLeader means that no broker leads a partition.
 	ErrNoLeader = errors.New("the partition has no leader")
-	// ErrThrottled is returned by a fetch that a broker has left empty. The next one waits as long as the broker asks.
+	// ErrThrottled is returned by the fetch of a Session that a broker has left empty. The next one waits as long as the broker asks.
 	ErrThrottled = errors.New("a quota holds back records")
 
 	errController = errors.New("this is the port of a controller: give that of a broker")
 	errTooOld     = errors.New("the broker is too old: klogfs needs version 4 of Fetch and of Metadata, as in Kafka 0.11")
 )
-
-// IsTemporary reports whether an error is usual while brokers stop, start or pass on partitions.
-func IsTemporary(err error) bool {
-	if failed, ok := errors.AsType[*login.Error](err); ok {
-		return failed.Temporary
-	}
-	var network net.Error
-	return kerr.IsRetriable(err) || errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, ErrNoLeader) || errors.Is(err, ErrThrottled) ||
-		errors.As(err, new(*connectionError)) && (errors.As(err, &network) || isHangUp(err))
-}
 
 // LacksACL reports whether a request was denied although the login has worked. Only that is worth remembering.
 func LacksACL(err error) bool { return errors.Is(err, ErrDenied) && !errors.As(err, new(*login.Error)) }
@@ -64,10 +52,13 @@ func (e *connectionError) Error() string {
 			return fmt.Sprintf("can't reach %s: %v", e.peer, cause)
 		}
 	}
+	if errors.Is(cause, wire.ErrTooManyLogins) {
+		return fmt.Sprintf("%s: %v", e.peer, cause)
+	}
 	if errors.Is(cause, context.DeadlineExceeded) {
 		return e.peer + " doesn't answer"
 	}
-	if isHangUp(cause) {
+	if wire.IsHangUp(cause) {
 		return e.peer + " closed the connection"
 	}
 	return fmt.Sprintf("can't reach %s: %v", e.peer, cause)
@@ -75,11 +66,6 @@ func (e *connectionError) Error() string {
 
 // Unwrap returns the cause.
 func (e *connectionError) Unwrap() error { return e.cause }
-
-// isHangUp reports whether the peer closed the connection. Which error that causes depends on timing.
-func isHangUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-}
 
 // inConfigFile ends advice about client properties.
 const inConfigFile = "in the client's configuration file"
@@ -89,10 +75,10 @@ func (c *Client) explain(peer string, err error) error {
 	if failed, ok := errors.AsType[*login.Error](err); ok {
 		return loginError(peer, failed)
 	}
+	if rejected, ok := errors.AsType[*wire.Rejection](err); ok {
+		return loginError(peer, c.config.Rejected(peer, rejected.Reason))
+	}
 	switch {
-	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		_, reason, _ := strings.Cut(err.Error(), kerr.SaslAuthenticationFailed.Error())
-		return loginError(peer, c.config.Rejected(peer, strings.TrimLeft(reason, ": ")))
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("%s doesn't offer the SASL mechanism %s: change sasl.mechanism %s", peer, c.config.SASL().Name(), inConfigFile)
 	case errors.Is(err, kerr.IllegalSaslState):
@@ -122,11 +108,11 @@ func (c *Client) explainDial(address string, err error) error {
 	err = c.explain(address, err)
 	op, isOp := errors.AsType[*net.OpError](err)
 	switch {
-	case !errors.As(err, new(*connectionError)), errors.As(err, new(*tunnel.Error)):
+	case !errors.As(err, new(*connectionError)), errors.As(err, new(*tunnel.Error)), errors.Is(err, wire.ErrTooManyLogins):
 		return err
 	case isOp && op.Op == "dial":
 		return fmt.Errorf("%w: check the address, and that the broker runs", err)
-	case isHangUp(err):
+	case wire.IsHangUp(err):
 		return fmt.Errorf("%w: if that is a broker's port, it may need %s %s", err, c.config.Alternatives(), inConfigFile)
 	}
 	return fmt.Errorf("%w: check that this is a broker's port, and security.protocol %s", err, inConfigFile)

@@ -1,264 +1,148 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/wire"
 	"klogfs/logstore/layout"
 )
 
-// Partition identifies a partition. Topics with the same name never have the same ID.
-type Partition struct {
-	TopicID [16]byte
-	Number  int32
-}
-
-// Position tells what to fetch from a partition.
-type Position struct {
-	// Topic is the name of the topic.
-	Topic string
-	// Offset is the next offset. LastEpoch is the leader epoch of the record before it (−1 if unknown). The
-	// leader uses it to check that its log has that record.
-	Offset    int64
-	LastEpoch int32
-	// LeaderEpoch is the current one according to the metadata.
-	LeaderEpoch int32
-	// ByName is set if the cluster doesn't know the TopicID, which then only tells partitions apart.
-	ByName bool
-	// Peek asks for as few records as possible. The high watermark tells whether there are any.
-	Peek bool
-}
-
-// Answer is the result of a fetch for one partition.
-type Answer struct {
-	Partition
-	// Asked is the position that was fetched.
-	Asked Position
-	// Err is the reason if the fields below aren't set. With ErrOutOfRange, LogStart is.
-	Err                     error
-	LogStart, HighWatermark int64
+// Fetched is a part of a log.
+type Fetched struct {
+	// LogStart is 0 if the broker doesn't tell. End is the high watermark or, for Replica.Committed, the last stable offset.
+	LogStart, End int64
 	// Batches begins with the batch that has the offset, or the next one. It may end within a batch.
 	Batches []byte
-	// Diverging is set if the leader doesn't have the record before the offset.
-	Diverging *EpochEnd
+	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
+	Aborted []Aborted
 }
 
-// EpochEnd is the newest leader epoch of a log that isn't above the one that was asked for, and where it ends.
-type EpochEnd struct {
-	LeaderEpoch int32
-	EndOffset   int64
+// Aborted is an aborted transaction.
+type Aborted struct{ ProducerID, FirstOffset int64 }
+
+// hasBatch reports whether there is a whole batch. A broker promises that only for the first partition of a request.
+func (f *Fetched) hasBatch() bool {
+	const lengthAt, lengthEnd = 8, 12
+	return len(f.Batches) >= lengthEnd && len(f.Batches)-lengthEnd >= int(binary.BigEndian.Uint32(f.Batches[lengthAt:]))
 }
 
-// Session fetches partitions from their leader. Requests and answers contain only the partitions that have changed
-// (KIP-227), so idle ones cost nothing. A Session is not safe for concurrent use.
-type Session interface {
-	// Set adds a partition, or changes its position.
-	Set(Partition, Position)
-	// Remove removes a partition.
-	Remove(Partition)
-	// Reset makes the next Fetch answer at once, and for all partitions.
-	Reset()
-	// Fetch waits up to half a second for records, and returns about maxBytes of them at most. A partition has no
-	// answer if it has no records and the rest of its last answer still holds.
-	Fetch(ctx context.Context, maxBytes int) ([]Answer, error)
-	// Close frees the session in the broker, which can have only a limited number.
-	Close()
+// Fetches of up to sharedFetchBytes share a request, which asks for at most sharedFetchesBytes.
+const sharedFetchBytes, sharedFetchesBytes = 1 << 20, 4 << 20
+
+// wanted is a fetch in a queue.
+type wanted struct {
+	replica  *Replica
+	offset   int64
+	maxBytes int
+	wait     time.Duration
+	alone    bool
 }
 
-// NewSession returns a session without partitions.
-func (c *Client) NewSession(b Broker) Session { return c.newSession(b, c.kafka.Broker(int(b.ID))) }
-
-func (c *Client) newSession(b Broker, leader kmsg.Requestor) *session {
-	return &session{c: c, broker: b, leader: leader, positions: map[Partition]Position{}, changed: map[Partition]string{}}
-}
-
-type session struct {
-	c      *Client
-	broker Broker
-	leader kmsg.Requestor
-	// id is 0 if the broker has no session. A request with epoch 0 has all partitions, and begins a new one.
-	id, epoch int32
-	positions map[Partition]Position
-	changed   map[Partition]string // the topics of those that were set or removed since the last request
-	byName    bool                 // set once a position has ByName
-	hurry     bool                 // set by Reset
-	answered  bool                 // whether the broker has answered since there were no positions
-}
-
-// Set implements Session.
-func (s *session) Set(p Partition, at Position) {
-	if s.positions[p] != at {
-		s.positions[p], s.changed[p], s.byName = at, at.Topic, s.byName || at.ByName
+// Fetch returns about maxBytes of a log from an offset on, but at least one batch. The broker may take as long as given to find
+// it, and holds up other fetches meanwhile: to wait for new records, use Poll.
+func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
+	w := wanted{replica: &r, offset: offset, maxBytes: maxBytes, wait: wait, alone: maxBytes > sharedFetchBytes}
+	since := time.Now()
+	for wasCutOff := false; ; {
+		f, wasShared, err := c.fetchOnce(ctx, w, since)
+		switch {
+		case isCutOff(err) && !wasCutOff: // as in direct.Request
+			wasCutOff = true
+		case errors.Is(err, ErrThrottled):
+			// A broker sends all of a fetch or nothing, so a smaller one gets through sooner.
+			w.maxBytes = max(w.maxBytes/2, 1)
+			w.alone = w.alone || time.Since(since) > wire.QuotaWindow/2
+			if time.Since(since) > 2*wire.QuotaWindow { // its batch may be too large for the quota, so others go first
+				since = time.Now()
+			}
+		case err == nil && wasShared && offset < f.End && !f.hasBatch():
+			w.alone = true
+		default:
+			return f, err
+		}
 	}
 }
 
-// Remove implements Session.
-func (s *session) Remove(p Partition) {
-	if at, ok := s.positions[p]; ok {
-		delete(s.positions, p)
-		s.changed[p], s.answered = at.Topic, s.answered && len(s.positions) > 0
-	}
-}
-
-// Reset implements Session.
-func (s *session) Reset() { s.epoch, s.hurry = 0, true }
-
-// Close implements Session.
-func (s *session) Close() {
-	if s.id == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	req := kmsg.NewPtrFetchRequest()
-	req.SessionID, req.SessionEpoch = s.id, -1
-	_, _ = s.send(ctx, req) // otherwise the broker frees it when it needs room
-}
-
-func (s *session) send(ctx context.Context, fetch *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	req := kmsg.Request(fetch)
-	if s.byName {
-		req = byName{req, fetchWithIDs}
-	}
-	resp, err := s.leader.Request(ctx, req)
+// fetchOnce puts a fetch into the queue, before those that began after a time.
+func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fetched, wasShared bool, _ error) {
+	r := w.replica
+	key := queueKey{r.Broker.Address, wire.Fetch, int(r.isolation()), r.TopicID == [16]byte{}}
+	q := queueFor(c, key, func(b *wire.Broker) *queue[wanted] {
+		return &queue[wanted]{broker: b, kind: key.kind, byName: key.byName, rules: fetchRules{c.requestRoom()}}
+	})
+	p := newPart(ctx, w)
+	p.since = since
+	p.isUrgent = w.alone
+	q.add(p)
+	resp, err := q.wait(ctx, p)
 	if err != nil {
-		return nil, err
+		return Fetched{}, false, c.explain(r.Broker.String(), err)
 	}
-	return resp.(*kmsg.FetchResponse), nil
+	f, err := c.fetched(ctx, resp.(*kmsg.FetchResponse), r, w.offset)
+	wasShared = len(p.request.parts) > 1
+	if wasShared { // a slow reader must not keep the records of others in memory
+		f.Batches = bytes.Clone(f.Batches)
+	}
+	return f, wasShared, err
 }
 
-// Fetch implements Session.
-func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
-	req := s.request(maxBytes)
-	s.epoch, s.changed, s.hurry = 0, map[Partition]string{}, false // after an error, the broker's state is unknown
-	reconnects := s.c.reconnects.count(s.broker)
-	resp, err := s.send(ctx, req)
-	if err == nil && s.answered && s.c.reconnects.count(s.broker) != reconnects && (req.SessionEpoch == 0 || resp.ErrorCode != 0) {
-		err = errClosedIdle // only a session that goes on proves that the broker wasn't started again, with another log
+// fetched returns the part of an answer that is about one partition.
+func (c *Client) fetched(ctx context.Context, resp *kmsg.FetchResponse, r *Replica, offset int64) (Fetched, error) {
+	p := findFetched(resp, r)
+	switch {
+	case resp.ErrorCode != 0:
+		return Fetched{}, kerr.ErrorForCode(resp.ErrorCode)
+	case p == nil && resp.ThrottleMillis > 0:
+		return Fetched{}, c.throttled(r.Broker, wire.FetchQuota)
+	case p == nil:
+		return Fetched{}, r.incomplete()
 	}
-	if s.answered = err == nil; err != nil {
-		return nil, s.c.explain(s.broker.String(), err)
-	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		if req.SessionEpoch > 0 { // the broker has dropped the session
-			return s.Fetch(ctx, maxBytes)
+	if resp.Version < fetchWithIDs && r.TopicID != [16]byte{} && len(p.RecordBatches) > 0 {
+		if err := c.otherTopics(ctx, r.Broker, map[string][16]byte{r.Topic: r.TopicID})[r.Topic]; err != nil {
+			return Fetched{}, err
 		}
-		return nil, fmt.Errorf("fetch from %s: %w", s.broker, err)
 	}
-	if s.id = resp.SessionID; s.id != 0 {
-		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
+	f := Fetched{LogStart: max(p.LogStartOffset, 0), End: r.endOf(p), Batches: p.RecordBatches}
+	for _, a := range p.AbortedTransactions {
+		f.Aborted = append(f.Aborted, Aborted{a.ProducerID, a.FirstOffset})
 	}
-	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
-		return nil, s.c.throttled(s.broker)
+	err := c.fetchError(r.Broker, r.Topic, p)
+	if err == nil && resp.ThrottleMillis > 0 && len(f.Batches) == 0 && offset < f.End {
+		err = c.throttled(r.Broker, wire.FetchQuota)
 	}
-	answers := s.answers(resp)
-	s.findLogStarts(ctx, answers, resp.Version < fetchWithLogStart)
-	if resp.Version < fetchWithIDs {
-		s.confirmTopics(ctx, answers)
-	}
-	return answers, nil
+	return f, err
 }
 
-// request returns the next request. The random order of the maps gives all partitions their turn if there is no
-// session. In a session, the broker does that.
-func (s *session) request(maxBytes int) *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionID, req.SessionEpoch = -1, s.id, s.epoch
-	req.MinBytes, req.MaxBytes = 1, int32(maxBytes)
-	if !s.hurry {
-		req.MaxWaitMillis = 500
+// endOf returns the end of what can be read.
+func (r *Replica) endOf(p *kmsg.FetchResponseTopicPartition) int64 {
+	if r.Committed {
+		return p.LastStableOffset
 	}
-	if s.epoch == 0 {
-		clear(s.changed)
-		for p, at := range s.positions {
-			s.changed[p] = at.Topic
-		}
-	}
-	type topic struct {
-		id   [16]byte
-		name string
-	}
-	wanted, forgotten := map[topic][]kmsg.FetchRequestTopicPartition{}, map[topic][]int32{}
-	for p, name := range s.changed {
-		t := topic{p.TopicID, name}
-		at, ok := s.positions[p]
-		if !ok {
-			forgotten[t] = append(forgotten[t], p.Number)
+	return p.HighWatermark
+}
+
+// findFetched returns the answer for a partition, or nil.
+func findFetched(resp *kmsg.FetchResponse, r *Replica) *kmsg.FetchResponseTopicPartition {
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		if !r.isOf(t.Topic, t.TopicID) {
 			continue
 		}
-		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.PartitionMaxBytes = p.Number, req.MaxBytes
-		part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = at.Offset, at.LastEpoch, at.LeaderEpoch
-		if at.Peek {
-			part.PartitionMaxBytes = 1
-		}
-		wanted[t] = append(wanted[t], part)
-	}
-	for t, parts := range wanted {
-		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: t.name, TopicID: t.id, Partitions: parts})
-	}
-	for t, numbers := range forgotten {
-		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{Topic: t.name, TopicID: t.id, Partitions: numbers})
-	}
-	return req
-}
-
-func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
-	var answers []Answer
-	ids := map[string][16]byte{}
-	if resp.Version < fetchWithIDs && len(resp.Topics) > 0 {
-		for p, at := range s.positions {
-			ids[at.Topic] = p.TopicID
-		}
-	}
-	for _, t := range resp.Topics {
-		if resp.Version < fetchWithIDs {
-			t.TopicID = ids[t.Topic]
-		}
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			a := Answer{Partition: Partition{t.TopicID, p.Partition}, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
-			var asked bool
-			if a.Asked, asked = s.positions[a.Partition]; !asked {
-				continue
+		for j := range t.Partitions {
+			if t.Partitions[j].Partition == r.Number {
+				return &t.Partitions[j]
 			}
-			a.Err = s.c.fetchError(s.broker, a.Asked.Topic, p)
-			if d := p.DivergingEpoch; d.EndOffset >= 0 {
-				a.Diverging = &EpochEnd{d.Epoch, d.EndOffset}
-			}
-			answers = append(answers, a)
 		}
 	}
-	return answers
-}
-
-// confirmTopics gives an error to the answers of a fetch by name that may be about another topic.
-func (s *session) confirmTopics(ctx context.Context, answers []Answer) {
-	ids := map[string][16]byte{}
-	for _, a := range answers {
-		if !a.Asked.ByName {
-			ids[a.Asked.Topic] = a.TopicID
-		}
-	}
-	failed := s.c.otherTopics(ctx, s.broker, ids)
-	for i, a := range answers {
-		if err := failed[a.Asked.Topic]; err != nil {
-			answers[i] = Answer{Partition: a.Partition, Asked: a.Asked, Err: err}
-		}
-	}
-}
-
-// throttled returns the error for a fetch that a broker has left empty.
-func (c *Client) throttled(b Broker) error {
-	return fmt.Errorf("%s: %w: raise consumer_byte_rate for the user, or for client.id %s", b, ErrThrottled, c.config.ID())
+	return nil
 }
 
 // fetchError returns the error in the answer for a partition, or nil.
@@ -269,32 +153,55 @@ func (c *Client) fetchError(b Broker, topic string, p *kmsg.FetchResponseTopicPa
 	return c.topicError(p.ErrorCode, "Read", topic)
 }
 
-// findLogStarts sets the log start offsets of the answers with ErrOutOfRange, and with all those of the successful ones.
-// If that fails, it replaces their errors.
-func (s *session) findLogStarts(ctx context.Context, answers []Answer, all bool) {
-	var waiting []*Answer
-	for i := range answers {
-		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) || all && a.Err == nil {
-			waiting = append(waiting, a)
+// fetchRules implements queueRules for fetches.
+type fetchRules struct{ room int }
+
+func (fetchRules) newRequest() (kmsg.Request, int16) { return newFetchRequest(), fetchWithIDs }
+
+// newFetchRequest returns a request without a session and without partitions.
+func newFetchRequest() *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID = -1
+	req.SessionEpoch = -1
+	req.MinBytes = 1
+	req.MaxBytes = 0
+	return req
+}
+
+func (rules fetchRules) fill(empty kmsg.Request, parts []*part[wanted]) (taken []*part[wanted]) {
+	req := empty.(*kmsg.FetchRequest)
+	room := rules.room
+	seen := map[layout.TopicPartition]bool{}
+	topics := topicIndexes{}
+	for _, p := range parts {
+		w := &p.value
+		room -= partitionSize(w.replica.Topic)
+		fits := room >= 0 && int(req.MaxBytes)+w.maxBytes <= sharedFetchesBytes
+		if len(taken) > 0 && (!fits || w.alone || parts[0].value.alone || seen[w.replica.name()]) {
+			continue
 		}
+		seen[w.replica.name()] = true
+		addToFetch(req, topics, w)
+		taken = append(taken, p)
 	}
-	if len(waiting) == 0 {
-		return
+	if len(taken) == 1 {
+		req.MaxWaitMillis = int32(taken[0].value.wait.Milliseconds())
 	}
-	slices.SortFunc(waiting, func(a, b *Answer) int { return strings.Compare(a.Asked.Topic, b.Asked.Topic) })
-	replicas := make([]Replica, len(waiting))
-	for i, a := range waiting {
-		replicas[i] = Replica{Partition: a.Partition, Topic: a.Asked.Topic, LeaderEpoch: a.Asked.LeaderEpoch}
+	return taken
+}
+
+func addToFetch(req *kmsg.FetchRequest, topics topicIndexes, w *wanted) {
+	r := w.replica
+	i, isNew := topics.find(r)
+	if isNew {
+		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: r.Topic, TopicID: r.TopicID})
 	}
-	starts, _ := s.c.ends(ctx, s.leader, s.broker, replicas, Earliest, "Read") // without an answer, all get an error
-	for _, a := range waiting {
-		switch start, ok := starts[layout.TopicPartition{Topic: a.Asked.Topic, Partition: a.Number}]; {
-		case !ok:
-			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException)
-		case start.Err != nil:
-			a.Err = start.Err
-		default:
-			a.LogStart = start.Offset
-		}
-	}
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition = r.Number
+	p.CurrentLeaderEpoch = r.LeaderEpoch
+	p.FetchOffset = w.offset
+	p.PartitionMaxBytes = int32(w.maxBytes)
+	req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
+	req.IsolationLevel = r.isolation()
+	req.MaxBytes = int32(min(int(req.MaxBytes)+w.maxBytes, max(w.maxBytes, sharedFetchesBytes)))
 }

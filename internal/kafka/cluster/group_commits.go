@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"klogfs/logstore/layout"
 )
@@ -38,55 +42,88 @@ func (c *Client) AllGroupsACL() string { return c.config.Grant("Describe", "grou
 
 // CommitsOfEach is like Commits, but has a result for each group, so that one that fails doesn't hide the others.
 func (c *Client) CommitsOfEach(ctx context.Context, groups []string) map[string]GroupCommits {
-	all, req := make(map[string]GroupCommits, len(groups)), kmsg.NewPtrOffsetFetchRequest()
-	unsupported := c.checkOffered(ctx, kmsg.OffsetFetch)
-	for _, name := range groups {
-		group := kmsg.NewOffsetFetchRequestGroup()
-		group.Group = name
-		req.Groups, all[name] = append(req.Groups, group), GroupCommits{Err: cmp.Or(unsupported, errGroupLeftOut)}
-	}
-	if unsupported != nil || len(groups) == 0 {
-		return all
-	}
-	for _, shard := range c.kafka.RequestSharded(ctx, req) {
-		if resp, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok && resp != nil && shard.Err == nil {
-			for i := range resp.Groups {
-				all[resp.Groups[i].Group] = c.groupCommits(&resp.Groups[i])
-			}
-			continue
-		}
-		for _, name := range askedGroups(shard.Req) {
-			all[name] = GroupCommits{Err: c.coordinatorError(name, shard.Err)}
-		}
-	}
+	return c.commitsOfEach(ctx, "Describe", groups)
+}
+
+// commitsOfEach is like CommitsOfEach. operation is what the advice for a missing ACL names.
+func (c *Client) commitsOfEach(ctx context.Context, operation string, groups []string) map[string]GroupCommits {
+	all := make(map[string]GroupCommits, len(groups))
+	c.untilCoordinated(ctx, groups, func(groups []string) (moved []string) {
+		maps.Copy(all, c.askForCommits(ctx, operation, groups))
+		return slices.DeleteFunc(slices.Clone(groups), func(name string) bool { return !mayHaveMoved(all[name].Err) })
+	})
 	return all
 }
 
-// askedGroups returns the groups in a part of an OffsetFetch request. Before version 8, it has only one.
-func askedGroups(part kmsg.Request) (names []string) {
-	req, ok := part.(*kmsg.OffsetFetchRequest)
-	if !ok {
-		return nil
+// askForCommits asks the coordinators of all groups at once.
+func (c *Client) askForCommits(ctx context.Context, operation string, groups []string) map[string]GroupCommits {
+	all := make(map[string]GroupCommits, len(groups))
+	byBroker := map[Broker][]string{}
+	for name, found := range c.findCoordinators(ctx, operation, groups) {
+		all[name] = GroupCommits{Err: cmp.Or(found.err, errGroupLeftOut)}
+		if found.err == nil {
+			byBroker[found.broker] = append(byBroker[found.broker], name)
+		}
 	}
-	if len(req.Groups) == 0 {
-		return []string{req.Group}
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(mostGroupRequests)
+	for b, names := range byBroker {
+		for some := range c.splitGroups(b, kmsg.OffsetFetch, offsetFetchForMany, names) {
+			g.Go(func() error {
+				answers := c.fetchOffsets(ctx, b, operation, some)
+				mu.Lock()
+				defer mu.Unlock()
+				maps.Copy(all, answers)
+				return nil
+			})
+		}
 	}
-	for _, g := range req.Groups {
-		names = append(names, g.Group)
-	}
-	return names
+	_ = g.Wait() // the groups have the errors
+	return all
 }
 
-// coordinatorError describes why the coordinator of a group wasn't found, or hasn't answered.
-func (c *Client) coordinatorError(group string, err error) error {
-	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return c.deniedGroup("Describe", group)
+// fetchOffsets sends one request to the coordinator of some groups.
+func (c *Client) fetchOffsets(ctx context.Context, b Broker, operation string, groups []string) map[string]GroupCommits {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group = groups[0]
+	for _, name := range groups {
+		group := kmsg.NewOffsetFetchRequestGroup()
+		group.Group = name
+		req.Groups = append(req.Groups, group)
 	}
-	return c.explain("the group's coordinator", cmp.Or(err, errGroupLeftOut))
+	answers := make(map[string]GroupCommits, len(groups))
+	resp, err := ask[*kmsg.OffsetFetchResponse](ctx, c, b, byName{req, offsetFetchWithIDs})
+	if err != nil {
+		for _, name := range groups {
+			answers[name] = GroupCommits{Err: err}
+		}
+		return answers
+	}
+	if resp.Version < offsetFetchForMany {
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{onlyGroup(req.Group, resp)}
+	}
+	for i := range resp.Groups {
+		answers[resp.Groups[i].Group] = c.groupCommits(operation, &resp.Groups[i])
+	}
+	return answers
 }
 
-func (c *Client) groupCommits(g *kmsg.OffsetFetchResponseGroup) GroupCommits {
-	if err := c.groupError(g.ErrorCode, "Describe", g.Group); err != nil && !errors.Is(err, ErrUnknownGroup) {
+// onlyGroup converts an answer in a version for a single group.
+func onlyGroup(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
+	group := kmsg.OffsetFetchResponseGroup{Group: name, ErrorCode: resp.ErrorCode}
+	for _, t := range resp.Topics {
+		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+		}
+		group.Topics = append(group.Topics, topic)
+	}
+	return group
+}
+
+func (c *Client) groupCommits(operation string, g *kmsg.OffsetFetchResponseGroup) GroupCommits {
+	if err := c.groupError(g.ErrorCode, operation, g.Group); err != nil && !errors.Is(err, ErrUnknownGroup) {
 		return GroupCommits{Err: err}
 	}
 	answer := GroupCommits{Commits: map[layout.TopicPartition]Commit{}}

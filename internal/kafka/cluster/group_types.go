@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -60,7 +58,7 @@ func noGroupResult(group string) error {
 // newProtocol is like GroupProtocol, for a group that isn't classic. It also returns the group's coordinator. It asks for
 // a list, because each broker knows that request, whichever types of groups it has.
 func (c *Client) newProtocol(ctx context.Context, group string) (protocol string, coordinator Broker, err error) {
-	if coordinator, err = c.coordinator(ctx, group); err != nil {
+	if coordinator, err = c.coordinator(ctx, "Read", group); err != nil {
 		return "", coordinator, err
 	}
 	req := kmsg.NewPtrListGroupsRequest()
@@ -75,19 +73,4 @@ func (c *Client) newProtocol(ctx context.Context, group string) (protocol string
 		}
 	}
 	return ConsumerProtocol, coordinator, codeError(resp.ErrorCode)
-}
-
-// coordinator returns the broker that has a group.
-func (c *Client) coordinator(ctx context.Context, group string) (Broker, error) {
-	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKeys = []string{group}
-	resp, err := req.RequestWith(ctx, c.anyBroker())
-	if err != nil {
-		return Broker{}, c.explain(theCluster, err)
-	}
-	if len(resp.Coordinators) != 1 {
-		return Broker{}, noGroupResult(group)
-	}
-	b := &resp.Coordinators[0]
-	return Broker{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}, c.groupError(b.ErrorCode, "Read", group)
 }

@@ -3,10 +3,13 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"klogfs/logstore/layout"
 )
@@ -26,25 +29,32 @@ func (c *Client) groupError(code int16, operation, group string) error {
 	return c.deniedGroup(operation, group)
 }
 
-// askCoordinator sends a request to the coordinator of a group.
-func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp Response, err error) {
-	answer, err := c.anyBroker().Request(ctx, req)
-	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return resp, c.deniedGroup(operation, group)
-	}
-	if err != nil {
-		return resp, c.explain("the group's coordinator", err)
-	}
-	return answer.(Response), nil
-}
-
 // Groups returns the names of the groups that the user may describe, in any order. It leaves out share groups.
 func (c *Client) Groups(ctx context.Context) ([]string, error) {
-	resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.anyBroker())
+	m, err := c.metadata(ctx, c.anyBroker(), theCluster, []string{})
 	if err != nil {
-		return nil, c.explain(theCluster, err)
+		return nil, err
 	}
-	var names []string
+	lists := make([][]string, len(m.Brokers))
+	var g errgroup.Group
+	for i, b := range slices.Collect(maps.Values(m.Brokers)) {
+		g.Go(func() (err error) {
+			lists[i], err = c.groupsOf(ctx, b)
+			return err
+		})
+	}
+	err = g.Wait()
+	names := slices.Concat(lists...)
+	slices.Sort(names)
+	return slices.Compact(names), err // two brokers may list a group that moves
+}
+
+// groupsOf is like Groups, for those that a broker coordinates.
+func (c *Client) groupsOf(ctx context.Context, b Broker) (names []string, _ error) {
+	resp, err := ask[*kmsg.ListGroupsResponse](ctx, c, b, kmsg.NewPtrListGroupsRequest())
+	if err != nil {
+		return nil, err
+	}
 	for _, g := range resp.Groups {
 		if g.ProtocolType != ShareProtocol {
 			names = append(names, g.Group)
@@ -56,36 +66,14 @@ func (c *Client) Groups(ctx context.Context) ([]string, error) {
 // Commits returns what each of some groups has committed. Groups without commits are left out, and so are
 // commits for partitions that can't exist.
 func (c *Client) Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]Commit, error) {
-	req := kmsg.NewPtrOffsetFetchRequest()
-	for _, name := range groups {
-		group := kmsg.NewOffsetFetchRequestGroup()
-		group.Group = name
-		req.Groups = append(req.Groups, group)
-	}
-	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](ctx, c, "Read", groups[0], req)
-	if err != nil {
-		return nil, err
-	}
+	each := c.commitsOfEach(ctx, "Read", groups)
 	all := map[string]map[layout.TopicPartition]Commit{}
-	for _, g := range resp.Groups {
-		if err := c.groupError(g.ErrorCode, "Read", g.Group); err != nil && !errors.Is(err, ErrUnknownGroup) {
+	for _, name := range groups {
+		if err := each[name].Err; err != nil {
 			return nil, err
 		}
-		commits := map[layout.TopicPartition]Commit{}
-		for _, t := range g.Topics {
-			for _, p := range t.Partitions {
-				tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-				if !tp.CanExist() { // also if its topic was deleted, and has no name
-					continue
-				}
-				if err := codeError(p.ErrorCode); err != nil {
-					return nil, err
-				}
-				if p.Offset >= 0 {
-					commits[tp] = Commit{p.Offset, p.LeaderEpoch, text(p.Metadata)}
-					all[g.Group] = commits
-				}
-			}
+		if commits := each[name].Commits; len(commits) > 0 {
+			all[name] = commits
 		}
 	}
 	return all, nil
@@ -100,17 +88,42 @@ type GroupOffset struct {
 	Metadata string
 }
 
-// CommitOffsets commits offsets for a group. It returns ErrActiveGroup if the group has members.
+// CommitOffsets commits offsets for a group. It returns ErrActiveGroup if the group has members. If the offsets need several
+// requests, an error says how many are committed.
 func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []GroupOffset) error {
-	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group = group
-	for _, o := range offsets {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != o.Topic {
-			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, TopicID: o.TopicID})
+	// The coordinator writes all offsets of a request into one batch, with the names in each record.
+	size := func(o GroupOffset) int { return len(group) + partitionSize(o.Topic) + len(o.Metadata) + 32 }
+	committed := 0
+	for some := range splitAt(min(c.requestRoom(), defaultMaxRequestBytes/2), offsets, size) {
+		err := c.commitOffsets(ctx, group, some)
+		if err != nil && committed > 0 {
+			return fmt.Errorf("%w; %d of %d offsets are committed", err, committed, len(offsets))
 		}
-		part, topic := kmsg.NewOffsetCommitRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
+		if err != nil {
+			return err
+		}
+		committed += len(some)
+	}
+	return nil
+}
+
+func (c *Client) commitOffsets(ctx context.Context, group string, offsets []GroupOffset) error {
+	commit := kmsg.NewPtrOffsetCommitRequest()
+	commit.Group = group
+	names := map[[16]byte]string{}
+	for _, o := range offsets {
+		if n := len(commit.Topics); n == 0 || commit.Topics[n-1].Topic != o.Topic {
+			commit.Topics = append(commit.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, TopicID: o.TopicID})
+			names[o.TopicID] = o.Topic
+		}
+		part := kmsg.NewOffsetCommitRequestTopicPartition()
 		part.Partition, part.Offset, part.Metadata = o.Number, o.Offset, &o.Metadata
+		topic := &commit.Topics[len(commit.Topics)-1]
 		topic.Partitions = append(topic.Partitions, part)
+	}
+	req := kmsg.Request(commit)
+	if _, lacksID := names[[16]byte{}]; lacksID {
+		req = byName{req, offsetCommitWithIDs}
 	}
 	resp, err := askCoordinator[*kmsg.OffsetCommitResponse](ctx, c, "Read", group, req)
 	if err != nil {
@@ -118,7 +131,7 @@ func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []Grou
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			err = cmp.Or(err, c.offsetError(p.ErrorCode, "Read", group, cmp.Or(t.Topic, offsets[0].Topic)))
+			err = cmp.Or(err, c.offsetError(p.ErrorCode, "Read", group, cmp.Or(t.Topic, names[t.TopicID])))
 		}
 	}
 	return err

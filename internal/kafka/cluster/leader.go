@@ -3,9 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/logstore/layout"
@@ -28,61 +26,17 @@ func (r *Replica) isolation() int8 {
 	return 0
 }
 
+// isOf reports whether the partition belongs to a topic in an answer, which has either a name or an ID.
+func (r *Replica) isOf(name string, id [16]byte) bool {
+	if name != "" {
+		return name == r.Topic
+	}
+	return id == r.TopicID
+}
+
 // incomplete returns the error for an answer without the partition that was asked for.
 func (r *Replica) incomplete() error {
 	return fmt.Errorf("%s didn't answer for %s-%d", r.Broker, r.Topic, r.Number)
-}
-
-// Fetched is a part of a log.
-type Fetched struct {
-	// LogStart is 0 if the broker doesn't tell. End is the high watermark or, for Replica.Committed, the last stable offset.
-	LogStart, End int64
-	// Batches begins with the batch that has the offset, or the next one. It may end within a batch.
-	Batches []byte
-	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
-	Aborted []Aborted
-}
-
-// Aborted is an aborted transaction.
-type Aborted struct{ ProducerID, FirstOffset int64 }
-
-// Fetch returns about maxBytes of a log from an offset on, but at least one batch. At the end of the log, it waits for one
-// as long as given.
-func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
-	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = r.Number, r.LeaderEpoch, offset, int32(maxBytes)
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionEpoch, req.IsolationLevel = -1, -1, r.isolation()
-	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, int32(maxBytes), int32(wait.Milliseconds())
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic, TopicID: r.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	resp, err := ask[*kmsg.FetchResponse](ctx, c, r.Broker, r.request(req, fetchWithIDs))
-	switch {
-	case err != nil:
-		return Fetched{}, err
-	case resp.ErrorCode != 0:
-		return Fetched{}, kerr.ErrorForCode(resp.ErrorCode)
-	case resp.ThrottleMillis > 0 && len(resp.Topics) == 0:
-		return Fetched{}, c.throttled(r.Broker)
-	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-		return Fetched{}, r.incomplete()
-	}
-	p := &resp.Topics[0].Partitions[0]
-	if resp.Version < fetchWithIDs && r.TopicID != [16]byte{} && len(p.RecordBatches) > 0 {
-		if err := c.otherTopics(ctx, r.Broker, map[string][16]byte{r.Topic: r.TopicID})[r.Topic]; err != nil {
-			return Fetched{}, err
-		}
-	}
-	f := Fetched{LogStart: max(p.LogStartOffset, 0), End: p.HighWatermark, Batches: p.RecordBatches}
-	if r.Committed {
-		f.End = p.LastStableOffset
-	}
-	for _, a := range p.AbortedTransactions {
-		f.Aborted = append(f.Aborted, Aborted{a.ProducerID, a.FirstOffset})
-	}
-	if err = c.fetchError(r.Broker, r.Topic, p); err == nil && resp.ThrottleMillis > 0 && len(f.Batches) == 0 && offset < f.End {
-		err = c.throttled(r.Broker)
-	}
-	return f, err
 }
 
 // These stand for a time in ListOffset.

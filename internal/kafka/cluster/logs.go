@@ -14,14 +14,30 @@ type End struct {
 	Err    error
 }
 
-// Ends asks a broker for the Earliest or the Latest offsets of partitions that it leads, in one request. The replicas of
+// Ends asks a broker for the Earliest or the Latest offsets of partitions that it leads, together. The replicas of
 // a topic must be next to each other, and all must have the same value of Committed.
 func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[layout.TopicPartition]End, error) {
-	return c.ends(ctx, pooled{&c.pool, b.Address}, b, replicas, at, "Describe")
+	return c.ends(ctx, b, replicas, at, "Describe")
 }
 
-// ends is like Ends, on a given connection. operation is what the advice for a missing ACL names.
-func (c *Client) ends(ctx context.Context, leader kmsg.Requestor, b Broker, replicas []Replica, at int64, operation string) (map[layout.TopicPartition]End, error) {
+// ends is like Ends. operation is what the advice for a missing ACL names.
+func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int64, operation string) (map[layout.TopicPartition]End, error) {
+	ends := make(map[layout.TopicPartition]End, len(replicas))
+	for some := range split(c, replicas, func(r Replica) int { return partitionSize(r.Topic) }) {
+		resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, b, endsRequest(some, at))
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
+			}
+		}
+	}
+	return ends, nil
+}
+
+func endsRequest(replicas []Replica, at int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	for i, r := range replicas {
@@ -32,17 +48,7 @@ func (c *Client) ends(ctx context.Context, leader kmsg.Requestor, b Broker, repl
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at})
 	}
-	resp, err := req.RequestWith(ctx, leader)
-	if err != nil {
-		return nil, c.explain(b.String(), err)
-	}
-	ends := make(map[layout.TopicPartition]End, len(replicas))
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
-		}
-	}
-	return ends, nil
+	return req
 }
 
 // LogSizes is like LogSize, for all logs on a broker.

@@ -41,7 +41,7 @@ func (c *Client) HasMembers(ctx context.Context, group string) (bool, error) {
 	if !errors.Is(err, ErrUnknownGroup) {
 		return err == nil && len(g.Members) > 0, err
 	}
-	coordinator, err := c.coordinator(ctx, group)
+	coordinator, err := c.coordinator(ctx, "Read", group)
 	if err != nil {
 		return false, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/logstore/layout"
 )
 
@@ -58,7 +59,7 @@ type Leader struct{ ID, Epoch int32 }
 // Metadata returns the brokers, and all topics that the user may describe. It returns ErrOtherCluster if the ID of
 // the cluster has changed.
 func (c *Client) Metadata(ctx context.Context) (Metadata, error) {
-	return c.metadata(ctx, c.kafka, theCluster, nil)
+	return c.metadata(ctx, c.anyBroker(), theCluster, nil)
 }
 
 // theCluster is the peer of a request that any broker can answer.
@@ -67,7 +68,7 @@ const theCluster = "the cluster"
 // FindTopics asks one broker for some topics. Their errors tell whether they are missing (ErrUnknownTopic) or only
 // hidden from the user (ErrDenied).
 func (c *Client) FindTopics(ctx context.Context, b Broker, names []string) (map[string]Topic, error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := timelimit.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	m, err := c.MetadataOf(ctx, b, names)
 	return m.Topics, err
@@ -75,7 +76,7 @@ func (c *Client) FindTopics(ctx context.Context, b Broker, names []string) (map[
 
 // MetadataOf is like Metadata, but asks one broker, and only for some topics unless names is nil.
 func (c *Client) MetadataOf(ctx context.Context, b Broker, names []string) (Metadata, error) {
-	return c.metadata(ctx, pooled{&c.pool, b.Address}, b.String(), names)
+	return c.metadata(ctx, c.direct(b), b.String(), names)
 }
 
 // metadataRequest asks for some topics, or for all if names is nil.
@@ -99,14 +100,24 @@ func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string,
 	if id := text(resp.ClusterID); id != c.id {
 		return Metadata{}, fmt.Errorf("%w: its ID is %s, not %s", ErrOtherCluster, id, c.id)
 	}
-	m := Metadata{Brokers: map[int32]Broker{}, Topics: make(map[string]Topic, len(resp.Topics)), controller: resp.ControllerID}
-	for _, b := range resp.Brokers {
-		m.Brokers[b.NodeID] = Broker{b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
-	}
+	m := Metadata{Brokers: brokersOf(resp), Topics: make(map[string]Topic, len(resp.Topics)), controller: resp.ControllerID}
+	c.peers.Set(m.Brokers)
 	for i := range resp.Topics {
 		m.Topics[text(resp.Topics[i].Topic)] = c.newTopic(&resp.Topics[i])
 	}
 	return m, nil
+}
+
+func brokersOf(resp *kmsg.MetadataResponse) map[int32]Broker {
+	brokers := make(map[int32]Broker, len(resp.Brokers))
+	for _, b := range resp.Brokers {
+		brokers[b.NodeID] = newBroker(b.NodeID, b.Host, b.Port)
+	}
+	return brokers
+}
+
+func newBroker(id int32, host string, port int32) Broker {
+	return Broker{id, net.JoinHostPort(host, strconv.Itoa(int(port)))}
 }
 
 func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
@@ -153,12 +164,11 @@ func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(na
 
 // TopicConfigsOf is like TopicConfigs, but asks one broker.
 func (c *Client) TopicConfigsOf(ctx context.Context, b Broker, names []string, found func(name string, config TopicConfig)) error {
-	return c.topicConfigs(ctx, checked{c, pooled{&c.pool, b.Address}}, b.String(), names, found)
+	return c.topicConfigs(ctx, c.direct(b), b.String(), names, found)
 }
 
 func (c *Client) topicConfigs(ctx context.Context, from kmsg.Requestor, peer string, names []string, found func(string, TopicConfig)) error {
-	const atOnce = 500 // each has some kilobytes
-	for names := range slices.Chunk(names, atOnce) {
+	for names := range split(c, names, describedSize) {
 		resp, err := configsRequest(names).RequestWith(ctx, from)
 		if errors.Is(err, ErrUnsupported) {
 			for _, name := range names {
@@ -175,6 +185,9 @@ func (c *Client) topicConfigs(ctx context.Context, from kmsg.Requestor, peer str
 	}
 	return nil
 }
+
+// describedSize is more than a name takes in a request for configurations, because each has some kilobytes in the answer.
+func describedSize(name string) int { return len(name) + 2000 }
 
 func configsRequest(topics []string) *kmsg.DescribeConfigsRequest {
 	req := kmsg.NewPtrDescribeConfigsRequest()

@@ -1,16 +1,15 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"net"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/wire"
 )
 
 // NewProducer returns the ID and the epoch of a new idempotent producer.
@@ -34,10 +33,25 @@ type Produced struct {
 	Err    error
 }
 
-// Produce appends record batches with acks=all, and returns a result for each. They are in flight together, so only their
+// Sending is a batch on its way to a leader.
+type Sending interface {
+	// Wait returns the result, at once if the context of Send has ended. The bytes of the batch may be changed after that.
+	Wait() Produced
+}
+
+// Send begins to append a batch with acks=all. after is the partition's previous batch if that may be in flight, and else nil.
+// The batch follows it on its connection, and isn't sent if it has failed by then. Both are in flight together, so only their
 // sequence numbers keep the leader from storing one after another that it has refused.
+func (c *Client) Send(ctx context.Context, r Replica, batch []byte, after Sending) Sending {
+	previous, _ := after.(*sending)
+	s := c.newSending(ctx, &r, batch, previous)
+	s.queue.add(s.part)
+	return s
+}
+
+// Produce sends some batches one behind the other, and returns a result for each.
 func (c *Client) Produce(ctx context.Context, r Replica, batches ...[]byte) []Produced {
-	return c.produce(ctx, r.Broker, []Append{{&r, batches}}, false)[0]
+	return c.produce(ctx, []Append{{&r, batches}}, false)[0]
 }
 
 // Append is some batches for a partition.
@@ -46,101 +60,102 @@ type Append struct {
 	Batches [][]byte
 }
 
-// ProduceMany is like Produce, for several partitions of one leader. Those of a topic must be next to each other. Only the
-// last batch of each partition waits for the replicas, so the earlier ones may get lost if that fails.
-func (c *Client) ProduceMany(ctx context.Context, leader Broker, appends []Append) [][]Produced {
-	return c.produce(ctx, leader, appends, true)
+// ProduceMany is like Produce, for several partitions of one leader. Only the last batch of each partition waits for the
+// replicas, so the earlier ones may get lost if that fails.
+func (c *Client) ProduceMany(ctx context.Context, _ Broker, appends []Append) [][]Produced {
+	return c.produce(ctx, appends, true)
 }
 
-// produce sends one request for each batch of a partition, because a request can't have two. The last one has the last
-// batches of all partitions.
-func (c *Client) produce(ctx context.Context, leader Broker, appends []Append, onlyLastWaits bool) [][]Produced {
-	depth, results := 0, make([][]Produced, len(appends))
-	for _, a := range appends {
-		depth = max(depth, len(a.Batches))
-	}
-	requests := make([]kmsg.Request, depth)
-	for i := range requests {
-		req := produceRequest(appends, depth-i)
-		if onlyLastWaits && i < depth-1 {
-			req.Acks = 1
-		}
-		requests[i] = appends[0].Replica.request(req, produceWithIDs)
-	}
-	answers, err := []answer(nil), c.checkOffered(ctx, kmsg.Produce)
-	if err == nil {
-		answers, err = c.pool.pipeline(ctx, leader.Address, requests)
-	}
-	for i := range depth {
-		var stored map[producedTo]*kmsg.ProduceResponseTopicPartition
-		failed := err
-		if failed == nil {
-			stored, failed = answers[i].byPartition()
-		}
-		for j, a := range appends {
-			switch {
-			case len(a.Batches) < depth-i:
-			case failed != nil:
-				results[j] = append(results[j], Produced{Err: c.explain(leader.String(), failed)})
-			default:
-				results[j] = append(results[j], c.produced(a.Replica, stored))
+func (c *Client) produce(ctx context.Context, appends []Append, onlyLastWaits bool) [][]Produced {
+	sendings := make([][]*sending, len(appends))
+	var inner, last []*sending
+	for i, a := range appends {
+		var s *sending
+		for j, batch := range a.Batches {
+			s = c.newSending(ctx, a.Replica, batch, s)
+			sendings[i] = append(sendings[i], s)
+			if onlyLastWaits && j < len(a.Batches)-1 {
+				s.part.value.acks = 1
+				inner = append(inner, s)
+			} else {
+				last = append(last, s)
 			}
+		}
+	}
+	addTogether(append(inner, last...))
+	results := make([][]Produced, len(appends))
+	for i := range appends {
+		for _, s := range sendings[i] {
+			results[i] = append(results[i], s.Wait())
 		}
 	}
 	return results
 }
 
-// produceRequest returns a request with the nth batch from the end of each partition that has that many.
-func produceRequest(appends []Append, n int) *kmsg.ProduceRequest {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, 10_000
-	for _, a := range appends {
-		if len(a.Batches) < n {
-			continue
-		}
-		if len(req.Topics) == 0 || req.Topics[len(req.Topics)-1].Topic != a.Replica.Topic {
-			req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: a.Replica.Topic, TopicID: a.Replica.TopicID})
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: a.Replica.Number, Records: a.Batches[len(a.Batches)-n]})
+// addTogether gives each queue all its batches at once, so that they share requests.
+func addTogether(all []*sending) {
+	parts := map[*queue[outgoing]][]*part[outgoing]{}
+	for _, s := range all {
+		parts[s.queue] = append(parts[s.queue], s.part)
 	}
-	return req
+	for q, parts := range parts {
+		q.add(parts...)
+	}
 }
 
-// producedTo is a partition in an answer, which has either the name or the ID of its topic.
-type producedTo struct {
-	topic string
-	Partition
+// sending implements Sending.
+type sending struct {
+	c     *Client
+	ctx   context.Context
+	queue *queue[outgoing]
+	part  *part[outgoing]
 }
 
-// byPartition returns the parts of an answer to a produce request.
-func (a answer) byPartition() (map[producedTo]*kmsg.ProduceResponseTopicPartition, error) {
-	if a.err != nil {
-		return nil, a.err
+func (c *Client) newSending(ctx context.Context, r *Replica, batch []byte, after *sending) *sending {
+	s := &sending{c: c, ctx: ctx, queue: c.produceQueue(r), part: newPart(ctx, outgoing{replica: r, batch: batch, acks: -1})}
+	s.part.isUrgent = after != nil || len(batch) > c.requestRoom()/4
+	if after != nil {
+		s.part.after = after.part
 	}
-	all := map[producedTo]*kmsg.ProduceResponseTopicPartition{}
-	for _, t := range a.resp.(*kmsg.ProduceResponse).Topics {
-		for i, p := range t.Partitions {
-			all[producedTo{t.Topic, Partition{t.TopicID, p.Partition}}] = &t.Partitions[i]
-		}
-	}
-	return all, nil
+	return s
 }
 
-func (c *Client) produced(r *Replica, answers map[producedTo]*kmsg.ProduceResponseTopicPartition) Produced {
-	p := cmp.Or(answers[producedTo{"", r.Partition}], answers[producedTo{r.Topic, Partition{Number: r.Number}}])
-	switch {
+// Wait implements Sending.
+func (s *sending) Wait() Produced {
+	r := s.part.value.replica
+	resp, err := s.queue.wait(s.ctx, s.part)
+	if err != nil {
+		return Produced{Err: s.c.explain(r.Broker.String(), err)}
+	}
+	switch p := findProduced(resp.(*kmsg.ProduceResponse), r); {
 	case p == nil:
 		return Produced{Err: r.incomplete()}
 	case p.ErrorCode == kerr.DuplicateSequenceNumber.Code:
 		return Produced{Offset: -1}
+	default:
+		return Produced{p.BaseOffset, withMessage(s.c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)}
 	}
-	return Produced{p.BaseOffset, withMessage(c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)}
+}
+
+// findProduced returns the answer for a partition, or nil.
+func findProduced(resp *kmsg.ProduceResponse, r *Replica) *kmsg.ProduceResponseTopicPartition {
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		if !r.isOf(t.Topic, t.TopicID) {
+			continue
+		}
+		for j := range t.Partitions {
+			if t.Partitions[j].Partition == r.Number {
+				return &t.Partitions[j]
+			}
+		}
+	}
+	return nil
 }
 
 // NotAppended reports whether an error of Produce proves that this request has appended nothing.
 func NotAppended(err error) bool {
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.As(err, new(*login.Error)) {
+	if errors.Is(err, wire.ErrNotSent) || errors.As(err, new(*login.Error)) {
 		return true
 	}
 	refusals := []error{ErrDenied, ErrTooLarge, ErrInvalidRecord, ErrInvalidTopic, ErrSequence, ErrUnsupported, kerr.NotEnoughReplicas}

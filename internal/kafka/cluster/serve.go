@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/wire"
 )
 
 // ServeKey names the feature by which klogfs serve is recognized. It is also a key of its broker's configuration, whose
@@ -15,7 +17,7 @@ const ServeKey = "klogfs.serve"
 
 // ServeState returns the state of a broker that is klogfs serve. For a real broker, it returns nil.
 func (c *Client) ServeState(ctx context.Context, b Broker) ([]byte, error) {
-	versions, err := ask[*kmsg.ApiVersionsResponse](ctx, c, b, versionsRequest())
+	versions, err := ask[*kmsg.ApiVersionsResponse](ctx, c, b, wire.VersionsRequest())
 	if err != nil || !slices.ContainsFunc(versions.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool { return f.Name == ServeKey }) {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func (c *Client) readGroupConfigs(ctx context.Context, s *Settings) error {
 	maps.Copy(configs, s.GroupConfigs)
 	names = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(configs)))))
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "" }) // it can have offsets, but no configuration
-	err = c.describeConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, names, func(r *kmsg.DescribeConfigsResponseResource) {
+	err = c.describeConfigs(ctx, c.anyBroker(), kmsg.ConfigResourceTypeGroupConfig, names, func(r *kmsg.DescribeConfigsResponseResource) {
 		config, err := c.groupConfig(r)
 		if failed = cmp.Or(failed, err); len(config) > 0 {
 			configs[r.ResourceName] = config
@@ -84,7 +84,7 @@ func (c *Client) readUnsavedConfigs(ctx context.Context, s *Settings) error {
 	}
 	const allBrokers = "" // what is set for one of them is like its server.properties
 	var failed error
-	err = c.describeConfigs(ctx, kmsg.ConfigResourceTypeBroker, []string{allBrokers}, func(r *kmsg.DescribeConfigsResponseResource) {
+	err = c.describeConfigs(ctx, c.anyBroker(), kmsg.ConfigResourceTypeBroker, []string{allBrokers}, func(r *kmsg.DescribeConfigsResponseResource) {
 		failed = cmp.Or(failed, c.clusterError(r.ErrorCode, "DescribeConfigs"))
 		for _, key := range r.Configs {
 			// A controller sets min.insync.replicas itself, and the copy of each topic has it.
@@ -116,14 +116,15 @@ func (c *Client) configResources(ctx context.Context, typ kmsg.ConfigResourceTyp
 	return names, c.clusterError(resp.ErrorCode, "DescribeConfigs")
 }
 
-func (c *Client) describeConfigs(ctx context.Context, typ kmsg.ConfigResourceType, names []string, found func(*kmsg.DescribeConfigsResponseResource)) error {
-	const atOnce = 500
-	for names := range slices.Chunk(names, atOnce) {
+func (c *Client) describeConfigs(ctx context.Context, from kmsg.Requestor, typ kmsg.ConfigResourceType, names []string,
+	found func(*kmsg.DescribeConfigsResponseResource),
+) error {
+	for names := range split(c, names, describedSize) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range names {
 			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: typ, ResourceName: name})
 		}
-		resp, err := req.RequestWith(ctx, c.anyBroker())
+		resp, err := req.RequestWith(ctx, from)
 		if err != nil {
 			return c.explain(theCluster, err)
 		}

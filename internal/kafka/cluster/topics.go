@@ -3,12 +3,17 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/wire"
 )
 
 // Any broker takes the requests in this file. When one returns, other brokers may not know of the change yet.
@@ -39,6 +44,23 @@ func askController[Response kmsg.Response](ctx context.Context, c *Client, b Bro
 	return resp, err
 }
 
+// askWithinQuota is like askController, for one topic. It asks again if the controller's quota has refused it (KIP-599).
+func askWithinQuota[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(Response) int16) (Response, error) {
+	for pauses := quotaBackoff(); ; {
+		resp, err := askController(ctx, c, b, req, code)
+		if err != nil || code(resp) != kerr.ThrottlingQuotaExceeded.Code {
+			return resp, err
+		}
+		if err := pauses.Wait(ctx); err != nil {
+			return resp, c.throttled(b, wire.MutationQuota)
+		}
+	}
+}
+
+// quotaBackoff is for answers that refuse something because of a quota. The connections wait as long as these say, but that can
+// be no time at all.
+func quotaBackoff() *Backoff { return &Backoff{First: time.Millisecond, Most: 100 * time.Millisecond} }
+
 // topicDefaults returns the numbers of partitions and replicas that a broker gives to topics by default. If it doesn't
 // tell them, they are those of a usual cluster.
 func (c *Client) topicDefaults(ctx context.Context, b Broker) (partitions int32, replicas int16, _ error) {
@@ -47,7 +69,8 @@ func (c *Client) topicDefaults(ctx context.Context, b Broker) (partitions int32,
 		return 0, 0, err
 	}
 	values := map[string]int{"num.partitions": 1, "default.replication.factor": min(len(m.Brokers), 3)}
-	err = c.describeConfigs(ctx, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(m.controller))}, func(r *kmsg.DescribeConfigsResponseResource) {
+	controller := c.direct(cmp.Or(m.Brokers[m.controller], b))
+	err = c.describeConfigs(ctx, controller, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(m.controller))}, func(r *kmsg.DescribeConfigsResponseResource) {
 		for _, key := range r.Configs {
 			if n, err := strconv.Atoi(text(key.Value)); err == nil {
 				values[key.Name] = n
@@ -81,17 +104,53 @@ type NewTopic struct {
 	Config     map[string]string
 }
 
-// CreateTopics creates topics with one request, and returns the error of each by its name. With onlyCheck, it creates
-// nothing, but returns the same errors.
+func (t NewTopic) size() int {
+	size := partitionSize(t.Name)
+	for key, value := range t.Config {
+		size += len(key) + len(value) + 8
+	}
+	return size
+}
+
+// CreateTopics creates topics with few requests, and returns the error of each by its name. With onlyCheck, it creates
+// nothing, but returns the same errors. Checks count toward the controller's quota, too.
 func (c *Client) CreateTopics(ctx context.Context, b Broker, topics []NewTopic, onlyCheck bool) (map[string]error, error) {
-	req, failed := kmsg.NewPtrCreateTopicsRequest(), map[string]error{}
+	failed := map[string]error{}
+	isThrottled := func(t NewTopic) bool { return errors.Is(failed[t.Name], kerr.ThrottlingQuotaExceeded) }
+	for pauses := quotaBackoff(); len(topics) > 0; {
+		some := topics[:fitting(c.requestRoom(), topics, NewTopic.size)]
+		if pauses.HasFailed() || c.pool.Broker(b.Address).IsLimited(wire.Admin) {
+			some = some[:1] // a controller that refuses one topic refuses the whole request, but counts the topics before it
+		}
+		answers, err := c.createTopics(ctx, b, some, onlyCheck)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(failed, answers)
+		throttled := slices.DeleteFunc(slices.Clone(some), func(t NewTopic) bool { return !isThrottled(t) })
+		topics = append(throttled, topics[len(some):]...)
+		if len(throttled) < len(some) {
+			pauses.Reset()
+			continue
+		}
+		if err := pauses.Wait(ctx); err != nil {
+			return nil, c.throttled(b, wire.MutationQuota)
+		}
+	}
+	return failed, nil
+}
+
+func (c *Client) createTopics(ctx context.Context, b Broker, topics []NewTopic, onlyCheck bool) (map[string]error, error) {
+	req := kmsg.NewPtrCreateTopicsRequest()
 	req.ValidateOnly = onlyCheck
+	failed := map[string]error{}
 	for _, t := range topics {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: t.Partitions, ReplicationFactor: t.Replicas}
 		for key, value := range t.Config {
 			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 		}
-		req.Topics, failed[t.Name] = append(req.Topics, topic), noResult(b, t.Name)
+		req.Topics = append(req.Topics, topic)
+		failed[t.Name] = noResult(b, t.Name)
 	}
 	resp, err := askController(ctx, c, b, req, func(resp *kmsg.CreateTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
 	if err != nil {
@@ -107,7 +166,7 @@ func (c *Client) CreateTopics(ctx context.Context, b Broker, topics []NewTopic, 
 func (c *Client) GrowTopic(ctx context.Context, b Broker, name string, partitions int32) error {
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: partitions}}
-	resp, err := askController(ctx, c, b, req, func(resp *kmsg.CreatePartitionsResponse) int16 { return first(resp.Topics).ErrorCode })
+	resp, err := askWithinQuota(ctx, c, b, req, func(resp *kmsg.CreatePartitionsResponse) int16 { return first(resp.Topics).ErrorCode })
 	if err != nil {
 		return err
 	}
@@ -128,7 +187,7 @@ func (c *Client) DeleteTopic(ctx context.Context, b Broker, name string, id [16]
 	if id == [16]byte{} {
 		req.Topics[0].Topic = &name
 	}
-	resp, err := askController(ctx, c, b, req, func(resp *kmsg.DeleteTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
+	resp, err := askWithinQuota(ctx, c, b, req, func(resp *kmsg.DeleteTopicsResponse) int16 { return first(resp.Topics).ErrorCode })
 	switch {
 	case err != nil:
 		return err

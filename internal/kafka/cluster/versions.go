@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,11 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/wire"
 	"klogfs/logstore/layout"
 )
 
 // ErrUnsupported is returned for a request that the cluster doesn't have. Not each server of the protocol is Kafka.
-var ErrUnsupported = errors.New("the cluster doesn't support this")
+var ErrUnsupported = wire.ErrUnsupported
 
 // The first versions of requests that have what klogfs needs.
 const (
@@ -27,6 +27,9 @@ const (
 	produceWithIDs                                    = 13
 	epochEndsForConsumers                             = 3
 	createTopicsWithDefaults                          = 4
+	findCoordinatorForMany                            = 4
+	offsetFetchForMany, offsetFetchWithIDs            = 8, 10
+	offsetCommitWithIDs                               = 10
 )
 
 // offered has the versions that the cluster has told last.
@@ -36,15 +39,9 @@ type offered struct {
 	asked    time.Time
 }
 
-func versionsRequest() *kmsg.ApiVersionsRequest {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "klogfs", "1"
-	return req
-}
-
 // versions asks any broker which requests and features it has.
 func (c *Client) versions(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
-	resp, err := versionsRequest().RequestWith(ctx, c.kafka)
+	resp, err := wire.VersionsRequest().RequestWith(ctx, c.anyBroker())
 	if err != nil {
 		return nil, c.explain(theCluster, err)
 	}
@@ -95,30 +92,13 @@ func (c *Client) offers(ctx context.Context, key kmsg.Key, version int16) bool {
 	return maxVersion(versions, key) >= version
 }
 
-// checked sends only the requests that the cluster has. For the others, franz-go's error looks like that of a connection.
-type checked struct {
-	c  *Client
-	to kmsg.Requestor
-}
-
-// Request implements kmsg.Requestor.
-func (r checked) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if err := r.c.checkOffered(ctx, kmsg.Key(req.Key())); err != nil {
-		return nil, err
-	}
-	return r.to.Request(ctx, req)
-}
-
 // checkOffered returns ErrUnsupported if the cluster lacks a request.
 func (c *Client) checkOffered(ctx context.Context, key kmsg.Key) error {
-	if key != kmsg.ApiVersions && !c.offers(ctx, key, 0) {
+	if !c.offers(ctx, key, 0) {
 		return fmt.Errorf("%w: it lacks the request %s", ErrUnsupported, key.Name())
 	}
 	return nil
 }
-
-// anyBroker returns the way to whichever broker must answer a request.
-func (c *Client) anyBroker() kmsg.Requestor { return checked{c, c.kafka} }
 
 // byName is a request that is sent in a version before those that have topic IDs instead of names.
 type byName struct {
@@ -151,4 +131,11 @@ func (c *Client) otherTopics(ctx context.Context, b Broker, ids map[string][16]b
 		}
 	}
 	return failed
+}
+
+// versionsOf returns the versions of a broker, or those of the cluster if it hasn't been connected to.
+func (c *Client) versionsOf(b Broker) *kmsg.ApiVersionsResponse {
+	c.offered.mu.Lock()
+	defer c.offered.mu.Unlock()
+	return cmp.Or(c.pool.Broker(b.Address).Versions(), c.offered.versions)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,8 @@ type Config struct {
 	ClientID string
 	// Timeout is request.timeout.ms, or 0 if that is not set.
 	Timeout time.Duration
+	// MaxRequestBytes is max.request.size, or 0 if that is not set.
+	MaxRequestBytes int
 	// Warnings has lines about keys that have no effect, and about certificates.
 	Warnings string
 	// Tunnel is the way to the brokers, the registry and the issuer of tokens.
@@ -98,8 +101,25 @@ func (c *Config) apply(p Properties) (err error) {
 	}
 	c.Tunnel.Complete(&own)
 	c.ClientID = p["client.id"]
+	if c.MaxRequestBytes, err = p.maxRequestBytes(); err != nil {
+		return err
+	}
 	c.Timeout, err = p.duration("request.timeout.ms", time.Millisecond, 0)
 	return err
+}
+
+// maxRequestBytes returns max.request.size, which librdkafka calls message.max.bytes, or 0.
+func (p Properties) maxRequestBytes() (int, error) {
+	const least = 1000 // as in librdkafka
+	key := p.First("max.request.size", "message.max.bytes")
+	if key == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseInt(p[key], 10, 32)
+	if err != nil || n < least {
+		return 0, fmt.Errorf("%s: must be a number of bytes, at least %d", key, least)
+	}
+	return int(n), nil
 }
 
 // ReadsCommitted reports whether isolation.level is read_committed. The client's users must honor it.

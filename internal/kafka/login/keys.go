@@ -20,7 +20,7 @@ var BrokerKeys = []string{"bootstrap.servers", "metadata.broker.list"}
 
 // usedKeys are the keys for the brokers whose misspellings get a warning.
 var usedKeys = slices.Concat(tlsProperties, saslProperties, []string{
-	"security.protocol", "isolation.level", "client.id", "request.timeout.ms", "bootstrap.servers", "config.providers",
+	"security.protocol", "isolation.level", "client.id", "request.timeout.ms", "max.request.size", "bootstrap.servers", "config.providers",
 	"sasl.mechanism", "sasl.mechanisms", "sasl.login.callback.handler.class", "sasl.client.callback.handler.class",
 	"sasl.kerberos.service.name", "sasl.kerberos.principal", "sasl.oauthbearer.scope", "sasl.oauthbearer.extensions",
 	"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.header.urlencode",

@@ -15,15 +15,13 @@ import (
 // again is an error after which another attempt may succeed.
 type again struct{ error }
 
-func isTemporary(err error) bool {
-	return errors.As(err, new(again)) || cluster.IsTemporary(err) || cluster.IsUnanswered(err)
-}
+func isTemporary(err error) bool { return errors.As(err, new(again)) || cluster.IsTemporary(err) }
 
 // retry calls a function until it succeeds or fails for good. watch ends the context if that takes too long.
 func (r *replay) retry(ctx context.Context, attempt func() error) error {
-	const lastPause = time.Second
-	firstPause := min(10*time.Millisecond+time.Duration(len(r.parts))*100*time.Microsecond, lastPause) // the work of an attempt grows with them
-	for pause := firstPause; ctx.Err() == nil; pause = min(pause*3/2, lastPause) {
+	// The work of an attempt grows with the partitions.
+	pauses := cluster.Backoff{First: 10*time.Millisecond + time.Duration(len(r.parts))*100*time.Microsecond, Most: time.Second}
+	for ctx.Err() == nil {
 		steps := r.steps.Load()
 		switch err := attempt(); {
 		case err == nil:
@@ -37,17 +35,19 @@ func (r *replay) retry(ctx context.Context, attempt func() error) error {
 			r.failure.Store(&err)
 		}
 		if r.steps.Load() != steps {
-			pause = firstPause
+			pauses.Reset()
 		}
-		_ = timelimit.Sleep(ctx, pause) // the loop ends with the context
+		_ = pauses.Wait(ctx) // the loop ends with the context
 	}
 	return ctx.Err()
 }
 
-// watch calls a function, and ends its context after Timeout without progress. Before that, it says why it waits.
+// watch calls a function, and ends its context after Timeout without progress. Before that, it says why it waits. Waiting
+// for a quota doesn't count.
 func (r *replay) watch(ctx context.Context, f func(context.Context) error) error {
 	const silence, interval = 5 * time.Second, 100 * time.Millisecond
-	ctx, cancel := context.WithCancel(ctx)
+	var clock timelimit.Clock
+	ctx, cancel := context.WithCancel(timelimit.WithClock(ctx, &clock))
 	var stalled error
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -58,6 +58,8 @@ func (r *replay) watch(ctx context.Context, f func(context.Context) error) error
 			switch n := r.steps.Load(); {
 			case n != steps:
 				steps, idle = n, 0
+			case clock.IsStopped():
+				idle -= interval
 			case idle >= r.Timeout:
 				stalled = fmt.Errorf("no progress for %v: %w", r.Timeout, cause)
 			case idle == silence:

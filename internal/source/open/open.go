@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
@@ -68,7 +69,7 @@ func openCluster(ctx context.Context, address string, opts source.Options) (*rem
 	if err != nil {
 		return nil, err
 	}
-	dialing, cancel := context.WithTimeout(ctx, opts.Timeout)
+	dialing, cancel := timelimit.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
 	client, err := cluster.Dial(dialing, brokers, opts.Login)
 	if err != nil {

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,33 +12,23 @@ import (
 	"klogfs/internal/kafka/cluster"
 )
 
-// setBrokers replaces the known brokers. The one that has answered is asked first from now on. The seeds stay in
-// reserve, because brokers may come back at other addresses.
-func (s *Store) setBrokers(brokers map[int32]cluster.Broker, answered cluster.Broker) {
-	c := &s.catalog
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(brokers) == 0 || maps.Equal(brokers, c.brokers) {
-		return
-	}
-	c.brokers, c.peers = brokers, []cluster.Broker{answered}
-	for _, b := range append(slices.Collect(maps.Values(brokers)), s.client.Seeds()...) {
-		if !slices.ContainsFunc(c.peers, func(known cluster.Broker) bool { return known.Address == b.Address }) {
-			c.peers = append(c.peers, b)
-		}
+// setBrokers replaces the known brokers.
+func (s *Store) setBrokers(brokers map[int32]cluster.Broker) {
+	s.catalog.peers.Set(brokers)
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	if len(brokers) > 0 {
+		s.catalog.brokers = brokers
 	}
 }
 
 // askAny calls request with one broker after the other, until one answers.
 func (s *Store) askAny(ctx context.Context, request func(context.Context, cluster.Broker) error) (err error) {
-	s.catalog.mu.Lock()
-	peers := s.catalog.peers
-	s.catalog.mu.Unlock()
-	for _, b := range peers {
+	for _, b := range s.catalog.peers.List() {
 		if err = request(ctx, b); !cluster.IsUnanswered(err) && !errors.Is(err, cluster.ErrOtherCluster) {
 			return err
 		}
-		s.catalog.askLast(b)
+		s.catalog.peers.AskLast(b)
 		if ctx.Err() != nil {
 			break
 		}
@@ -48,18 +36,9 @@ func (s *Store) askAny(ctx context.Context, request func(context.Context, cluste
 	return err
 }
 
-// askLast moves a broker that didn't answer to the end of the list.
-func (c *catalog) askLast(b cluster.Broker) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if i := slices.Index(c.peers, b); i >= 0 {
-		c.peers = slices.Concat(c.peers[:i], c.peers[i+1:], c.peers[i:i+1])
-	}
-}
-
 // askAll calls request with all brokers at once. Those that don't answer soon are probably down.
 func (s *Store) askAll(ctx context.Context, request func(context.Context, cluster.Broker)) {
-	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(2*time.Second))
+	ctx, cancel := timelimit.WithTimeout(ctx, timelimit.Of(2*time.Second))
 	defer cancel()
 	s.catalog.mu.Lock()
 	brokers := s.catalog.brokers
@@ -75,8 +54,8 @@ func (s *Store) askAll(ctx context.Context, request func(context.Context, cluste
 // reports whether a broker answers, but doesn't know yet.
 func (s *Store) settle(ctx context.Context, lags func(context.Context, cluster.Broker) bool) {
 	s.askAll(ctx, func(ctx context.Context, b cluster.Broker) {
-		for pause := firstPause; ctx.Err() == nil && lags(ctx, b); pause = min(2*pause, lastPause) {
-			_ = timelimit.Sleep(ctx, pause)
+		for pauses := newBackoff(); ctx.Err() == nil && lags(ctx, b); {
+			_ = pauses.Wait(ctx) // the loop ends with the context
 		}
 	})
 }
@@ -89,6 +68,12 @@ func (s *Store) checkAdvertised(ctx context.Context) (err error) {
 	s.catalog.mu.Lock()
 	brokers := s.catalog.brokers
 	s.catalog.mu.Unlock()
+	answered := s.catalog.peers.List()[0]
+	for _, b := range brokers {
+		if b.Address == answered.Address {
+			return nil
+		}
+	}
 	results := make(chan error, len(brokers))
 	for _, b := range brokers {
 		go func() {

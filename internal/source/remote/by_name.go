@@ -26,7 +26,7 @@ func (p *Partition) checkNotShorter(ctx context.Context, r cluster.Replica, know
 	if r.LeaderEpoch >= 0 || end >= known {
 		return nil
 	}
-	_, err := p.s.fetchFrom(ctx, r, known, 1, 0)
+	_, err := p.s.fetchFrom(ctx, r, known, 1, answerAtOnce)
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		return p.replaced()
 	}
@@ -46,7 +46,7 @@ func (p *Partition) checkNewest(ctx context.Context, r cluster.Replica) error {
 		return nil
 	}
 	last := log.newest.EndOffset - 1
-	f, err := p.s.fetchFrom(ctx, r, last, 1, 0)
+	f, err := p.s.fetchFrom(ctx, r, last, 1, answerAtOnce)
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		start, _, err := p.s.client.ListOffset(ctx, r, cluster.Earliest)
 		if err == nil && start <= last {

@@ -33,16 +33,15 @@ const (
 
 // catalog is what is known about the cluster.
 type catalog struct {
+	peers  *cluster.Peers
 	listed timelimit.Task
 	// afterDeletion is called when a topic is known to be deleted.
 	afterDeletion callback.List
 
 	// mu also guards the partitions of the topics, and their leaders. Maps of brokers and slices are never changed,
 	// only replaced.
-	mu      sync.Mutex
-	brokers map[int32]cluster.Broker
-	// peers are the brokers and the seeds, in the order in which they are asked.
-	peers       []cluster.Broker
+	mu          sync.Mutex
+	brokers     map[int32]cluster.Broker
 	unreachable error
 	topics      map[string]*Topic
 	deleted     map[string]time.Time // by topic ID
@@ -77,7 +76,7 @@ func (s *Store) refresh(ctx context.Context, names []string) error {
 	asked := time.Now()
 	err := s.askAny(ctx, func(ctx context.Context, b cluster.Broker) (err error) {
 		if m, err = s.client.MetadataOf(ctx, b, names); err == nil {
-			s.setBrokers(m.Brokers, b)
+			s.setBrokers(m.Brokers)
 		}
 		return err
 	})
@@ -198,7 +197,7 @@ func (c *catalog) topic(name string) *Topic {
 // doesn't answer, it doesn't wait: reading and writing do.
 func (t *Topic) check(ctx context.Context, maxAge time.Duration) {
 	t.s.keepFresh(ctx, &t.checked, maxAge, topicPatience, func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
+		ctx, cancel := timelimit.WithTimeout(ctx, timelimit.Of(firstPatience))
 		defer cancel()
 		_ = t.s.refresh(ctx, []string{t.name}) // the catalog has the result
 	})

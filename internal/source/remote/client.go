@@ -17,6 +17,7 @@ type Client interface {
 	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
 
 	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
+	Poll(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
 	ListOffset(ctx context.Context, r cluster.Replica, at int64) (offset, timestamp int64, err error)
 	EpochEnd(ctx context.Context, r cluster.Replica, epoch int32) (cluster.EpochEnd, error)
 	LogSize(ctx context.Context, r cluster.Replica) (int64, error)

@@ -216,6 +216,10 @@ func (c *fakeCluster) Fetch(ctx context.Context, r cluster.Replica, offset int64
 	return c.fetch(r, offset, maxBytes)
 }
 
+func (c *fakeCluster) Poll(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
+	return c.Fetch(ctx, r, offset, maxBytes, wait)
+}
+
 // travel waits for a round trip, and until an answer has passed the network. Answers share it by the packet.
 func (c *fakeCluster) travel(ctx context.Context, size int) {
 	const packet = 16 << 10

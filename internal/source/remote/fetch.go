@@ -17,6 +17,17 @@ const (
 	compactedAge = 2 * time.Second
 	// fetchWait is how long a broker may take to find records that it has, for example in tiered storage.
 	fetchWait = 500 * time.Millisecond
+	// pollTime is how long a follower waits for new records before it asks again. It is less than firstPatience.
+	pollTime = 2 * time.Second
+)
+
+// fetchMode says what a leader does if it has no records at hand.
+type fetchMode int
+
+const (
+	answerAtOnce fetchMode = iota
+	awaitExisting
+	awaitNew
 )
 
 // isCurrent reports whether the cleaner can't have removed much since something was fetched. Nothing tells a
@@ -49,17 +60,17 @@ func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (exten
 		}
 	}
 	if offset < p.state().end {
-		return p.fetch(ctx, offset, maxBytes, fetchWait)
+		return p.fetch(ctx, offset, maxBytes, awaitExisting)
 	}
-	return p.fetch(ctx, offset, maxBytes, 0)
+	return p.fetch(ctx, offset, maxBytes, answerAtOnce)
 }
 
-// fetch is like read, but always asks the leader, which waits as long as given for a record.
-func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait time.Duration) (c extent, err error) {
+// fetch is like read, but always asks the leader.
+func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, mode fetchMode) (c extent, err error) {
 	var version int
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		version = p.s.cache.version(&p.cached)
-		c, err = p.fetchOnce(ctx, r, offset, maxBytes, wait)
+		c, err = p.fetchOnce(ctx, r, offset, maxBytes, mode)
 		return err
 	})
 	if err != nil {
@@ -80,9 +91,9 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, wait 
 	return c, nil
 }
 
-func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (extent, error) {
+func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, mode fetchMode) (extent, error) {
 	known, asked := p.state().end, time.Now()
-	f, err := p.s.fetchFrom(ctx, r, offset, maxBytes, wait)
+	f, err := p.s.fetchFrom(ctx, r, offset, maxBytes, mode)
 	if errors.Is(err, cluster.ErrOutOfRange) {
 		return p.outOfRange(ctx, offset)
 	}
@@ -126,8 +137,15 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 }
 
 // fetchFrom sends a fetch to a leader, and counts it.
-func (s *Store) fetchFrom(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
-	f, err := s.client.Fetch(ctx, r, offset, maxBytes, wait)
+func (s *Store) fetchFrom(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, mode fetchMode) (f cluster.Fetched, err error) {
+	switch mode {
+	case answerAtOnce:
+		f, err = s.client.Fetch(ctx, r, offset, maxBytes, 0)
+	case awaitExisting:
+		f, err = s.client.Fetch(ctx, r, offset, maxBytes, fetchWait)
+	case awaitNew:
+		f, err = s.client.Poll(ctx, r, offset, maxBytes, min(pollTime, s.opts.Timeout/2))
+	}
 	s.fetches.Add(1)
 	s.fetchedBytes.Add(int64(len(f.Batches)))
 	return f, err

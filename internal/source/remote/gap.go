@@ -34,12 +34,12 @@ func (p *Partition) confirmGap(ctx context.Context, r cluster.Replica, offset, l
 		return errNoRecords(r)
 	}
 	if newest >= 0 {
-		f, err := p.s.fetchFrom(ctx, r, newest, 1, fetchWait)
+		f, err := p.s.fetchFrom(ctx, r, newest, 1, awaitExisting)
 		if err != nil || len(f.Batches) == 0 {
 			return errUnconfirmedGap(r, err)
 		}
 	}
-	if f, err := p.s.fetchFrom(ctx, r, offset, 1, 0); err != nil || len(f.Batches) > 0 || f.End <= offset {
+	if f, err := p.s.fetchFrom(ctx, r, offset, 1, answerAtOnce); err != nil || len(f.Batches) > 0 || f.End <= offset {
 		return errUnconfirmedGap(r, err)
 	}
 	return nil

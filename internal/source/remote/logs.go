@@ -52,7 +52,7 @@ type leaderLogs struct {
 // askLeaders calls ask for all leaders of some partitions at once. If committed is set, the logs end at their last stable
 // offsets instead.
 func askLeaders(ctx context.Context, parts []*Partition, committed bool, ask func(context.Context, *leaderLogs)) []Log {
-	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
+	ctx, cancel := timelimit.WithTimeout(ctx, timelimit.Of(firstPatience))
 	defer cancel()
 	logs, leaders := make([]Log, len(parts)), map[cluster.Broker]*leaderLogs{}
 	for i, p := range parts {

@@ -126,9 +126,6 @@ func (r *reader) Close() {
 	r.stream.text = nil
 }
 
-// pollTime is how long a broker waits for new records before a follower asks again. It is less than firstPatience.
-const pollTime = 2 * time.Second
-
 // Follower waits for new records of a partition and returns them as text. Each byte is returned to one caller.
 type Follower struct {
 	// turn is full during a read.
@@ -191,7 +188,7 @@ func (f *Follower) poll(ctx context.Context) error {
 	defer f.r.mu.Unlock()
 	s := &f.r.stream
 	s.text = nil // all of it was read, and a follower that waits should not keep memory
-	c, err := s.x.p.fetch(ctx, s.at.offset, scanBytes, min(pollTime, s.x.p.s.opts.Timeout/2))
+	c, err := s.x.p.fetch(ctx, s.at.offset, scanBytes, awaitNew)
 	s.free()
 	s.extent, s.fetched = c, fetchAhead{}
 	return err

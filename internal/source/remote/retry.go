@@ -13,25 +13,22 @@ import (
 	"klogfs/logstore"
 )
 
-const (
-	// The pause between two attempts doubles from firstPause to lastPause.
-	firstPause, lastPause = 2 * time.Millisecond, 250 * time.Millisecond
-	// firstPatience is how long an attempt may take, so that a broker that hangs is given up. Each one that takes
-	// longer doubles it, because the network may just be slow.
-	firstPatience = 5 * time.Second
-)
+// firstPatience is how long an attempt may take, so that a broker that hangs is given up. Each one that takes longer doubles
+// it, because the network may just be slow.
+const firstPatience = 5 * time.Second
 
-// errAgain is returned by an attempt that must be repeated.
-var errAgain = errors.New("trying again")
-
-// isTemporary reports whether another attempt may succeed.
-func isTemporary(err error) bool {
-	return cluster.IsTemporary(err) || cluster.IsUnanswered(err) || errors.Is(err, errAgain) || errors.Is(err, context.DeadlineExceeded)
+// newBackoff returns the pauses between attempts.
+func newBackoff() *cluster.Backoff {
+	return &cluster.Backoff{First: 2 * time.Millisecond, Most: 250 * time.Millisecond}
 }
 
-// limit returns a context that also ends after the timeout, and when the store is closed.
+var errAgain = cluster.ErrAgain
+
+func isTemporary(err error) bool { return cluster.IsTemporary(err) }
+
+// limit returns a context that also ends after the timeout, and when the store is closed. Waiting for a quota doesn't count.
 func (s *Store) limit(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	ctx, cancel := timelimit.WithTimeout(ctx, s.opts.Timeout)
 	stop := context.AfterFunc(s.ctx, cancel)
 	return ctx, func() {
 		stop()
@@ -45,8 +42,9 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 	ctx, cancel := s.limit(ctx)
 	defer cancel()
 	var cause error
-	for pause, patience := firstPause, timelimit.Of(firstPatience); ctx.Err() == nil; pause = min(2*pause, lastPause) {
-		once, stop := context.WithTimeout(ctx, patience)
+	pauses := newBackoff()
+	for patience := timelimit.Of(firstPatience); ctx.Err() == nil; {
+		once, stop := timelimit.WithTimeout(ctx, patience)
 		err := attempt(once)
 		if once.Err() != nil {
 			patience *= 2
@@ -61,7 +59,7 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 			return storeError(err)
 		}
 		cause = err
-		_ = timelimit.Sleep(ctx, pause)
+		_ = pauses.Wait(ctx) // the loop ends with the context
 	}
 	return s.ended(ctx, cause)
 }

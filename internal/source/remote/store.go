@@ -80,7 +80,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	opts.Log, opts.DecodeBudget = cmp.Or(opts.Log, slog.New(slog.DiscardHandler)), cmp.Or(opts.DecodeBudget, batch.DefaultMaxBytes)
 	s := &Store{
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
-		catalog: catalog{peers: client.Seeds(), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
+		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
 	}
 	s.fetchRoom.left.Store(fetchMemory)

@@ -14,6 +14,10 @@ import (
 // containerCluster answers only at the address that the user knows, not at the one that it advertises.
 type containerCluster struct{ *fakeCluster }
 
+func (containerCluster) Seeds() []cluster.Broker {
+	return []cluster.Broker{{ID: -1, Address: "host:1"}}
+}
+
 func (c containerCluster) MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error) {
 	if b.ID >= 0 {
 		return cluster.Metadata{}, syscall.ECONNREFUSED

@@ -98,7 +98,7 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 		}
 	}
 	if len(failed) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, timelimit.Of(firstPatience))
+		ctx, cancel := timelimit.WithTimeout(ctx, timelimit.Of(firstPatience))
 		defer cancel()
 		_ = s.refresh(ctx, slices.Collect(maps.Keys(failed))) // finds new leaders for the next call
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +19,7 @@ type scriptedBroker struct {
 	got       []string
 }
 
-func (b *scriptedBroker) Request(_ context.Context, r kmsg.Request) (kmsg.Response, error) {
+func (b *scriptedBroker) send(_ context.Context, r kmsg.Request) (kmsg.Response, time.Time, error) {
 	req := r.(*kmsg.FetchRequest)
 	var parts []string
 	for _, t := range req.Topics {
@@ -33,10 +34,10 @@ func (b *scriptedBroker) Request(_ context.Context, r kmsg.Request) (kmsg.Respon
 	b.got = append(b.got, fmt.Sprintf("%d/%d %s", req.SessionID, req.SessionEpoch, parts))
 	resp := b.responses[0]
 	if b.responses = b.responses[1:]; resp == nil {
-		return nil, io.EOF
+		return nil, time.Time{}, io.EOF
 	}
 	resp.Version = req.MaxVersion()
-	return resp, nil
+	return resp, time.Time{}, nil
 }
 
 // TestSession checks that requests have only what has changed, unless the broker may lack the rest.
@@ -44,7 +45,7 @@ func TestSession(t *testing.T) {
 	b := &scriptedBroker{responses: []*kmsg.FetchResponse{
 		{SessionID: 7}, {SessionID: 7}, {SessionID: 7}, nil, {SessionID: 8}, {ErrorCode: kerr.FetchSessionIDNotFound.Code}, {}, {SessionID: 9}, {},
 	}}
-	s := new(Client).newSession(Broker{}, b)
+	s := new(Client).newSession(Broker{}, b.send)
 	set := func(number int32, offset int64) {
 		s.Set(Partition{Number: number}, Position{Topic: "a", Offset: offset})
 	}
@@ -82,7 +83,7 @@ func TestSession(t *testing.T) {
 func TestThrottledFetch(t *testing.T) {
 	topics := []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{kmsg.NewFetchResponseTopicPartition()}}}
 	b := &scriptedBroker{responses: []*kmsg.FetchResponse{{ThrottleMillis: 1}, {ThrottleMillis: 1, Topics: topics}}}
-	s := new(Client).newSession(Broker{}, b)
+	s := new(Client).newSession(Broker{}, b.send)
 	s.Set(Partition{}, Position{Topic: "a"})
 	if _, err := s.Fetch(t.Context(), 1); !errors.Is(err, ErrThrottled) {
 		t.Errorf("got %v, want %v", err, ErrThrottled)
