@@ -116,6 +116,7 @@ bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
+	NETWORK=packets internal/test/bench/cluster.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/search.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh

@@ -10,6 +10,8 @@ packages=(
 	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs
 	# Servers that logins need.
 	krb5-admin-server krb5-kdc krb5-user microsocks
+	# The network namespaces of the benchmarks.
+	iproute2
 	# Linters for scripts.
 	flake8 mypy shellcheck
 	# Systems and containers for the packages.

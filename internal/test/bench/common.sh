@@ -9,7 +9,9 @@ kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kaf
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
 mnt=$work/mnt data=$work/data cluster=$work/cluster floor=$work/floor input=$work/lines results=$work/results
-daemon='' floor_pid='' broker='' delay_pid=''
+daemon='' floor_pid='' broker='' delay_pid='' holder=''
+# The host of the broker's second listener, and the network namespace of the clients, if that isn't the script's.
+near_host=127.0.0.1 namespace=''
 mkdir "$mnt" "$cluster" "$floor" "$results" "$work/bin"
 
 say() { echo "${0##*/}: $*" >&2; }
@@ -19,8 +21,8 @@ cleanup() {
 	local status=$?
 	trap - EXIT INT TERM
 	# The servers unmount their file systems. Detach those that are still mounted.
-	for pid in $daemon $floor_pid $broker $delay_pid; do kill "$pid" 2>/dev/null || true; done
-	for pid in $daemon $floor_pid $broker $delay_pid; do wait "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $holder; do kill "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $holder; do wait "$pid" 2>/dev/null || true; done
 	for dir in "$mnt" "$cluster" "$floor"; do
 		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
 	done
@@ -76,7 +78,8 @@ free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1
 start_broker() {
 	local port controller
 	port=$(free_port) controller=$(free_port)
-	addr=127.0.0.1:$port near=127.0.0.1:$(free_port) far=127.0.0.1:$(free_port)
+	addr=127.0.0.1:$port near=$near_host:$(free_port) far=127.0.0.1:$(free_port)
+	[ "$near_host" = 127.0.0.1 ] || far=$near # no proxy is between
 	cat >"$work/server.properties" <<-END
 		process.roles=broker,controller
 		node.id=1
@@ -128,9 +131,10 @@ klogfs_topic() { "$klogfs" topic create --mount "$mnt" --topic "$1" --partitions
 
 # The peers: a franz-go client, and kcat. By default, kcat pauses when it has fetched 100,000 records ahead, and waits
 # half a second at the end.
-client() { "$work/bin/client" "$addr" "$@"; }
+client() { ${namespace:+nsenter "--net=$namespace"} "$work/bin/client" "$addr" "$@"; }
 kcat_consume() {
-	kcat -C -b "$addr" -e -q -X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10 -t "$@"
+	${namespace:+nsenter "--net=$namespace"} kcat -C -b "$addr" -e -q \
+		-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2097151 -X fetch.wait.max.ms=10 -t "$@"
 }
 
 # timed NAME COMMAND...: runs a command and adds its time in ms to the results of NAME.

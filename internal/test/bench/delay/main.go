@@ -1,23 +1,31 @@
 // Command delay passes connections on like a long network: a round trip takes the given time, and so does connecting.
 //
 //	delay LISTEN TARGET 20ms
+//
+// Such a proxy has no TCP window. So the command can also delay the IP packets between two new TUN devices:
+//
+//	delay tun:NAME tun:NAME 20ms
 package main
 
 import (
 	"log"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
 
 func main() {
 	if len(os.Args) != 4 {
-		log.Fatal("usage: delay LISTEN TARGET ROUND_TRIP")
+		log.Fatal("usage: delay LISTEN TARGET ROUND_TRIP | tun:NAME tun:NAME ROUND_TRIP")
 	}
 	roundTrip, err := time.ParseDuration(os.Args[3])
 	if err != nil {
 		log.Fatal(err)
+	}
+	if strings.HasPrefix(os.Args[1], "tun:") {
+		log.Fatal(joinDevices(strings.TrimPrefix(os.Args[1], "tun:"), strings.TrimPrefix(os.Args[2], "tun:"), roundTrip))
 	}
 	listener, err := net.Listen("tcp", os.Args[1])
 	for err == nil {
