@@ -1,17 +1,14 @@
 package kafkatest
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -25,6 +22,14 @@ type Proxy struct {
 	Mechanism     string
 	Login         func(message []byte) error
 	SessionMillis int64
+	// MaxRequest is like a broker's socket.request.max.bytes, unless it is 0: a larger request closes the connection.
+	MaxRequest int
+	// Lose is called when the broker has answered a request, and returns how many answers get lost: none, this one, or also
+	// those of requests that the client has sent meanwhile. Then Lost is called, and the connection is closed.
+	Lose func(kmsg.Request) int
+	Lost func()
+	// Meter counts the traffic, unless it is nil.
+	Meter *Meter
 }
 
 // Start returns the proxy's address. It passes requests on to a broker until the test ends.
@@ -45,69 +50,6 @@ func (p Proxy) Start(tb testing.TB, broker string) string {
 		running.Wait()
 	})
 	return l.Addr().String()
-}
-
-// serve ends if either side closes its connection.
-func (p Proxy) serve(tb testing.TB, client net.Conn, address string) {
-	broker, err := net.Dial("tcp", address)
-	closeBoth := func() {
-		if _ = client.Close(); broker != nil { // all errors only end this connection
-			_ = broker.Close()
-		}
-	}
-	defer closeBoth()
-	defer context.AfterFunc(tb.Context(), closeBoth)()
-	for loggedIn := p.Mechanism == ""; err == nil; {
-		var request, answer []byte
-		if request, err = readFrame(client); err != nil {
-			return
-		}
-		in := kbin.Reader{Src: request[4:]}
-		key, version, correlation := kmsg.Key(in.Int16()), in.Int16(), in.Int32()
-		req := key.Request()
-		req.SetVersion(version)
-		if in.NullableString(); req.IsFlexible() {
-			kmsg.SkipTags(&in)
-		}
-		switch newest, offered := p.Versions[key]; {
-		case p.Versions != nil && key == kmsg.ApiVersions && version > newest:
-			refusal := &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: key.Int16(), MaxVersion: newest}}}
-			answer = frame(correlation, refusal)
-		case p.Versions != nil && (!offered || version > newest), !loggedIn && !slices.Contains([]kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate}, key):
-			tb.Errorf("the proxy got %s in version %d, which it doesn't offer, or before a login", key.Name(), version)
-			return
-		case p.Mechanism != "" && (key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate):
-			if err = req.ReadFrom(in.Src); err == nil {
-				answer = frame(correlation, p.logIn(req, &loggedIn))
-			}
-		default:
-			if _, err = broker.Write(request); err == nil {
-				answer, err = readFrame(broker)
-			}
-			if err == nil && key == kmsg.ApiVersions && p.Versions != nil {
-				answer, err = p.cut(req.ResponseKind().(*kmsg.ApiVersionsResponse), correlation, answer)
-			}
-		}
-		if err == nil {
-			_, err = client.Write(answer)
-		}
-	}
-}
-
-func (p Proxy) logIn(req kmsg.Request, loggedIn *bool) kmsg.Response {
-	if handshake, ok := req.(*kmsg.SASLHandshakeRequest); ok {
-		resp := &kmsg.SASLHandshakeResponse{Version: req.GetVersion(), SupportedMechanisms: []string{p.Mechanism}}
-		if handshake.Mechanism != p.Mechanism {
-			resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
-		}
-		return resp
-	}
-	resp := &kmsg.SASLAuthenticateResponse{Version: req.GetVersion(), SASLAuthBytes: []byte("{}"), SessionLifetimeMillis: p.SessionMillis}
-	err := p.Login(req.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)
-	if *loggedIn = err == nil; err != nil {
-		resp.ErrorCode, resp.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
-	}
-	return resp
 }
 
 // cut returns the broker's versions without those that aren't offered, and without its features.
