@@ -46,6 +46,12 @@ type Idempotence struct {
 // NextSequence returns the sequence number that follows a batch. It wraps around to 0.
 func NextSequence(base, records int32) int32 { return (base + records) & math.MaxInt32 }
 
+// IsLaterSequence reports whether a sequence number comes after another one that is near.
+func IsLaterSequence(a, b int32) bool {
+	distance := (a - b) & math.MaxInt32
+	return distance > 0 && distance < math.MaxInt32/2
+}
+
 // Advance moves Next past a batch.
 func (p *Idempotence) Advance(records int32) {
 	p.Next.BaseSequence = NextSequence(p.Next.BaseSequence, records)

@@ -65,6 +65,8 @@ type Topic struct {
 	batchBytes atomic.Int64
 	refused    atomic.Pointer[partition.RefusedLine]
 
+	firstProducer firstProducer
+
 	choosing sync.Mutex
 	keyless  produce.Sticky
 }

@@ -25,7 +25,9 @@ type Client interface {
 	LogSizes(ctx context.Context, b cluster.Broker) (map[logstore.TopicPartition]int64, error)
 	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
 	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)
-	Produce(ctx context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced
+	Send(ctx context.Context, r cluster.Replica, batch []byte, after cluster.Sending) cluster.Sending
+	MaxBatchBytes(topic string) int
+	LogEnds(ctx context.Context, b cluster.Broker, epochs map[logstore.TopicPartition]int32) map[logstore.TopicPartition]cluster.LogEnd
 
 	CreateTopic(ctx context.Context, b cluster.Broker, name string, partitions int32, replicas int16, config map[string]string) error
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error

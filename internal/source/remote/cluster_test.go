@@ -56,8 +56,7 @@ type fakeCluster struct {
 	// roundTrip and perSecond, in bytes, describe the network for reading. It is full while it carries a packet.
 	roundTrip, perSecond time.Duration
 	network              chan struct{}
-	// inFlight is the most batches that were sent together.
-	inFlight int
+	fakeProducing
 }
 
 func newFakeCluster() *fakeCluster {
@@ -239,6 +238,8 @@ func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (clus
 	switch {
 	case err != nil:
 		return cluster.Fetched{}, err
+	case c.fetchErr != nil:
+		return cluster.Fetched{}, c.fetchErr
 	case r.TopicID != layout.ParseUUID(c.topicID):
 		return cluster.Fetched{}, kerr.UnknownTopicID
 	case offset < c.start || offset > c.end():
@@ -317,68 +318,4 @@ func (c *fakeCluster) LogSize(ctx context.Context, r cluster.Replica) (size int6
 		}
 	}
 	return size, err
-}
-
-func (c *fakeCluster) NewProducer(_ context.Context, r cluster.Replica) (int64, int16, error) {
-	err := c.lock(r)
-	defer c.mu.Unlock()
-	return int64(len(c.producers)), 0, cmp.Or(err, c.noProducer)
-}
-
-func (c *fakeCluster) Produce(ctx context.Context, r cluster.Replica, batches ...[]byte) []cluster.Produced {
-	c.change(func() { c.inFlight = max(c.inFlight, len(batches)) })
-	results := make([]cluster.Produced, len(batches))
-	for i, b := range batches {
-		if results[i].Offset, results[i].Err = c.produceWithFaults(r, b); i > 0 && ctx.Err() != nil { // nobody reads the answer
-			results[i].Err = ctx.Err()
-		}
-	}
-	return results
-}
-
-func (c *fakeCluster) produceWithFaults(r cluster.Replica, b []byte) (int64, error) {
-	var before, after func([]byte) error
-	c.change(func() { before, after = c.before, c.after })
-	if before != nil {
-		if err := before(b); err != nil {
-			return 0, err
-		}
-	}
-	offset, err := c.produce(r, b)
-	if err == nil && after != nil {
-		err = after(b)
-	}
-	return offset, err
-}
-
-// produce checks sequence numbers as a broker does (ProducerAppendInfo.checkSequence).
-func (c *fakeCluster) produce(r cluster.Replica, b []byte) (int64, error) {
-	err := c.lock(r)
-	defer c.mu.Unlock()
-	h := header(b)
-	recent, last := c.producers[h.ProducerID], batch.Header{}
-	known := len(recent) > 0
-	if known {
-		last = recent[len(recent)-1]
-	}
-	same := slices.IndexFunc(recent, func(old batch.Header) bool {
-		return h.ProducerEpoch == last.ProducerEpoch && h.ProducerEpoch == old.ProducerEpoch && h.BaseSequence == old.BaseSequence && h.Count == old.Count
-	})
-	switch {
-	case err != nil:
-		return 0, err
-	case !batch.VerifyCRC(b, h) || h.ProducerID < 0 != (c.noProducer != nil):
-		return 0, cluster.ErrInvalidRecord
-	case h.ProducerID < 0:
-		return c.store(b), nil
-	case same >= 0:
-		return recent[same].BaseOffset, nil
-	case known && h.ProducerEpoch < last.ProducerEpoch,
-		known && h.ProducerEpoch > last.ProducerEpoch && h.BaseSequence != 0,
-		known && h.ProducerEpoch == last.ProducerEpoch && h.BaseSequence != last.BaseSequence+last.Count:
-		return 0, cluster.ErrSequence
-	}
-	h.BaseOffset = c.store(b)
-	c.producers[h.ProducerID] = append(recent[max(len(recent)-cluster.MostInFlight+1, 0):], *h)
-	return h.BaseOffset, nil
 }

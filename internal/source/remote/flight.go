@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
-	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 )
@@ -18,128 +18,158 @@ var errSeparate = errors.New("the shared batch was not stored")
 // errCannotRepeat is returned for unconfirmed batches that the leader would take for new ones.
 var errCannotRepeat = errors.New("the write can't be repeated without the risk of duplicates: look at the last records, and write only the missing lines")
 
-// flight sends one request, or several small ones in one batch.
+// flight sends several small requests in one batch, or else one request and those that follow it. It ends at the first
+// batch that can't be stored.
 type flight struct {
-	w        *producer
-	requests []*request
+	w *producer
+	// shared is set if the requests have one batch together.
+	shared bool
 	// ctx ends when nobody waits any more.
 	ctx    context.Context
 	cancel context.CancelFunc
+
+	// requests has those that aren't done, and givenUp is the error of a writer that has ended ctx. Changes need producer.mu.
+	requests []*request
+	givenUp  error
+
+	batches []*outgoing
+	window  window
+	// partial is set if only some parts of a request's batch are stored.
+	partial bool
+	// unsendable is the error of the last request, if it has no batches for that reason.
+	unsendable error
 }
 
-// run sends the batches, and returns how many of each request were stored.
-func (f *flight) run() (stored int, err error) {
-	batches := f.requests[0].batches
-	if len(f.requests) > 1 {
-		var all [][]byte
-		for _, r := range f.requests {
-			all = append(all, r.batches...)
-		}
-		if batches, err = f.rebuild(all, math.MaxInt32); err != nil {
-			return 0, errSeparate
+// run sends the batches, and finishes all requests.
+func (f *flight) run() {
+	defer f.cancel()
+	err := f.begin()
+	for err == nil && len(f.batches) > 0 {
+		err = f.storeFirst()
+		if errors.Is(err, logstore.ErrTooLarge) && !f.w.sequence.isUnconfirmed() {
+			err = f.halveFirst(err)
 		}
 	}
-	switch r := f.requests[0]; {
-	case !r.again:
-		f.w.sequence.begin(batches, r.now)
-	case !f.w.sequence.awaits(batches, r.now):
-		return 0, fmt.Errorf("append to %s: %w", f.w.p.Name(), errCannotRepeat)
+	err = cmp.Or(err, f.unsendable)
+	if err != nil {
+		f.fail(err)
 	}
-	stored, mayHaveMore, err := f.deliver(batches)
-	if err == nil {
-		return stored, nil
-	}
-	if mayHaveMore && !errors.Is(err, logstore.ErrDeleted) {
-		err = unconfirmed(err)
-	}
-	return stored, fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
 }
 
-// deliver sends batches until the cluster has stored them or refused one. It returns how many were stored, and whether
-// the cluster may have more records.
-func (f *flight) deliver(batches [][]byte) (stored int, mayHaveMore bool, err error) {
-	seq := &f.w.sequence
-	for err == nil && stored < len(batches) {
-		var n int
-		n, err = f.send(batches[stored:])
-		if stored += n; !errors.Is(err, logstore.ErrTooLarge) || seq.isUnconfirmed() {
-			continue
-		}
-		if mayHaveMore, err = f.deliverHalves(batches[stored], err); err == nil {
-			stored++
-		}
-	}
-	return stored, err != nil && (mayHaveMore || seq.isUnconfirmed()), err
-}
-
-// send returns when the cluster has stored the first of some batches, or has refused one.
-func (f *flight) send(batches [][]byte) (stored int, err error) {
-	p, seq := f.w.p, &f.w.sequence
-	attempt := p.attempts(func(ctx context.Context, r cluster.Replica) error {
-		n, err := seq.produce(ctx, p, r, batches[stored:], f.requests[0].now)
-		stored += n
+// begin sets the batches.
+func (f *flight) begin() error {
+	r, seq := f.requests[0], &f.w.sequence
+	batches, err := f.firstBatches()
+	switch {
+	case err != nil:
 		return err
-	})
-	err = p.s.retry(f.ctx, func(ctx context.Context) error {
+	case !r.again:
+		seq.begin(batches, r.now)
+	case !seq.awaits(batches, r.now):
+		return errCannotRepeat
+	}
+	f.batches = batches
+	return nil
+}
+
+func (f *flight) firstBatches() ([]*outgoing, error) {
+	p := f.w.p
+	if !f.shared {
+		return p.outgoingOf(f.ctx, f.requests[0])
+	}
+	var all [][]byte
+	for _, r := range f.requests {
+		all = append(all, r.batches...)
+	}
+	one, err := p.rebuild(f.ctx, all, p.topic.settings().Compression, math.MaxInt32)
+	if err != nil || len(one[0]) > p.s.client.MaxBatchBytes(p.tp.Topic) {
+		return nil, errSeparate
+	}
+	return []*outgoing{newOutgoing(f.requests[0], one[0])}, nil
+}
+
+// takeFollower adds the batches of the next request in the queue, if that follows the last one. It reports whether it did.
+func (f *flight) takeFollower() bool {
+	if f.unsendable != nil {
+		return false
+	}
+	r := f.w.takeFollower(f)
+	if r == nil {
+		return false
+	}
+	batches, err := f.w.p.outgoingOf(f.ctx, r)
+	f.batches = append(f.batches, batches...)
+	f.unsendable = err
+	return err == nil
+}
+
+// storeFirst returns when the cluster has stored the first batch, or has refused it.
+func (f *flight) storeFirst() error {
+	attempt := f.w.p.attempts(f.attempt)
+	return f.w.p.s.retry(f.ctx, func(ctx context.Context) error {
 		err := attempt(ctx)
 		if f.ctx.Err() == nil {
 			f.w.setCause(err)
 		}
-		if err != nil && len(f.requests) > 1 && !seq.isUnconfirmed() {
+		if err != nil && f.shared && !f.w.sequence.isUnconfirmed() {
 			return errSeparate
 		}
 		return err
 	})
-	return stored, err
 }
 
-// deliverHalves sends the halves of a batch that was refused as too large. That happens if the user may not read the
-// topic's configuration. After an error, it reports whether the cluster may have some of the records.
-func (f *flight) deliverHalves(b []byte, refusal error) (mayHavePart bool, err error) {
-	h, err := batch.ParseHeader(b)
-	if err != nil || h.Count == 1 {
-		return false, cmp.Or(err, refusal)
+// halveFirst splits a batch that was refused as too large. That happens if the user may not read the topic's configuration.
+func (f *flight) halveFirst(refusal error) error {
+	first := f.batches[0]
+	if first.Count == 1 {
+		return refusal
 	}
-	f.w.p.topic.batchBytes.Store(int64(len(b) / 2))
-	halves, err := f.rebuild([][]byte{b}, int(h.Count+1)/2)
-	if err != nil {
-		return false, err
+	f.w.p.topic.batchBytes.Store(int64(len(first.bytes) / 2))
+	halves, err := f.w.p.halve(f.ctx, first)
+	if err == nil {
+		f.batches = slices.Replace(f.batches, 0, 1, halves...)
 	}
-	stored, mayHaveMore, err := f.deliver(halves)
-	return err != nil && (stored > 0 || mayHaveMore), err
+	return err
 }
 
-// rebuild returns the records of some batches in new ones, with at most so many records each.
-func (f *flight) rebuild(old [][]byte, records int) (batches [][]byte, err error) {
-	c := f.w.p.topic.settings()
-	d := f.w.p.s.newDecoding(f.ctx)
-	defer d.Release()
-	var builder batch.Builder
-	var r batch.Record
-	var headers []batch.RecordHeader
-	count := 0
-	finish := func() error {
-		b, err := builder.Finish()
-		batches, count = append(batches, b), 0
+// confirm notes that a leader has the first batch at an offset, which may be unknown.
+func (f *flight) confirm(leader cluster.Replica, offset int64) {
+	p, b := f.w.p, f.batches[0]
+	f.batches = slices.Delete(f.batches, 0, 1)
+	f.w.sequence.confirm(leader, b, offset)
+	p.s.producedBatches.Add(1)
+	if offset >= 0 && !leader.Committed { // files that are open see the records at once
+		p.update(leader, func(l *logState) { l.raiseEnd(offset + int64(b.Count)) })
+	}
+	f.partial = b.continued
+	if !b.continued {
+		f.w.countStored(f)
+	}
+}
+
+// fail gives an error to the requests that are left.
+func (f *flight) fail(cause error) {
+	seq := &f.w.sequence
+	f.cancel()
+	_ = f.drain() // batches are in flight only if the cause is none of theirs
+	var doubtful []*request
+	for i, b := range f.batches {
+		if i < len(seq.unconfirmed) || i == 0 && f.partial {
+			doubtful = append(doubtful, b.request)
+		}
+	}
+	if f.partial || errors.Is(cause, errGap) { // a repetition would not line up with the log
+		seq.restart()
+	}
+	f.w.finish(f, func(r *request) error {
+		err := fmt.Errorf("append to %s: %w", f.w.p.Name(), cause)
+		if errors.Is(cause, context.Canceled) && f.givenUp != nil {
+			err = f.givenUp
+		}
+		inDoubt := slices.Contains(doubtful, r) || f.shared && len(doubtful) > 0
+		if inDoubt && !errors.Is(cause, logstore.ErrDeleted) {
+			return unconfirmed(err)
+		}
 		return err
-	}
-	for _, b := range old {
-		for err = d.Decoder.Decode(b, &d.Records); err == nil && d.Records.Next(&r); {
-			if count == 0 {
-				builder.Begin(nil, batch.BuilderOptions{Codec: c.Compression, Level: c.CompressionLevel})
-			}
-			headers = r.AppendHeaders(headers[:0])
-			builder.Append(r.Timestamp, r.Key, r.Value, headers)
-			if count++; count == records {
-				err = finish()
-			}
-		}
-		if err = errors.Join(err, d.Records.Err()); err != nil {
-			return nil, err
-		}
-	}
-	if count > 0 {
-		err = finish()
-	}
-	return batches, err
+	})
 }

@@ -125,7 +125,7 @@ func TestRepeatedAfterTimeout(t *testing.T) {
 	for between, want := range map[string][]string{"": {"first", "doubt", "more", "last"}, "other\n": {"first", "doubt", "other", "last"}} {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
-			p := c.open(t, source.Options{})
+			p := c.open(t, source.Options{Timeout: 10 * time.Second})
 			w := produce.NewLineWriter(p, logstore.FormatValues)
 			_, first := w.Write([]byte("first\n"))
 			c.change(func() { c.after = failWith(kerr.NetworkException) })

@@ -18,6 +18,9 @@ const mostBatchBytes = 1 << 20
 
 // Prepare must be called before a writer of the topic is used. It updates the configuration and the partitions.
 func (t *Topic) Prepare(ctx context.Context) {
+	if t.Writable() {
+		t.firstProducer.start(t)
+	}
 	t.check(ctx, metadataAge)
 	t.freshSettings(ctx)
 }
@@ -77,7 +80,8 @@ func (p *Partition) Refuse(line partition.RefusedLine) { p.refused.Store(&line) 
 
 // Encoding implements produce.Log.
 func (p *Partition) Encoding() produce.Encoding {
-	return produce.Encoding{Config: &p.topic.settings().Topic, Now: time.Now().UnixMilli(), RequestBytes: p.topic.batchBytes.Load()}
+	most := min(p.topic.batchBytes.Load(), int64(p.s.client.MaxBatchBytes(p.tp.Topic)))
+	return produce.Encoding{Config: &p.topic.settings().Topic, Now: time.Now().UnixMilli(), RequestBytes: most}
 }
 
 // CheckRoom implements produce.Log. Only the brokers know their disks.
@@ -86,22 +90,38 @@ func (p *Partition) CheckRoom(int64) error { return nil }
 // StoreBatches implements produce.Log. It returns when all replicas that are in sync have the batches. An error wraps
 // produce.ErrUnconfirmed if the cluster may have more batches than were counted.
 func (p *Partition) StoreBatches(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error) {
-	if p.s.opts.ReadOnly {
-		return 0, logstore.ErrReadOnly
+	return p.SendBatches(data, batches, now, nil).Wait(ctx)
+}
+
+// sending is a call of SendBatches. Package produce knows it by its method.
+type sending = interface {
+	Wait(ctx context.Context) (int, error)
+}
+
+// SendBatches is like StoreBatches, but leaves the waiting to the caller, who must not change data until then. If after is an
+// earlier result, the batches follow those without a pause, and are stored only if all of those are.
+func (p *Partition) SendBatches(data []byte, batches []segment.Batch, now int64, after sending) sending {
+	r := p.producer.newRequest(data, batches, now)
+	r.after, _ = after.(*request)
+	switch {
+	case p.s.opts.ReadOnly:
+		r.finish(logstore.ErrReadOnly)
+	case len(batches) == 0:
+		r.finish(nil)
+	default:
+		p.producer.enqueue(r)
 	}
-	if len(batches) == 0 {
-		return 0, nil
-	}
-	return p.producer.store(ctx, newRequest(data, batches, now))
+	return r
 }
 
 // StoreAgain is like StoreBatches, for batches that have got produce.ErrUnconfirmed. They keep their numbers, so the leader
 // stores them once. After other writes to the partition, that is no longer possible, and they get the same error.
 func (p *Partition) StoreAgain(ctx context.Context, data []byte, batches []segment.Batch, now int64) (int, error) {
-	r := newRequest(data, batches, now)
+	r := p.producer.newRequest(data, batches, now)
 	r.again = true
 	r.alone = true
-	n, err := p.producer.store(ctx, r)
+	p.producer.enqueue(r)
+	n, err := r.Wait(ctx)
 	if err != nil && n == 0 && !errors.Is(err, produce.ErrUnconfirmed) {
 		err = unconfirmed(err)
 	}
