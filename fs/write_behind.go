@@ -3,11 +3,8 @@ package fs
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"klogfs/logstore"
@@ -16,8 +13,8 @@ import (
 
 const (
 	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to mostBehind if the cluster is
-	// fast. They are produced together, within one time limit.
-	leastBehind, mostBehind = 128 << 10, 3 << 20
+	// fast. They are produced together, within one time limit. mostBehind makes about five batches, as many as can be in flight.
+	leastBehind, mostBehind = 128 << 10, 9 << 19
 	// behindLinger is how long a few lines wait for more, as with linger.ms of Kafka's producer.
 	behindLinger = 5 * time.Millisecond
 )
@@ -25,8 +22,11 @@ const (
 // writeBehind takes lines that were checked, and produces them in the background. It stops at the first error, so that no
 // later lines follow a gap. All later calls return that error.
 type writeBehind struct {
-	// produce stores lines, and returns how many bytes of them it has taken. Only one call runs at a time.
-	produce func(lines []byte) (int, error)
+	// encode makes batches of lines. Only the goroutine that runs uses it, and pipeline and storing.
+	encode   func(lines []byte) (*produce.Encoded, error)
+	pipeline produce.Pipeline
+	// storing waits for the oldest lines in flight.
+	storing sync.WaitGroup
 	// report logs the error at once, because the file may stay open for long.
 	report func(error)
 	// hurry ends the wait for more lines.
@@ -41,10 +41,16 @@ type writeBehind struct {
 	taken, stored int64
 	// room is how many bytes may wait.
 	room int
-	err  error
+	// running is set while a goroutine takes the waiting lines. inFlight is how many of its chunks have no result yet.
+	running  bool
+	inFlight int
+	// cause is the first failure, and inDoubt is set if later lines may be stored. err says both, once nothing is in flight.
+	cause   error
+	inDoubt bool
+	err     error
 	// closing is set when the mount ends.
 	closing bool
-	// progress is closed when lines leave waiting, or are stored. It is nil while no goroutine runs.
+	// progress is closed when lines leave waiting, or are stored.
 	progress chan struct{}
 }
 
@@ -56,14 +62,15 @@ type behindHost struct {
 
 // startBehind lets the writes to a file return before their lines are stored. It returns the host for its writer.
 func (h *writeHandle) startBehind() produce.Host {
-	storing := h.n.open()
+	storing := h.n.open().(*produce.LineWriter)
 	h.behind = &writeBehind{
-		produce: func(lines []byte) (int, error) {
+		encode: func(lines []byte) (*produce.Encoded, error) {
 			h.prepare(context.Background())
-			return storing.WriteContext(context.Background(), lines)
+			return storing.Encode(lines)
 		},
 		report: func(err error) { h.report("append", err) },
 		room:   leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &h.n.m.memory},
+		progress: make(chan struct{}),
 	}
 	return behindHost{h, h.behind}
 }
@@ -80,20 +87,20 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 		}
 		w.lastStored = number - 1
 	}
-	if err := w.await(ctx, func() bool { return len(w.waiting) == 0 || len(w.waiting)+size <= w.room }); err != nil {
+	if err := w.await(ctx, func() bool { return len(w.waiting) < w.room }); err != nil {
 		return err
 	}
 	if w.closing {
 		return logstore.ErrClosed
 	}
 	if w.waiting == nil {
-		w.waiting = (*behindBuffers.Get().(*[]byte))[:0]
+		w.waiting = newBehindBuffer()
 	}
 	w.waiting = append(append(w.waiting, start...), lines...)
 	w.taken += int64(size)
 	w.lastTaken = number - 1 + countLines(lines)
-	if w.progress == nil {
-		w.progress = make(chan struct{})
+	if !w.running {
+		w.running = true
 		go w.run()
 	}
 	if len(w.waiting) >= min(w.room, optimalIO) {
@@ -108,6 +115,8 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
 
 var behindBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func newBehindBuffer() []byte { return (*behindBuffers.Get().(*[]byte))[:0] }
 
 // wait returns when all that was written before the call is stored.
 func (w *writeBehind) wait(ctx context.Context) error {
@@ -153,64 +162,10 @@ func (w *writeBehind) endLinger() {
 	}
 }
 
-// run produces lines until none wait.
-func (w *writeBehind) run() {
-	for more := true; more; {
-		select {
-		case <-w.hurry:
-		case <-time.After(behindLinger):
-		}
-		w.mu.Lock()
-		lines := w.waiting
-		w.waiting = nil
-		w.notify(true)
-		w.mu.Unlock()
-
-		begun := time.Now()
-		n, err := w.produce(lines)
-		count := countLines(lines[:n])
-
-		w.mu.Lock()
-		w.lastStored += count
-		if err != nil {
-			err = stoppedAfter(w.lastStored, err)
-			w.report(err)
-		}
-		w.room = int(min(max(float64(n)/max(time.Since(begun), behindLinger).Seconds(), leastBehind), mostBehind)) // what takes a second
-		if w.stored += int64(n); err != nil {
-			w.err, w.waiting, w.taken = err, nil, w.stored
-		}
-		_ = w.memory.Hold(min(int(w.taken-w.stored), w.memory.size)) // only growth is refused
-		more = len(w.waiting) > 0
-		w.notify(more)
-		w.mu.Unlock()
-		behindBuffers.Put(&lines)
-	}
-}
-
-// stoppedAfter returns the error of all calls after a failure.
-func stoppedAfter(lines int64, cause error) error {
-	stored := fmt.Sprint("the input is stored up to line ", lines)
-	if isInDoubt(cause) {
-		stored += ", and perhaps some of the later lines"
-	} else if lines == 0 {
-		stored = "no line was stored"
-	}
-	if lost, ok := errors.AsType[*produce.LostLines](cause); ok { // its numbers leave out the lines that were refused
-		cause = lost.Err
-	}
-	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
-		cause = errors.New(cause.Error())
-	}
-	return fmt.Errorf("%w; %s; this open file takes no more", cause, stored)
-}
-
 // notify wakes the callers that wait. The caller must hold mu.
-func (w *writeBehind) notify(goesOn bool) {
+func (w *writeBehind) notify() {
 	close(w.progress)
-	if w.progress = nil; goesOn {
-		w.progress = make(chan struct{})
-	}
+	w.progress = make(chan struct{})
 }
 
 // finishBehind waits for the lines that open files have taken, because the store is closed next.

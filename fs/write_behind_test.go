@@ -6,9 +6,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/source"
@@ -168,4 +170,47 @@ func TestWriteBehindOfBadLine(t *testing.T) {
 			t.Errorf("the log has %q, and the error is %v", w.records, h.behind.err)
 		}
 	})
+}
+
+// sendingLog is a partition of a cluster that takes batches without waiting.
+type sendingLog struct {
+	*gatedLog
+	sent atomic.Int32
+}
+
+type sending = interface {
+	Wait(ctx context.Context) (int, error)
+}
+
+type waitFunc func(ctx context.Context) (int, error)
+
+func (f waitFunc) Wait(ctx context.Context) (int, error) { return f(ctx) }
+
+func (l *sendingLog) Choose(int) ([]produce.Log, int, error) { return []produce.Log{l}, 0, nil }
+
+func (l *sendingLog) SendBatches(data []byte, batches []segment.Batch, now int64, _ sending) sending {
+	l.sent.Add(1)
+	return waitFunc(func(ctx context.Context) (int, error) { return l.StoreBatches(ctx, data, batches, now) })
+}
+
+// TestWriteBehindInFlight checks that lines are sent while earlier ones are in flight. After a failure, the error waits for
+// the result of the later lines, and tells whether they may be stored.
+func TestWriteBehindInFlight(t *testing.T) {
+	for later, want := range map[error]string{source.ErrDenied: "no line was stored", produce.ErrUnconfirmed: "perhaps some of the later lines"} {
+		fixture.Synctest(t, func(t *testing.T) {
+			other, gated := openBehind(t, syscall.O_DSYNC)
+			l := &sendingLog{gatedLog: gated}
+			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
+			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
+			for _, line := range []string{"a\n", "b\n", "c\n"} {
+				writeText(t, h, line)
+				<-time.After(2 * behindLinger)
+			}
+			l.results <- source.ErrDenied
+			errno := waitsFor(t, gated, later, func() syscall.Errno { return h.Flush(t.Context()) })
+			if errno != syscall.EACCES || l.sent.Load() != 2 || !strings.Contains(h.behind.err.Error(), want) {
+				t.Errorf("%v after %d chunks, and the error is %v", errno, l.sent.Load(), h.behind.err)
+			}
+		})
+	}
 }

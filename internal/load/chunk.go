@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"time"
 
 	"klogfs/logstore/format"
 )
@@ -20,6 +21,8 @@ type chunk struct {
 	documents []document
 
 	encoded encoded
+	// sent is when the chunk began to go to a cluster. It is zero if the storer has to do that.
+	sent time.Time
 	// buffer is free once the chunk is stored.
 	buffer []byte
 }

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"time"
 
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
@@ -17,6 +18,8 @@ type encoder struct {
 	to      *topic
 	buffers *buffers
 	chunks  chan<- chunk
+	// pipeline keeps a cluster busy while the storer waits for the chunk before.
+	pipeline produce.Pipeline
 
 	badLines int64
 	lastBad  *LineError
@@ -89,13 +92,16 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 	for _, w := range c.encoded.Warnings() {
 		e.warnAt(c, w)
 	}
-	select {
-	case e.chunks <- c:
-		return nil
-	case <-ctx.Done():
+	if ctx.Err() != nil {
 		c.encoded.Release()
 		return ErrInterrupted
 	}
+	batches, ok := c.encoded.(*produce.Encoded)
+	if ok && !e.opts.DryRun && e.pipeline.Send(batches) {
+		c.sent = time.Now()
+	}
+	e.chunks <- c // the storer takes all, because it must know what was sent
+	return nil
 }
 
 // refuse returns the error of a bad line, unless a dry run can go on after it.

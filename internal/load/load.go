@@ -4,8 +4,8 @@
 //	encoder.go   encodes them as record batches; file.go joins long lines, and documents.go makes lines of other JSON
 //	storer.go    stores the batches, and counts them
 //
-// The lines of a block are stored only after all earlier ones. So whatever ends a load, the topic has the input up to
-// some line, and at most the lines of one block are in doubt.
+// A partition stores the lines of a block only after all earlier ones. So whatever ends a load, the topic has the input up
+// to some line. At most one block is in doubt, or two for a cluster, which gets the next one while the last is in flight.
 package load
 
 import (

@@ -59,6 +59,9 @@ func (p Position) String() string {
 }
 
 func doubtText(first, last Position) string {
+	if first.File != last.File {
+		return fmt.Sprintf("the records from %s to %s are", first, last)
+	}
 	unit, from, to := "line", first.Line, last.Line
 	if first.Record > 0 {
 		unit, from, to = "record", first.Record, last.Record

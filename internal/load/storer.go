@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -15,23 +16,35 @@ type storer struct {
 	buffers *buffers
 	syncer  syncer
 	result  Result
-	// in is the input of the last chunk, and inRecords the number of its records that are stored.
+	// in is the input of the last chunk, and inRecords the number of its records so far.
 	in        *Input
 	inRecords int64
+	// missing is the first record that isn't known to be stored. It is nil until a chunk has failed.
+	missing *Position
+	// missingInLine is set if its line is not enough to go on from there.
+	missingInLine bool
 }
 
-// run returns when there are no more chunks. After an error, it calls stop, and drops the rest.
+// run returns when there are no more chunks. After an error, it calls stop, and drops those that aren't in flight.
 func (s *storer) run(ctx context.Context, chunks <-chan chunk, stop func()) (err error) {
 	graceful, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })()
 	for c := range chunks {
-		switch {
+		if c.in != s.in {
+			s.in = c.in
+			s.inRecords = 0
+		}
+		switch inFlight := !c.sent.IsZero(); {
+		case err != nil && inFlight:
+			_, reached, _ := c.encoded.Store(graceful) // the first error is the cause
+			s.doubt(c, reached)
 		case err != nil:
-		case ctx.Err() != nil:
+		case ctx.Err() != nil && !inFlight:
 			err = ErrInterrupted
 		default:
-			if err = s.store(graceful, c); err != nil && graceful.Err() != nil {
+			err = s.store(graceful, c)
+			if err != nil && graceful.Err() != nil {
 				err = fmt.Errorf("%w: %w", ErrInterrupted, err)
 			}
 		}
@@ -45,14 +58,11 @@ func (s *storer) run(ctx context.Context, chunks <-chan chunk, stop func()) (err
 }
 
 func (s *storer) store(ctx context.Context, c chunk) error {
-	if c.in != s.in {
-		s.in, s.inRecords = c.in, 0
-	}
 	if s.opts.DryRun {
 		s.count(c, c.encoded.Records())
 		return nil
 	}
-	begun := time.Now()
+	begun := cmp.Or(c.sent, time.Now())
 	stored, reached, err := c.encoded.Store(ctx)
 	if err == nil {
 		s.buffers.pace(len(c.text), time.Since(begun))
@@ -62,10 +72,7 @@ func (s *storer) store(ctx context.Context, c chunk) error {
 	}
 	sure, rest := c.cut(stored)
 	s.count(sure, sure.records(&s.opts.Syntax))
-	if reached > stored {
-		doubtful, _ := rest.cut(reached - stored)
-		s.doubt(doubtful)
-	}
+	s.doubt(rest, reached-stored)
 	return err
 }
 
@@ -82,11 +89,24 @@ func (s *storer) count(c chunk, records int64) {
 	}
 }
 
-// doubt adds a chunk to the result of which any records may be stored.
-func (s *storer) doubt(c chunk) {
-	first, last := Position{File: c.in.name, Line: c.firstLine()}, Position{File: c.in.name, Line: c.lastLine()}
-	if c.endsInLine() || s.inRecords > 0 && s.result.Last.Record > 0 {
-		first.Record, last.Record = s.inRecords+1, s.inRecords+c.records(&s.opts.Syntax)
+// doubt notes a chunk that isn't known to be stored. Any of its records before a position may be.
+func (s *storer) doubt(c chunk, reached int) {
+	if len(c.text) == 0 {
+		return
 	}
-	s.result.Doubt = &[2]Position{first, last}
+	if s.missing == nil {
+		s.missing = &Position{File: c.in.name, Line: c.firstLine(), Record: s.inRecords + 1}
+		s.missingInLine = s.inRecords > 0 && s.result.Last.Record > 0
+	}
+	if reached > 0 {
+		doubtful, _ := c.cut(reached)
+		first := *s.missing
+		last := Position{File: c.in.name, Line: doubtful.lastLine(), Record: s.inRecords + doubtful.records(&s.opts.Syntax)}
+		if !s.missingInLine && !doubtful.endsInLine() {
+			first.Record = 0
+			last.Record = 0
+		}
+		s.result.Doubt = &[2]Position{first, last}
+	}
+	s.inRecords += c.records(&s.opts.Syntax)
 }

@@ -50,6 +50,8 @@ type encoder struct {
 	// stored is how many batches the partition has, and err why it may lack the others.
 	stored int
 	err    error
+	// sending is set while a Pipeline has the batches in flight.
+	sending sending
 }
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
@@ -230,7 +232,10 @@ func (e *encoder) store(ctx context.Context, to Log) error {
 		data = data[b.Size:]
 	}
 	var n int
-	if !errors.Is(e.err, ErrUnconfirmed) {
+	if e.sending != nil {
+		n, e.err = e.sending.Wait(ctx)
+		e.sending = nil
+	} else if !errors.Is(e.err, ErrUnconfirmed) {
 		n, e.err = to.StoreBatches(ctx, data, e.batches[e.stored:], e.now)
 	} else if again, ok := to.(resender); ok {
 		n, e.err = again.StoreAgain(ctx, data, e.batches[e.stored:], e.now)

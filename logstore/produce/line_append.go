@@ -112,6 +112,15 @@ func (w *LineWriter) encode(b []byte, from int, dry bool) (Encoded, error) {
 	return e, err
 }
 
+// Encode encodes whole lines for the writer's target, apart from all that is written. The caller must release the result.
+func (w *LineWriter) Encode(lines []byte) (*Encoded, error) {
+	e, err := encodeFor(w.to, &w.syntax, nil, lines, false)
+	if err != nil {
+		return nil, err
+	}
+	return &e, nil
+}
+
 // warn passes on the warnings for the lines up to a position after from.
 func (w *LineWriter) warn(e *Encoded, b []byte, from, end int) {
 	for kind, note := range e.lines.warnings {

@@ -181,7 +181,7 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	return e.encoder(partition).addRecordAt(r.Timestamp, &r, end)
 }
 
-// mostAtOnce is how many partitions of a cluster get their batches at the same time. Each needs a connection.
+// mostAtOnce is how many partitions of a mounted cluster get their batches at the same time. Each needs a thread.
 const mostAtOnce = 32
 
 // store appends the batches that their partitions don't have yet, and returns the error that came first. After that, it
@@ -204,14 +204,16 @@ func (e *encodedLines) store(ctx context.Context, partitions []Log) error {
 // storeAtOnce is like store, but doesn't wait for one partition before it turns to the next.
 func (e *encodedLines) storeAtOnce(ctx context.Context, partitions []Log) error {
 	var g errgroup.Group
-	g.SetLimit(mostAtOnce)
+	if !areSenders(partitions) {
+		g.SetLimit(mostAtOnce)
+	}
 	var failed atomic.Bool
 	for i, enc := range e.encoders {
 		if enc == nil {
 			continue
 		}
 		g.Go(func() error {
-			if failed.Load() {
+			if failed.Load() && enc.sending == nil {
 				return nil
 			}
 			err := enc.store(ctx, partitions[i])

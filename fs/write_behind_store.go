@@ -1,0 +1,126 @@
+package fs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"klogfs/logstore/produce"
+)
+
+// behindChunk is some lines of a writeBehind that are stored together.
+type behindChunk struct {
+	lines []byte
+	begun time.Time
+	// encoded is nil if err says why. sent is set if the batches are on their way.
+	encoded *produce.Encoded
+	err     error
+	sent    bool
+}
+
+// run produces lines until none wait. It sends each chunk while the one before is in flight.
+func (w *writeBehind) run() {
+	for w.goesOn() {
+		select {
+		case <-w.hurry:
+		case <-time.After(behindLinger):
+		}
+		c := behindChunk{lines: w.take(), begun: time.Now()}
+		if len(c.lines) == 0 {
+			continue
+		}
+		c.encoded, c.err = w.encode(c.lines)
+		c.sent = c.err == nil && w.pipeline.Send(c.encoded)
+		w.storing.Wait()
+		w.storing.Go(func() { w.store(c) })
+		if !c.sent {
+			w.storing.Wait()
+		}
+	}
+}
+
+// goesOn reports whether there are lines to produce. If not, the goroutine must end.
+func (w *writeBehind) goesOn() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.running = len(w.waiting) > 0 && w.cause == nil
+	return w.running
+}
+
+// take returns the next lines that wait, or none after a failure.
+func (w *writeBehind) take() []byte {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.cause != nil {
+		return nil
+	}
+	lines := w.waiting
+	w.waiting = nil
+	end := bytes.LastIndexByte(lines[:min(len(lines), mostBehind)], '\n') + 1
+	if end > 0 && end < len(lines) {
+		w.waiting = append(newBehindBuffer(), lines[end:]...)
+		lines = lines[:end]
+	}
+	w.inFlight++
+	w.notify()
+	return lines
+}
+
+// store waits for the result of a chunk. All earlier ones have theirs.
+func (w *writeBehind) store(c behindChunk) {
+	var stored, reached int
+	if c.encoded != nil {
+		if c.sent || !w.hasFailed() {
+			stored, reached, c.err = c.encoded.Store(context.Background())
+		}
+		c.encoded.Release()
+	}
+	count := countLines(c.lines[:stored])
+	behindBuffers.Put(&c.lines)
+	perSecond := float64(stored) / max(time.Since(c.begun), behindLinger).Seconds()
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.inFlight--
+	w.room = int(min(max(perSecond, leastBehind), mostBehind))
+	if w.cause == nil {
+		w.lastStored += count
+		w.stored += int64(stored)
+		w.cause = c.err
+		w.inDoubt = reached > stored
+	} else if reached > 0 {
+		w.inDoubt = true
+	}
+	if w.cause != nil && w.inFlight == 0 {
+		w.stop()
+	}
+	_ = w.memory.Hold(min(int(w.taken-w.stored), w.memory.size)) // only growth is refused
+	w.notify()
+}
+
+func (w *writeBehind) hasFailed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.cause != nil
+}
+
+// stop drops the lines that wait, and sets the error of all later calls. The caller must hold mu.
+func (w *writeBehind) stop() {
+	stored := fmt.Sprint("the input is stored up to line ", w.lastStored)
+	if w.inDoubt {
+		stored += ", and perhaps some of the later lines"
+	} else if w.lastStored == 0 {
+		stored = "no line was stored"
+	}
+	cause := w.cause
+	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
+		cause = errors.New(cause.Error())
+	}
+	w.err = fmt.Errorf("%w; %s; this open file takes no more", cause, stored)
+	w.report(w.err)
+	w.waiting = nil
+	w.taken = w.stored
+}
