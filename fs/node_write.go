@@ -20,7 +20,7 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 		w := to.NewLineWriter(f)
 		lines, isLines := w.(*produce.LineWriter)
 		if schemas, ok := m.opts.Schemas.(schemaEncoder); ok && isLines {
-			lines.SetEncoder(schemas.EncoderFor(p.TopicPartition(), id))
+			lines.SetEncoder(m.interruptible(schemas.EncoderFor(p.TopicPartition(), id)))
 		}
 		return w
 	}

@@ -68,6 +68,9 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
+	if e, ok := w.syntax.Encoder.(interface{ SetContext(context.Context) }); ok {
+		e.SetContext(ctx) // it may wait for a schema
+	}
 	if skipped := w.skipBadLine(b); skipped > 0 {
 		w.begun = skipped
 		n, err := w.WriteContext(ctx, b[skipped:])

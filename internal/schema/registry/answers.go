@@ -82,6 +82,21 @@ func (all *answers) of(id schema.WireID) *answer {
 	return all.get(id.Parse())
 }
 
+// known is like get, but returns nil instead of waiting for a schema.
+func (all *answers) known(id schema.ID) *answer {
+	a := all.last.Load()
+	if a != nil && a.id == id {
+		return a
+	}
+	all.mu.RLock()
+	mayWait := all.byID[id] == nil && all.frozen == nil
+	all.mu.RUnlock()
+	if mayWait {
+		return nil
+	}
+	return all.get(id)
+}
+
 // get returns the answer for an ID, which is always the same.
 func (all *answers) get(id schema.ID) *answer {
 	all.mu.RLock()

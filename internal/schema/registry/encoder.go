@@ -26,6 +26,8 @@ type Encoder struct {
 	schemas sync.Map
 	// decoding has the schemas that Disagrees uses.
 	decoding func() *edition
+	// wait is nil, or as in WaitWith.
+	wait func(lookUp func()) error
 }
 
 // NewEncoder returns an encoder for the topic of a partition.
@@ -37,6 +39,23 @@ func (r *Registry) NewEncoder(tp logstore.TopicPartition, key, value Choice) *En
 // EncoderFor returns an encoder for a file of a mount. If id is zero, the lines or the topic choose the schema of values.
 func (r *Registry) EncoderFor(tp logstore.TopicPartition, id schema.ID) format.Encoder {
 	return r.NewEncoder(tp, Choice{}, Choice{ID: id})
+}
+
+// WaitWith makes the encoder pass its slow lookups to a function. That may leave one running, and return an error instead.
+func (e *Encoder) WaitWith(wait func(lookUp func()) error) { e.wait = wait }
+
+// await returns the result of a lookup, unless the caller has given up.
+func (e *Encoder) await(lookUp func() (*answer, error)) (*answer, error) {
+	if e.wait == nil {
+		return lookUp()
+	}
+	var a *answer
+	var err error
+	abandoned := e.wait(func() { a, err = lookUp() })
+	if abandoned != nil {
+		return nil, abandoned
+	}
+	return a, err
 }
 
 var parsers = sync.Pool{New: func() any { return new(value.Parser) }}

@@ -98,7 +98,19 @@ func (e *Encoder) decode(dst []byte, r *format.ProducerRecord, s *side, data []b
 	if s == keySide {
 		from = &e.decoding().keys
 	}
-	a := from.of(id)
+	a, err := e.answerOf(from, id.Parse())
+	if err != nil {
+		return dst, schema.ID{}
+	}
 	dst, _ = e.r.decoders.decode(dst, a, &p) // a record that can't be decoded is copied all the same
 	return dst, a.id
+}
+
+// answerOf is like from.get, but fails if the caller gives up.
+func (e *Encoder) answerOf(from *answers, id schema.ID) (*answer, error) {
+	a := from.known(id)
+	if a != nil {
+		return a, nil
+	}
+	return e.await(func() (*answer, error) { return from.get(id), nil })
 }

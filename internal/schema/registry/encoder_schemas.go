@@ -25,7 +25,7 @@ func (e *Encoder) find(s *side, c *Choice, mayBePlain bool) (*answer, error) {
 	if known, ok := e.schemas.Load(name); ok && (known.(*answer) != nil || mayLack) {
 		return known.(*answer), nil
 	}
-	a, err := e.lookUp(name, mayLack)
+	a, err := e.await(func() (*answer, error) { return e.lookUp(name, mayLack) })
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", format.ErrNoSchema, err)
 	}
