@@ -79,7 +79,8 @@ func cutNames(words []string, n int) (names, others []string) {
 // sortWords separates the flags of a command from the other words. A flag of another command below root
 // is unknown, but keeps its value, so that the value is not taken for the name of a command.
 func sortWords(root, command *cli.Command, words []string) commandLine {
-	line, known := commandLine{command: command}, append(flagsOf(command), cli.HelpFlag)
+	line := commandLine{command: command}
+	known := appendFlags([]cli.Flag{cli.HelpFlag}, command)
 	for i := 0; i < len(words); i++ {
 		switch word := words[i]; {
 		case line.flagsEnded || !isFlag(word):
@@ -91,7 +92,7 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 				line.flags = append(line.flags, parseFlag(known, word[:2]))
 			}
 			given := parseFlag(known, word)
-			lacksValue := given.lacksValue() || given.flag == nil && parseFlag(flagsOf(root), word).lacksValue()
+			lacksValue := given.lacksValue() || given.flag == nil && parseFlag(appendFlags(nil, root), word).lacksValue()
 			if lacksValue && i+1 < len(words) {
 				i++
 				given.value, given.hasValue = words[i], true

@@ -11,17 +11,21 @@ import (
 
 // flagsOf returns the flags of a command and its subcommands, each name once, without --help.
 func flagsOf(command *cli.Command) []cli.Flag {
-	flags := slices.Clone(command.Flags)
-	for _, sub := range command.Subcommands {
-		flags = append(flags, flagsOf(sub)...)
-	}
 	seen := map[string]bool{"help": true}
-	return slices.DeleteFunc(flags, func(f cli.Flag) bool {
+	return slices.DeleteFunc(appendFlags(nil, command), func(f cli.Flag) bool {
 		name := namesOf(f)[0]
 		repeated := seen[name]
 		seen[name] = true
 		return repeated
 	})
+}
+
+func appendFlags(flags []cli.Flag, command *cli.Command) []cli.Flag {
+	flags = append(flags, command.Flags...)
+	for _, sub := range command.Subcommands {
+		flags = appendFlags(flags, sub)
+	}
+	return flags
 }
 
 // namesOf is flag.Names for loops over many flags. The library applies a regular expression to each name in each call.
