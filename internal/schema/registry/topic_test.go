@@ -116,7 +116,7 @@ func checkFind(t *testing.T, r *registry.Registry, id int32, topic, want string)
 func pass(d time.Duration) { <-time.After(d) }
 
 // TestSlowTopic checks that only the first lookup waits for a topic that hangs, and that its answer doesn't last. In a mount,
-// a read waits up to 10 s for the topic, and as long for a registry for each new ID. Then the records have an error. The
+// a read waits up to 10 s for the topic, and a minute for a registry for each new ID. Then the records have an error. The
 // program can be terminated meanwhile; a group's file then commits nothing. klogfs cat waits for a cluster until --timeout. If
 // finding a new schema takes more than 0.25 s, a file that is opened meanwhile still shows that it is missing.
 func TestSlowTopic(t *testing.T) {
@@ -163,6 +163,10 @@ func TestFailingTopic(t *testing.T) {
 			pass(timeout / 20)
 			checkFind(t, r, 2, "t", "can't read the topic _schemas: no leader")
 			checkFind(t, r, 1, "t", "one")
+		}
+		_, err := r.Find(schema.ID{Number: 2}, logstore.TopicPartition{Topic: "t"})
+		if !errors.Is(err, schema.ErrUnavailable) {
+			t.Errorf("a search would take %q for a schema that doesn't exist", err)
 		}
 		if n := failures.Load(); n != 1 {
 			t.Errorf("the topic was read %d times", n)
