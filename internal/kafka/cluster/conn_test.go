@@ -1,138 +1,19 @@
 package cluster
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"sync"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
-	"klogfs/internal/kafka/login"
 	"klogfs/internal/test/fixture"
 )
 
-// idleBroker answers on a loopback port, and drops its connections when a test says so.
-type idleBroker struct {
-	Broker
-	t       *testing.T
-	port    int32
-	running sync.WaitGroup
-
-	mu sync.Mutex
-	// forgotten has all open connections. It is set for those that are reset by their next request.
-	forgotten map[*net.TCPConn]bool
-	answered  map[kmsg.Key]int
-	session   int32
-}
-
-// newIdleBroker returns a broker, and a client of it.
-func newIdleBroker(t *testing.T) (*idleBroker, *Client) {
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &idleBroker{Broker: Broker{1, l.Addr().String()}, t: t, port: int32(l.Addr().(*net.TCPAddr).Port), session: 1}
-	b.forgotten, b.answered = map[*net.TCPConn]bool{}, map[kmsg.Key]int{}
-	b.running.Go(func() {
-		for c, err := l.AcceptTCP(); err == nil; c, err = l.AcceptTCP() {
-			b.change(func() { b.forgotten[c] = false })
-			b.running.Go(func() { b.serve(c) })
-		}
-	})
-	t.Cleanup(func() {
-		l.Close()
-		b.running.Wait()
-	})
-	c, err := Dial(t.Context(), []string{b.Address}, login.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return b, c
-}
-
-func (b *idleBroker) change(f func()) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	f()
-}
-
-func (b *idleBroker) serve(c *net.TCPConn) {
-	defer b.change(func() { delete(b.forgotten, c) })
-	defer c.Close()
-	for {
-		var size uint32
-		if binary.Read(c, binary.BigEndian, &size) != nil {
-			return
-		}
-		in := kbin.Reader{Src: make([]byte, size)}
-		if _, err := io.ReadFull(c, in.Src); err != nil {
-			return
-		}
-		req := kmsg.RequestForKey(in.Int16())
-		req.SetVersion(in.Int16())
-		out := kbin.AppendInt32(nil, in.Int32())
-		if in.NullableString(); req.IsFlexible() {
-			kmsg.SkipTags(&in)
-		}
-		if err := req.ReadFrom(in.Src); err != nil {
-			b.t.Error(err)
-		}
-		resp := b.answer(c, req)
-		if resp == nil {
-			return
-		}
-		if req.IsFlexible() && req.Key() != kmsg.ApiVersions.Int16() {
-			out = append(out, 0)
-		}
-		if _, err := c.Write(kbin.AppendBytes(nil, resp.AppendTo(out))); err != nil {
-			return
-		}
-	}
-}
-
-// answer returns nil if the connection was forgotten.
-func (b *idleBroker) answer(c *net.TCPConn, req kmsg.Request) kmsg.Response {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.forgotten[c] {
-		if err := c.SetLinger(0); err != nil {
-			b.t.Error(err)
-		}
-		return nil
-	}
-	b.answered[kmsg.Key(req.Key())]++
-	resp := req.ResponseKind()
-	switch resp := resp.(type) {
-	case *kmsg.ApiVersionsResponse:
-		for key, version := range map[kmsg.Key]int16{kmsg.Produce: 9, kmsg.Fetch: 13, kmsg.Metadata: 12, kmsg.CreateTopics: 7, kmsg.ApiVersions: 3, kmsg.ListGroups: 4} {
-			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
-		}
-	case *kmsg.MetadataResponse:
-		resp.Brokers = []kmsg.MetadataResponseBroker{{NodeID: b.ID, Host: "127.0.0.1", Port: b.port}}
-	case *kmsg.ProduceResponse:
-		resp.Topics = []kmsg.ProduceResponseTopic{{Partitions: make([]kmsg.ProduceResponseTopicPartition, 1)}}
-	case *kmsg.CreateTopicsResponse:
-		resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: "t", ErrorCode: kerr.TopicAlreadyExists.Code}}
-	case *kmsg.FetchResponse:
-		if req := req.(*kmsg.FetchRequest); req.SessionEpoch > 0 && req.SessionID != b.session {
-			resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
-		}
-		resp.SessionID = b.session
-		resp.Topics = []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{kmsg.NewFetchResponseTopicPartition()}}}
-	}
-	return resp
-}
-
 // closeIdle closes all connections, as a broker does, and waits until the client's kernel has confirmed that.
-func (b *idleBroker) closeIdle() {
+func (b *testBroker) closeIdle() {
 	var open []*net.TCPConn
 	b.change(func() {
 		for c := range b.forgotten {
@@ -158,7 +39,7 @@ func awaitsAck(c *net.TCPConn) bool {
 }
 
 // forgetIdle makes each connection fail when it is used next, as some load balancers do.
-func (b *idleBroker) forgetIdle() {
+func (b *testBroker) forgetIdle() {
 	b.change(func() {
 		for c := range b.forgotten {
 			b.forgotten[c] = true
@@ -183,9 +64,9 @@ func TestIdleConnections(t *testing.T) {
 			return nil
 		},
 	} {
-		for name, drop := range map[string]func(*idleBroker){"closed": (*idleBroker).closeIdle, "forgotten": (*idleBroker).forgetIdle} {
+		for name, drop := range map[string]func(*testBroker){"closed": (*testBroker).closeIdle, "forgotten": (*testBroker).forgetIdle} {
 			t.Run(key.Name()+"/"+name, func(t *testing.T) {
-				b, c := newIdleBroker(t)
+				b, c := newTestBroker(t)
 				if err := request(c, b.Broker); err != nil {
 					t.Fatal(err)
 				}
@@ -210,7 +91,7 @@ func TestIdleConnections(t *testing.T) {
 
 // TestIdleSession checks that a session goes on after a pause, but fails if the broker may have another log by then.
 func TestIdleSession(t *testing.T) {
-	b, c := newIdleBroker(t)
+	b, c := newTestBroker(t)
 	s := c.NewSession(b.Broker)
 	s.Set(Partition{}, Position{Topic: "t"})
 	for i, restarted := range []bool{false, false, true, false} {

@@ -35,7 +35,7 @@ func (b *Broker) place(c *Call, lacking *[kinds]int) bool {
 	case after != nil && after.err != nil:
 		c.fail(after.err)
 		return true
-	case b.isHeld(c.req.Kind):
+	case time.Now().Before(b.heldUntil(c.req.Kind)):
 		return false
 	case after != nil && !after.ended:
 		return after.conn != nil && !after.conn.retired && after.conn.add(c)

@@ -205,6 +205,7 @@ func (c *conn) askVersions() error {
 		return err
 	}
 	c.broker.noteVersions(resp, took)
+	c.noteThrottle(Quick, resp)
 	return nil
 }
 

@@ -71,7 +71,7 @@ func (b *Broker) Await(ctx context.Context, kind Kind, done <-chan struct{}) err
 		default:
 		}
 		b.mu.Lock()
-		until := b.throttles[quotaOf[kind]].Until
+		until := b.heldUntil(kind)
 		changed := b.throttled
 		b.mu.Unlock()
 		timelimit.StopUntil(ctx, until)
@@ -93,8 +93,14 @@ func (b *Broker) IsLimited(kind Kind) bool {
 
 func (b *Broker) isLimited(kind Kind) bool { return b.throttles[quotaOf[kind]].IsRecent() }
 
-// isHeld reports whether requests of a kind must wait now. The caller must hold mu.
-func (b *Broker) isHeld(kind Kind) bool { return time.Now().Before(b.throttles[quotaOf[kind]].Until) }
+// heldUntil returns when requests of a kind may be sent again. The caller must hold mu.
+func (b *Broker) heldUntil(kind Kind) time.Time {
+	own := b.throttles[quotaOf[kind]].Until
+	if all := b.throttles[RequestQuota].Until; all.After(own) {
+		return all
+	}
+	return own
+}
 
 // noteThrottle holds back all requests of a kind for the time that an answer names (KIP-219). The broker only mutes this
 // connection, but requests on others would make its next wait longer.
