@@ -91,10 +91,9 @@ type GroupOffset struct {
 // CommitOffsets commits offsets for a group. It returns ErrActiveGroup if the group has members. If the offsets need several
 // requests, an error says how many are committed.
 func (c *Client) CommitOffsets(ctx context.Context, group string, offsets []GroupOffset) error {
-	// The coordinator writes all offsets of a request into one batch, with the names in each record.
-	size := func(o GroupOffset) int { return len(group) + partitionSize(o.Topic) + len(o.Metadata) + 32 }
+	size := func(o GroupOffset) int { return commitSize(group, o.Topic) + len(o.Metadata) }
 	committed := 0
-	for some := range splitAt(min(c.requestRoom(), defaultMaxRequestBytes/2), offsets, size) {
+	for some := range splitAt(c.commitRoom(), offsets, size) {
 		err := c.commitOffsets(ctx, group, some)
 		if err != nil && committed > 0 {
 			return fmt.Errorf("%w; %d of %d offsets are committed", err, committed, len(offsets))
@@ -148,6 +147,15 @@ func (c *Client) offsetError(code int16, operation, group, topic string) error {
 // DeleteOffsets deletes the offsets that a group has committed for some partitions. It returns ErrActiveGroup if
 // members of the group read their topics.
 func (c *Client) DeleteOffsets(ctx context.Context, group string, partitions []layout.TopicPartition) error {
+	for some := range splitAt(c.commitRoom(), partitions, func(tp layout.TopicPartition) int { return commitSize(group, tp.Topic) }) {
+		if err := c.deleteOffsets(ctx, group, some); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Client) deleteOffsets(ctx context.Context, group string, partitions []layout.TopicPartition) error {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
 	for _, tp := range partitions {

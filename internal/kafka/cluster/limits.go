@@ -20,6 +20,12 @@ func partitionSize(topic string) int { return len(topic) + 64 }
 // MaxBatchBytes returns the size of the largest batch for a topic that fits into a request. A larger one is still sent.
 func (c *Client) MaxBatchBytes(topic string) int { return max(c.requestRoom()-partitionSize(topic), 1) }
 
+// commitRoom is like requestRoom, for offsets. Their coordinator writes a request as one batch, which has a limit of its own.
+func (c *Client) commitRoom() int { return min(c.requestRoom(), defaultMaxRequestBytes) }
+
+// commitSize is at least what that batch needs for an offset without metadata.
+func commitSize(group, topic string) int { return len(group) + partitionSize(topic) + 16 }
+
 // split divides a list into parts that each fit into a request.
 func split[T any](c *Client, list []T, size func(T) int) iter.Seq[[]T] {
 	return splitAt(c.requestRoom(), list, size)

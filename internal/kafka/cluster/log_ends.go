@@ -20,35 +20,43 @@ type LogEnd struct {
 // LogEnds asks a broker where the logs of some partitions end, and returns a result for each. epochs has their current
 // leader epochs, which end where the logs do. ListOffset would return the high watermarks.
 func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]LogEnd {
-	ends, byTopic := make(map[layout.TopicPartition]LogEnd, len(epochs)), map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	ends := make(map[layout.TopicPartition]LogEnd, len(epochs))
 	offered := c.offers(ctx, kmsg.OffsetForLeaderEpoch, epochEndsForConsumers)
+	var asked []layout.TopicPartition
 	for tp, epoch := range epochs {
-		if ends[tp] = (LogEnd{Offset: -1}); offered && epoch >= 0 {
-			byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: tp.Partition, CurrentLeaderEpoch: epoch, LeaderEpoch: epoch})
+		ends[tp] = LogEnd{Offset: -1}
+		if offered && epoch >= 0 {
+			asked = append(asked, tp)
 		}
 	}
-	if len(byTopic) == 0 {
-		return ends
+	for some := range split(c, asked, func(tp layout.TopicPartition) int { return partitionSize(tp.Topic) }) {
+		resp, err := ask[*kmsg.OffsetForLeaderEpochResponse](ctx, c, b, logEndsRequest(some, epochs))
+		unanswered := LogEnd{-1, cmp.Or(err, fmt.Errorf("%s didn't say where the log ends", b))}
+		for _, tp := range some {
+			ends[tp] = unanswered
+		}
+		if err != nil {
+			continue
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = LogEnd{p.EndOffset, c.topicError(p.ErrorCode, "Read", t.Topic)}
+			}
+		}
+	}
+	return ends
+}
+
+func logEndsRequest(partitions []layout.TopicPartition, epochs map[layout.TopicPartition]int32) *kmsg.OffsetForLeaderEpochRequest {
+	byTopic := map[string][]kmsg.OffsetForLeaderEpochRequestTopicPartition{}
+	for _, tp := range partitions {
+		p := kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: tp.Partition, CurrentLeaderEpoch: epochs[tp], LeaderEpoch: epochs[tp]}
+		byTopic[tp.Topic] = append(byTopic[tp.Topic], p)
 	}
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = -1
 	for topic, partitions := range byTopic {
 		req.Topics = append(req.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic, Partitions: partitions})
 	}
-	resp, err := ask[*kmsg.OffsetForLeaderEpochResponse](ctx, c, b, req)
-	unanswered := LogEnd{-1, cmp.Or(err, fmt.Errorf("%s didn't say where the log ends", b))}
-	for topic, partitions := range byTopic {
-		for _, p := range partitions {
-			ends[layout.TopicPartition{Topic: topic, Partition: p.Partition}] = unanswered
-		}
-	}
-	if err != nil {
-		return ends
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = LogEnd{p.EndOffset, c.topicError(p.ErrorCode, "Read", t.Topic)}
-		}
-	}
-	return ends
+	return req
 }

@@ -3,10 +3,9 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"net"
-	"slices"
 	"strconv"
 	"time"
 
@@ -93,6 +92,9 @@ func metadataRequest(names []string) *kmsg.MetadataRequest {
 }
 
 func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string, names []string) (Metadata, error) {
+	if fitting(c.requestRoom(), names, partitionSize) < len(names) {
+		return c.metadataInParts(ctx, from, peer, names)
+	}
 	resp, err := metadataRequest(names).RequestWith(ctx, from)
 	if err != nil {
 		return Metadata{}, c.explain(peer, err)
@@ -105,6 +107,19 @@ func (c *Client) metadata(ctx context.Context, from kmsg.Requestor, peer string,
 	for i := range resp.Topics {
 		m.Topics[text(resp.Topics[i].Topic)] = c.newTopic(&resp.Topics[i])
 	}
+	return m, nil
+}
+
+// metadataInParts is for more names than fit into a request.
+func (c *Client) metadataInParts(ctx context.Context, from kmsg.Requestor, peer string, names []string) (m Metadata, err error) {
+	topics := make(map[string]Topic, len(names))
+	for some := range split(c, names, partitionSize) {
+		if m, err = c.metadata(ctx, from, peer, some); err != nil {
+			return Metadata{}, err
+		}
+		maps.Copy(topics, m.Topics)
+	}
+	m.Topics = topics
 	return m, nil
 }
 
@@ -142,80 +157,4 @@ func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
 		topic.ReplicationFactor = min(cmp.Or(topic.ReplicationFactor, len(p.Replicas)), len(p.Replicas))
 	}
 	return topic
-}
-
-// TopicConfig is the configuration of a topic.
-type TopicConfig struct {
-	// Own has the keys that were set for the topic, and Inherited the broker's values of the others.
-	Own, Inherited map[string]string
-	// Default is set for the inherited keys that have Kafka's default value, because the broker sets none.
-	Default map[string]bool
-	// Broker has the broker's values of all keys, by the broker's names, such as log.retention.hours. Only
-	// Client.TopicConfig asks for them.
-	Broker map[string]string
-	// Err is the reason if they are unknown.
-	Err error
-}
-
-// TopicConfigs calls found with the configuration of each of some topics.
-func (c *Client) TopicConfigs(ctx context.Context, names []string, found func(name string, config TopicConfig)) error {
-	return c.topicConfigs(ctx, c.anyBroker(), theCluster, names, found)
-}
-
-// TopicConfigsOf is like TopicConfigs, but asks one broker.
-func (c *Client) TopicConfigsOf(ctx context.Context, b Broker, names []string, found func(name string, config TopicConfig)) error {
-	return c.topicConfigs(ctx, c.direct(b), b.String(), names, found)
-}
-
-func (c *Client) topicConfigs(ctx context.Context, from kmsg.Requestor, peer string, names []string, found func(string, TopicConfig)) error {
-	for names := range split(c, names, describedSize) {
-		resp, err := configsRequest(names).RequestWith(ctx, from)
-		if errors.Is(err, ErrUnsupported) {
-			for _, name := range names {
-				found(name, TopicConfig{Err: err})
-			}
-			continue
-		}
-		if err != nil {
-			return c.explain(peer, err)
-		}
-		for i := range resp.Resources {
-			found(resp.Resources[i].ResourceName, c.newTopicConfig(&resp.Resources[i]))
-		}
-	}
-	return nil
-}
-
-// describedSize is more than a name takes in a request for configurations, because each has some kilobytes in the answer.
-func describedSize(name string) int { return len(name) + 2000 }
-
-func configsRequest(topics []string) *kmsg.DescribeConfigsRequest {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range topics {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
-	}
-	return req
-}
-
-func (c *Client) newTopicConfig(r *kmsg.DescribeConfigsResponseResource) TopicConfig {
-	config := TopicConfig{
-		Own: map[string]string{}, Inherited: make(map[string]string, len(r.Configs)), Default: map[string]bool{}, Broker: map[string]string{},
-		Err: c.topicError(r.ErrorCode, "DescribeConfigs", r.ResourceName),
-	}
-	for _, key := range r.Configs {
-		if key.Source < 0 && !key.IsDefault { // version 0 has no source
-			key.Source = kmsg.ConfigSourceDynamicTopicConfig
-		}
-		for _, synonym := range slices.Backward(key.ConfigSynonyms) { // the first one takes precedence
-			if synonym.Value != nil && synonym.Source != kmsg.ConfigSourceDynamicTopicConfig {
-				config.Broker[synonym.Name] = *synonym.Value
-			}
-		}
-		if key.Value != nil && key.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			config.Own[key.Name] = *key.Value
-		} else if key.Value != nil {
-			config.Inherited[key.Name], config.Default[key.Name] = *key.Value, key.Source == kmsg.ConfigSourceDefaultConfig
-		}
-	}
-	return config
 }

@@ -7,14 +7,12 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/wire"
-	"klogfs/logstore/layout"
 )
 
 // Partition identifies a partition. Topics with the same name never have the same ID.
@@ -105,6 +103,8 @@ type session struct {
 	changed   map[Partition]string // the topics of those that were set or removed since the last request
 	byName    bool                 // set once a position has ByName
 	hurry     bool                 // set by Reset
+	// halvings says how much less is fetched because of a quota. A broker sends all of a fetch or nothing.
+	halvings int
 	// answered is when the broker last answered, or zero if it hasn't since there were no positions.
 	answered time.Time
 }
@@ -156,11 +156,68 @@ func (s *session) send(ctx context.Context, fetch *kmsg.FetchRequest) (_ *kmsg.F
 
 // Fetch implements Session.
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
-	req := s.request(maxBytes)
-	s.epoch, s.changed, s.hurry = 0, map[Partition]string{}, false // after an error, the broker's state is unknown
+	parts := slices.Collect(split(s.c, s.takeChanges(), func(c change) int { return partitionSize(c.topic) }))
+	wait := pollTime
+	if s.hurry {
+		wait = 0
+	}
+	s.hurry = false
+	var answers []Answer
+	var err error
+	if len(parts) <= 1 {
+		answers, err = s.exchange(ctx, s.request(first(parts), maxBytes, wait))
+	} else {
+		answers, err = s.fetchInParts(ctx, parts, maxBytes)
+	}
+	if errors.Is(err, errSessionDropped) {
+		return s.Fetch(ctx, maxBytes)
+	}
+	return answers, err
+}
+
+// fetchInParts is for more changes than fit into a request. Each partition gets one answer.
+func (s *session) fetchInParts(ctx context.Context, parts [][]change, maxBytes int) (all []Answer, _ error) {
+	places := map[Partition]int{}
+	left := maxBytes
+	for hasNoSession := false; len(parts) > 0; {
+		req := s.request(parts[0], maxBytes, 0)
+		req.MaxBytes = min(req.MaxBytes, int32(max(left, 1)))
+		if hasNoSession { // one that began now would lack the earlier parts
+			req.SessionEpoch = -1
+		}
+		answers, err := s.exchange(ctx, req)
+		if errors.Is(err, ErrThrottled) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range answers {
+			i, isKnown := places[a.Partition]
+			switch {
+			case !isKnown:
+				places[a.Partition] = len(all)
+				all = append(all, a)
+			case len(all[i].Batches) == 0 || a.Err != nil:
+				all[i] = a
+			}
+			left -= len(a.Batches)
+		}
+		hasNoSession = s.id == 0
+		parts = parts[1:]
+	}
+	return all, nil
+}
+
+// errSessionDropped means that the next request must have all partitions.
+var errSessionDropped = errors.New("the broker has dropped the fetch session")
+
+// exchange sends one request of the session.
+func (s *session) exchange(ctx context.Context, req *kmsg.FetchRequest) ([]Answer, error) {
+	s.epoch = 0 // after an error, the broker's state is unknown
 	resp, connected, err := s.send(ctx, req)
 	hasReconnected := !s.answered.IsZero() && connected.After(s.answered)
-	if err == nil && hasReconnected && (req.SessionEpoch == 0 || resp.ErrorCode != 0) {
+	if err == nil && hasReconnected && (req.SessionEpoch <= 0 || resp.ErrorCode != 0) {
 		err = io.EOF // only a session that goes on proves that the broker wasn't started again, with another log
 	}
 	if err != nil {
@@ -169,8 +226,8 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	}
 	s.answered = time.Now()
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		if req.SessionEpoch > 0 { // the broker has dropped the session
-			return s.Fetch(ctx, maxBytes)
+		if req.SessionEpoch > 0 {
+			return nil, errSessionDropped
 		}
 		return nil, fmt.Errorf("fetch from %s: %w", s.broker, err)
 	}
@@ -178,8 +235,10 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
 	}
 	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
+		s.halvings = min(s.halvings+1, 30)
 		return nil, s.c.throttled(s.broker, wire.FetchQuota)
 	}
+	s.halvings = max(s.halvings-1, 0)
 	answers := s.answers(resp)
 	s.findLogStarts(ctx, answers, resp.Version < fetchWithLogStart)
 	if resp.Version < fetchWithIDs {
@@ -188,35 +247,45 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	return answers, nil
 }
 
-// request returns the next request. The random order of the maps gives all partitions their turn if there is no
+// A change is a partition that a request sets or removes.
+type change struct {
+	Partition
+	topic string
+}
+
+// takeChanges returns what the broker must be told. The random order of the maps gives all partitions their turn if there is no
 // session. In a session, the broker does that.
-func (s *session) request(maxBytes int) *kmsg.FetchRequest {
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionID, req.SessionEpoch = -1, s.id, s.epoch
-	req.MinBytes, req.MaxBytes = 1, int32(maxBytes)
-	if !s.hurry {
-		req.MaxWaitMillis = int32(pollTime.Milliseconds())
-	}
+func (s *session) takeChanges() (changes []change) {
 	if s.epoch == 0 {
 		clear(s.changed)
 		for p, at := range s.positions {
 			s.changed[p] = at.Topic
 		}
 	}
-	type topic struct {
-		id   [16]byte
-		name string
+	for p, topic := range s.changed {
+		changes = append(changes, change{p, topic})
 	}
-	wanted, forgotten := map[topic][]kmsg.FetchRequestTopicPartition{}, map[topic][]int32{}
-	for p, name := range s.changed {
-		t := topic{p.TopicID, name}
-		at, ok := s.positions[p]
+	s.changed = map[Partition]string{}
+	return changes
+}
+
+// request returns the next request.
+func (s *session) request(changes []change, maxBytes int, wait time.Duration) *kmsg.FetchRequest {
+	req := newFetchRequest()
+	req.SessionID, req.SessionEpoch = s.id, s.epoch
+	req.MaxBytes = int32(max(maxBytes>>s.halvings, 1))
+	req.MaxWaitMillis = int32(wait.Milliseconds())
+	wanted := map[namedID][]kmsg.FetchRequestTopicPartition{}
+	forgotten := map[namedID][]int32{}
+	for _, c := range changes {
+		t := namedID{c.topic, c.TopicID}
+		at, ok := s.positions[c.Partition]
 		if !ok {
-			forgotten[t] = append(forgotten[t], p.Number)
+			forgotten[t] = append(forgotten[t], c.Number)
 			continue
 		}
 		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.PartitionMaxBytes = p.Number, req.MaxBytes
+		part.Partition, part.PartitionMaxBytes = c.Number, int32(maxBytes)
 		part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = at.Offset, at.LastEpoch, at.LeaderEpoch
 		if at.Peek {
 			part.PartitionMaxBytes = 1
@@ -230,79 +299,4 @@ func (s *session) request(maxBytes int) *kmsg.FetchRequest {
 		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{Topic: t.name, TopicID: t.id, Partitions: numbers})
 	}
 	return req
-}
-
-func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
-	var answers []Answer
-	ids := map[string][16]byte{}
-	if resp.Version < fetchWithIDs && len(resp.Topics) > 0 {
-		for p, at := range s.positions {
-			ids[at.Topic] = p.TopicID
-		}
-	}
-	for _, t := range resp.Topics {
-		if resp.Version < fetchWithIDs {
-			t.TopicID = ids[t.Topic]
-		}
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			a := Answer{Partition: Partition{t.TopicID, p.Partition}, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
-			var asked bool
-			if a.Asked, asked = s.positions[a.Partition]; !asked {
-				continue
-			}
-			a.Err = s.c.fetchError(s.broker, a.Asked.Topic, p)
-			if d := p.DivergingEpoch; d.EndOffset >= 0 {
-				a.Diverging = &EpochEnd{d.Epoch, d.EndOffset}
-			}
-			answers = append(answers, a)
-		}
-	}
-	return answers
-}
-
-// confirmTopics gives an error to the answers of a fetch by name that may be about another topic.
-func (s *session) confirmTopics(ctx context.Context, answers []Answer) {
-	ids := map[string][16]byte{}
-	for _, a := range answers {
-		if !a.Asked.ByName {
-			ids[a.Asked.Topic] = a.TopicID
-		}
-	}
-	failed := s.c.otherTopics(ctx, s.broker, ids)
-	for i, a := range answers {
-		if err := failed[a.Asked.Topic]; err != nil {
-			answers[i] = Answer{Partition: a.Partition, Asked: a.Asked, Err: err}
-		}
-	}
-}
-
-// findLogStarts sets the log start offsets of the answers with ErrOutOfRange, and with all those of the successful ones.
-// If that fails, it replaces their errors.
-func (s *session) findLogStarts(ctx context.Context, answers []Answer, all bool) {
-	var waiting []*Answer
-	for i := range answers {
-		if a := &answers[i]; errors.Is(a.Err, ErrOutOfRange) || all && a.Err == nil {
-			waiting = append(waiting, a)
-		}
-	}
-	if len(waiting) == 0 {
-		return
-	}
-	slices.SortFunc(waiting, func(a, b *Answer) int { return strings.Compare(a.Asked.Topic, b.Asked.Topic) })
-	replicas := make([]Replica, len(waiting))
-	for i, a := range waiting {
-		replicas[i] = Replica{Partition: a.Partition, Topic: a.Asked.Topic, LeaderEpoch: a.Asked.LeaderEpoch}
-	}
-	starts, _ := s.c.ends(ctx, s.broker, replicas, Earliest, "Read") // without an answer, all get an error
-	for _, a := range waiting {
-		switch start, ok := starts[layout.TopicPartition{Topic: a.Asked.Topic, Partition: a.Number}]; {
-		case !ok:
-			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException)
-		case start.Err != nil:
-			a.Err = start.Err
-		default:
-			a.LogStart = start.Offset
-		}
-	}
 }

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/login"
 )
 
 // scriptedBroker describes the fetches that it gets, and answers with the next response. Nil means a broken connection.
@@ -76,6 +79,25 @@ func TestSession(t *testing.T) {
 	}
 	if !slices.Equal(b.got, want) {
 		t.Errorf("requests:\n%q, want\n%q", b.got, want)
+	}
+}
+
+// TestLargeSession: partitions that don't fit into one request are added by the next ones. If the broker has no room for the
+// session, no later request begins one that would lack the first partitions.
+func TestLargeSession(t *testing.T) {
+	for id, want := range map[int32][]string{7: {"0/0", "7/1", "7/2"}, 0: {"0/0", "0/-1", "0/-1"}} {
+		b := &scriptedBroker{responses: []*kmsg.FetchResponse{{SessionID: id}, {SessionID: id}, {SessionID: id}}}
+		s := (&Client{config: login.Config{MaxRequestBytes: 1000}}).newSession(Broker{}, b.send)
+		for number := range int32(30) {
+			s.Set(Partition{Number: number}, Position{Topic: "a"})
+		}
+		if _, err := s.Fetch(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		hasEpoch := func(got, epoch string) bool { return strings.HasPrefix(got, epoch+" ") }
+		if !slices.EqualFunc(b.got, want, hasEpoch) || strings.Count(strings.Join(b.got, ""), "@") != 30 {
+			t.Errorf("got %q, want all partitions in %q", b.got, want)
+		}
 	}
 }
 
