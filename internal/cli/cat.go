@@ -150,6 +150,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	store.Topics = func(name string) bool { return name == schemasTopic || opts.Topics.Has(name) }
 	in, err := openToRead(c, from, source.Options{
 		Options: store, IsolationGiven: c.IsSet("isolation"), SkipCorruptGiven: c.IsSet("on-corrupt"), Follow: opts.Follow,
+		OnQuota: out.stderr.warnOfQuota,
 	})
 	if err != nil {
 		return 0, err

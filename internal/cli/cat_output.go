@@ -35,7 +35,7 @@ type catOutput struct {
 }
 
 func newCatOutput(c *cli.Context) *catOutput {
-	o := &catOutput{stdout: rawOutput(c.App.Writer), stderr: newProgressLine(c.App.ErrWriter), terminal: isTerminal(c.App.Writer)}
+	o := &catOutput{stdout: rawOutput(c.App.Writer), stderr: progressLineOf(c), terminal: isTerminal(c.App.Writer)}
 	if f, ok := o.stdout.(*os.File); ok {
 		info, err := f.Stat()
 		o.piped = err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0

@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/mirror"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
@@ -89,7 +90,7 @@ func mirrorAction(c *cli.Context) error {
 	if err := cmp.Or(err, checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
 		return err
 	}
-	out := newProgressLine(c.App.ErrWriter)
+	out := progressLineOf(c)
 	if opts.Log, err = newLogger(out, c.String("log-level"), c.String("log-format")); err != nil {
 		return err
 	}
@@ -107,6 +108,11 @@ func mirrorAction(c *cli.Context) error {
 		return mirrorError(err, opts.Once)
 	}
 	defer client.Close()
+	logQuota := quota.LogTo(opts.Log)
+	client.OnQuota(func(s quota.Status) {
+		out.quotas.note(s)
+		logQuota(s)
+	})
 	var running atomic.Pointer[mirror.Mirror]
 	metrics.Serve(daemon.Registry(func(to metric.To) {
 		if m := running.Load(); m != nil {

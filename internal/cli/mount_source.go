@@ -16,6 +16,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
@@ -97,7 +98,9 @@ func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options
 	}
 	given := opts.CacheDir
 	opts.CacheDir = cacheDir(given)
-	s, err := openSource(c, from, source.Options{Options: opts, HistoryDir: given, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2))}, hint)
+	s, err := openSource(c, from, source.Options{
+		Options: opts, HistoryDir: given, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), OnQuota: quota.LogTo(opts.Log),
+	}, hint)
 	if err != nil {
 		return nil, err
 	}

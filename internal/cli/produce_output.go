@@ -30,7 +30,7 @@ type produceOutput struct {
 
 // newProduceOutput makes opts report to the result.
 func newProduceOutput(c *cli.Context, inputs []*load.Input, opts *load.Options) *produceOutput {
-	o := &produceOutput{stdout: c.App.Writer, stderr: newProgressLine(c.App.ErrWriter), opts: opts}
+	o := &produceOutput{stdout: c.App.Writer, stderr: progressLineOf(c), opts: opts}
 	for _, in := range inputs {
 		if o.total += in.Size; in.Size < 0 {
 			stdin, ok := c.App.Reader.(io.Writer)

@@ -74,7 +74,7 @@ func checkRestoreTarget(c *cli.Context) error {
 }
 
 func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Options) (err error) {
-	begun, out := time.Now(), newProgressLine(c.App.ErrWriter)
+	begun, out := time.Now(), progressLineOf(c)
 	running, err := runningOptions(c, opts.Until)
 	if err != nil {
 		return err
@@ -96,6 +96,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return restoreError(err)
 	}
 	defer client.Close()
+	client.OnQuota(out.warnOfQuota)
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50) // most of the heap is buffers, which cost little to collect
 	}

@@ -182,6 +182,7 @@ func withSource(c *cli.Context, from open.Address, opts source.Options, action f
 		}
 	}
 	opts.ByHand = true
+	opts.OnQuota = progressLineOf(c).warnOfQuota
 	s, err := openSource(c, from, opts, hintUseMount)
 	if err != nil {
 		return err

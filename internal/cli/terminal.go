@@ -3,9 +3,11 @@ package cli
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"sync"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
@@ -48,9 +50,21 @@ func shown(w io.Writer, name string) string {
 type progressLine struct {
 	out      io.Writer
 	terminal descriptor // nil if out is no terminal, or can't erase a line
+	quotas   seenQuotas
 
 	mu    sync.Mutex
 	shown bool
+}
+
+// progressLineOf returns the one line of a command, on its standard error.
+func progressLineOf(c *cli.Context) *progressLine {
+	const key = "progress"
+	line, ok := c.App.Metadata[key].(*progressLine)
+	if !ok {
+		line = newProgressLine(c.App.ErrWriter)
+		c.App.Metadata[key] = line
+	}
+	return line
 }
 
 func newProgressLine(out io.Writer) *progressLine {
@@ -83,15 +97,23 @@ func (l *progressLine) eraseLocked() {
 	}
 }
 
-// show replaces the line of a terminal.
+// show replaces the line of a terminal. It adds the quotas that apply.
 func (l *progressLine) show(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
-		text = text[:min(len(text), width-1)]
+	width, _, err := term.GetSize(int(l.terminal.Fd()))
+	if err != nil || width <= 0 {
+		width = math.MaxInt
 	}
+	text = fitLine(text, l.quotas.suffix(), width-1)
 	fmt.Fprint(rawOutput(l.out), eraseLine, usertext.Escape(text))
 	l.shown = true
+}
+
+// fitLine joins a text and a suffix. If they are too long, it shortens the text first.
+func fitLine(text, suffix string, width int) string {
+	suffix = suffix[:min(len(suffix), width)]
+	return text[:min(len(text), width-len(suffix))] + suffix
 }
 
 // isReaderGone reports whether out is a pipe without a reader. While there are no new records,

@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/layout"
 )
 
@@ -23,6 +24,9 @@ type fakeCluster struct {
 	// down has the errors of the brokers that don't answer. Broker 0 is the one that answers Metadata.
 	down     map[int32]error
 	settings cluster.Settings
+	quotas   quota.List
+	// throttled leaves all fetches empty.
+	throttled bool
 	fakeGroups
 }
 
@@ -264,6 +268,9 @@ func (s *fakeSession) Fetch(ctx context.Context, maxBytes int) ([]cluster.Answer
 func (s *fakeSession) read(maxBytes int) (answers []cluster.Answer, changed <-chan struct{}, err error) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
+	if s.c.throttled {
+		return nil, nil, cluster.ErrThrottled
+	}
 	if err := s.c.down[s.broker]; err != nil {
 		s.Reset()
 		return nil, nil, err

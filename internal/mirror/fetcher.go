@@ -80,8 +80,10 @@ func (f *fetcher) run(ctx context.Context) {
 		case err == nil:
 			pauses.Reset()
 			f.apply(ctx, answers)
-		case errors.Is(err, cluster.ErrThrottled):
-			f.setState(time.Time{}, err)
+		case errors.Is(err, cluster.ErrThrottled): // no problem: the client waits, and reports the quota
+			answered, _ := f.state()
+			f.setState(answered, nil)
+			f.m.pacing.Store(true)
 		case ctx.Err() == nil:
 			if !pauses.HasFailed() {
 				for _, r := range f.replicas {

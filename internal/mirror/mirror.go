@@ -27,6 +27,7 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/quota"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -44,6 +45,7 @@ type Cluster interface {
 	VisibleGroups(context.Context) ([]string, error)
 	CommitsOfEach(ctx context.Context, groups []string) map[string]cluster.GroupCommits
 	AllGroupsACL() string
+	Quotas() quota.List
 }
 
 // Options configure a mirror.
@@ -85,7 +87,7 @@ type Mirror struct {
 	// committed is when a single run fetched its last commits, as the time since started. It needs all records up to
 	// then, so that no group is ahead of them.
 	committed atomic.Int64
-	// steps grows with all progress, and pacing is set whenever Options.Rate holds it up.
+	// steps grows with all progress, and pacing is set whenever Options.Rate or a quota holds it up.
 	steps  atomic.Int64
 	pacing atomic.Bool
 }

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"strings"
 	"sync"
@@ -132,7 +131,7 @@ func (r *replica) isWorthWaitingFor() bool {
 // mayEndSoon reports whether a single run should wait for commits in spite of a problem, which may be nil.
 func (m *Mirror) mayEndSoon(problem error) bool {
 	const election = 30 * time.Second
-	if problem == nil || errors.Is(problem, cluster.ErrThrottled) {
+	if problem == nil {
 		return true
 	}
 	return cluster.IsTemporary(problem) && time.Since(m.started) < min(election, m.opts.Timeout/2)

@@ -187,6 +187,7 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 	sum := status.Summary{
 		ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Running: true, Updated: time.Now().Truncate(time.Millisecond), CaughtUp: m.hasCaughtUp(),
 		CopiedBytes: m.copiedBytes.Load(), MissedOffsets: m.missed.Load(), TruncatedOffsets: m.truncated.Load(), Problems: []string{},
+		Quotas: m.cluster.Quotas(),
 	}
 	s := m.survey(partitions)
 	sum.Lag = s.lag
@@ -203,6 +204,9 @@ func (m *Mirror) writeStatus(running bool) error {
 	}
 	s := m.Status()
 	s.Running = running
+	if !running {
+		s.Quotas.End()
+	}
 	return writeJSON(m.store, layout.MirrorStatusFile, s)
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/schema"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
@@ -47,6 +48,9 @@ type Options struct {
 	IsolationGiven, SkipCorruptGiven bool
 	// Follow must be set if logs are watched for new records. Then a watcher of a mount ends with it.
 	Follow bool
+
+	// OnQuota, unless it is nil, is called when a quota begins to slow down a cluster or its mount, and when that has ended.
+	OnQuota func(quota.Status)
 
 	// The rest is for a cluster. Timeout is how long an operation waits for it.
 	Login   login.Config

@@ -80,7 +80,9 @@ func storeProblems(s *activity.Sample) (all []string) {
 			all = append(all, "the mirror is not running")
 		}
 		all = append(all, s.Mirror.Problems...)
+		all = append(all, s.Mirror.Quotas.Messages()...)
 	}
+	all = append(all, s.Quotas.Messages()...)
 	return append(all, s.Problems...)
 }
 

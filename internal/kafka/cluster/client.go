@@ -98,7 +98,10 @@ func (c *Client) describeSeed(ctx context.Context, seed Broker) (*kmsg.MetadataR
 func (c *Client) ID() string { return c.id }
 
 // Close closes all connections.
-func (c *Client) Close() { c.pool.Close() }
+func (c *Client) Close() {
+	c.OnQuota(nil)
+	c.pool.Close()
+}
 
 // Seeds returns the brokers that were given to Dial. Their IDs are −1.
 func (c *Client) Seeds() []Broker {

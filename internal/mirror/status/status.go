@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"klogfs/internal/base/metric"
+	"klogfs/internal/kafka/quota"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -43,6 +44,8 @@ type Summary struct {
 	TruncatedOffsets int64 `json:"truncatedOffsets"`
 	// Problems has what keeps the mirror from copying.
 	Problems []string `json:"problems"`
+	// Quotas has those that brokers have enforced since the start. They slow the mirror down, but are no problems.
+	Quotas quota.List `json:"quotas,omitempty"`
 }
 
 // Lag tells how far a copy is behind.
@@ -112,6 +115,7 @@ func read(dir string) (*Status, error) {
 	if s.Running = s.Running && age < hanging && (locked || err != nil); s.Running {
 		return &s, nil
 	}
+	s.Quotas.End()
 	s.Seconds = Seconds(s.Duration() + age)
 	for name, p := range s.Partitions {
 		p.Seconds = Seconds(p.Duration() + age)
@@ -131,6 +135,7 @@ func (s *Status) Collect(to metric.To) {
 	to.Counter("klogfs_mirror_copied_bytes_total", "Copied bytes.", s.CopiedBytes)
 	to.Counter("klogfs_mirror_missed_offsets_total", "Offsets that the cluster deleted before they were copied.", s.MissedOffsets)
 	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
+	s.Quotas.Collect(to, "klogfs_mirror_quota_wait_seconds_total")
 	for name, p := range s.Partitions {
 		tp, err := layout.ParseTopicPartition(name)
 		if err != nil {

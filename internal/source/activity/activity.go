@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -52,6 +53,8 @@ type Sample struct {
 	Endpoint   *Endpoint       `json:"endpoint,omitempty"`
 	// Problems has what is wrong with the store as a whole.
 	Problems []string `json:"problems,omitempty"`
+	// Quotas has those that a cluster has enforced.
+	Quotas quota.List `json:"quotas,omitempty"`
 	// Partitions is sorted by topic and number.
 	Partitions []Partition `json:"partitions"`
 }

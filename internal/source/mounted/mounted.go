@@ -6,6 +6,7 @@
 //	topics.go    topics; log.go: partitions; groups.go: consumer groups
 //	raw.go       the batches of log directories; fetch.go: those of a cluster
 //	destination.go  a topic to produce to; batch_file.go: one of its partitions
+//	quotas.go    the quotas that slow down the mount of a cluster
 //	follow.go    follows a partition while mounts come and go
 //
 // A Mount keeps no file open, unless it is watched or produced to. So the store can be unmounted and mounted again.
@@ -42,6 +43,8 @@ type Mount struct {
 	opts        source.Options
 	// status is that of the time of Open.
 	status tree.Status
+	// stopWatching ends watchQuotas. It is nil if that doesn't run.
+	stopWatching context.CancelFunc
 
 	mu      sync.Mutex
 	stores  []*local.Store // of watchers
@@ -73,6 +76,11 @@ func Open(name string, opts source.Options) (*Mount, error) {
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, m.status.Isolation, m.opts.Isolation, m.status.Cluster.Address)
 	}
 	m.opts.DecodeBudget = cmp.Or(opts.DecodeBudget, batch.DefaultMaxBytes)
+	if m.isCluster() && opts.OnQuota != nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		m.stopWatching = cancel
+		go m.watchQuotas(ctx)
+	}
 	return m, nil
 }
 
@@ -114,6 +122,9 @@ func (m *Mount) Watch(topics source.Topics) source.Watcher {
 
 // Close implements source.Source.
 func (m *Mount) Close() (err error) {
+	if m.stopWatching != nil {
+		m.stopWatching()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range m.stores {

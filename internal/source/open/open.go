@@ -75,6 +75,7 @@ func openCluster(ctx context.Context, address string, opts source.Options) (*rem
 	if err != nil {
 		return nil, err
 	}
+	client.OnQuota(opts.OnQuota)
 	return remote.Open(ctx, client, opts)
 }
 

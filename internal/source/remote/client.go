@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/quota"
 	"klogfs/logstore"
 )
 
@@ -13,6 +14,7 @@ type Client interface {
 	ID() string
 	Close()
 	Seeds() []cluster.Broker
+	Quotas() quota.List
 	ServeState(ctx context.Context, b cluster.Broker) ([]byte, error)
 	MetadataOf(ctx context.Context, b cluster.Broker, names []string) (cluster.Metadata, error)
 

@@ -20,6 +20,7 @@ func (s *Store) status() tree.Cluster {
 	st := tree.Cluster{
 		Address: s.Name(), ID: s.client.ID(), TimeoutMs: s.opts.Timeout.Milliseconds(), CacheBytes: s.cache.size(), CacheLimit: s.opts.CacheBytes,
 		Fetches: s.fetches.Load(), FetchedBytes: s.fetchedBytes.Load(), ProducedBatches: s.producedBatches.Load(),
+		Quotas: s.client.Quotas(),
 	}
 	s.catalog.mu.Lock()
 	defer s.catalog.mu.Unlock()
@@ -41,10 +42,12 @@ func (s *Store) collect(to metric.To) {
 	to.Counter("klogfs_cluster_fetched_bytes_total", "Bytes of record batches fetched from the cluster.", st.FetchedBytes)
 	to.Counter("klogfs_cluster_produced_batches_total", "Record batches that the cluster has acknowledged.", st.ProducedBatches)
 	to.Gauge("klogfs_cluster_cache_bytes", "Size of the cache of fetched batches on disk.", st.CacheBytes)
+	st.Quotas.Collect(to, "klogfs_cluster_quota_wait_seconds_total")
 }
 
 func (s *Store) sampleLogs(ctx context.Context, sample *activity.Sample) time.Time {
 	sample.Kind = activity.Cluster
+	sample.Quotas = s.client.Quotas()
 	var parts []*Partition
 	for _, t := range s.topics(ctx) {
 		parts = append(parts, t.partitions()...)

@@ -3,6 +3,7 @@ package tree
 import (
 	"time"
 
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/mirror/status"
 	"klogfs/internal/source/activity"
 	"klogfs/logstore"
@@ -113,6 +114,8 @@ type Cluster struct {
 	// CacheBytes is the size of the cache on disk, and CacheLimit the size up to which it grows.
 	CacheBytes int64 `json:"cacheBytes"`
 	CacheLimit int64 `json:"cacheLimit"`
+	// Quotas has those that brokers have enforced since the store was opened.
+	Quotas quota.List `json:"quotas,omitempty"`
 	// Error is the reason if no broker answered when they were last asked for metadata.
 	Error string `json:"error,omitempty"`
 }
