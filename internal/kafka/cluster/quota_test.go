@@ -16,6 +16,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/kafka/wire"
 	"klogfs/internal/test/fixture"
 )
@@ -42,7 +43,7 @@ func TestFetchQuota(t *testing.T) {
 	})
 	c := b.dial(login.Config{})
 	var others sync.WaitGroup
-	c.OnThrottle(func(Throttle) {
+	c.OnQuota(func(quota.Status) {
 		others.Go(func() {
 			if _, err := c.Fetch(t.Context(), b.replica(0), 0, 1, 0); err != nil {
 				t.Error(err)
@@ -58,8 +59,8 @@ func TestFetchQuota(t *testing.T) {
 	if stoppedAt := clock.Now(); !stoppedAt.Before(time.Now().Add(-time.Millisecond)) {
 		t.Error("the clock has run during the waits")
 	}
-	got := c.Throttles()
-	if len(got) != 1 || got[0].Quota != wire.FetchQuota || got[0].Waited < 8*throttle {
+	got := c.Quotas()
+	if len(got) != 1 || got[0].Name != wire.FetchQuota.String() || got[0].WaitedSeconds < (8*throttle).Seconds() {
 		t.Errorf("got %+v, want eight waits for consumer_byte_rate", got)
 	}
 }

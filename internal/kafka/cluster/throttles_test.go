@@ -19,10 +19,12 @@ func TestOnQuota(t *testing.T) {
 		wait, pause time.Duration
 		want        []string
 	}{
-		"a few short waits":       {3, short, 0, nil},
-		"short waits, far apart":  {100, short, time.Minute, nil},
-		"short waits that add up": {100, short, 0, []string{"consumer_byte_rate at b:1: true after 0.24s", "consumer_byte_rate at b:1: false after 1s"}},
-		"long waits":              {30, time.Minute, time.Second, []string{begins, "consumer_byte_rate at b:1: false after 1800s"}},
+		"a few short waits":      {3, short, 0, nil},
+		"short waits, far apart": {100, short, time.Minute, nil},
+		"short waits that add up": {100, short, 0, []string{
+			"consumer_byte_rate at b:1: true after 0.24s", "consumer_byte_rate at b:1: false after 1s",
+		}},
+		"long waits": {30, time.Minute, time.Second, []string{begins, "consumer_byte_rate at b:1: false after 1800s"}},
 		"two periods of long waits": {2, time.Second, time.Minute, []string{
 			begins, "consumer_byte_rate at b:1: false after 1s",
 			"consumer_byte_rate at b:1: true after 1s", "consumer_byte_rate at b:1: false after 2s",
