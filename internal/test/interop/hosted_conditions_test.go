@@ -142,21 +142,18 @@ func loseSomeAnswers(kinds []kmsg.Key) func(kmsg.Request) int {
 
 // awaitForgottenProducers waits until the leaders of the cell's topic know no producer. Any goroutine may call it.
 func (c *hostedCell) awaitForgottenProducers() {
-	ctx := c.t.Context()
 	var partitions kadm.TopicsSet
 	for n := range c.sizes {
 		partitions.Add(c.name, int32(n))
 	}
+	tick := time.Tick(attemptInterval)
 	err := fixture.Wait(func() error {
-		time.Sleep(attemptInterval)
-		described, err := c.admin.DescribeProducers(ctx, partitions)
+		<-tick
+		described, err := c.admin.DescribeProducers(context.Background(), partitions) // it may outlast the command
 		if producers := described.SortedProducers(); len(producers) > 0 {
 			return fmt.Errorf("the leader still knows %v", producers)
 		}
-		if ctx.Err() != nil || errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return nil
-		}
-		return err
+		return ignoreError(err, kerr.UnknownTopicOrPartition)
 	})
 	if err != nil {
 		c.t.Error(err)
