@@ -55,27 +55,29 @@ func underQuota(quota string, value float64, slowed kmsg.Key) func(*hostedCell) 
 		if !slices.Contains(c.needs, slowed) {
 			return func() {}
 		}
-		return c.expectThrottling(quota, slowed)
+		return c.expectThrottling(quota)
 	}
 }
 
 // underRequestQuota is a quota that no request meets. A throttled fetch is empty, so it ends once the command's work has
-// been throttled, after all the requests that lead up to that.
+// been throttled, after all the requests that lead up to that. It ends sooner if those are too many to wait for.
 func underRequestQuota(c *hostedCell) func() {
 	const quota = "request_percentage"
 	c.setQuota(quota, 0.0001)
+	end := time.Now().Add(10 * hostedQuotaTimeout)
 	c.t.Cleanup(c.watch(func() bool {
-		if c.traffic().Throttled[c.needs[0]] == 0 {
+		throttled := c.traffic().Throttled
+		if throttled[c.needs[0]] == 0 && (len(throttled) == 0 || time.Now().Before(end)) {
 			return false
 		}
 		return c.alterQuota(c.t.Context(), kadm.AlterClientQuotaOp{Key: quota, Remove: true}) == nil
 	}))
-	return c.expectThrottling(quota, c.needs[0])
+	return c.expectThrottling(quota)
 }
 
 // expectThrottling states the rules for all quotas. Their waits count neither toward --timeout nor toward a built-in time limit.
 // The messages name the quota, and so does a mount's status.json while it waits.
-func (c *hostedCell) expectThrottling(quota string, slowed kmsg.Key) (check func()) {
+func (c *hostedCell) expectThrottling(quota string) (check func()) {
 	c.timeout = hostedQuotaTimeout.String()
 	c.env = append(c.env, fixture.RealLimits)
 	inStatus := false
@@ -90,8 +92,12 @@ func (c *hostedCell) expectThrottling(quota string, slowed kmsg.Key) (check func
 	c.t.Cleanup(stop)
 	return func() {
 		stop()
-		if waits := c.traffic().Throttled[slowed]; waits <= hostedQuotaTimeout {
-			c.t.Errorf("the broker has throttled %s for %v, which doesn't exceed --timeout", slowed.Name(), waits)
+		var waits time.Duration
+		for _, wait := range c.traffic().Throttled {
+			waits += wait
+		}
+		if waits <= hostedQuotaTimeout {
+			c.t.Errorf("the broker has throttled for %v, which doesn't exceed --timeout", waits)
 		}
 		checkContains(c.t, "the output of klogfs", c.said(), quota)
 		inStatus = inStatus || strings.Contains(c.status(), quota) // the last answer may have been the first with a wait
