@@ -100,7 +100,7 @@ func (c *hostedCell) writeFiles(flags ...string) {
 func (c *hostedCell) finishWriter(p *process) bool {
 	c.t.Helper()
 	if c.mayFail && !c.succeeds(p) {
-		checkContains(c.t, "the output of klogfs", c.said(), "confirm")
+		checkContains(c.t, "the output of klogfs", c.said(), "may have been stored")
 		return false
 	}
 	c.finish(p)

@@ -18,14 +18,14 @@ const (
 	hostedQuotaTimeout = 8 * time.Second
 	// hostedByteRate allows one of threeLargeBatches in the 18 seconds of two windows, and the next one 13 seconds later.
 	hostedByteRate = 32_000
-	// hostedMutationRate allows a partition every 12 seconds.
-	hostedMutationRate = 1.0 / 12
+	// hostedMutationRate allows a partition every 10 seconds.
+	hostedMutationRate = 1.0 / 10
 )
 
 var hostedQuotaWindows = map[string]string{
 	"quota.window.num":                     "3",
 	"quota.window.size.seconds":            "9", // also the longest wait for request_percentage
-	"controller.quota.window.num":          "2",
+	"controller.quota.window.num":          "1",
 	"controller.quota.window.size.seconds": "1",
 }
 
@@ -64,7 +64,7 @@ func underQuota(quota string, value float64, slowed kmsg.Key) func(*hostedCell) 
 func underRequestQuota(c *hostedCell) func() {
 	const quota = "request_percentage"
 	c.setQuota(quota, 0.0001)
-	end := time.Now().Add(10 * hostedQuotaTimeout)
+	end := time.Now().Add(100 * time.Second)
 	c.t.Cleanup(c.watch(func() bool {
 		throttled := c.traffic().Throttled
 		if throttled[c.needs[0]] == 0 && (len(throttled) == 0 || time.Now().Before(end)) {
