@@ -33,12 +33,10 @@ func (s *sender) catchUp(ctx context.Context, all share) {
 		}
 	}
 	s.read(ctx, doubtful, func(p *partition) *cursor { return cursors[p] }, func(p *partition, h *batch.Header, bytes []byte) error {
-		rows, next, err := p.match(ctx, bytes, p.Mark.Next)
+		m, rows, err := p.markAfter(ctx, h, bytes)
 		if err != nil {
 			return err
 		}
-		m := p.Mark
-		m.pass(h, h.BaseOffset, next)
 		s.advance(p, p.Mark.Records, m.Records)
 		return s.journal.advance(p, m, rows)
 	})

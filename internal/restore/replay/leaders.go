@@ -126,3 +126,12 @@ func (r *replay) ends(ctx context.Context, s share, at int64) map[*partition]int
 	}
 	return offsets
 }
+
+// bounds asks the leader for the log start offsets and the high watermarks, in one round trip.
+func (r *replay) bounds(ctx context.Context, s share) (starts, ends map[*partition]int64) {
+	var asking sync.WaitGroup
+	asking.Go(func() { starts = r.ends(ctx, s, cluster.Earliest) })
+	ends = r.ends(ctx, s, cluster.Latest)
+	asking.Wait()
+	return starts, ends
+}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"slices"
-	"sync"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
@@ -19,6 +17,8 @@ type Plan struct {
 	// Create is set if the cluster lacks the topic, and Append if the topic has records.
 	Create bool `json:"create"`
 	Append bool `json:"append"`
+	// Compacts is set if the topic is compacted while it gets its records.
+	Compacts bool `json:"compacts,omitempty"`
 	// Replicas is −1 for the cluster's default.
 	Replicas int16 `json:"replicas"`
 	// First has the settings with which the topic gets its records, and Final the changes once these are verified.
@@ -47,22 +47,57 @@ func (r *replay) plan(ctx context.Context) error {
 		return err
 	}
 	unplanned, err := r.addTopics(m)
-	if err != nil || len(unplanned) == 0 {
+	if err != nil {
 		return err
 	}
-	if err := r.checkOtherRestores(m, unplanned); err != nil {
+	if len(unplanned) > 0 {
+		if err := r.planTopics(ctx, m, unplanned); err != nil {
+			return err
+		}
+	}
+	return r.checkPolicies(ctx, func(t *topic) bool {
+		_, exists := m.Topics[t.Name]
+		return exists
+	})
+}
+
+// planTopics makes the plans of some topics.
+func (r *replay) planTopics(ctx context.Context, m cluster.Metadata, topics []*topic) error {
+	if err := r.checkOtherRestores(m, topics); err != nil {
 		return err
 	}
-	if err := r.checkAbilities(ctx, unplanned); err != nil {
+	var current map[string]cluster.TopicConfig
+	err := sideBySide(ctx,
+		func(ctx context.Context) error { return r.checkAlter(ctx, topics) },
+		func(ctx context.Context) error { return r.registerProducer(ctx, topics[0]) },
+		func(ctx context.Context) error { return r.findRecords(ctx, m, topics) },
+		func(ctx context.Context) error { return r.planReplicas(ctx, m, topics) },
+		func(ctx context.Context) (err error) {
+			current, err = r.readConfigs(ctx, namesOf(filter(topics, func(t *topic) bool { return !t.Create })))
+			return err
+		})
+	if err != nil {
 		return err
 	}
-	if err := r.findRecords(ctx, m, unplanned); err != nil {
-		return err
+	return r.planSettings(ctx, topics, current)
+}
+
+// sideBySide runs some steps at once, and returns the error that they would have if one ran after the other.
+func sideBySide(ctx context.Context, steps ...func(context.Context) error) (first error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make([]chan error, len(steps))
+	for i, step := range steps {
+		results[i] = make(chan error, 1)
+		go func() { results[i] <- step(ctx) }()
 	}
-	if err := r.planReplicas(ctx, m, unplanned); err != nil {
-		return err
+	for _, result := range results {
+		first = cmp.Or(first, <-result)
+		if first != nil {
+			cancel()
+		}
 	}
-	return r.planSettings(ctx, unplanned)
+	return first
 }
 
 // forgetOutdated removes the plans of earlier runs for topics that aren't as these have left them.
@@ -145,114 +180,6 @@ func (r *replay) checkOtherRestores(m cluster.Metadata, topics []*topic) error {
 					other.Command, t.Name, usertext.ShellPath(dir))
 			}
 		}
-	}
-	return err
-}
-
-// checkAbilities finds out before anything is changed whether the user can produce, and can give the topics their settings.
-func (r *replay) checkAbilities(ctx context.Context, topics []*topic) error {
-	err := r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
-		failed, err := r.configure(ctx, b, chunk, func(*topic) (config, bool) { return config{timestampTypeKey: "CreateTime"}, false }, true)
-		for _, t := range chunk {
-			if cluster.LacksACL(failed[t]) { // other errors are about topics that don't exist yet
-				return fmt.Errorf("topic %s: %w", t.Name, failed[t])
-			}
-		}
-		return err
-	})
-	if err != nil || r.DryRun || r.journal.Producer != nil {
-		return err
-	}
-	return r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) error {
-		id, _, err := r.Cluster.NewProducer(ctx, cluster.Replica{Topic: topics[0].Name, Broker: b})
-		if err != nil {
-			return fmt.Errorf("register an idempotent producer, which stores each record once: %w", err)
-		}
-		r.journal.Producer = &id
-		return nil
-	})
-}
-
-// findRecords sets Append for the topics that have records, and refuses them unless that is allowed.
-func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*topic) error {
-	var parts []*partition // also those that only the cluster has
-	for _, t := range topics {
-		for number := range m.Topics[t.Name].Leaders {
-			parts = append(parts, &partition{TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)}, topic: t})
-		}
-	}
-	var mu sync.Mutex
-	err := r.onLeaders(ctx, parts, func(*partition) bool { return true }, func(s share) {
-		starts, ends := r.ends(ctx, s, cluster.Earliest), r.ends(ctx, s, cluster.Latest)
-		mu.Lock()
-		defer mu.Unlock()
-		for p, start := range starts {
-			p.topic.Append = p.topic.Append || ends[p] > start
-			if int(p.Partition) < len(p.topic.parts) {
-				p.topic.parts[p.Partition].Start = ends[p] // for a dry run
-			}
-		}
-	})
-	if err != nil {
-		return err
-	}
-	var used, wider []string
-	for _, t := range topics {
-		switch partitions := len(m.Topics[t.Name].Leaders); {
-		case t.Append && t.source.SetAside != "" && t.OldID == m.Topics[t.Name].ID:
-			return fmt.Errorf("topic %s was created again, and the mirror has that one: to restore the deleted one, give %s as the backup, with --append or --rename", t.Name, t.source.SetAside)
-		case t.Append && !r.Append:
-			used = append(used, t.Name)
-		case t.Append && partitions < len(t.parts):
-			return fmt.Errorf("topic %s has records, and only %d of the backup's %d partitions: add them with klogfs topic alter --partitions %[3]d, or use --rename",
-				t.Name, partitions, len(t.parts))
-		case partitions > len(t.parts):
-			wider = append(wider, t.Name)
-		}
-	}
-	if r.journal.Finished != "" && slices.ContainsFunc(topics, func(t *topic) bool { return t.Append }) {
-		r.Warn("the cluster may have these records already: the same restore has finished before, in " + usertext.ShellPath(r.journal.Finished))
-	}
-	if len(used) > 0 {
-		return fmt.Errorf("the cluster already has records in %s: choose another name with --rename OLD=NEW, leave them out with --exclude, or add to them with --append",
-			usertext.Summary(used))
-	}
-	r.warnOf(wider, "new records of a key may go to another partition than its restored ones, because the cluster has more partitions of %s")
-	return nil
-}
-
-// planReplicas chooses the replication factors, and checks that the topics can be created.
-func (r *replay) planReplicas(ctx context.Context, m cluster.Metadata, topics []*topic) error {
-	var created []*topic
-	var fewer []string
-	for _, t := range topics {
-		if t.Replicas = int16(m.Topics[t.Name].ReplicationFactor); t.Create {
-			t.Replicas, created = cmp.Or(r.Replicas, int16(min(t.source.Replicas, len(m.Brokers)))), append(created, t)
-		}
-		if t.Create && r.Replicas == 0 && int(t.Replicas) < t.source.Replicas {
-			fewer = append(fewer, t.Name)
-		}
-	}
-	r.warnOf(fewer, fmt.Sprintf("the replication factor is only %d, the number of running brokers, for %%s", len(m.Brokers)))
-	refused, err := r.try(ctx, created, nil)
-	lasting := refused
-	if err == nil && r.Replicas == 0 {
-		for t := range refused {
-			t.Replicas = -1
-		}
-		lasting, err = r.try(ctx, slices.Collect(maps.Keys(refused)), nil)
-	}
-	for _, t := range created {
-		if lasting[t] != nil {
-			return fmt.Errorf("create topic %s: %w", t.Name, refused[t])
-		}
-	}
-	reasons := map[string][]string{}
-	for t, reason := range refused {
-		reasons[reason.Error()] = append(reasons[reason.Error()], t.Name)
-	}
-	for reason, names := range reasons {
-		r.Warn(fmt.Sprintf("using the cluster's default replication factor for %s: %s", usertext.Summary(names), reason))
 	}
 	return err
 }

@@ -23,11 +23,17 @@ func (p *partition) lostOffset(offset int64) error {
 	return fmt.Errorf("the cluster has deleted or lost offset %d: %s", offset, p.beginAnew())
 }
 
+var errWithheld error = again{errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync")}
+
 // cursor reads a log of the cluster at least up to end, or for −1 up to the high watermark.
 type cursor struct {
 	at, end int64
 	// foreign is set after a batch of another producer, and mixed if one of the restore has followed.
 	foreign, mixed bool
+	// highWatermark is that of the last answer.
+	highWatermark int64
+	// others, if not nil, gets the batches of other producers.
+	others visitor
 }
 
 func (c *cursor) isDone() bool { return c.end >= 0 && c.at >= c.end }
@@ -64,7 +70,12 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 		}
 		if !moved {
 			for _, p := range reading {
-				s.fail(p, cmp.Or(err, error(again{errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync")})))
+				c := cursorOf(p)
+				if err == nil && p.topic.Compacts && c.end >= 0 && c.highWatermark >= c.end {
+					c.at = c.end // the cleaner has removed the last batches
+					continue
+				}
+				s.fail(p, cmp.Or(err, errWithheld))
 			}
 			return
 		}
@@ -95,12 +106,19 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 	case c.end < 0:
 		c.end = a.HighWatermark
 	}
+	c.highWatermark = a.HighWatermark
 	for h, bytes := range batch.All(a.Batches) {
 		switch {
 		case h.NextOffset() <= c.at:
 			continue
 		case h.ProducerID != *r.journal.Producer:
 			c.foreign = true
+			if c.others == nil {
+				break
+			}
+			if err := c.others(p, h, bytes); err != nil {
+				return err
+			}
 		case !batch.VerifyCRC(bytes, h):
 			return fmt.Errorf("the cluster's batch at offset %d is damaged: %s", h.BaseOffset, p.beginAnew())
 		default:

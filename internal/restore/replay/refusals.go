@@ -14,8 +14,9 @@ import (
 // dropRefused removes from the configurations of some topics the keys that the cluster refuses, and calls dropped for each.
 func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*topic]config, dropped func(t *topic, key string, reason error)) error {
 	for len(topics) > 0 {
-		refused, err := r.try(ctx, topics, configs)
-		if topics = slices.DeleteFunc(slices.Clone(topics), func(t *topic) bool { return refused[t] == nil }); err != nil || len(topics) == 0 {
+		refused, err := r.tryAlike(ctx, topics, configs)
+		topics = filter(topics, func(t *topic) bool { return refused[t] != nil })
+		if err != nil || len(topics) == 0 {
 			return err
 		}
 		// A refusal doesn't name its key. So this finds the keys of one topic, and assumes that others have the same.
@@ -43,12 +44,35 @@ func (r *replay) dropRefused(ctx context.Context, topics []*topic, configs map[*
 	return nil
 }
 
+// tryAlike is like try. Of the new topics with the same settings, it asks for one, because each counts toward the controller's quota.
+func (r *replay) tryAlike(ctx context.Context, topics []*topic, configs map[*topic]config) (map[*topic]error, error) {
+	var asked []*topic
+	alike := map[string][]*topic{}
+	for _, t := range topics {
+		kind := t.Name
+		if t.Create {
+			kind = fmt.Sprintf("%d %q", t.Replicas, configs[t])
+		}
+		if alike[kind] == nil && len(configs[t]) > 0 {
+			asked = append(asked, t)
+		}
+		alike[kind] = append(alike[kind], t)
+	}
+	refused, err := r.try(ctx, asked, configs)
+	for _, same := range alike {
+		for _, t := range same {
+			refused[t] = refused[same[0]]
+		}
+	}
+	return refused, err
+}
+
 // try returns the topics that the cluster refuses to create or to change with their configurations, and the reasons. It
 // changes nothing.
 func (r *replay) try(ctx context.Context, topics []*topic, configs map[*topic]config) (refused map[*topic]error, _ error) {
 	refused = map[*topic]error{}
 	return refused, r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
-		failed, err := r.configure(ctx, b, chunk, func(t *topic) (config, bool) { return configs[t], t.Create }, true)
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return configs[t] }, true)
 		for t, reason := range failed {
 			if !isRefusal(reason) {
 				return fmt.Errorf("topic %s: %w", t.Name, reason)
@@ -81,13 +105,19 @@ func (r *replay) inChunks(ctx context.Context, topics []*topic, attempt func([]*
 }
 
 // configure creates topics with a configuration, or adds it to them. It returns the errors of those that have failed.
-func (r *replay) configure(ctx context.Context, b cluster.Broker, topics []*topic, how func(*topic) (_ config, create bool), onlyCheck bool) (map[*topic]error, error) {
+func (r *replay) configure(
+	ctx context.Context, b cluster.Broker, topics []*topic, configOf func(*topic) config, onlyCheck bool,
+) (map[*topic]error, error) {
 	var created []cluster.NewTopic
 	changed := map[string]map[string]*string{}
 	for _, t := range topics {
-		c, create := how(t)
-		if create {
-			created = append(created, cluster.NewTopic{Name: t.Name, Partitions: int32(len(t.parts)), Replicas: t.Replicas, Config: c})
+		c := configOf(t)
+		partitions := len(t.parts)
+		if onlyCheck {
+			partitions = t.askedPartitions
+		}
+		if t.Create {
+			created = append(created, cluster.NewTopic{Name: t.Name, Partitions: int32(partitions), Replicas: t.Replicas, Config: c})
 		} else if len(c) > 0 {
 			changed[t.Name] = map[string]*string{}
 			for key, value := range c {

@@ -2,11 +2,11 @@
 //
 // Run
 //
-//  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go),
+//  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go, holding.go, policy.go),
 //  2. creates the topics, with settings that keep all records as they are (topics.go),
 //  3. sends the records (send.go, pack.go), and notes their new offsets (offsets.go),
-//  4. reads them back (read.go, verify.go),
-//  5. gives the topics their own settings, and commits the offsets of the groups (groups.go).
+//  4. reads them back (read.go, verify.go, compacted.go),
+//  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
 //
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
@@ -16,6 +16,8 @@ package replay
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -117,8 +119,9 @@ type replay struct {
 	topics               []*topic
 	parts                []*partition
 	sendLimit, readLimit byterate.Limit
-	// view is nil if the metadata must be read again.
-	view *view
+	// view is nil if the metadata must be read again. viewing guards it.
+	view    *view
+	viewing sync.Mutex
 	// steps grows with all progress. failure is the error of the last attempt, or nil.
 	steps   atomic.Int64
 	failure atomic.Pointer[error]
@@ -131,6 +134,23 @@ type topic struct {
 	source Topic
 	totals logcopy.Totals
 	parts  []*partition
+	// unalterable is set if the cluster can't change any setting.
+	unalterable bool
+	// askedPartitions is how many partitions a request has that only validates the creation of the topic.
+	askedPartitions int
+}
+
+// filter returns the topics for which keep is true.
+func filter(topics []*topic, keep func(*topic) bool) []*topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(t *topic) bool { return !keep(t) })
+}
+
+func namesOf(topics []*topic) []string {
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	return names
 }
 
 // partition is a partition that is being restored. Except for check, only one goroutine at a time changes it.
@@ -179,7 +199,9 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 }
 
 func (r *replay) restore(ctx context.Context) error {
-	steps := []func(context.Context) error{r.createTopics, r.prepareLogs, r.send, r.verify, r.releaseTopics, r.restoreGroups}
+	steps := []func(context.Context) error{
+		r.createTopics, r.prepareLogs, r.checkCreated, r.send, r.verify, r.releaseTopics, r.restoreGroups,
+	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err

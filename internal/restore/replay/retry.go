@@ -79,35 +79,3 @@ var errSilent = errors.New("a broker doesn't answer")
 
 // progress notes that the restore isn't stuck.
 func (r *replay) progress() { r.steps.Add(1) }
-
-// view is an answer of the cluster, and the broker to ask if any will do.
-type view struct {
-	cluster.Metadata
-	broker cluster.Broker
-}
-
-// withMetadata is like retry, and passes each attempt the metadata and any broker. Both are kept until an attempt fails.
-func (r *replay) withMetadata(ctx context.Context, attempt func(cluster.Metadata, cluster.Broker) error) error {
-	return r.retry(ctx, func() (err error) {
-		if r.view == nil {
-			if r.view, err = r.look(ctx); err != nil {
-				return err
-			}
-		}
-		if err = attempt(r.view.Metadata, r.view.broker); err != nil {
-			r.view = nil
-		}
-		return err
-	})
-}
-
-func (r *replay) look(ctx context.Context) (*view, error) {
-	m, err := r.Cluster.Metadata(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range m.Brokers { // a random one, in case one is down
-		return &view{m, b}, nil
-	}
-	return nil, again{errors.New("the cluster has no brokers")}
-}

@@ -28,16 +28,12 @@ exit $code
 	return name, layout.ReplaceFile(disk.OS{}, name, []byte(script))
 }
 
-// retentionScript returns the commands that turn retention on. Those topics whose final settings were refused get them, too.
-func (r *replay) retentionScript(refused map[*topic]error) (commands []string) {
+// retentionScript returns the commands that turn retention on.
+func (r *replay) retentionScript() (commands []string) {
 	for _, t := range r.topics {
-		changes := maps.Clone(t.Retention)
-		if refused[t] != nil {
-			maps.Copy(changes, t.Final)
-		}
 		flags := ""
-		for _, key := range slices.Sorted(maps.Keys(changes)) {
-			if value := changes[key]; value != nil {
+		for _, key := range slices.Sorted(maps.Keys(t.Retention)) {
+			if value := t.Retention[key]; value != nil {
 				flags += " --config " + usertext.ShellWord(key+"="+*value)
 			} else {
 				flags += " --delete-config " + key

@@ -15,6 +15,7 @@ import (
 
 // Steps of Backup.Progress.
 const (
+	stepKeys   = "check keys"
 	stepSend   = "send"
 	stepVerify = "verify"
 )

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
@@ -21,7 +22,7 @@ func (r *replay) createTopics(ctx context.Context) error {
 	var doubtful []string // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
 		chunk = slices.DeleteFunc(slices.Clone(chunk), func(t *topic) bool { return created[t] })
-		failed, err := r.configure(ctx, b, chunk, func(t *topic) (config, bool) { return t.First, t.Create }, false)
+		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return t.First }, false)
 		if err != nil {
 			return err
 		}
@@ -60,8 +61,12 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 	begun, ends, used := time.Now(), make([]int64, len(r.parts)), make([]bool, len(r.parts))
 	pending := func(p *partition) bool { return p.maxBatch == 0 && !p.topic.Verified }
 	err := r.onLeaders(ctx, r.parts, pending, func(s share) {
-		earliest, latest := r.ends(ctx, s, cluster.Earliest), r.ends(ctx, s, cluster.Latest)
-		limits, failed := r.checkLeader(ctx, s, time.Since(begun) < 5*time.Second)
+		var limits map[string]int
+		var failed error
+		var checking sync.WaitGroup
+		checking.Go(func() { limits, failed = r.checkLeader(ctx, s, time.Since(begun) < 5*time.Second) })
+		earliest, latest := r.bounds(ctx, s)
+		checking.Wait()
 		for p, end := range latest {
 			start, known := earliest[p]
 			if limit, ok := limits[p.Topic]; ok && known {
@@ -105,7 +110,8 @@ func (r *replay) checkLeader(ctx context.Context, s share, early bool) (limits m
 	}
 	limits = map[string]int{}
 	err := r.Cluster.TopicConfigsOf(ctx, s.broker, slices.Collect(maps.Keys(topics)), func(name string, c cluster.TopicConfig) {
-		t, effective := topics[name], config(c.Inherited).with(c.Own)
+		t := topics[name]
+		effective := effectiveConfig(c)
 		switch {
 		case t == nil:
 			return
@@ -121,55 +127,4 @@ func (r *replay) checkLeader(ctx context.Context, s share, early bool) (limits m
 		}
 	})
 	return limits, cmp.Or(err, failed)
-}
-
-// releaseTopics gives the topics their own settings, except for retention.
-func (r *replay) releaseTopics(ctx context.Context) error {
-	refused := map[*topic]error{}
-	err := r.inChunks(ctx, r.topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
-		changes, err := r.finalChanges(ctx, b, chunk)
-		if err != nil || len(changes) == 0 {
-			return err
-		}
-		failed, err := r.Cluster.AlterTopicConfigs(ctx, b, changes, false)
-		for _, t := range chunk {
-			if reason := failed[t.Name]; isRefusal(reason) {
-				refused[t] = reason
-			} else if reason != nil {
-				return fmt.Errorf("give topic %s its own settings: %w", t.Name, reason)
-			}
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for _, t := range r.topics {
-		if reason := refused[t]; reason != nil {
-			r.Warn(fmt.Sprintf("topic %s keeps the settings of the restore, and the script for retention has its own: %v", t.Name, reason))
-		}
-	}
-	r.report.RetentionFile, err = r.writeScript("enable-retention.sh",
-		"Turns retention on again. The brokers then delete what is too old, for good. With --delete-config, a topic gets their default.", r.retentionScript(refused))
-	return err
-}
-
-// finalChanges returns Final by the names of some topics. A new topic without a policy of its own keeps "delete", unless that
-// is known to be the default of the brokers.
-func (r *replay) finalChanges(ctx context.Context, b cluster.Broker, topics []*topic) (map[string]map[string]*string, error) {
-	c, err := r.Cluster.TopicConfig(ctx, b, topics[0].Name)
-	if err != nil && !errors.Is(err, cluster.ErrUnsupported) {
-		return nil, err
-	}
-	changes := map[string]map[string]*string{}
-	for _, t := range topics {
-		final := maps.Clone(t.Final)
-		if t.Create && final[policyKey] == nil && c.Broker["log."+policyKey] != "delete" {
-			delete(final, policyKey)
-		}
-		if len(final) > 0 {
-			changes[t.Name] = final
-		}
-	}
-	return changes, nil
 }

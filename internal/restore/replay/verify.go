@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/cluster"
 )
 
 // check is what was read back of a partition.
@@ -49,16 +48,18 @@ func (r *replay) readBehind(ctx context.Context, all share) (sent, stop func()) 
 }
 
 // verify reads the rest of the batches back, and compares the numbers of their records and their checksums with what was sent.
-// A broker that compresses them again changes the checksums. Then it compares each record with the backup.
+// A broker that compresses them again changes the checksums, and so does its cleaner. Then it compares each record.
 func (r *replay) verify(ctx context.Context) error {
 	parts := slices.DeleteFunc(slices.Clone(r.parts), func(p *partition) bool { return p.topic.Verified })
 	if err := r.readBack(ctx, parts, func(*partition, []byte) error { return nil }); err != nil {
 		return err
 	}
-	var changed []*partition
+	var changed, cleaned []*partition
 	var mixed []string
 	for _, p := range parts {
 		switch c := &p.check; {
+		case p.topic.Compacts && (c.digest != p.Mark.digest || c.Records != p.source.Records):
+			cleaned = append(cleaned, p)
 		case c.Records != p.Mark.Records || c.Records != p.source.Records && !p.hasShrunk():
 			return fmt.Errorf("%s has %d restored records, but the backup has %d, and %d were sent: %s", p.TopicPartition, c.Records, p.source.Records, p.Mark.Records, p.beginAnew())
 		case c.Sum != p.Mark.Sum:
@@ -69,6 +70,9 @@ func (r *replay) verify(ctx context.Context) error {
 		}
 	}
 	if err := r.compare(ctx, changed); err != nil {
+		return err
+	}
+	if err := r.compareCompacted(ctx, cleaned); err != nil {
 		return err
 	}
 	if err := r.checkEnds(ctx, parts); err != nil {
@@ -108,13 +112,18 @@ func (r *replay) readBack(ctx context.Context, parts []*partition, visit func(*p
 	for _, p := range parts {
 		p.check.end = p.Mark.Offset
 	}
+	return r.readRest(ctx, parts, func(p *partition, _ *batch.Header, bytes []byte) error { return visit(p, bytes) })
+}
+
+// readRest moves the checks of some partitions to their ends.
+func (r *replay) readRest(ctx context.Context, parts []*partition, visit visitor) error {
 	progress, end := r.startProgress(stepVerify, parts, func(p *partition) int64 { return p.check.Records })
 	defer end()
 	return r.onLeaders(ctx, parts, func(p *partition) bool { return !p.check.isDone() }, func(s share) {
 		r.read(ctx, s, checkOf, func(p *partition, h *batch.Header, bytes []byte) error {
 			progress(p, p.check.Records, p.check.Records+int64(h.Count))
 			p.check.add(h)
-			return visit(p, bytes)
+			return visit(p, h, bytes)
 		})
 	})
 }
@@ -122,12 +131,13 @@ func (r *replay) readBack(ctx context.Context, parts []*partition, visit func(*p
 // checkEnds checks that the logs still have the batches that were read back, which may be hours ago.
 func (r *replay) checkEnds(ctx context.Context, parts []*partition) error {
 	return r.onLeaders(ctx, parts, func(p *partition) bool { return p.Mark.Records > 0 }, func(s share) {
-		for p, start := range r.ends(ctx, s, cluster.Earliest) {
+		starts, ends := r.bounds(ctx, s)
+		for p, start := range starts {
 			if start > p.Start {
 				s.fail(p, p.lostOffset(p.Start))
 			}
 		}
-		for p, end := range r.ends(ctx, s, cluster.Latest) {
+		for p, end := range ends {
 			if end < p.Mark.Offset { // a new leader's high watermark may be behind
 				s.fail(p, again{p.lostOffset(end)})
 			}

@@ -1,0 +1,91 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"strconv"
+	"strings"
+
+	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
+)
+
+// Keys of a topic's configuration.
+const (
+	policyKey        = "cleanup.policy"
+	minLagKey        = "min.compaction.lag.ms"
+	maxLagKey        = "max.compaction.lag.ms"
+	retentionTimeKey = "retention.ms"
+	retentionSizeKey = "retention.bytes"
+	maxBatchKey      = "max.message.bytes"
+	segmentSizeKey   = "segment.bytes"
+	minInSyncKey     = "min.insync.replicas"
+	timestampTypeKey = "message.timestamp.type"
+	// Kafka 3.6 has replaced the last of these by the first two.
+	beforeKey     = "message.timestamp.before.max.ms"
+	afterKey      = "message.timestamp.after.max.ms"
+	differenceKey = "message.timestamp.difference.max.ms"
+)
+
+// anyTime is longer than the age of any record. Kafka 3 takes the largest number for "not set".
+const anyTime = "9223372036854775806"
+
+// defaultMaxBatch is Kafka's default for maxBatchKey.
+const defaultMaxBatch = 1<<20 + batch.LogOverhead
+
+// config is some keys of a topic's configuration.
+type config map[string]string
+
+// changes is a change of some keys. Nil removes a key.
+type changes = map[string]*string
+
+// effectiveConfig returns all keys that apply to a topic.
+func effectiveConfig(c cluster.TopicConfig) config { return config(c.Inherited).with(c.Own) }
+
+// with returns the keys of both. Those of other take precedence.
+func (c config) with(other config) config {
+	both := config{}
+	maps.Copy(both, c)
+	maps.Copy(both, other)
+	return both
+}
+
+func (c config) number(key string, otherwise int64) int64 {
+	if n, err := strconv.ParseInt(strings.TrimSpace(c[key]), 10, 64); err == nil {
+		return n
+	}
+	return otherwise
+}
+
+func (c config) compacts() bool { return strings.Contains(c[policyKey], "compact") }
+
+func (c config) deletes() bool {
+	policy, ok := c[policyKey]
+	return !ok || strings.Contains(policy, "delete")
+}
+
+func (c config) hasPolicyOf(other config) bool {
+	return c.compacts() == other.compacts() && c.deletes() == other.deletes()
+}
+
+// readConfigs returns the configurations of some topics. They have an error only if the cluster can't describe any.
+func (r *replay) readConfigs(ctx context.Context, names []string) (map[string]cluster.TopicConfig, error) {
+	configs := map[string]cluster.TopicConfig{}
+	return configs, r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) error {
+		return r.readConfigsOf(ctx, b, names, configs)
+	})
+}
+
+// readConfigsOf is one attempt of readConfigs.
+func (r *replay) readConfigsOf(ctx context.Context, b cluster.Broker, names []string, configs map[string]cluster.TopicConfig) error {
+	var failed error
+	err := r.Cluster.TopicConfigsOf(ctx, b, names, func(name string, c cluster.TopicConfig) {
+		configs[name] = cluster.TopicConfig{Own: c.Own, Inherited: c.Inherited, Err: c.Err}
+		if !errors.Is(c.Err, cluster.ErrUnsupported) {
+			failed = cmp.Or(failed, c.Err)
+		}
+	})
+	return cmp.Or(err, failed)
+}

@@ -1,0 +1,96 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"klogfs/internal/kafka/cluster"
+)
+
+// needsPolicy reports whether the topic gets its records with another cleanup.policy than its final one. A new topic without
+// a policy of its own has "delete" all the time.
+func (t *topic) needsPolicy() bool {
+	policy, changed := t.Final[policyKey]
+	return changed && (policy != nil || !t.Create)
+}
+
+// finalPolicy returns Final's policy. It is empty for the default of the brokers.
+func (t *topic) finalPolicy() config {
+	if policy := t.Final[policyKey]; policy != nil {
+		return config{policyKey: *policy}
+	}
+	return nil
+}
+
+// policyRefused returns the error for a topic that can't get its policy.
+func (t *topic) policyRefused(policy string, reason error) error {
+	advice := "delete the topic, so that the restore creates it with that policy, or use --rename"
+	switch {
+	case t.Append:
+		advice = "restore into a new topic with --rename"
+	case t.Create && t.First == nil: // it can't even be created
+		advice = "to do without, create the topic with a cleanup.policy of its own"
+	case t.Create:
+		advice = "delete the topic, and run the command again; if the backup has records without keys, " + keylessAdvice
+	}
+	return fmt.Errorf("topic %s can't get %s=%s: %w: %s", t.Name, policyKey, policy, reason, advice)
+}
+
+// checkPolicies fails if the cluster would refuse the final policy of some topics, which must exist. It changes nothing.
+func (r *replay) checkPolicies(ctx context.Context, wanted func(*topic) bool) error {
+	return r.changePolicies(ctx, filter(r.topics, func(t *topic) bool { return t.needsPolicy() && wanted(t) }), true)
+}
+
+// checkCreated is checkPolicies for the new topics, before they get records.
+func (r *replay) checkCreated(ctx context.Context) error {
+	return r.checkPolicies(ctx, func(t *topic) bool { return t.Create })
+}
+
+// changePolicies gives some topics their final policy. Confluent Cloud refuses the step from delete to compact,delete, but allows
+// both steps by way of compact. Only the first of them can be validated.
+func (r *replay) changePolicies(ctx context.Context, topics []*topic, onlyCheck bool) error {
+	final := func(t *topic) changes { return changes{policyKey: t.Final[policyKey]} }
+	refused, err := r.alter(ctx, topics, final, onlyCheck)
+	if err != nil {
+		return err
+	}
+	detour := filter(topics, func(t *topic) bool {
+		return refused[t] != nil && t.finalPolicy().compacts() && t.finalPolicy().deletes()
+	})
+	stuck, err := r.alter(ctx, detour, func(*topic) changes { return changes{policyKey: new("compact")} }, onlyCheck)
+	if err != nil {
+		return err
+	}
+	detour = filter(detour, func(t *topic) bool { return stuck[t] == nil })
+	if !onlyCheck {
+		stuck, err = r.alter(ctx, detour, final, false)
+	}
+	for _, t := range detour {
+		refused[t] = stuck[t]
+	}
+	for _, t := range topics {
+		if err == nil && refused[t] != nil {
+			err = t.policyRefused(cmp.Or(t.finalPolicy()[policyKey], "(default)"), refused[t])
+		}
+	}
+	return err
+}
+
+// awaitPolicies waits until a broker shows the final policies of some topics. A service may accept a change, and ignore it.
+func (r *replay) awaitPolicies(ctx context.Context, topics []*topic) error {
+	topics = filter(topics, func(t *topic) bool { return t.finalPolicy() != nil })
+	return r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
+		configs := map[string]cluster.TopicConfig{}
+		if err := r.readConfigsOf(ctx, b, namesOf(chunk), configs); err != nil {
+			return err
+		}
+		for _, t := range chunk {
+			shown := effectiveConfig(configs[t.Name])
+			if policy, known := shown[policyKey]; known && !shown.hasPolicyOf(t.finalPolicy()) {
+				return again{t.policyRefused(t.finalPolicy()[policyKey], fmt.Errorf("the cluster has accepted that, but shows %s", policy))}
+			}
+		}
+		return nil
+	})
+}
