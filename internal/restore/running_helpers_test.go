@@ -220,3 +220,6 @@ func allFail(appends []cluster.Append, err error) (results [][]cluster.Produced)
 func via(c replay.Cluster) attempt {
 	return attempt{running: restore.RunningOptions{Options: replay.Options{Cluster: c}}}
 }
+
+// sendFunc sends batches to the server.
+type sendFunc = func([]cluster.Append) [][]cluster.Produced

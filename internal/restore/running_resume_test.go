@@ -96,7 +96,7 @@ func TestIntoClusterRaces(t *testing.T) {
 	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1 segment.ms:9000]")
 
 	s = newServer(t)
-	produce := func() { teststore.Produce(t, teststore.Partition(t, s.store, "a-0"), "x") }
+	produce := func() { teststore.Put(t, teststore.Partition(t, s.store, "a-0"), "x", "x") }
 	s.refuses(backup, via(racing{s, func() {}, produce}), "topic a has got records since the restore began")
 	s.refuses(backup, attempt{}, "topic a has got records since the restore began")
 	s.restore(backup, appending)

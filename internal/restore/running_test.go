@@ -93,8 +93,9 @@ func TestIntoClusterSettings(t *testing.T) {
 		t.Errorf("a dry run has changed something, or doesn't create the topic: %+v", o.RunningReport.Topics)
 	}
 	s.interrupt(backup)
-	s.hasConfig("a", "[cleanup.policy:delete message.timestamp.after.max.ms:9223372036854775806 message.timestamp.before.max.ms:9223372036854775806 "+
-		"message.timestamp.type:CreateTime retention.bytes:-1 retention.ms:-1 segment.ms:7000]")
+	s.hasConfig("a", "[cleanup.policy:compact,delete message.timestamp.after.max.ms:9223372036854775806 "+
+		"message.timestamp.before.max.ms:9223372036854775806 message.timestamp.type:CreateTime "+
+		"min.compaction.lag.ms:9223372036854775806 retention.bytes:-1 retention.ms:-1 segment.ms:7000]")
 	o = s.restore(backup, attempt{})
 	s.hasConfig("a", "[cleanup.policy:compact,delete retention.bytes:-1 retention.ms:-1 segment.ms:7000]")
 	fileHas(t, o.RunningReport.RetentionFile, `klogfs topic alter "$@" --topic=a --delete-config retention.bytes --config retention.ms=60000 `)
@@ -202,7 +203,7 @@ func TestIntoClusterVerifies(t *testing.T) {
 		"a-0 has 0 restored records, but the backup has 1":                   func(b []byte) { batch.SetProducerID(b, -1) },
 	} {
 		s := newServer(t)
-		s.refuses(counted(t, 1, map[string]string{"cleanup.policy": "compact"}).closed(), via(&flaky{
+		s.refuses(counted(t, 1, nil).closed(), via(&flaky{
 			Cluster: s, produce: func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced {
 				change(appends[0].Batches[0])
 				return send(appends)
