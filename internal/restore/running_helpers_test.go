@@ -168,7 +168,7 @@ func (s *server) config(topic string) string {
 // flaky is a cluster with faults. Each function may be nil.
 type flaky struct {
 	replay.Cluster
-	// produce replaces ProduceMany. It can call send.
+	// produce replaces SendMany, and waits for the results. It can call send.
 	produce func(appends []cluster.Append, send func([]cluster.Append) [][]cluster.Produced) [][]cluster.Produced
 	// refuse returns an error for a setting that the cluster doesn't accept.
 	refuse func(key, value string) error
@@ -176,14 +176,34 @@ type flaky struct {
 	commit func(group string) error
 }
 
-func (f *flaky) ProduceMany(ctx context.Context, b cluster.Broker, appends []cluster.Append) [][]cluster.Produced {
-	send := func(appends []cluster.Append) [][]cluster.Produced {
-		return f.Cluster.ProduceMany(context.WithoutCancel(ctx), b, appends)
-	}
+// settled is a batch whose result is known.
+type settled cluster.Produced
+
+func (s settled) Wait() cluster.Produced { return cluster.Produced(s) }
+
+func (f *flaky) SendMany(ctx context.Context, appends []cluster.Append) [][]cluster.Sending {
 	if f.produce == nil {
-		return send(appends)
+		return f.Cluster.SendMany(ctx, appends)
 	}
-	return f.produce(appends, send)
+	var results [][]cluster.Produced
+	if ctx.Err() != nil || slices.ContainsFunc(appends, func(a cluster.Append) bool { return a.After != nil && a.After.Wait().Err != nil }) {
+		results = allFail(appends, cluster.ErrNoLeader) // as on a connection that has ended
+	} else {
+		results = f.produce(appends, func(appends []cluster.Append) [][]cluster.Produced {
+			return convert(f.Cluster.SendMany(context.WithoutCancel(ctx), appends), cluster.Sending.Wait)
+		})
+	}
+	return convert(results, func(p cluster.Produced) cluster.Sending { return settled(p) })
+}
+
+func convert[From, To any](lists [][]From, f func(From) To) [][]To {
+	converted := make([][]To, len(lists))
+	for i, list := range lists {
+		for _, element := range list {
+			converted[i] = append(converted[i], f(element))
+		}
+	}
+	return converted
 }
 
 func (f *flaky) CreateTopics(ctx context.Context, b cluster.Broker, topics []cluster.NewTopic, onlyCheck bool) (map[string]error, error) {

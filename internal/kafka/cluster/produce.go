@@ -51,26 +51,32 @@ func (c *Client) Send(ctx context.Context, r Replica, batch []byte, after Sendin
 
 // Produce sends some batches one behind the other, and returns a result for each.
 func (c *Client) Produce(ctx context.Context, r Replica, batches ...[]byte) []Produced {
-	return c.produce(ctx, []Append{{&r, batches}}, false)[0]
+	var results []Produced
+	for _, s := range c.send(ctx, []Append{{Replica: &r, Batches: batches}}, false)[0] {
+		results = append(results, s.Wait())
+	}
+	return results
 }
 
 // Append is some batches for a partition.
 type Append struct {
 	Replica *Replica
 	Batches [][]byte
+	// After is as for Send.
+	After Sending
 }
 
-// ProduceMany is like Produce, for several partitions of one leader. Only the last batch of each partition waits for the
-// replicas, so the earlier ones may get lost if that fails.
-func (c *Client) ProduceMany(ctx context.Context, _ Broker, appends []Append) [][]Produced {
-	return c.produce(ctx, appends, true)
+// SendMany is like Send, for the batches of several partitions. Only the last batch of each partition waits for the replicas,
+// so the earlier ones may get lost if that fails.
+func (c *Client) SendMany(ctx context.Context, appends []Append) [][]Sending {
+	return c.send(ctx, appends, true)
 }
 
-func (c *Client) produce(ctx context.Context, appends []Append, onlyLastWaits bool) [][]Produced {
-	sendings := make([][]*sending, len(appends))
+func (c *Client) send(ctx context.Context, appends []Append, onlyLastWaits bool) [][]Sending {
+	sendings := make([][]Sending, len(appends))
 	var inner, last []*sending
 	for i, a := range appends {
-		var s *sending
+		s, _ := a.After.(*sending)
 		for j, batch := range a.Batches {
 			s = c.newSending(ctx, a.Replica, batch, s)
 			sendings[i] = append(sendings[i], s)
@@ -83,13 +89,7 @@ func (c *Client) produce(ctx context.Context, appends []Append, onlyLastWaits bo
 		}
 	}
 	addTogether(append(inner, last...))
-	results := make([][]Produced, len(appends))
-	for i := range appends {
-		for _, s := range sendings[i] {
-			results[i] = append(results[i], s.Wait())
-		}
-	}
-	return results
+	return sendings
 }
 
 // addTogether gives each queue all its batches at once, so that they share requests.

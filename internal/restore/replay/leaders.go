@@ -42,6 +42,13 @@ func (a *pass) stop() {
 	a.deadline = time.Now()
 }
 
+// hasFailed reports whether a partition has failed.
+func (a *pass) hasFailed() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.err != nil
+}
+
 // isOver reports whether the work should stop.
 func (a *pass) isOver() bool {
 	a.mu.Lock()

@@ -35,9 +35,11 @@ func (p *parcel) next() int64 { return p.old[len(p.old)-1].To }
 
 // load is what a round sends to one partition. last is set if that is the rest.
 type load struct {
-	p       *partition
+	*position
 	parcels []parcel
 	last    bool
+	// sendings has one for each parcel, once they are sent.
+	sendings []cluster.Sending
 }
 
 // position says how far a partition is packed. That is ahead of its mark, and holds only if all these batches get stored.
@@ -47,8 +49,14 @@ type position struct {
 	next        int64
 	epoch       int16
 	sequence    int32
-	known, last bool
+	known, done bool
+	// newest is the last batch that was sent, as long as it isn't confirmed.
+	newest cluster.Sending
 }
+
+// isReady reports whether more batches may be sent. A leader that doesn't know the producer could store the second batch without
+// the first.
+func (at *position) isReady() bool { return at.known || at.newest == nil }
 
 // packer turns the batches of a backup into those of the restore's producer.
 type packer struct {
@@ -75,17 +83,23 @@ type packing struct {
 	room int
 }
 
-// packRound returns the next batches of the first partitions, about some bytes in all. They are valid until the next call. If
-// it fails, the error is about the partition after those of the loads.
-func (k *packer) packRound(ctx context.Context, queue []position, bytes int) (loads []load, _ error) {
+// packRound returns the next batches of the first partitions that are ready, about some bytes in all. They are valid until the next
+// call. If it fails, the error is about the last load.
+func (k *packer) packRound(ctx context.Context, queue []*position, bytes int) (loads []load, _ error) {
 	const mostPartitions, leastShare = 1000, 512 << 10
 	k.buf = slices.Grow(k.buf[:0], bytes+leastShare+defaultMaxBatch) // the last partition and its last batch may go beyond
-	for i := 0; i < min(len(queue), mostPartitions) && len(k.buf) < bytes; i++ {
-		l, err := k.pack(ctx, &queue[i], min(max(bytes/len(queue), leastShare), bytes))
+	for _, at := range queue {
+		if len(loads) == mostPartitions || len(k.buf) >= bytes {
+			break
+		}
+		if !at.isReady() {
+			continue
+		}
+		l, err := k.pack(ctx, at, min(max(bytes/len(queue), leastShare), bytes))
+		loads = append(loads, l)
 		if err != nil {
 			return loads, err
 		}
-		loads = append(loads, l)
 	}
 	return loads, nil
 }
@@ -94,26 +108,27 @@ func (k *packer) packRound(ctx context.Context, queue []position, bytes int) (lo
 func (k *packer) pack(ctx context.Context, at *position, bytes int) (load, error) {
 	const mostInFlight = 256
 	p := at.p
+	largest := min(p.maxBatch, p.maxSent)
 	s := packing{
 		packer: k, next: batch.Producer{ID: k.producer, Epoch: at.epoch, BaseSequence: at.sequence},
-		most: mostInFlight, end: len(k.buf) + bytes, room: min(p.maxBatch-p.maxBatch/16, largestBuilt, bytes), // compression can add bytes
+		most: mostInFlight, end: len(k.buf) + bytes, room: min(largest-largest/16, largestBuilt, bytes), // compression can add bytes
 	}
-	if !at.known { // the leader could store the second batch without the first
+	if !at.known {
 		s.most = 1
 	}
-	at.known, at.last = true, true
+	at.done = true
 	err := p.source.Each(ctx, at.next, func(b *logcopy.Batch) (_ bool, err error) {
 		if k.sendsWhole(p, b) {
-			at.last, err = s.addWhole(b)
+			at.done, err = s.addWhole(b)
 		} else {
-			at.last, err = s.addRecords(b)
+			at.done, err = s.addRecords(b)
 		}
-		return at.last, err
+		return at.done, err
 	})
 	if err = cmp.Or(err, s.finish()); len(s.parcels) > 0 {
 		at.next, at.sequence = s.parcels[len(s.parcels)-1].next(), s.next.BaseSequence
 	}
-	return load{p, s.parcels, at.last}, err
+	return load{position: at, parcels: s.parcels, last: at.done}, err
 }
 
 // sendsWhole reports whether a batch is sent as it is. A broker refuses one with gaps, or with LogAppendTime.
@@ -123,7 +138,8 @@ func (k *packer) sendsWhole(p *partition, b *logcopy.Batch) bool {
 		least = leastPlain
 	}
 	merged := b.Size() < least && k.batches > fewInBackup && p.source.Batches > fewInPartition
-	return b.IsWhole() && b.TimestampType() == batch.CreateTime && b.Size() <= p.maxBatch && !merged
+	fits := b.Size() <= p.maxBatch && (b.Size() <= p.maxSent || b.Count == 1)
+	return b.IsWhole() && b.TimestampType() == batch.CreateTime && fits && !merged
 }
 
 // makeRoom finishes the batch that is being built, and reports whether another one may follow.

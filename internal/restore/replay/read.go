@@ -43,8 +43,14 @@ type visitor func(p *partition, h *batch.Header, bytes []byte) error
 
 // read reads the logs of a share until their cursors are done, or they fail.
 func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *cursor, visit visitor) {
-	session, reading := r.Cluster.NewSession(s.broker), map[cluster.Partition]*partition{}
+	session := r.Cluster.NewSession(s.broker)
 	defer session.Close()
+	r.readIn(ctx, session, s, cursorOf, visit)
+}
+
+// readIn is read with a session. That can be used again if all cursors are done.
+func (r *replay) readIn(ctx context.Context, session cluster.Session, s share, cursorOf func(*partition) *cursor, visit visitor) {
+	reading := map[cluster.Partition]*partition{}
 	for _, p := range s.parts {
 		if c := cursorOf(p); !c.isDone() {
 			reading[p.fetchID()] = p
@@ -73,6 +79,7 @@ func (r *replay) read(ctx context.Context, s share, cursorOf func(*partition) *c
 				c := cursorOf(p)
 				if err == nil && p.topic.Compacts && c.end >= 0 && c.highWatermark >= c.end {
 					c.at = c.end // the cleaner has removed the last batches
+					session.Remove(p.fetchID())
 					continue
 				}
 				s.fail(p, cmp.Or(err, errWithheld))

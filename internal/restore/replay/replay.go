@@ -4,8 +4,8 @@
 //
 //  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go, holding.go, policy.go),
 //  2. creates the topics, with settings that keep all records as they are (topics.go),
-//  3. sends the records (send.go, pack.go), and notes their new offsets (offsets.go),
-//  4. reads them back (read.go, verify.go, compacted.go),
+//  3. sends the records (send.go, window.go, pack.go), and notes their new offsets (offsets.go),
+//  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
 //  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
 //
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
@@ -40,7 +40,9 @@ type Cluster interface {
 	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
 	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
 	NewProducer(context.Context, cluster.Replica) (id int64, epoch int16, _ error)
-	ProduceMany(ctx context.Context, leader cluster.Broker, appends []cluster.Append) [][]cluster.Produced
+	MaxBatchBytes(topic string) int
+	SendMany(context.Context, []cluster.Append) [][]cluster.Sending
+	Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error)
 	NewSession(cluster.Broker) cluster.Session
 	HasMembers(ctx context.Context, group string) (bool, error)
 	Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]cluster.Commit, error)
@@ -162,8 +164,8 @@ type partition struct {
 	// index is its place in replay.parts.
 	index  int
 	leader cluster.Replica
-	// maxBatch is the size of the largest batch that the leader accepts.
-	maxBatch int
+	// maxBatch is the size of the largest batch that the leader accepts, and maxSent that of the largest one that fits into a request.
+	maxBatch, maxSent int
 	// inDoubt is set if the log may have batches after the mark.
 	inDoubt bool
 	// producer tells whether the leader checks sequence numbers. The numbers themselves are in the mark.

@@ -45,13 +45,12 @@ func (r *replay) send(ctx context.Context) error {
 		const connections, mostPerBroker = 9, 3
 		s.catchUp(ctx, all)
 		lanes := min(max(connections/all.brokers, 1), mostPerBroker, len(all.parts))
-		sent, stop := r.readBehind(ctx, all)
-		defer stop()
+		reader := r.readBehind(ctx, all)
+		defer reader.finish()
 		var wg sync.WaitGroup
 		for _, parts := range divide(all.parts, lanes) {
-			wg.Go(func() {
-				s.sendAll(ctx, share{all.pass, all.broker, parts}, bytesAtOnce(lanes*all.brokers, r.sendLimit), sent)
-			})
+			w := s.newWindow(share{all.pass, all.broker, parts}, bytesAtOnce(lanes*all.brokers, r.sendLimit), reader)
+			wg.Go(func() { w.sendAll(ctx) })
 		}
 		wg.Wait()
 	})
@@ -75,64 +74,8 @@ func divide(parts []*partition, n int) [][]*partition {
 	return lists
 }
 
-// sendAll sends some partitions in rounds of some bytes, until they are complete or have failed. It packs each round while
-// the last one is in flight, and calls sent after each.
-func (s *sender) sendAll(ctx context.Context, own share, bytes int, sent func()) {
-	k, spare := s.packers.Get().(*packer), s.packers.Get().(*packer)
-	defer s.packers.Put(k)
-	defer s.packers.Put(spare)
-	queue := make([]position, len(own.parts))
-	for i, p := range own.parts {
-		queue[i] = position{p: p, next: p.Mark.Next, epoch: p.Mark.Epoch, sequence: p.Mark.Sequence, known: p.producer.WasJustKnown(p.leader)}
-	}
-	var round []load
-	for len(queue)+len(round) > 0 && ctx.Err() == nil {
-		results := make(chan [][]cluster.Produced, 1)
-		go func() { results <- s.produce(ctx, own.broker, round) }()
-		next, err := k.packRound(ctx, queue, bytes)
-		stored := false
-		for i, results := range <-results {
-			if err := s.confirm(round[i], results); err != nil {
-				round[i].p.inDoubt = true
-				round[i].p.producer.Failed()
-				own.fail(round[i].p, err)
-			} else {
-				stored = true
-			}
-		}
-		if err != nil {
-			own.fail(queue[len(next)].p, err)
-			return
-		}
-		if stored {
-			sent()
-			s.sendLimit.Wait(ctx, len(spare.buf), s.progress)
-		}
-		if len(round) > 0 && own.isOver() {
-			return
-		}
-		queue = slices.DeleteFunc(queue, func(at position) bool { return at.p.inDoubt || at.last })
-		round, k, spare = slices.DeleteFunc(next, func(l load) bool { return l.p.inDoubt }), spare, k
-	}
-}
-
-// produce returns the results for each load of a round.
-func (s *sender) produce(ctx context.Context, leader cluster.Broker, round []load) [][]cluster.Produced {
-	if !slices.ContainsFunc(round, func(l load) bool { return len(l.parcels) > 0 }) {
-		return make([][]cluster.Produced, len(round))
-	}
-	appends := make([]cluster.Append, len(round))
-	for i, l := range round {
-		appends[i].Replica = &l.p.leader
-		for _, parcel := range l.parcels {
-			appends[i].Batches = append(appends[i].Batches, parcel.bytes)
-		}
-	}
-	return s.Cluster.ProduceMany(ctx, leader, appends)
-}
-
 // confirm moves the mark past a load, if all of it was stored.
-func (s *sender) confirm(l load, results []cluster.Produced) error {
+func (s *sender) confirm(l *load, results []cluster.Produced) error {
 	p, m := l.p, l.p.Mark
 	var rows []row
 	for i, result := range results {
@@ -177,5 +120,9 @@ func (s *sender) refusal(p *partition, failed *parcel, err error) error {
 		m.Sequence = numbers.Next.BaseSequence
 	}
 	p.refused = new(p.Mark)
-	return cmp.Or(s.journal.advance(p, m, nil), error(again{err}))
+	failure := s.journal.advance(p, m, nil)
+	if failure == nil && p.topic.Compacts && m.Sequence == 0 {
+		failure = s.journal.save() // after the cleaner, the log wouldn't tell where the old epoch has ended
+	}
+	return cmp.Or(failure, error(again{err}))
 }

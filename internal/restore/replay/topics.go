@@ -70,7 +70,10 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 		for p, end := range latest {
 			start, known := earliest[p]
 			if limit, ok := limits[p.Topic]; ok && known {
-				p.maxBatch, ends[p.index], used[p.index] = limit, end, end > start
+				p.maxBatch = limit
+				p.maxSent = r.Cluster.MaxBatchBytes(p.Topic)
+				ends[p.index] = end
+				used[p.index] = end > start
 				r.progress()
 			} else if known {
 				s.fail(p, cmp.Or(failed, cluster.ErrUnknownTopic))

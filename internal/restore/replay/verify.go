@@ -16,37 +16,6 @@ type check struct {
 
 func checkOf(p *partition) *cursor { return &p.check.cursor }
 
-// readBehind reads batches back while later ones are sent, and while the leader still has them in memory. Call sent when
-// marks have moved. It ignores errors, because verify goes on where it has stopped, and meets them again.
-func (r *replay) readBehind(ctx context.Context, all share) (sent, stop func()) {
-	own, moved, ended := share{&pass{brokers: all.brokers}, all.broker, all.parts}, make(chan struct{}, 1), make(chan struct{})
-	go func() {
-		defer close(ended)
-		for range moved {
-			if own.isOver() {
-				return
-			}
-			r.journal.mu.Lock()
-			for _, p := range own.parts {
-				p.check.end = p.Mark.Offset
-			}
-			r.journal.mu.Unlock()
-			r.read(ctx, own, checkOf, func(p *partition, h *batch.Header, _ []byte) error { p.check.add(h); return nil })
-		}
-	}()
-	sent = func() {
-		select {
-		case moved <- struct{}{}:
-		default:
-		}
-	}
-	return sent, func() {
-		own.stop()
-		close(moved)
-		<-ended
-	}
-}
-
 // verify reads the rest of the batches back, and compares the numbers of their records and their checksums with what was sent.
 // A broker that compresses them again changes the checksums, and so does its cleaner. Then it compares each record.
 func (r *replay) verify(ctx context.Context) error {
