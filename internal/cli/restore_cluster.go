@@ -26,9 +26,9 @@ import (
 
 const restoreClusterHelp = `A running cluster gets the topics with the settings that it accepts, and their committed
 records. These get new offsets, so the groups' offsets are translated. A group with members is
-left alone. The command reads all records back, and only then turns compaction on. Retention
-stays off. It saves the scripts for those groups and for retention, and the table of offsets:
-a row says that so many records from old_offset on have the offsets from new_offset on.
+left alone. The command reads all records back. Compaction waits for that if the cluster allows
+it, and retention stays off. It saves the scripts for those groups and for retention, and the table
+of offsets: a row says that so many records from old_offset on have the offsets from new_offset on.
 
 If it is interrupted, run the same command again, with the same --state-dir. It then takes the
 records that the backup had the first time. To begin a topic anew, delete it.

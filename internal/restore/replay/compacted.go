@@ -12,6 +12,12 @@ import (
 // for each key, so it takes only a few partitions at a time.
 func (r *replay) compareCompacted(ctx context.Context, parts []*partition) error {
 	const mostPartitions, mostRecords = 16, 1 << 20
+	if len(parts) == 0 {
+		return nil
+	}
+	if err := r.journal.save(); err != nil { // it writes the rows
+		return err
+	}
 	for len(parts) > 0 {
 		n := 1
 		records := parts[0].source.Records

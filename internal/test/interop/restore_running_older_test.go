@@ -27,7 +27,7 @@ func (s *olderServer) restores(t *testing.T) {
 	_, messages := runProgram(t, 0, klogfsBinary(t), args...)
 	c.checkRestored(orders, "new-"+topic, stateDir)
 	if !s.has(kmsg.AlterConfigs) {
-		checkContains(t, "the messages", messages, "keeps the settings of the restore")
+		checkContains(t, "the messages", messages, "keeping the restore's")
 		return
 	}
 	const oldDefault = "message.timestamp.after.max.ms" // a backup keeps that of Kafka 3, because Kafka 4 has another

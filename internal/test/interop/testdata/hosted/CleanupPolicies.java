@@ -2,11 +2,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.server.policy.AlterConfigPolicy;
 
 /** The rules of two hosted services for cleanup.policy. The start of a topic's name chooses one. */
 public class CleanupPolicies implements AlterConfigPolicy {
+  private static final Set<String> SERVERLESS_KEYS =
+      Set.of("cleanup.policy", "compression.type", "max.message.bytes", "message.timestamp.type", "retention.bytes", "retention.ms");
+
   private final Map<String, String> policies = new HashMap<>();
   private String logDir;
 
@@ -16,6 +20,9 @@ public class CleanupPolicies implements AlterConfigPolicy {
 
   public void validate(RequestMetadata request) {
     String topic = request.resource().name();
+    if (topic.startsWith("fixed-policy-few-keys") && !SERVERLESS_KEYS.containsAll(request.configs().keySet())) {
+      throw new PolicyViolationException("only these keys can be set: " + SERVERLESS_KEYS);
+    }
     String next = request.configs().getOrDefault("cleanup.policy", "");
     if ("".equals(next)) {
       return;
