@@ -79,7 +79,9 @@ func (c *testCluster) interruptRestore(source *mirroredCluster, args []string) {
 		p.end(syscall.SIGKILL)
 		c.Start()
 	}
-	if table, stamped := c.config("table"), c.config("stamped"); table["cleanup.policy"] != "delete" || stamped["message.timestamp.type"] != "CreateTime" {
+	table := c.config("table")
+	stamped := c.config("stamped")
+	if table["min.compaction.lag.ms"] != "9223372036854775806" || stamped["message.timestamp.type"] != "CreateTime" {
 		t.Errorf("before they are verified, table has %v, and stamped %v", table, stamped)
 	}
 	var records int64

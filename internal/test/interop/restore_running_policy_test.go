@@ -86,8 +86,8 @@ func (r *policyRestore) restores(topic string, flags ...string) {
 	if err := compareButOffsets(log[len(log)-tableKeys:], r.table.logs[0][tableRecords-tableKeys:]); err != nil {
 		r.t.Errorf("the last values of %s: %v", topic, err)
 	}
-	if got, want := r.commitsIn("reader", topic)[0].At, r.endOffset(topic)-3; got != want {
-		r.t.Errorf("the group is at %d in %s, want %d", got, topic, want)
+	if got := r.commitsIn("reader", topic)[0].At; got != tableRecords-3 { // --append leaves it there
+		r.t.Errorf("the group is at %d in %s, want %d", got, topic, tableRecords-3)
 	}
 	r.stateDir = r.t.TempDir()
 }
