@@ -153,7 +153,7 @@ func (s *Store) fetchFrom(ctx context.Context, r cluster.Replica, offset int64, 
 
 // errReplaced returns the error for an answer that arrives after a newer leader has answered.
 func errReplaced(r cluster.Replica) error {
-	return fmt.Errorf("%s is no longer the leader: %w", r.Broker, errAgain)
+	return fmt.Errorf("%s is no longer the leader: %w", r.Broker, cluster.ErrAgain)
 }
 
 // outOfRange returns the empty extent at an offset that is before the start or after the end of the log.
@@ -161,7 +161,7 @@ func (p *Partition) outOfRange(ctx context.Context, offset int64) (extent, error
 	start, end, err := p.Bounds(ctx)
 	switch {
 	case errors.Is(err, source.ErrTimeout), err == nil && offset >= start && offset < end:
-		return extent{}, fmt.Errorf("offset %d is out of range: %w", offset, errAgain)
+		return extent{}, fmt.Errorf("offset %d is out of range: %w", offset, cluster.ErrAgain)
 	case err != nil:
 		return extent{}, err
 	}

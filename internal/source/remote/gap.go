@@ -10,7 +10,7 @@ import (
 
 // errNoRecords returns the error for an empty answer before the end of a log.
 func errNoRecords(r cluster.Replica) error {
-	return fmt.Errorf("%s sent no records: %w", r.Broker, errAgain)
+	return fmt.Errorf("%s sent no records: %w", r.Broker, cluster.ErrAgain)
 }
 
 // confirmGap returns nil if the log has no batch from an offset up to its end, after a fetch of it has returned none.

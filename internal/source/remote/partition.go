@@ -230,7 +230,7 @@ func (p *Partition) followLeader(ctx context.Context, r cluster.Replica) error {
 		return nil
 	}
 	if p.log.epoch != old.epoch || p.log.end != old.end || p.log.newest != old.newest {
-		return errAgain // an earlier leader has answered meanwhile
+		return cluster.ErrAgain // an earlier leader has answered meanwhile
 	}
 	p.log.epoch = r.LeaderEpoch
 	if end != math.MaxInt64 {

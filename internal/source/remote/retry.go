@@ -22,10 +22,6 @@ func newBackoff() *cluster.Backoff {
 	return &cluster.Backoff{First: 2 * time.Millisecond, Most: 250 * time.Millisecond}
 }
 
-var errAgain = cluster.ErrAgain
-
-func isTemporary(err error) bool { return cluster.IsTemporary(err) }
-
 // limit returns a context that also ends after the timeout, and when the store is closed. Waiting for a quota doesn't count.
 func (s *Store) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := timelimit.WithTimeout(ctx, s.opts.Timeout)
@@ -55,7 +51,7 @@ func (s *Store) retry(ctx context.Context, attempt func(context.Context) error) 
 			return nil
 		case ctx.Err() != nil: // an earlier error says more than that of an attempt that was cut short
 			return s.ended(ctx, cmp.Or(cause, err))
-		case !isTemporary(err):
+		case !cluster.IsTemporary(err):
 			return storeError(err)
 		}
 		cause = err

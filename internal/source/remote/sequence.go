@@ -103,7 +103,7 @@ func (s *sequence) register(ctx context.Context, p *Partition, r cluster.Replica
 		return nil
 	}
 	_, _, err := p.s.client.ListOffset(ctx, r, cluster.Latest)
-	if isTemporary(err) {
+	if cluster.IsTemporary(err) {
 		return err
 	}
 	return nil // the batch will get the error that counts
@@ -163,13 +163,13 @@ func (s *sequence) fail(err error) error {
 	case errors.Is(err, cluster.ErrUnsupported) && s.registered && !s.isUnconfirmed(): // as for a topic with an old message format
 		s.registered = false
 		s.refused = time.Now()
-		return fmt.Errorf("%s: %w", err.Error(), errAgain)
+		return fmt.Errorf("%s: %w", err.Error(), cluster.ErrAgain)
 	case errors.Is(err, cluster.ErrSequence) && s.isUnconfirmed(): // that says nothing about the earlier attempts
 		s.trace.refused = true
-		return fmt.Errorf("%s: %w", err.Error(), errAgain)
+		return fmt.Errorf("%s: %w", err.Error(), cluster.ErrAgain)
 	case errors.Is(err, cluster.ErrSequence): // the leader has lost or forgotten earlier batches
 		s.restart()
-		return fmt.Errorf("%s: %w", err.Error(), errAgain)
+		return fmt.Errorf("%s: %w", err.Error(), cluster.ErrAgain)
 	case errors.Is(err, source.ErrTooFewReplicas):
 		s.tooFew = time.Now()
 	}

@@ -60,7 +60,7 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 				return nil
 			}
 			if errors.Is(err, cluster.ErrTopicExists) && s.isMissing(ctx, b, name) { // ZooKeeper keeps a deleted topic for a moment
-				return fmt.Errorf("%s: %w", err.Error(), errAgain)
+				return fmt.Errorf("%s: %w", err.Error(), cluster.ErrAgain)
 			}
 			unanswered = unanswered || cluster.IsUnanswered(err) && !cluster.NotAppended(err)
 			return err
@@ -76,7 +76,7 @@ func (s *Store) create(ctx context.Context, name string, partitions int32, reque
 	return s.retry(ctx, func(ctx context.Context) error {
 		err := s.refresh(ctx, []string{name})
 		if t := s.catalog.topic(name); errors.Is(err, logstore.ErrUnknownTopic) || err == nil && (t == nil || len(t.partitions()) < int(partitions)) {
-			return fmt.Errorf("%s was created, but the brokers don't show it yet: %w", name, errAgain)
+			return fmt.Errorf("%s was created, but the brokers don't show it yet: %w", name, cluster.ErrAgain)
 		}
 		return err
 	})

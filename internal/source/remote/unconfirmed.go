@@ -58,7 +58,7 @@ func (s *sequence) markStart(ctx context.Context, p *Partition, r cluster.Replic
 	}
 	r.Committed = false
 	end, _, err := p.s.client.ListOffset(ctx, r, cluster.Latest)
-	if isTemporary(err) {
+	if cluster.IsTemporary(err) {
 		return err
 	}
 	if err == nil { // otherwise a search begins earlier, or fails
@@ -78,7 +78,7 @@ func (s *sequence) locate(ctx context.Context, p *Partition, r cluster.Replica) 
 	needed := s.trace.refused || cluster.IsForgettable(oldest)
 	if needed || !cluster.IsRecent(oldest) && !s.trace.stale {
 		offset, err := s.searchTwice(ctx, p, r)
-		if err == nil || isTemporary(err) || errors.Is(err, errGap) {
+		if err == nil || cluster.IsTemporary(err) || errors.Is(err, errGap) {
 			return offset, err
 		}
 		if needed { // the cause isn't wrapped, because its errno would say that nothing was stored
@@ -129,7 +129,7 @@ func (s *sequence) search(ctx context.Context, p *Partition, r cluster.Replica) 
 			return offset, err
 		}
 		if s.trace.from == before {
-			return 0, fmt.Errorf("not all replicas have offset %d: %w", before, errAgain)
+			return 0, fmt.Errorf("not all replicas have offset %d: %w", before, cluster.ErrAgain)
 		}
 	}
 	return unknownOffset, nil

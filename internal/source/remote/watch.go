@@ -84,7 +84,7 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 				ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
 			}
 			if errors.Is(ends[i].Err, logstore.ErrDeleted) {
-				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, errAgain)
+				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, cluster.ErrAgain)
 			}
 		}
 		l.noteEnds(ctx, <-starts, ends, took)
@@ -94,7 +94,7 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 		state := p.state()
 		ends[i] = tree.End{TopicID: p.topic.incarnation, Partition: p.tp.Partition, Start: state.start, Offset: state.end, Truncations: state.truncations}
 		if err := logs[i].Err; err != nil {
-			ends[i].Error, ends[i].Temporary, failed[p.tp.Topic] = err.Error(), isTemporary(err), true
+			ends[i].Error, ends[i].Temporary, failed[p.tp.Topic] = err.Error(), cluster.IsTemporary(err), true
 		}
 	}
 	if len(failed) > 0 {
