@@ -111,7 +111,8 @@ func (c *compressors) makeZstd() error {
 		level = zstd.EncoderLevelFromZstd(c.level)
 	}
 	var err error
-	c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false))
+	c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
+		zstd.WithLowerEncoderMem(true)) // otherwise each one keeps twice its window of 8 MiB
 	return err
 }
 

@@ -93,10 +93,7 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 	if w.closing {
 		return logstore.ErrClosed
 	}
-	if w.waiting == nil {
-		w.waiting = newBehindBuffer()
-	}
-	w.waiting = append(append(w.waiting, start...), lines...)
+	w.waiting = append(append(growBehind(w.waiting, size), start...), lines...)
 	w.taken += int64(size)
 	w.lastTaken = number - 1 + countLines(lines)
 	if !w.running {
@@ -116,7 +113,17 @@ func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
 
 var behindBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-func newBehindBuffer() []byte { return (*behindBuffers.Get().(*[]byte))[:0] }
+// growBehind returns a buffer with room for size more bytes. For a fast writer, it gets its full size at once: growing in
+// steps would leave several times as much garbage.
+func growBehind(b []byte, size int) []byte {
+	if b == nil {
+		b = (*behindBuffers.Get().(*[]byte))[:0]
+	}
+	if needed := len(b) + size; needed > cap(b) && needed > optimalIO {
+		return append(make([]byte, 0, max(needed, mostBehind+optimalIO)), b...)
+	}
+	return b
+}
 
 // wait returns when all that was written before the call is stored.
 func (w *writeBehind) wait(ctx context.Context) error {

@@ -61,7 +61,7 @@ func (w *writeBehind) take() []byte {
 	w.waiting = nil
 	end := bytes.LastIndexByte(lines[:min(len(lines), mostBehind)], '\n') + 1
 	if end > 0 && end < len(lines) {
-		w.waiting = append(newBehindBuffer(), lines[end:]...)
+		w.waiting = append(growBehind(nil, len(lines)-end), lines[end:]...)
 		lines = lines[:end]
 	}
 	w.inFlight++

@@ -11,6 +11,8 @@ const (
 	localBlockBytes = 1<<20 - 4<<10
 	// clusterBlockBytes makes about five batches of 1 MiB, as many as can be in flight to a partition.
 	clusterBlockBytes = 9 << 19
+	// firstBlockBytes makes one batch, because the first one is in flight alone.
+	firstBlockBytes = clusterBlockBytes / 5
 	// leastBlockBytes is for a slow network.
 	leastBlockBytes = 128 << 10
 )
@@ -25,7 +27,7 @@ type buffers struct {
 
 func newBuffers(size int) *buffers {
 	b := &buffers{size: size, free: make(chan []byte, 4)}
-	b.step.Store(localBlockBytes)
+	b.step.Store(firstBlockBytes)
 	return b
 }
 

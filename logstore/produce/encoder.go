@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"klogfs/batch"
@@ -91,6 +92,17 @@ func (e *encoder) enlarge(size int64) {
 		most -= most/32 + codecOverhead // the overhead grows with the number of blocks
 	}
 	e.targetSize = int(most)
+}
+
+// reserve makes room for the batches of some bytes of lines. Growing in steps would leave several times as much garbage.
+func (e *encoder) reserve(size int) {
+	size += size / 8
+	if e.opts.Codec != batch.CodecNone { // only the open batch has its full size
+		size = min(size, 2*e.targetSize)
+	}
+	if cap(e.data)-len(e.data) < size {
+		e.data = slices.Grow(e.data, size+size/32) // the next lines may be a few more
+	}
 }
 
 // addLines adds lines[from:to] as values, and finishes the batch.

@@ -131,7 +131,11 @@ func lineAfter(lines []byte, pos int) int { return pos + bytes.IndexByte(lines[p
 // addLines adds lines[from:to] and finishes the batches.
 func (e *encodedLines) addLines(lines []byte, from, to int) error {
 	if e.syntax.IsPlain() {
-		return e.encoder(e.to.keyless).addLines(lines, from, to)
+		enc := e.encoder(e.to.keyless)
+		if e.to.RequestBytes > 0 {
+			enc.reserve(to - from)
+		}
+		return enc.addLines(lines, from, to)
 	}
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
