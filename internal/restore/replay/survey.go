@@ -12,7 +12,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// checkAlter finds out before anything is changed whether the user can give the topics their settings.
+// checkAlter finds out before anything is changed whether the user can give some new topics their final settings.
+// For a topic that exists, the validation of its first settings shows that.
 func (r *replay) checkAlter(ctx context.Context, topics []*topic) error {
 	return r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
 		asked := map[string]changes{}
@@ -21,7 +22,7 @@ func (r *replay) checkAlter(ctx context.Context, topics []*topic) error {
 		}
 		failed, err := r.Cluster.AlterTopicConfigs(ctx, b, asked, true)
 		for _, t := range chunk {
-			if cluster.LacksACL(failed[t.Name]) { // most other errors are about topics that don't exist yet
+			if cluster.LacksACL(failed[t.Name]) { // another error may only say that the topic doesn't exist yet
 				return fmt.Errorf("topic %s: %w", t.Name, failed[t.Name])
 			}
 			t.unalterable = errors.Is(failed[t.Name], cluster.ErrUnsupported)
