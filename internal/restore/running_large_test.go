@@ -67,10 +67,11 @@ func TestIntoClusterReadsBehind(t *testing.T) {
 	for failFrom, sessions := range map[int64]int32{1000: 0, 1: 1} {
 		s := newServer(t)
 		p := teststore.NewTopic(t, s.store, "p", map[string]string{"segment.bytes": "1500000"})
-		w := &watched{failFrom: failFrom, Cluster: &flaky{Cluster: s, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+		shared := &flaky{Cluster: s, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
 			defer teststore.Produce(t, p, "other")
 			return send(appends)
-		}}}
+		}}
+		w := &watched{Cluster: shared, failFrom: failFrom}
 		o := s.restore(backup, via(w))
 		o.says("other producers wrote to p-0")
 		if got := w.sessions.Load(); got != sessions || o.RunningReport.Topics[0].Restored != 2*largeBatches {

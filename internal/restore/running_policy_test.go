@@ -100,12 +100,12 @@ func TestIntoClusterGetsPolicy(t *testing.T) {
 		backup   string
 		prepared map[string]string
 	}{
-		"fixed, new":         {serverless, keyed, nil},
-		"fixed, prepared":    {serverless, keyed, map[string]string{"cleanup.policy": "compact,delete"}},
-		"stepwise, new":      {stepwise, keyed, nil},
-		"stepwise, empty":    {stepwise, keyed, map[string]string{}},
-		"stepwise, keyless":  {stepwise, keyless, nil},
-		"prepared, key-less": {stepwise, keyless, map[string]string{"cleanup.policy": "compact,delete"}},
+		"fixed, new":        {serverless, keyed, nil},
+		"fixed, prepared":   {serverless, keyed, map[string]string{"cleanup.policy": "compact,delete"}},
+		"stepwise, new":     {stepwise, keyed, nil},
+		"stepwise, empty":   {stepwise, keyed, map[string]string{}},
+		"stepwise, keyless": {stepwise, keyless, nil},
+		"prepared, keyless": {stepwise, keyless, map[string]string{"cleanup.policy": "compact,delete"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t)
@@ -285,4 +285,25 @@ func TestIntoClusterVerifiesCompacted(t *testing.T) {
 			s.refuses(backup, a, "compaction doesn't explain that")
 		}
 	}
+}
+
+// picky is a cluster that takes only topics with several partitions, and with its default replication factor.
+type picky struct{ *server }
+
+func (p picky) CreateTopics(ctx context.Context, b cluster.Broker, topics []cluster.NewTopic, onlyCheck bool) (map[string]error, error) {
+	if topics[0].Partitions < 2 || topics[0].Replicas != -1 {
+		return map[string]error{topics[0].Name: cluster.ErrPolicy}, nil
+	}
+	return p.server.CreateTopics(ctx, b, topics, onlyCheck)
+}
+
+// A cluster that refuses the one partition of a validation still gets the topic.
+func TestIntoClusterThatWantsPartitions(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	s.refuses(counted(t, 3, nil).closed(), via(picky{s}), "create topic a: not allowed")
+	source := counted(t, 3, nil)
+	source.must(source.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
+	s.restore(source.closed(), via(picky{s})).says("using the cluster's default replication factor for a")
+	s.has("a-0", "1 2 3")
 }

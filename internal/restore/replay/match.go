@@ -43,7 +43,8 @@ func (p *partition) match(ctx context.Context, bytes []byte, next int64) (rows [
 
 // differs returns the error for a record of the cluster that isn't the backup's one.
 func (p *partition) differs(offset, next int64) error {
-	return fmt.Errorf("offset %d in the cluster differs from the next record of the backup, from offset %d on: %s", offset, next, p.beginAnew())
+	return fmt.Errorf("offset %d in the cluster differs from the next record of the backup, from offset %d on: %s",
+		offset, next, p.beginAnew())
 }
 
 // decode is for a batch of the cluster. Its error is no corruption, because the backup isn't damaged.

@@ -68,7 +68,9 @@ func (r *replay) planTopics(ctx context.Context, m cluster.Metadata, topics []*t
 	}
 	var current map[string]cluster.TopicConfig
 	err := sideBySide(ctx,
-		func(ctx context.Context) error { return r.checkAlter(ctx, filter(topics, func(t *topic) bool { return t.Create })) },
+		func(ctx context.Context) error {
+			return r.checkAlter(ctx, filter(topics, func(t *topic) bool { return t.Create }))
+		},
 		func(ctx context.Context) error { return r.registerProducer(ctx, topics[0]) },
 		func(ctx context.Context) error { return r.findRecords(ctx, m, topics) },
 		func(ctx context.Context) error { return r.planReplicas(ctx, m, topics) },

@@ -30,7 +30,8 @@ type spanFetch struct {
 
 func (r *replay) newSpanReader(ctx context.Context, all share) *spanReader {
 	const mostFetches = 256
-	s := &spanReader{replay: r, all: all, mostBytes: bytesAtOnce(all.brokers, r.readLimit) * 3 / 2, fetches: make(chan *spanFetch, mostFetches)}
+	s := &spanReader{replay: r, all: all, fetches: make(chan *spanFetch, mostFetches)}
+	s.mostBytes = bytesAtOnce(all.brokers, r.readLimit) * 3 / 2
 	s.ctx, s.stop = context.WithCancel(ctx)
 	s.memory = semaphore.NewWeighted(int64(s.mostBytes))
 	s.running.Go(func() {

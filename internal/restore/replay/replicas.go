@@ -26,12 +26,7 @@ func (r *replay) planReplicas(ctx context.Context, m cluster.Metadata, topics []
 		}
 	}
 	r.warnOf(fewer, fmt.Sprintf("the replication factor is only %d, the number of running brokers, for %%s", len(m.Brokers)))
-	refused, err := r.tryPartitions(ctx, created)
-	if err != nil {
-		return err
-	}
-	err = r.useDefaultReplicas(ctx, filter(created, func(t *topic) bool { return refused[t] != nil }), refused)
-	if err != nil {
+	if err := r.checkCreation(ctx, created); err != nil {
 		return err
 	}
 	return r.checkWidths(ctx, created)
@@ -53,53 +48,65 @@ func (r *replay) checkWidths(ctx context.Context, topics []*topic) error {
 	refused, err := r.try(ctx, topics, nil)
 	for _, t := range topics {
 		t.askedPartitions = 1
-		if err == nil && refused[t] != nil {
-			err = fmt.Errorf("create topic %s: %w", t.Name, refused[t])
-		}
 	}
-	return err
+	return cmp.Or(err, firstNotCreated(topics, refused))
 }
 
-// tryPartitions returns the new topics that the cluster refuses even without settings.
-//
-// The controller's quota counts partitions that are only validated, and the creation would then wait for it. So one partition
-// stands for all, unless the cluster refuses that.
-func (r *replay) tryPartitions(ctx context.Context, topics []*topic) (map[*topic]error, error) {
+// checkCreation fails if the cluster refuses some new topics even without settings. The controller's quota counts partitions that
+// are only validated, and the creation would then wait for it. So one partition stands for all, unless the cluster refuses that.
+func (r *replay) checkCreation(ctx context.Context, topics []*topic) error {
 	for _, t := range topics {
 		t.askedPartitions = 1
 	}
-	refused, err := r.try(ctx, topics, nil)
+	refused, err := r.tryReplicas(ctx, topics)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	topics = filter(topics, func(t *topic) bool { return refused[t] != nil })
 	for _, t := range topics {
 		t.askedPartitions = len(t.parts)
 	}
-	return r.try(ctx, topics, nil)
+	refused, err = r.tryReplicas(ctx, topics)
+	return cmp.Or(err, firstNotCreated(topics, refused))
 }
 
-// useDefaultReplicas gives the cluster's replication factor to topics that it has refused, or returns why that doesn't help.
-func (r *replay) useDefaultReplicas(ctx context.Context, topics []*topic, refused map[*topic]error) (err error) {
-	lasting := refused
-	if r.Replicas == 0 {
-		for _, t := range topics {
-			t.Replicas = -1
+func firstNotCreated(topics []*topic, refused map[*topic]error) error {
+	for _, t := range topics {
+		if refused[t] != nil {
+			return fmt.Errorf("create topic %s: %w", t.Name, refused[t])
 		}
-		lasting, err = r.try(ctx, topics, nil)
 	}
+	return nil
+}
+
+// tryReplicas returns the new topics that the cluster refuses. Those that it accepts with its default replication factor get that.
+func (r *replay) tryReplicas(ctx context.Context, topics []*topic) (map[*topic]error, error) {
+	refused, err := r.try(ctx, topics, nil)
+	if err != nil || r.Replicas != 0 {
+		return refused, err
+	}
+	topics = filter(topics, func(t *topic) bool { return refused[t] != nil })
+	own := map[*topic]int16{}
+	for _, t := range topics {
+		own[t] = t.Replicas
+		t.Replicas = -1
+	}
+	lasting, err := r.try(ctx, topics, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	reasons := map[string][]string{}
 	for _, t := range topics {
 		if lasting[t] != nil {
-			return fmt.Errorf("create topic %s: %w", t.Name, refused[t])
+			t.Replicas = own[t]
+			continue
 		}
-		reasons[refused[t].Error()] = append(reasons[refused[t].Error()], t.Name)
+		reason := refused[t].Error()
+		reasons[reason] = append(reasons[reason], t.Name)
+		delete(refused, t)
 	}
 	for reason, names := range reasons {
 		r.Warn(fmt.Sprintf("using the cluster's default replication factor for %s: %s", usertext.Summary(names), reason))
 	}
-	return nil
+	return refused, nil
 }

@@ -73,11 +73,13 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	for _, t := range topics {
 		switch partitions := len(m.Topics[t.Name].Leaders); {
 		case t.Append && t.source.SetAside != "" && t.OldID == m.Topics[t.Name].ID:
-			return fmt.Errorf("topic %s was created again, and the mirror has that one: to restore the deleted one, give %s as the backup, with --append or --rename", t.Name, t.source.SetAside)
+			return fmt.Errorf("topic %s was created again, and the mirror has that one: "+
+				"to restore the deleted one, give %s as the backup, with --append or --rename", t.Name, t.source.SetAside)
 		case t.Append && !r.Append:
 			used = append(used, t.Name)
 		case t.Append && partitions < len(t.parts):
-			return fmt.Errorf("topic %s has records, and only %d of the backup's %d partitions: add them with klogfs topic alter --partitions %[3]d, or use --rename",
+			return fmt.Errorf("topic %s has records, and only %d of the backup's %d partitions: "+
+				"add them with klogfs topic alter --partitions %[3]d, or use --rename",
 				t.Name, partitions, len(t.parts))
 		case partitions > len(t.parts):
 			wider = append(wider, t.Name)
@@ -87,7 +89,8 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 		r.Warn("the cluster may have these records already: the same restore has finished before, in " + usertext.ShellPath(r.journal.Finished))
 	}
 	if len(used) > 0 {
-		return fmt.Errorf("the cluster already has records in %s: choose another name with --rename OLD=NEW, leave them out with --exclude, or add to them with --append",
+		return fmt.Errorf("the cluster already has records in %s: "+
+			"choose another name with --rename OLD=NEW, leave them out with --exclude, or add to them with --append",
 			usertext.Summary(used))
 	}
 	r.warnOf(wider, "new records of a key may go to another partition than its restored ones, because the cluster has more partitions of %s")

@@ -55,7 +55,8 @@ func TestRestoreUnderPolicies(t *testing.T) {
 // doesn't: a day is between two records, so a topic with Kafka's segment.ms rolls often.
 func (c *kafkaClient) fillTable() {
 	const century = "3153600000000"
-	c.createTopic("table", 1, 1, map[string]string{"cleanup.policy": "compact,delete", "retention.ms": century, "min.compaction.lag.ms": century})
+	config := map[string]string{"cleanup.policy": "compact,delete", "retention.ms": century, "min.compaction.lag.ms": century}
+	c.createTopic("table", 1, 1, config)
 	var records []*kgo.Record
 	for i := range tableRecords {
 		records = append(records, &kgo.Record{
