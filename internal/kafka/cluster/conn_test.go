@@ -1,14 +1,19 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/kafka/login"
 	"klogfs/internal/test/fixture"
 )
 
@@ -103,4 +108,41 @@ func TestIdleSession(t *testing.T) {
 		}
 		b.closeIdle()
 	}
+}
+
+// TestSilentLogin: a connection whose first answer is lost doesn't keep others from being opened.
+func TestSilentLogin(t *testing.T) {
+	fixture.Long(t)
+	var logins atomic.Int32
+	b := startTestBroker(t, func(req kmsg.Request, _ kmsg.Response) bool {
+		if req.Key() == kmsg.ApiVersions.Int16() && logins.Add(1) == 1 {
+			<-t.Context().Done()
+		}
+		return true
+	})
+	b.dial(login.Config{Timeout: time.Minute})
+}
+
+// TestSilentConnection: when a caller has given up on a silent connection, its next attempt takes another one, even though an
+// earlier caller still waits there.
+func TestSilentConnection(t *testing.T) {
+	silent := make(chan struct{})
+	b := startTestBroker(t, func(req kmsg.Request, _ kmsg.Response) bool {
+		if req.Key() == kmsg.ListGroups.Int16() {
+			close(silent)
+			<-t.Context().Done()
+		}
+		return true
+	})
+	c := b.dial(login.Config{Timeout: time.Hour})
+	var earlier sync.WaitGroup
+	t.Cleanup(earlier.Wait)
+	earlier.Go(func() { _, _ = c.Groups(t.Context()) })
+	<-silent
+	fixture.Eventually(t, func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		_, err := c.MetadataOf(ctx, b.Broker, nil)
+		return err == nil
+	})
 }

@@ -36,7 +36,11 @@ func (c *Client) Poll(ctx context.Context, r Replica, offset int64, maxBytes int
 			return f, nil
 		}
 	}
-	return c.Fetch(ctx, r, offset, maxBytes, 0) // it also gets the error that counts
+	f, err := c.Fetch(ctx, r, offset, maxBytes, 0) // it also gets the error that counts
+	if err == nil {
+		p.noteEnd(&r, f.End)
+	}
+	return f, err
 }
 
 // A poller keeps one fetch in flight for all partitions of a broker at whose end somebody waits.
@@ -47,7 +51,6 @@ type poller struct {
 
 	mu      sync.Mutex
 	watches map[layout.TopicPartition]*watch
-	callers int
 	// inFlight is set from the start of a poll to its answer.
 	inFlight bool
 }
@@ -122,7 +125,6 @@ func (p *poller) join(want wanted, left time.Duration) (*watch, *pollAnswer, tim
 		p.watches[want.replica.name()] = w
 	}
 	w.callers++
-	p.callers++
 	if !p.inFlight {
 		p.start()
 	}
@@ -137,7 +139,15 @@ func (p *poller) leave(w *watch) {
 	defer p.mu.Unlock()
 	w.callers--
 	w.left = time.Now()
-	p.callers--
+}
+
+// noteEnd forgets a watch beyond the end of a log that has become shorter. It would keep callers from waiting.
+func (p *poller) noteEnd(r *Replica, end int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w := p.watches[r.name()]; w != nil && w.callers == 0 && w.offset > end {
+		delete(p.watches, r.name())
+	}
 }
 
 // answer wakes the callers. The caller of this and of start must hold the poller's lock.

@@ -26,7 +26,7 @@ func TestManyPartitions(t *testing.T) {
 	})
 	c := b.dial(login.Config{MaxRequestBytes: limit})
 	batchAt := func(p, offset int) []byte { return testBatch(p, offset, 100+(p*31+offset*977)%3000) }
-	read := func(p int, fetch func(context.Context, Replica, int64, int, time.Duration) (Fetched, error), wait time.Duration) {
+	read := func(p int, fetch fetchFunc, wait time.Duration) {
 		for offset := 0; offset < batches; {
 			f, err := fetch(t.Context(), b.replica(p), int64(offset), 1000, wait)
 			if err == nil && wait > 0 && f.End == int64(offset) {

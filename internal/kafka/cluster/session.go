@@ -112,7 +112,9 @@ type session struct {
 // Set implements Session.
 func (s *session) Set(p Partition, at Position) {
 	if s.positions[p] != at {
-		s.positions[p], s.changed[p], s.byName = at, at.Topic, s.byName || at.ByName
+		s.positions[p] = at
+		s.changed[p] = at.Topic
+		s.byName = s.byName || at.ByName
 	}
 }
 
@@ -128,7 +130,10 @@ func (s *session) Remove(p Partition) {
 }
 
 // Reset implements Session.
-func (s *session) Reset() { s.epoch, s.hurry = 0, true }
+func (s *session) Reset() {
+	s.epoch = 0
+	s.hurry = true
+}
 
 // Close implements Session.
 func (s *session) Close() {
@@ -156,7 +161,11 @@ func (s *session) send(ctx context.Context, fetch *kmsg.FetchRequest) (_ *kmsg.F
 
 // Fetch implements Session.
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
-	parts := slices.Collect(split(s.c, s.takeChanges(), func(c change) int { return partitionSize(c.topic) }))
+	parts := s.takeParts()
+	if len(parts) > 1 && s.epoch > 0 { // the first request would be answered for the old positions of the other parts
+		s.epoch = 0
+		parts = s.takeParts()
+	}
 	wait := pollTime
 	if s.hurry {
 		wait = 0
@@ -167,7 +176,7 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	if len(parts) <= 1 {
 		answers, err = s.exchange(ctx, s.request(first(parts), maxBytes, wait))
 	} else {
-		answers, err = s.fetchInParts(ctx, parts, maxBytes)
+		answers, err = s.fetchInParts(ctx, parts, maxBytes, wait)
 	}
 	if errors.Is(err, errSessionDropped) {
 		return s.Fetch(ctx, maxBytes)
@@ -175,13 +184,16 @@ func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
 	return answers, err
 }
 
-// fetchInParts is for more changes than fit into a request. Each partition gets one answer.
-func (s *session) fetchInParts(ctx context.Context, parts [][]change, maxBytes int) (all []Answer, _ error) {
+// fetchInParts begins a session with more partitions than fit into a request. Each partition gets one answer.
+func (s *session) fetchInParts(ctx context.Context, parts [][]change, maxBytes int, wait time.Duration) (all []Answer, _ error) {
 	places := map[Partition]int{}
 	left := maxBytes
 	for hasNoSession := false; len(parts) > 0; {
 		req := s.request(parts[0], maxBytes, 0)
 		req.MaxBytes = min(req.MaxBytes, int32(max(left, 1)))
+		if len(parts) == 1 && left == maxBytes { // no partition has records
+			req.MaxWaitMillis = int32(wait.Milliseconds())
+		}
 		if hasNoSession { // one that began now would lack the earlier parts
 			req.SessionEpoch = -1
 		}
@@ -231,7 +243,8 @@ func (s *session) exchange(ctx context.Context, req *kmsg.FetchRequest) ([]Answe
 		}
 		return nil, fmt.Errorf("fetch from %s: %w", s.broker, err)
 	}
-	if s.id = resp.SessionID; s.id != 0 {
+	s.id = resp.SessionID
+	if s.id != 0 {
 		s.epoch = req.SessionEpoch%math.MaxInt32 + 1
 	}
 	if resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
@@ -253,20 +266,21 @@ type change struct {
 	topic string
 }
 
-// takeChanges returns what the broker must be told. The random order of the maps gives all partitions their turn if there is no
-// session. In a session, the broker does that.
-func (s *session) takeChanges() (changes []change) {
+// takeParts returns what the broker must be told, in parts that each fit into a request. The random order of the maps gives all
+// partitions their turn if there is no session. In a session, the broker does that.
+func (s *session) takeParts() [][]change {
 	if s.epoch == 0 {
 		clear(s.changed)
 		for p, at := range s.positions {
 			s.changed[p] = at.Topic
 		}
 	}
+	var changes []change
 	for p, topic := range s.changed {
 		changes = append(changes, change{p, topic})
 	}
 	s.changed = map[Partition]string{}
-	return changes
+	return slices.Collect(split(s.c, changes, func(c change) int { return partitionSize(c.topic) }))
 }
 
 // request returns the next request.
@@ -285,8 +299,11 @@ func (s *session) request(changes []change, maxBytes int, wait time.Duration) *k
 			continue
 		}
 		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.PartitionMaxBytes = c.Number, int32(maxBytes)
-		part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = at.Offset, at.LastEpoch, at.LeaderEpoch
+		part.Partition = c.Number
+		part.PartitionMaxBytes = int32(maxBytes)
+		part.FetchOffset = at.Offset
+		part.LastFetchedEpoch = at.LastEpoch
+		part.CurrentLeaderEpoch = at.LeaderEpoch
 		if at.Peek {
 			part.PartitionMaxBytes = 1
 		}

@@ -28,11 +28,12 @@ func (s *session) answers(resp *kmsg.FetchResponse) []Answer {
 		}
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			a := Answer{Partition: Partition{t.TopicID, p.Partition}, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
-			var asked bool
-			if a.Asked, asked = s.positions[a.Partition]; !asked {
+			id := Partition{t.TopicID, p.Partition}
+			asked, ok := s.positions[id]
+			if !ok {
 				continue
 			}
+			a := Answer{Partition: id, Asked: asked, LogStart: p.LogStartOffset, HighWatermark: p.HighWatermark, Batches: p.RecordBatches}
 			a.Err = s.c.fetchError(s.broker, a.Asked.Topic, p)
 			if d := p.DivergingEpoch; d.EndOffset >= 0 {
 				a.Diverging = &EpochEnd{d.Epoch, d.EndOffset}

@@ -114,3 +114,38 @@ func TestThrottledFetch(t *testing.T) {
 		t.Errorf("got %+v and %v, want one answer", answers, err)
 	}
 }
+
+// TestManyChanges: if the changes don't fit into one request, a new session begins. The old one would answer the first request
+// for the old positions of the other partitions.
+func TestManyChanges(t *testing.T) {
+	b := &scriptedBroker{responses: slices.Repeat([]*kmsg.FetchResponse{{SessionID: 7}}, 6)}
+	s := (&Client{config: login.Config{MaxRequestBytes: 1000}}).newSession(Broker{}, b.send)
+	for offset := range int64(2) {
+		for number := range int32(30) {
+			s.Set(Partition{Number: number}, Position{Topic: "a", Offset: offset})
+		}
+		if _, err := s.Fetch(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !strings.HasPrefix(b.got[3], "7/0 ") || strings.Count(strings.Join(b.got[3:], ""), "@1") != 30 {
+		t.Errorf("got %q, want a new session with all partitions", b.got[3:])
+	}
+}
+
+// TestIdleFetchInParts: without a session, each fetch of many partitions has several requests. The last one waits for records,
+// or an idle caller would never rest.
+func TestIdleFetchInParts(t *testing.T) {
+	var waits []int32
+	send := func(_ context.Context, req kmsg.Request) (kmsg.Response, time.Time, error) {
+		waits = append(waits, req.(*kmsg.FetchRequest).MaxWaitMillis)
+		return req.ResponseKind(), time.Time{}, nil
+	}
+	s := (&Client{config: login.Config{MaxRequestBytes: 1000}}).newSession(Broker{}, send)
+	for number := range int32(30) {
+		s.Set(Partition{Number: number}, Position{Topic: "a"})
+	}
+	if _, err := s.Fetch(t.Context(), 1); err != nil || !slices.Equal(waits, []int32{0, 0, 500}) {
+		t.Errorf("the requests wait %v ms: %v", waits, err)
+	}
+}

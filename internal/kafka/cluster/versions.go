@@ -109,14 +109,6 @@ type byName struct {
 // MaxVersion implements kmsg.Request.
 func (r byName) MaxVersion() int16 { return r.withIDs - 1 }
 
-// request returns a request about the replica's topic in a version that can name it.
-func (r *Replica) request(req kmsg.Request, withIDs int16) kmsg.Request {
-	if r.TopicID == [16]byte{} {
-		return byName{req, withIDs}
-	}
-	return req
-}
-
 // otherTopics returns an error for each of some topics whose name now belongs to another one, or to none. A fetch by name
 // can't tell, so this is asked afterwards, of the same broker.
 func (c *Client) otherTopics(ctx context.Context, b Broker, ids map[string][16]byte) map[string]error {

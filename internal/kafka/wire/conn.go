@@ -12,7 +12,7 @@ import (
 const (
 	// idleTime is how long an unused connection stays open. It is less than connections.max.idle.ms in a broker.
 	idleTime = 2 * time.Minute
-	// suspectTime is how long a connection may owe the answer to an abandoned call, and still get new ones.
+	// suspectTime is how long a connection with an abandoned call may be silent, and still get new ones.
 	suspectTime = time.Second
 )
 
@@ -78,7 +78,7 @@ func (c *conn) silence() time.Duration {
 func (c *conn) retireIfUnfit() {
 	isNew := !c.used && time.Since(c.opened) < suspectTime // however short its login is, it carries a request
 	hasExpired := !isNew && !c.expires.IsZero() && time.Now().After(c.expires)
-	isSuspect := !c.isIdle() && c.calls[0].ended && c.silence() > suspectTime
+	isSuspect := c.silence() > suspectTime && slices.ContainsFunc(c.calls, func(call *Call) bool { return call.ended })
 	c.retired = c.retired || hasExpired || isSuspect
 	if c.retired && !slices.ContainsFunc(c.calls, func(call *Call) bool { return !call.ended }) {
 		c.close(errRetired)

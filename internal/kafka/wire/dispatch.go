@@ -97,8 +97,12 @@ func (b *Broker) openFor(lacking [kinds]int) {
 	if open == 0 { // the first login shows whether any works
 		wanted = 1
 	}
+	if wanted > 0 && b.logins.isStuck() {
+		wanted = max(wanted, b.logins.opening+1)
+	}
 	for b.logins.opening < wanted && (open == 0 || !b.logins.isBlocked()) {
 		b.logins.opening++
+		b.logins.stuck = time.Now().Add(stuckTime)
 		go b.open()
 	}
 }

@@ -23,12 +23,15 @@ const (
 	firstPause, lastPause = 250 * time.Millisecond, 2 * time.Second
 	// blockedTime is how long the open connections must do after another one has failed to open.
 	blockedTime = 5 * time.Second
+	// stuckTime is how long a login may take before another one begins beside it.
+	stuckTime = 4 * time.Second
 )
 
 // logins paces the new connections to a broker.
 type logins struct {
-	// opening counts the connections that are being opened.
+	// opening counts the connections that are being opened. stuck is when the latest one is overdue.
 	opening int
+	stuck   time.Time
 	// begun has the times of the last logins. They may be in the future.
 	begun [loginsPerSecond]time.Time
 	// refused is set if the last login was one too many. pause is the time between logins since then.
@@ -42,6 +45,9 @@ func (l *logins) isBlocked() bool { return time.Now().Before(l.blocked) }
 
 // isQuick reports whether a new connection can be expected within some round trips.
 func (l *logins) isQuick() bool { return !l.refused && !l.isBlocked() }
+
+// isStuck reports whether the connections that are being opened are overdue, and few enough to try another one.
+func (l *logins) isStuck() bool { return l.opening < enoughConns && !time.Now().Before(l.stuck) }
 
 // reserve returns when the next login may begin.
 func (l *logins) reserve() time.Time {
@@ -117,10 +123,13 @@ func (b *Broker) explain(err error) error {
 func (b *Broker) nextTurn() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pool.config.SASL == nil {
-		return 0
+	turn := time.Now()
+	if b.pool.config.SASL != nil {
+		turn = b.logins.reserve()
 	}
-	return time.Until(b.logins.reserve())
+	b.logins.stuck = turn.Add(stuckTime)
+	b.dispatchAt(b.logins.stuck)
+	return time.Until(turn)
 }
 
 // logIn connects, asks for the broker's versions, and authenticates.
