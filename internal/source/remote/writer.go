@@ -93,14 +93,14 @@ func (p *Partition) StoreBatches(ctx context.Context, data []byte, batches []seg
 	return p.SendBatches(data, batches, now, nil).Wait(ctx)
 }
 
-// sending is a call of SendBatches. Package produce knows it by its method.
-type sending = interface {
+// Sending is a call of SendBatches. Package produce knows it by its method.
+type Sending = interface {
 	Wait(ctx context.Context) (int, error)
 }
 
 // SendBatches is like StoreBatches, but leaves the waiting to the caller, who must not change data until then. If after is an
 // earlier result, the batches follow those without a pause, and are stored only if all of those are.
-func (p *Partition) SendBatches(data []byte, batches []segment.Batch, now int64, after sending) sending {
+func (p *Partition) SendBatches(data []byte, batches []segment.Batch, now int64, after Sending) Sending {
 	r := p.producer.newRequest(data, batches, now)
 	r.after, _ = after.(*request)
 	switch {
