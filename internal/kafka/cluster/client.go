@@ -40,7 +40,11 @@ func Dial(ctx context.Context, brokers []string, config login.Config) (*Client, 
 	c := &Client{config: config, seeds: brokers}
 	c.peers = NewPeers(c.Seeds())
 	c.pool = wire.NewPool(wire.Config{
-		Dial: config.Dial, ClientID: config.ID(), SASL: config.SASL(), Timeout: cmp.Or(config.Timeout, 30*time.Second), Throttled: c.noteThrottle,
+		Dial:      config.Dial,
+		ClientID:  config.ID(),
+		SASL:      config.SASL(),
+		Timeout:   cmp.Or(config.Timeout, 30*time.Second),
+		Throttled: c.noteThrottle,
 	})
 	if err := c.identify(ctx); err != nil {
 		c.Close()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/kafka/wire"
 	"klogfs/internal/test/fixture"
 )
 
@@ -61,7 +62,7 @@ func TestIdleConnections(t *testing.T) {
 			_, err := c.Fetch(t.Context(), Replica{Broker: b}, 0, 1, 0)
 			return err
 		},
-		kmsg.Produce: func(c *Client, b Broker) error { return c.Produce(t.Context(), Replica{Broker: b}, nil)[0].Err },
+		kmsg.Produce: func(c *Client, b Broker) error { return c.Send(t.Context(), Replica{Broker: b}, nil, nil).Wait().Err },
 		kmsg.CreateTopics: func(c *Client, b Broker) error {
 			if err := c.CreateTopic(t.Context(), b, "t", 1, 1, nil); !errors.Is(err, ErrTopicExists) {
 				return fmt.Errorf("want %w: %w", ErrTopicExists, err)
@@ -107,6 +108,76 @@ func TestIdleSession(t *testing.T) {
 			t.Errorf("fetch %d: %v", i, err)
 		}
 		b.closeIdle()
+	}
+}
+
+// TestMixedLoad: fetches and batches don't take the connections that others leave idle for a moment, so few are opened.
+func TestMixedLoad(t *testing.T) {
+	const partitions, rounds = 12, 30
+	logs := newTestLogs()
+	b := startTestBroker(t, func(req kmsg.Request, resp kmsg.Response) bool {
+		time.Sleep(time.Millisecond) // so that requests queue up
+		return logs.handle(req, resp)
+	})
+	c := b.dial(login.Config{})
+	var all sync.WaitGroup
+	repeat := func(request func(round int) error) {
+		all.Go(func() {
+			for round := range rounds {
+				if err := request(round); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for p := range partitions {
+		repeat(func(round int) error {
+			return c.Send(t.Context(), b.replica(p), testBatch(p, round, 20), nil).Wait().Err
+		})
+		repeat(func(int) error {
+			_, err := c.Fetch(t.Context(), b.replica(p), 0, 2*sharedFetchBytes, 0)
+			return err
+		})
+	}
+	repeat(func(int) error {
+		_, err := c.MetadataOf(t.Context(), b.Broker, nil)
+		return err
+	})
+	repeat(func(round int) error {
+		_, err := c.Poll(t.Context(), b.replica(0), int64(round), 1000, time.Second)
+		return err
+	})
+	all.Wait()
+	b.change(func() {
+		if b.accepted > 6 {
+			t.Errorf("%d connections were opened", b.accepted)
+		}
+	})
+}
+
+// TestSlowCommit: a commit that waits for replicas doesn't hold up quick requests.
+func TestSlowCommit(t *testing.T) {
+	arrived := make(chan struct{})
+	released, release := context.WithCancel(t.Context())
+	b := startTestBroker(t, func(req kmsg.Request, resp kmsg.Response) bool {
+		if commit, ok := resp.(*kmsg.OffsetCommitResponse); ok {
+			close(arrived)
+			<-released.Done()
+			commit.ThrottleMillis = 1
+		}
+		return true
+	})
+	c := b.dial(login.Config{})
+	committed := make(chan error)
+	go func() { committed <- c.CommitOffsets(t.Context(), "g", []GroupOffset{{Topic: "t"}}) }()
+	<-arrived
+	_, err := c.MetadataOf(t.Context(), b.Broker, nil)
+	release()
+	if err := errors.Join(err, <-committed); err != nil {
+		t.Error(err)
+	}
+	if got := c.Quotas(); len(got) != 1 || got[0].Name != wire.RequestQuota.String() {
+		t.Errorf("got %+v, want the only quota that limits commits", got)
 	}
 }
 

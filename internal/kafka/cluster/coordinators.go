@@ -98,7 +98,9 @@ func (c *Client) askForCoordinators(ctx context.Context, groups []string) (map[s
 	}
 	answers := map[string]*kmsg.FindCoordinatorResponseCoordinator{}
 	if resp.Version < findCoordinatorForMany {
-		answers[groups[0]] = &kmsg.FindCoordinatorResponseCoordinator{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}
+		answers[groups[0]] = &kmsg.FindCoordinatorResponseCoordinator{
+			NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode,
+		}
 	}
 	for i := range resp.Coordinators {
 		answers[resp.Coordinators[i].Key] = &resp.Coordinators[i]
@@ -149,7 +151,7 @@ func (c *Client) untilCoordinated(ctx context.Context, groups []string, attempt 
 }
 
 // askCoordinator sends a request to the coordinator of a group.
-func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp Response, err error) {
+func askCoordinator[R kmsg.Response](ctx context.Context, c *Client, operation, group string, req kmsg.Request) (resp R, err error) {
 	if err := c.checkOffered(ctx, kmsg.Key(req.Key())); err != nil {
 		return resp, err
 	}
@@ -157,7 +159,7 @@ func askCoordinator[Response kmsg.Response](ctx context.Context, c *Client, oper
 		var b Broker
 		b, err = c.coordinator(ctx, operation, group)
 		if err == nil {
-			resp, err = ask[Response](ctx, c, b, req)
+			resp, err = ask[R](ctx, c, b, req)
 		}
 		if mayHaveMoved(err) || err == nil && mayHaveMoved(kerr.ErrorForCode(groupCode(resp))) {
 			return groups

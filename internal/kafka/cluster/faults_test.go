@@ -62,6 +62,7 @@ func TestFaults(t *testing.T) {
 		})
 		readers.Go(func() { readAlong(t, c.Poll, b.replica(p), logs, &isWritten) })
 		readers.Go(func() { readAlong(t, c.Fetch, b.replica(p), logs, &isWritten) })
+		readers.Go(func() { askAlong(t, c, b.Broker, &isWritten) })
 	}
 	writers.Wait()
 	isWritten.Store(true)
@@ -109,6 +110,18 @@ func checkStored(t *testing.T, log [][]byte, results []Produced) {
 		offset, isStored := offsets[n]
 		if result.Err == nil && (!isStored || offset != result.Offset) || result.Err != nil && !IsTemporary(result.Err) {
 			t.Errorf("batch %d is at offset %d (stored: %t): %+v", n, offset, isStored, result)
+		}
+	}
+}
+
+// askAlong asks for metadata until all is written.
+func askAlong(t *testing.T, c *Client, b Broker, isWritten *atomic.Bool) {
+	for !isWritten.Load() {
+		ctx, cancel := interrupted(t)
+		_, err := c.MetadataOf(ctx, b, nil)
+		cancel()
+		if err != nil && !IsTemporary(err) {
+			t.Error(err)
 		}
 	}
 }

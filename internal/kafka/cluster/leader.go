@@ -54,12 +54,7 @@ const (
 
 // ListOffset returns the offset and the timestamp of the first record at or after a time, or −1 for both.
 func (c *Client) ListOffset(ctx context.Context, r Replica, at int64) (offset, timestamp int64, err error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = -1, r.isolation()
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{
-		Topic: r.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at}},
-	}}
-	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, r.Broker, req)
+	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, r.Broker, endsRequest([]Replica{r}, at))
 	if err != nil {
 		return 0, 0, err
 	}

@@ -40,7 +40,8 @@ func (c *Client) LogEnds(ctx context.Context, b Broker, epochs map[layout.TopicP
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = LogEnd{p.EndOffset, c.topicError(p.ErrorCode, "Read", t.Topic)}
+				tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				ends[tp] = LogEnd{p.EndOffset, c.topicError(p.ErrorCode, "Read", t.Topic)}
 			}
 		}
 	}

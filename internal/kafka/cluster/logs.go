@@ -30,7 +30,8 @@ func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int6
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				ends[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
+				tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				ends[tp] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
 			}
 		}
 	}
@@ -46,7 +47,8 @@ func endsRequest(replicas []Replica, at int64) *kmsg.ListOffsetsRequest {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.Topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at})
+		p := kmsg.ListOffsetsRequestTopicPartition{Partition: r.Number, CurrentLeaderEpoch: r.LeaderEpoch, Timestamp: at}
+		t.Partitions = append(t.Partitions, p)
 	}
 	return req
 }

@@ -39,23 +39,14 @@ type Sending interface {
 	Wait() Produced
 }
 
-// Send begins to append a batch with acks=all. after is the partition's previous batch if that may be in flight, and else nil.
-// The batch follows it on its connection, and isn't sent if it has failed by then. Both are in flight together, so only their
-// sequence numbers keep the leader from storing one after another that it has refused.
+// Send begins to append a batch with acks=all. after is the partition's previous batch to the same leader if that may be in
+// flight, and else nil. The batch follows it on its connection, and isn't sent if that one is known to get no answer. Only their
+// sequence numbers keep the leader from storing a batch after one that it has refused.
 func (c *Client) Send(ctx context.Context, r Replica, batch []byte, after Sending) Sending {
 	previous, _ := after.(*sending)
 	s := c.newSending(ctx, &r, batch, previous)
 	s.queue.add(s.part)
 	return s
-}
-
-// Produce sends some batches one behind the other, and returns a result for each.
-func (c *Client) Produce(ctx context.Context, r Replica, batches ...[]byte) []Produced {
-	var results []Produced
-	for _, s := range c.send(ctx, []Append{{Replica: &r, Batches: batches}}, false)[0] {
-		results = append(results, s.Wait())
-	}
-	return results
 }
 
 // Append is some batches for a partition.
@@ -69,10 +60,6 @@ type Append struct {
 // SendMany is like Send, for the batches of several partitions. Only the last batch of each partition waits for the replicas,
 // so the earlier ones may get lost if that fails.
 func (c *Client) SendMany(ctx context.Context, appends []Append) [][]Sending {
-	return c.send(ctx, appends, true)
-}
-
-func (c *Client) send(ctx context.Context, appends []Append, onlyLastWaits bool) [][]Sending {
 	sendings := make([][]Sending, len(appends))
 	var inner, last []*sending
 	for i, a := range appends {
@@ -80,7 +67,7 @@ func (c *Client) send(ctx context.Context, appends []Append, onlyLastWaits bool)
 		for j, batch := range a.Batches {
 			s = c.newSending(ctx, a.Replica, batch, s)
 			sendings[i] = append(sendings[i], s)
-			if onlyLastWaits && j < len(a.Batches)-1 {
+			if j < len(a.Batches)-1 {
 				s.part.value.acks = 1
 				inner = append(inner, s)
 			} else {
@@ -153,7 +140,7 @@ func findProduced(resp *kmsg.ProduceResponse, r *Replica) *kmsg.ProduceResponseT
 	return nil
 }
 
-// NotAppended reports whether an error of Produce proves that this request has appended nothing.
+// NotAppended reports whether the error of a Sending proves that this request has appended nothing.
 func NotAppended(err error) bool {
 	if errors.Is(err, wire.ErrNotSent) || errors.As(err, new(*login.Error)) {
 		return true

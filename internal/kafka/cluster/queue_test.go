@@ -81,7 +81,7 @@ func TestLargestBatch(t *testing.T) {
 	b := startTestBroker(t, newTestLogs().handle)
 	c := b.dial(login.Config{})
 	for _, size := range []int{c.MaxBatchBytes("t"), 2 << 20} {
-		if err := c.Produce(t.Context(), b.replica(0), testBatch(0, 0, size))[0].Err; err != nil {
+		if err := c.Send(t.Context(), b.replica(0), testBatch(0, 0, size), nil).Wait().Err; err != nil {
 			t.Fatal(err)
 		}
 		b.change(func() {

@@ -125,7 +125,7 @@ func TestTooManyConnects(t *testing.T) {
 			}
 		})
 		all.Go(func() {
-			if err := c.Produce(t.Context(), Replica{Broker: b.Broker}, nil)[0].Err; err != nil {
+			if err := c.Send(t.Context(), Replica{Broker: b.Broker}, nil, nil).Wait().Err; err != nil {
 				t.Error(err)
 			}
 		})

@@ -53,7 +53,8 @@ func creates(req kmsg.Request) bool {
 func classify(req kmsg.Request) wire.Request {
 	classified := wire.Request{Request: req, Kind: wire.Quick}
 	switch kmsg.Key(req.Key()) { //nolint:exhaustive // all others are quick
-	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics, kmsg.DeleteRecords, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs:
+	case kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
+		kmsg.DeleteRecords, kmsg.OffsetCommit, kmsg.OffsetDelete, kmsg.DeleteGroups:
 		classified.Kind = wire.Admin
 	}
 	if limited, ok := req.(kmsg.TimeoutRequest); ok && classified.Kind == wire.Admin {

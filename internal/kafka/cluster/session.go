@@ -313,7 +313,8 @@ func (s *session) request(changes []change, maxBytes int, wait time.Duration) *k
 		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: t.name, TopicID: t.id, Partitions: parts})
 	}
 	for t, numbers := range forgotten {
-		req.ForgottenTopics = append(req.ForgottenTopics, kmsg.FetchRequestForgottenTopic{Topic: t.name, TopicID: t.id, Partitions: numbers})
+		topic := kmsg.FetchRequestForgottenTopic{Topic: t.name, TopicID: t.id, Partitions: numbers}
+		req.ForgottenTopics = append(req.ForgottenTopics, topic)
 	}
 	return req
 }

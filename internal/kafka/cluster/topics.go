@@ -32,20 +32,20 @@ func first[T any](list []T) (element T) {
 }
 
 // askController is like ask. A cluster with ZooKeeper passes no request on to its controller, so that is asked next.
-func askController[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(Response) int16) (Response, error) {
-	resp, err := ask[Response](ctx, c, b, req)
+func askController[R kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(R) int16) (R, error) {
+	resp, err := ask[R](ctx, c, b, req)
 	if err != nil || code(resp) != kerr.NotController.Code {
 		return resp, err
 	}
 	m, err := c.MetadataOf(ctx, b, []string{})
 	if controller, ok := m.Brokers[m.controller]; ok {
-		return ask[Response](ctx, c, controller, req)
+		return ask[R](ctx, c, controller, req)
 	}
 	return resp, err
 }
 
 // askWithinQuota is like askController, for one topic. It asks again if the controller's quota has refused it (KIP-599).
-func askWithinQuota[Response kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(Response) int16) (Response, error) {
+func askWithinQuota[R kmsg.Response](ctx context.Context, c *Client, b Broker, req kmsg.Request, code func(R) int16) (R, error) {
 	for pauses := quotaBackoff(); ; {
 		resp, err := askController(ctx, c, b, req, code)
 		if err != nil || code(resp) != kerr.ThrottlingQuotaExceeded.Code {

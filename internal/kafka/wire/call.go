@@ -15,7 +15,7 @@ type Kind int
 const (
 	// Quick requests are answered from the broker's memory.
 	Quick Kind = iota
-	// Admin requests wait for the controller.
+	// Admin requests wait for the controller or for replicas.
 	Admin
 	// Fetch is for fetches whose records exist.
 	Fetch

@@ -50,8 +50,8 @@ func (c *conn) start() {
 func (c *conn) isIdle() bool  { return len(c.calls) == 0 }
 func (c *conn) isMuted() bool { return time.Now().Before(c.muted) }
 
-// add has a call written after the others. It returns true.
-func (c *conn) add(call *Call) bool {
+// add has a call written after the others.
+func (c *conn) add(call *Call) {
 	if c.isIdle() {
 		c.kind = call.req.Kind
 		c.watchdog.Reset(suspectTime)
@@ -63,7 +63,6 @@ func (c *conn) add(call *Call) bool {
 	case c.wake <- struct{}{}:
 	default:
 	}
-	return true
 }
 
 // silence returns how long nothing has come, although the broker was free to answer the oldest call.
@@ -156,16 +155,23 @@ func (c *conn) run(loop func() error) {
 // write writes the calls until the connection is closed.
 func (c *conn) write() error {
 	for range c.wake {
-		for call, err := c.nextUnwritten(); call != nil || err != nil; call, err = c.nextUnwritten() {
-			if err == nil {
-				err = c.writeCall(call)
-			}
-			if err != nil {
-				return err
-			}
+		if err := c.writeUnwritten(); err != nil {
+			return err
 		}
 	}
 	return ErrClosed
+}
+
+func (c *conn) writeUnwritten() error {
+	for {
+		call, err := c.nextUnwritten()
+		if call == nil {
+			return err
+		}
+		if err := c.writeCall(call); err != nil {
+			return err
+		}
+	}
 }
 
 // nextUnwritten returns the next call to write, or nil. From then on, the call counts as sent.

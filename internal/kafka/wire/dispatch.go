@@ -9,7 +9,7 @@ import (
 // its own TCP window. A poll never shares its connection, so callers must share their polls.
 var mostOfKind = [kinds]int{Quick: 1, Admin: 1, Fetch: 3, Produce: 3}
 
-// enoughConns is the number of connections from which only a kind without any gets a new one.
+// enoughConns is the number of connections from which only a kind without any gets another one.
 const enoughConns = 4
 
 // dispatch gives connections to the calls in the queue, and opens more if they help. The caller of all methods in this file
@@ -37,20 +37,32 @@ func (b *Broker) place(c *Call, lacking *[kinds]int) bool {
 		return true
 	case time.Now().Before(b.heldUntil(c.req.Kind)):
 		return false
-	case after != nil && !after.ended:
-		return after.conn != nil && !after.conn.retired && after.conn.add(c)
+	}
+	conn := b.connFor(c, lacking)
+	if conn != nil {
+		conn.add(c)
+	}
+	return conn != nil
+}
+
+// connFor returns the connection for a call, or nil if it should wait.
+func (b *Broker) connFor(c *Call, lacking *[kinds]int) *conn {
+	if after := c.req.After; after != nil && !after.ended {
+		if after.conn == nil || after.conn.retired {
+			return nil
+		}
+		return after.conn
 	}
 	kind := c.req.Kind
 	busy := b.busyWith(kind)
-	isFull := len(busy) > 0 && len(busy) >= b.mostFor(kind)
+	isFull := len(busy) > 0 && (len(busy) >= b.mostFor(kind) || len(b.busy()) >= enoughConns)
 	if idle := b.idleConn(); idle != nil && (!isFull || kind == Poll) {
-		return idle.add(c)
+		return idle
 	}
 	if !isFull || kind == Poll {
 		lacking[kind]++
 	}
-	shared := b.sharedConn(kind, busy, isFull)
-	return shared != nil && shared.add(c)
+	return b.sharedConn(kind, busy, isFull)
 }
 
 // sharedConn returns the busy connection on which a request follows others, or nil if it should wait.
@@ -112,8 +124,13 @@ func (b *Broker) usable() []*conn {
 	return slices.DeleteFunc(slices.Clone(b.conns), func(c *conn) bool { return c.retired })
 }
 
+// busy returns the usable connections on which a request would have to wait.
+func (b *Broker) busy() []*conn {
+	return slices.DeleteFunc(b.usable(), func(c *conn) bool { return c.isIdle() && !c.isMuted() })
+}
+
 func (b *Broker) busyWith(kind Kind) []*conn {
-	return slices.DeleteFunc(b.usable(), func(c *conn) bool { return c.kind != kind || c.isIdle() && !c.isMuted() })
+	return slices.DeleteFunc(b.busy(), func(c *conn) bool { return c.kind != kind })
 }
 
 // idleConn returns the idle connection that has answered last, or nil. So those that aren't needed get closed.

@@ -26,6 +26,15 @@ const (
 
 var quotaOf = [kinds]Quota{Quick: RequestQuota, Admin: MutationQuota, Fetch: FetchQuota, Poll: FetchQuota, Produce: ProduceQuota}
 
+// quotaFor returns the quota that has throttled an answer. The controller's counts only new and deleted partitions.
+func quotaFor(kind Kind, resp kmsg.Response) Quota {
+	mutations := []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics}
+	if kind == Admin && !slices.Contains(mutations, kmsg.Key(resp.Key())) {
+		return RequestQuota
+	}
+	return quotaOf[kind]
+}
+
 // String returns Kafka's name of the quota.
 func (q Quota) String() string {
 	return [quotas]string{"request_percentage", "controller_mutation_rate", "consumer_byte_rate", "producer_byte_rate"}[q]
@@ -121,7 +130,7 @@ func (c *conn) noteThrottle(kind Kind, resp kmsg.Response) {
 	b := c.broker
 	b.mu.Lock()
 	c.muted = until
-	t := b.hold(quotaOf[kind], until, wait)
+	t := b.hold(quotaFor(kind, resp), until, wait)
 	b.mu.Unlock()
 	if notify := b.pool.config.Throttled; notify != nil {
 		notify(t)
