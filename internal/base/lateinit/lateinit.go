@@ -7,6 +7,9 @@ import (
 	"unsafe" // also for go:linkname
 )
 
+// Works reports whether this release of Go lets the package postpone anything.
+const Works = true
+
 // task is runtime.initTask, which the compiler writes for each package. The addresses of its functions follow it. This file
 // is built only by the releases of Go in which that was checked.
 type task struct{ state, functions uint32 }

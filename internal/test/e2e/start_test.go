@@ -5,10 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
+	"klogfs/internal/base/lateinit"
 	"klogfs/internal/test/fixture"
 )
 
@@ -22,6 +24,9 @@ func (a allocation) exceeds(limit allocation) bool {
 // TestInitAllocatesLittle names the packages that slow down the start of klogfs, which each TAB and each script waits for.
 // Do such work at the first use. For a library, see package lateinit.
 func TestInitAllocatesLittle(t *testing.T) {
+	if !lateinit.Works {
+		t.Skipf("package lateinit has not been checked for %s, so klogfs starts later", runtime.Version())
+	}
 	perPackage := allocation{bytes: 128 << 10, objects: 1200}
 	forAll := allocation{bytes: 1 << 20, objects: 6000}
 	var sum allocation
