@@ -102,6 +102,9 @@ func lz4Level(level int) lz4.CompressionLevel {
 	return levels[min(max(level, 0), len(levels)-1)]
 }
 
+// zstdWindow is that of Kafka's producer at its default level. Few batches are larger, and each encoder keeps that much memory.
+const zstdWindow = 2 << 20
+
 func (c *compressors) makeZstd() error {
 	if c.zstd != nil {
 		return nil
@@ -112,7 +115,7 @@ func (c *compressors) makeZstd() error {
 	}
 	var err error
 	c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
-		zstd.WithLowerEncoderMem(true)) // otherwise each one keeps twice its window of 8 MiB
+		zstd.WithWindowSize(zstdWindow), zstd.WithLowerEncoderMem(true)) // otherwise it keeps twice its window
 	return err
 }
 
