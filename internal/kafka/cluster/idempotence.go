@@ -37,10 +37,9 @@ func ExpiresFrom(h *batch.Header) int64 { return min(h.MaxTimestamp, time.Now().
 type Idempotence struct {
 	// Next identifies the next batch.
 	Next batch.Producer
-	// acknowledged is when leader acknowledged the last batch, and timestamp is from ExpiresFrom. The time is zero after a failure.
+	// acknowledged is when leader acknowledged the last batch. It is zero after a failure.
 	acknowledged time.Time
 	leader       Replica
-	timestamp    int64
 }
 
 // NextSequence returns the sequence number that follows a batch. It wraps around to 0.
@@ -70,23 +69,16 @@ func (p *Idempotence) NewEpoch() bool {
 }
 
 // Acknowledged notes that a leader has stored a batch. It doesn't change Next.
-func (p *Idempotence) Acknowledged(leader Replica, h *batch.Header) {
+func (p *Idempotence) Acknowledged(leader Replica) {
 	p.acknowledged = time.Now()
 	p.leader = leader
-	p.timestamp = ExpiresFrom(h)
 }
 
 // Failed notes that a batch got an error. Nothing is known about the leader then.
 func (p *Idempotence) Failed() { p.acknowledged = time.Time{} }
 
-// WasJustKnown reports whether a leader knew the producer a moment ago. If the records are old, it can forget the producer
-// at any time. So this allows several batches in flight only for a sender that reads them all back.
+// WasJustKnown reports whether a leader knew the producer a moment ago. Only then may several batches be in flight.
+// The leader can still forget it at any time, so the sender must notice a batch that is stored without the one before.
 func (p *Idempotence) WasJustKnown(leader Replica) bool {
 	return p.leader == leader && time.Since(p.acknowledged) < time.Second
-}
-
-// IsKnown reports whether a leader is sure to check the next sequence number. Only then may another batch follow the next one
-// before that is acknowledged. No batch may follow one in flight whose timestamp IsForgettable.
-func (p *Idempotence) IsKnown(leader Replica) bool {
-	return p.WasJustKnown(leader) && !IsForgettable(p.timestamp)
 }

@@ -23,25 +23,24 @@ func TestNumbers(t *testing.T) {
 	}
 }
 
-// TestKnownProducer checks that only the leader that has just stored a batch with a new timestamp is sure to know the producer.
+// TestKnownProducer checks that only the leader that has just stored a batch is taken to know the producer.
 func TestKnownProducer(t *testing.T) {
 	for name, test := range map[string]struct {
-		age, pause       time.Duration
-		epoch            int32
-		justKnown, known bool
+		pause time.Duration
+		epoch int32
+		known bool
 	}{
-		"new records":    {justKnown: true, known: true},
-		"old records":    {age: 24 * time.Hour, justKnown: true},
+		"at once":        {known: true},
 		"after a pause":  {pause: time.Minute},
 		"another leader": {epoch: 1},
 	} {
 		fixture.Synctest(t, func(t *testing.T) {
 			var p Idempotence
-			p.Acknowledged(Replica{}, &batch.Header{MaxTimestamp: time.Now().Add(-test.age).UnixMilli()})
+			p.Acknowledged(Replica{})
 			<-time.After(test.pause)
-			leader := Replica{LeaderEpoch: test.epoch}
-			if p.WasJustKnown(leader) != test.justKnown || p.IsKnown(leader) != test.known {
-				t.Errorf("%s: just known is %t, and known is %t", name, p.WasJustKnown(leader), p.IsKnown(leader))
+			known := p.WasJustKnown(Replica{LeaderEpoch: test.epoch})
+			if known != test.known {
+				t.Errorf("%s: known is %t", name, known)
 			}
 		})
 	}

@@ -88,7 +88,7 @@ func (s *sender) confirm(l *load, results []cluster.Produced) error {
 			rows, offset = addRow(rows, row{old.From, offset, old.To - old.From}), offset+old.To-old.From
 		}
 		m.pass(&parcel.Header, result.Offset, parcel.next())
-		p.producer.Acknowledged(p.leader, &parcel.Header)
+		p.producer.Acknowledged(p.leader)
 	}
 	if l.last {
 		m.Next = p.source.End

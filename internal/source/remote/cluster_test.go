@@ -208,6 +208,9 @@ func (c *fakeCluster) TopicConfig(context.Context, cluster.Broker, string) (clus
 func (c *fakeCluster) Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
 	f, err := c.fetch(r, offset, maxBytes)
 	c.travel(ctx, len(f.Batches))
+	if c.perSecond > 0 && ctx.Err() != nil {
+		return cluster.Fetched{}, ctx.Err()
+	}
 	if err != nil || len(f.Batches) > 0 || wait == 0 {
 		return f, err
 	}

@@ -158,7 +158,7 @@ func (f *flight) fail(cause error) {
 			doubtful = append(doubtful, b.request)
 		}
 	}
-	if f.partial || errors.Is(cause, errGap) { // a repetition would not line up with the log
+	if f.partial || isMisplaced(cause) { // a repetition would not line up with the log
 		seq.restart()
 	}
 	f.w.finish(f, func(r *request) error {

@@ -83,7 +83,7 @@ func (s *sequence) isUnconfirmed() bool { return len(s.unconfirmed) > 0 }
 func (s *sequence) restart() {
 	s.registered = s.registered && s.NewEpoch()
 	s.unconfirmed = nil
-	s.trace.refused = false
+	s.trace.repetition = repetition{}
 }
 
 // register gets a producer ID. If the cluster refuses that, writing itself may still be allowed. Then a batch can't be sent
@@ -131,7 +131,7 @@ func (s *sequence) confirm(leader cluster.Replica, b *outgoing, offset int64) {
 	s.Advance(b.Count)
 	s.unconfirmed = slices.Delete(s.unconfirmed, 0, min(len(s.unconfirmed), 1))
 	s.stored = time.Now()
-	s.trace.refused = false
+	s.trace.repetition = repetition{}
 	if offset >= 0 {
 		s.trace.follow(leader)
 		s.trace.from = offset + int64(b.Count)

@@ -7,44 +7,16 @@ import (
 	"math"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore"
 )
 
 const (
-	unknownOffset = -1
-	// lateRequest is how long a leader that answers may still take to append a request whose connection has failed.
+	// lateRequest is how long a search waits for a leader to append a request whose connection has failed.
 	lateRequest = time.Second
-	// A search fetches searchBytes at a time, and waits searchWait for the high watermark to rise.
-	searchBytes, searchWait = 4 << 20, 100 * time.Millisecond
+	// optionalSearch is how long a search may take that only a short producer.id.expiration.ms calls for.
+	optionalSearch = 3 * time.Second
 )
-
-var (
-	errGap      = errors.New("the leader has stored a later batch without this one")
-	errNoOffset = errors.New("the place of the batch in the log is unknown")
-	errRemoved  = errors.New("records were removed from the log meanwhile")
-)
-
-// trace tells where to search a log for unconfirmed batches.
-type trace struct {
-	// from is an offset before which the leader with leaderEpoch has none of them, or unknownOffset.
-	from        int64
-	leaderEpoch int32
-	// stale is set if the log may have grown much since from.
-	stale bool
-	// onItsWay is set if that leader may still have a request that it hasn't appended.
-	onItsWay bool
-	// refused is set if the leader has refused the number of the first one.
-	refused bool
-}
-
-// follow turns to a leader. An earlier one can't append a late request any more.
-func (t *trace) follow(leader cluster.Replica) {
-	t.onItsWay = t.onItsWay && t.leaderEpoch == leader.LeaderEpoch
-	t.leaderEpoch = leader.LeaderEpoch
-}
 
 // markStart is called before a batch is sent while none is in flight or unconfirmed. If the batch may have to be searched
 // for, markStart finds out where the log ends.
@@ -67,31 +39,39 @@ func (s *sequence) markStart(ctx context.Context, p *Partition, r cluster.Replic
 	return nil
 }
 
-// locate returns the offset of the first unconfirmed batch, or unknownOffset if that can safely be sent again. A leader
-// that surely knows the producer finds duplicates itself. Otherwise locate searches the log. If only a short expiration would
-// let the leader forget, it searches as far as the user may.
+// locate returns the offset of the first unconfirmed batch, or unknownOffset if that must be sent again. A leader that knows
+// the producer finds duplicates itself. If it may have forgotten the producer, the log must tell. If only a short expiration
+// would let it forget, locate searches as far as the user may.
 func (s *sequence) locate(ctx context.Context, p *Partition, r cluster.Replica) (int64, error) {
 	oldest := int64(math.MaxInt64)
 	for _, b := range s.unconfirmed {
 		oldest = min(oldest, b.expiresFrom)
 	}
-	needed := s.trace.refused || cluster.IsForgettable(oldest)
-	if needed || !cluster.IsRecent(oldest) && !s.trace.stale {
+	switch {
+	case s.trace.refused || cluster.IsForgettable(oldest):
 		offset, err := s.searchTwice(ctx, p, r)
-		if err == nil || cluster.IsTemporary(err) || errors.Is(err, errGap) {
-			return offset, err
-		}
-		if needed { // the cause isn't wrapped, because its errno would say that nothing was stored
+		if isUnsearchable(err) { // the cause isn't wrapped, because its errno would say that nothing was stored
 			return 0, fmt.Errorf("the leader may have forgotten the producer, as it does if records are old, "+
 				"and its log can't be searched for the last batch: %s", err.Error())
 		}
+		return offset, err
+	case s.trace.answered || !cluster.IsRecent(oldest):
+		return s.trySearch(ctx, p, r, oldest)
 	}
 	return unknownOffset, nil
 }
 
+// isUnsearchable reports whether an error of a search says nothing about the batch, and would come again.
+func isUnsearchable(err error) bool {
+	return err != nil && !cluster.IsTemporary(err) && !isMisplaced(err)
+}
+
+// isMisplaced reports whether an error says that the log has batches where it shouldn't.
+func isMisplaced(err error) bool { return errors.Is(err, errGap) || errors.Is(err, errTwice) }
+
 // searchTwice is like search. If the batch is missing and its leader still leads, it gives the request time to arrive.
 func (s *sequence) searchTwice(ctx context.Context, p *Partition, r cluster.Replica) (int64, error) {
-	offset, err := s.search(ctx, p, r)
+	offset, err := s.trace.search(ctx, p, r, s.Next)
 	if err != nil || offset != unknownOffset || !s.trace.onItsWay {
 		return offset, err
 	}
@@ -99,59 +79,26 @@ func (s *sequence) searchTwice(ctx context.Context, p *Partition, r cluster.Repl
 		return 0, err
 	}
 	s.trace.onItsWay = false
-	return s.search(ctx, p, r)
+	return s.trace.search(ctx, p, r, s.Next)
 }
 
-// search returns the offset of the first unconfirmed batch, or unknownOffset if the log lacks it. It reads up to the log end
-// offset, so it waits until all replicas have those records.
-func (s *sequence) search(ctx context.Context, p *Partition, r cluster.Replica) (int64, error) {
-	if s.trace.from == unknownOffset {
-		return 0, errNoOffset
+// trySearch is like search, for batches with no timestamp before oldest. It doesn't let a write fail because the user may not
+// read, or because others have written much. Then it trusts the leader.
+func (s *sequence) trySearch(ctx context.Context, p *Partition, r cluster.Replica, oldest int64) (int64, error) {
+	limited, cancel := context.WithTimeout(ctx, timelimit.Of(optionalSearch))
+	defer cancel()
+	t := s.trace // a later search that must be sure can't begin at an estimate
+	offset := int64(unknownOffset)
+	err := t.skipEarlier(limited, p, r, oldest)
+	if err == nil {
+		offset, err = t.search(limited, p, r, s.Next)
 	}
-	end := p.s.client.LogEnds(ctx, r.Broker, map[logstore.TopicPartition]int32{p.tp: r.LeaderEpoch})[p.tp]
-	if end.Err != nil {
-		return 0, end.Err
+	tookLong := limited.Err() != nil && ctx.Err() == nil && !isMisplaced(err)
+	switch {
+	case !tookLong && !isUnsearchable(err):
+		return offset, err
+	case t.answered:
+		return t.answer, nil
 	}
-	if end.Offset < 0 {
-		return 0, fmt.Errorf("%s doesn't tell where the log ends", r.Broker)
-	}
-	s.trace.follow(r)
-	s.trace.from = min(s.trace.from, end.Offset) // after an unclean election
-	r.Committed = false
-	for s.trace.from < end.Offset {
-		before := s.trace.from
-		fetched, err := p.s.client.Fetch(ctx, r, before, searchBytes, searchWait)
-		if err != nil {
-			return 0, err
-		}
-		offset, err := s.scan(fetched.Batches)
-		if err != nil || offset != unknownOffset {
-			return offset, err
-		}
-		if s.trace.from == before {
-			return 0, fmt.Errorf("not all replicas have offset %d: %w", before, cluster.ErrAgain)
-		}
-	}
-	return unknownOffset, nil
-}
-
-// scan is like search, for some batches of the log. It moves the trace past those of others.
-func (s *sequence) scan(batches []byte) (int64, error) {
-	for len(batches) >= batch.HeaderSize {
-		h, err := batch.ParseHeader(batches)
-		own := h.ProducerID == s.Next.ID && h.ProducerEpoch == s.Next.Epoch
-		switch {
-		case err != nil:
-			return 0, err
-		case own && h.BaseSequence == s.Next.BaseSequence:
-			return h.BaseOffset, nil
-		case h.BaseOffset > s.trace.from: // by the cleaner
-			return 0, errRemoved
-		case own && cluster.IsLaterSequence(h.BaseSequence, s.Next.BaseSequence):
-			return 0, errGap
-		}
-		s.trace.from = max(s.trace.from, h.NextOffset())
-		batches = batches[min(h.Size(), len(batches)):]
-	}
-	return unknownOffset, nil
+	return offset, nil
 }

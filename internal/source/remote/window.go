@@ -41,13 +41,26 @@ func (f *flight) attempt(ctx context.Context, r cluster.Replica) error {
 		select {
 		case <-f.w.arrived:
 		case <-first.answered:
-			if first.result.Err != nil {
-				return f.drain()
-			}
-			f.acknowledge()
-			return nil
+			return f.takeAnswer(ctx)
 		}
 	}
+}
+
+// takeAnswer deals with the answer for the first batch. If that was sent before, the log must not have it twice.
+func (f *flight) takeAnswer(ctx context.Context) error {
+	seq, result := &f.w.sequence, f.batches[0].result
+	switch {
+	case result.Err != nil:
+		return f.drain()
+	case seq.isUnconfirmed() && result.Offset >= 0:
+		f.window.sent = 0 // it was in flight alone
+		seq.trace.answered = true
+		seq.trace.answer = result.Offset
+		_, err := f.prepare(ctx, f.window.leader)
+		return err
+	}
+	f.acknowledge()
+	return nil
 }
 
 // prepare does what must precede the sending of the first batch. It reports whether the log turns out to have that batch.
@@ -72,6 +85,7 @@ func (f *flight) prepare(ctx context.Context, r cluster.Replica) (stored bool, _
 		seq.restart()
 		return f.prepare(ctx, r)
 	}
+	seq.trace.repeated = true
 	return false, nil
 }
 
@@ -83,14 +97,14 @@ func (f *flight) openWindow(r cluster.Replica) {
 	f.window.ctx, f.window.stop = context.WithCancel(f.ctx)
 }
 
-// hasRoom reports whether another batch may be sent now. If the leader refuses one in flight, it must refuse this one, too.
+// hasRoom reports whether another batch may be sent now. If the leader refuses one in flight, it refuses this one, too,
+// unless it forgets the producer at that very moment. Then the answers or the log show the gap, and the write fails.
 func (f *flight) hasRoom() bool {
 	seq, sent := &f.w.sequence, f.window.sent
 	if sent == 0 {
 		return true
 	}
-	known := seq.registered && !seq.isUnconfirmed() && seq.IsKnown(f.window.leader)
-	return known && sent < cluster.MostInFlight && !cluster.IsForgettable(f.batches[sent-1].expiresFrom)
+	return sent < cluster.MostInFlight && seq.registered && !seq.isUnconfirmed() && seq.WasJustKnown(f.window.leader)
 }
 
 // fillWindow sends as many batches as it may, also those of a request that follows.
@@ -123,7 +137,7 @@ func (f *flight) sendNext() {
 func (f *flight) acknowledge() {
 	first := f.batches[0]
 	f.window.sent--
-	f.w.sequence.Acknowledged(f.window.leader, &first.Header)
+	f.w.sequence.Acknowledged(f.window.leader)
 	f.confirm(f.window.leader, first.result.Offset)
 }
 

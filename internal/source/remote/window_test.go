@@ -14,7 +14,7 @@ import (
 )
 
 // TestWindowStaysFull counts round trips by a fake clock. The first batch goes alone, and then five are in flight, also
-// across the chunks of a pipeline.
+// across the chunks of a pipeline, and whatever the age of the records.
 func TestWindowStaysFull(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		c := newSmallCluster()
@@ -22,8 +22,8 @@ func TestWindowStaysFull(t *testing.T) {
 		c.roundTrip = time.Millisecond
 		values, _ := longLines("line", 1+12*cluster.MostInFlight)
 		var lines []string
-		for _, v := range values {
-			lines = append(lines, datedLine(v, 0))
+		for i, v := range values {
+			lines = append(lines, datedLine(v, time.Duration(i)*time.Hour))
 		}
 		begun := time.Now()
 		_, _, err := pipe(t, p, lines, cluster.MostInFlight+1)
