@@ -28,7 +28,7 @@ func (a *pass) fail(p *partition, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch err = fmt.Errorf("%s: %w", p.TopicPartition, err); {
-	case !isTemporary(err) && (a.err == nil || isTemporary(a.err)):
+	case !cluster.IsTemporary(err) && (a.err == nil || cluster.IsTemporary(a.err)):
 		a.err, a.deadline = err, time.Now()
 	case a.err == nil:
 		a.err, a.deadline = err, cmp.Or(a.deadline, time.Now().Add(time.Second))

@@ -88,7 +88,8 @@ func (r *replay) awaitPolicies(ctx context.Context, topics []*topic) error {
 		for _, t := range chunk {
 			shown := effectiveConfig(configs[t.Name])
 			if policy, known := shown[policyKey]; known && !shown.hasPolicyOf(t.finalPolicy()) {
-				return again{t.policyRefused(t.finalPolicy()[policyKey], fmt.Errorf("the cluster has accepted that, but shows %s", policy))}
+				reason := fmt.Errorf("the cluster has accepted that, but shows %s", policy)
+				return cluster.Again(t.policyRefused(t.finalPolicy()[policyKey], reason))
 			}
 		}
 		return nil

@@ -23,9 +23,7 @@ func (p *partition) lostOffset(offset int64) error {
 	return fmt.Errorf("the cluster has deleted or lost offset %d: %s", offset, p.beginAnew())
 }
 
-var errWithheld error = again{
-	errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync"),
-}
+var errWithheld = cluster.Again(errors.New("the leader withholds its newest records: start the brokers whose replicas are out of sync"))
 
 // cursor reads a log of the cluster at least up to end, or for −1 up to the high watermark.
 type cursor struct {

@@ -85,7 +85,7 @@ func (r *replay) try(ctx context.Context, topics []*topic, configs map[*topic]co
 
 // isRefusal reports whether the error of a topic is about its settings.
 func isRefusal(err error) bool {
-	return err != nil && !isTemporary(err) && !errors.Is(err, cluster.ErrDenied) && !errors.Is(err, cluster.ErrTopicExists)
+	return err != nil && !cluster.IsTemporary(err) && !errors.Is(err, cluster.ErrDenied) && !errors.Is(err, cluster.ErrTopicExists)
 }
 
 // inChunks is like withMetadata, for each part of some topics that is small enough for one request to a controller.

@@ -12,11 +12,6 @@ import (
 	"klogfs/internal/kafka/cluster"
 )
 
-// again is an error after which another attempt may succeed.
-type again struct{ error }
-
-func isTemporary(err error) bool { return errors.As(err, new(again)) || cluster.IsTemporary(err) }
-
 // retry calls a function until it succeeds or fails for good. watch ends the context if that takes too long.
 func (r *replay) retry(ctx context.Context, attempt func() error) error {
 	// The work of an attempt grows with the partitions.
@@ -29,7 +24,7 @@ func (r *replay) retry(ctx context.Context, attempt func() error) error {
 			r.failure.Store(nil)
 			return nil
 		case ctx.Err() != nil:
-		case !isTemporary(err):
+		case !cluster.IsTemporary(err):
 			return err
 		default:
 			r.failure.Store(&err)

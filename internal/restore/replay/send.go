@@ -101,13 +101,13 @@ func (s *sender) confirm(l *load, results []cluster.Produced) error {
 func (s *sender) refusal(p *partition, failed *parcel, err error) error {
 	switch {
 	case err == nil:
-		return again{errors.New("the leader already had a batch")}
+		return cluster.Again(errors.New("the leader already had a batch"))
 	case errors.Is(err, cluster.ErrTooLarge) && failed.Count == 1:
 		return fmt.Errorf("the record at offset %d of the backup has %d bytes: %w: raise %s for the topic", failed.old[0].From, failed.Size(), err, maxBatchKey)
 	case errors.Is(err, cluster.ErrTooLarge):
 		p.maxBatch = max(min(p.maxBatch, failed.Size())/2, 1)
 		s.progress()
-		return again{err}
+		return cluster.Again(err)
 	case !errors.Is(err, cluster.ErrSequence):
 		return err
 	}
@@ -124,5 +124,5 @@ func (s *sender) refusal(p *partition, failed *parcel, err error) error {
 	if failure == nil && p.topic.Compacts && m.Sequence == 0 {
 		failure = s.journal.save() // after the cleaner, the log wouldn't tell where the old epoch has ended
 	}
-	return cmp.Or(failure, error(again{err}))
+	return cmp.Or(failure, cluster.Again(err))
 }

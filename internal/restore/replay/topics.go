@@ -122,7 +122,7 @@ func (r *replay) checkLeader(ctx context.Context, s share, early bool) (limits m
 			effective, c.Err = t.First, nil
 		case c.Err == nil:
 			if c.Err = t.check(effective); c.Err != nil && early {
-				c.Err = again{c.Err}
+				c.Err = cluster.Again(c.Err)
 			}
 		}
 		if failed = cmp.Or(failed, c.Err); c.Err == nil {

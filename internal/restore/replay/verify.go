@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/cluster"
 )
 
 // check is what was read back of a partition.
@@ -108,7 +109,7 @@ func (r *replay) checkEnds(ctx context.Context, parts []*partition) error {
 		}
 		for p, end := range ends {
 			if end < p.Mark.Offset { // a new leader's high watermark may be behind
-				s.fail(p, again{p.lostOffset(end)})
+				s.fail(p, cluster.Again(p.lostOffset(end)))
 			}
 		}
 	})

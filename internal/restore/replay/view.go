@@ -51,5 +51,5 @@ func (r *replay) look(ctx context.Context) (*view, error) {
 	for _, b := range m.Brokers { // a random one, in case one is down
 		return &view{m, b}, nil
 	}
-	return nil, again{errors.New("the cluster has no brokers")}
+	return nil, cluster.Again(errors.New("the cluster has no brokers"))
 }
