@@ -34,9 +34,9 @@ If it is interrupted, run the same command again, with the same --state-dir. It 
 records that the backup had the first time. To begin a topic anew, delete it.
 
 A topic that exists keeps the settings that it has. If it is empty, it gets the backup's
-partitions and other settings. With --append, a group with an offset before the end of the
-topic's records is left alone, and a group without one skips them. In a compacted topic, the
-backup's values then replace newer ones.
+partitions and other settings. If it has records or another cleanup.policy, it needs --append.
+Then a group with an offset before the end of the topic's records is left alone, and a group
+without one skips them. In a compacted topic, the backup's values replace newer ones.
 
 Batches are sent as they are, unless they have gaps or LogAppendTime, or are too large, or tiny.
 ACLs, quotas, users, share groups and the settings of groups aren't restored. The user needs
@@ -47,7 +47,7 @@ groups; before Kafka 2.8, also IdempotentWrite on the cluster.`
 func restoreClusterFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.StringFlag{Name: "since", Usage: "for a running cluster: begin each partition with its first record from `TIME` on"},
-		boolFlag("append", "for a running cluster: add to topics that have records"),
+		boolFlag("append", "for a running cluster: add to topics that have records, or another cleanup.policy"),
 		boolFlag("dry-run", "for a running cluster: only print the plan"),
 		&cli.IntFlag{Name: "replication-factor", DefaultText: "as in the backup, up to the number of brokers", Usage: "for a running cluster: create topics with `N` replicas"},
 		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send and read back at most `BYTES` per second, for example 50MB"},

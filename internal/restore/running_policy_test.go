@@ -1,6 +1,7 @@
 package restore_test
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -143,6 +144,32 @@ func TestIntoClusterFailsWithoutPolicy(t *testing.T) {
 	s.refuses(keyless, via(serverless(s)), "refuses the record without a key at offset 2 of a-0")
 }
 
+// An empty topic with another policy of its own is refused before anything changes. Only Append accepts it, with a warning.
+func TestIntoClusterWithOtherPolicy(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ backup, own string }{
+		{"compact", "delete"}, {"compact", "compact,delete"}, {"compact,delete", "compact"}, {"delete", "compact"}, {"", "compact"},
+	} {
+		settings := map[string]string{"cleanup.policy": test.backup}
+		if test.backup == "" {
+			settings = nil
+		}
+		backup := counted(t, 3, settings).closed()
+		s := newServer(t)
+		teststore.NewTopic(t, s.store, "a", map[string]string{"cleanup.policy": test.own})
+		refusal := "topic a has cleanup.policy=" + test.own + ", but the backup has " + cmp.Or(test.backup, "delete")
+		s.refuses(backup, dryVia(s), refusal)
+		s.refuses(backup, via(s), refusal)
+		s.hasConfig("a", "[cleanup.policy:"+test.own+"]")
+		s.has("a-0", "")
+
+		appending := via(s)
+		appending.running.Append = true
+		s.restore(backup, appending).says("a: the topic exists, and doesn't get the backup's cleanup.policy")
+		s.has("a-0", "1 2 3")
+	}
+}
+
 // A final setting that is refused fails the restore if it changes what becomes of records. The others are named, and stay out
 // of the script for retention.
 func TestIntoClusterRefusedFinalSettings(t *testing.T) {
@@ -242,6 +269,33 @@ func TestIntoClusterWhileCleanerRuns(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A leader that has forgotten the producer may store a batch without the one before it. The cleaner doesn't explain that gap.
+func TestIntoClusterNoticesSkippedBatch(t *testing.T) {
+	t.Parallel()
+	backup := replaced(t, "a=1 a=2 b=1")
+	model := newServer(t)
+	model.restore(backup, attempt{})
+	second := model.batches("a-0")[1]
+
+	s := newServer(t)
+	skipped := false
+	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+		if skipped {
+			return send(appends)
+		}
+		skipped = true
+		first, _ := batch.ParseHeader(appends[0].Batches[0]) // the restore has just built it
+		batch.SetBaseOffset(second, 0)
+		batch.SetProducer(second, batch.Producer{ID: first.ProducerID, BaseSequence: 1})
+		stored := send([]cluster.Append{{Replica: appends[0].Replica, Batches: [][]byte{second}}})
+		if stored[0][0].Err != nil {
+			t.Error(stored[0][0].Err)
+		}
+		return allFail(appends, cluster.ErrNoLeader)
+	}})
+	s.refuses(backup, a, "offset 0 in the cluster differs")
 }
 
 // losing is a cluster whose fetches lack the batch at an offset.

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-const keylessAdvice = "restore into a topic that you have created with cleanup.policy=delete, or leave such records out with --since"
+const keylessAdvice = "create the topic with cleanup.policy=delete and add --append, or leave such records out with --since"
 
 // findKeyless sets keyless for the topics that would be compacted from the start. A backup has such records if its topic
 // wasn't always compacted, and its cleaner hasn't reached them.

@@ -62,7 +62,8 @@ func (p *partition) markAfter(ctx context.Context, h *batch.Header, bytes []byte
 	if h.ProducerEpoch == m.Epoch {
 		removed = (h.BaseSequence - m.Sequence) & math.MaxInt32
 	}
-	if p.topic.Compacts && (removed > 0 || h.Count <= h.LastOffsetDelta) {
+	wereStored := h.BaseOffset-int64(removed) >= m.Offset // a record that the cleaner has removed keeps its offset
+	if p.topic.Compacts && wereStored && (removed > 0 || h.Count <= h.LastOffsetDelta) {
 		return p.markAfterCleaned(ctx, h, bytes, int64(removed))
 	}
 	rows, next, err := p.match(ctx, bytes, m.Next)

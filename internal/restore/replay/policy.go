@@ -30,11 +30,28 @@ func (t *topic) policyRefused(policy string, reason error) error {
 	case t.Append:
 		advice = "restore into a new topic with --rename"
 	case t.Create && t.First == nil: // it can't even be created
-		advice = "to do without, create the topic with a cleanup.policy of its own"
+		advice = "to do without, create the topic with another cleanup.policy, and add --append"
 	case t.Create:
 		advice = "delete the topic, and run the command again; if the backup has records without keys, " + keylessAdvice
 	}
 	return fmt.Errorf("topic %s can't get %s=%s: %w: %s", t.Name, policyKey, policy, reason, advice)
+}
+
+// checkOwnPolicies fails if an empty topic has been given another policy than the backup's, unless Append accepts topics as they
+// are. It isn't changed, because either one may be what the user wants. Some services report their default as the topic's own.
+func (r *replay) checkOwnPolicies(topics []*topic, current map[string]cluster.TopicConfig) error {
+	if r.Append {
+		return nil
+	}
+	for _, t := range topics {
+		own := config(current[t.Name].Own)
+		policy, set := own[policyKey]
+		if set && !own.hasPolicyOf(t.source.Config) {
+			return fmt.Errorf("topic %s has %s=%s, but the backup has %s: delete the empty topic, change its policy, or keep it with --append",
+				t.Name, policyKey, policy, cmp.Or(t.source.Config[policyKey], "delete"))
+		}
+	}
+	return nil
 }
 
 // checkPolicies fails if the cluster would refuse the final policy of some topics, which must exist. It changes nothing.

@@ -37,6 +37,9 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic, current map[
 	for _, t := range topics {
 		drafts[t] = &draft{current: current[t.Name]}
 	}
+	if err := r.checkOwnPolicies(topics, current); err != nil {
+		return err
+	}
 	for _, step := range []func(context.Context, []*topic, map[*topic]*draft) error{r.addSettings, r.findKeyless, r.holdSettings} {
 		if err := step(ctx, topics, drafts); err != nil {
 			return err
@@ -119,12 +122,15 @@ func (t *topic) backupSettings(current cluster.TopicConfig, note func(*topic, st
 		old, set := current.Own[key]
 		if !set && !t.Append {
 			added[key] = value
-		} else if cmp.Or(old, current.Inherited[key]) != value {
+		} else if key != policyKey && cmp.Or(old, current.Inherited[key]) != value {
 			note(t, "the topic exists, and doesn't get the backup's "+key)
 		}
 	}
 	if !t.Append && config(current.Inherited).compacts() && added.with(current.Own)[policyKey] == "" {
 		added[policyKey] = "delete" // as in the backup
+	}
+	if !config(current.Inherited).with(added).with(current.Own).hasPolicyOf(t.source.Config) {
+		note(t, "the topic exists, and doesn't get the backup's "+policyKey)
 	}
 	if t.Replicas > 0 && added.number(minInSyncKey, 0) > int64(t.Replicas) {
 		added[minInSyncKey] = strconv.Itoa(int(t.Replicas))
