@@ -37,6 +37,14 @@ func namesOf(flag cli.Flag) []string {
 		return append([]string{f.Name}, f.Aliases...)
 	case *cli.BoolFlag:
 		return append([]string{f.Name}, f.Aliases...)
+	case *cli.GenericFlag:
+		return append([]string{f.Name}, f.Aliases...)
+	case *cli.IntFlag:
+		return append([]string{f.Name}, f.Aliases...)
+	case *cli.Int64Flag:
+		return append([]string{f.Name}, f.Aliases...)
+	case *cli.DurationFlag:
+		return append([]string{f.Name}, f.Aliases...)
 	}
 	return flag.Names()
 }

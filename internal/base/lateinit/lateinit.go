@@ -41,6 +41,12 @@ var blackfriday task
 // Without the tag urfave_cli_no_docs, as after go install, the cli library imports that for App.ToMan, which klogfs never calls.
 var _ = postpone(&blackfriday)
 
+//go:linkname prometheus github.com/prometheus/client_golang/prometheus..inittask
+var prometheus task
+
+// The only init function of that library fills its default registry, which klogfs never uses.
+func init() { prometheus.dropLastFunction() }
+
 // Each of these initializes a library, unless that was done. Call it before any use of the library.
 var (
 	JSONSchema = postpone(&jsonSchema)
@@ -62,6 +68,13 @@ func postpone(tasks ...*task) func() {
 			t.run()
 		}
 	})
+}
+
+// dropLastFunction keeps the runtime from calling the last init function of a package. Its variables are still initialized.
+func (t *task) dropLastFunction() {
+	if t.state == pending && t.functions > 1 {
+		t.functions--
+	}
 }
 
 //go:nocheckptr
