@@ -141,9 +141,10 @@ func (l *logState) noteRoundTrip(took time.Duration) {
 	}
 }
 
-// noteRate notes how long a fetch has taken. A quick one may just have been small, so it can't lower the rate.
+// noteRate notes how long a fetch has taken beyond its round trip. A quick one may just have been small, so it can't lower the rate.
 func (l *logState) noteRate(bytes int64, took time.Duration) {
 	const quick = 250 * time.Millisecond
+	took -= l.roundTrip
 	if rate := float64(bytes) / max(took, time.Microsecond).Seconds(); took > quick || rate > l.perSecond {
 		l.perSecond = rate
 	}
