@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,6 +101,14 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 		entries = append(entries, entry(p.Name(), idPartition(p)))
 	}
 	return listEntries(entries...)
+}
+
+// Fsync waits for the lines that open files have written behind. These may outlast a close(2) that was interrupted.
+func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) (errno syscall.Errno) {
+	for _, h := range n.m.writing.all() {
+		errno = cmp.Or(errno, h.awaitBehind(ctx, "fsync"))
+	}
+	return errno
 }
 
 // Mkdir creates a partition: the next one of its topic, or partition 0 of a new topic.

@@ -92,6 +92,11 @@ func TestWriteBehindWaits(t *testing.T) {
 			}
 			return toErrno(h.behind.err)
 		},
+		"fsync of the root": func(h *writeHandle) syscall.Errno {
+			root := &rootNode{}
+			root.m = h.n.m
+			return root.Fsync(context.Background(), nil, 0)
+		},
 		"fsync of another file": func(h *writeHandle) syscall.Errno { return h.n.Fsync(context.Background(), nil, 0) },
 	} {
 		// A program would repeat a call after EAGAIN, but the file has stopped.

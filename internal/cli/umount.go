@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -26,9 +28,9 @@ func umountCommand() *cli.Command {
 		Description: `  klogfs umount /mnt/log
   klogfs umount --force /mnt/log
 
-The command waits until the store is closed and can be mounted again. It fails if files
-in the mount are open, or if closing the store fails. A full disk is no failure if all
-records are synced.
+The command waits until the store is closed and can be mounted again, or until a cluster
+has the lines of --write-behind. It fails if files in the mount are open, or if closing
+the store fails. A full disk is no failure if all records are synced.
 
 With --force it unmounts even if files are open, and does not wait. The store stays open
 until the last of these files is closed. Until then it can only be mounted read-only.`,
@@ -59,6 +61,10 @@ until the last of these files is closed. Until then it can only be mounted read-
 func unmountAndWait(mount string, stderr io.Writer) error {
 	const timeout, interval = 5 * time.Minute, 5 * time.Millisecond
 	source := fs.WritableSource(mount)
+	var unstored error
+	if open.IsCluster(source) {
+		unstored = awaitWrittenBehind(mount, stderr)
+	}
 	err := whileBusy(func() error { return fs.Unmount(mount, false) })
 	if errors.Is(err, syscall.EBUSY) {
 		return fmt.Errorf("%w: files in it are open, or it is the working directory of a process: stop the processes listed by fuser -vm %s, or use klogfs umount --force", err, usertext.ShellPath(mount))
@@ -75,7 +81,24 @@ func unmountAndWait(mount string, stderr io.Writer) error {
 		default:
 		}
 	}
-	return err
+	return cmp.Or(err, unstored)
+}
+
+// awaitWrittenBehind waits until a cluster has the lines that a mount has taken with --write-behind.
+func awaitWrittenBehind(mount string, stderr io.Writer) error {
+	slow := time.AfterFunc(timelimit.Of(10*time.Second), func() {
+		fmt.Fprintln(stderr, "klogfs: waiting until the mount has sent all lines to the cluster; --force doesn't wait")
+	})
+	defer slow.Stop()
+	root, err := os.Open(mount)
+	if err != nil {
+		return nil //nolint:nilerr // the mount is dead, or belongs to another user
+	}
+	defer root.Close()
+	if err := root.Sync(); err != nil && !errors.Is(err, syscall.ENOTCONN) && !errors.Is(err, syscall.ECONNABORTED) {
+		return fmt.Errorf("unmounted, but some lines are not stored: see the log of the mount: %w", err)
+	}
+	return nil
 }
 
 // whileBusy repeats an unmount for a moment while the mount is busy. The kernel may still hold files that were closed

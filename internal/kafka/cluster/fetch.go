@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/wire"
 	"klogfs/logstore/layout"
 )
@@ -23,6 +24,8 @@ type Fetched struct {
 	Batches []byte
 	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
 	Aborted []Aborted
+
+	throttle time.Duration
 }
 
 // Aborted is an aborted transaction.
@@ -51,24 +54,35 @@ type wanted struct {
 func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
 	w := wanted{replica: &r, offset: offset, maxBytes: maxBytes, wait: wait, alone: maxBytes > sharedFetchBytes}
 	since := time.Now()
+	var throttled time.Duration
 	for wasCutOff := false; ; {
 		f, wasShared, err := c.fetchOnce(ctx, w, since)
 		switch {
 		case isCutOff(err) && !wasCutOff: // as in direct.Request
 			wasCutOff = true
+		case errors.Is(err, ErrThrottled) && throttled > wire.QuotaWindow:
+			stepAside(ctx)
+			since = time.Now()
+			throttled = 0
 		case errors.Is(err, ErrThrottled):
 			// A broker sends all of a fetch or nothing, so a smaller one gets through sooner.
 			w.maxBytes = max(w.maxBytes/2, 1)
-			w.alone = w.alone || time.Since(since) > wire.QuotaWindow/2
-			if time.Since(since) > 2*wire.QuotaWindow { // its batch may be too large for the quota, so others go first
-				since = time.Now()
-			}
+			w.alone = true
+			throttled += f.throttle
 		case err == nil && wasShared && offset < f.End && !f.hasBatch():
 			w.alone = true
 		default:
 			return f, err
 		}
 	}
+}
+
+// stepAside pauses a fetch that a quota has refused for so long that its batch may be too large for the quota. Each attempt
+// makes all other fetches wait.
+func stepAside(ctx context.Context) {
+	const pause = 2 * wire.QuotaWindow
+	timelimit.StopUntil(ctx, time.Now().Add(pause))
+	_ = timelimit.Sleep(ctx, pause) // the next attempt returns the error
 }
 
 // fetchOnce puts a fetch into the queue, before those that began after a time.
@@ -87,6 +101,7 @@ func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fe
 		return Fetched{}, false, c.explain(r.Broker.String(), err)
 	}
 	f, err := c.fetched(ctx, resp.(*kmsg.FetchResponse), r, w.offset)
+	f.throttle = time.Duration(resp.(*kmsg.FetchResponse).ThrottleMillis) * time.Millisecond
 	wasShared = len(p.request.parts) > 1
 	if wasShared { // a slow reader must not keep the records of others in memory
 		f.Batches = bytes.Clone(f.Batches)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -112,7 +113,7 @@ func (s *sending) Wait() Produced {
 	r := s.part.value.replica
 	resp, err := s.queue.wait(s.ctx, s.part)
 	if err != nil {
-		return Produced{Err: s.c.explain(r.Broker.String(), err)}
+		return Produced{Err: s.explain(err)}
 	}
 	switch p := findProduced(resp.(*kmsg.ProduceResponse), r); {
 	case p == nil:
@@ -122,6 +123,22 @@ func (s *sending) Wait() Produced {
 	default:
 		return Produced{p.BaseOffset, withMessage(s.c.topicError(p.ErrorCode, "Write", r.Topic), p.ErrorMessage)}
 	}
+}
+
+// explain describes the error of a request without an answer. A broker closes the connection if a request is too large.
+func (s *sending) explain(cause error) error {
+	err := s.c.explain(s.part.value.replica.Broker.String(), cause)
+	if !isCutOff(cause) {
+		return err
+	}
+	size := 0
+	for _, p := range s.part.request.parts {
+		size += len(p.value.batch)
+	}
+	if size <= defaultMaxRequestBytes {
+		return err
+	}
+	return fmt.Errorf("%w after a request of %d bytes, which may be over its limit: lower max.request.size, or write smaller records", err, size)
 }
 
 // findProduced returns the answer for a partition, or nil.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -117,7 +118,7 @@ func (p Properties) maxRequestBytes() (int, error) {
 	}
 	n, err := strconv.ParseInt(p[key], 10, 32)
 	if err != nil || n < least {
-		return 0, fmt.Errorf("%s: must be a number of bytes, at least %d", key, least)
+		return 0, fmt.Errorf("%s: must be a number of bytes from %d to %d", key, least, math.MaxInt32)
 	}
 	return int(n), nil
 }

@@ -59,6 +59,8 @@ func TestReadConfig(t *testing.T) {
 		"empty":           {"", Config{}},
 		"unrelated keys":  {"security.protocol=plaintext\nacks=all\nsasl.mechanism=GSSAPI\n#sasl.username=a", Config{}},
 		"client":          {"client.id: ${HOME} \nrequest.timeout.ms = 1500 ", Config{ClientID: "${HOME}", Timeout: 1500 * time.Millisecond}},
+		"request size":    {"max.request.size=100000", Config{MaxRequestBytes: 100_000}},
+		"that of kcat":    {"message.max.bytes=100000", Config{MaxRequestBytes: 100_000}},
 		"byte order mark": {"\ufeffclient.id=a\r\n", Config{ClientID: "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,6 +77,7 @@ func TestReadConfigErrors(t *testing.T) {
 		"syntax":              {`ssl.key.password=\usecret`, "not a valid properties file"},
 		"stray backslash":     {"security.protocol=SSL\\\nssl.key.password=secret", "security.protocol: must be"},
 		"timeout":             {"request.timeout.ms=0", "request.timeout.ms: must be"},
+		"request size":        {"max.request.size=1MB", "max.request.size: must be a number of bytes"},
 		"unused password":     {"sasl.password=secret", "sasl.password: has no effect"},
 		"missing CA":          {"security.protocol=SSL\nssl.ca.location=missing", "ssl.ca.location: no such file"},
 		"path into password":  {"security.protocol=SSL\nssl.ca.location=ca\\\nssl.truststore.certificates2=secret\nssl.keystore.type=PEM", "ssl.ca.location: no such file"},
