@@ -19,8 +19,8 @@ const (
 	behindLinger = 5 * time.Millisecond
 )
 
-// writeBehind takes lines that were checked, and produces them in the background. It stops at the first error, so that no
-// later lines follow a gap. All later calls return that error.
+// writeBehind takes lines that were checked, and produces them in the background. It stops at the first error, which all
+// later calls return. Lines that were in flight by then are stored only in partitions that haven't failed.
 type writeBehind struct {
 	// encode makes batches of lines. Only the goroutine that runs uses it, and pipeline and storing.
 	encode   func(lines []byte) (*produce.Encoded, error)

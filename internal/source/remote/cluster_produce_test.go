@@ -110,7 +110,8 @@ func (c *fakeCluster) produce(r cluster.Replica, b []byte) (int64, error) {
 		last = recent[len(recent)-1]
 	}
 	same := slices.IndexFunc(recent, func(old batch.Header) bool {
-		return h.ProducerEpoch == last.ProducerEpoch && h.ProducerEpoch == old.ProducerEpoch && h.BaseSequence == old.BaseSequence && h.Count == old.Count
+		sameEpoch := h.ProducerEpoch == last.ProducerEpoch && h.ProducerEpoch == old.ProducerEpoch
+		return sameEpoch && h.BaseSequence == old.BaseSequence && h.Count == old.Count
 	})
 	switch {
 	case err != nil:

@@ -93,7 +93,8 @@ func (p *Partition) rebuild(ctx context.Context, old [][]byte, codec batch.Codec
 				err = finish()
 			}
 		}
-		if err = errors.Join(err, d.Records.Err()); err != nil {
+		err = errors.Join(err, d.Records.Err())
+		if err != nil {
 			return nil, err
 		}
 	}

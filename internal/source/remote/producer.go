@@ -77,16 +77,25 @@ func (w *producer) next() *flight {
 		w.cause = nil
 		return nil
 	}
-	n, size := 1, w.queue[0].size
-	for ; !w.queue[0].alone && n < len(w.queue) && !w.queue[n].alone && size+w.queue[n].size <= sharedBytes; n++ {
-		size += w.queue[n].size
-	}
+	n := w.sharing()
 	f := &flight{w: w, shared: n > 1}
 	f.ctx, f.cancel = context.WithCancel(timelimit.WithClock(w.p.s.ctx, &w.clock))
 	for range n {
 		w.moveFirst(f)
 	}
 	return f
+}
+
+// sharing returns how many requests go into the next flight. The caller must hold mu.
+func (w *producer) sharing() int {
+	size := 0
+	for i, r := range w.queue {
+		size += r.size
+		if r.alone || size > sharedBytes {
+			return max(i, 1)
+		}
+	}
+	return len(w.queue)
 }
 
 // moveFirst moves the first request of the queue to a flight. The caller must hold mu.

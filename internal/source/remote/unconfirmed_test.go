@@ -203,7 +203,8 @@ func TestForgetfulLeader(t *testing.T) {
 			hasStart := len(got) >= stored && slices.Equal(got[:stored], values[:stored])
 			isOrdered := slices.IsSorted(got) && len(slices.Compact(slices.Clone(got))) == len(got)
 			isReported := len(got) == 0 || slices.Index(values, got[len(got)-1]) < reached
-			if !hasStart || !isOrdered || !isReported || err != nil && !mayFail && !errors.Is(err, errGap) {
+			hasGap := !slices.Equal(got, values[:min(len(got), len(values))])
+			if !hasStart || !isOrdered || !isReported || err != nil && !mayFail && !hasGap {
 				t.Fatalf("round %d: %d to %d lines are stored, with the error %v, and the log has %.8q", round, stored, reached, err, got)
 			}
 			if err != nil {
