@@ -75,7 +75,7 @@ func (s *sequence) searchTwice(ctx context.Context, p *Partition, r cluster.Repl
 	if err != nil || offset != unknownOffset || !s.trace.onItsWay {
 		return offset, err
 	}
-	if err := timelimit.Sleep(ctx, timelimit.Of(lateRequest)); err != nil {
+	if err := timelimit.Sleep(ctx, lateRequest); err != nil {
 		return 0, err
 	}
 	s.trace.onItsWay = false
