@@ -53,8 +53,10 @@ func (c *conn) isMuted() bool { return time.Now().Before(c.muted) }
 // add has a call written after the others.
 func (c *conn) add(call *Call) {
 	if c.isIdle() {
-		c.kind = call.req.Kind
 		c.watchdog.Reset(suspectTime)
+	}
+	if c.isIdle() || c.kind == Quick {
+		c.kind = call.req.Kind
 	}
 	call.conn = c
 	c.used = true

@@ -70,6 +70,8 @@ func (b *Broker) sharedConn(kind Kind, busy []*conn, isFull bool) *conn {
 	switch {
 	case len(busy) == 0 && b.logins.isBlocked():
 		return leastBusy(b.usable())
+	case len(busy) == 0 && kind == Fetch: // that is sooner than a login
+		return leastBusy(b.busyWith(Quick))
 	case kind == Poll && !b.logins.isBlocked():
 		return nil
 	case kind == Produce && !isFull && b.logins.isQuick() && (b.logins.opening > 0 || len(b.usable()) < enoughConns):

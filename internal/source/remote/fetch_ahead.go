@@ -3,6 +3,8 @@ package remote
 import (
 	"context"
 	"errors"
+	"math"
+	"slices"
 	"sync/atomic"
 
 	"klogfs/internal/source"
@@ -10,9 +12,8 @@ import (
 )
 
 const (
-	// A reader begins to fetch ahead when it has read aheadFrom bytes of the log. It fetches at most aheadFactor times
-	// as much as it has read, in parts of up to aheadBytes.
-	aheadFrom, aheadFactor, aheadBytes = 256 << 10, 3, 4 << 20
+	// A reader begins to fetch ahead when it has read aheadFrom bytes of the log. It fetches parts of up to aheadBytes.
+	aheadFrom, aheadBytes = 256 << 10, 4 << 20
 	// overlap is the share by which a fetch ahead begins too early and asks for too much, because a gap costs a round trip.
 	overlap = 0.02
 )
@@ -129,26 +130,64 @@ func (a *fetchAhead) advance(c extent, to int64) {
 	if len(a.parts) == 0 {
 		a.truncation = log.truncation
 	}
+	a.fillGaps(c.next)
 	for from := a.plannedEnd(c.next, log.perBatch); from < min(to, log.end) && (len(a.parts) == 0 || a.bytes-a.taken < a.most(&log)); {
 		part, offset := a.plan(&log, from, min(to, log.end))
-		if !a.p.s.fetchRoom.take(a.bytes, part.bytes) {
+		if !a.begin(len(a.parts), part, offset) {
 			return
 		}
-		ctx, cancel := context.WithCancel(a.p.s.ctx)
-		part.cancel, part.done = cancel, make(chan struct{})
-		go func(p *Partition) {
-			defer close(part.done)
-			part.extent, part.err = p.read(ctx, offset, int(part.bytes))
-		}(a.p)
-		a.parts, a.bytes, from = append(a.parts, part), a.bytes+part.bytes, part.next
+		from = part.next
 	}
+}
+
+// begin fetches a part from an offset on, and inserts it at an index. It returns false if there is no memory for it.
+func (a *fetchAhead) begin(i int, part *prefetch, offset int64) bool {
+	if !a.p.s.fetchRoom.take(a.bytes, part.bytes) {
+		return false
+	}
+	ctx, cancel := context.WithCancel(a.p.s.ctx)
+	part.cancel = cancel
+	part.done = make(chan struct{})
+	go func(p *Partition) {
+		defer close(part.done)
+		part.extent, part.err = p.read(ctx, offset, int(part.bytes))
+	}(a.p)
+	a.parts = slices.Insert(a.parts, i, part)
+	a.bytes += part.bytes
+	return true
+}
+
+// fillGaps fetches what is missing between the parts that have arrived. If the reader found the gaps, each would cost a round
+// trip. next is where the extent before the parts has ended.
+func (a *fetchAhead) fillGaps(next int64) {
+	for i := 0; i < len(a.parts); i++ {
+		part := a.parts[i]
+		if !isClosed(part.done) || part.err != nil {
+			next = math.MaxInt64
+			continue
+		}
+		if next < part.extent.from {
+			gap := &prefetch{from: next, next: next, bytes: int64(a.p.fetchSize(next, part.extent.from, stepBytes, aheadBytes))}
+			if !a.begin(i, gap, next) {
+				return
+			}
+			i++
+		}
+		next = part.extent.next
+	}
+}
+
+// mostUnread returns how much may be fetched that the reader might never want. It grows faster if round trips are long.
+func (a *fetchAhead) mostUnread(log *logState) int64 {
+	const near, far = 3, 12
+	return a.done * min(near+log.roundTrip.Milliseconds(), far)
 }
 
 // most returns how many bytes may be in flight: enough to keep a fast network busy for a round trip, but only what a
 // slow one brings in a second. The fetches share it, and each has a time limit.
 func (a *fetchAhead) most(log *logState) int64 {
 	const fastNetwork = 1e9 // bytes per second
-	return min(aheadFactor*a.done, 2*aheadBytes+int64(fastNetwork*log.roundTrip.Seconds()), int64(log.perSecond))
+	return min(a.mostUnread(log), 2*aheadBytes+int64(fastNetwork*log.roundTrip.Seconds()), int64(log.perSecond))
 }
 
 // plannedEnd returns the offset where the parts probably end. next is where the extent before them has ended. It
@@ -171,10 +210,12 @@ func (a *fetchAhead) plannedEnd(next int64, perBatch float64) int64 {
 func (a *fetchAhead) plan(log *logState, from, to int64) (part *prefetch, offset int64) {
 	batchBytes := log.perBatch * log.perOffset
 	const fewest = 3 // parts in flight, unless they would be small
-	size := min(max(a.most(log)/fewest, scanBytes), aheadFactor*a.done, aheadBytes)
+	size := min(max(a.most(log)/fewest, scanBytes), a.mostUnread(log), aheadBytes)
 	batches := max(int64(float64(size)/batchBytes), 1)
 	span := max(int64(float64(batches)*log.perBatch), 1)
-	part, offset = &prefetch{from: from, next: from + span, bytes: int64((1 + overlap) * float64(batches) * batchBytes)}, from
+	spare := max(overlap*float64(batches), 1.0/8) // in batches, which differ in size
+	part = &prefetch{from: from, next: from + span, bytes: int64((float64(batches) + spare) * batchBytes)}
+	offset = from
 	if cached := a.p.s.cache.find(&a.p.cached, from); cached != nil && !a.p.mayBeCompacted(cached.fetched) {
 		return &prefetch{from: from, next: cached.next, bytes: max(cached.size, pieceBytes)}, from
 	}
