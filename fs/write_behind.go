@@ -13,8 +13,8 @@ import (
 
 const (
 	// The lines that wait for those in flight have up to leastBehind bytes at first, and up to mostBehind if the cluster is
-	// fast. They are produced together, within one time limit. mostBehind makes about five batches, as many as can be in flight.
-	leastBehind, mostBehind = 128 << 10, 9 << 19
+	// fast. They are produced together, within one time limit. mostBehind makes two batches.
+	leastBehind, mostBehind = 128 << 10, 7 << 18
 	// behindLinger is how long a few lines wait for more, as with linger.ms of Kafka's producer.
 	behindLinger = 5 * time.Millisecond
 )
@@ -25,8 +25,8 @@ type writeBehind struct {
 	// encode makes batches of lines. Only the goroutine that runs uses it, and pipeline and storing.
 	encode   func(lines []byte) (*produce.Encoded, error)
 	pipeline produce.Pipeline
-	// storing waits for the oldest lines in flight.
-	storing sync.WaitGroup
+	// storing has a channel for each chunk in flight, oldest first. It is closed when the chunk has its result.
+	storing []chan struct{}
 	// report logs the error at once, because the file may stay open for long.
 	report func(error)
 	// hurry ends the wait for more lines.

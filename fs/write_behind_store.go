@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
 	"klogfs/logstore/produce"
 )
+
+// chunksAhead is how many chunks may be in flight while the next one is encoded. They fill the window of a partition.
+const chunksAhead = 3
 
 // behindChunk is some lines of a writeBehind that are stored together.
 type behindChunk struct {
@@ -21,7 +25,7 @@ type behindChunk struct {
 	sent    bool
 }
 
-// run produces lines until none wait. It sends each chunk while the one before is in flight.
+// run produces lines until none wait. It sends each chunk while earlier ones are in flight.
 func (w *writeBehind) run() {
 	for w.goesOn() {
 		select {
@@ -34,11 +38,34 @@ func (w *writeBehind) run() {
 		}
 		c.encoded, c.err = w.encode(c.lines)
 		c.sent = c.err == nil && w.pipeline.Send(c.encoded)
-		w.storing.Wait()
-		w.storing.Go(func() { w.store(c) })
-		if !c.sent {
-			w.storing.Wait()
+		w.storeInTurn(c)
+		if c.sent {
+			w.awaitChunks(chunksAhead)
+		} else {
+			w.awaitChunks(0)
 		}
+	}
+}
+
+// storeInTurn calls store in the background, once the earlier chunks have their results.
+func (w *writeBehind) storeInTurn(c behindChunk) {
+	earlier := slices.Clone(w.storing)
+	done := make(chan struct{})
+	w.storing = append(w.storing, done)
+	go func() {
+		defer close(done)
+		for _, chunk := range earlier {
+			<-chunk
+		}
+		w.store(c)
+	}()
+}
+
+// awaitChunks waits until at most some chunks are in flight.
+func (w *writeBehind) awaitChunks(most int) {
+	for len(w.storing) > most {
+		<-w.storing[0]
+		w.storing = w.storing[1:]
 	}
 }
 

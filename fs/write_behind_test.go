@@ -207,13 +207,15 @@ func TestWriteBehindInFlight(t *testing.T) {
 			l := &sendingLog{gatedLog: gated}
 			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
 			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
-			for _, line := range []string{"a\n", "b\n", "c\n"} {
+			for _, line := range slices.Repeat([]string{"a\n"}, chunksAhead+2) {
 				writeText(t, h, line)
 				<-time.After(2 * behindLinger)
 			}
-			l.results <- source.ErrDenied
+			for range chunksAhead {
+				l.results <- source.ErrDenied
+			}
 			errno := waitsFor(t, gated, later, func() syscall.Errno { return h.Flush(t.Context()) })
-			if errno != syscall.EACCES || l.sent.Load() != 2 || !strings.Contains(h.behind.err.Error(), want) {
+			if errno != syscall.EACCES || l.sent.Load() != chunksAhead+1 || !strings.Contains(h.behind.err.Error(), want) {
 				t.Errorf("%v after %d chunks, and the error is %v", errno, l.sent.Load(), h.behind.err)
 			}
 		})

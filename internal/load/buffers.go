@@ -9,13 +9,22 @@ import (
 const (
 	// localBlockBytes stays in the processor's cache, and is one request to a mount.
 	localBlockBytes = 1<<20 - 4<<10
-	// clusterBlockBytes makes about five batches of 1 MiB, as many as can be in flight to a partition.
-	clusterBlockBytes = 9 << 19
+	// clusterBlockBytes makes four batches of up to 1 MiB, which two or four cores share evenly.
+	clusterBlockBytes = 7 << 19
 	// firstBlockBytes makes one batch, because the first one is in flight alone.
-	firstBlockBytes = clusterBlockBytes / 5
+	firstBlockBytes = clusterBlockBytes / 4
 	// leastBlockBytes is for a slow network.
 	leastBlockBytes = 128 << 10
 )
+
+// queuedChunks returns how many chunks may wait between the encoder and the storer. With one, the encoder needn't pause for a
+// round trip to a cluster.
+func queuedChunks(blockBytes int) int {
+	if blockBytes == clusterBlockBytes {
+		return 1
+	}
+	return 0
+}
 
 // buffers has the memory of blocks. It is safe for concurrent use.
 type buffers struct {

@@ -5,7 +5,7 @@
 //	storer.go    stores the batches, and counts them
 //
 // A partition stores the lines of a block only after all earlier ones. So whatever ends a load, the topic has the input up
-// to some line. At most one block is in doubt, or two for a cluster, which gets the next one while the last is in flight.
+// to some line. At most one block is in doubt, or three for a cluster, which gets the next ones while the last is in flight.
 package load
 
 import (
@@ -61,7 +61,9 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 	opts.Progress = cmp.Or(opts.Progress, new(Progress))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	pool, blocks, chunks := newBuffers(blockBytes), make(chan block), make(chan chunk)
+	pool := newBuffers(blockBytes)
+	blocks := make(chan block)
+	chunks := make(chan chunk, queuedChunks(blockBytes))
 	go (&reader{pool, blocks, opts.Progress}).run(ctx, inputs)
 
 	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks, warned: map[string]bool{}}
