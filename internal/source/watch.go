@@ -59,6 +59,7 @@ type Part struct {
 	// Bytes is about how large the batches are in the log.
 	Bytes int64
 	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
+	// It may be used only once, and the records are valid only within the loop.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
 }
 

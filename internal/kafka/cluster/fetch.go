@@ -24,6 +24,8 @@ type Fetched struct {
 	Batches []byte
 	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
 	Aborted []Aborted
+	// Recycle, unless it is nil, may be called once when nobody uses Batches any more.
+	Recycle func()
 
 	throttle time.Duration
 }
@@ -105,6 +107,8 @@ func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fe
 	wasShared = len(p.request.parts) > 1
 	if wasShared { // a slow reader must not keep the records of others in memory
 		f.Batches = bytes.Clone(f.Batches)
+	} else {
+		f.Recycle = p.request.call.Recycler()
 	}
 	return f, wasShared, err
 }

@@ -45,6 +45,8 @@ type Call struct {
 	ended bool
 	resp  kmsg.Response
 	err   error
+	// frame has the bytes of resp.
+	frame []byte
 
 	// conn is nil while the call is in the queue.
 	conn *conn
@@ -87,6 +89,13 @@ func (c *Call) Abandon(cause error) {
 
 // Connected returns when the connection of an answered call was opened.
 func (c *Call) Connected() time.Time { return c.conn.opened }
+
+// Recycler returns a function that lets later answers use the memory of this call's answer. It may be called once, when nobody
+// uses any bytes of the answer.
+func (c *Call) Recycler() func() {
+	frame := c.frame
+	return func() { recycleFrame(frame) }
+}
 
 // The caller of the methods below must hold the broker's lock.
 

@@ -228,7 +228,7 @@ func (c *conn) read() error {
 		if err != nil {
 			return err
 		}
-		c.answer(call, resp)
+		c.answer(call, resp, frame)
 	}
 }
 
@@ -242,7 +242,7 @@ func (c *conn) oldestWritten() *Call {
 }
 
 // answer ends the oldest call. A quota is noted first, so that it holds for the caller's next request.
-func (c *conn) answer(call *Call, resp kmsg.Response) {
+func (c *conn) answer(call *Call, resp kmsg.Response, frame []byte) {
 	c.noteThrottle(call.req.Kind, resp)
 	c.broker.mu.Lock()
 	defer c.broker.mu.Unlock()
@@ -250,6 +250,9 @@ func (c *conn) answer(call *Call, resp kmsg.Response) {
 		return
 	}
 	c.calls = slices.Delete(c.calls, 0, 1)
+	if !call.ended {
+		call.frame = frame
+	}
 	call.end(resp, nil)
 	c.broker.dispatch()
 }

@@ -87,7 +87,14 @@ func UnavailableIf(err, cause error) error {
 // A Fetcher asks for the records of a partition. It returns the errors of a source.Reader.
 type Fetcher interface {
 	OffsetForTime(ctx context.Context, timestamp int64) (int64, error)
-	Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error)
+	Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, Batches, error)
+}
+
+// Batches are the bytes of fetched batches.
+type Batches struct {
+	Bytes []byte
+	// Release, unless it is nil, may be called once when nobody uses Bytes any more.
+	Release func()
 }
 
 // fetchedLog is the log of a partition of a cluster.
@@ -127,8 +134,11 @@ func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int
 	}
 	decode := func(d *batch.Decoding) iter.Seq2[*batch.Records, error] {
 		return func(yield func(*batch.Records, error) bool) {
+			if batches.Release != nil {
+				defer batches.Release()
+			}
 			d.Decoder.Budget, d.Decoder.Expect = l.budget, 0
-			for h, b := range batch.All(batches) {
+			for h, b := range batch.All(batches.Bytes) {
 				if only.ExcludesBatch(h) {
 					continue
 				}

@@ -17,8 +17,8 @@ type fixedFetcher struct {
 	header tree.FetchHeader
 }
 
-func (f fixedFetcher) Fetch(context.Context, int64, int) (tree.FetchHeader, []byte, error) {
-	return f.header, nil, nil
+func (f fixedFetcher) Fetch(context.Context, int64, int) (tree.FetchHeader, Batches, error) {
+	return f.header, Batches{}, nil
 }
 
 // A log may change between the request for its end and a fetch. After an unclean election, a search therefore fails. klogfs

@@ -79,15 +79,15 @@ func (f fetcher) OffsetForTime(ctx context.Context, ms int64) (int64, error) {
 }
 
 // Fetch implements fetched.Fetcher. The mount chooses the size.
-func (f fetcher) Fetch(_ context.Context, offset int64, _ int) (header tree.FetchHeader, batches []byte, _ error) {
+func (f fetcher) Fetch(_ context.Context, offset int64, _ int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
 	file, err := openFile(f.dir.path(tree.FetchFile), os.O_RDONLY)
 	if err != nil {
-		return header, nil, fetchError(err)
+		return header, batches, fetchError(err)
 	}
 	r := io.NewSectionReader(file, offset, math.MaxInt64-offset)
 	if err = binary.Read(r, binary.BigEndian, &header); err == nil {
-		batches = make([]byte, header.Size)
-		_, err = io.ReadFull(r, batches)
+		batches.Bytes = make([]byte, header.Size)
+		_, err = io.ReadFull(r, batches.Bytes)
 	}
 	return header, batches, fetchError(errors.Join(err, file.Close()))
 }

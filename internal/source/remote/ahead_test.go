@@ -32,12 +32,13 @@ func fetchAll(t *testing.T, p *Partition) string {
 	f, text := &fetcher{p: p}, []byte{}
 	for offset := start; err == nil && offset < end; {
 		header, batches, fetchErr := f.Fetch(t.Context(), offset, 300<<10)
-		for _, b := range batch.All(batches) {
+		for _, b := range batch.All(batches.Bytes) {
 			var recs batch.Records
 			if err = errors.Join(err, new(batch.Decoder).Decode(b, &recs)); err == nil {
 				text, err = recs.AppendValues(text, offset)
 			}
 		}
+		batches.Release()
 		offset, err = header.Next, errors.Join(err, fetchErr)
 	}
 	if err != nil {

@@ -207,6 +207,7 @@ func (c *fakeCluster) TopicConfig(context.Context, cluster.Broker, string) (clus
 
 func (c *fakeCluster) Fetch(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, wait time.Duration) (cluster.Fetched, error) {
 	f, err := c.fetch(r, offset, maxBytes)
+	f.Recycle = func() { clear(f.Batches) } // so that a later use shows
 	c.travel(ctx, len(f.Batches))
 	if c.perSecond > 0 && ctx.Err() != nil {
 		return cluster.Fetched{}, ctx.Err()

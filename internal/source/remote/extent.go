@@ -22,12 +22,14 @@ type extent struct {
 	size    int64
 	count   int
 	fetched time.Time
+	// lease is for the memory of batches. All parts of an extent have the same.
+	lease *lease
 }
 
 // newExtent returns the extent in the answer to a fetch of an offset, and the header of its last batch. It
 // changes the answer's bytes. If a header is invalid, it returns an error and the extent before it.
 func newExtent(offset int64, f cluster.Fetched) (c extent, last batch.Header, err error) {
-	c = extent{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now()}
+	c = extent{from: offset, next: offset, batches: f.Batches[:0], fetched: time.Now(), lease: newLease(f.Recycle)}
 	slices.SortFunc(f.Aborted, func(a, b cluster.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	aborting := map[int64]bool{} // by producer ID
 	for rest := f.Batches; len(rest) > 0; {
@@ -86,7 +88,7 @@ func (c extent) pieces() []extent {
 
 // cut splits the extent after the batch with which it reaches a size. The rest may have no offsets.
 func (c extent) cut(size int) (first, rest extent) {
-	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched}
+	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched, lease: c.lease}
 	n := 0
 	for h, b := range batch.All(c.batches) {
 		if n += len(b); n >= size && n < len(c.batches) && h.NextOffset() > c.from && h.NextOffset() < c.next {

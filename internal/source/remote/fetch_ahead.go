@@ -19,11 +19,14 @@ const (
 )
 
 // An allowance is the memory with which all readers of a store work ahead.
-type allowance struct{ left atomic.Int64 }
+type allowance struct {
+	left  atomic.Int64
+	share int64
+}
 
-// take reports whether a reader that holds some bytes gets more. It may hold as much as it leaves to the others.
+// take reports whether a reader that holds some bytes gets more. It may hold share times as much as it leaves to the others.
 func (a *allowance) take(held, more int64) bool {
-	if a.left.Add(-more) >= held+more {
+	if a.left.Add(-more)*a.share >= held+more {
 		return true
 	}
 	a.left.Add(more)
@@ -186,7 +189,7 @@ func (a *fetchAhead) mostUnread(log *logState) int64 {
 // most returns how many bytes may be in flight: enough to keep a fast network busy for a round trip, but only what a
 // slow one brings in a second. The fetches share it, and each has a time limit.
 func (a *fetchAhead) most(log *logState) int64 {
-	const fastNetwork = 1e9 // bytes per second
+	const fastNetwork = 2e9 // bytes per second
 	return min(a.mostUnread(log), 2*aheadBytes+int64(fastNetwork*log.roundTrip.Seconds()), int64(log.perSecond))
 }
 

@@ -38,9 +38,9 @@ func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, er
 }
 
 // Fetch implements fetched.Fetcher.
-func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, []byte, error) {
+func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, fetched.Batches, error) {
 	c, err := f.read(ctx, offset, maxBytes)
-	return f.p.fetchHeader(c), c.batches, fetched.UnavailableIf(err, source.ErrTimeout)
+	return f.p.fetchHeader(c), fetched.Batches{Bytes: c.batches, Release: c.lease.release}, fetched.UnavailableIf(err, source.ErrTimeout)
 }
 
 func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c extent, err error) {
@@ -69,8 +69,11 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	if f.ahead.taken == 0 { // thousands of partitions must not each keep an extent that isn't counted
 		maxBytes = math.MaxInt
 	}
-	if c, f.rest = f.rest.cut(maxBytes); f.rest.from == f.rest.next {
+	c, f.rest = f.rest.cut(maxBytes)
+	if f.rest.from == f.rest.next { // the caller takes over the lease
 		f.ahead.freeTaken()
+	} else {
+		c.lease.share()
 	}
 	if f.ahead.bytes > 0 {
 		f.freeWhenIdle()

@@ -100,7 +100,11 @@ func (s *stream) advance(ctx context.Context, want int) (bool, error) {
 	if r == nil {
 		return s.load(ctx, want)
 	}
-	if s.extent = r.extent; r.decoded > 0 && r.from == s.at.offset && s.at.partial == 0 {
+	if s.extent.lease != r.lease { // all runs with the last extent's memory are done
+		s.extent.lease.release()
+	}
+	s.extent = r.extent
+	if r.decoded > 0 && r.from == s.at.offset && s.at.partial == 0 {
 		for h := range batch.All(r.batches[:r.decoded]) {
 			s.at.offset = h.NextOffset()
 			s.x.countRecords(h)
