@@ -74,8 +74,12 @@ func isClosed(done <-chan struct{}) bool {
 // isActive reports whether the reader seems to want much.
 func (a *fetchAhead) isActive() bool { return a.extents >= 2 && a.done >= aheadFrom }
 
-// take waits for the extent with an offset. It returns an empty one if that isn't fetched ahead.
-func (a *fetchAhead) take(ctx context.Context, offset int64) (extent, error) {
+// take waits for the extent with an offset. It returns an empty one if that isn't fetched ahead. The reader wants the offsets up
+// to another one.
+func (a *fetchAhead) take(ctx context.Context, offset, to int64) (extent, error) {
+	if a.extents == 1 && a.done >= aheadFrom && len(a.parts) == 0 { // this extent will make it active
+		a.fetchMore(offset, to)
+	}
 	for {
 		if c, waits := a.arrived(offset); !waits {
 			return c, nil
@@ -125,16 +129,24 @@ func (a *fetchAhead) fetchSize(from, to int64, most int) int {
 
 // advance notes that the reader has got an extent, and begins more fetches for the offsets up to one.
 func (a *fetchAhead) advance(c extent, to int64) {
-	a.done, a.extents = a.done+c.size, a.extents+1
+	a.done += c.size
+	a.extents++
+	if a.isActive() {
+		a.fetchMore(c.next, to)
+	}
+}
+
+// fetchMore begins fetches for the offsets from one up to another, after those that it has begun.
+func (a *fetchAhead) fetchMore(next, to int64) {
 	log := a.p.state()
-	if !a.isActive() || log.perBatch == 0 {
+	if log.perBatch == 0 {
 		return
 	}
 	if len(a.parts) == 0 {
 		a.truncation = log.truncation
 	}
-	a.fillGaps(c.next)
-	for from := a.plannedEnd(c.next, log.perBatch); from < min(to, log.end) && (len(a.parts) == 0 || a.bytes-a.taken < a.most(&log)); {
+	a.fillGaps(next)
+	for from := a.plannedEnd(next, log.perBatch); from < min(to, log.end) && (len(a.parts) == 0 || a.bytes-a.taken < a.most(&log)); {
 		part, offset := a.plan(&log, from, min(to, log.end))
 		if !a.begin(len(a.parts), part, offset) {
 			return

@@ -57,7 +57,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 		f.ahead, f.truncation = fetchAhead{p: f.p}, log.truncation
 	}
 	if !f.rest.has(offset) {
-		if c, err = f.ahead.take(ctx, offset); err == nil && !c.has(offset) {
+		if c, err = f.ahead.take(ctx, offset, math.MaxInt64); err == nil && !c.has(offset) {
 			c, err = f.p.read(ctx, offset, f.ownSize(offset, maxBytes))
 		}
 		if err != nil || !c.has(offset) {

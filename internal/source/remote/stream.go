@@ -121,7 +121,11 @@ func (s *stream) advance(ctx context.Context, want int) (bool, error) {
 func (s *stream) load(ctx context.Context, want int) (bool, error) {
 	p, to := s.x.p, s.x.only.To
 	s.extent, s.fetched.p = extent{}, p
-	c, err := s.fetched.take(ctx, s.at.offset)
+	ahead := to
+	if s.lazy {
+		ahead = 0
+	}
+	c, err := s.fetched.take(ctx, s.at.offset, ahead)
 	if err == nil && c.next <= s.at.offset {
 		end := p.state().end
 		if s.at.offset >= end {
@@ -138,10 +142,9 @@ func (s *stream) load(ctx context.Context, want int) (bool, error) {
 		return true, nil // the next step begins at another offset
 	case c.next <= s.at.offset:
 		return false, nil
-	case s.lazy:
-		to = c.next
 	}
-	if s.fetched.advance(c, to); s.lazy || !s.fetched.isActive() {
+	s.fetched.advance(c, ahead)
+	if s.lazy || !s.fetched.isActive() {
 		s.extent = c
 		return true, nil
 	}
