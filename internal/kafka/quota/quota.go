@@ -87,10 +87,16 @@ func (l List) End() {
 	}
 }
 
+// Names has Kafka's names of the quotas for clients.
+var Names = [...]string{"request_percentage", "controller_mutation_rate", "consumer_byte_rate", "producer_byte_rate"}
+
 // Collect sends the time waited for each quota as the metric with a name.
 func (l List) Collect(to metric.To, name string) {
 	const help = "Time for which a quota has held back requests, summed over the brokers."
 	waited := map[string]float64{}
+	for _, quota := range Names { // a counter that appears with its first wait would hide that wait from rate()
+		waited[quota] = 0
+	}
 	for _, s := range l {
 		waited[s.Name] += s.WaitedSeconds
 	}

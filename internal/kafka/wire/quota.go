@@ -9,12 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/quota"
 )
 
 // Quota is one of Kafka's quotas for clients.
 type Quota int
 
-// The quotas. A broker doesn't say which one it enforces, so each is named after the kind of the throttled request, although
+// The quotas, in the order of quota.Names.
+// A broker doesn't say which one it enforces, so each is named after the kind of the throttled request, although
 // RequestQuota also applies to the other kinds.
 const (
 	RequestQuota Quota = iota
@@ -36,9 +38,7 @@ func quotaFor(kind Kind, resp kmsg.Response) Quota {
 }
 
 // String returns Kafka's name of the quota.
-func (q Quota) String() string {
-	return [quotas]string{"request_percentage", "controller_mutation_rate", "consumer_byte_rate", "producer_byte_rate"}[q]
-}
+func (q Quota) String() string { return quota.Names[q] }
 
 // Throttle says how a broker has enforced a quota.
 type Throttle struct {

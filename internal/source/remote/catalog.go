@@ -66,6 +66,8 @@ type Topic struct {
 	refused    atomic.Pointer[partition.RefusedLine]
 
 	firstProducer firstProducer
+	// fetchedBatchBytes is the average size of the batches in the last fetch of any partition.
+	fetchedBatchBytes atomic.Int64
 
 	choosing sync.Mutex
 	keyless  produce.Sticky

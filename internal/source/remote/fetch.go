@@ -125,6 +125,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		l.raiseEnd(c.next)
 		offsets := float64(max(c.next-c.from, 1))
 		l.perOffset, l.perBatch = float64(c.size)/offsets, offsets/float64(c.count)
+		p.topic.fetchedBatchBytes.Store(c.size / int64(c.count))
 		l.noteRate(c.size, time.Since(asked))
 		if c.next > l.newest.EndOffset {
 			l.newest, l.newestHeader = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last

@@ -86,7 +86,8 @@ func (f *fetcher) ownSize(offset int64, maxBytes int) int {
 	if len(f.ahead.parts) > 0 {
 		return f.ahead.fetchSize(offset, math.MaxInt64, maxBytes)
 	}
-	return maxBytes
+	// In a request that it shares with other partitions, a fetch gets nothing if its first batch doesn't fit.
+	return max(maxBytes, int(min(f.p.topic.fetchedBatchBytes.Load()*9/8, aheadBytes)))
 }
 
 // freeWhenIdle frees the extents if no call comes for a while, so that other readers can fetch ahead.
