@@ -92,10 +92,10 @@ func awaitWrittenBehind(mount string, stderr io.Writer) error {
 	defer slow.Stop()
 	root, err := os.Open(mount)
 	if err != nil {
-		return nil //nolint:nilerr // the mount is dead, or belongs to another user
+		return nil // the mount is dead, or belongs to another user
 	}
-	defer root.Close()
-	if err := root.Sync(); err != nil && !errors.Is(err, syscall.ENOTCONN) && !errors.Is(err, syscall.ECONNABORTED) {
+	err = errors.Join(root.Sync(), root.Close())
+	if err != nil && !errors.Is(err, syscall.ENOTCONN) && !errors.Is(err, syscall.ECONNABORTED) {
 		return fmt.Errorf("unmounted, but some lines are not stored: see the log of the mount: %w", err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/mirror/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -205,7 +206,7 @@ func (m *Mirror) writeStatus(running bool) error {
 	s := m.Status()
 	s.Running = running
 	if !running {
-		s.Quotas.End()
+		quota.End(s.Quotas)
 	}
 	return writeJSON(m.store, layout.MirrorStatusFile, s)
 }

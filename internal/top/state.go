@@ -3,6 +3,7 @@ package top
 import (
 	"fmt"
 
+	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
 )
 
@@ -80,9 +81,9 @@ func storeProblems(s *activity.Sample) (all []string) {
 			all = append(all, "the mirror is not running")
 		}
 		all = append(all, s.Mirror.Problems...)
-		all = append(all, s.Mirror.Quotas.Messages()...)
+		all = append(all, quota.Messages(s.Mirror.Quotas)...)
 	}
-	all = append(all, s.Quotas.Messages()...)
+	all = append(all, quota.Messages(s.Quotas)...)
 	return append(all, s.Problems...)
 }
 

@@ -143,15 +143,10 @@ func (s *sending) explain(cause error) error {
 
 // findProduced returns the answer for a partition, or nil.
 func findProduced(resp *kmsg.ProduceResponse, r *Replica) *kmsg.ProduceResponseTopicPartition {
-	for i := range resp.Topics {
-		t := &resp.Topics[i]
-		if !r.isOf(t.Topic, t.TopicID) {
-			continue
-		}
-		for j := range t.Partitions {
-			if t.Partitions[j].Partition == r.Number {
-				return &t.Partitions[j]
-			}
+	for _, t := range resp.Topics {
+		i := slices.IndexFunc(t.Partitions, func(p kmsg.ProduceResponseTopicPartition) bool { return p.Partition == r.Number })
+		if i >= 0 && r.isOf(t.Topic, t.TopicID) {
+			return &t.Partitions[i]
 		}
 	}
 	return nil

@@ -70,7 +70,8 @@ func (c *Client) topicDefaults(ctx context.Context, b Broker) (partitions int32,
 	}
 	values := map[string]int{"num.partitions": 1, "default.replication.factor": min(len(m.Brokers), 3)}
 	controller := c.direct(cmp.Or(m.Brokers[m.controller], b))
-	err = c.describeConfigs(ctx, controller, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(m.controller))}, func(r *kmsg.DescribeConfigsResponseResource) {
+	names := []string{strconv.Itoa(int(m.controller))}
+	err = c.describeConfigs(ctx, controller, kmsg.ConfigResourceTypeBroker, names, func(r *kmsg.DescribeConfigsResponseResource) {
 		for _, key := range r.Configs {
 			if n, err := strconv.Atoi(text(key.Value)); err == nil {
 				values[key.Name] = n

@@ -44,11 +44,11 @@ func LogTo(log *slog.Logger) func(Status) {
 	}
 }
 
-// List has a Status for each quota and broker.
+// List has a Status for each quota and broker. Exported methods would become part of the public API, through package fs.
 type List []Status
 
-// ChangesSince returns the quotas that have begun to apply since an earlier list, or have ended.
-func (l List) ChangesSince(earlier List) List {
+// Changes returns the quotas that have begun to apply between two lists, or have ended.
+func Changes(earlier, l List) List {
 	var changes List
 	for _, s := range l {
 		if s.Applies && !earlier.applies(s) {
@@ -70,7 +70,7 @@ func (l List) applies(s Status) bool {
 }
 
 // Messages describes the quotas that apply.
-func (l List) Messages() []string {
+func Messages(l List) []string {
 	var messages []string
 	for _, s := range l {
 		if s.Applies {
@@ -81,7 +81,7 @@ func (l List) Messages() []string {
 }
 
 // End marks all quotas as ended, for a client that has stopped.
-func (l List) End() {
+func End(l List) {
 	for i := range l {
 		l[i].Applies = false
 	}
@@ -91,7 +91,7 @@ func (l List) End() {
 var Names = [...]string{"request_percentage", "controller_mutation_rate", "consumer_byte_rate", "producer_byte_rate"}
 
 // Collect sends the time waited for each quota as the metric with a name.
-func (l List) Collect(to metric.To, name string) {
+func Collect(to metric.To, name string, l List) {
 	const help = "Time for which a quota has held back requests, summed over the brokers."
 	waited := map[string]float64{}
 	for _, quota := range Names { // a counter that appears with its first wait would hide that wait from rate()

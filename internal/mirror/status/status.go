@@ -115,7 +115,7 @@ func read(dir string) (*Status, error) {
 	if s.Running = s.Running && age < hanging && (locked || err != nil); s.Running {
 		return &s, nil
 	}
-	s.Quotas.End()
+	quota.End(s.Quotas)
 	s.Seconds = Seconds(s.Duration() + age)
 	for name, p := range s.Partitions {
 		p.Seconds = Seconds(p.Duration() + age)
@@ -135,7 +135,7 @@ func (s *Status) Collect(to metric.To) {
 	to.Counter("klogfs_mirror_copied_bytes_total", "Copied bytes.", s.CopiedBytes)
 	to.Counter("klogfs_mirror_missed_offsets_total", "Offsets that the cluster deleted before they were copied.", s.MissedOffsets)
 	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
-	s.Quotas.Collect(to, "klogfs_mirror_quota_wait_seconds_total")
+	quota.Collect(to, "klogfs_mirror_quota_wait_seconds_total", s.Quotas)
 	for name, p := range s.Partitions {
 		tp, err := layout.ParseTopicPartition(name)
 		if err != nil {
