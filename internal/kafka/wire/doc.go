@@ -10,6 +10,6 @@
 //	login.go     opening a connection; sasl.go: logging in
 //	quota.go     waiting as long as a broker asks
 //
-// franz-go encodes the requests. Its client isn't used, because it closes a connection to cancel one of its requests, so it
-// needs a connection for each request that may be interrupted.
+// franz-go encodes the requests. Its client isn't used: it has fixed connections for each kind of request, of which only one
+// fetches, and it can neither pace logins nor tell a caller that its request waits for a quota.
 package wire

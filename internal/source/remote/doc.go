@@ -7,11 +7,12 @@
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
 //	watch.go      the ends of many logs; fetcher.go: their record batches
-//	*_ahead.go    fetching and decoding before a reader asks
+//	*_ahead.go    fetching and decoding before a reader asks; lease.go: using their memory again
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers
 //	              (stream.go) and what shows that it has shifted (numbering.go, history.go)
-//	writer.go     lines become batches, which producer.go and flight.go send exactly once
+//	writer.go     lines become batches, which producer.go, flight.go and window.go send exactly once
+//	sequence.go   their numbers; unconfirmed.go and trace.go: finding those whose answer was lost
 //	groups.go     consumer groups
 //
 // Unless a type says otherwise, its methods may be called by several goroutines at once.
