@@ -16,7 +16,6 @@ import (
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
-	"klogfs/logstore/format"
 )
 
 func catCommand() *cli.Command {
@@ -168,9 +167,5 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	s := search.New(in, opts, out)
 	out.search.Store(s)
 	found, err = s.Run(ctx)
-	outage := schemas.Outage()
-	if err == nil && outage != nil && opts.Format == format.Decoded {
-		return found, fmt.Errorf("some records were not decoded: %w", outage)
-	}
 	return found, explainUnknownTopic(err, from)
 }

@@ -62,8 +62,6 @@ type Registry struct {
 	mu sync.Mutex
 	// These have the schemas that were logged because they are missing, and because a record didn't fit.
 	missing, unfit map[schema.ID]bool
-	// outage is the result of Outage.
-	outage error
 }
 
 // New returns a registry. It reads nothing before a record needs a schema.
@@ -140,13 +138,6 @@ func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, known func() c
 	return s, nil
 }
 
-// Outage returns the error of the first record that wasn't decoded because its schema was unavailable, or nil.
-func (r *Registry) Outage() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.outage
-}
-
 // mostLogged limits the warnings of each kind, because binary data can look like millions of IDs.
 const mostLogged = 100
 
@@ -157,9 +148,6 @@ func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cau
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.outage == nil && errors.Is(a.err, schema.ErrUnavailable) {
-		r.outage = a.err
-	}
 	logged := r.unfit
 	if a.err != nil {
 		logged = r.missing
@@ -167,8 +155,7 @@ func (r *Registry) warn(a *answer, tp logstore.TopicPartition, offset int64, cau
 	if logged[a.id] || len(logged) == mostLogged {
 		return
 	}
-	logged[a.id] = true
-	if len(logged) == mostLogged {
+	if logged[a.id] = true; len(logged) == mostLogged {
 		cause = fmt.Errorf("%w; further schemas are not logged", cause)
 	}
 	r.opts.Log.Warn("records not decoded", slog.String("partition", tp.String()), slog.Int64("offset", offset), slog.Any("cause", cause))
