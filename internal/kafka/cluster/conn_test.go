@@ -18,6 +18,9 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
+// mostConns is four connections for slow fetches, and one each for batches, the poll and quick requests.
+const mostConns = 7
+
 // closeIdle closes all connections, as a broker does, and waits until the client's kernel has confirmed that.
 func (b *testBroker) closeIdle() {
 	var open []*net.TCPConn
@@ -149,10 +152,43 @@ func TestMixedLoad(t *testing.T) {
 	})
 	all.Wait()
 	b.change(func() {
-		if b.accepted > 6 {
+		if b.accepted > mostConns {
 			t.Errorf("%d connections were opened", b.accepted)
 		}
 	})
+}
+
+// TestSlowFetches: once a fetch has been slow, the next ones get their own connections, instead of waiting behind each other.
+func TestSlowFetches(t *testing.T) {
+	const fetches = 4
+	var arrived atomic.Int32
+	begun := time.Now()
+	released, release := context.WithCancel(t.Context())
+	defer release()
+	b := startTestBroker(t, func(req kmsg.Request, _ kmsg.Response) bool {
+		switch {
+		case req.Key() != kmsg.Fetch.Int16():
+		case arrived.Add(1) == 1:
+			time.Sleep(time.Since(begun) + 100*time.Millisecond) // longer than the round trip of the login
+		default:
+			<-released.Done()
+		}
+		return true
+	})
+	c := b.dial(login.Config{})
+	fetch := func() {
+		if _, err := c.Fetch(t.Context(), Replica{Broker: b.Broker}, 0, 2*sharedFetchBytes, 0); err != nil {
+			t.Error(err)
+		}
+	}
+	fetch()
+	var all sync.WaitGroup
+	for range fetches {
+		all.Go(fetch)
+	}
+	fixture.Eventually(t, func() bool { return arrived.Load() == 1+fetches })
+	release()
+	all.Wait()
 }
 
 // TestSlowCommit: a commit that waits for replicas doesn't hold up quick requests.

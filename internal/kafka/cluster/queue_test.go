@@ -65,7 +65,7 @@ func TestManyPartitions(t *testing.T) {
 	}
 	all.Wait()
 	b.change(func() {
-		if b.accepted > 6 || b.largest > limit {
+		if b.accepted > mostConns || b.largest > limit {
 			t.Errorf("%d connections, and a request of %d bytes", b.accepted, b.largest)
 		}
 	})

@@ -250,6 +250,9 @@ func (c *conn) answer(call *Call, resp kmsg.Response, frame []byte) {
 		return
 	}
 	c.calls = slices.Delete(c.calls, 0, 1)
+	if call.req.Kind == Fetch {
+		c.broker.fetchTime = time.Since(call.written)
+	}
 	if !call.ended {
 		call.frame = frame
 	}

@@ -74,16 +74,33 @@ func (b *Broker) sharedConn(kind Kind, busy []*conn, isFull bool) *conn {
 		return leastBusy(b.busyWith(Quick))
 	case kind == Poll && !b.logins.isBlocked():
 		return nil
-	case kind == Produce && !isFull && b.logins.isQuick() && (b.logins.opening > 0 || len(b.usable()) < enoughConns):
+	case isFull || !b.expectsConn():
+	case kind == Produce:
 		return nil // the requests after it would stay on this connection, too
+	case kind == Fetch && b.areFetchesSlow():
+		return nil // a new connection is probably ready sooner
 	}
 	return leastBusy(busy)
 }
 
+// expectsConn reports whether a call that waits will soon get a new connection.
+func (b *Broker) expectsConn() bool {
+	return b.logins.isQuick() && (b.logins.opening > 0 || len(b.usable()) < enoughConns)
+}
+
+// areFetchesSlow reports whether the TCP window seems to limit fetches. By default, a broker's is about 100 KB.
+func (b *Broker) areFetchesSlow() bool {
+	const slow = 80 * time.Millisecond
+	return b.fetchTime > b.roundTrip+slow
+}
+
 // mostFor returns how many connections a kind may have now. Under a quota, more than one don't help.
 func (b *Broker) mostFor(kind Kind) int {
-	if b.isLimited(kind) {
+	switch {
+	case b.isLimited(kind):
 		return 1
+	case kind == Fetch && b.areFetchesSlow():
+		return enoughConns
 	}
 	return mostOfKind[kind]
 }

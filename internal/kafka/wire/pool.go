@@ -88,6 +88,8 @@ type Broker struct {
 	// versions is from the last connection that was opened. roundTrip is the shortest time that asking for it has taken.
 	versions  *kmsg.ApiVersionsResponse
 	roundTrip time.Duration
+	// fetchTime is how long the answer to the last fetch has taken.
+	fetchTime time.Duration
 
 	throttles [quotas]Throttle
 	// throttled is closed and replaced when throttles changes.

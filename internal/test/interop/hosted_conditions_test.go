@@ -23,7 +23,7 @@ const (
 	// eventHubsLimit is the largest request that Azure Event Hubs takes.
 	eventHubsLimit = 1_046_528
 	// mostConnections is how many connections a command may open to a broker.
-	mostConnections = 6
+	mostConnections = 7
 )
 
 // underEventHubsLimit needs no setting of the client. A restore cuts a batch that exceeds the limit, and splits a large commit.
