@@ -6,6 +6,7 @@
 #
 # By default, a proxy adds the delay, so the TCP window limits nothing. With NETWORK=packets, the broker and the clients are in two
 # new network namespaces, and each IP packet between them is delayed. That needs root. Its defaults are fewer lines and rows.
+# The broker's socket buffers then limit each connection. SOCKET_BUFFER sets their size in bytes, and -1 leaves it to the kernel.
 #
 # These variables choose a part. franz-go always runs.
 #

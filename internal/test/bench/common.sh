@@ -93,6 +93,8 @@ start_broker() {
 		transaction.state.log.replication.factor=1
 		transaction.state.log.min.isr=1
 		log.segment.delete.delay.ms=100
+		socket.send.buffer.bytes=${SOCKET_BUFFER:-102400}
+		socket.receive.buffer.bytes=${SOCKET_BUFFER:-102400}
 	END
 	java_main kafka.tools.StorageTool format --standalone -t "$(java_main kafka.tools.StorageTool random-uuid)" \
 		-c "$work/server.properties" >"$work/broker.log" 2>&1 || die "$(tail -20 "$work/broker.log")"
