@@ -47,6 +47,14 @@ func fetchAll(t *testing.T, p *Partition) string {
 	return string(text)
 }
 
+// TestEmptyRest: thousands of partitions that were read to their end must not each keep the memory of their last fetch.
+func TestEmptyRest(t *testing.T) {
+	whole := extent{next: 1, lease: newLease(func() {})}
+	if first, rest := whole.cut(1); first.lease != whole.lease || rest.lease != nil {
+		t.Errorf("the extent has the lease %p, and the empty rest %p; want %p and none", first.lease, rest.lease, whole.lease)
+	}
+}
+
 var readers = map[string]func(*testing.T, *Partition) string{
 	"file":   func(t *testing.T, p *Partition) string { return openAll(t, p).rest(0) },
 	"search": fetchAll,

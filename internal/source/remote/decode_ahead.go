@@ -48,7 +48,7 @@ func (a *decodeAhead) fill(x *index, fetched *fetchAhead) {
 		perByte := max(a.textPerByte, 1)
 		first, rest := a.rest.cut(int(stepText / perByte))
 		r := &run{extent: first, bytes: int64(perByte*float64(len(first.batches))) + stepText/4, done: make(chan struct{})}
-		if !x.p.s.decodeRoom.take(a.bytes, r.bytes) {
+		if !x.p.s.decodeRoom.take(a.bytes, r.bytes, 1) {
 			return
 		}
 		a.runs, a.bytes, a.rest = append(a.runs, r), a.bytes+r.bytes, rest

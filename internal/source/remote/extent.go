@@ -88,12 +88,13 @@ func (c extent) pieces() []extent {
 
 // cut splits the extent after the batch with which it reaches a size. The rest may have no offsets.
 func (c extent) cut(size int) (first, rest extent) {
-	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched, lease: c.lease}
+	first, rest = c, extent{from: c.next, next: c.next, fetched: c.fetched}
 	n := 0
 	for h, b := range batch.All(c.batches) {
 		if n += len(b); n >= size && n < len(c.batches) && h.NextOffset() > c.from && h.NextOffset() < c.next {
 			first.next, first.batches, first.size = h.NextOffset(), c.batches[:n], int64(n)
 			rest.from, rest.batches, rest.size = h.NextOffset(), c.batches[n:], c.size-int64(n)
+			rest.lease = c.lease // an empty rest must not keep the memory of the fetch
 			break
 		}
 	}

@@ -19,14 +19,11 @@ const (
 )
 
 // An allowance is the memory with which all readers of a store work ahead.
-type allowance struct {
-	left  atomic.Int64
-	share int64
-}
+type allowance struct{ left atomic.Int64 }
 
 // take reports whether a reader that holds some bytes gets more. It may hold share times as much as it leaves to the others.
-func (a *allowance) take(held, more int64) bool {
-	if a.left.Add(-more)*a.share >= held+more {
+func (a *allowance) take(held, more, share int64) bool {
+	if a.left.Add(-more)*share >= held+more {
 		return true
 	}
 	a.left.Add(more)
@@ -41,6 +38,8 @@ func (a *allowance) take(held, more int64) bool {
 // A fetchAhead is not safe for concurrent use.
 type fetchAhead struct {
 	p *Partition
+	// isRaw is set if the reader decodes nothing ahead. That leaves it more memory for fetches.
+	isRaw bool
 	// parts are in the order of their offsets. truncation was the last one when they began.
 	parts      []*prefetch
 	truncation *partition.Truncation
@@ -157,7 +156,11 @@ func (a *fetchAhead) fetchMore(next, to int64) {
 
 // begin fetches a part from an offset on, and inserts it at an index. It returns false if there is no memory for it.
 func (a *fetchAhead) begin(i int, part *prefetch, offset int64) bool {
-	if !a.p.s.fetchRoom.take(a.bytes, part.bytes) {
+	share := int64(1)
+	if a.isRaw {
+		share = 2
+	}
+	if !a.p.s.fetchRoom.take(a.bytes, part.bytes, share) {
 		return false
 	}
 	ctx, cancel := context.WithCancel(a.p.s.ctx)

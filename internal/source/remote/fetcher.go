@@ -54,7 +54,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	defer f.mu.Unlock()
 	if log := f.p.state(); log.truncation != f.truncation || offset < log.start || offset > f.rest.from {
 		f.free()
-		f.ahead, f.truncation = fetchAhead{p: f.p}, log.truncation
+		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true}, log.truncation
 	}
 	if !f.rest.has(offset) {
 		if c, err = f.ahead.take(ctx, offset, math.MaxInt64); err == nil && !c.has(offset) {

@@ -83,8 +83,6 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
 	}
-	s.fetchRoom.share = 4
-	s.decodeRoom.share = 1
 	s.fetchRoom.left.Store(fetchMemory)
 	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))
 	var err error
