@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/recent"
 )
 
 // ErrNoFUSE is returned if the machine has no FUSE device, or this user can't open it.
@@ -58,6 +59,7 @@ type Mount struct {
 	store   Store
 	can     *source.Abilities
 	info    source.Info
+	recent  *recent.Reader
 	opts    Options
 	log     *slog.Logger
 	point   string
@@ -105,6 +107,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m := &Mount{store: store, opts: opts, log: opts.Log, point: point, started: time.Now(), noPassthrough: map[string]bool{}, removed: removals{log: opts.Log}}
 	m.can = source.AbilitiesOf(store)
 	m.info = m.can.Info()
+	m.recent = recent.NewReader(m.can.Source)
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = isStacked(dir)
 	}

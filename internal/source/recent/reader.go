@@ -1,0 +1,110 @@
+package recent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/source"
+)
+
+const (
+	// longestWait is how long a writer waits for the records.
+	longestWait = 5 * time.Second
+	// maxAge is how long the records of a topic are used again.
+	maxAge = time.Minute
+	// emptyAge replaces maxAge if there were no records.
+	emptyAge   = time.Second
+	mostTopics = 64
+)
+
+// A Reader reads the newest records of topics, and remembers them for a while: a shell loop opens a file for each line.
+// It is safe for concurrent use.
+type Reader struct {
+	source source.Source
+
+	mu     sync.Mutex
+	topics *simplelru.LRU[string, *topic]
+}
+
+// topic has the result of the last read.
+type topic struct {
+	// busy is a lock for the other fields, for which the wait can be interrupted.
+	busy chan struct{}
+
+	begun    time.Time
+	expiry   time.Time
+	isDenied bool
+	records  []Record
+	err      error
+}
+
+// NewReader returns a Reader of a source.
+func NewReader(s source.Source) *Reader {
+	topics, _ := simplelru.NewLRU[string, *topic](mostTopics, nil) // it refuses only a size of 0
+	return &Reader{source: s, topics: topics}
+}
+
+// Records returns a few of the newest records of a topic, which must not be changed. They were read at the time since or
+// later, and at most a minute ago. There are none if the user may not read. With an error, there may be some.
+func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]Record, error) {
+	t := r.topic(name)
+	select {
+	case t.busy <- struct{}{}:
+		defer func() { <-t.busy }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	isNewEnough := t.isDenied || !t.begun.Before(since) // brokers log each denial
+	if isNewEnough && time.Now().Before(t.expiry) {
+		return t.records, t.err
+	}
+	begun := time.Now()
+	records, err := r.readSoon(ctx, name)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	t.remember(begun, records, err)
+	return t.records, t.err
+}
+
+func (r *Reader) topic(name string) *topic {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t, ok := r.topics.Get(name)
+	if !ok {
+		t = &topic{busy: make(chan struct{}, 1)}
+		r.topics.Add(name, t)
+	}
+	return t
+}
+
+// readSoon is like read, with a time limit.
+func (r *Reader) readSoon(ctx context.Context, name string) ([]Record, error) {
+	limit := timelimit.Of(longestWait)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	records, err := read(ctx, r.source, name)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("no answer within %v", limit)
+	}
+	return records, err
+}
+
+func (t *topic) remember(begun time.Time, records []Record, err error) {
+	t.begun = begun
+	t.records = records
+	t.err = err
+	t.isDenied = isDenied(err)
+	t.expiry = time.Now().Add(maxAge)
+	if t.isDenied {
+		t.err = nil
+	} else if err == nil && len(records) == 0 {
+		t.expiry = time.Now().Add(emptyAge)
+	}
+}
