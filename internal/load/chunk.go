@@ -90,10 +90,11 @@ func (c chunk) records(s *format.Syntax) (n int64) {
 }
 
 // refusal returns the error for the first line.
-func (c chunk) refusal(s *format.Syntax, cause error) *LineError {
+func (c chunk) refusal(cause error) *LineError {
 	e := &LineError{File: c.in.name, Line: c.firstLine(), Err: cause}
 	e.inArray = c.documents != nil && c.documents[0].inArray
-	if e.Reason, e.Byte = reasonOf(cause, s, c.text[:c.endOfLine(0)]); e.Byte > 0 && c.documents != nil {
+	e.Reason, e.Byte = reasonOf(cause)
+	if e.Byte > 0 && c.documents != nil {
 		e.Line, e.Byte = c.documents[0].locate(e.Byte - 1)
 	}
 	return e

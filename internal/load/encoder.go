@@ -60,7 +60,7 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 		}
 		if cause != nil {
 			_, bad := c.cut(at)
-			if err := e.refuse(bad.refusal(&e.opts.Syntax, cause.Err)); err != nil {
+			if err := e.refuse(bad.refusal(cause.Err)); err != nil {
 				return err
 			}
 			_, tail = c.cut(cause.End)

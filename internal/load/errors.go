@@ -3,11 +3,8 @@ package load
 import (
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 
-	"klogfs/internal/base/lazy"
-	"klogfs/logstore/format"
+	"klogfs/internal/base/diagnose"
 )
 
 var (
@@ -42,30 +39,10 @@ func (e *LineError) Error() string {
 // Unwrap returns Err.
 func (e *LineError) Unwrap() error { return e.Err }
 
-// forCommand replaces the parser's advice that is about the files of a mount.
-var forCommand = strings.NewReplacer(
-	"write plain lines to the file write", "for plain lines, use --format values",
-	"the file write stores whole lines", "--format values stores whole lines",
-	"use write.jsonl", "use --format jsonl",
-)
-
-// The parser and the encoders tell a position only in their text.
-var bytePrefix = lazy.Regexp(`^byte (\d+): `)
-
-// reasonOf returns the text of an error about a line, and the position in the line that it names, counted from 1, or 0.
-func reasonOf(err error, s *format.Syntax, line []byte) (reason string, at int) {
-	reason = forCommand.Replace(strings.TrimPrefix(err.Error(), format.ErrInvalidLine.Error()+": "))
-	match := bytePrefix().FindStringSubmatch(reason)
-	if match == nil {
-		return reason, 0
+// reasonOf returns the text of an error about a line, and its position in the line, counted from 1, or 0.
+func reasonOf(err error) (reason string, at int) {
+	if problem, ok := errors.AsType[*diagnose.Problem](err); ok {
+		return problem.ForCommand(), problem.Byte
 	}
-	at, _ = strconv.Atoi(match[1]) // it has only digits
-	_, fromEncoder := err.(interface{ Unwrap() []error })
-	if i := strings.Index(string(line), string(s.Separator)); i >= 0 { // an encoder sees only the value
-		at += i + len(s.Separator)
-	}
-	if fromEncoder && s.Format == format.JSONL { // it counts within a part of the field "decoded"
-		at = 0
-	}
-	return reason[len(match[0]):], at
+	return err.Error(), 0
 }

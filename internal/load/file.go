@@ -116,7 +116,7 @@ func (f *file) tryLines(ctx context.Context, c chunk, last bool) error {
 	}
 	_, rest := c.cut(at)
 	if errors.Is(bad, format.ErrNoSchema) {
-		return rest.refusal(&f.e.opts.Syntax, bad.Err)
+		return rest.refusal(bad.Err)
 	}
 	f.documents = newDocuments(f, rest.firstLine())
 	return f.addDocuments(ctx, rest.text, last)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/base/diagnose"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
@@ -115,7 +116,7 @@ func (schemaFor[T]) EncodeValue(buf []byte, r *format.ProducerRecord, line []byt
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return buf, errors.New("unexpected " + wrong.Value)
 	} else if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return buf, fmt.Errorf("byte %d: invalid JSON", syntax.Offset)
+		return buf, diagnose.At(int(syntax.Offset)-1, "invalid JSON")
 	}
 	buf = append(buf, line...)
 	r.Value = buf[len(buf)-len(line):]

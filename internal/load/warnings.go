@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"klogfs/internal/base/usertext"
@@ -13,7 +14,7 @@ import (
 func (e *encoder) warn(in *Input, line int64, message, detail string) {
 	if !e.warned[message] {
 		e.warned[message] = true
-		e.opts.Warn(fmt.Sprintf("%s: line %d: %s: %s", in.name, line, message, forCommand.Replace(detail)))
+		e.opts.Warn(fmt.Sprintf("%s: line %d: %s: %s", in.name, line, message, detail))
 	}
 }
 
@@ -21,7 +22,7 @@ func (e *encoder) warn(in *Input, line int64, message, detail string) {
 func (e *encoder) warnAt(c chunk, w produce.Warning) {
 	if w.End > 0 && !e.warned[w.Message] {
 		_, rest := c.cut(c.startOfLine(w.End))
-		e.warn(c.in, rest.firstLine(), w.Message, w.Detail)
+		e.warn(c.in, rest.firstLine(), w.Message, cmp.Or(w.CommandDetail, w.Detail))
 	}
 }
 

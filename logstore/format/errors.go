@@ -1,6 +1,53 @@
 package format
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+
+	"klogfs/internal/base/diagnose"
+)
 
 // ErrInvalidLine is returned for a line that isn't a record in the expected format.
 var ErrInvalidLine = errors.New("invalid line")
+
+// invalidLine returns ErrInvalidLine with its reason. All errors of a Parser are made here.
+func invalidLine(problem *diagnose.Problem) error {
+	return fmt.Errorf("%w: %w", ErrInvalidLine, problem)
+}
+
+// errorAt returns ErrInvalidLine with a position in the line and a message.
+func (p *Parser) errorAt(at int, format string, args ...any) error {
+	return invalidLine(diagnose.At(at, format, args...))
+}
+
+// adviseAt is like errorAt, for a message whose advice differs between a mount and klogfs produce.
+func (p *Parser) adviseAt(at int, advice diagnose.Advice, format string, args ...any) error {
+	problem := diagnose.At(at, format, args...)
+	problem.Advice = advice
+	return invalidLine(problem)
+}
+
+// encoderProblem returns the error of an Encoder as a problem without a position in the line.
+func encoderProblem(cause error) *diagnose.Problem {
+	return &diagnose.Problem{Reason: cause.Error(), Err: cause}
+}
+
+// valueProblem is like encoderProblem, but keeps a position in the value, which begins at a position of the line.
+func valueProblem(cause error, valueAt int) *diagnose.Problem {
+	inValue, ok := cause.(*diagnose.Problem) //nolint:errorlint // a wrapped one is about another text, such as the key
+	if !ok || inValue.Byte == 0 {
+		return encoderProblem(cause)
+	}
+	inLine := *inValue
+	inLine.Byte += valueAt
+	return &inLine
+}
+
+var (
+	plainLinesAdvice = diagnose.Advice{Mount: "write plain lines to the file write", Command: "for plain lines, use --format values"}
+	wholeLinesAdvice = diagnose.Advice{Mount: "the file write stores whole lines as values", Command: "--format values stores whole lines as values"}
+	backslashAdvice  = diagnose.Advice{
+		Mount:   `write a backslash as \\, as jq's @tsv does, or use write.jsonl`,
+		Command: `write a backslash as \\, as jq's @tsv does, or use --format jsonl`,
+	}
+)

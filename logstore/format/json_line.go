@@ -32,8 +32,8 @@ func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
 	if p.accept('[') {
 		return p.errorAt(p.pos-1, "expected a JSON object, not an array; jq -c '.[]' prints one object per line")
 	}
-	if err := p.expect('{', `expected a JSON object such as {"value":"text"}; write plain lines to the file write`); err != nil {
-		return err
+	if !p.accept('{') {
+		return p.adviseAt(p.pos, plainLinesAdvice, `expected a JSON object such as {"value":"text"}`)
 	}
 	seen := 0
 	for first := true; !p.accept('}'); first = false {
@@ -83,7 +83,10 @@ func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	if e != nil {
 		p.unescaped, err = e.EncodeMissing(p.unescaped, r, p.decoded, hasKey, hasValue)
 	}
-	return invalidLine(err)
+	if err != nil {
+		return invalidLine(encoderProblem(err))
+	}
+	return nil
 }
 
 // parseField parses one field and returns its bit, 0 for an ignored field.
@@ -115,7 +118,7 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 	case "value_size":
 		return 0, p.errorAt(at, "the record has no value, only its size; run rpk without --meta-only")
 	}
-	return 0, p.errorAt(at, "unknown field %.40q; fields are value, key, timestamp and headers, in lower case; the file write stores whole lines as values", name)
+	return 0, p.adviseAt(at, wholeLinesAdvice, "unknown field %.40q; fields are value, key, timestamp and headers, in lower case", name)
 }
 
 // parseName parses the name of a field, and the colon after it.

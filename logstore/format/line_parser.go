@@ -2,7 +2,6 @@ package format
 
 import (
 	"bytes"
-	"fmt"
 	"unicode/utf8"
 
 	"klogfs/batch"
@@ -54,11 +53,6 @@ func (p *Parser) Trim() {
 	}
 }
 
-// errorAt returns ErrInvalidLine with a position in the line and a message.
-func (p *Parser) errorAt(at int, format string, args ...any) error {
-	return fmt.Errorf("%w: byte %d: %s", ErrInvalidLine, at+1, fmt.Sprintf(format, args...))
-}
-
 // parseTSV parses a key, a tab and a value in the text format of PostgreSQL's COPY.
 func (p *Parser) parseTSV(r *ProducerRecord) error {
 	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {
@@ -102,7 +96,7 @@ func (p *Parser) parseTSVField(from, to int) ([]byte, error) {
 		c, n := tsvEscape(b)
 		if n == 0 {
 			r, _ := utf8.DecodeRune(b)
-			return nil, p.errorAt(to-len(b)-1, `unknown escape: backslash before %q; write a backslash as \\, as jq's @tsv does, or use write.jsonl`, r)
+			return nil, p.adviseAt(to-len(b)-1, backslashAdvice, "unknown escape: backslash before %q", r)
 		}
 		p.unescaped = append(p.unescaped, c)
 		b = b[n:]

@@ -98,12 +98,8 @@ func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
 	default:
 		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, value)
 	}
-	return invalidLine(err)
-}
-
-func invalidLine(cause error) error {
-	if cause == nil {
-		return nil
+	if err != nil {
+		return invalidLine(valueProblem(err, len(p.line)-len(value)))
 	}
-	return fmt.Errorf("%w: %w", ErrInvalidLine, cause)
+	return nil
 }

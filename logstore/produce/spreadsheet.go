@@ -16,9 +16,12 @@ func SpreadsheetWarning(start []byte) Warning {
 		key, value, _ := bytes.Cut(usertext.TrimLine(bytes.TrimSuffix(line, newline)), []byte("\t"))
 		switch {
 		case end == len(line) && bytes.EqualFold(key, []byte("key")) && bytes.EqualFold(value, []byte("value")):
-			return Warning{end, "a header row is taken for a record", "leave it out with tail -n +2"}
+			return Warning{End: end, Message: "a header row is taken for a record", Detail: "leave it out with tail -n +2"}
 		case quoted(value) && (quoted(key) || bytes.Contains(value[1:len(value)-1], []byte(`""`))):
-			return Warning{end, "quotes are taken for a part of the key and the value", "save the file without them, or use write.jsonl"}
+			return Warning{
+				End: end, Message: "quotes are taken for a part of the key and the value",
+				Detail: "save the file without them, or use write.jsonl", CommandDetail: "save the file without them, or use --format jsonl",
+			}
 		}
 	}
 	return Warning{}

@@ -26,7 +26,7 @@ func (e *encodedLines) noteTimestamp(ms int64, end int) {
 	}
 	if expired := ms < expiry(e.to.Config, e.to.Now); expired || timestamp.Mistake(ms) != "" {
 		message, detail := describeTimestamp(ms, expired)
-		e.warnings[oddTimestamp] = Warning{end, message, detail}
+		e.warnings[oddTimestamp] = Warning{End: end, Message: message, Detail: detail}
 	}
 }
 

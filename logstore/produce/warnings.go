@@ -11,6 +11,8 @@ type Warning struct {
 	End int
 	// These are the arguments of Host.Warn.
 	Message, Detail string
+	// CommandDetail is empty, or replaces a Detail that names the files of a mount. It names the flags of klogfs produce.
+	CommandDetail string
 }
 
 // The kinds of warnings. A writer gives one of each.
@@ -29,13 +31,13 @@ func (e *encodedLines) noteIgnored(end int) {
 	if field := e.parser.Ignored(); field != "" && e.warnings[ignoredField].End == 0 {
 		detail := fmt.Sprintf("%q is stored, and decoded.%[1]s differs from it. If you have edited that, remove %[1]q with jq -c 'del(.%[1]s)'. "+
 			"For a record from another registry, use klogfs produce --%[1]s-schema", field)
-		e.warnings[ignoredField] = Warning{end, "decoded." + field + " is ignored", detail}
+		e.warnings[ignoredField] = Warning{End: end, Message: "decoded." + field + " is ignored", Detail: detail}
 	}
 }
 
 // noteKeyless keeps the first line that should have a key, but lacks the separator.
 func (e *encodedLines) noteKeyless(line []byte, end int) {
 	if separator := e.syntax.Separator; e.warnings[missingSeparator].End == 0 && !bytes.Contains(line, separator) {
-		e.warnings[missingSeparator] = Warning{end, fmt.Sprintf("the separator %q is missing", separator), "the whole line is the value, and the key is null"}
+		e.warnings[missingSeparator] = Warning{End: end, Message: fmt.Sprintf("the separator %q is missing", separator), Detail: "the whole line is the value, and the key is null"}
 	}
 }
