@@ -152,6 +152,12 @@ func TestEncodeScalars(t *testing.T) {
 		{"earlier nanosecond", nanos, `"1677-09-21T00:12:43.145224191Z"`, `error: expected a time from 1677`},
 		{"later nanosecond", nanos, `"2262-04-11T23:47:16.854775808Z"`, `error: expected a time from 1677`},
 		{"dates", array(typed("int", "date")), `["1969-12-31",1,2932897]`, `["1969-12-31","1970-01-02",2932897]`},
+		{"other programs", array(millis), `["1970-01-01T00:01Z","1970-01-01 01:00:00.5+01"]`, `["1970-01-01T00:01:00.000Z","1970-01-01T00:00:00.500Z"]`},
+		{"Debezium's timestamp", connect("long", "MicroTimestamp"), `"1970-01-01 00:00:01.5"`, `1500000`},
+		{"Debezium's end of the day", connect("long", "MicroTime"), `"24:00:00"`, `86400000000`},
+		{"end of the day", typed("int", "time-millis"), `"24:00:00"`, `error: expected a time of day before "24:00:00"`},
+		{"late date", typed("int", "date"), `"9999999-01-01"`, `error: expected a date within`},
+		{"late microsecond", typed("long", "timestamp-micros"), `"300000-01-01T00:00Z"`, `error: expected a time within`},
 		{"times", array(typed("int", "time-millis")), `["14:00:00",1,-1]`, `["14:00:00.000","00:00:00.001",-1]`},
 	})
 }

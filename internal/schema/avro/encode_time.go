@@ -12,28 +12,49 @@ import (
 func toInt(n *node, v *value.Value) (int64, error) {
 	switch l := n.meaning(); {
 	case l.form != formNone && v.Kind != value.Number:
-		return toUnits(l, v)
+		return toUnits(n, v)
 	case n.kind == kindInt:
 		return v.Int(math.MinInt32, math.MaxInt32)
 	}
 	return v.Int(math.MinInt64, math.MaxInt64)
 }
 
-func toUnits(l *logical, v *value.Value) (int64, error) {
+func toUnits(n *node, v *value.Value) (int64, error) {
+	l := n.meaning()
 	t, err := toTime(l, v)
-	if err != nil {
+	switch {
+	case err != nil:
 		return 0, err
-	} else if l.form == formDate {
-		return t.Unix() / day, nil
+	case l.form == formDate:
+		return toDays(t, v)
+	case l.form == formTimeOfDay && t.Unix() == day && n.debezium == nil: // Avro's readers fail on it
+		return 0, v.Expected(`a time of day before "24:00:00"`)
 	}
-	seconds, nanos, nanosPerUnit := t.Unix(), int64(t.Nanosecond()), 1e9/l.perSecond
+	nanos := int64(t.Nanosecond())
+	nanosPerUnit := 1e9 / l.perSecond
 	if nanos%nanosPerUnit != 0 {
 		return 0, fmt.Errorf("%s has more than %d digits after the point, and would be rounded", v, l.digits)
 	}
-	if nanosPerUnit == 1 && (t.Before(time.Unix(0, math.MinInt64)) || t.After(time.Unix(0, math.MaxInt64))) {
-		return 0, v.Expected("a time from 1677-09-22 to 2262-04-11, which nanoseconds can hold")
+	return t.Unix()*l.perSecond + nanos/nanosPerUnit, checkRange(t, l, v)
+}
+
+func toDays(t time.Time, v *value.Value) (int64, error) {
+	days := t.Unix() / day
+	if days != int64(int32(days)) {
+		return 0, v.Expected("a date within 5 million years")
 	}
-	return seconds*l.perSecond + nanos/nanosPerUnit, nil
+	return days, nil
+}
+
+// checkRange returns an error if a long can't hold a time. In milliseconds, it holds each year that can be written.
+func checkRange(t time.Time, l *logical, v *value.Value) error {
+	switch {
+	case l.perSecond == 1e9 && (t.Before(time.Unix(0, math.MinInt64)) || t.After(time.Unix(0, math.MaxInt64))):
+		return v.Expected("a time from 1677-09-22 to 2262-04-11, which nanoseconds can hold")
+	case l.perSecond == 1e6 && (t.Before(time.UnixMicro(math.MinInt64)) || t.After(time.UnixMicro(math.MaxInt64))):
+		return v.Expected("a time within 290,000 years, which microseconds can hold")
+	}
+	return nil
 }
 
 // toTime returns a time of day as one on the first day of 1970.

@@ -104,8 +104,8 @@ func encodeTime(dst []byte, v *value.Value) ([]byte, error) {
 		return binary.BigEndian.AppendUint64(dst, uint64(ms)), err
 	}
 	t, err := v.Timestamp()
-	if err == nil && (t.Nanosecond()%int(time.Millisecond) != 0 || t.UnixMilli() < 0) {
-		err = v.Expected("a time since 1970 in whole milliseconds")
+	if err == nil && (t.Nanosecond()%int(time.Millisecond) != 0 || t.UnixMilli() < 0 || t.UnixMilli() > lastMilli) {
+		err = v.Expected("a time from 1970 to 9999 in whole milliseconds")
 	}
 	return binary.BigEndian.AppendUint64(dst, uint64(t.UnixMilli())), err
 }

@@ -31,7 +31,7 @@ func TestTimes(t *testing.T) {
 	})
 	convert(t, (*Value).LocalTimestamp, map[string]string{`"2026-12-17T14:00:00.5"`: "2026-12-17 14:00:00.5 +0000 UTC", `"2026-12-17T14:00:00Z"`: invalid})
 	convert(t, (*Value).Date, map[string]string{`"0000-01-01"`: "0000-01-01 00:00:00 +0000 UTC", `"2026-02-30"`: invalid})
-	convert(t, (*Value).TimeOfDay, map[string]string{`"14:00:00.123"`: "14h0m0.123s", `"24:00:00"`: invalid, `"14:00"`: invalid})
+	convert(t, (*Value).TimeOfDay, map[string]string{`"14:00:00.123"`: "14h0m0.123s", `"25:00:00"`: invalid})
 }
 
 func TestPaths(t *testing.T) {
