@@ -18,7 +18,9 @@ func (w *Writer) Decimal(unscaled []byte, scale int) error {
 	}
 	var space [24]byte
 	digits := appendInteger(space[:0], unscaled)
-	if w.Raw(`"`); digits[0] == '-' {
+	w.Mark()
+	w.Raw(`"`)
+	if digits[0] == '-' {
 		w.Raw("-")
 		digits = digits[1:]
 	}

@@ -28,7 +28,10 @@ func (w *Writer) BeginDateTime(seconds int64) bool {
 }
 
 // BeginTimeOfDay writes a time in seconds since midnight. It leaves the string open for a fraction.
-func (w *Writer) BeginTimeOfDay(seconds int64) { w.clock('"', uint32(seconds)) }
+func (w *Writer) BeginTimeOfDay(seconds int64) {
+	w.Mark()
+	w.clock('"', uint32(seconds))
+}
 
 // Fraction writes a point and a fraction of a second, with a multiple of three digits.
 func (w *Writer) Fraction(fraction int64, digits int) {
@@ -50,6 +53,7 @@ func (w *Writer) beginDate(seconds int64) bool {
 	}
 	year, month, day := time.Unix(seconds, 0).UTC().Date()
 	c, y, m, d := uint32(year)/100, uint32(year)%100, uint32(month), uint32(day)
+	w.Mark()
 	w.B = append(w.B, '"', tens(c), units(c), tens(y), units(y), '-', tens(m), units(m), '-', tens(d), units(d))
 	return true
 }

@@ -39,6 +39,8 @@ type Writer struct {
 	Variant *Variant
 	// Debezium makes Debezium's types for dates, times and decimals look like those of Avro.
 	Debezium bool
+	// Marks is nil, or gets the positions in B of the strings that stand for numbers or times.
+	Marks *Marks
 }
 
 // NewWriter returns a writer that appends the JSON for a payload to dst.
@@ -134,10 +136,13 @@ func (w *Writer) Int(v int64) {
 func (w *Writer) Float(v float64, bits int) {
 	switch abs := math.Abs(v); {
 	case math.IsNaN(v):
+		w.Mark()
 		w.Raw(`"NaN"`)
 	case math.IsInf(v, 1):
+		w.Mark()
 		w.Raw(`"Infinity"`)
 	case math.IsInf(v, -1):
+		w.Mark()
 		w.Raw(`"-Infinity"`)
 	case abs != 0 && (abs < 1e-6 || abs >= 1e21):
 		w.B = strconv.AppendFloat(w.B, v, 'e', -1, bits)

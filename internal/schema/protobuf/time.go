@@ -29,6 +29,7 @@ func duration(r *renderer, p *plan, m message) (bool, error) {
 	if !within(seconds, 0, longestDuration) || !within(nanos, 0, 1e9-1) {
 		return false, nil
 	}
+	r.w.Mark()
 	r.w.B = fmt.Appendf(r.w.B, `"%s%d`, sign, seconds)
 	r.endTime(nanos, `s"`)
 	return true, nil
@@ -48,6 +49,7 @@ func timeOfDay(r *renderer, p *plan, m message) (bool, error) {
 	if !isTimeOfDay(hours, minutes, seconds, nanos) {
 		return false, nil
 	}
+	r.w.Mark()
 	r.w.B = fmt.Appendf(r.w.B, `"%02d:%02d:%02d`, hours, minutes, seconds)
 	r.endTime(nanos, `"`)
 	return true, nil

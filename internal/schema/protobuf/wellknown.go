@@ -172,5 +172,6 @@ func googleDecimal(r *renderer, p *plan, m message) (bool, error) {
 	if !decimalText().Match(r.bytes(p.get(m, 1))) {
 		return false, nil
 	}
+	r.w.Mark()
 	return bare(r, p, m)
 }

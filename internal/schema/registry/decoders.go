@@ -48,8 +48,9 @@ type payload struct {
 	message string
 	// isJSON is set if the payload is JSON, whatever its schema is.
 	isJSON, debezium bool
-	// about is as in a field.
+	// about and marks are as in a field.
 	about *[]byte
+	marks *schema.Marks
 }
 
 // decode appends a payload as JSON. If it fails, it returns dst without changes.
@@ -74,6 +75,7 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	w := writers.Get().(*schema.Writer)
 	w.Reset(dst, len(p.Data))
 	w.Debezium, w.Variant.Message, w.Variant.Branches = p.debezium, p.message, w.Variant.Branches[:0]
+	w.Marks = p.marks
 	err := decoder.Decode(w, p.Payload)
 	if err == nil {
 		err = w.Err()
@@ -83,8 +85,10 @@ func (d *decoders) decode(dst []byte, a *answer, p *payload) ([]byte, error) {
 	}
 	text := w.B
 	w.B = nil
+	w.Marks = nil
 	writers.Put(w)
 	if err != nil {
+		p.marks.DropFrom(len(dst))
 		return dst, fmt.Errorf("can't be decoded with schema %s: %w", a.id, err)
 	}
 	return text, nil

@@ -26,6 +26,8 @@ type field struct {
 	data []byte
 	// about is nil, or gets the members of "keySchema" or "valueSchema", each before a comma.
 	about *[]byte
+	// marks is nil, or gets the positions of the strings that stand for numbers or times.
+	marks *schema.Marks
 }
 
 // HasID implements format.Schemas. With options, any record may have something to decode.
@@ -41,18 +43,31 @@ func (e *edition) AppendKey(dst []byte, r *batch.Record) ([]byte, error) {
 
 // AppendValue implements format.Schemas.
 func (e *edition) AppendValue(dst []byte, r *batch.Record) ([]byte, error) {
-	return e.appendField(dst, &field{valueSide, r, r.Value, nil}, &e.values, e.serde.Value)
+	return e.MarkValue(dst, nil, r)
+}
+
+// MarkKey implements schema.Marker.
+func (e *edition) MarkKey(dst []byte, marks *schema.Marks, r *batch.Record) ([]byte, error) {
+	return e.appendKey(dst, &field{side: keySide, r: r, data: r.Key, marks: marks})
+}
+
+// MarkValue implements schema.Marker.
+func (e *edition) MarkValue(dst []byte, marks *schema.Marks, r *batch.Record) ([]byte, error) {
+	return e.appendField(dst, &field{side: valueSide, r: r, data: r.Value, marks: marks}, &e.values, e.serde.Value)
 }
 
 // DescribeKey implements format.Describer.
-func (e *edition) DescribeKey(dst []byte, about *[]byte, r *batch.Record) (text []byte, err error) {
-	f := field{keySide, r, r.Key, about}
+func (e *edition) DescribeKey(dst []byte, about *[]byte, r *batch.Record) ([]byte, error) {
+	return e.appendKey(dst, &field{side: keySide, r: r, data: r.Key, about: about})
+}
+
+func (e *edition) appendKey(dst []byte, f *field) (text []byte, err error) {
 	start := f.beginAbout()
-	if key, window, ok := e.serde.Window.Cut(r.Key); ok {
+	if key, window, ok := e.serde.Window.Cut(f.data); ok {
 		f.data = key
-		text, err = e.appendWindowed(dst, &f, window)
+		text, err = e.appendWindowed(dst, f, window)
 	} else {
-		text, err = e.appendField(dst, &f, &e.keys, e.serde.Key)
+		text, err = e.appendField(dst, f, &e.keys, e.serde.Key)
 	}
 	f.endAbout(start)
 	return text, err
@@ -60,7 +75,7 @@ func (e *edition) DescribeKey(dst []byte, about *[]byte, r *batch.Record) (text 
 
 // DescribeValue implements format.Describer.
 func (e *edition) DescribeValue(dst []byte, about *[]byte, r *batch.Record) ([]byte, error) {
-	f := field{valueSide, r, r.Value, about}
+	f := field{side: valueSide, r: r, data: r.Value, about: about}
 	start := f.beginAbout()
 	dst, err := e.appendField(dst, &f, &e.values, e.serde.Value)
 	f.endAbout(start)
@@ -68,7 +83,7 @@ func (e *edition) DescribeValue(dst []byte, about *[]byte, r *batch.Record) ([]b
 }
 
 func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, error) {
-	w := schema.Writer{B: append(dst, `{"key":`...)}
+	w := schema.Writer{B: append(dst, `{"key":`...), Marks: f.marks}
 	begun := len(w.B)
 	var err error
 	if w.B, err = e.appendField(w.B, f, &e.keys, e.serde.Key); err != nil {
@@ -85,12 +100,12 @@ func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, e
 // appendField appends the JSON of a field. It appends nothing if that is no number of the given type, and has no ID.
 func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Type) ([]byte, error) {
 	if number.Fits(f.data) {
-		w := schema.Writer{B: dst}
+		w := schema.Writer{B: dst, Marks: f.marks}
 		number.Decode(&w, f.data)
 		f.describe("type", string(number))
 		return w.B, nil
 	}
-	p := payload{debezium: e.serde.Debezium, about: f.about}
+	p := payload{debezium: e.serde.Debezium, about: f.about, marks: f.marks}
 	a := e.locate(f, from, &p)
 	if a == nil {
 		return dst, nil
