@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"klogfs/internal/base/diagnose"
 )
 
 // Limits of a text. They are above those of the decoders, because tags add levels and values.
@@ -39,7 +41,7 @@ func (p *Parser) Parse(text []byte) (*Value, error) {
 		return nil, explain(err)
 	}
 	if rest := bytes.TrimLeft(text[p.decoder.InputOffset():], space); len(rest) > 0 {
-		return nil, fmt.Errorf("byte %d: text after the JSON value; write one value per line", len(text)-len(rest)+1)
+		return nil, diagnose.At(len(text)-len(rest), "text after the JSON value; write one value per line")
 	}
 	return &p.open[0], nil
 }
@@ -125,7 +127,7 @@ func explain(err error) error {
 	case !ok:
 		return err
 	case errors.Is(err, jsontext.ErrDuplicateName):
-		return fmt.Errorf("byte %d: duplicate field %.40q", syntax.ByteOffset+1, syntax.JSONPointer.LastToken())
+		return diagnose.At(int(syntax.ByteOffset), "duplicate field %.40q", syntax.JSONPointer.LastToken())
 	}
-	return fmt.Errorf("byte %d: invalid JSON: %s", syntax.ByteOffset+1, strings.ToValidUTF8(syntax.Err.Error(), "?"))
+	return diagnose.At(int(syntax.ByteOffset), "invalid JSON: %s", strings.ToValidUTF8(syntax.Err.Error(), "?"))
 }
