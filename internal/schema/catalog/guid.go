@@ -5,9 +5,11 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf16"
 
 	"klogfs/internal/schema"
 )
@@ -60,7 +62,7 @@ func (m *metadata) appendTo(b []byte) []byte {
 		return b
 	}
 	b = append(b, 1)
-	for _, path := range slices.Sorted(maps.Keys(m.Tags)) {
+	for _, path := range sortedAsInJava(maps.Keys(m.Tags)) {
 		b = concatSet(concat(b, path), m.Tags[path])
 	}
 	return concatSet(concatMap(b, m.Properties), m.Sensitive)
@@ -70,6 +72,7 @@ type ruleSet struct {
 	Migration []rule `json:"migrationRules"`
 	Domain    []rule `json:"domainRules"`
 	Encoding  []rule `json:"encodingRules"`
+	EnableAt  string `json:"enableAt"`
 }
 
 type rule struct {
@@ -92,7 +95,7 @@ func (s *ruleSet) appendTo(b []byte) []byte {
 			b = append(b, 1)
 		}
 	}
-	return b
+	return concat(b, s.EnableAt)
 }
 
 func concat(b []byte, list ...string) []byte {
@@ -102,10 +105,19 @@ func concat(b []byte, list ...string) []byte {
 	return b
 }
 
-func concatSet(b []byte, set []string) []byte { return concat(b, slices.Sorted(slices.Values(set))...) }
+func concatSet(b []byte, set []string) []byte {
+	return concat(b, sortedAsInJava(slices.Values(set))...)
+}
+
+// sortedAsInJava returns a set in the order of UTF-16, in which emoji come before some other characters.
+func sortedAsInJava(set iter.Seq[string]) []string {
+	return slices.Compact(slices.SortedFunc(set, func(a, b string) int {
+		return slices.Compare(utf16.Encode([]rune(a)), utf16.Encode([]rune(b)))
+	}))
+}
 
 func concatMap(b []byte, m map[string]string) []byte {
-	for _, key := range slices.Sorted(maps.Keys(m)) {
+	for _, key := range sortedAsInJava(maps.Keys(m)) {
 		b = concat(b, key, m[key])
 	}
 	return b

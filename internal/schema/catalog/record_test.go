@@ -59,6 +59,9 @@ func TestGUIDs(t *testing.T) {
 		"16f1eca5-ebf9-22b3-da80-212f8fa7342e": withRule,
 		"0000000a-0000-0000-0000-000000000001": plain + `,"guid":"0000000A-0000-0000-0000-000000000001"`,
 		"00010203-0405-0607-0809-0a0b0c0d0e0f": withRule + `,"md5":"AAECAwQFBgcICQoLDA0ODw=="`,
+		// The MD5 sums of "T" 01 "w" "CLIENT", and of "T" 01 "😀" "Ａ".
+		"ada463c8-bf86-947d-c0f0-09fd1997d489": `"schema":"T","ruleSet":{"enableAt":"CLIENT","domainRules":[{"name":"w"}]}`,
+		"e73bf9c4-33b4-7cda-75b2-14774288d7a6": `"schema":"T","metadata":{"sensitive":["Ａ","😀"]}`,
 		// The MD5 sum of "T" "n" "r" 00 00 00 02 01 "abcd" "efgh" "ij" 01 "klmnopqrstuv" 01 "w" "x".
 		"b00f9ee8-27fa-eb66-2c8c-37ed69dd4d87": `"schema":"T","references":[{"name":"n","subject":"r","version":2}],` +
 			`"metadata":{"tags":{"d":[],"a":["c","b"]},"properties":{"g":"h","e":"f"},"sensitive":["j","i"]},` +
