@@ -41,14 +41,17 @@ type loader struct {
 	symbols    map[string]symbol
 	// exports has the paths that become visible by importing a path. They are nil while the file is being loaded.
 	exports map[string]map[string]bool
-	files   protoregistry.Files
-	loaded  []protoreflect.FileDescriptor // each after its imports
-	notes   *notes                        // nil unless the schema is for an encoder
+	// standsFor has the public import of each file that has only one, and no message.
+	standsFor map[string]string
+	files     protoregistry.Files
+	loaded    []protoreflect.FileDescriptor // each after its imports
+	notes     *notes                        // nil unless the schema is for an encoder
 }
 
 func newLoader(references []schema.Reference) *loader {
 	lateinit.Protobuf()
 	l := &loader{references: map[string]string{}, symbols: map[string]symbol{}, exports: map[string]map[string]bool{}}
+	l.standsFor = map[string]string{}
 	l.unwritten = map[protoreflect.FullName]bool{}
 	for _, r := range references {
 		l.references[r.Name] = r.Text
@@ -96,10 +99,14 @@ func (l *loader) link(path string, file *descriptorpb.FileDescriptorProto) error
 		}
 		maps.Copy(visible, l.exports[dependency])
 	}
-	for _, i := range file.PublicDependency {
-		if i >= 0 && int(i) < len(file.Dependency) && !exports[file.Dependency[i]] {
-			maps.Copy(exports, l.exports[file.Dependency[i]])
+	public := publicImports(file)
+	for _, dependency := range public {
+		if !exports[dependency] {
+			maps.Copy(exports, l.exports[dependency])
 		}
+	}
+	if len(public) == 1 && len(file.MessageType) == 0 {
+		l.standsFor[path] = public[0]
 	}
 	l.exports[path] = exports
 	// Package protodesc would take exponential time to follow public imports.
@@ -120,6 +127,31 @@ func (l *loader) link(path string, file *descriptorpb.FileDescriptorProto) error
 	}
 	l.loaded = append(l.loaded, linked)
 	return inFile(path, l.files.RegisterFile(linked))
+}
+
+// publicImports returns the paths that a file imports with "import public", each once.
+func publicImports(file *descriptorpb.FileDescriptorProto) (paths []string) {
+	for _, i := range file.PublicDependency {
+		if i >= 0 && int(i) < len(file.Dependency) {
+			paths = append(paths, file.Dependency[i])
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// ownFile returns the file whose messages the indexes of a payload count. For Confluent's serializers, a schema that has
+// only a public import stands for the imported file.
+func (l *loader) ownFile() (protoreflect.FileDescriptor, error) {
+	path := rootPath
+	for l.standsFor[path] != "" { // loadImport has refused cycles
+		path = l.standsFor[path]
+	}
+	file, err := l.files.FindFileByPath(path)
+	if err != nil {
+		return nil, fmt.Errorf("it defines no message, and import %.60q has no reference", path)
+	}
+	return file, nil
 }
 
 func inFile(path string, err error) error {

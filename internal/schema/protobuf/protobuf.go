@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	"klogfs/internal/schema"
 )
 
@@ -32,7 +34,12 @@ func (l *loader) compile(text string) (_ *decoder, err error) {
 	if err := l.load(rootPath, text); err != nil {
 		return nil, err
 	}
-	d := newDecoder(l.loaded...)
+	own, err := l.ownFile()
+	if err != nil {
+		return nil, err
+	}
+	others := slices.DeleteFunc(l.loaded, func(file protoreflect.FileDescriptor) bool { return file == own })
+	d := newDecoder(append(others, own)...)
 	if len(d.top) == 0 {
 		return nil, errors.New("it defines no message")
 	}
