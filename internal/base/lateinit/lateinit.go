@@ -23,6 +23,12 @@ const (
 //go:linkname jsonSchema github.com/santhosh-tekuri/jsonschema/v6..inittask
 var jsonSchema task
 
+//go:linkname patternSyntax github.com/dlclark/regexp2/v2/syntax..inittask
+var patternSyntax task
+
+//go:linkname patterns github.com/dlclark/regexp2/v2..inittask
+var patterns task
+
 //go:linkname jq github.com/itchyny/gojq..inittask
 var jq task
 
@@ -49,7 +55,7 @@ func init() { prometheus.dropLastFunction() }
 
 // Each of these initializes a library, unless that was done. Call it before any use of the library.
 var (
-	JSONSchema = postpone(&jsonSchema)
+	JSONSchema = postpone(&patternSyntax, &patterns, &jsonSchema)
 	JQ         = postpone(&jq)
 	Protobuf   = postpone(&protoDesc, &protoLinker, &protoCompile)
 )

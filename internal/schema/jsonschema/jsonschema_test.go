@@ -89,7 +89,7 @@ func TestEncode(t *testing.T) {
 		{tree, deep(5), deep(5)},
 		{`{`, `1`, `schema: …`},
 		{`{"items":1}`, `1`, `schema: …`},
-		{`{"pattern":"a(?!b)"}`, `1`, "schema: …`(?!`"},
+		{`{"pattern":"a(?!b"}`, `1`, "schema: …"},
 	} {
 		got := encode(t, newSchema(test[0]), test[1])
 		if start, end, cut := strings.Cut(test[2], "…"); got != start && (!cut || !strings.HasPrefix(got, start) || !strings.HasSuffix(got, end)) {

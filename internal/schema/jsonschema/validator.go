@@ -19,10 +19,14 @@ const leastSteps, stepsPerByte, mostSteps = 1 << 17, 4, 1 << 21
 
 var errTooManySteps = errors.New("it can't be checked: the schema has too many alternatives for it")
 
-// A validator is a compiled schema that counts its steps.
+// gaveUp is the value of a panic that ends a check at a limit.
+type gaveUp struct{ error }
+
+// A validator is a compiled schema that counts its steps, and the time of its patterns.
 type validator struct {
 	root      *library.Schema
 	stepsLeft int
+	patterns  patternClock
 }
 
 func newValidator(s *schema.Schema) (_ *validator, err error) {
@@ -32,6 +36,7 @@ func newValidator(s *schema.Schema) (_ *validator, err error) {
 	c := library.NewCompiler()
 	c.DefaultDraft(library.Draft7)
 	c.UseLoader(loader{s})
+	c.UseRegexpEngine(v.patterns.compile)
 	c.AssertVocabs()
 	c.RegisterVocabulary(&library.Vocabulary{URL: base + "steps", Compile: func(*library.CompilerContext, map[string]any) (library.SchemaExt, error) { return v, nil }})
 	if v.root, err = c.Compile(base); err != nil {
@@ -43,7 +48,7 @@ func newValidator(s *schema.Schema) (_ *validator, err error) {
 // Validate implements library.SchemaExt, and is called for each subschema. Only a panic can end the library's search.
 func (v *validator) Validate(*library.ValidatorContext, any) {
 	if v.stepsLeft--; v.stepsLeft < 0 {
-		panic(errTooManySteps)
+		panic(gaveUp{errTooManySteps})
 	}
 }
 
@@ -54,6 +59,7 @@ func (v *validator) validate(whole *value.Value) (err error) {
 		return err
 	}
 	v.stepsLeft = min(leastSteps+stepsPerByte*len(whole.Raw), mostSteps)
+	v.patterns.start(len(whole.Raw))
 	err = v.root.Validate(converted)
 	if invalid, ok := errors.AsType[*library.ValidationError](err); ok {
 		return explain(invalid, whole)
@@ -97,10 +103,10 @@ func convert(v *value.Value) (_ any, err error) {
 
 // recoverTo turns a panic into an error, so that a schema can't end the process.
 func recoverTo(err *error) {
-	switch r := recover(); r {
+	switch r := recover().(type) {
 	case nil:
-	case errTooManySteps:
-		*err = errTooManySteps
+	case gaveUp:
+		*err = r.error
 	default:
 		*err = fmt.Errorf("the library for JSON Schema has failed: %s", oneLine(fmt.Sprint(r)))
 	}
