@@ -11,12 +11,20 @@ type Encoder interface {
 	Memory() int64
 }
 
+// A StringTeller is an Encoder that takes strings for other types too, such as bytes and decimals.
+type StringTeller interface {
+	// IsString reports whether all values of the schema are strings or null.
+	IsString() bool
+}
+
 // A Variant has the choices within a schema that the JSON of a value doesn't show.
 type Variant struct {
 	// Message is the full name of a Protobuf message.
 	Message string
 	// Branches has the branches of Avro's unions, where another branch could have the same JSON.
 	Branches []Branch
+	// AvroJSON is set if the value is Avro's own JSON, which has a character for each byte of bytes and decimals.
+	AvroJSON bool
 }
 
 // A Branch is the branch of a union at one place in a value.

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,6 +27,8 @@ type Encoder struct {
 	decoding func() *edition
 	// wait is nil, or as in WaitWith.
 	wait func(lookUp func()) error
+	// nullWarning is for the first key that is the string "null".
+	nullWarning sync.Once
 }
 
 // NewEncoder returns an encoder for the topic of a partition.
@@ -99,31 +100,6 @@ func undecoded(v *value.Value) []byte {
 		return data
 	}
 	return nil
-}
-
-// encodeSeparatedKey encodes the key that comes before a separator. It stays as it is unless the topic's keys have a type.
-func (e *Encoder) encodeSeparatedKey(buf []byte, r *format.ProducerRecord) (_, key []byte, err error) {
-	if c := e.complete(Choice{}, keySide); !c.hasSchema() && c.simple == "" && c.window == "" {
-		if a, err := e.find(keySide, &c, true); a == nil {
-			return buf, r.Key, err
-		}
-	}
-	return e.encodeBytes(buf, r, keySide, r.Key)
-}
-
-// encodeBytes encodes a key or value that is JSON, or else text.
-func (e *Encoder) encodeBytes(buf []byte, r *format.ProducerRecord, s *side, text []byte) (_, data []byte, err error) {
-	if schema.SplitWith(text, nil, new(schema.Payload)) != nil { // a schema for strings would take it, ID and all
-		return buf, nil, errors.New(`it has a schema ID, but the line has no "decoded" to encode; read it with klogfs cat --format jsonl`)
-	}
-	if !json.Valid(text) {
-		text = format.AppendJSONBytes(nil, text)
-	}
-	err = withParsed(text, func(v *value.Value) (err error) {
-		buf, data, err = e.encode(buf, r, s, v, Choice{})
-		return err
-	})
-	return buf, data, err
 }
 
 // EncodeMissing implements format.Encoder.
@@ -212,7 +188,12 @@ func (e *Encoder) encodeMember(buf []byte, r *format.ProducerRecord, s *side, de
 			return buf, nil, fmt.Errorf("decoded.%s: %w", s.about, err)
 		}
 	}
-	if buf, data, err = e.encode(buf, r, s, v, c); err != nil {
+	if c.simple == serde.JSON && e.chosen(s).hasSchema() { // it was text without a schema, such as the key 1001
+		buf, data, err = e.encodeBytes(buf, r, s, v.Raw)
+	} else {
+		buf, data, err = e.encode(buf, r, s, v, c)
+	}
+	if err != nil {
 		err = fmt.Errorf("decoded.%s: %w", s.name, err)
 	}
 	return buf, data, err

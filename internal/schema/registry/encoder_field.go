@@ -51,7 +51,9 @@ func (e *Encoder) complete(c Choice, s *side) Choice {
 	if s == keySide && c.simple == "" && !c.hasSchema() { // else the line says all
 		c.window = cmp.Or(c.window, e.serde.Window)
 	}
-	if c.Message = cmp.Or(own.Message, c.Message); own.hasSchema() {
+	c.Message = cmp.Or(own.Message, c.Message)
+	c.AvroJSON = c.AvroJSON || own.AvroJSON
+	if own.hasSchema() {
 		c.ID, c.Subject, c.simple = own.ID, own.Subject, ""
 	} else if !c.hasSchema() {
 		c.simple = cmp.Or(c.simple, number)
