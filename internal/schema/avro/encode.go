@@ -25,6 +25,9 @@ type builder struct {
 	// fatal is a limit that was exceeded. It ends all trials, so that it can't decide between branches.
 	fatal error
 
+	dialect dialect
+	clues   clues
+
 	scratch []byte
 	checker schema.Writer
 	variant schema.Variant
@@ -76,6 +79,7 @@ func (b *builder) addScalar(n *node, v *value.Value) error {
 		b.addBool(truth)
 		return err
 	case kindInt, kindLong:
+		b.noteNotAvro(v.Kind != value.Number)
 		i, err := toInt(n, v)
 		b.addLong(i)
 		return err
@@ -89,12 +93,12 @@ func (b *builder) addScalar(n *node, v *value.Value) error {
 		return err
 	case kindBytes:
 		var err error
-		b.scratch, err = appendBytes(b.scratch[:0], n, v)
+		b.scratch, err = b.appendBytes(b.scratch[:0], n, v)
 		b.addBytes(b.scratch)
 		return err
 	case kindFixed:
 		var err error
-		b.out, err = appendBytes(b.out, n, v)
+		b.out, err = b.appendBytes(b.out, n, v)
 		return err
 	case kindEnum:
 		i, ok := n.index[string(v.Text)]

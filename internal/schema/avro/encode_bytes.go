@@ -13,7 +13,30 @@ import (
 )
 
 // appendBytes appends a value of the type bytes or fixed, without a length.
-func appendBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
+func (b *builder) appendBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
+	if v.Kind != value.String { // a number or {"base64":…} has only one meaning
+		b.noteOwnBytes()
+		return appendOwnBytes(dst, n, v)
+	}
+	if b.dialect == ownDialect {
+		b.noteText(n, v)
+		return appendOwnBytes(dst, n, v)
+	}
+	out, err := appendCharacters(dst, n, v)
+	if b.dialect == onlyAvro {
+		return out, err
+	}
+	// As characters, the 12 bytes of a duration such as "P1Y2M3DT4H5S" would be millions of years.
+	if err != nil || n.logical.form == formDuration && isOwnBytes(n, v) {
+		b.noteOwnBytes()
+		return appendOwnBytes(dst, n, v)
+	}
+	b.noteText(n, v)
+	return out, nil
+}
+
+// appendOwnBytes is like appendBytes, for klogfs's dialect.
+func appendOwnBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
 	switch n.logical.form {
 	case formDecimal:
 		return appendDecimal(dst, n, v)
@@ -24,6 +47,9 @@ func appendBytes(dst []byte, n *node, v *value.Value) ([]byte, error) {
 	case formDuration:
 		return appendDuration(dst, n, v)
 	default:
+		if shapeOf(v) == shapeBinary {
+			v = &v.Children[0]
+		}
 		out, err := v.AppendBytes(dst)
 		if size := len(out) - len(dst); err == nil && n.kind == kindFixed && size != n.size {
 			return dst, fmt.Errorf("expected %s, but %s has %d", describe(n), v, size)

@@ -31,6 +31,9 @@ func (b *builder) addUnion(n *node, v *value.Value) error {
 	}
 	var space [8]reading
 	readings := appendReadings(space[:0], n, v)
+	if last := len(readings) - 1; b.dialect == onlyAvro && last > 0 && readings[last].tagged {
+		readings = readings[last:]
+	}
 	if err := b.spend(len(n.children) / 4); err != nil {
 		return err
 	} else if len(readings) == 0 {
@@ -85,7 +88,9 @@ func appendReadings(readings []reading, n *node, v *value.Value) []reading {
 }
 
 func (b *builder) addReading(n *node, v *value.Value, r reading) error {
-	if b.addLong(int64(r.branch)); !r.tagged {
+	b.noteReading(n, v, r)
+	b.addLong(int64(r.branch))
+	if !r.tagged {
 		return b.add(n.children[r.branch], v)
 	}
 	if err := b.add(n.children[r.branch], &v.Children[0]); err != nil {

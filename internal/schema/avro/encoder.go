@@ -25,8 +25,10 @@ func CompileEncoder(s *schema.Schema) (_ schema.Encoder, err error) {
 	}
 	const perType = 150 // for the indexes
 	e := &encoder{root: root, decoder: d, memory: d.Memory() + perType*int64(p.types)}
+	e.hasBareBytes = hasBareBytes(root, map[*node]bool{})
 	for _, n := range p.used {
 		e.hasDebezium = e.hasDebezium || n.debezium != nil
+		e.hasBytes = e.hasBytes || n.hasBytes()
 		e.memory += memoryOf(n.defaults)
 		if n.kind == kindUnion {
 			n.names = branchNames(n)
@@ -66,11 +68,24 @@ type encoder struct {
 	root        *node
 	decoder     schema.Decoder
 	hasDebezium bool
-	memory      int64
+	// hasBytes is set if the two dialects of JSON can differ.
+	hasBytes, hasBareBytes bool
+	memory                 int64
 }
 
 // Memory implements schema.Encoder.
 func (e *encoder) Memory() int64 { return e.memory }
+
+// IsString implements schema.StringTeller. The symbols of an enum are strings too.
+func (e *encoder) IsString() bool {
+	types := []*node{e.root}
+	if e.root.kind == kindUnion {
+		types = e.root.children
+	}
+	isString := func(n *node) bool { return n.kind == kindString || n.kind == kindEnum }
+	isOther := func(n *node) bool { return n.kind != kindNull && !isString(n) }
+	return slices.ContainsFunc(types, isString) && !slices.ContainsFunc(types, isOther)
+}
 
 var builders = sync.Pool{New: func() any { return new(builder) }}
 
@@ -83,7 +98,7 @@ func (e *encoder) Encode(dst []byte, v *value.Value, variant schema.Variant) (ou
 	}
 	b := builders.Get().(*builder)
 	b.out, b.start = dst, len(dst)
-	if err = e.encode(b, v, variant.Branches); err == nil {
+	if err = e.encode(b, v, variant); err == nil {
 		out = b.out
 	} else if _, ok := errors.AsType[*value.PathError](err); !ok {
 		err = &value.PathError{Err: err}
@@ -92,15 +107,11 @@ func (e *encoder) Encode(dst []byte, v *value.Value, variant schema.Variant) (ou
 	return out, err
 }
 
-func (e *encoder) encode(b *builder, v *value.Value, branches []schema.Branch) (err error) {
-	if b.pins, err = findPins(v, branches); err != nil {
+func (e *encoder) encode(b *builder, v *value.Value, variant schema.Variant) (err error) {
+	if b.pins, err = findPins(v, variant.Branches); err != nil {
 		return err
 	}
-	if e.root.kind == kindBytes { // see rawDecoder
-		b.out, err = appendBytes(b.out, e.root, v)
-	} else {
-		err = b.add(e.root, v)
-	}
+	err = e.addRoot(b, v, variant.AvroJSON)
 	if b.fatal != nil {
 		return b.fatal
 	} else if err != nil {

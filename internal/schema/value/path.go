@@ -34,6 +34,26 @@ func InMember(name string, err error) error { return in(AppendMember(nil, name),
 // InElement adds the index of an element to the start of the path of an error.
 func InElement(i int, err error) error { return in(AppendElement(nil, i), err) }
 
+// InPart adds the path of a part of a value to an error.
+func InPart(whole, part *Value, err error) error {
+	path, _ := appendPath(nil, whole, part)
+	return in(path, err)
+}
+
+func appendPath(path []byte, v, part *Value) (_ []byte, found bool) {
+	start := len(path)
+	found = v == part
+	for i := 0; i < len(v.Children) && !found; i++ {
+		if v.Kind == Object {
+			path = AppendMember(path[:start], string(v.Children[i].Name))
+		} else {
+			path = AppendElement(path[:start], i)
+		}
+		path, found = appendPath(path, &v.Children[i], part)
+	}
+	return path, found
+}
+
 func in(step []byte, err error) error {
 	if e, ok := errors.AsType[*PathError](err); ok {
 		return &PathError{string(step) + e.Path, e.Err}
