@@ -8,6 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
+	"klogfs/internal/source/placement"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/produce"
@@ -35,6 +36,7 @@ var errnos = []struct {
 	{logstore.ErrInvalidBatch, syscall.EINVAL},
 	{logstore.ErrInvalidRecord, syscall.EINVAL},
 	{logstore.ErrInvalidLine, syscall.EINVAL},
+	{placement.ErrMissesKey, syscall.EINVAL},
 	{logstore.ErrNotDeletable, syscall.EPERM},
 	{logstore.ErrDeleted, syscall.ESTALE},
 	{logstore.ErrOffline, syscall.EIO},

@@ -103,6 +103,7 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	if n.m.admitGuest(ctx, f.id, flags) {
 		f.guest = n.m.guestOf(ctx, f.id)
 	}
+	f.checkPlacement(ctx)
 	f.attr(&out.Attr)
 	made := n.NewInode(ctx, f, f.version(ctx))
 	return made, made.Operations().(*keyNode).handle(ctx, flags|syscall.O_TRUNC), fuse.FOPEN_DIRECT_IO, 0
@@ -289,6 +290,7 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 		n.m.admitGuest(ctx, n.id, flags) // the kernel looks up the name again only once
 		return nil, 0, errno
 	}
+	n.checkPlacement(ctx)
 	h, fuseFlags, errno := n.writeNode.Open(ctx, flags)
 	if errno != 0 || flags&syscall.O_TRUNC != 0 {
 		return h, fuseFlags, errno

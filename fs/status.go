@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
+	"klogfs/logstore/partitioner"
 )
 
 func offline(parts []Partition) []string {
@@ -38,6 +39,9 @@ func (m *Mount) rootStatus(ctx context.Context) (content, error) {
 	}
 	if m.store.SkipsCorrupt() {
 		st.OnCorrupt = "skip"
+	}
+	if m.info.Partitioner != (partitioner.Partitioner{}) {
+		st.Partitioner = m.info.Partitioner.String()
 	}
 	if m.can.Describe != nil {
 		m.can.Describe(&st)

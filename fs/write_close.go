@@ -120,6 +120,7 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 	ends := due() && !h.unlinked
 	var err error
 	if ends {
+		h.request = ctx
 		err = h.w.FlushContext(ctx)
 		h.forgetAuthors()
 	}

@@ -37,7 +37,9 @@ type writeHandle struct {
 	mu sync.Mutex
 	memoryShare
 	by openFile
-	w  Writer
+	// request is the context of the last request that has used w.
+	request context.Context
+	w       Writer
 	// value is w if everything that is written becomes a single value, otherwise nil.
 	value ValueWriter
 	wrote bool
@@ -67,6 +69,7 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	if h.value != nil {
 		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
 	}
+	h.checkPlacement()
 	var host produce.Host = h
 	if _, hasLines := h.w.(*produce.LineWriter); hasLines && n.m.opts.WriteBehind && !h.sync {
 		host = h.startBehind()
@@ -99,6 +102,7 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	defer h.writes.Add(-1)
 	h.mu.Lock()
 	h.by.user = callerID(ctx)
+	h.request = ctx
 	h.wrote = true
 	continues := h.w.Pending()
 	n, err := h.write(ctx, data, off)

@@ -8,6 +8,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/format"
+	"klogfs/logstore/partitioner"
 	"klogfs/logstore/txn"
 )
 
@@ -47,6 +48,8 @@ type Options struct {
 	Config config.Server
 	// Compression compresses new batches in topics whose compression.type is producer.
 	Compression batch.Codec
+	// Partitioner chooses the partitions of records that are appended to a topic.
+	Partitioner partitioner.Partitioner
 	// Isolation tells whether records of open and aborted transactions can be read.
 	Isolation txn.Isolation
 	// MeasureAtOnce is how many bytes of a log Announce of a view measures to return an exact size. If more

@@ -25,6 +25,7 @@ import (
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/partitioner"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/view"
 )
@@ -208,6 +209,9 @@ func (s *Store) ReadsCommitted() bool { return s.opts.Isolation == ReadCommitted
 
 // SkipsCorrupt reports whether views skip damaged batches.
 func (s *Store) SkipsCorrupt() bool { return s.opts.SkipCorrupt }
+
+// Partitioner returns that of the options.
+func (s *Store) Partitioner() partitioner.Partitioner { return s.opts.Partitioner }
 
 // Partition returns a partition, or ErrUnknownTopic. If a broker's log can't be read, each read returns
 // the reason.

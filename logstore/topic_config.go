@@ -13,6 +13,7 @@ import (
 // configure makes partitions of a topic use the topic's own configuration and the store's.
 func (s *Store) configure(settings map[string]string, parts ...*Partition) {
 	effective := config.NewTopic(s.opts.Config, settings, s.opts.Compression)
+	effective.Partitioner = s.opts.Partitioner
 	if s.mirror != nil {
 		s.mirror.adjust(&effective)
 	}

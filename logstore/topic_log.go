@@ -135,7 +135,8 @@ func (t *TopicLog) Choose(size int) ([]produce.Log, int, error) {
 		return nil, 0, fmt.Errorf("%s: %w", t.name, layout.ErrDeleted)
 	}
 	online := func(i int) bool { return parts[i].Offline() == nil }
-	return t.producers, t.keyless.Choose(size, len(parts), online), nil
+	sticky := t.keyless.Choose(size, len(parts), online)
+	return t.producers, t.s.opts.Partitioner.Partition(nil, len(parts), sticky), nil
 }
 
 // Refuse stores the last refused line for the status.
@@ -186,8 +187,8 @@ func (t *TopicLog) KeysStatus() *keys.Status { return t.s.keyIndexes(t.Partition
 // Keys starts a list of all keys.
 func (t *TopicLog) Keys() *keys.List { return t.s.keyIndexes(t.Partitions()).List() }
 
-// FindKey returns the newest record of a key. It first looks in the partition to which Kafka's
-// producers send the key, and then in the others. It returns ErrNoRecord if the key has no records,
+// FindKey returns the newest record of a key. It first looks in the partition to which the
+// partitioner sends the key, and then in the others. It returns ErrNoRecord if the key has no records,
 // or if the newest one is a tombstone.
 func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	parts := t.Partitions()

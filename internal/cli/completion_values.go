@@ -29,7 +29,7 @@ var completers = map[string]completer{
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
 	"PARTITIONS": list(partitionNumbers),
 	"KEY":        topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
-	"COMMAND": helpTopics, "--decode": list(decodeKinds),
+	"COMMAND": helpTopics, "--decode": list(decodeKinds), "--partitioner": partitionerNames,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
@@ -148,6 +148,10 @@ func afterID(values completer) completer {
 		id := nodeIDPrefix().FindString(word)
 		return prefixed(id, values(l, word[len(id):]))
 	}
+}
+
+func partitionerNames(completion, string) []complete.Candidate {
+	return words("", "murmur2_random", "consistent_random", "fnv1a_random")
 }
 
 func nothing(completion, string) []complete.Candidate { return nil }

@@ -93,6 +93,7 @@ func mountFlags() []cli.Flag {
 		isolationFlag(),
 		decodeMemoryFlag(),
 		&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
+		partitionerFlag("murmur2_random"),
 		&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; remember there what the inode numbers of a broker's or a cluster's views depend on; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
 		boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
 		&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get; only for those that don't compute with it: their `NAMES` with commas, or all; none takes the estimate from ls and the others"},
@@ -238,6 +239,9 @@ func storeOptions(c *cli.Context, log *slog.Logger) (logstore.Options, error) {
 	}
 	if opts.Compression, err = batch.ParseCodec(c.String("compression")); err != nil {
 		return opts, usage("--compression %q is not one of none, gzip, snappy, lz4, zstd", c.String("compression"))
+	}
+	if opts.Partitioner, err = chosenPartitioner(c); err != nil {
+		return opts, err
 	}
 	opts.Log, opts.CacheDir, opts.ReadOnly, opts.Adopt = log, c.String("cache-dir"), c.Bool("read-only"), c.Bool("adopt")
 	if opts.ReadOnly && opts.Adopt {

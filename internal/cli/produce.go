@@ -30,17 +30,18 @@ func produceCommand() *cli.Command {
   klogfs produce -z zstd /var/lib/klogfs logs monday.log tuesday.log
   klogfs produce -K '\t' -Z -H origin=import /mnt/log customers customers.txt
   tail -F app.log | klogfs produce -p 0 /mnt/log logs
-  klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl @test orders
+  klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl --keep-partition @test orders
   klogfs produce --format jsonl --value-schema payments-value @test payments from-prod.jsonl
   klogfs produce --dry-run --format jsonl /mnt/log orders orders.json
 
 Without FILE, or for -, the command reads standard input. The topic must exist. A record with
-a key goes to the partition that Kafka's Java producer would choose. Records without one fill
-one partition at a time.
+a key goes to the partition that --partitioner chooses. If the topic's newest keys are elsewhere,
+the command warns, and refuses tombstones unless you give a partitioner or a partition. Records
+without a key fill one partition at a time.
 
 In the format values, a line is a value, byte for byte; with -K, it is a key and a value. A
 record of jsonl is an object with the fields value, key, headers and timestamp, as klogfs cat,
-kcat -J or rpk topic consume print it; its partition and offset are ignored. A line of tsv has
+kcat -J or rpk topic consume print it; its offset is ignored. A line of tsv has
 a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
 as JSON, which is encoded with the topic's schema. So are decoded.key and decoded.value in a
 record of jsonl that lacks key or value, and a key before -K if TOPIC-key exists. With
@@ -64,6 +65,8 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			&cli.StringFlag{Name: "key-separator", Aliases: []string{"K"}, Usage: "the key is what comes before the first `SEPARATOR` in a line, which may have \\t, \\r, \\\\ and \\xNN; for values and decoded"},
 			boolFlag("empty-as-null", "store an empty key or value as null; for values and decoded", "Z"),
 			&cli.IntFlag{Name: "partition", Aliases: []string{"p"}, DefaultText: "by key", Usage: "store all records in partition `N`"},
+			boolFlag("keep-partition", "store each record of jsonl in the partition that its field partition names"),
+			partitionerFlag("that of the mount, or murmur2_random"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
@@ -82,6 +85,9 @@ func produceAction(c *cli.Context) error {
 	}
 	from, topic, files, err := produceArguments(c)
 	if err != nil {
+		return err
+	}
+	if store.Partitioner, err = chosenPartitioner(c); err != nil {
 		return err
 	}
 	inputs, err := load.Inputs(files, c.App.Reader)

@@ -33,8 +33,22 @@ func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, 
 	} else if c.IsSet("partition") {
 		opts.Partition = new(int32(n))
 	}
-	opts.Syntax, err = parseSyntax(c)
-	return opts, store, err
+	if opts.Syntax, err = parseSyntax(c); err != nil {
+		return opts, store, err
+	}
+	opts.KeepPartition = c.Bool("keep-partition")
+	return opts, store, checkPartitionFlags(c, opts.Syntax.Format)
+}
+
+// checkPartitionFlags refuses flags that would choose partitions in two ways.
+func checkPartitionFlags(c *cli.Context, f format.Format) error {
+	switch {
+	case c.Bool("keep-partition") && f != format.JSONL:
+		return usage("--keep-partition needs --format jsonl, whose records have a partition")
+	case c.Bool("keep-partition"):
+		return refuseFlags(c, "can't be used with --keep-partition", "partition", "partitioner")
+	}
+	return nil
 }
 
 func parseSyntax(c *cli.Context) (s format.Syntax, err error) {

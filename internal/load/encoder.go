@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"klogfs/internal/source/placement"
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
@@ -58,6 +59,9 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 		if err != nil {
 			return err
 		}
+		if cause != nil && ctx.Err() != nil { // the line may have been waiting for the cluster
+			return ErrInterrupted
+		}
 		if cause != nil {
 			_, bad := c.cut(at)
 			if err := e.refuse(bad.refusal(cause.Err)); err != nil {
@@ -106,7 +110,7 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 
 // refuse returns the error of a bad line, unless a dry run can go on after it.
 func (e *encoder) refuse(bad *LineError) error {
-	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) {
+	if !e.opts.DryRun || errors.Is(bad, format.ErrNoSchema) || errors.Is(bad, placement.ErrMissesKey) {
 		return bad
 	}
 	if last := e.lastBad; last != nil && last.Line == bad.Line && !bad.inArray {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 )
 
@@ -24,6 +25,8 @@ type Options struct {
 	Syntax format.Syntax
 	// Partition gets all records. If it is nil, the key chooses one.
 	Partition *int32
+	// KeepPartition sends each line of JSONL to the partition in its field "partition".
+	KeepPartition bool
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
@@ -49,6 +52,10 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 		return Result{}, ErrInterrupted
 	} else if err != nil {
 		return Result{}, err
+	}
+	newest := recent.NewReader(s)
+	if opts.Partition == nil {
+		opts.Syntax.Router = newRouter(ctx, s, newest, &opts)
 	}
 	blockBytes := localBlockBytes
 	if s.Info().Slow() {

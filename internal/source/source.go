@@ -25,6 +25,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/partitioner"
 )
 
 // A Source is safe for concurrent use. It returns the errors of package logstore, and those of this package. If it is
@@ -77,6 +78,8 @@ type Info struct {
 	Volatile bool
 	// Readers is how many parts of logs should be read at a time.
 	Readers int
+	// Partitioner is that of the options. Without one there, a mount has its own.
+	Partitioner partitioner.Partitioner
 }
 
 // Slow reports whether calls wait for a network.

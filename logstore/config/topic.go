@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"klogfs/batch"
+	"klogfs/logstore/partitioner"
 )
 
 // Topic is the configuration of one topic. Each field corresponds to a key of Kafka's topic
@@ -67,6 +68,8 @@ type Topic struct {
 	// Recompress is set unless compression.type is producer: batches that arrive with another
 	// codec are compressed again with Compression.
 	Recompress bool
+	// Partitioner is that of the store, because a topic has no key for it.
+	Partitioner partitioner.Partitioner
 	// TimestampType is message.timestamp.type.
 	TimestampType batch.TimestampType
 	// TimestampBeforeMaxMs and TimestampAfterMaxMs are message.timestamp.before.max.ms and

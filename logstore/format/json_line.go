@@ -113,7 +113,13 @@ func (p *Parser) parseField(r *ProducerRecord) (int, error) {
 		err := p.skipValue()
 		p.decoded = p.line[from:p.pos]
 		return fieldDecoded, err
-	case "topic", "partition", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
+	case "partition":
+		p.skipSpace()
+		from := p.pos
+		err := p.skipValue()
+		p.partition = bytes.TrimRight(p.line[from:p.pos], " \t\r")
+		return 0, err
+	case "topic", "offset", "timestampType", "leaderEpoch", "tstype", "broker":
 		return 0, p.skipValue()
 	case "value_size":
 		return 0, p.errorAt(at, "the record has no value, only its size; run rpk without --meta-only")

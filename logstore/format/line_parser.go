@@ -18,7 +18,9 @@ type Parser struct {
 	headers   []batch.RecordHeader
 	// decoded is the line's field "decoded".
 	decoded []byte
-	ignored string
+	// partition is the line's field "partition".
+	partition []byte
+	ignored   string
 }
 
 // IsBlank reports whether a line without its newline has no record, and must be skipped.
@@ -44,6 +46,7 @@ func (p *Parser) Parse(f Format, line []byte, r *ProducerRecord) error {
 func (p *Parser) Trim() {
 	const maxKept = 4 << 20
 	p.line, p.decoded = nil, nil
+	p.partition = nil
 	clear(p.headers[:cap(p.headers)])
 	if cap(p.headers) > maxKept/64 {
 		p.headers = nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"klogfs/logstore/layout"
-	"klogfs/logstore/produce"
 	"klogfs/logstore/record"
 )
 
@@ -27,10 +26,10 @@ func (t Topic) Await(ctx context.Context) error {
 }
 
 // Find returns the newest record of a key and the number of its partition. It first looks in the
-// partition to which Kafka's producers send the key, and then in the others. It returns ErrNoRecord
+// partition to which the partitioner sends the key, and then in the others. It returns ErrNoRecord
 // if the key has no records, or if the newest one is a tombstone.
 func (t Topic) Find(key []byte) (int, record.Location, error) {
-	home := produce.PartitionForKey(key, len(t))
+	home := t.home(key)
 	at := home
 	l, err := t[home].Find(key)
 	for i := 0; i < len(t) && errors.Is(err, layout.ErrNoRecord); i++ {
@@ -42,9 +41,14 @@ func (t Topic) Find(key []byte) (int, record.Location, error) {
 	return at, l, err
 }
 
+// home returns the partition to which the partitioner sends a key.
+func (t Topic) home(key []byte) int {
+	return t[0].log.Env.Config.Load().Partitioner.Partition(key, len(t), 0)
+}
+
 // owner returns the partition in which Find finds a key that partition part has.
 func (t Topic) owner(key []byte, part int) (int, error) {
-	home := produce.PartitionForKey(key, len(t))
+	home := t.home(key)
 	if home == part {
 		return part, nil
 	}

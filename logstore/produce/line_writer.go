@@ -52,6 +52,9 @@ func NewLineWriter(to Target, f format.Format) *LineWriter {
 // SetEncoder sets the encoder for the format Decoded, and for the field "decoded". Call it before the first write.
 func (w *LineWriter) SetEncoder(e format.Encoder) { w.syntax.Encoder = e }
 
+// SetRouter sets the router for records that may have a key. Call it before the first write.
+func (w *LineWriter) SetRouter(r format.Router) { w.syntax.Router = r }
+
 // NewLineWriter returns a writer that appends each line to the partition as a value.
 func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.Values) }
 

@@ -32,6 +32,8 @@ type encodedLines struct {
 	// encoders has the batches of each partition, or nil for a partition without records.
 	encoders []*encoder
 	parser   format.Parser
+	// record is that of the last line. As a variable, it would be allocated for each line.
+	record   format.ProducerRecord
 	warnings warnings
 }
 
@@ -74,6 +76,7 @@ func (e *encodedLines) release() {
 	}
 	clear(e.encoders)
 	e.to.Config, e.syntax = nil, format.Syntax{}
+	e.record = format.ProducerRecord{}
 	e.parser.Trim()
 	linesPool.Put(e)
 }
@@ -162,17 +165,20 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if e.syntax.IsBlank(line) {
 		return nil
 	}
-	r := format.ProducerRecord{Timestamp: e.to.Now}
-	if err := e.parser.ParseAs(&e.syntax, line, &r); err != nil {
+	r := &e.record
+	*r = format.ProducerRecord{Timestamp: e.to.Now}
+	if err := e.parser.ParseAs(&e.syntax, line, r); err != nil {
 		return &inputError{end, err}
 	}
 	e.noteIgnored(end)
-	partition, size := e.to.keyless, len(r.Key)+len(r.Value)
-	if r.Key != nil {
-		partition = PartitionForKey(r.Key, e.to.partitions)
-	} else {
+	if r.Key == nil {
 		e.noteKeyless(line, end)
 	}
+	partition, err := e.route(r)
+	if err != nil {
+		return &inputError{end, err}
+	}
+	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		size += len(h.Key) + len(h.Value)
 	}
@@ -182,7 +188,19 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if r.Timestamp != e.to.Now {
 		e.noteTimestamp(r.Timestamp, end)
 	}
-	return e.encoder(partition).addRecordAt(r.Timestamp, &r, end)
+	return e.encoder(partition).addRecordAt(r.Timestamp, r, end)
+}
+
+// route returns the partition for the record of the last line.
+func (e *encodedLines) route(r *format.ProducerRecord) (int, error) {
+	chosen := e.to.keyless
+	if r.Key != nil && e.to.partitions > 1 {
+		chosen = e.to.Config.Partitioner.Partition(r.Key, e.to.partitions, chosen)
+	}
+	if e.syntax.Router == nil {
+		return chosen, nil
+	}
+	return e.syntax.Router.Route(r, e.parser.Partition(), chosen, e.to.partitions)
 }
 
 // mostAtOnce is how many partitions of a mounted cluster get their batches at the same time. Each needs a thread.

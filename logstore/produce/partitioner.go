@@ -1,32 +1,12 @@
 package produce
 
-import "encoding/binary"
+import "klogfs/logstore/partitioner"
 
 // PartitionForKey returns the partition for records with a key. It is the same one that Kafka's
 // producers choose (org.apache.kafka.clients.producer.internals.BuiltInPartitioner).
 func PartitionForKey(key []byte, partitions int) int {
-	return int(murmur2(key)&0x7fffffff) % partitions
-}
-
-// murmur2 returns the hash that Kafka's clients use: MurmurHash2 with Kafka's own seed
-// (org.apache.kafka.common.utils.Utils).
-func murmur2(b []byte) uint32 {
-	const (
-		seed  = 0x9747b28c
-		m     = 0x5bd1e995
-		shift = 24
-	)
-	h := seed ^ uint32(len(b))
-	for ; len(b) >= 4; b = b[4:] {
-		k := binary.LittleEndian.Uint32(b) * m
-		h = h*m ^ (k^k>>shift)*m
+	if key == nil {
+		key = []byte{}
 	}
-	for i := len(b) - 1; i >= 0; i-- {
-		h ^= uint32(b[i]) << (8 * i)
-	}
-	if len(b) > 0 {
-		h *= m
-	}
-	h = (h ^ h>>13) * m
-	return h ^ h>>15
+	return partitioner.Partitioner{}.Partition(key, partitions, 0)
 }

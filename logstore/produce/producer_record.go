@@ -11,13 +11,11 @@ import (
 
 // Produce appends a record to the partition for its key. It returns the same errors as Append.
 func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
-	partitions, i, err := to.Choose(len(r.Value))
+	partitions, keyless, err := to.Choose(len(r.Value))
 	if err != nil {
 		return err
 	}
-	if r.Key != nil {
-		i = PartitionForKey(r.Key, len(partitions))
-	}
+	i := to.Config().Partitioner.Partition(r.Key, len(partitions), keyless)
 	encoding := partitions[i].Encoding()
 	e := newEncoder(encoding.Config, encoding.Now)
 	defer e.release()

@@ -150,8 +150,8 @@ func (w *ValueWriter) checkRoom() error {
 	if err != nil {
 		return err
 	}
-	if w.key != nil {
-		i := PartitionForKey(w.key, len(parts))
+	const anyPartition = -1
+	if i := w.to.Config().Partitioner.Partition(w.key, len(parts), anyPartition); i != anyPartition {
 		parts = parts[i : i+1]
 	}
 	for _, p := range parts {

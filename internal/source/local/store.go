@@ -67,7 +67,10 @@ func New(store *logstore.Store) *Store {
 }
 
 func (s *Store) Info() source.Info {
-	return source.Info{Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers()}
+	return source.Info{
+		Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers(),
+		Partitioner: s.Partitioner(),
+	}
 }
 
 func (s *Store) Log(_ context.Context, tp logstore.TopicPartition) (source.Log, error) {

@@ -76,6 +76,7 @@ func (m *Mount) configOf(st *tree.TopicStatus) *config.Topic {
 		values[key] = v.Value
 	}
 	c := config.NewTopic(nil, config.FromCluster(values, nil), m.opts.Compression)
+	c.Partitioner = m.opts.Partitioner
 	if values["max.message.bytes"] == "" {
 		c.MaxMessageBytes = 64 << 20 // the most that the mount sends
 	}
@@ -97,7 +98,8 @@ func (d *destination) Choose(size int) ([]produce.Log, int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	online := func(i int) bool { return !slices.Contains(d.offline, d.logs[i].(*partitionWriter).tp.String()) }
-	return d.logs, d.keyless.Choose(size, len(d.logs), online), nil
+	sticky := d.keyless.Choose(size, len(d.logs), online)
+	return d.logs, d.config.Partitioner.Partition(nil, len(d.logs), sticky), nil
 }
 
 // Sync implements source.Destination. The mount syncs as it does for all of its writers.

@@ -35,6 +35,7 @@ import (
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partitioner"
 )
 
 // Mount is a source.Source.
@@ -75,6 +76,11 @@ func Open(name string, opts source.Options) (*Mount, error) {
 	if m.isCluster() && m.status.Isolation != m.opts.Isolation.String() {
 		return nil, fmt.Errorf("%s shows a cluster with --isolation %s: for %s, use %s instead", name, m.status.Isolation, m.opts.Isolation, m.status.Cluster.Address)
 	}
+	if opts.Partitioner == (partitioner.Partitioner{}) && m.status.Partitioner != "" {
+		if m.opts.Partitioner, err = partitioner.Parse(m.status.Partitioner); err != nil {
+			return nil, fmt.Errorf("the partitioner %q of the mount %s %w", m.status.Partitioner, name, err)
+		}
+	}
 	m.opts.DecodeBudget = cmp.Or(opts.DecodeBudget, batch.DefaultMaxBytes)
 	if m.isCluster() && opts.OnQuota != nil {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -105,6 +111,7 @@ func (m *Mount) isCluster() bool { return m.status.Cluster != nil }
 func (m *Mount) Info() source.Info {
 	info := source.Info{
 		Name: m.name, What: "a mount", LogDirs: m.status.LogDirs, SkipCorrupt: m.opts.SkipCorrupt, Readers: local.Readers(),
+		Partitioner: m.opts.Partitioner,
 	}
 	if m.isCluster() {
 		info.Timeout, info.Volatile, info.Readers = time.Duration(m.status.Cluster.TimeoutMs)*time.Millisecond, true, fetched.Readers()

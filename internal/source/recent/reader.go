@@ -11,6 +11,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
+	"klogfs/logstore"
 )
 
 const (
@@ -37,6 +38,8 @@ type topic struct {
 	// busy is a lock for the other fields, for which the wait can be interrupted.
 	busy chan struct{}
 
+	// first is partition 0, which tells the topic from an earlier one with its name.
+	first    source.Log
 	begun    time.Time
 	expiry   time.Time
 	isDenied bool
@@ -60,8 +63,12 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	first, err := r.source.Log(ctx, logstore.TopicPartition{Topic: name})
+	if err != nil {
+		return nil, err
+	}
 	isNewEnough := t.isDenied || !t.begun.Before(since) // brokers log each denial
-	if isNewEnough && time.Now().Before(t.expiry) {
+	if first == t.first && isNewEnough && time.Now().Before(t.expiry) {
 		return t.records, t.err
 	}
 	begun := time.Now()
@@ -69,6 +76,7 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	t.first = first
 	t.remember(begun, records, err)
 	return t.records, t.err
 }

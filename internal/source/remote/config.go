@@ -39,6 +39,7 @@ func (t *Topic) settings() *topicConfig {
 	}
 	c := &topicConfig{Topic: config.NewTopic(nil, nil, t.s.opts.Compression)}
 	c.MaxMessageBytes, c.TimestampAfterMaxMs = mostRecordBytes, math.MaxInt64
+	c.Partitioner = t.s.opts.Partitioner
 	t.config.CompareAndSwap(nil, c)
 	return t.config.Load()
 }
@@ -62,6 +63,7 @@ func (t *Topic) readConfig(ctx context.Context) (c cluster.TopicConfig, err erro
 		return c, err
 	}
 	settings := &topicConfig{config.NewTopic(nil, config.FromCluster(c.Own, c.Inherited), t.s.opts.Compression), true}
+	settings.Partitioner = t.s.opts.Partitioner
 	if key := "message.timestamp.after.max.ms"; c.Own[key]+c.Inherited[key] == "" { // before Kafka 3.6
 		settings.TimestampAfterMaxMs = math.MaxInt64
 	}

@@ -37,7 +37,8 @@ func (t *Topic) Choose(size int) ([]produce.Log, int, error) {
 	}
 	t.choosing.Lock()
 	defer t.choosing.Unlock()
-	return logs, t.keyless.Choose(size, len(parts), func(i int) bool { return parts[i].Offline() == nil }), parts[0].checkExists()
+	sticky := t.keyless.Choose(size, len(parts), func(i int) bool { return parts[i].Offline() == nil })
+	return logs, t.s.opts.Partitioner.Partition(nil, len(parts), sticky), parts[0].checkExists()
 }
 
 // Single implements produce.Target.

@@ -21,10 +21,12 @@ type Status struct {
 	Writable bool      `json:"writable"`
 	Started  time.Time `json:"started"`
 	// Isolation and OnCorrupt are the mount's flags with these names.
-	Isolation  string `json:"isolation"`
-	OnCorrupt  string `json:"onCorrupt"`
-	Topics     int    `json:"topics"`
-	Partitions int    `json:"partitions"`
+	Isolation string `json:"isolation"`
+	OnCorrupt string `json:"onCorrupt"`
+	// Partitioner is empty unless the user has chosen one.
+	Partitioner string `json:"partitioner,omitempty"`
+	Topics      int    `json:"topics"`
+	Partitions  int    `json:"partitions"`
 	Usage
 	// DiskFull lists the log directories whose disks have no room for records.
 	DiskFull []string `json:"diskFull,omitempty"`

@@ -1,0 +1,168 @@
+// Package placement keeps records from going to the wrong partition unnoticed. A key means the same only within one
+// partition: compaction, tombstones and the order of records know no other.
+package placement
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/recent"
+	"klogfs/logstore/format"
+	"klogfs/logstore/partitioner"
+)
+
+// ErrMissesKey is returned for a tombstone that would go to another partition than the records of its key.
+var ErrMissesKey = errors.New("a tombstone may miss its key")
+
+// Options say how a Router works.
+type Options struct {
+	Topic       string
+	Partitioner partitioner.Partitioner
+	// KeepPartition sends each record to the partition that its line names.
+	KeepPartition bool
+	// Recent returns the newest records of the topic, as recent.Reader does.
+	Recent func(since time.Time) ([]recent.Record, error)
+	// Warn is called at most once for each message, and never by two goroutines at once.
+	Warn   func(message, detail string)
+	Advice Advice
+}
+
+// Advice has the words in which a command and a mount differ. Each is the beginning of a sentence or all of it.
+type Advice struct {
+	// Partitioner is followed by the name of one.
+	Partitioner string
+	// Partition says how to choose the partition oneself, and Keep how a copy keeps the partitions.
+	Partition, Keep string
+}
+
+// A Router is the format.Router of one run of a command, or of one open file.
+type Router struct {
+	opts Options
+	// These are set when a record has been checked. refusal doesn't change after tombstoneChecked.
+	moveChecked, keyChecked, tombstoneChecked atomic.Bool
+
+	mu    sync.Mutex
+	begun time.Time
+	// found is the first verdict with misplaced keys. Later, the newest records may be the writer's own.
+	found   verdict
+	refusal error
+}
+
+// New returns a Router.
+func New(opts Options) *Router { return &Router{opts: opts, begun: time.Now()} }
+
+// Route implements format.Router.
+func (r *Router) Route(record *format.ProducerRecord, named []byte, chosen, partitions int) (int, error) {
+	if r.opts.KeepPartition {
+		return r.keep(named, partitions)
+	}
+	if record.Key != nil && partitions > 1 {
+		if err := r.CheckKey(record.Value == nil, partitions); err != nil {
+			return 0, err
+		}
+	}
+	if named != nil && !r.moveChecked.Load() {
+		r.checkMove(named, chosen, partitions)
+	}
+	return chosen, nil
+}
+
+// keep returns the partition that a line names.
+func (r *Router) keep(named []byte, partitions int) (int, error) {
+	n, ok := parsePartition(named)
+	switch {
+	case named == nil:
+		return 0, errors.New(`missing field "partition", which --keep-partition needs`)
+	case !ok:
+		return 0, fmt.Errorf(`the field "partition" is %s, but --keep-partition needs a number from 0`, usertext.Clip(string(named), 40))
+	case n >= partitions:
+		return 0, fmt.Errorf("there is no partition %d: %s has only %d; add partitions with klogfs topic alter, or leave out --keep-partition", n, r.opts.Topic, partitions)
+	}
+	return n, nil
+}
+
+// parsePartition parses the JSON of the field "partition".
+func parsePartition(named []byte) (int, bool) {
+	n, err := strconv.Atoi(string(named))
+	return n, err == nil && n >= 0
+}
+
+// checkMove warns if a record goes to another partition than its line names.
+func (r *Router) checkMove(named []byte, chosen, partitions int) {
+	from, ok := parsePartition(named)
+	if !ok || from == chosen || r.moveChecked.Swap(true) {
+		return
+	}
+	advice := r.opts.Advice.Keep
+	if from >= partitions {
+		advice = fmt.Sprintf("give %s as many partitions as the source has, and %s", r.opts.Topic, advice)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.opts.Warn("records are moved to other partitions", fmt.Sprintf("one of partition %d goes to partition %d; to keep them where they were, %s", from, chosen, advice))
+}
+
+// CheckKey must be called before a record with a key goes to the partition that the partitioner chooses. It warns if the
+// topic's newest records contradict that, and returns ErrMissesKey for a tombstone, unless the user has chosen the partitioner.
+func (r *Router) CheckKey(isTombstone bool, partitions int) error {
+	if isTombstone {
+		return r.checkTombstone(partitions)
+	}
+	if r.keyChecked.Load() {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.keyChecked.Load() {
+		records, _ := r.opts.Recent(time.Time{}) // a value is stored anyway, and an outage fails its write
+		r.warnOf(judge(records, r.opts.Partitioner, partitions))
+		r.keyChecked.Store(true)
+	}
+	return nil
+}
+
+func (r *Router) checkTombstone(partitions int) error {
+	if r.tombstoneChecked.Load() {
+		return r.refusal
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tombstoneChecked.Load() {
+		return r.refusal
+	}
+	found, err := r.judgeAgain(partitions)
+	isChosen := r.opts.Partitioner != partitioner.Partitioner{}
+	switch {
+	case isChosen:
+		r.warnOf(found)
+	case found.misplaced > 0:
+		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts))
+	case err != nil: // the next write tries again
+		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %v; try again, or %s %s", //nolint:errorlint // the line is refused, whatever the cause
+			ErrMissesKey, r.opts.Topic, err, r.opts.Advice.Partitioner, r.opts.Partitioner)
+	}
+	r.tombstoneChecked.Store(true)
+	return r.refusal
+}
+
+// judgeAgain doesn't go by what a mount remembers, which may be from before another client wrote the keys.
+func (r *Router) judgeAgain(partitions int) (verdict, error) {
+	if r.found.misplaced > 0 {
+		return r.found, nil
+	}
+	records, err := r.opts.Recent(r.begun)
+	return judge(records, r.opts.Partitioner, partitions), err
+}
+
+// warnOf warns of misplaced keys, once. The caller must hold mu.
+func (r *Router) warnOf(found verdict) {
+	if found.misplaced > 0 && r.found.misplaced == 0 {
+		r.found = found
+		r.opts.Warn("keys go to other partitions than before", found.explain(&r.opts))
+	}
+}
