@@ -34,6 +34,8 @@ type givenFlag struct {
 	flag        cli.Flag
 	name, value string
 	hasValue    bool
+	// next is the word after a flag without a value, if that word is an argument.
+	next string
 }
 
 // parseLine finds the command that words name, and sorts them.
@@ -97,6 +99,9 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 				i++
 				given.value, given.hasValue = words[i], true
 			}
+			if !given.hasValue && i+1 < len(words) && !isFlag(words[i+1]) {
+				given.next = words[i+1]
+			}
 			line.flags = append(line.flags, given)
 		}
 	}
@@ -126,7 +131,7 @@ func parseFlag(known []cli.Flag, word string) (given givenFlag) {
 	given.name, given.value, given.hasValue = strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
 	given.flag = findFlag(known, given.name)
 	if short := findFlag(known, word[1:2]); given.flag == nil && takesValue(short) {
-		return givenFlag{short, word[1:2], word[2:], true}
+		return givenFlag{flag: short, name: word[1:2], value: word[2:], hasValue: true}
 	}
 	return given
 }
@@ -150,6 +155,25 @@ func (l commandLine) find(name string) *givenFlag {
 		}
 	}
 	return nil
+}
+
+// wordAfter returns the argument that follows a flag with exactly this name, or "".
+func (l commandLine) wordAfter(name string) string {
+	for _, given := range l.flags {
+		if given.name == name {
+			return given.next
+		}
+	}
+	return ""
+}
+
+// lineKey is the key of the commandLine in an app's Metadata.
+const lineKey = "line"
+
+// lineOf returns the words of the running command, as they were given.
+func lineOf(c *cli.Context) commandLine {
+	line, _ := c.App.Metadata[lineKey].(commandLine)
+	return line
 }
 
 // flagsFirst returns the words in the only order that the cli library accepts: command, flags, arguments.
@@ -185,6 +209,8 @@ func (l commandLine) check(i int) error {
 	switch name := dashed(given.name); {
 	case given.flag == nil:
 		return l.unknownFlag(given.name)
+	case given.lacksValue() && given.name == "e" && l.command.Name == "cat":
+		return usage("-e needs a value: %s", exitAdvice)
 	case given.lacksValue():
 		return usage("%s needs a value", name)
 	case takesValue(given.flag) && !isRepeatable(given.flag) && l.find(given.name) != &l.flags[i]:

@@ -39,6 +39,9 @@ func (l commandLine) missingCommand() error {
 }
 
 func (l commandLine) unknownFlag(name string) error {
+	if advice := kcatAdvice(strings.Join(l.path, " "), name); advice != "" {
+		return usage("unknown flag %s: %s", dashed(name), advice)
+	}
 	if near := nearestFlag(l.command, name); near != "" {
 		return usage("unknown flag %s: did you mean %s?", dashed(name), dashed(near))
 	}

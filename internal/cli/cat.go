@@ -34,6 +34,7 @@ func catCommand() *cli.Command {
   klogfs cat --tail 10 --follow kafka://localhost:9092 orders
   klogfs cat -p 2 --offset 1500..1600 /var/lib/kafka/data orders
   klogfs cat --latest --format tsv kafka://localhost:9092 prices
+  klogfs cat --printf '%p %o %k=%s\n' kafka://localhost:9092 orders
 
 Reads all partitions of the topics, and prints the record with the earliest timestamp first.
 The records of a partition keep their order. The command changes nothing and needs no
@@ -56,7 +57,11 @@ results is neither false nor null. Records on which it fails are left out and co
 On a terminal, each line begins with the time, the partition and the offset. In a pipe, the
 lines are the same as in the files values, records.jsonl, records.tsv and decoded.jsonl
 of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema, and then
---grep and --key match the decoded JSON.` + exitHelp("cat"),
+--grep and --key match the decoded JSON.
+
+A FORMAT is that of kcat -f: %s is the value, %k the key, %S and %K their lengths or -1 for
+null, %R is %S in four bytes, %h the headers, %t the topic, %p the partition, %o the offset
+and %T the timestamp. It may have %%, \n, \r, \t and \xNN.` + exitHelp("cat"),
 		OnUsageError: usageError,
 		Action:       catAction,
 		Flags: slices.Concat([]cli.Flag{
@@ -78,6 +83,7 @@ of a mount. The formats decoded and jsonl decode Avro, Protobuf and JSON Schema,
 			boolFlag("line-regexp", "a pattern must match a whole key, value or header, or a whole line of it", "x"),
 			boolFlag("invert-match", "select the records that don't match the patterns; --where must still be true", "v"),
 			&cli.StringFlag{Name: "format", Value: "values", Usage: "how to print records: values, jsonl, tsv or decoded"},
+			&cli.StringFlag{Name: "printf", Usage: "print `FORMAT` for each record, with keys and values verbatim, or decoded with --format decoded"},
 			boolFlag("count", "print only the number of selected records", "c"),
 			&cli.Int64Flag{Name: "max-messages", Aliases: []string{"n", "m"}, DefaultText: "all", Usage: "exit after the first `N` selected records"},
 			boolFlag("follow", "wait for new records, partitions and topics", "f"),
@@ -106,6 +112,9 @@ func catAction(c *cli.Context) error {
 }
 
 func cat(c *cli.Context) (found int64, err error) {
+	if err := checkKcatValues(c); err != nil {
+		return 0, err
+	}
 	opts, err := catOptions(c)
 	if err != nil {
 		return 0, err
@@ -121,6 +130,9 @@ func cat(c *cli.Context) (found int64, err error) {
 	if c.Bool("count") && (err == nil || errors.Is(err, search.ErrIncomplete)) {
 		_, printErr := fmt.Fprintln(out, found)
 		err = cmp.Or(printErr, err)
+	}
+	if err == nil {
+		warnOfKcatValues(c)
 	}
 	return found, err
 }

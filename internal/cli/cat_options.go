@@ -21,6 +21,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // catOptions checks the flags of cat. They come before the arguments: if one lacks its value, as in grep --color, it has
@@ -36,10 +37,16 @@ func catOptions(c *cli.Context) (opts search.Options, err error) {
 	if opts.Filter, err = parseFilter(c); err != nil {
 		return opts, err
 	}
+	if strings.Contains(c.String("format"), "%") {
+		return opts, usage("--format takes values, jsonl, tsv or decoded: for placeholders, use --printf")
+	}
 	if opts.Format, err = parseFormat(c); err != nil {
 		return opts, err
 	}
 	if opts.Printer, err = newPrinter(c, &opts.Filter); err != nil {
+		return opts, err
+	}
+	if opts.Printer.Template, err = parsePrintf(c, opts.Format); err != nil {
 		return opts, err
 	}
 	if c.Bool("count") {
@@ -130,6 +137,21 @@ func parseWhere(c *cli.Context) (*where.Condition, error) {
 	return condition, nil
 }
 
+// parsePrintf returns nil without the flag.
+func parsePrintf(c *cli.Context, f logstore.Format) (*search.Template, error) {
+	if !c.IsSet("printf") {
+		return nil, nil
+	}
+	if f != format.Values && f != format.Decoded {
+		return nil, usage("--printf can't be combined with --format %s: for decoded keys and values, use --format decoded", f)
+	}
+	template, err := search.ParseTemplate(c.String("printf"))
+	if err != nil {
+		return nil, usage("--printf: %v", err)
+	}
+	return template, nil
+}
+
 func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error) {
 	when := func(flag string, auto bool) bool {
 		value := c.String(flag)
@@ -140,7 +162,7 @@ func newPrinter(c *cli.Context, f *search.Filter) (_ *search.Printer, err error)
 	}
 	terminal := isTerminal(c.App.Writer)
 	p := &search.Printer{
-		Prefix: when("prefix", terminal),
+		Prefix: when("prefix", terminal && !c.IsSet("printf")),
 		Color:  when("color", terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"),
 	}
 	p.Escape = terminal || p.Color // as with less -R, colors are for a terminal
@@ -182,7 +204,7 @@ func explainUnknownTopic(err error, from open.Address) error {
 	case strings.Contains(unknown.Name, ","):
 		return fmt.Errorf("%w: separate topics with spaces, not commas", err)
 	case strings.Contains(unknown.Name, "%"): // as with kcat -f
-		return fmt.Errorf("%w: -f is short for --follow; for other fields than the value, use --format", err)
+		return fmt.Errorf("%w: %s", err, printfAdvice)
 	case wholeNumber().MatchString(unknown.Name): // as with kcat -c
 		return fmt.Errorf("%w: to limit the number of records, use -n %s", err, unknown.Name)
 	case notPartition == nil:

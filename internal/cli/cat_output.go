@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ type catOutput struct {
 	// mu keeps the progress from appearing while lines are written.
 	mu      sync.Mutex
 	written time.Time
+	// withinLine is set if the output doesn't end with a newline. On a terminal, the progress would erase that line.
+	withinLine bool
 }
 
 func newCatOutput(c *cli.Context) *catOutput {
@@ -43,13 +46,14 @@ func newCatOutput(c *cli.Context) *catOutput {
 	return o
 }
 
-// Write writes whole lines.
+// Write writes the text of whole records.
 func (o *catOutput) Write(lines []byte) (int, error) {
 	if o.terminal || o.piped {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.stderr.erase()
 		o.written = time.Now()
+		o.withinLine = !bytes.HasSuffix(lines, []byte("\n"))
 	}
 	return o.stdout.Write(lines)
 }
@@ -94,7 +98,7 @@ func (o *catOutput) showProgress() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
-	case p.Following || time.Since(o.written) < quiet || o.piped && !o.written.IsZero():
+	case p.Following || o.withinLine || time.Since(o.written) < quiet || o.piped && !o.written.IsZero():
 		o.stderr.erase()
 	case p.Total == 0:
 		o.stderr.show("opening the partitions")

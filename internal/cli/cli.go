@@ -76,6 +76,7 @@ func run(app *cli.App, args []string) int {
 	ordered, err := line.flagsFirst()
 	if err == nil {
 		line.command.HideHelpCommand = true // or the library would take a directory named help for a command
+		app.Metadata = map[string]any{lineKey: line}
 		err = app.Run(append(args[:1:1], ordered...))
 	}
 	return exitCode(err, strings.Join(append([]string{app.Name}, line.path...), " "), app.ErrWriter)

@@ -127,7 +127,7 @@ const largeRecord = 256 << 10
 func (j *job) addLine(h *batch.Header, r *batch.Record) bool {
 	printer, start := j.s.opts.Printer, len(j.text)
 	if r.Size() > largeRecord {
-		size := int(j.s.format.Size(h, r))
+		size := printer.size(&j.s.format, h, r)
 		if !j.mayAddLine(size) {
 			return false
 		}

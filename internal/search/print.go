@@ -17,6 +17,8 @@ import (
 
 // A Printer formats records as lines. With the zero value, these are the same as in the files of a mount.
 type Printer struct {
+	// Template, if not nil, takes the place of the format's lines.
+	Template *Template
 	// Prefix begins each line with the record's time, partition and offset.
 	Prefix bool
 	// Color highlights the prefix, and the matches of Value and Key, which may be nil.
@@ -56,13 +58,23 @@ const (
 
 // printsValues reports whether a line is nothing but the value of its record.
 func (p *Printer) printsValues(f *format.Formatter) bool {
-	return f.Format == format.Values && !p.Prefix && !p.Color && !p.Escape
+	return f.Format == format.Values && p.Template == nil && !p.Prefix && !p.Color && !p.Escape
+}
+
+// size returns about how many bytes appendRecord appends for a large record.
+func (p *Printer) size(f *format.Formatter, h *batch.Header, r *batch.Record) int {
+	if p.Template != nil {
+		return p.Template.size(r)
+	}
+	return int(f.Size(h, r))
 }
 
 func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
 	switch {
 	case p.printsValues(f): // the usual case, which a call would slow down
 		return append(append(dst, r.Value...), '\n')
+	case p.Template != nil:
+		return p.appendTemplate(dst, f, r)
 	case p.Prefix || p.Color || p.Escape:
 		return p.appendForPeople(dst, f, h, r)
 	case r.Size() > format.MaxUnsplit: // growing piece by piece would copy the text many times
@@ -73,7 +85,7 @@ func (p *Printer) appendRecord(dst []byte, f *format.Formatter, h *batch.Header,
 
 func (p *Printer) appendForPeople(dst []byte, f *format.Formatter, h *batch.Header, r *batch.Record) []byte {
 	text := f.AppendRecord(nil, h, r)
-	marked := p.Color && (p.Key != nil || p.Value != nil) && !bytes.ContainsRune(text, markBegin) && !bytes.ContainsRune(text, markEnd)
+	marked := p.Color && (p.Key != nil || p.Value != nil) && !hasMarks(text)
 	switch {
 	case !marked:
 	case f.Format == format.Decoded:
@@ -91,6 +103,11 @@ func (p *Printer) appendForPeople(dst []byte, f *format.Formatter, h *batch.Head
 		dst, inMatch = p.appendLine(dst, line[:len(line)-1], marked, inMatch)
 	}
 	return dst
+}
+
+// hasMarks reports whether a text has code points that would be taken for marks.
+func hasMarks(text []byte) bool {
+	return bytes.ContainsRune(text, markBegin) || bytes.ContainsRune(text, markEnd)
 }
 
 // mark returns a key or value with marks around its matches, if the format can show them.

@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/source/open"
+)
+
+// kcatAdvice returns what a command has in place of a flag of kcat that it doesn't know, or "".
+func kcatAdvice(command, flag string) string {
+	if command != "cat" && command != "produce" {
+		return ""
+	}
+	form := "klogfs " + command + " kafka://HOST:PORT TOPIC"
+	switch flag {
+	case "b":
+		return "the brokers are an argument, as in " + form
+	case "t", "topic":
+		return "the topic is an argument, as in " + form
+	case "C":
+		return "to consume, write klogfs cat kafka://HOST:PORT TOPIC"
+	case "P":
+		return "to produce, write klogfs produce kafka://HOST:PORT TOPIC"
+	case "J":
+		return "for JSON, use --format jsonl"
+	case "X":
+		return "put the settings into a file, and use --command-config FILE"
+	}
+	if command == "cat" {
+		return kcatAdviceForCat(flag)
+	}
+	return ""
+}
+
+const (
+	printfAdvice = "-f is short for --follow; for kcat's -f FORMAT, use --printf FORMAT"
+	exitAdvice   = "-e is short for --grep; unlike kcat, cat exits at the end of the topics without a flag"
+)
+
+func limitAdvice(number string) string {
+	return "-c is short for --count; to limit the number of records, use -n " + number
+}
+
+func kcatAdviceForCat(flag string) string {
+	switch {
+	case flag == "K" || flag == "D":
+		return `for keys and delimiters, use --printf, as in --printf '%k:%s\n'`
+	case flag == "q":
+		return "cat needs no flag to be quiet"
+	case strings.HasPrefix(flag, "f") && strings.Contains(flag, "%"):
+		return printfAdvice
+	case strings.HasPrefix(flag, "c") && wholeNumber().MatchString(flag[1:]):
+		return limitAdvice(flag[1:])
+	}
+	return ""
+}
+
+// checkKcatValues returns an error if cat has an argument that can only be the value of kcat's -f or -c. Here, these flags take none.
+func checkKcatValues(c *cli.Context) error {
+	line := lineOf(c)
+	format := line.wordAfter("f")
+	isFormat := strings.Contains(format, "%") || strings.HasSuffix(format, `\n`)
+	if isFormat && !isSource(format) {
+		return usage("%s", printfAdvice)
+	}
+	number := strayLimit(c)
+	if number != "" && number == c.Args().First() && len(flaggedSources(c.String)) == 0 && !isSource(number) {
+		return usage("%s", limitAdvice(number))
+	}
+	return nil
+}
+
+func isSource(word string) bool {
+	first, _, _ := strings.Cut(word, ",")
+	_, err := os.Stat(first)
+	return err == nil || open.IsCluster(word)
+}
+
+// strayLimit returns the number after -c, if the command has a source and a topic without it, or else "".
+func strayLimit(c *cli.Context) string {
+	number := lineOf(c).wordAfter("c")
+	others := c.NArg() - 1 + len(flaggedSources(c.String))
+	if others < 2 || !wholeNumber().MatchString(number) {
+		return ""
+	}
+	return number
+}
+
+// warnOfKcatValues warns after a search that has worked, but probably isn't what a user of kcat has meant.
+func warnOfKcatValues(c *cli.Context) {
+	number := strayLimit(c)
+	if number != "" {
+		warn(c, "%s was taken for a name, because %s", number, limitAdvice(number))
+	}
+	for _, given := range lineOf(c).flags {
+		if given.name == "e" && slices.Contains([]string{"-q", "-u", "-J", "-C", "-Z"}, given.value) {
+			warn(c, "%s was taken for a pattern, because %s", given.value, exitAdvice)
+		}
+	}
+}
