@@ -84,7 +84,7 @@ func (s *Search) printRuns(ctx context.Context, h *head, waiting queue) error {
 func (h *head) begin(j *job) {
 	if h.job = j; j != nil {
 		h.runs, h.text, h.printed = j.runs, j.text, 0
-		if h.s.opts.Tail == nil || !h.s.isFirstRound { // keepTail has counted them
+		if h.s.opts.Tail == nil || !h.s.isFirstRound { // takeTail has counted them
 			h.s.failures.add(j.failures)
 		}
 	}

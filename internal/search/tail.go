@@ -16,11 +16,19 @@ func (s *Search) printTail(ctx context.Context, spans []span) error {
 		return err
 	}
 	tails := slices.Clone(spans)
-	if err := s.keepTail(ctx, tails); err != nil {
+	readers, err := s.takeTail(ctx, tails)
+	if err != nil {
 		return err
+	}
+	warning := s.checkTail(ctx, readers)
+	for _, b := range readers {
+		b.narrow()
 	}
 	if err := s.print(ctx, withoutEmpty(slices.Clone(tails))); err != nil {
 		return err
+	}
+	if warning != nil {
+		s.notify(warning)
 	}
 	for i, r := range spans {
 		if r.at.next >= tails[i].End { // no record after that is selected
@@ -30,9 +38,9 @@ func (s *Search) printTail(ctx context.Context, spans []span) error {
 	return nil
 }
 
-// keepTail narrows the spans to the last Tail selected records of all of them together. It is the merge in reverse: it takes
+// takeTail returns readers that have taken the last Tail selected records of all spans together. It is the merge in reverse: it takes
 // the latest record from the ends of the partitions, again and again. It keeps no lines, so the search reads these records twice.
-func (s *Search) keepTail(ctx context.Context, spans []span) error {
+func (s *Search) takeTail(ctx context.Context, spans []span) ([]*backReader, error) {
 	want := *s.opts.Tail
 	share := want / int64(len(spans))
 	most := max(s.opts.Memory/4/hitSize/int64(len(spans)), 1)
@@ -44,7 +52,7 @@ func (s *Search) keepTail(ctx context.Context, spans []span) error {
 	var waiting queue
 	for due := readers; want > 0; {
 		if err := s.readBack(ctx, due); err != nil {
-			return err
+			return nil, err
 		}
 		for _, b := range due {
 			waiting = waiting.with(b.turn())
@@ -62,7 +70,7 @@ func (s *Search) keepTail(ctx context.Context, spans []span) error {
 				continue
 			case b.err != nil:
 				if err := s.fail(ctx, b.at, b.err); err != nil {
-					return err
+					return nil, err
 				}
 			case b.unread > b.at.next:
 				due = append(due, b)
@@ -73,10 +81,7 @@ func (s *Search) keepTail(ctx context.Context, spans []span) error {
 			break
 		}
 	}
-	for _, b := range readers {
-		b.narrow()
-	}
-	return nil
+	return readers, nil
 }
 
 // readBack lets some readers take a step.

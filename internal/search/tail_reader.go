@@ -25,13 +25,20 @@ type backReader struct {
 	failures      failures
 	// The records that were taken are those from the offset first up to end.
 	first, end int64
+	// newestTaken is the largest timestamp of those records, and earliestTurn the least of their turns.
+	newestTaken, earliestTurn int64
 }
 
 // A hit stands for a selected record.
-type hit struct{ offset, timestamp int64 }
+type hit struct {
+	offset, timestamp int64
+	// turn is the largest timestamp of the step's hits up to this one. The merge prints a record that is out of order right
+	// after the one before it.
+	turn int64
+}
 
 const (
-	hitSize = 16
+	hitSize = 24
 	// leastStep is in offsets.
 	leastStep = 16
 )
@@ -44,6 +51,8 @@ type stepResult struct {
 	damage       error
 	// oldest is the least of the largest timestamps of the batches, and batchSize the most records in one.
 	oldest, batchSize int64
+	// bytes is the size of the job's part.
+	bytes int64
 }
 
 // turn returns the reader's place in a queue. All bits are inverted, so that the record that is printed last comes first.
@@ -51,7 +60,7 @@ func (b *backReader) turn() turn {
 	if len(b.hits) == 0 {
 		return turn{^b.bound, ^b.index}
 	}
-	return turn{^b.hits[len(b.hits)-1].timestamp, ^b.index}
+	return turn{^b.hits[len(b.hits)-1].turn, ^b.index}
 }
 
 // canJoin reports whether a reader will probably need a step for the same time as another one. Then they take it together.
@@ -61,9 +70,24 @@ func (b *backReader) canJoin(other *backReader) bool {
 
 // take takes the last hit.
 func (b *backReader) take() {
-	last := len(b.hits) - 1
-	b.first, b.hits = b.hits[last].offset, b.hits[:last]
-	b.end = max(b.end, b.first+1)
+	last := b.hits[len(b.hits)-1]
+	b.hits = b.hits[:len(b.hits)-1]
+	if b.end == 0 {
+		b.end = last.offset + 1
+		b.newestTaken = last.timestamp
+		b.earliestTurn = last.turn
+	}
+	b.first = last.offset
+	b.newestTaken = max(b.newestTaken, last.timestamp)
+	b.earliestTurn = min(b.earliestTurn, last.turn)
+}
+
+// leftEnd returns the end of the offsets that may have selected records that weren't taken.
+func (b *backReader) leftEnd() int64 {
+	if len(b.hits) > 0 {
+		return b.hits[len(b.hits)-1].offset + 1
+	}
+	return b.unread
 }
 
 // narrow leaves only the records that were taken in the span.
@@ -118,8 +142,8 @@ func (b *backReader) collect(jobs []*job) {
 	if oldest <= newest {
 		b.oldest, b.bound = oldest, newest
 	}
-	for i := 1; i < len(b.hits); i++ { // the merge prints a record that is out of order right after the one before it
-		b.hits[i].timestamp = max(b.hits[i].timestamp, b.hits[i-1].timestamp)
+	for i := 1; i < len(b.hits); i++ {
+		b.hits[i].turn = max(b.hits[i].turn, b.hits[i-1].turn)
 	}
 }
 
@@ -133,7 +157,7 @@ func (j *job) findHits(recs *batch.Records) error {
 		j.newest, j.batchSize = max(j.newest, h.MaxTimestamp), max(j.batchSize, int64(h.Count))
 	}
 	for c, r := j.candidates(recs), new(batch.Record); c.next(r); {
-		j.hits = append(j.hits, hit{r.Offset, r.Timestamp})
+		j.hits = append(j.hits, hit{offset: r.Offset, timestamp: r.Timestamp, turn: r.Timestamp})
 	}
 	return j.batchError(recs)
 }

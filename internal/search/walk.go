@@ -58,6 +58,7 @@ func (s *Search) walk(ctx context.Context, w walk, take func(*job) bool) {
 			defer close(j.done)
 			defer s.readers.Release(1)
 			j.eachBatch(ctx, part, w.visit)
+			j.bytes = part.Bytes
 			s.progress.add(j, part.Bytes)
 		})
 	}
