@@ -7,10 +7,13 @@
 //	memory.go   limits the lines that wait for their turn
 //	overflow.go keeps the rest of a batch that finds no memory; spill.go is the file for that
 //	filter.go   selects records; print.go formats them
+//	template.go formats them as kcat does; template_parse.go parses such a format
 //	offsets.go  finds where each partition starts and ends; partitions.go selects the partitions
 //	walk.go     reads a partition before the output begins, for latest.go and tail.go
-//	latest.go   finds the newest record of each key; latest_table.go has the keys, and offset_set.go the result
-//	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards
+//	latest.go   finds the newest record of each key; latest_table.go has the keys, and offset_set.go the result;
+//	            latest_split.go warns of keys in several partitions
+//	tail.go     finds where the last records begin; tail_reader.go reads one partition backwards;
+//	            tail_check.go warns of a newer record before them
 //	failures.go counts the records on which an expression of package where fails
 //
 // A search first notes where each log ends, and reads up to there. To follow the topics, it does the same again for

@@ -55,9 +55,11 @@ func (s *Search) keepLatest(ctx context.Context, spans []span) error {
 		}
 	}
 	s.keyless = keyless.Load()
-	if err := table.each(ctx, func(span uint32, offset int64) { spans[span].latest.add(offset) }); err != nil {
+	splits := &splitKeys{spans: spans, kinds: map[splitKind]*split{}}
+	if err := table.each(ctx, splits, func(span uint32, offset int64) { spans[span].latest.add(offset) }); err != nil {
 		return err
 	}
+	s.splitWarnings = splits.warnings(ctx, s)
 	for i := range spans {
 		r := &spans[i]
 		r.latest.sort()
@@ -101,6 +103,7 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 	for r := new(batch.Record); recs.Next(r); {
 		switch {
 		case !j.only.Includes(r):
+		case r.Key != nil && j.s.excludesKey(r.Key):
 		case r.Key != nil:
 			high, low := siphash.Hash128(w.secret[0], w.secret[1], r.Key)
 			isHome := w.partitions == 1 || produce.PartitionForKey(r.Key, w.partitions) == int(w.Partition)
@@ -110,6 +113,12 @@ func (w *keyWalk) hashBatch(j *job, recs *batch.Records) error {
 		}
 	}
 	return j.batchError(recs)
+}
+
+// excludesKey reports whether the bytes of a key show that none of its records is selected. Such a key gets no warning either.
+func (s *Search) excludesKey(key []byte) bool {
+	filter := &s.opts.Filter
+	return filter.Key != nil && !filter.Invert && !s.opts.Format.Decodes() && !filter.Key.Match(key)
 }
 
 // scanLatest scans a part, and notes if records that were the newest of their keys are gone. The cleaner removes one if its
@@ -134,7 +143,11 @@ func (j *job) scanLatest(ctx context.Context, part source.Part) {
 	}
 }
 
-func (s *Search) reportKeyless() {
+// reportLatest reports what Options.Latest has left out.
+func (s *Search) reportLatest() {
+	for _, warning := range s.splitWarnings {
+		s.notify(warning)
+	}
 	if s.keyless > 0 {
 		s.notify(fmt.Errorf("--latest left out %s without a key", records(s.keyless)))
 	}

@@ -107,8 +107,9 @@ func (b *keyBucket) load(newest map[keyPlace]version, block []byte) error {
 	return nil
 }
 
-// each calls a function with the newest record of each key, unless that is a tombstone.
-func (t *keyTable) each(ctx context.Context, f func(span uint32, offset int64)) error {
+// each calls a function with the newest record of each key, unless that is a tombstone. It adds the keys with a value
+// in another partition to splits.
+func (t *keyTable) each(ctx context.Context, splits *splitKeys, f func(span uint32, offset int64)) error {
 	block, newest, winners := make([]byte, blockSize), map[keyPlace]version{}, map[keyPlace]keyRecord{}
 	for i := 0; i < len(t.buckets) && ctx.Err() == nil; i++ {
 		if err := t.buckets[i].load(newest, block); err != nil {
@@ -125,10 +126,26 @@ func (t *keyTable) each(ctx context.Context, f func(span uint32, offset int64)) 
 				f(r.span, r.offset)
 			}
 		}
+		if len(newest) > len(winners) {
+			findSplits(splits, newest, winners)
+		}
 		clear(newest)
 		clear(winners)
 	}
 	return ctx.Err()
+}
+
+func findSplits(splits *splitKeys, newest map[keyPlace]version, winners map[keyPlace]keyRecord) {
+	hidden := map[keyPlace][]keyRecord{}
+	for place, v := range newest {
+		key := place.anywhere()
+		if v.isLive && winners[key].span != place.span {
+			hidden[key] = append(hidden[key], keyRecord{place, v})
+		}
+	}
+	for key, records := range hidden {
+		splits.add(winners[key], records)
+	}
 }
 
 // isNewer compares the records of a key in two partitions. If their timestamps are equal, it chooses as package keys does:

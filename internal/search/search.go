@@ -88,6 +88,8 @@ type Search struct {
 	isFirstRound bool
 	// skipped has the messages of reportSkipped.
 	skipped map[string]bool
+	// splitWarnings are about the keys that Latest has found in several partitions.
+	splitWarnings []error
 	// These count the records that Filter.Where and Latest had to leave out.
 	failures                  failures
 	reportedFailures, keyless int64
@@ -114,7 +116,7 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 func (s *Search) Run(ctx context.Context) (found int64, err error) {
 	err = s.run(ctx)
 	s.reportFailures(1)
-	s.reportKeyless()
+	s.reportLatest()
 	if err = cmp.Or(s.out.flush(), err); err == nil && s.incomplete {
 		err = ErrIncomplete
 	}
