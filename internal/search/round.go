@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/search/where"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -198,6 +199,8 @@ func (s *Search) fail(ctx context.Context, at *position, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, source.ErrUnavailable) && !s.follows: // each partition might wait as long
+		return err
+	case errors.Is(err, where.ErrEndless):
 		return err
 	}
 	s.reportFailure(at, err)
