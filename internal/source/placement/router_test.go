@@ -1,0 +1,141 @@
+package placement
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"klogfs/internal/source/recent"
+	"klogfs/logstore/format"
+	"klogfs/logstore/partitioner"
+)
+
+const partitions = 6
+
+// written returns records that a partitioner has put into some partitions.
+func written(t *testing.T, name string, keys, among int) (records []recent.Record) {
+	t.Helper()
+	p, err := partitioner.Parse(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range keys {
+		key := fmt.Appendf(nil, "%s-%d", name, n)
+		records = append(records, recent.Record{Key: key, Partition: p.Partition(key, among, n%among)})
+	}
+	return records
+}
+
+func erased(records []recent.Record) []recent.Record {
+	for i := range records {
+		records[i].IsTombstone = true
+	}
+	return records
+}
+
+// fakeTopic counts how often a router reads it, and keeps the warnings.
+type fakeTopic struct {
+	records  []recent.Record
+	err      error
+	reads    int
+	warnings []string
+}
+
+func (f *fakeTopic) router(p partitioner.Partitioner) *Router {
+	return New(Options{
+		Topic: "t", Partitioner: p, Advice: Advice{Partitioner: "use", Partition: "choose one", Keep: "keep"},
+		Warn: func(_, detail string) { f.warnings = append(f.warnings, detail) },
+		Recent: func(time.Time) ([]recent.Record, error) {
+			f.reads++
+			return f.records, f.err
+		},
+	})
+}
+
+// A tombstone is refused if any of the newest keys is misplaced, with the most likely cause.
+func TestVerdicts(t *testing.T) {
+	java := written(t, "murmur2", 50, partitions)
+	for name, test := range map[string]struct {
+		records []recent.Record
+		want    string
+	}{
+		"empty":                   {nil, ""},
+		"no keys":                 {[]recent.Record{{Partition: 1}, {Partition: 2}}, ""},
+		"Java":                    {java, ""},
+		"librdkafka":              {written(t, "consistent", 50, partitions), "fits: use consistent_random"},
+		"Sarama":                  {written(t, "fnv1a", 50, partitions), "fits: use fnv1a_random"},
+		"two clients":             {slices.Concat(java, written(t, "fnv1a", 20, partitions)), "fits: use fnv1a_random"},
+		"grown":                   {written(t, "murmur2", 50, 4), "probably had 4 partitions"},
+		"round robin":             {written(t, "random", 50, partitions), "no known partitioner fits"},
+		"only tombstones":         {erased(written(t, "consistent", 50, partitions)), "fits: use consistent_random"},
+		"tombstones to mend keys": {slices.Concat(java, erased(written(t, "random", 50, partitions))), ""},
+	} {
+		topic := &fakeTopic{records: test.records}
+		err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
+		if errors.Is(err, ErrMissesKey) != (test.want != "") || !strings.Contains(fmt.Sprint(err), test.want) {
+			t.Errorf("%s: got %v, want %q", name, err, test.want)
+		}
+	}
+}
+
+// The writer's own values must not hide the keys that contradict it.
+func TestVerdictLasts(t *testing.T) {
+	topic := &fakeTopic{records: written(t, "consistent", 50, partitions)}
+	r := topic.router(partitioner.Partitioner{})
+	for range 3 {
+		if err := r.CheckKey(false, partitions); err != nil {
+			t.Fatal(err)
+		}
+		topic.records = written(t, "murmur2", 50, partitions)
+	}
+	err := r.CheckKey(true, partitions)
+	if !errors.Is(err, ErrMissesKey) || topic.reads != 1 || len(topic.warnings) != 1 {
+		t.Errorf("got %v after %d reads, and the warnings %q", err, topic.reads, topic.warnings)
+	}
+}
+
+// If the topic can't be read, a tombstone has to wait until it can, unless the user has chosen a partitioner.
+func TestTopicCantBeRead(t *testing.T) {
+	topic := &fakeTopic{err: errors.New("no answer")}
+	chosen, err := partitioner.Parse("murmur2_random")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := topic.router(partitioner.Partitioner{})
+	if err := errors.Join(r.CheckKey(false, partitions), topic.router(chosen).CheckKey(true, partitions)); err != nil {
+		t.Error(err)
+	}
+	if err := r.CheckKey(true, partitions); !errors.Is(err, ErrMissesKey) {
+		t.Errorf("during the outage: %v", err)
+	}
+	topic.err = nil
+	if err := r.CheckKey(true, partitions); err != nil {
+		t.Errorf("after the outage: %v", err)
+	}
+}
+
+// The topic is read only if the answer matters.
+func TestNoNeedlessRead(t *testing.T) {
+	topic := new(fakeTopic)
+	r := topic.router(partitioner.Partitioner{})
+	_, keyless := r.Route(&format.ProducerRecord{Value: []byte("v")}, nil, 1, partitions)
+	_, single := r.Route(&format.ProducerRecord{Key: []byte("k")}, []byte("0"), 0, 1)
+	if err := errors.Join(keyless, single); err != nil || topic.reads > 0 || topic.warnings != nil {
+		t.Errorf("got %v after %d reads, and the warnings %q", err, topic.reads, topic.warnings)
+	}
+}
+
+func TestKeepPartition(t *testing.T) {
+	r := New(Options{Topic: "t", KeepPartition: true})
+	for named, want := range map[string]string{
+		"0": "0 <nil>", "5": "5 <nil>", "6": "there is no partition 6", "-1": "needs a number", "null": "needs a number",
+		`"1"`: "needs a number", "1.5": "needs a number", "99999999999999999999": "needs a number",
+	} {
+		if got := fmt.Sprint(r.Route(&format.ProducerRecord{Key: []byte("k")}, []byte(named), 1, partitions)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", named, got, want)
+		}
+	}
+}
