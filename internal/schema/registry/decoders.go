@@ -10,6 +10,7 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/avro"
+	"klogfs/internal/schema/connectjson"
 	"klogfs/internal/schema/protobuf"
 	"klogfs/logstore/format"
 )
@@ -22,11 +23,12 @@ const (
 // decoders decodes payloads with the schemas of answers.
 type decoders struct {
 	compiler[schema.Decoder]
-	large chan struct{}
+	large   chan struct{}
+	connect *connectjson.Decoder
 }
 
 func newDecoders() *decoders {
-	return &decoders{newCompiler(compile), make(chan struct{}, mostLarge)}
+	return &decoders{newCompiler(compile), make(chan struct{}, mostLarge), connectjson.NewDecoder()}
 }
 
 func compile(s *schema.Schema) (schema.Decoder, error) {

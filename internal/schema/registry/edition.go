@@ -70,5 +70,5 @@ type edition struct {
 // Edition implements format.Schemas.
 func (e *edition) Edition() uint64 { return e.number }
 
-// InUse implements format.Schemas.
-func (e *edition) InUse() bool { return e.inUse.Load() }
+// InUse implements format.Schemas. An envelope has its schema in itself.
+func (e *edition) InUse() bool { return e.inUse.Load() || e.serde.ConnectJSON }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
 	"klogfs/internal/schema/value"
 	"klogfs/logstore/format"
 )
@@ -28,7 +29,11 @@ func (e *Encoder) Disagrees(r *format.ProducerRecord, decoded []byte, hasKey, ha
 
 // disagrees reports whether data has a known schema, and the field "decoded" has something else for it.
 func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []byte) (differs bool) {
-	if s.hasSimpleType(decoded) {
+	about := s.aboutIn(decoded)
+	if bytes.Contains(about, []byte(`"`+serde.ConnectJSON+`"`)) {
+		return e.connectDisagrees(s, data, decoded)
+	}
+	if hasSimpleType(about) {
 		return e.simpleDisagrees(r, s, data, decoded)
 	}
 	buf := texts.Get().(*[maxPooledText]byte)
@@ -62,13 +67,18 @@ func (e *Encoder) disagrees(r *format.ProducerRecord, s *side, data, decoded []b
 	return differs
 }
 
-// hasSimpleType reports whether the field "decoded", as klogfs prints it, has a number or a window for a side.
-func (s *side) hasSimpleType(decoded []byte) bool {
+// aboutIn returns the start of "keySchema" or "valueSchema" in the field "decoded" as klogfs prints it, or nil.
+func (s *side) aboutIn(decoded []byte) []byte {
 	at := bytes.LastIndex(decoded, []byte(s.about))
 	if at < 0 {
-		return false
+		return nil
 	}
 	about, _, _ := bytes.Cut(decoded[at:], []byte("}"))
+	return about
+}
+
+// hasSimpleType reports whether a result of aboutIn has a number or a window.
+func hasSimpleType(about []byte) bool {
 	return slices.ContainsFunc([]string{`"window"`, `"int"`, `"long"`, `"double"`}, func(word string) bool { return bytes.Contains(about, []byte(word)) }) &&
 		!bytes.Contains(about, []byte(`"branches"`))
 }

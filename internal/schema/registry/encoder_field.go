@@ -17,12 +17,15 @@ import (
 // encode appends a key or value to buf, and also returns the part that it has appended. null is a tombstone, or no key,
 // unless the line names a schema that has such a value.
 func (e *Encoder) encode(buf []byte, r *format.ProducerRecord, s *side, v *value.Value, c Choice) (_, data []byte, err error) {
-	if v.Kind == value.Null && !c.hasSchema() && c.simple != serde.JSON {
+	if v.Kind == value.Null && !c.hasSchema() && c.simple != serde.JSON && c.simple != serde.ConnectJSON {
 		return buf, nil, nil
 	}
 	c = e.complete(c, s)
 	start := len(buf)
 	encodeInner := func(buf []byte, v *value.Value) ([]byte, error) {
+		if c.simple == serde.ConnectJSON {
+			return buf, errConnectJSON
+		}
 		if c.simple != "" {
 			return c.simple.Encode(buf, v)
 		}
@@ -69,9 +72,9 @@ func (e *Encoder) appendWithSchema(buf []byte, r *format.ProducerRecord, s *side
 	}
 	a, err := e.find(s, c, isPlain(v))
 	if err != nil {
-		return buf, err
+		return buf, e.withConnectAdvice(err, c)
 	} else if a == nil {
-		return appendPlain(buf, v)
+		return e.appendPlain(buf, v)
 	}
 	compiled := e.r.encoders.of(a, &a.encoder)
 	if compiled.err != nil {
@@ -116,10 +119,13 @@ func isPlain(key *value.Value) bool {
 }
 
 // appendPlain appends a key as text.
-func appendPlain(buf []byte, key *value.Value) ([]byte, error) {
-	if key.Kind != value.Object {
-		return append(buf, key.Text...), nil
+func (e *Encoder) appendPlain(buf []byte, key *value.Value) (_ []byte, err error) {
+	text := key.Text
+	if key.Kind == value.Object {
+		text, err = key.Chars()
 	}
-	text, err := key.Chars()
-	return append(buf, text...), err
+	if err != nil {
+		return buf, err
+	}
+	return append(buf, text...), e.checkPlainKey(text)
 }

@@ -14,8 +14,11 @@ import (
 // encodeSeparatedKey encodes the key that comes before a separator. It stays as it is unless the topic's keys have a type.
 func (e *Encoder) encodeSeparatedKey(buf []byte, r *format.ProducerRecord) (_, key []byte, err error) {
 	if c := e.complete(Choice{}, keySide); !c.hasSchema() && c.simple == "" && c.window == "" {
-		if a, err := e.find(keySide, &c, true); a == nil {
-			return buf, r.Key, err
+		switch a, err := e.find(keySide, &c, true); {
+		case err != nil:
+			return buf, nil, err
+		case a == nil:
+			return buf, r.Key, e.checkPlainKey(r.Key)
 		}
 	}
 	buf, key, err = e.encodeBytes(buf, r, keySide, r.Key)

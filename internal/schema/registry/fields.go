@@ -33,7 +33,7 @@ type field struct {
 // HasID implements format.Schemas. With options, any record may have something to decode.
 func (e *edition) HasID(r *batch.Record) bool {
 	o := &e.serde
-	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != ""
+	return schema.HasID(r) || o.Key != "" || o.Value != "" || o.Window != "" || o.Apicurio != "" || o.ConnectJSON
 }
 
 // AppendKey implements format.Schemas.
@@ -97,7 +97,8 @@ func (e *edition) appendWindowed(dst []byte, f *field, window []byte) ([]byte, e
 	return append(w.B, '}'), nil
 }
 
-// appendField appends the JSON of a field. It appends nothing if that is no number of the given type, and has no ID.
+// appendField appends the JSON of a field. It appends nothing if that is no number of the given type, has no ID, and is
+// no envelope.
 func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.Type) ([]byte, error) {
 	if number.Fits(f.data) {
 		w := schema.Writer{B: dst, Marks: f.marks}
@@ -108,7 +109,7 @@ func (e *edition) appendField(dst []byte, f *field, from *answers, number serde.
 	p := payload{debezium: e.serde.Debezium, about: f.about, marks: f.marks}
 	a := e.locate(f, from, &p)
 	if a == nil {
-		return dst, nil
+		return e.appendConnect(dst, f)
 	}
 	mayBeNumber := f.side == keySide && isLong(f.data, &p.Payload) && !errors.Is(a.err, schema.ErrUnavailable)
 	if mayBeNumber && a.err == nil && a.schema.Foreign { // it could only fit by chance

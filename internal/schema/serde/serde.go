@@ -17,6 +17,8 @@ type Options struct {
 	Apicurio Apicurio `json:"apicurio,omitzero"`
 	// Debezium makes Debezium's dates, times and decimals look like those of Avro.
 	Debezium bool `json:"debezium,omitzero"`
+	// ConnectJSON shows the payload of keys and values that have Kafka Connect's schema around it.
+	ConnectJSON bool `json:"connectJSON,omitzero"`
 }
 
 var settings = []struct {
@@ -24,6 +26,7 @@ var settings = []struct {
 	set  func(*Options)
 }{
 	{"debezium", func(o *Options) { o.Debezium = true }},
+	{string(ConnectJSON), func(o *Options) { o.ConnectJSON = true }},
 	{"int-keys", func(o *Options) { o.Key = Int }},
 	{"long-keys", func(o *Options) { o.Key = Long }},
 	{"double-keys", func(o *Options) { o.Key = Double }},

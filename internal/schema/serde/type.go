@@ -21,6 +21,8 @@ const (
 	// Text is shown as a string, and JSON as it is.
 	Text Type = format.TextType
 	JSON Type = format.JSONType
+	// ConnectJSON is an envelope of Kafka Connect's JsonConverter. It can only be read.
+	ConnectJSON Type = "connect-json"
 )
 
 // Fits reports whether the type is a number with the size of data.

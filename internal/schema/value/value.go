@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -40,6 +41,13 @@ func (v *Value) Member(name string) *Value {
 		}
 	}
 	return nil
+}
+
+// SortMembers sorts the members of an object by their names. It leaves other values as they are.
+func (v *Value) SortMembers() {
+	if v.Kind == Object {
+		slices.SortFunc(v.Children, func(a, b Value) int { return bytes.Compare(a.Name, b.Name) })
+	}
 }
 
 // Is reports whether v is a certain string.

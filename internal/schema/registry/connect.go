@@ -1,0 +1,114 @@
+package registry
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/serde"
+	"klogfs/internal/schema/value"
+	"klogfs/logstore/format"
+)
+
+// klogfs reads Kafka Connect's envelopes, but doesn't write them: their schema is in no registry, and a key must have the
+// converter's very bytes to reach its partition. This file makes sure that a payload isn't stored in place of one.
+
+const writeEnvelopes = `klogfs reads connect-json, but can't put a schema around a payload; ` +
+	`write whole envelopes as "key" and "value" of jsonl, as records.jsonl has them`
+
+var errConnectJSON = fmt.Errorf("%w: %s", format.ErrNoSchema, writeEnvelopes)
+
+// decodeConnect appends the payload of an envelope. For other data, and if it fails, it returns dst without changes.
+func (d *decoders) decodeConnect(dst, data []byte, marks *schema.Marks) ([]byte, error) {
+	if len(data) > largePayload {
+		d.large <- struct{}{}
+		defer func() { <-d.large }()
+	}
+	w := schema.Writer{Marks: marks}
+	w.Reset(dst, len(data))
+	err := d.connect.Decode(&w, data)
+	if err != nil {
+		marks.DropFrom(len(dst))
+		return dst, fmt.Errorf("can't be decoded as connect-json: %w", err)
+	}
+	return w.B, nil
+}
+
+// appendConnect appends the payload of a field, if it is an envelope and the topic has that option.
+func (e *edition) appendConnect(dst []byte, f *field) ([]byte, error) {
+	if !e.serde.ConnectJSON {
+		return dst, nil
+	}
+	text, err := e.r.decoders.decodeConnect(dst, f.data, f.marks)
+	if len(text) > len(dst) {
+		f.describe("type", string(serde.ConnectJSON))
+	}
+	return text, err
+}
+
+// checkPlainKey returns an error if a key that would be stored as text may be the payload of an envelope. A tombstone would
+// then miss its key. A topic that has a subject for its values isn't written by the JsonConverter.
+func (e *Encoder) checkPlainKey(key []byte) error {
+	if !e.serde.ConnectJSON {
+		return nil
+	}
+	payload, _ := e.r.decoders.decodeConnect(nil, key, nil) // a broken envelope is refused too
+	if len(payload) > 0 {
+		return nil
+	}
+	c := e.complete(Choice{}, valueSide)
+	a, _ := e.find(valueSide, &c, false)
+	if a == nil {
+		return errConnectJSON
+	}
+	return nil
+}
+
+// withConnectAdvice adds advice to the error for a missing subject, if the topic may have envelopes.
+func (e *Encoder) withConnectAdvice(err error, c *Choice) error {
+	if !e.serde.ConnectJSON || c.hasSchema() || errors.Is(err, schema.ErrUnavailable) {
+		return err
+	}
+	return fmt.Errorf("%w (for another format: %w)", errConnectJSON, err)
+}
+
+// connectDisagrees is like disagrees, for a side that is an envelope.
+func (e *Encoder) connectDisagrees(s *side, data, decoded []byte) (differs bool) {
+	name := []byte(`"` + s.name + `":`)
+	member, _ := e.r.decoders.decodeConnect(name, data, nil) // a record that can't be decoded is copied all the same
+	payload := member[len(name):]
+	if len(payload) == 0 || bytes.Contains(decoded, append(member, ',')) {
+		return false
+	}
+	_ = withParsed(decoded, func(v *value.Value) error { // if that fails, nothing is known
+		return withParsed(payload, func(stored *value.Value) error {
+			differs = v.Member(s.name) != nil && !isSameJSON(v.Member(s.name), stored)
+			return nil
+		})
+	})
+	return differs
+}
+
+// isSameJSON ignores what jq changes: the spelling of numbers and strings, and the order of members.
+func isSameJSON(a, b *value.Value) bool {
+	switch {
+	case a.Kind != b.Kind || len(a.Children) != len(b.Children):
+		return false
+	case a.Kind == value.Number && (bytes.ContainsAny(a.Text, ".eE") || bytes.ContainsAny(b.Text, ".eE")):
+		x, _ := strconv.ParseFloat(string(a.Text), 64) // one that is too large is an infinity
+		y, _ := strconv.ParseFloat(string(b.Text), 64)
+		return x == y
+	case a.Kind != value.Array && a.Kind != value.Object:
+		return bytes.Equal(a.Text, b.Text)
+	}
+	a.SortMembers()
+	b.SortMembers()
+	for i := range a.Children {
+		if !bytes.Equal(a.Children[i].Name, b.Children[i].Name) || !isSameJSON(&a.Children[i], &b.Children[i]) {
+			return false
+		}
+	}
+	return true
+}
