@@ -24,6 +24,7 @@ func (s *secureBroker) mounts(t *testing.T) {
 	t.Run("missing rights", s.mountsWithoutRights)
 	t.Run("least rights", s.mountsWithLeastRights)
 	t.Run("cat", s.searches)
+	t.Run("partitioner", s.checksPartitioner)
 }
 
 // configFile writes a file for --command-config, which works in any directory.
