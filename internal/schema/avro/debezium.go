@@ -13,6 +13,9 @@ var debeziumTimes = map[string]*logical{
 	"io.debezium.time.NanoTimestamp":  new(timeTypes["local-timestamp-nanos"]),
 }
 
+// debeziumZoned is a timestamp that is a string. Its fraction has no fixed length, so it doesn't sort as text.
+const debeziumZoned = "io.debezium.time.ZonedTimestamp"
+
 // parseDebezium returns what a type means to Debezium, or nil.
 func parseDebezium(n *node, object map[string]any) *logical {
 	const decimal = "io.debezium.data.VariableScaleDecimal"

@@ -112,6 +112,7 @@ func (p *parser) parseType(v any, space string) (*node, error) {
 			} else if n.debezium == nil {
 				n.debezium = parseDebezium(n, v)
 			}
+			n.isZoned = n.isZoned || v["connect.name"] == debeziumZoned
 		}
 		return n, err
 	}
