@@ -23,7 +23,6 @@ func newRouter(ctx context.Context, s source.Source, newest *recent.Reader, opts
 		KeepPartition: opts.KeepPartition,
 		Advice:        placementAdvice,
 		Warn:          func(message, detail string) { opts.Warn(message + ": " + detail) },
-		// All that the reader has is from this run.
-		Recent: func(time.Time) ([]recent.Record, error) { return newest.Records(ctx, opts.Topic, time.Time{}) },
+		Recent:        func(since time.Time) ([]recent.Record, error) { return newest.Records(ctx, opts.Topic, since) },
 	})
 }

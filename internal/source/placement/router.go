@@ -48,7 +48,7 @@ type Router struct {
 
 	mu    sync.Mutex
 	begun time.Time
-	// found is the first verdict with misplaced keys. Later, the newest records may be the writer's own.
+	// found is the verdict at the first key. Later, the newest records may be the writer's own.
 	found   verdict
 	refusal error
 }
@@ -110,7 +110,8 @@ func (r *Router) checkMove(named []byte, chosen, partitions int) {
 // CheckKey must be called before a record with a key goes to the partition that the partitioner chooses. It warns if the
 // topic's newest records contradict that, and returns ErrMissesKey for a tombstone, unless the user has chosen the partitioner.
 func (r *Router) CheckKey(isTombstone bool, partitions int) error {
-	if isTombstone {
+	isChosen := r.opts.Partitioner != partitioner.Partitioner{}
+	if isTombstone && !isChosen {
 		return r.checkTombstone(partitions)
 	}
 	if r.keyChecked.Load() {
@@ -119,8 +120,11 @@ func (r *Router) CheckKey(isTombstone bool, partitions int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.keyChecked.Load() {
-		records, _ := r.opts.Recent(time.Time{}) // a value is stored anyway, and an outage fails its write
-		r.warnOf(judge(records, r.opts.Partitioner, partitions))
+		records, _ := r.opts.Recent(time.Time{}) // the record is stored anyway, and an outage fails its write
+		r.found = judge(records, r.opts.Partitioner, partitions)
+		if r.found.misplaced > 0 {
+			r.opts.Warn("keys go to other partitions than before", r.found.explain(&r.opts))
+		}
 		r.keyChecked.Store(true)
 	}
 	return nil
@@ -136,13 +140,10 @@ func (r *Router) checkTombstone(partitions int) error {
 		return r.refusal
 	}
 	found, err := r.judgeAgain(partitions)
-	isChosen := r.opts.Partitioner != partitioner.Partitioner{}
 	switch {
-	case isChosen:
-		r.warnOf(found)
 	case found.misplaced > 0:
 		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts))
-	case err != nil: // the next write tries again
+	case err != nil && found.keys == 0: // the next write tries again
 		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %v; try again, or %s %s", //nolint:errorlint // the line is refused, whatever the cause
 			ErrMissesKey, r.opts.Topic, err, r.opts.Advice.Partitioner, r.opts.Partitioner)
 	}
@@ -157,12 +158,4 @@ func (r *Router) judgeAgain(partitions int) (verdict, error) {
 	}
 	records, err := r.opts.Recent(r.begun)
 	return judge(records, r.opts.Partitioner, partitions), err
-}
-
-// warnOf warns of misplaced keys, once. The caller must hold mu.
-func (r *Router) warnOf(found verdict) {
-	if found.misplaced > 0 && r.found.misplaced == 0 {
-		r.found = found
-		r.opts.Warn("keys go to other partitions than before", found.explain(&r.opts))
-	}
 }

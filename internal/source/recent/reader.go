@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// longestWait is how long a writer waits for the records.
-	longestWait = 5 * time.Second
+	// shortWait is how long a writer waits for the records, unless it can't go on without them.
+	shortWait = 5 * time.Second
 	// maxAge is how long the records of a topic are used again.
 	maxAge = time.Minute
 	// emptyAge replaces maxAge if there were no records.
@@ -53,8 +53,11 @@ func NewReader(s source.Source) *Reader {
 	return &Reader{source: s, topics: topics}
 }
 
-// Records returns a few of the newest records of a topic, which must not be changed. They were read at the time since or
-// later, and at most a minute ago. There are none if the user may not read. With an error, there may be some.
+// Records returns a few of the newest records of a topic, which must not be changed. They were read at most a minute
+// ago. There are none if the user may not read. With an error, there may be some.
+//
+// A caller that depends on the answer gives a time since that isn't zero. Then the records were read at that time or later,
+// an earlier failure doesn't count, and the source's timeout applies.
 func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]Record, error) {
 	t := r.topic(name)
 	select {
@@ -67,12 +70,15 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 	if err != nil {
 		return nil, err
 	}
-	isNewEnough := t.isDenied || !t.begun.Before(since) // brokers log each denial
-	if first == t.first && isNewEnough && time.Now().Before(t.expiry) {
+	if first == t.first && t.answers(since) {
 		return t.records, t.err
 	}
 	begun := time.Now()
-	records, err := r.readSoon(ctx, name)
+	limit := timelimit.Of(shortWait)
+	if !since.IsZero() {
+		limit = max(limit, r.source.Info().Timeout)
+	}
+	records, err := r.readWithin(ctx, limit, name)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -92,9 +98,8 @@ func (r *Reader) topic(name string) *topic {
 	return t
 }
 
-// readSoon is like read, with a time limit.
-func (r *Reader) readSoon(ctx context.Context, name string) ([]Record, error) {
-	limit := timelimit.Of(longestWait)
+// readWithin is like read, with a time limit.
+func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string) ([]Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	records, err := read(ctx, r.source, name)
@@ -102,6 +107,17 @@ func (r *Reader) readSoon(ctx context.Context, name string) ([]Record, error) {
 		err = fmt.Errorf("no answer within %v", limit)
 	}
 	return records, err
+}
+
+// answers reports whether the last result is good enough for a call of Records.
+func (t *topic) answers(since time.Time) bool {
+	switch {
+	case time.Now().After(t.expiry):
+		return false
+	case since.IsZero(), t.isDenied: // brokers log each denial
+		return true
+	}
+	return t.err == nil && !t.begun.Before(since)
 }
 
 func (t *topic) remember(begun time.Time, records []Record, err error) {
