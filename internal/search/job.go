@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/schema"
+	"klogfs/internal/search/where"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 )
@@ -49,7 +50,8 @@ type job struct {
 	// where applies Filter.Where, if there is one.
 	where    func(*batch.Record) bool
 	failures failures
-	// aborted is set if the job can't tell whether a record is selected, because the context has ended or a schema is unavailable.
+	// aborted is set if the job can't tell whether a record is selected, because the context has ended, a schema is unavailable
+	// or Filter.Where doesn't end.
 	aborted error
 
 	// The job of a walk has these in place of lines.
@@ -116,7 +118,9 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
 	if j.s.opts.Filter.Where != nil {
-		j.where = j.newWhere(ctx)
+		matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
+		defer matcher.Release()
+		j.where = j.newWhere(ctx, matcher)
 		defer func() { j.where = nil }() // it has the last record
 	}
 	for recs, err := range part.Batches(d) {
@@ -137,8 +141,7 @@ func (j *job) eachBatch(ctx context.Context, part source.Part, visit func(*job, 
 }
 
 // newWhere returns a function that applies Filter.Where to a record, and counts its failures.
-func (j *job) newWhere(ctx context.Context) func(*batch.Record) bool {
-	matcher := j.s.opts.Filter.Where.Matcher(&j.s.decoder)
+func (j *job) newWhere(ctx context.Context, matcher *where.Matcher) func(*batch.Record) bool {
 	return func(r *batch.Record) bool {
 		matches, err := matcher.Match(ctx, r)
 		switch {
@@ -147,6 +150,8 @@ func (j *job) newWhere(ctx context.Context) func(*batch.Record) bool {
 			j.aborted = ctx.Err()
 		case errors.Is(err, schema.ErrUnavailable):
 			j.abortAt(r, err)
+		case errors.Is(err, where.ErrEndless):
+			j.aborted = fmt.Errorf("%s at offset %d: %w", j.s.TopicPartition, r.Offset, err)
 		default:
 			j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
 		}

@@ -3,10 +3,10 @@ package where
 import (
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"unicode/utf8"
 
 	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/logstore/format"
 )
 
@@ -17,24 +17,22 @@ var recordFields = []string{"key", "value", "headers", "topic", "partition", "of
 type input struct {
 	record *shape
 	format *format.Formatter
-	// hasKey and hasValue are set if the record's shape has these fields.
-	hasKey, hasValue bool
+	// made gets the made texts of the last record, and size is the bytes of its parts that were built.
+	made *madeTexts
+	size int
 	// These are used again for each record.
 	document batch.Record
 	text     []byte
+	marks    schema.Marks
 }
 
-func newInput(record *shape, f *format.Formatter) input {
-	in := input{record: record.forInput(), format: f}
+func newInput(record *shape, f *format.Formatter, made *madeTexts) input {
+	in := input{record: record.forInput(), format: f, made: made}
 	if in.record.isWhole {
 		for _, name := range recordFields {
 			in.record.field(name).needWhole()
 		}
 	}
-	has := func(name string) bool {
-		return slices.ContainsFunc(in.record.fields, func(f *shape) bool { return f.name == name })
-	}
-	in.hasKey, in.hasValue = has("key"), has("value")
 	return in
 }
 
@@ -48,26 +46,18 @@ func (s *shape) forInput() *shape {
 }
 
 // build returns the input for a record. Each call changes and returns the same object.
-func (in *input) build(r *batch.Record) (any, error) {
-	key, value := r.Key, r.Value
-	if in.hasKey || in.hasValue {
-		if d := in.format.Decode(r, in.hasKey); d != nil {
-			defer d.Release()
-			if err := in.checkDecoded(d, r); err != nil {
-				return nil, err
-			}
-			key, value = decodedOr(d.Key, key), decodedOr(d.Value, value)
-		}
-	}
+func (in *input) build(r *batch.Record) (_ any, err error) {
+	in.made.reset()
+	in.size = 0
 	object := in.record.object
 	for _, f := range in.record.fields {
 		switch f.name {
 		case "key":
-			object[f.name] = in.parse(key, f)
+			object[f.name], err = in.field(r, r.Key, f)
 		case "value":
-			object[f.name] = in.parse(value, f)
+			object[f.name], err = in.field(r, r.Value, f)
 		case "headers":
-			object[f.name] = headers(r)
+			object[f.name] = in.headers(r)
 		case "topic":
 			object[f.name] = in.format.Topic
 		case "partition":
@@ -77,44 +67,67 @@ func (in *input) build(r *batch.Record) (any, error) {
 		case "timestamp":
 			object[f.name] = integer(r.Timestamp)
 		}
+		if err != nil {
+			return nil, fmt.Errorf("decode the %s: %w", f.name, err)
+		}
 	}
 	return object, nil
 }
 
-// checkDecoded returns why a key or value that is needed can't be decoded. A decoding doesn't tell that from the lack of a
-// schema ID, but the schemas do.
-func (in *input) checkDecoded(d *format.Decoding, r *batch.Record) error {
-	if in.hasKey && len(d.Key) == 0 {
-		if _, err := in.format.Schemas.AppendKey(nil, r); err != nil {
-			return fmt.Errorf("decode the key: %w", err)
+// field returns a key or value as decoded.jsonl shows it. That format turns any bytes into valid JSON.
+func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error) {
+	in.text = in.text[:0]
+	in.marks = in.marks[:0]
+	if in.format.Encoded(r) {
+		in.text, err = in.decode(r, s.name == "key")
+		if err != nil {
+			return nil, err
 		}
 	}
-	if in.hasValue && len(d.Value) == 0 {
-		if _, err := in.format.Schemas.AppendValue(nil, r); err != nil {
-			return fmt.Errorf("decode the value: %w", err)
-		}
+	if len(in.text) > 0 {
+		in.text = append(in.text, '\n')
+	} else {
+		in.document.Value = raw
+		in.text = format.Formatter{Format: format.Decoded}.AppendRecord(in.text, nil, &in.document)
 	}
-	return nil
+	in.size += len(in.text)
+	p := parser{text: in.text, marks: in.marks, made: in.made}
+	return p.value(s), nil
 }
 
-func decodedOr(decoded, raw []byte) []byte {
-	if len(decoded) > 0 {
-		return decoded
+// decode appends the JSON of a key or value to the text, unless it has no schema.
+func (in *input) decode(r *batch.Record, isKey bool) ([]byte, error) {
+	withoutSchemas := format.Formatter{TopicPartition: in.format.TopicPartition}
+	marker, marks := in.format.Schemas.(schema.Marker)
+	switch {
+	case withoutSchemas.Encoded(r):
+		return appendInternal(in.text, withoutSchemas.Decode(r, true), isKey), nil
+	case marks && isKey:
+		return marker.MarkKey(in.text, &in.marks, r)
+	case marks:
+		return marker.MarkValue(in.text, &in.marks, r)
+	case isKey:
+		return in.format.Schemas.AppendKey(in.text, r)
 	}
-	return raw
+	return in.format.Schemas.AppendValue(in.text, r)
 }
 
-// parse returns a key or value as decoded.jsonl shows it. That format turns any bytes into valid JSON.
-func (in *input) parse(b []byte, s *shape) any {
-	in.document.Value = b
-	in.text = format.Formatter{Format: format.Decoded}.AppendRecord(in.text[:0], nil, &in.document)
-	p := parser{text: in.text}
-	return p.value(s)
+// appendInternal appends the key or value of a record of an internal topic, and releases its decoding, which may be nil.
+func appendInternal(dst []byte, d *format.Decoding, isKey bool) []byte {
+	if d == nil {
+		return dst
+	}
+	defer d.Release()
+	if isKey {
+		return append(dst, d.Key...)
+	}
+	return append(dst, d.Value...)
 }
 
-func headers(r *batch.Record) map[string]any {
+func (in *input) headers(r *batch.Record) map[string]any {
 	all := map[string]any{}
 	for name, value := range r.Headers() {
+		in.size += len(name) + len(value)
 		switch {
 		case value == nil:
 			all[string(name)] = nil

@@ -7,12 +7,17 @@ import (
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"klogfs/internal/schema"
 )
 
 // A parser turns JSON into gojq's values. It checks nothing: the text must be valid, and end with a newline.
 type parser struct {
 	text []byte
 	at   int
+	// marks has the positions of the made texts that are still ahead, and made gets those that are read.
+	marks schema.Marks
+	made  *madeTexts
 }
 
 // next moves to the next token that isn't a separator, and returns its first byte.
@@ -46,9 +51,19 @@ func (p *parser) value(s *shape) any {
 		p.at++
 		return array
 	case '"':
+		if p.isAtMark() {
+			return p.made.add(p.string())
+		}
 		return string(p.string())
 	}
 	return literalValue(p.literal())
+}
+
+func (p *parser) isAtMark() bool {
+	for len(p.marks) > 0 && p.marks[0] < p.at {
+		p.marks = p.marks[1:]
+	}
+	return len(p.marks) > 0 && p.marks[0] == p.at
 }
 
 func (p *parser) someFields(s *shape) any {

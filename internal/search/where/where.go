@@ -1,17 +1,24 @@
 // Package where selects records with expressions in jq's language.
 //
-//	where.go   compiles expressions, and runs them with gojq
-//	shape.go   finds the parts of a record that an expression can see
-//	input.go   builds these parts; json.go does that for a key or value
-//	direct.go  runs simple expressions without gojq's virtual machine, which is slower
-//	errors.go  explains mistakes
+// It differs from jq in one way. A decoder shows decimals and times as strings. These made texts stay strings, but they are
+// compared and calculated with by their meaning.
+//
+//	where.go       compiles expressions; errors.go explains mistakes
+//	shape.go       finds the parts of a record that an expression can see
+//	input.go       builds these parts; json.go does that for a key or value
+//	direct.go      runs simple expressions without gojq's virtual machine, which is slower
+//	evaluator.go   runs the others; rewrite.go, builtins.go and functions.go make them call our own operations
+//	made.go        knows the made texts; number.go and time.go read them
+//	compare.go     compares values, also for arrays.go; warnings.go has the doubtful cases
+//	arithmetic.go  calculates; operators.go leaves the ordinary cases to gojq
+//	budget.go      stops an expression that doesn't end; usage.go measures it
 package where
 
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/itchyny/gojq"
@@ -26,24 +33,18 @@ type Condition struct {
 	expressions []expression
 	// record has what any of them can see.
 	record shape
-	// isMixed is set after a string with a number was compared with a number.
-	isMixed atomic.Bool
-}
-
-// Warning returns a likely mistake that the records so far have shown, or nil.
-func (c *Condition) Warning() error {
-	if c.isMixed.Load() {
-		return errors.New("--where has compared a number with a string, which is always greater: add tonumber for a decimal, or tostring for a key of digits")
-	}
-	return nil
+	// warning is about the first doubtful comparison.
+	warning atomic.Pointer[error]
+	// largest is as in a budget.
+	largest atomic.Int64
+	// idle has the evaluators of released matchers, because each compiles its own code.
+	idle sync.Pool
 }
 
 type expression struct {
-	code *gojq.Code
+	text string
 	// direct may be nil.
 	direct direct
-	// loop is the running code, or nil. Only the expressions of a Matcher have it.
-	loop gojq.Iter
 }
 
 // Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
@@ -58,98 +59,56 @@ func Compile(expressions ...string) (*Condition, error) {
 		if err != nil {
 			return nil, explainSyntax(text, err)
 		}
-		code, err := compileLoop(query)
-		if err != nil {
+		if _, err := gojq.Compile(query); err != nil { // this also keeps it from imports and from our own functions
 			return nil, explainCompile(text, err)
 		}
 		c.record.follow(query)
 		if err := findSlip(text, query, &c.record); err != nil {
 			return nil, err
 		}
-		c.expressions = append(c.expressions, expression{code: code, direct: c.directCondition(query)})
+		c.expressions = append(c.expressions, expression{text: text, direct: directCondition(query)})
 	}
 	return c, nil
 }
 
-type endOfTest struct{}
-
-func isEnd(output any) bool {
-	_, is := output.(endOfTest)
-	return is
-}
-
-// compileLoop returns code that tests its input again and again. The outputs of each test are followed by endOfTest. An
-// input is always the same object with other fields, so one run serves many records. Starting a run takes longer than most tests.
-func compileLoop(q *gojq.Query) (*gojq.Code, error) {
-	if _, err := gojq.Compile(q); err != nil { // the loop would hide imports
-		return nil, err
-	}
-	loop, err := gojq.Parse("repeat(QUERY, $end)")
-	if err != nil {
-		return nil, err
-	}
-	loop.Term.Func.Args[0].Left = &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
-	return gojq.Compile(loop, gojq.WithVariables([]string{"$end"}))
-}
-
 // A Matcher applies a condition to the records of one partition. It is not safe for concurrent use.
 type Matcher struct {
-	expressions []expression
-	input       input
+	evaluator *evaluator
+	input     input
 }
 
-// Matcher returns a matcher that decodes records with the schemas of a formatter.
+// Matcher returns a matcher that decodes records with the schemas of a formatter. The caller should release it.
 func (c *Condition) Matcher(f *format.Formatter) *Matcher {
-	return &Matcher{slices.Clone(c.expressions), newInput(&c.record, f)}
+	e, ok := c.idle.Get().(*evaluator)
+	if !ok {
+		e = newEvaluator(c)
+	}
+	return &Matcher{e, newInput(&c.record, f, &e.made)}
+}
+
+// Release makes the next matcher of the condition start faster. The caller must not use m afterwards.
+func (m *Matcher) Release() {
+	e := m.evaluator
+	for i := range e.programs {
+		e.programs[i].loop = nil // it reads the input of m
+	}
+	e.operators.loops = nil // they have their last results
+	e.made.reset()
+	e.condition.idle.Put(e)
 }
 
 // Match reports whether each expression has an output that is neither false nor null. It returns an error if an expression
-// fails before that, if it needs a key or value that can't be decoded, or if the context ends while it runs. All calls
-// must have the same context.
+// fails before that, if it needs a key or value that can't be decoded, if the context ends while it runs, or ErrEndless.
 func (m *Matcher) Match(ctx context.Context, r *batch.Record) (bool, error) {
 	record, err := m.input.build(r)
 	if err != nil {
 		return false, err
 	}
-	for i := range m.expressions {
-		if holds, err := m.expressions[i].holds(ctx, record); !holds {
+	m.evaluator.budget.begin(ctx, m.input.size)
+	for i := range m.evaluator.programs {
+		if holds, err := m.evaluator.test(i, record); !holds {
 			return false, err
 		}
 	}
 	return true, nil
-}
-
-func (e *expression) holds(ctx context.Context, record any) (bool, error) {
-	if e.direct != nil {
-		if output, ok := e.direct(record); ok {
-			return isTrue(output), nil
-		}
-	}
-	if e.loop == nil {
-		e.loop = e.code.RunWithContext(ctx, record, endOfTest{})
-	}
-	var output any
-	for !isTrue(output) {
-		output, _ = e.loop.Next() // it has no end
-	}
-	if isEnd(output) {
-		return false, nil
-	}
-	err, failed := output.(error)
-	if !failed {
-		if next, _ := e.loop.Next(); !isEnd(next) { // it is in the middle of a test
-			e.loop = nil
-		}
-		return true, nil
-	}
-	e.loop = nil
-	if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
-		return false, nil
-	}
-	return false, err
-}
-
-func isTrue(v any) bool {
-	b, isBool := v.(bool)
-	return b || !isBool && v != nil
 }

@@ -173,6 +173,10 @@ func TestShortcuts(t *testing.T) {
 		"try E catch E", "if E then E end", "if E then E elif E then E end", "any(E; E)", "all(E; E)", "first(E)", "isempty(E)", "E | length",
 		"E as {a: $x} | $x", "E as {(E): $x} | $x", "def select(f): length; select(E)", "reduce E as $x (E; E)", "{a}", "..", ".a |= E", "[paths]",
 		`E | startswith("a")`, `E | endswith("a")`, `E | contains("]")`, `E | test("^.$")`, `E | test("(")`, "label $x | E, break $x",
+		"E - E", "E * E", "E / E", "E % E", ".a += E", ".[E] *= E", "E | abs", "E | add", "add(E)", "E | sort", "[E, E, E] | sort", "[E, E, E] | unique",
+		"[E, E] | min", "E | max", "[E, E] | min_by(E)", "[E, E] | max_by(E)", "[E, E, E] | sort_by(E)", "[E, E, E] | group_by(E)", "unique_by(E)",
+		"contains(E)", "[E, E] | inside([E])", "IN(E, E)", "IN(E; E)", "index(E)", "[E, E] | rindex(E)", "[E, E] | indices(E)", "[E, E] | bsearch(E)",
+		"[E, E] - [E]", "E | tonumber", "E | flatten", "[E] | join(E)", "setpath([E]; E)", "E | isnan", "9223372036854775807 + E",
 	}, commonForms...)
 	for range 5000 {
 		text := fmt.Sprintf(pick(rng, ".value | %s", "select(.value | %s)", `(.value | %s | tojson | length) %% 2 == 0`), randomExpression(rng, forms, 3))
@@ -207,13 +211,17 @@ func TestAgainstJQ(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	results := json.NewDecoder(bytes.NewReader(out))
+	var matchers []*Matcher
+	for _, text := range expressions {
+		matchers = append(matchers, matcher(t, text))
+	}
 	for _, value := range values {
 		var want []bool
 		if err := results.Decode(&want); err != nil {
 			t.Fatal(err)
 		}
 		for i, text := range expressions {
-			if got, err := matcher(t, text).Match(t.Context(), &batch.Record{Value: []byte(value)}); got != want[i] {
+			if got, err := matchers[i].Match(t.Context(), &batch.Record{Value: []byte(value)}); got != want[i] {
 				t.Fatalf("%s for %s: got %t and %v, but jq says %t", text, value, got, err, want[i])
 			}
 		}
@@ -222,7 +230,7 @@ func TestAgainstJQ(t *testing.T) {
 
 func TestCommonConditionsAreDirect(t *testing.T) {
 	for _, text := range []string{`.value.qty > 3`, `select(.value.a.b == "x" and (.headers."trace-id" | not))`} {
-		if q, err := gojq.Parse(text); err != nil || new(Condition).directCondition(q) == nil {
+		if q, err := gojq.Parse(text); err != nil || directCondition(q) == nil {
 			t.Errorf("%s needs gojq: %v", text, err)
 		}
 	}

@@ -1,0 +1,68 @@
+# These definitions come before each expression, and replace those of gojq's functions that compare, calculate, or can make a
+# huge value in one step. Names with _where_ are in functions.go. Names with _jq_ keep gojq's function, mostly for its errors.
+# The operators in this file are gojq's own.
+
+def _where_negate: if _where_is_made then _where_subtract(0; .) else -. end;
+def abs: if _where_lt(.; 0) then _where_negate else . end;
+def _jq_add: add;
+def add:
+  _where_checked |
+  if _where_has_made then reduce .[] as $x (null; _where_add(.; $x)) else _jq_add end;
+def add(f): [f] | add;
+
+def _jq_tonumber: tonumber;
+def tonumber: _where_number | _jq_tonumber;
+def _jq_isnan: isnan;
+def isnan: _where_number | _jq_isnan;
+def _jq_isinfinite: isinfinite;
+def isinfinite: _where_number | _jq_isinfinite;
+def _jq_isfinite: isfinite;
+def isfinite: _where_number | _jq_isfinite;
+def _jq_isnormal: isnormal;
+def isnormal: _where_number | _jq_isnormal;
+def finites: select(isfinite);
+def normals: select(isnormal);
+def _jq_fromdate: fromdate;
+def fromdate: _where_seconds // _jq_fromdate;
+def fromdateiso8601: fromdate;
+
+def _jq_sort: sort;
+def sort: if type == "array" then _sort_by(_where_keys(.)) else _jq_sort end;
+def _jq_unique: unique;
+def unique: if type == "array" then _unique_by(_where_keys(.)) else _jq_unique end;
+def _jq_min: min;
+def min: if type == "array" then _min_by(_where_keys(.)) else _jq_min end;
+def _jq_max: max;
+def max: if type == "array" then _max_by(_where_keys(.)) else _jq_max end;
+def sort_by(f): _sort_by(_where_keys(map([f])));
+def group_by(f): _group_by(_where_keys(map([f])));
+def unique_by(f): _unique_by(_where_keys(map([f])));
+def min_by(f): _min_by(_where_keys(map([f])));
+def max_by(f): _max_by(_where_keys(map([f])));
+
+def IN(s): any(_where_eq(s; .); .);
+def IN(source; s): any(_where_eq(source; s); .);
+def _jq_indices(x): indices(x);
+def indices(x): if type == "array" then _where_indices(x; length) else _jq_indices(x) end;
+def _jq_index(x): index(x);
+def index(x): if type == "array" then _where_indices(x; 1)[0] else _jq_index(x) end;
+def _jq_rindex(x): rindex(x);
+def rindex(x): if type == "array" then indices(x)[-1] else _jq_rindex(x) end;
+def _jq_bsearch(x): bsearch(x);
+def bsearch(x): if type == "array" then _where_bsearch(x) else _jq_bsearch(x) end;
+def _jq_contains(x): contains(x);
+def contains($x): _where_contains($x) as $found | if $found == null then _jq_contains($x) else $found end;
+def inside($x): . as $part | $x | contains($part);
+
+def _jq_tostring: tostring;
+def tostring: _where_ordinary | _jq_tostring;
+def _jq_tojson: tojson;
+def tojson: _where_checked | _jq_tojson;
+def _jq_join(x): join(x);
+def join(x): _where_checked | _jq_join(x);
+def _jq_flatten: flatten;
+def flatten: _where_checked | _jq_flatten;
+def _jq_flatten(x): flatten(x);
+def flatten(x): _where_checked | _jq_flatten(x);
+def _jq_setpath(p; x): setpath(p; x);
+def setpath(p; x): _jq_setpath(p | _where_path; x);

@@ -1,0 +1,127 @@
+package where
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// A moment is a date or a timestamp. One without a zone is taken for UTC.
+type moment struct {
+	time.Time
+	hasZone, hasOffset bool
+}
+
+// parseMoment reads a time as in RFC 3339. It may lack its zone and its last parts, and have a space for the T.
+func parseMoment(text string) (m moment, ok bool) {
+	const layout, dateSize = "2006-01-02T15:04:05", len(time.DateOnly)
+	var zone string
+	if len(text) > dateSize {
+		if text[dateSize] == ' ' || text[dateSize] == 't' {
+			text = text[:dateSize] + "T" + text[dateSize+1:]
+		}
+		if i := strings.IndexAny(text[dateSize:], "Zz+- "); i >= 0 {
+			zone = strings.TrimSpace(text[dateSize+i:])
+			text = text[:dateSize+i]
+		}
+	}
+	size := min(len(text), len(layout))
+	if size < len("2006") || size%3 != 1 { // each part after the year has three bytes
+		return m, false
+	}
+	t, err := time.Parse(layout[:size], text)
+	offset, ok := parseZone(zone)
+	return moment{t.Add(-offset), zone != "", offset != 0}, ok && err == nil
+}
+
+func parseZone(zone string) (offset time.Duration, ok bool) {
+	zone, _, _ = strings.Cut(zone, "[") // Java adds the name of a region
+	if zone == "" || zone == "Z" || zone == "z" || zone == "UTC" {
+		return 0, true
+	}
+	zone = strings.Replace(zone, ":", "", 1)
+	if len(zone) == len("+01") {
+		zone += "00"
+	}
+	t, err := time.Parse("-0700", zone)
+	_, seconds := t.Zone()
+	return time.Duration(seconds) * time.Second, err == nil
+}
+
+// compareInstant compares a date or timestamp with a text or a number. It returns false if that has no clear meaning as a time.
+func (e *evaluator) compareInstant(text string, other any) (order int, ok bool) {
+	left, ok := parseMoment(text)
+	if !ok {
+		return 0, false
+	}
+	otherText, isText := other.(string)
+	if !isText || e.made.kindOf(other) == decimal {
+		return compareWithEpoch(left.Time, other)
+	}
+	right, ok := parseMoment(otherText)
+	if ok && (!left.hasZone && right.hasOffset || !right.hasZone && left.hasOffset) {
+		e.warn(missingZone, text, other)
+	}
+	return left.Compare(right.Time), ok
+}
+
+// compareWithEpoch compares a time with a number of seconds, milliseconds, microseconds or nanoseconds since 1970. The number
+// of its digits tells the unit for the years 2001 to 2286.
+func compareWithEpoch(t time.Time, number any) (order int, ok bool) {
+	f, ok := approximate(number)
+	if ok && f == 0 {
+		return t.Compare(time.Unix(0, 0)), true
+	}
+	for i, least := range [...]float64{1e9, 1e12, 1e15, 1e18} {
+		switch {
+		case f < least || f >= 10*least:
+		case t.Unix() < 0:
+			return -1, true
+		default:
+			return compareNumbers(fmt.Sprintf("%d.%09de%d", t.Unix(), t.Nanosecond(), 3*i), number)
+		}
+	}
+	return 0, false
+}
+
+// compareTimesOfDay returns false unless the other value is a text such as 14:00 or 14:00:00.5.
+func compareTimesOfDay(text string, other any) (order int, ok bool) {
+	otherText, _ := other.(string)
+	left, leftOK := parseTimeOfDay(text)
+	right, rightOK := parseTimeOfDay(otherText)
+	return cmp.Compare(left, right), leftOK && rightOK
+}
+
+// parseTimeOfDay doesn't use a layout, which would refuse 24:00 and leap seconds.
+func parseTimeOfDay(text string) (time.Duration, bool) {
+	hours, rest, _ := strings.Cut(text, ":")
+	minutes, seconds, _ := strings.Cut(rest, ":")
+	d, err := time.ParseDuration(hours + "h" + minutes + "m" + cmp.Or(seconds, "0") + "s")
+	return d, err == nil
+}
+
+// compareDurations returns false unless the other value is a number of seconds, or a text such as "1.5s" or "2h30m".
+func compareDurations(text string, other any) (order int, ok bool) {
+	seconds := strings.TrimSuffix(text, "s")
+	otherText, isText := other.(string)
+	if !isText {
+		return compareNumbers(seconds, other)
+	}
+	d, err := time.ParseDuration(otherText)
+	if err == nil {
+		return compareNumbers(seconds, fmt.Sprintf("%de-9", d))
+	}
+	return compareNumbers(seconds, strings.TrimSuffix(otherText, "s"))
+}
+
+// seconds returns a date or timestamp in seconds since 1970, and nil for other values.
+func (e *evaluator) seconds(v any) any {
+	text, _ := v.(string)
+	m, ok := parseMoment(text)
+	if !ok || e.made.kindOf(v) != instant {
+		return nil
+	}
+	whole := exact(integer(m.Unix()))
+	return e.fromExact(whole.Add(whole, exact(fmt.Sprintf("%de-9", m.Nanosecond()))))
+}

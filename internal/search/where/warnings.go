@@ -1,0 +1,36 @@
+package where
+
+import (
+	"fmt"
+
+	"github.com/itchyny/gojq"
+
+	"klogfs/internal/base/usertext"
+)
+
+// A doubt is the text of a warning about a comparison. It has places for the two values.
+type doubt string
+
+const (
+	numberAndString doubt = "a number with a string, which is always greater (%s and %s): add tonumber to the string, or tostring to the number"
+	decimalAndText  doubt = "a decimal with a string that is no number (%s and %s): write a number, or add tostring to compare texts"
+	timeAndOther    doubt = `a time with a value that has no clear meaning as such a time (%s and %s): write that in the same form`
+	missingZone     doubt = "times with and without a zone (%s and %s), and has taken the missing zone for UTC: write both in the same form"
+)
+
+// Warning returns a likely mistake that the records so far have shown, or nil.
+func (c *Condition) Warning() error {
+	if warning := c.warning.Load(); warning != nil {
+		return *warning
+	}
+	return nil
+}
+
+// warn notes a doubtful comparison, if it is the first.
+func (e *evaluator) warn(d doubt, l, r any) {
+	if e.condition.warning.Load() != nil {
+		return
+	}
+	warning := fmt.Errorf("--where has compared "+string(d), usertext.Escape(gojq.Preview(l)), usertext.Escape(gojq.Preview(r)))
+	e.condition.warning.CompareAndSwap(nil, &warning)
+}
