@@ -152,6 +152,10 @@ func TestEncodeWellKnown(t *testing.T) {
 	for _, test := range [][3]string{
 		{"google.protobuf.Timestamp", `"1970-01-01T01:00:01.5+01:00"`, `{seconds:1 nanos:500000000}`},
 		{"google.protobuf.Timestamp", `"0000-01-01T00:00:00Z"`, `field .v: expected a time in the years 1 to 9999`},
+		{"google.protobuf.Timestamp", `"1970-01-01 01:00:01.5+01"`, `{seconds:1 nanos:500000000}`},
+		{"google.type.TimeOfDay", `"14:30"`, `{hours:14 minutes:30}`},
+		{"google.type.Date", `"0044-03-15 BC"`, `field .v: expected a date in the years 1 to 9999`},
+		{"google.type.Date", `"12026-01-01"`, `field .v: expected a date in the years 1 to 9999`},
 		{"google.protobuf.Timestamp", `17`, `field .v: expected a time with a zone`},
 		{"google.protobuf.Duration", `"-1.2500000000s"`, `{seconds:-1 nanos:-250000000}`},
 		{"google.protobuf.Duration", `"0.0000000001s"`, `field .v: expected a duration`},

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"bytes"
+	"slices"
 
 	input "klogfs/internal/schema/value"
 )
@@ -20,7 +21,7 @@ func buildDate(b *builder, p *plan, v *input.Value) error {
 	t, err := v.Date()
 	if err != nil {
 		return err
-	} else if t.Year() == 0 {
+	} else if t.Year() < 1 || t.Year() > 9999 {
 		return v.Expected("a date in the years 1 to 9999")
 	}
 	return b.integers(p.fields, int64(t.Year()), int64(t.Month()), int64(t.Day()))
@@ -42,7 +43,11 @@ func buildDuration(b *builder, p *plan, v *input.Value) error {
 
 // buildTimeOfDay allows 24:00:00 and leap seconds, which package time doesn't.
 func buildTimeOfDay(b *builder, p *plan, v *input.Value) error {
-	if clock, nanos := cutNanos(v.Text); len(clock) == len("14:00:00") && clock[2] == ':' && clock[5] == ':' {
+	text := v.Text
+	if len(text) == len("14:00") { // Java leaves out the seconds if they are 0
+		text = slices.Concat(text, []byte(":00"))
+	}
+	if clock, nanos := cutNanos(text); len(clock) == len("14:00:00") && clock[2] == ':' && clock[5] == ':' {
 		hours, minutes, seconds := parseDigits(clock[:2]), parseDigits(clock[3:5]), parseDigits(clock[6:])
 		if isTimeOfDay(hours, minutes, seconds, nanos) {
 			return b.integers(p.fields, hours, minutes, seconds, nanos)
