@@ -14,7 +14,7 @@ import (
 const (
 	leastSteps, stepsPerByte   = 200_000_000, 500
 	leastTime, timePerByte     = 10 * time.Second, 10 * time.Microsecond
-	leastMemory, memoryPerByte = 128 << 20, 32
+	leastMemory, memoryPerByte = 64 << 20, 32
 	// leastBits limits integers, whose arithmetic takes more than linear time.
 	leastBits, bitsPerByte = 1 << 16, 8
 	// mostDepth limits values that are walked by recursion.
@@ -35,6 +35,8 @@ type budget struct {
 	size    int64
 	// err is why the test must end, or nil.
 	err error
+	// lacksMemory is set if that is the size of the heap.
+	lacksMemory bool
 
 	// countdown is how many steps of the interval are left before the next look.
 	countdown, interval int
@@ -122,6 +124,7 @@ func (b *budget) checkUsage() {
 		b.stop("it has no result after %d seconds", most/time.Second)
 	}
 	if most := b.mostMemory(); b.usage.hasGrownBy(most) {
+		b.lacksMemory = true
 		b.stop("it needs more than %d MiB of memory", most>>20)
 	}
 }
@@ -131,7 +134,7 @@ func (b *budget) mostMemory() int64 {
 }
 
 // mostSize limits a value that is made in one step. As an array of characters, it needs many times as much.
-func (b *budget) mostSize() int64 { return (leastMemory + memoryPerByte*b.size) / 4 }
+func (b *budget) mostSize() int64 { return (leastMemory + memoryPerByte*b.size) / 2 }
 
 // checkSize is called before a value with about this many bytes is made.
 func (b *budget) checkSize(size float64) {

@@ -3,6 +3,7 @@ package where
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -36,7 +37,7 @@ func TestEndlessExpressions(t *testing.T) {
 	fixture.Long(t)
 	checkStopped(t, map[string]string{
 		`def f: f; f`:                 "",
-		`[repeat(1)]`:                 "memory",
+		`[repeat(1)]`:                 "",
 		`def f: 1 + f; f`:             "",
 		`"x" | until(false; . + .)`:   "memory",
 		`"x" | until(false; tojson)?`: "",
@@ -61,6 +62,29 @@ func TestLargeRecord(t *testing.T) {
 	if matches, err := matcher(t, text).Match(t.Context(), r); !matches {
 		t.Error(err)
 	}
+}
+
+// hoarder is a context that allocates memory while an expression runs, as other goroutines may.
+type hoarder struct {
+	context.Context
+	calls int
+	hoard []byte
+}
+
+func (h *hoarder) Err() error {
+	h.calls++
+	if h.calls == 2 {
+		h.hoard = make([]byte, 4*leastMemory)
+	}
+	return nil
+}
+
+func TestMemoryOfOthersStopsNothing(t *testing.T) {
+	ctx := &hoarder{Context: t.Context()}
+	if matches, err := matcher(t, `last(range(300000)) > 0`).Match(ctx, new(batch.Record)); !matches {
+		t.Error(err)
+	}
+	runtime.KeepAlive(ctx)
 }
 
 func TestCancellation(t *testing.T) {

@@ -116,6 +116,25 @@ func (e *evaluator) finish(p *program) {
 	e.budget.err = nil
 }
 
+// forget drops all that refers to an input, or to values made from it.
+func (e *evaluator) forget() {
+	for i := range e.programs {
+		e.programs[i].loop = nil
+	}
+	e.operators.loops = nil
+	e.made.reset()
+}
+
+// wasWronglyStopped reports whether the last test was stopped for memory that others hold, such as lines that wait for their turn.
+func (e *evaluator) wasWronglyStopped() bool {
+	if !e.budget.lacksMemory {
+		return false
+	}
+	e.budget.lacksMemory = false
+	e.forget()
+	return e.budget.usage.freed() < e.budget.mostMemory()/8
+}
+
 func isTrue(v any) bool {
 	b, isBool := v.(bool)
 	return b || !isBool && v != nil

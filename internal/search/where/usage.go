@@ -64,6 +64,12 @@ func (u *usage) hasGrownBy(most int64) bool {
 	return u.collected > u.firstHeap+most
 }
 
+// freed returns by how much the heap has shrunk since hasGrownBy has returned true.
+func (u *usage) freed() int64 {
+	runtime.GC()
+	return u.collected - heapSize()
+}
+
 func heapSize() int64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(samples)

@@ -88,18 +88,23 @@ func (c *Condition) Matcher(f *format.Formatter) *Matcher {
 
 // Release makes the next matcher of the condition start faster. The caller must not use m afterwards.
 func (m *Matcher) Release() {
-	e := m.evaluator
-	for i := range e.programs {
-		e.programs[i].loop = nil // it reads the input of m
-	}
-	e.operators.loops = nil // they have their last results
-	e.made.reset()
-	e.condition.idle.Put(e)
+	m.evaluator.forget()
+	m.evaluator.condition.idle.Put(m.evaluator)
 }
 
 // Match reports whether each expression has an output that is neither false nor null. It returns an error if an expression
 // fails before that, if it needs a key or value that can't be decoded, if the context ends while it runs, or ErrEndless.
 func (m *Matcher) Match(ctx context.Context, r *batch.Record) (bool, error) {
+	const mostTries = 8 // other goroutines have their own limits, so they can't be the cause for long
+	for try := 1; ; try++ {
+		matches, err := m.match(ctx, r)
+		if err == nil || try == mostTries || !m.evaluator.wasWronglyStopped() {
+			return matches, err
+		}
+	}
+}
+
+func (m *Matcher) match(ctx context.Context, r *batch.Record) (bool, error) {
 	record, err := m.input.build(r)
 	if err != nil {
 		return false, err

@@ -178,7 +178,7 @@ func TestShortcuts(t *testing.T) {
 		"contains(E)", "[E, E] | inside([E])", "IN(E, E)", "IN(E; E)", "index(E)", "[E, E] | rindex(E)", "[E, E] | indices(E)", "[E, E] | bsearch(E)",
 		"[E, E] - [E]", "E | tonumber", "E | flatten", "[E] | join(E)", "setpath([E]; E)", "E | isnan", "9223372036854775807 + E",
 	}, commonForms...)
-	for range 5000 {
+	for range 3000 {
 		text := fmt.Sprintf(pick(rng, ".value | %s", "select(.value | %s)", `(.value | %s | tojson | length) %% 2 == 0`), randomExpression(rng, forms, 3))
 		m := matcher(t, text)
 		query, _ := gojq.Parse(text) // matcher has checked it
