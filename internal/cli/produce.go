@@ -69,6 +69,7 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			partitionerFlag("that of the mount, or murmur2_random"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
+			boolFlag("force", "take input that is otherwise refused: archives and other files without lines, and records in which rpk has lost bytes"),
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
 			&cli.StringFlag{Name: "value-schema", DefaultText: "that of the record, or TOPIC-value", Usage: "encode values with the schema `ID|SUBJECT`; of a subject, with the latest version"},
 			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for keys: `ID|SUBJECT`"},
@@ -99,6 +100,7 @@ func produceAction(c *cli.Context) error {
 		return name == topic || opts.Syntax.Format.Decodes() && name == c.String("schemas-topic")
 	}
 	out := newProduceOutput(c, inputs, &opts)
+	warnOfHeaders(&opts)
 	schemas, err := newRegistry(c, registry.Options{Log: slog.New(warnings{report: func(err error) { opts.Warn(err.Error()) }})})
 	if err != nil {
 		return err

@@ -36,6 +36,8 @@ func produceOptions(c *cli.Context) (opts load.Options, store logstore.Options, 
 	if opts.Syntax, err = parseSyntax(c); err != nil {
 		return opts, store, err
 	}
+	opts.Force = c.Bool("force")
+	opts.Syntax.AllowLostBytes = opts.Force
 	opts.KeepPartition = c.Bool("keep-partition")
 	return opts, store, checkPartitionFlags(c, opts.Syntax.Format)
 }
@@ -78,6 +80,17 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		s.Separator, err = parseSeparator(c.String("key-separator"))
 	}
 	return s, err
+}
+
+// warnOfHeaders warns of -H NAME:VALUE, as curl and rpk take it. It doesn't print the value, which may be a token.
+func warnOfHeaders(opts *load.Options) {
+	for _, h := range opts.Syntax.Headers {
+		name, rest, hasColon := strings.Cut(string(h.Key), ":")
+		isPadding := len(h.Value) > 0 && strings.Trim(string(h.Value), "=") == "" // of base64
+		if hasColon && (len(h.Value) == 0 || isPadding || strings.Contains(rest, " ") || strings.Contains(rest, "://")) {
+			opts.Warn(fmt.Sprintf("-H %s:…: the colon and what follows it are taken for a part of the header's name: write -H %[1]s=VALUE", name))
+		}
+	}
 }
 
 var separatorEscape = lazy.Regexp(`\\(x[[:xdigit:]]{0,2}|[tnr\\])`)

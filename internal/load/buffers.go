@@ -1,8 +1,11 @@
 package load
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
+
+	"klogfs/batch"
 )
 
 // The sizes of blocks.
@@ -24,6 +27,23 @@ func queuedChunks(blockBytes int) int {
 		return 1
 	}
 	return 0
+}
+
+// headerBytes returns about how many bytes some headers add to a record.
+func headerBytes(headers []batch.RecordHeader) (size int) {
+	const lengths = 2
+	for _, h := range headers {
+		size += lengths + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+// mostLines returns how many lines may be encoded at once, so that the headers that each gets take no more memory than a block.
+func mostLines(headers []batch.RecordHeader, blockBytes int) int {
+	if len(headers) == 0 {
+		return math.MaxInt
+	}
+	return max(blockBytes/headerBytes(headers), 1)
 }
 
 // buffers has the memory of blocks. It is safe for concurrent use.

@@ -41,6 +41,18 @@ func (c chunk) cut(at int) (head, tail chunk) {
 	return head, tail
 }
 
+// cutAfter is like cut, after at most a number of lines.
+func (c chunk) cutAfter(lines int) (head, tail chunk) {
+	if c.lines <= lines {
+		return c, chunk{}
+	}
+	at := 0
+	for range lines {
+		at = c.endOfLine(at)
+	}
+	return c.cut(at)
+}
+
 // startOfLine returns the start of the line that ends before a position.
 func (c chunk) startOfLine(end int) int { return bytes.LastIndexByte(c.text[:end-1], '\n') + 1 }
 

@@ -78,6 +78,23 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 // sendGood sends the lines before the first bad one, and returns where that begins. If all are good, the chunk's text
 // may be overwritten at once.
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
+	most := mostLines(e.opts.Syntax.Headers, e.buffers.size)
+	for done := 0; ; {
+		part, rest := c.cutAfter(most)
+		at, bad, err = e.sendPart(ctx, part)
+		if bad != nil {
+			return done + at, &produce.LineError{End: done + bad.End, Err: bad.Err}, err
+		}
+		if err != nil || rest.lines == 0 {
+			return 0, nil, err
+		}
+		done += len(part.text)
+		c = rest
+	}
+}
+
+// sendPart is like sendGood, for lines that can be encoded at once.
+func (e *encoder) sendPart(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
 	parts, keyless, err := e.to.choose(ctx, len(c.text))
 	for err == nil && len(c.text) > 0 {
 		if c.encoded, err = e.prepare(c, parts, keyless); err == nil {

@@ -28,9 +28,7 @@ type file struct {
 
 func (f *file) add(ctx context.Context, b block) error {
 	if !f.begun && len(b.data) > 0 {
-		if err := f.begin(b.data); err != nil {
-			return err
-		}
+		f.begin(b.data)
 	}
 	if f.documents != nil {
 		defer f.e.buffers.put(b.data)
@@ -60,16 +58,13 @@ func (f *file) add(ctx context.Context, b block) error {
 }
 
 // begin looks at the first block.
-func (f *file) begin(start []byte) error {
+func (f *file) begin(start []byte) {
 	f.begun = true
-	if err := f.e.checkStart(f.in, start); err != nil {
-		return err
-	}
+	f.e.warnOfStart(f.in, start)
 	text := bytes.TrimLeft(start, usertext.BOM+space)
 	if f.takesDocuments() && bytes.HasPrefix(text, []byte("[")) { // it may need a warning even if it is a value
 		f.documents = newDocuments(f, 1)
 	}
-	return nil
 }
 
 // takesDocuments reports whether the input is JSON and nothing else.

@@ -11,6 +11,7 @@ import (
 var (
 	values  = format.Syntax{}
 	keyed   = format.Syntax{Separator: []byte("::"), EmptyIsNull: true}
+	commas  = format.Syntax{Separator: []byte(",")}
 	jsonl   = format.Syntax{Format: format.JSONL}
 	tsv     = format.Syntax{Format: format.TSV}
 	objects = format.Syntax{Format: format.Decoded, Encoder: schemaFor[map[string]int]{}}
@@ -107,6 +108,14 @@ func TestWarnings(t *testing.T) {
 		{name: "rpk", input: "{\n  \"value\": \"a\",\n  \"offset\": 0\n}\n", message: "a: line 1: the input looks like records…want"},
 		{name: "separator", syntax: keyed, input: "::a\nb\n\fc\n", message: `a: line 2: the separator "::" is missing…null`},
 		{name: "quotes", syntax: tsv, input: "k\tv\n\"k\"\t\"v\"\n", message: "a: line 2: quotes …--format jsonl"},
+		{name: "quotes with -K", syntax: commas, input: "c1,Ann\nc2,\"Lee, Ben\"\n", message: "a: line 2: quotes …--format jsonl"},
+		{name: "JSON with -K", syntax: keyed, input: "{\"a\":1}::\"b\"\n\"c\"::{}\n"},
+		{name: "cut key", syntax: keyed, input: "k::v\n{\"a\":\"::\"}::{}\n", message: `a: line 2: the first separator "::" is within JSON…jsonl`},
+		{name: "Windows-1252", syntax: tsv, input: "k\tv\nl\tcaf\xe9\n", message: "a: line 2: the text is not UTF-8…WINDOWS-1252 -t UTF-8"},
+		{name: "escaped bytes", syntax: tsv, input: "k\tcaf\\xe9\n"},
+		{name: "indented", input: "{\n  \"id\": 1\n}\n", message: "a: line 1: the input looks like indented JSON…array"},
+		{name: "rpk through jq", syntax: jsonl, input: rpkLine(`\u0000` + "\ufffd"), message: "a: line 1: binary data has the character U+FFFD…base64"},
+		{name: "a copy", syntax: jsonl, input: `{"timestampType":"CreateTime","value":"\u0000` + "\ufffd" + `"}`},
 		{name: "header row", syntax: tsv, input: "key\tvalue", message: "a: line 1: a header row…+2"},
 		{name: "seconds", syntax: jsonl, input: "\n[\n{\"value\":\"a\",\n\"timestamp\":1800000000}]", message: "a: line 3: the timestamp looks like seconds…since 1970"},
 		{name: "array or list", syntax: anyJSON, input: "[1,2]\n[3]\n", message: "a: line 1: an array is stored as one record…'.[]'"},

@@ -29,6 +29,8 @@ type Options struct {
 	KeepPartition bool
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
+	// Force stores the lines of an input that is no text, such as an archive.
+	Force bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
 	AnyCodec bool
 	// WarnOfRecords asks for a warning if lines of the format Values look like whole records in JSON.
@@ -66,12 +68,17 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 
 func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockBytes int) (Result, error) {
 	opts.Progress = cmp.Or(opts.Progress, new(Progress))
+	if len(inputs) > 1 {
+		if err := checkFiles(inputs, &opts); err != nil {
+			return Result{}, err
+		}
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	pool := newBuffers(blockBytes)
 	blocks := make(chan block)
 	chunks := make(chan chunk, queuedChunks(blockBytes))
-	go (&reader{pool, blocks, opts.Progress}).run(ctx, inputs)
+	go (&reader{pool, blocks, &opts}).run(ctx, inputs)
 
 	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks, warned: map[string]bool{}}
 	var inputErr error

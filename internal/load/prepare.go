@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"klogfs/internal/base/diagnose"
 	"klogfs/internal/source"
 	"klogfs/logstore/produce"
 )
@@ -19,10 +20,15 @@ type encoded interface {
 
 // prepare encodes a chunk, or leaves that to its partition.
 func (e *encoder) prepare(c chunk, parts []produce.Log, keyless int) (encoded, error) {
-	if to, ok := parts[keyless].(source.LineLog); ok && e.opts.AnyCodec && e.opts.Syntax.IsPlain() && topicTakesAll(c.text, parts[keyless].Encoding()) {
+	if to, ok := parts[keyless].(source.LineLog); ok && e.mayLeave(c) && topicTakesAll(c.text, parts[keyless].Encoding()) {
 		return plainLines{to, c.text, int64(c.lines)}, nil
 	}
 	return produce.Encode(&e.opts.Syntax, c.text, parts, keyless)
+}
+
+// mayLeave reports whether a mount may encode a chunk. It would refuse lines that begin like a container.
+func (e *encoder) mayLeave(c chunk) bool {
+	return e.opts.AnyCodec && e.opts.Syntax.IsPlain() && diagnose.Container(c.text) == nil
 }
 
 // topicTakesAll reports whether a topic is certain to take lines as values. Only encoding them tells which one is bad.

@@ -30,9 +30,9 @@ type block struct {
 
 // reader cuts inputs into blocks. It uses nothing else, because nobody waits for it: a read can't be canceled.
 type reader struct {
-	buffers  *buffers
-	blocks   chan<- block
-	progress *Progress
+	buffers *buffers
+	blocks  chan<- block
+	opts    *Options
 }
 
 func (r *reader) run(ctx context.Context, inputs []*Input) {
@@ -54,16 +54,34 @@ func (r *reader) readInput(ctx context.Context, in *Input) error {
 		defer f.Close() //nolint:errcheck // it was only read
 		from = f
 	}
-	pipe, buf, inLine := pipeOf(from), r.buffers.get(), false
+	return r.readBlocks(ctx, in, from)
+}
+
+func (r *reader) readBlocks(ctx context.Context, in *Input, from io.Reader) error {
+	pipe := pipeOf(from)
+	buf := r.buffers.get()
+	var begun, inLine bool
 	for {
-		n, cause := fill(from, pipe, r.buffers.room(buf))
-		r.progress.Bytes.Add(int64(n))
+		var n int
+		var cause error
+		if begun {
+			n, cause = fill(from, pipe, r.buffers.room(buf))
+		} else {
+			n, cause = fillStart(from, pipe, buf, r.buffers.room(buf))
+		}
+		r.opts.Progress.Bytes.Add(int64(n))
 		buf = buf[:len(buf)+n]
 		end := bytes.LastIndexByte(buf[len(buf)-n:], '\n') + 1
 		if end > 0 {
 			end += len(buf) - n
 		} else if len(buf) == cap(buf) {
 			end = len(buf)
+		}
+		if !begun && (end > 0 || cause != nil) {
+			begun = true
+			if err := checkStart(in, buf, r.opts); err != nil {
+				return err
+			}
 		}
 		if end > 0 {
 			whole := buf[:end]

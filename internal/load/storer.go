@@ -66,7 +66,7 @@ func (s *storer) store(ctx context.Context, c chunk) error {
 	stored, reached, err := c.encoded.Store(ctx)
 	if err == nil {
 		s.buffers.pace(len(c.text), time.Since(begun))
-		s.syncer.stored(len(c.text))
+		s.syncer.stored(len(c.text) + c.lines*headerBytes(s.opts.Syntax.Headers))
 		s.count(c, c.encoded.Records())
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"klogfs/internal/base/usertext"
+	"klogfs/internal/base/diagnose"
 	"klogfs/logstore/format"
 	"klogfs/logstore/produce"
 )
@@ -26,25 +26,25 @@ func (e *encoder) warnAt(c chunk, w produce.Warning) {
 	}
 }
 
-// checkStart refuses an input that is no text, and warns if it is probably not what the format expects.
-func (e *encoder) checkStart(in *Input, start []byte) error {
-	const gzipMagic, enough = "\x1f\x8b\x08", 64 << 10
-	if bytes.HasPrefix(start, []byte(gzipMagic)) {
-		return fmt.Errorf("%s: the input is compressed with gzip; pipe it through zcat", in.name)
-	}
-	if err := usertext.CheckEncoding(start); err != nil {
-		return fmt.Errorf("%s: %w", in.name, err)
-	}
-	switch f := e.opts.Syntax.Format; {
-	case f == format.TSV:
-		e.warnAt(chunk{in: in, text: start}, produce.SpreadsheetWarning(start[:min(len(start), enough)]))
-	case f != format.Values:
-	case bytes.HasPrefix(start, []byte(usertext.BOM)):
-		e.warn(in, 1, "a byte order mark is stored with the record", `to drop it, use sed '1s/^\xef\xbb\xbf//'`)
+// warnOf is like warnAt, for what package diagnose has found.
+func (e *encoder) warnOf(c chunk, w diagnose.Warning) {
+	e.warnAt(c, produce.Warning{End: w.End, Message: w.Message, Detail: w.Advice.ForCommand()})
+}
+
+// warnOfStart warns if an input is probably not what the format expects.
+func (e *encoder) warnOfStart(in *Input, start []byte) {
+	c := chunk{in: in, text: start}
+	switch s := &e.opts.Syntax; {
+	case s.Format == format.TSV:
+		e.warnOf(c, diagnose.HeaderRow(start, []byte("\t")))
+	case s.Format != format.Values:
 	case e.opts.WarnOfRecords && looksLikeRecord(start):
 		e.warn(in, 1, "the input looks like records in JSON, but each line is stored as a value", "add --format jsonl, or --format values if that is what you want")
+	default:
+		for _, w := range diagnose.Values(start, s.Separator) {
+			e.warnOf(c, w)
+		}
 	}
-	return nil
 }
 
 // looksLikeRecord reports whether a text begins with a record as records.jsonl, kcat -J or rpk have it.
@@ -59,11 +59,11 @@ func looksLikeRecord(text []byte) bool {
 
 // warnOfCRLF warns of the first line whose CR is kept.
 func (e *encoder) warnOfCRLF(c chunk) {
-	const message, crlf = "the CR of CRLF is stored with the value", "\r\n"
-	if e.opts.Syntax.Format != format.Values || e.warned[message] {
+	const crlf = "\r\n"
+	if e.opts.Syntax.Format != format.Values || e.warned[diagnose.CRLF(0).Message] {
 		return
 	}
 	if i := bytes.Index(c.text, []byte(crlf)); i >= 0 {
-		e.warnAt(c, produce.Warning{End: i + len(crlf), Message: message, Detail: `to drop it, use sed 's/\r$//'`})
+		e.warnOf(c, diagnose.CRLF(i+len(crlf)))
 	}
 }

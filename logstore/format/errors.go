@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -41,6 +42,23 @@ func valueProblem(cause error, valueAt int) *diagnose.Problem {
 	inLine := *inValue
 	inLine.Byte += valueAt
 	return &inLine
+}
+
+// decodedProblem returns the problem of a line in the format Decoded. If a separator has cut the JSON, that is the cause.
+func (p *Parser) decodedProblem(s *Syntax, cause error) *diagnose.Problem {
+	key, value := s.cutKey(p.line)
+	problem := valueProblem(cause, len(p.line)-len(value))
+	if errors.Is(cause, ErrNoSchema) {
+		return problem
+	}
+	if cut := diagnose.CutKey(p.line, len(key), s.Separator); cut.Message != "" {
+		return &diagnose.Problem{Byte: len(key) + 1, Reason: cut.Message, Advice: cut.Advice, Err: cause}
+	}
+	if bytes.HasPrefix(value, []byte(`"{""`)) || bytes.HasPrefix(value, []byte(`"[{""`)) {
+		problem.Reason = "the JSON has the quotes of a CSV file"
+		problem.Advice = diagnose.Always("save the file without them, or export the column with DuckDB")
+	}
+	return problem
 }
 
 var (

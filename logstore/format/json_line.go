@@ -25,7 +25,8 @@ const (
 
 // parseJSON parses a JSON object in the format JSONL. It may also be one of kcat -J or of rpk. All fields
 // except the value are optional. An unknown field is an error, because it may be a misspelled one.
-func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
+func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
+	p.escapes = escapes{}
 	if !utf8.Valid(p.line) && !kcatStart().Match(p.line) {
 		return p.errorAt(invalidUTF8(p.line), `not UTF-8; convert the text with iconv, and write a binary key or value as {"base64":"…"}`)
 	}
@@ -59,15 +60,18 @@ func (p *Parser) parseJSON(r *ProducerRecord, e Encoder) error {
 	if p.skipSpace(); p.pos < len(p.line) {
 		return p.errorAt(p.pos, "text after the JSON object; write one object per line, without commas between them, and end lines with LF or CRLF")
 	}
-	return p.complete(r, e, seen)
+	if p.escapes.replacementEnd > 0 && !s.AllowLostBytes && p.hasLostBytes() {
+		return p.refuseLostBytes()
+	}
+	return p.complete(r, s.Encoder, seen)
 }
 
 // kcatStart matches the start of a line of kcat -J. It has binary data byte for byte in its strings, so that isn't UTF-8.
 var kcatStart = lazy.Regexp(`^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"(tstype|broker)":`)
 
-// rpkTombstone matches a record as rpk prints it without a value. The order of the fields tells it from a line of JSONL that has
-// lost its value by mistake.
-var rpkTombstone = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"partition":\s*\d+,\s*"offset":\s*\d+\s*\}\s*$`)
+// rpkRecord matches a record as rpk prints it. The order of the fields tells its tombstone from a line of JSONL that has lost its
+// value by mistake.
+var rpkRecord = lazy.Regexp(`^\s*\{\s*"topic"(?s:.*)"timestamp":\s*-?\d+,\s*"partition":\s*\d+,\s*"offset":\s*\d+\s*\}\s*$`)
 
 // complete gives a record the key and the value that only the field "decoded" has. seen has the fields of the line.
 func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
@@ -75,7 +79,7 @@ func (p *Parser) complete(r *ProducerRecord, e Encoder, seen int) (err error) {
 	switch {
 	case seen&fieldDecoded != 0 && e != nil && string(bytes.TrimSpace(p.decoded)) != "null":
 		p.ignored = e.Disagrees(r, p.decoded, hasKey, hasValue)
-	case hasValue || rpkTombstone().Match(p.line):
+	case hasValue || rpkRecord().Match(p.line):
 		p.decoded, hasKey, hasValue = nil, true, true
 	default:
 		return p.errorAt(len(p.line)-1, `missing field "value"; a tombstone has "value":null`)
@@ -363,6 +367,7 @@ func (p *Parser) parseEscape() error {
 	if !ok {
 		return p.errorAt(at, "invalid escape sequence")
 	}
+	p.escapes.note(r, p.pos)
 	p.unescaped = utf8.AppendRune(p.unescaped, r)
 	return nil
 }

@@ -21,6 +21,8 @@ type Parser struct {
 	// partition is the line's field "partition".
 	partition []byte
 	ignored   string
+	// escapes is what the escapes of the line tell about its writer.
+	escapes escapes
 }
 
 // IsBlank reports whether a line without its newline has no record, and must be skipped.

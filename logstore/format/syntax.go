@@ -22,6 +22,8 @@ type Syntax struct {
 	Encoder Encoder
 	// Router, unless it is nil, has the last word on the partition of each line that isn't plain.
 	Router Router
+	// AllowLostBytes takes a record of rpk although it has the escape \ufffd, which rpk prints for each byte that isn't UTF-8.
+	AllowLostBytes bool
 }
 
 // IsPlain reports whether each line is only a value.
@@ -64,7 +66,7 @@ func (p *Parser) ParseAs(s *Syntax, line []byte, r *ProducerRecord) (err error) 
 	case Decoded:
 		err = p.parseDecoded(s, r)
 	default:
-		err = p.parseJSON(r, s.Encoder)
+		err = p.parseJSON(r, s)
 	}
 	if len(s.Headers) > 0 {
 		p.headers = append(append(p.headers[:0], r.Headers...), s.Headers...)
@@ -102,7 +104,7 @@ func (p *Parser) parseDecoded(s *Syntax, r *ProducerRecord) (err error) {
 		p.unescaped, err = s.Encoder.EncodeValue(p.unescaped, r, value)
 	}
 	if err != nil {
-		return invalidLine(valueProblem(err, len(p.line)-len(value)))
+		return invalidLine(p.decodedProblem(s, err))
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (w *LineWriter) fail(b []byte, cause error) error {
 	}
 	f.cutOff = f.lines > 0 && (isPiece || isFull)
 	isTold := w.begun == 0 || w.failed != nil // else write(2) returns how much it has taken
-	f.isBadLine = isTold && w.isAtLineStart() && f.next == newLine && f.lines == 1 && f.err.Line > 0 && !w.isUTF16
+	f.isBadLine = isTold && w.isAtLineStart() && f.next == newLine && f.lines == 1 && f.err.Line > 0 && !w.isRefused
 	f.expect(b, w.partial)
 	w.failed = f
 	return f.err

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
 )
 
@@ -17,7 +15,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		w.advance(1)
 		return from, nil
 	}
-	if err := w.checkEncoding(b[from:]); err != nil {
+	if err := w.checkStart(ctx, b[from:]); err != nil {
 		return 0, w.badLine(b[:from], err)
 	}
 	queue, isBehind := w.host.(queueHost)
@@ -144,27 +142,4 @@ func (w *LineWriter) checkUnfinished(line []byte) error {
 		return nil
 	}
 	return w.trial.try(&c, line)
-}
-
-// checkEncoding looks at the first lines. It refuses UTF-16, or warns if the lines are stored byte for byte.
-func (w *LineWriter) checkEncoding(lines []byte) error {
-	if w.encodingChecked {
-		return nil
-	}
-	w.encodingChecked = true
-	const sample = 64 << 10
-	start := append(w.pending, lines[:min(len(lines), sample)]...) // pending keeps its length
-	switch cause := usertext.CheckEncoding(start); {
-	case cause == nil && w.syntax.Format == format.TSV && w.host != nil:
-		if note := SpreadsheetWarning(start); note.End > 0 {
-			w.host.Warn(countLines(start[:note.End-1])+1, note.Message, note.Detail)
-		}
-	case cause == nil:
-	case w.syntax.Format != format.Values:
-		w.isUTF16 = true
-		return fmt.Errorf("%w: %w", format.ErrInvalidLine, cause)
-	case w.host != nil:
-		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
-	}
-	return nil
 }

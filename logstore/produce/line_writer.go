@@ -34,8 +34,10 @@ type LineWriter struct {
 	// partial has the batches of the failed write, if some of them may be stored.
 	partial *Encoded
 
-	// encodingChecked is set after the first line. If isUTF16 is set too, all lines are refused.
-	encodingChecked, isUTF16 bool
+	// startChecked is set after the first line.
+	startChecked bool
+	// isRefused is set if the input is no text in UTF-8. All writes then fail.
+	isRefused bool
 	// warned is set for each kind of warning that was given.
 	warned [warningKinds]bool
 }
@@ -60,7 +62,8 @@ func (p *Producer) NewLineWriter() *LineWriter { return NewLineWriter(p, format.
 
 // Write appends all lines that end in b. If a line is invalid, none of them is stored, and Write
 // returns ErrInvalidLine, or ErrTooLarge if the record is over max.message.bytes. Except in the
-// format Values, blank lines, byte order marks and the CR of CRLF are ignored.
+// format Values, blank lines, byte order marks and the CR of CRLF are ignored. An input that is compressed, an
+// archive or another file without lines gets ErrInvalidLine in all formats.
 //
 // If the disk fails, some lines may have been stored. Then Write returns their size and the error. If the
 // lines belong to several partitions, it returns 0, although some partitions may have stored theirs.
@@ -113,8 +116,11 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	if w.inLostLine {
 		from = bytes.IndexByte(b, '\n') + 1
 	}
-	if onlyLost := w.inLostLine && (from == 0 || from == len(b)); onlyLost || w.isUTF16 {
+	if onlyLost := w.inLostLine && (from == 0 || from == len(b)); onlyLost || w.isRefused {
 		return 0, w.failed.err
+	}
+	if err := w.checkContainer(b); err != nil {
+		return 0, w.badLine(nil, err)
 	}
 	end := bytes.LastIndexByte(b, '\n') + 1
 	unfinished := b[end:]
@@ -162,7 +168,7 @@ func (w *LineWriter) FlushContext(ctx context.Context) (err error) {
 	if w.Pending() {
 		_, err = w.WriteContext(ctx, newline)
 	}
-	if w.failed != nil && !w.isUTF16 {
+	if w.failed != nil && !w.isRefused {
 		w.giveUp(newLine)
 		w.failed = nil
 	}

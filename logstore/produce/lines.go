@@ -49,7 +49,9 @@ func encodeLines(s *format.Syntax, start, lines []byte, to destination) (*encode
 	from := 0
 	if len(start) > 0 {
 		from = bytes.IndexByte(lines, '\n') + 1
-		err = e.addLine(append(start, lines[:from-1]...), from)
+		line := append(start, lines[:from-1]...)
+		e.noteEncoding(line, from)
+		err = e.addLine(line, from)
 	}
 	if err == nil {
 		err = e.addParallel(lines, from)
@@ -140,6 +142,7 @@ func (e *encodedLines) addLines(lines []byte, from, to int) error {
 		}
 		return enc.addLines(lines, from, to)
 	}
+	e.noteEncoding(lines[from:to], to)
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
 		if err := e.addLine(lines[from:next-1], next); err != nil {
@@ -171,6 +174,9 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 		return &inputError{end, err}
 	}
 	e.noteIgnored(end)
+	if isSuspect(r) {
+		e.noteSuspect(line, r, end)
+	}
 	if r.Key == nil {
 		e.noteKeyless(line, end)
 	}

@@ -20,6 +20,10 @@ const (
 	oddTimestamp = iota
 	ignoredField
 	missingSeparator
+	spreadsheetQuotes
+	cutKey
+	otherEncoding
+	replacedBytes
 	warningKinds
 )
 

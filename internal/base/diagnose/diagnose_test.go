@@ -1,0 +1,119 @@
+package diagnose
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func zipOf(t *testing.T, name string) string {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	if _, err := w.Create(name); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+// The script produce_containers has files of real programs.
+func TestContainers(t *testing.T) {
+	var archive bytes.Buffer
+	if err := tar.NewWriter(&archive).WriteHeader(&tar.Header{Name: "a.txt"}); err != nil {
+		t.Fatal(err)
+	}
+	for start, want := range map[string]string{
+		zipOf(t, "xl/workbook.xml"):      "a workbook",
+		zipOf(t, "a.csv"):                "a zip archive",
+		archive.String():                 "a tar archive",
+		"Obj\x01\x04\x14avro.codec":      "an Avro container",
+		"ORC\x11\x00\x00\n\x06":          "an ORC file",
+		"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n":  "a PDF file",
+		"\xff\x06\x00\x00sNaPpY\x01\x00": "compressed with snappy",
+	} {
+		if p := Container([]byte(start)); p == nil || !strings.HasPrefix(p.Reason, "the input is "+want) {
+			t.Errorf("%.20q: got %v, want %s", start, p, want)
+		}
+	}
+}
+
+func TestTextIsNoContainer(t *testing.T) {
+	for _, start := range []string{
+		"", "PAR1", "PAR1,Paris\n", "PK\n", "PK,name\n", "ORC\nA\nB\nC\n", "ORCHID\x01red\n", "ORCAS\x01big\n", "Obj\x01avro.\n", "BZh9 is a magic\n",
+		"ARROW1\n", "SQLite format 3\n", "%PDF-1.7\nis a magic\n", strings.Repeat("m", 257) + "ustard\n", "12345678DUCK\n",
+		"\x00\x00\x00\x00\x01" + strings.Repeat("\x02", 80),
+	} {
+		if p := Container([]byte(start)); p != nil {
+			t.Errorf("%.20q: %v", start, p)
+		}
+	}
+	if IsUndecided([]byte("PK\n")) || IsUndecided([]byte("a\x00\n")) {
+		t.Error("an ordinary line must not wait")
+	}
+}
+
+func TestValues(t *testing.T) {
+	for _, c := range []struct{ start, separator, want string }{
+		{"{\n", "", "1: the input looks like indented"},
+		{"\n[\n\t{\"a\":1},\n\t{\"a\":2}\n]\n", "", "2: the input looks like indented"},
+		{"[ {\n  \"a\" : 1\n} ]\n", "", "1: the input looks like indented"},
+		{"k|{\n  \"a\": 1\n}\n", "|", "1: the input looks like indented"},
+		{"{\"a\":1},\n[1,2]\n", "", ""},
+		{"[INFO] starting,\n", "", ""},
+		{"[\n\\\n]\n^\n", "", ""},
+		{"a\rb\rc\r", "", "1: a CR alone"},
+		{"1%\r2%\r3%\ndone\n", "", ""},
+		{"\"Key\",\"Value\"\n", ",", "1: a header row"},
+		{"customer_id;name;city\n17;Ann;Rome\n", ";", "1: a header row"},
+		{"user_id:ann\nname:Ann\n", ":", ""},
+		{"a\nM\xfcller\n", "", "2: the text is not UTF-8"},
+		{"Müller\n", "", ""},
+		{"\x08\x96\x01\n", "", ""},
+	} {
+		got := ""
+		for _, w := range Values([]byte(c.start), []byte(c.separator)) {
+			got += fmt.Sprintf("%d: %s", strings.Count(c.start[:w.End-1], "\n")+1, w.Message)
+		}
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%q: got %q, want %q", c.start, got, c.want)
+		}
+	}
+}
+
+func TestEncoding(t *testing.T) {
+	ascii := strings.Repeat("k\xffv\n", 3)
+	if w := Encoding([]byte(ascii), []byte("\xff")); w.End > 0 {
+		t.Errorf("the separator needn't be UTF-8: %v", w)
+	}
+	late := strings.Repeat("key\tvalue\n", 10_000) + "k\t\x80 5\n"
+	if w := Encoding([]byte(late+"k\tv\n"), nil); w.End != len(late) {
+		t.Errorf("got %v, want the line before %d", w, len(late))
+	}
+}
+
+// Each line begins with its separator.
+func TestFields(t *testing.T) {
+	for line, want := range map[string]string{
+		`,"c1","Ann"`: "quotes", `,"Lee, Ann",5`: "quotes", `;c1;"Ann"`: "quotes", "\tc1\t\"5\"\" nail\"": "quotes", "\tc1\t\"first line": "quotes",
+		`,c1,5" nail`: "", "\tc1\t\"text\"": "", "\tc1\t\"Yes\" he said": "", `|c1|""`: "", `|c1|"a\""`: "", `,"c1",{"a":1}`: "",
+		`:{"id":1}:{"a":2}`: "cut", `,{"a":{"b":1},"c":2},x`: "cut", `:{"id":1}`: "cut", `:["a:b"]:x`: "cut",
+		`|{"id":1}|{"a":"|"}`: "", `:[12:00] started`: "", `:{a:b}:c`: "",
+	} {
+		separator, text := []byte(line[:1]), []byte(line[1:])
+		key, value, _ := bytes.Cut(text, separator)
+		got := ""
+		if CutKey(text, len(key), separator).Message != "" {
+			got = "cut"
+		} else if Quotes(key, value, separator).Message != "" {
+			got = "quotes"
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}

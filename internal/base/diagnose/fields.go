@@ -1,0 +1,78 @@
+package diagnose
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+)
+
+var quote = []byte(`"`)
+
+// Quotes returns a warning without a position if a key or value has the quotes of a spreadsheet. Each may also be a string of JSON,
+// which needs no warning.
+func Quotes(key, value, separator []byte) Warning {
+	value = bytes.TrimSuffix(value, []byte("\r"))
+	hasJSONValue := len(value) > 0 && isOneOf(value[0], "{[")
+	isCSV := isOfCSV(separator)
+	inKey := bytes.HasPrefix(key, quote) && !hasJSONValue && (isCSV || bytes.HasSuffix(key, quote) || isCell(key))
+	inValue := bytes.HasPrefix(value, quote) && (isCSV || isCell(value))
+	if !inKey && !inValue {
+		return Warning{}
+	}
+	return Warning{Message: "quotes are taken for a part of the key and the value", Advice: Advice{
+		Mount:   "save the file without them, or convert the CSV to JSON, as DuckDB does, and use write.jsonl",
+		Command: "save the file without them, or convert the CSV to JSON, as DuckDB does, and use --format jsonl",
+	}}
+}
+
+func isOfCSV(separator []byte) bool { return len(separator) == 1 && isOneOf(separator[0], ",;") }
+
+// isCell reports whether a field that begins with a quote goes on in the next line, or has doubled quotes.
+func isCell(field []byte) bool {
+	inner, isClosed := bytes.CutSuffix(field[1:], quote)
+	if !isClosed {
+		inner = bytes.ReplaceAll(inner, []byte(`""`), nil)
+		return !bytes.Contains(inner, quote)
+	}
+	return bytes.Contains(inner, []byte(`""`)) && !json.Valid(field)
+}
+
+// CutKey returns a warning without a position if the first separator of a line, which follows keySize bytes, is within JSON.
+func CutKey(line []byte, keySize int, separator []byte) Warning {
+	if keySize == 0 || !isOneOf(line[0], `{["`) || endOfJSON(line[:keySize]) > 0 {
+		return Warning{}
+	}
+	if line[0] == '"' && isOfCSV(separator) { // these are a spreadsheet's quotes
+		return Warning{}
+	}
+	end := endOfJSON(line)
+	rest := bytes.TrimLeft(line[end:], " \r")
+	if end == 0 || len(rest) > 0 && !bytes.HasPrefix(rest, separator) || !json.Valid(line[:end]) {
+		return Warning{}
+	}
+	return Warning{Message: fmt.Sprintf("the first separator %q is within JSON, and ends the key there", separator), Advice: Always(
+		`put a separator after the key that no key has, such as a tab with -K '\t', or use --format jsonl`)}
+}
+
+// endOfJSON returns the position after the object, array or string that a text begins with, or 0. It only matches brackets and quotes.
+func endOfJSON(text []byte) int {
+	depth := 0
+	inString := false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case inString && c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		}
+		if depth == 0 && !inString {
+			return i + 1
+		}
+	}
+	return 0
+}

@@ -1,0 +1,81 @@
+package produce
+
+import (
+	"context"
+	"fmt"
+
+	"klogfs/internal/base/diagnose"
+	"klogfs/internal/base/usertext"
+	"klogfs/logstore/format"
+)
+
+// topicHost is a Host that knows what records the topic has.
+type topicHost interface {
+	// CompareWithTopic gets the first lines before they are stored, and may warn of them.
+	CompareWithTopic(ctx context.Context, s *format.Syntax, start []byte)
+}
+
+// checkContainer refuses an input that has no lines. It looks at each write up to the first newline, because there may be none.
+func (w *LineWriter) checkContainer(b []byte) error {
+	if w.startChecked || w.inLostLine || len(w.pending) >= diagnose.StartBytes {
+		return nil
+	}
+	if problem := diagnose.Container(w.startWith(b, diagnose.StartBytes)); problem != nil {
+		return w.refuseAll(problem)
+	}
+	return nil
+}
+
+// checkStart looks at the first lines. It refuses UTF-16, unless the lines are stored byte for byte.
+func (w *LineWriter) checkStart(ctx context.Context, lines []byte) error {
+	if w.startChecked {
+		return nil
+	}
+	w.startChecked = true
+	const sample = 64 << 10
+	start := w.startWith(lines, sample)
+	switch cause := usertext.CheckEncoding(start); {
+	case cause != nil && w.syntax.Format != format.Values:
+		return w.refuseAll(cause)
+	case w.host == nil:
+	case cause != nil:
+		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
+	default:
+		w.warnOfStart(ctx, start)
+	}
+	return nil
+}
+
+func (w *LineWriter) warnOfStart(ctx context.Context, start []byte) {
+	var all []diagnose.Warning
+	switch w.syntax.Format {
+	case format.Values:
+		all = diagnose.Values(start, nil)
+	case format.TSV:
+		all = append(all, diagnose.HeaderRow(start, tab))
+	default: // JSON is refused unless it is right
+	}
+	for _, found := range all {
+		if found.End > 0 {
+			w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
+		}
+	}
+	if host, ok := w.host.(topicHost); ok {
+		host.CompareWithTopic(ctx, &w.syntax, start)
+	}
+}
+
+// startWith returns pending, followed by up to size bytes of a write.
+func (w *LineWriter) startWith(b []byte, size int) []byte {
+	b = b[:min(len(b), size)]
+	if len(w.pending) == 0 {
+		return b
+	}
+	return append(w.pending, b...) // pending keeps its length
+}
+
+// refuseAll makes all writes fail from now on, because no part of such an input is a record.
+func (w *LineWriter) refuseAll(cause error) error {
+	w.isRefused = true
+	return fmt.Errorf("%w: %w", format.ErrInvalidLine, cause)
+}
