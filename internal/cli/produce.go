@@ -75,6 +75,7 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for keys: `ID|SUBJECT`"},
 			&cli.StringFlag{Name: "value-message", Usage: "encode values as the Protobuf message `NAME`, if several fit"},
 			&cli.StringFlag{Name: "key-message", Usage: "the same for keys: `NAME`"},
+			boolFlag("avro-json", "read decoded as Avro's own JSON, which has a character for each byte"),
 		}, sourceFlags(), schemaFlags()),
 	}
 }
@@ -121,7 +122,9 @@ func produceAction(c *cli.Context) error {
 		defer context.AfterFunc(ctx, schemas.Close)()
 		schemas.ReadFrom(s)
 		choice := func(side string) registry.Choice {
-			return registry.ParseChoice(c.String(side+"-schema"), c.String(side+"-message"))
+			chosen := registry.ParseChoice(c.String(side+"-schema"), c.String(side+"-message"))
+			chosen.AvroJSON = c.Bool("avro-json")
+			return chosen
 		}
 		opts.Syntax.Encoder = schemas.NewEncoder(logstore.TopicPartition{Topic: topic}, choice("key"), choice("value"))
 		result, err = load.Run(ctx, s, inputs, opts)

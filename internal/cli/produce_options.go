@@ -68,6 +68,9 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 		}
 		s.Headers = append(s.Headers, h)
 	}
+	if s.Format != format.Decoded && c.Bool("avro-json") {
+		return s, usage("--avro-json is for --format decoded")
+	}
 	if !s.Format.Decodes() {
 		if err := refuseFlags(c, "is for --format decoded and jsonl", append(schemaFlagNames(), "value-schema", "value-message", "key-schema", "key-message")...); err != nil {
 			return s, err
