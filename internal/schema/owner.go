@@ -11,8 +11,10 @@ type Ownership int
 
 // The relations.
 const (
+	// Named is the subject that an association or an alias names for them.
+	Named Ownership = iota
 	// OwnField is TOPIC-key for keys, and TOPIC-value for values.
-	OwnField Ownership = iota
+	OwnField
 	// OwnRecord is TOPIC-RECORD.
 	OwnRecord
 	// SourceField is like OwnField for the topic that this one is a copy of, which MirrorMaker names CLUSTER.TOPIC.
@@ -25,7 +27,60 @@ const (
 	OtherTopic
 )
 
-// OwnershipOf returns the relation of a subject to a topic's keys, or else to its values.
+// IsOwn reports whether the subject was made for this data.
+func (o Ownership) IsOwn() bool { return o < OtherField }
+
+// IsForeign reports whether the subject was made for other data.
+func (o Ownership) IsForeign() bool { return o == OtherField || o == OtherTopic }
+
+// An Owner is the keys of a topic, or its values.
+type Owner struct {
+	Topic string
+	Keys  bool
+	// Named is zero, or has the subject that an association or an alias names. Without a context, a registry looks for it in all.
+	Named Version
+}
+
+// OwnerOf returns the keys or values of a topic, if a subject is TOPIC-key or TOPIC-value.
+func OwnerOf(subject, topic string) (o Owner, ok bool) {
+	o = Owner{Topic: topic, Keys: subject == topic+"-key"}
+	return o, subject == o.DefaultSubject()
+}
+
+// Field returns "key" or "value".
+func (o Owner) Field() string {
+	if o.Keys {
+		return "key"
+	}
+	return "value"
+}
+
+// DefaultSubject returns TOPIC-key or TOPIC-value.
+func (o Owner) DefaultSubject() string { return o.Topic + "-" + o.Field() }
+
+// Subject returns the subject that serializers send to a registry.
+func (o Owner) Subject() string { return cmp.Or(o.Named.QualifiedSubject(), o.DefaultSubject()) }
+
+// Of returns the relation of a version's subject to the owner.
+func (o Owner) Of(v Version) Ownership {
+	if o.Named.Subject != "" && v.Subject == o.Named.Subject && (o.Named.Context == "" || v.Context == o.Named.Context) {
+		return Named
+	}
+	return OwnershipOf(v.Subject, o.Topic, o.Keys)
+}
+
+// Compare is negative if the subject of a is closer to the owner than that of b. Subjects that don't belong to the topic are
+// equally far.
+func (o Owner) Compare(a, b Version) int {
+	ofA := min(o.Of(a), Shared)
+	ofB := min(o.Of(b), Shared)
+	if ofA == ofB && (ofA == SourceField || ofA == OtherField) { // eu.shop.orders is a copy of shop.orders, not of orders
+		return cmp.Compare(len(b.Subject), len(a.Subject))
+	}
+	return cmp.Compare(ofA, ofB)
+}
+
+// OwnershipOf returns the relation of a subject to a topic's keys, or else to its values, by its name alone.
 func OwnershipOf(subject, topic string, keys bool) Ownership {
 	own, other := "-value", "-key"
 	if keys {
@@ -44,17 +99,4 @@ func OwnershipOf(subject, topic string, keys bool) Ownership {
 		return OwnRecord
 	}
 	return Shared
-}
-
-// IsForeign reports whether the subject was made for other data.
-func (o Ownership) IsForeign() bool { return o == OtherField || o == OtherTopic }
-
-// CompareSubjects is negative if subject a is closer to a topic's keys or values than b. Subjects that don't belong to
-// the topic are equally far.
-func CompareSubjects(a, b, topic string, keys bool) int {
-	ofA, ofB := min(OwnershipOf(a, topic, keys), Shared), min(OwnershipOf(b, topic, keys), Shared)
-	if ofA == ofB && (ofA == SourceField || ofA == OtherField) { // eu.shop.orders is a copy of shop.orders, not of orders
-		return cmp.Compare(len(b), len(a))
-	}
-	return cmp.Compare(ofA, ofB)
 }

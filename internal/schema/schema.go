@@ -38,6 +38,8 @@ type Schema struct {
 	Key *Schema `json:"-"`
 	// Foreign is set if all of its subjects were made for other data than the topic's keys.
 	Foreign bool `json:"foreignToKeys,omitempty"`
+	// Unusable is set instead of the schema if the ID has one only for the keys, or only for the values. It has the reason.
+	Unusable string `json:"unusable,omitempty"`
 }
 
 // ForKeys returns the schema for the keys of the topic.
@@ -73,7 +75,7 @@ func (s *Schema) Size() int {
 // Equal reports whether two schemas are the same.
 func (s *Schema) Equal(other *Schema) bool {
 	return s.Type == other.Type && s.Text == other.Text && slices.Equal(s.References, other.References) &&
-		s.Foreign == other.Foreign && s.Encrypted == other.Encrypted
+		s.Foreign == other.Foreign && s.Encrypted == other.Encrypted && s.Unusable == other.Unusable
 }
 
 // Sum returns a checksum of the schema.
@@ -85,7 +87,7 @@ func (s *Schema) Sum() [sha256.Size]byte {
 	if s.Encrypted {
 		text = append(text, "encrypted"...)
 	}
-	return sha256.Sum256(text)
+	return sha256.Sum256(append(text, s.Unusable...))
 }
 
 // A Decoder turns what a serializer has written with one schema into JSON. It is safe for concurrent use.

@@ -43,7 +43,11 @@ func (v Version) NotFound() error {
 // LatestSuffix ends the name of a file in Dir that has the Lookup of a subject.
 const LatestSuffix = ".latest"
 
-// A Lookup is the result of looking for the latest version of a subject.
+// Verbatim is the prefix for the default context. Before TOPIC-key or TOPIC-value, it asks for just that subject.
+const Verbatim = ":.:"
+
+// A Lookup is the result of looking for the latest version of a subject. For TOPIC-key and TOPIC-value, an association of
+// the topic can name another subject. Any subject can be an alias.
 type Lookup struct {
 	// ID is 0 if the registry has no such subject. Then Candidates has some that may be meant.
 	ID         int32    `json:"id,omitzero"`
@@ -52,6 +56,21 @@ type Lookup struct {
 	NoRegistry string `json:"noRegistry,omitzero"`
 	// Error is the reason if the subject may exist, but can't be used.
 	Error string `json:"error,omitzero"`
+	// One of these is set if readers of the topic's keys, or of its values, get another schema for the ID.
+	NotForKeys   bool `json:"notForKeys,omitzero"`
+	NotForValues bool `json:"notForValues,omitzero"`
+	// Text is the schema, or "" if these two fields are final.
+	Text string `json:"-"`
+}
+
+// Dangling returns the result for an association or an alias whose subject has no version.
+func Dangling(what string, subject Version) Lookup {
+	return Lookup{Error: fmt.Sprintf("%s names the subject %.100q, which has no version; register one, or name another subject", what, subject.QualifiedSubject())}
+}
+
+// Undecided returns the result for an owner with which at least two subjects are associated.
+func (o Owner) Undecided(subjects []Version) Lookup {
+	return Lookup{Error: fmt.Sprintf("%v, or name one with --%s-schema", o.SeveralAssociations(subjects), o.Field())}
 }
 
 // Missing returns the result for a subject of a topic that is not among some others. Subjects that are named after a

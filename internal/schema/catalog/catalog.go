@@ -23,11 +23,14 @@ const (
 type Catalog struct {
 	mu      sync.RWMutex
 	entries []entry
-	sum     uint64 // of entries
+	sum     uint64 // of entries and names
 	// byID and byVersion have positions in entries, in ascending order. Under schema.Latest, byVersion has all versions
 	// of a subject.
 	byID      map[schema.ID][]int
 	byVersion map[schema.Version][]int
+	// names has all changes of aliases and associations, and namings is their number.
+	names   map[name][]naming
+	namings int
 
 	// Find doesn't use the other fields, so they can change without a new snapshot.
 	definitions map[contextID]*definition
@@ -65,18 +68,18 @@ type target struct {
 // New returns an empty catalog.
 func New() *Catalog {
 	return &Catalog{
-		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{},
+		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{}, names: map[name][]naming{},
 		definitions: map[contextID]*definition{}, texts: map[string]string{},
 		live: liveVersions{}, sequence: -1, free: maxMemory,
 	}
 }
 
-// Add adds the next record of the topic, and copies what it keeps. It ignores records that aren't about a schema. It
-// returns an error if it skips a schema because the record is malformed or the catalog is full.
+// Add adds the next record of the topic, and copies what it keeps. It ignores records that aren't about a schema or
+// the name of a subject. It returns an error if it skips a schema because the record is malformed or the catalog is full.
 func (c *Catalog) Add(key, value []byte) error {
 	k, ok, err := parseKey(key)
 	if !ok {
-		return cmp.Or(err, c.deleteSubject(key, value))
+		return cmp.Or(err, c.deleteSubject(key, value), c.addName(key, value))
 	}
 	if len(value) == 0 {
 		c.mu.Lock()
@@ -138,10 +141,9 @@ func (c *Catalog) append(r *record, d *definition) error {
 	if d == nil {
 		size += c.definitionSize(r)
 	}
-	if size > c.free {
-		return fmt.Errorf("the schemas need more than %d MiB of memory; use --schema-registry for the others", maxMemory>>20)
+	if err := c.reserve(size); err != nil {
+		return err
 	}
-	c.free -= size
 	if d == nil {
 		d = c.define(r)
 	}
@@ -155,6 +157,15 @@ func (c *Catalog) append(r *record, d *definition) error {
 	for _, v := range []schema.Version{r.version, latestOf(r.version)} {
 		c.byVersion[v] = append(c.byVersion[v], position)
 	}
+	return nil
+}
+
+// reserve takes some bytes of the catalog's memory.
+func (c *Catalog) reserve(size int) error {
+	if size > c.free {
+		return fmt.Errorf("the schemas need more than %d MiB of memory; use --schema-registry for the others", maxMemory>>20)
+	}
+	c.free -= size
 	return nil
 }
 

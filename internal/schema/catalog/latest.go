@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"klogfs/internal/schema"
 )
@@ -58,37 +57,91 @@ func (c *Catalog) deleteSubject(key, value []byte) error {
 	return nil
 }
 
-// Latest looks for the latest version of a subject that isn't deleted now. If the default context lacks the subject, and
-// only one other context has it, that context counts, as for Find.
+// Latest looks for the latest version of a subject that isn't deleted now, as schema.Lookup describes it.
 func (s Snapshot) Latest(subject, topic string) schema.Lookup {
+	s.catalog.mu.RLock()
+	defer s.catalog.mu.RUnlock()
+	v := schema.NewVersion("", subject, schema.Latest)
+	var namedBy string
+	if o, ok := schema.OwnerOf(subject, topic); ok {
+		subjects := s.associations(o)
+		if len(subjects) > 1 {
+			return o.Undecided(subjects)
+		}
+		if len(subjects) == 1 {
+			v = subjects[0]
+			namedBy = "an association"
+		}
+	}
+	if target, ok := s.alias(v); ok {
+		v = target
+		namedBy = "an alias"
+	}
+	switch found := s.inContexts(v); {
+	case len(found) > 0:
+		return s.agreed(found)
+	case namedBy != "":
+		return schema.Dangling(namedBy, v)
+	}
+	return schema.Missing(v.QualifiedSubject(), topic, s.catalog.live.subjects())
+}
+
+// subjects returns those that have versions.
+func (l liveVersions) subjects() (names []string) {
+	for v, numbers := range l {
+		if len(numbers) > 0 {
+			names = append(names, v.QualifiedSubject())
+		}
+	}
+	return names
+}
+
+// inContexts returns a subject if it has versions. If the default context lacks it, it returns those of that name in the
+// other contexts, where a registry looks next. Aliases are among them. The caller must hold mu.
+func (s Snapshot) inContexts(subject schema.Version) (found []schema.Version) {
 	c := s.catalog
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	idOf := func(v schema.Version) schema.Lookup {
-		v.Number = c.live.latest(v)
-		positions := c.byVersion[v]
-		e := c.entries[positions[len(positions)-1]]
-		id := schema.ID{Number: e.id}
-		if read, _, err := c.choose(id, c.byID[id], topic, strings.HasSuffix(v.Subject, "-key")); err != nil || read.digest != e.digest {
-			return schema.Lookup{Error: fmt.Sprintf("another subject has its ID %d too, so readers of %s may take another schema", e.id, topic)}
-		}
-		return schema.Lookup{ID: e.id}
+	if len(c.live[subject]) > 0 {
+		return []schema.Version{subject}
 	}
-	if v := schema.NewVersion("", subject, schema.Latest); len(c.live[v]) > 0 {
-		return idOf(v)
+	if subject.Context != "" {
+		return nil
 	}
-	var others []string
-	var elsewhere []schema.Version
 	for v, numbers := range c.live {
-		if len(numbers) == 0 {
-			continue
-		}
-		if others = append(others, v.QualifiedSubject()); v.Subject == subject {
-			elsewhere = append(elsewhere, v)
+		if v.Subject == subject.Subject && len(numbers) > 0 {
+			found = append(found, v)
 		}
 	}
-	if len(elsewhere) == 1 {
-		return idOf(elsewhere[0])
+	for n := range c.names {
+		if n.alias.Subject == subject.Subject && n.alias.Context != "" && len(c.bindings(n, s.namings)) > 0 {
+			found = append(found, n.alias)
+		}
 	}
-	return schema.Missing(subject, topic, others)
+	return schema.SortSubjects(found)
+}
+
+// agreed returns the latest version of some subjects, if all have the same one. The caller must hold mu.
+func (s Snapshot) agreed(subjects []schema.Version) schema.Lookup {
+	var first entry
+	for i, v := range subjects {
+		if target, ok := s.alias(v); ok { // readers that name no context wouldn't follow it
+			const text = "%.100q is an alias of %.100q; ask the registry with a URL that ends in /contexts/.NAME, or name another subject"
+			return schema.Lookup{Error: fmt.Sprintf(text, v.QualifiedSubject(), target.QualifiedSubject())}
+		}
+		e := s.catalog.latestEntry(v)
+		if i == 0 {
+			first = e
+		}
+		if e.id != first.id || e.digest != first.digest {
+			const text = "several contexts have it, with different versions; name one, such as %.100q or %.100q"
+			return schema.Lookup{Error: fmt.Sprintf(text, subjects[0].QualifiedSubject(), v.QualifiedSubject())}
+		}
+	}
+	return schema.Lookup{ID: first.id, Text: first.Text}
+}
+
+// latestEntry returns the latest version of a subject that has one. The caller must hold mu.
+func (c *Catalog) latestEntry(subject schema.Version) entry {
+	subject.Number = c.live.latest(subject)
+	positions := c.byVersion[subject]
+	return c.entries[positions[len(positions)-1]]
 }

@@ -37,26 +37,35 @@ type cache struct {
 	warned bool
 }
 
-// choiceID is the ID in a cache of what a topic's keys or values mean by a number.
-type choiceID struct {
-	id      schema.ID
-	subject string
-	// answer is the sum of the registry's answer for the ID, so that a choice doesn't outlive a reset of the registry.
-	answer [sha256.Size]byte
+// topicID is the name in a cache of what a number means for the keys and values of a topic. A number alone is no such name,
+// because each context assigns its own.
+type topicID struct {
+	id    schema.ID
+	topic string
+	// answer is the registry's first schema for the ID, so that a copy doesn't outlive a reset of the registry. It is "" for
+	// the copy that is used if there is no answer.
+	answer string
 }
 
 // String returns a part of a file name.
-func (c choiceID) String() string {
-	return fmt.Sprintf("%s-%.16x", c.id, sha256.Sum256(append(c.answer[:], c.subject...)))
+func (t topicID) String() string {
+	return fmt.Sprintf("%s-topic-%.16x", t.id, sha256.Sum256([]byte(t.topic+"/"+t.answer)))
 }
 
 // cacheFile is the content of a file.
 type cacheFile struct {
 	Schema *schema.Schema `json:"schema"`
-	Sum    string         `json:"sum"`
+	// Key is Schema.Key.
+	Key *schema.Schema `json:"key,omitempty"`
+	Sum string         `json:"sum"`
 }
 
-func checksum(id fmt.Stringer, s *schema.Schema) string { return fmt.Sprintf("%s:%x", id, s.Sum()) }
+func checksum(id fmt.Stringer, s *schema.Schema) string {
+	if s.Key != nil {
+		return fmt.Sprintf("%s:%x:%x", id, s.Sum(), s.Key.Sum())
+	}
+	return fmt.Sprintf("%s:%x", id, s.Sum())
+}
 
 // newCache returns the cache for the URLs and users in identity.
 func newCache(root string, identity []string, log *slog.Logger) *cache {
@@ -78,7 +87,11 @@ func (c *cache) get(id fmt.Stringer) *schema.Schema {
 	defer func() { _ = f.Close() }()
 	var content cacheFile
 	err = json.NewDecoder(io.LimitReader(f, c.limit)).Decode(&content)
-	if err != nil || content.Schema == nil || content.Sum != checksum(id, content.Schema) {
+	if err != nil || content.Schema == nil {
+		return nil
+	}
+	content.Schema.Key = content.Key
+	if content.Sum != checksum(id, content.Schema) {
 		return nil
 	}
 	return content.Schema
@@ -96,14 +109,14 @@ func (c *cache) put(id fmt.Stringer, s *schema.Schema) {
 }
 
 func (c *cache) save(id fmt.Stringer, s *schema.Schema) error {
-	if old := c.get(id); old != nil && old.Sum() == s.Sum() {
+	if old := c.get(id); old != nil && checksum(id, old) == checksum(id, s) {
 		return os.Chtimes(c.path(id), time.Time{}, time.Now()) // for evict
 	}
 	// On a full disk, an outdated file must not stay.
 	if err := os.Remove(c.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	data, err := json.Marshal(cacheFile{s, checksum(id, s)})
+	data, err := json.Marshal(cacheFile{s, s.Key, checksum(id, s)})
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,9 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.servers, identity = append(c.servers, server), append(identity, server.url, cmp.Or(s.identity, u.User.Username()))
 	}
+	if s.clusterID != "" {
+		identity = append(identity, s.clusterID)
+	}
 	if cfg.CacheDir != "" {
 		c.cache = newCache(cfg.CacheDir, identity, c.log)
 	}
@@ -76,14 +79,7 @@ func (c *Client) String() string {
 // It uses the cache only if the registry doesn't provide the schema, because a registry that was reset assigns the same
 // IDs again.
 func (c *Client) Find(ctx context.Context, id schema.ID) (*schema.Schema, error) {
-	found, _, err := c.find(ctx, id)
-	return found, err
-}
-
-// find is like Find, and also reports whether a server has answered.
-func (c *Client) find(ctx context.Context, id schema.ID) (found *schema.Schema, answered bool, err error) {
 	found, text, err := c.ask(ctx, id)
-	answered = !errors.Is(err, schema.ErrUnavailable)
 	switch {
 	case c.cache == nil:
 	case err == nil:
@@ -91,15 +87,15 @@ func (c *Client) find(ctx context.Context, id schema.ID) (found *schema.Schema, 
 	case !errors.Is(ctx.Err(), context.Canceled):
 		cached := c.cache.get(id)
 		if cached != nil && (text == "" || text == cached.Text) {
-			return cached, answered, nil
+			return cached, nil
 		}
 	}
-	return found, answered, err
+	return found, err
 }
 
 // ask asks for a schema. If only a reference is unavailable, it still returns the text of the schema.
 func (c *Client) ask(ctx context.Context, id schema.ID) (found *schema.Schema, text string, err error) {
-	err = c.askAny(ctx, func(s *server) error {
+	err = c.askAndWarn(ctx, func(s *server) error {
 		root, err := s.byID(ctx, id)
 		if err != nil {
 			return err
@@ -108,11 +104,21 @@ func (c *Client) ask(ctx context.Context, id schema.ID) (found *schema.Schema, t
 		found, err = root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
 		return err
 	})
+	return found, text, err
+}
+
+// askAndWarn is like askAny, and logs the start of an outage, which the cache would hide.
+func (c *Client) askAndWarn(ctx context.Context, ask func(*server) error) error {
+	err := c.askAny(ctx, ask)
+	if ctx.Err() != nil {
+		return err
+	}
 	fails := errors.Is(err, schema.ErrUnavailable)
-	if ctx.Err() == nil && !c.failing.Swap(fails) && fails { // otherwise the cache would hide it
+	hasFailed := c.failing.Swap(fails)
+	if fails && !hasFailed {
 		c.log.Warn("schema registry failed, trying its cache and the topic", slog.Any("cause", err))
 	}
-	return found, text, err
+	return err
 }
 
 // askAny calls ask for each server until one answers. It waits for a server only after it has tried all others.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/schema"
 )
 
 // prefix marks the keys for the registry in a file that also has keys for the brokers.
@@ -17,7 +18,7 @@ var knownKeys = []string{
 	"url", "basic.auth.credentials.source", "basic.auth.user.info",
 	"bearer.auth.credentials.source", "bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
 	"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
-	"https.ca.location", "https.ca.pem",
+	"https.ca.location", "https.ca.pem", schema.ClusterIDKey,
 	// These only tune a client.
 	"bearer.auth.cache.expiry.buffer.seconds", "bearer.auth.scope.claim.name", "bearer.auth.sub.claim.name",
 	"url.randomize", "http.connect.timeout.ms", "http.read.timeout.ms", "max.retries", "retries.wait.ms", "retries.max.wait.ms",

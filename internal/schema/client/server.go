@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
+	lru "klogfs/logstore/cache"
 )
 
 const (
@@ -29,6 +31,9 @@ type server struct {
 	api  *sr.Client
 	http *http.Client
 	*pacer
+	// namespace is that of the associations, and associated has the last ones of each topic.
+	namespace  string
+	associated *lru.Cache[string, associations]
 	// triesOnce is set if requests aren't repeated, because another server may answer.
 	triesOnce bool
 }
@@ -38,7 +43,10 @@ func newServer(s *login.Renewed[*settings], index int) (*server, error) {
 	address := public(s.Get().urls[index])
 	client := &http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}
 	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(client))
-	return &server{url: address, api: api, http: client, pacer: newPacer()}, err
+	return &server{
+		url: address, api: api, http: client, pacer: newPacer(),
+		namespace: cmp.Or(s.Get().clusterID, anyCluster), associated: lru.New[string, associations](associationsMemory),
+	}, err
 }
 
 // checkRedirect keeps passwords, tokens and client certificates from other servers.
@@ -61,7 +69,7 @@ func (s *server) byID(ctx context.Context, id schema.ID) (registered, error) {
 	if id.Global && compatiblePath().MatchString(s.url) {
 		return s.byGlobalID(ctx, id.Number)
 	}
-	found, err := request(ctx, s, s.getter(fmt.Sprint("/schemas/ids/", id.Number)))
+	found, err := request(ctx, s, get[contract](s, fmt.Sprint("/schemas/ids/", id.Number)))
 	if err != nil {
 		return registered{}, err
 	}
@@ -71,26 +79,20 @@ func (s *server) byID(ctx context.Context, id schema.ID) (registered, error) {
 // contract is a schema with all of its rules. The library drops those for the whole payload.
 type contract struct {
 	sr.Schema
+	// Subject is one that has the schema. Only some registries add it to the answer for an ID.
+	Subject string          `json:"subject"`
 	RuleSet json.RawMessage `json:"ruleSet"`
 }
 
-// getter returns a function that asks for the schema at a path.
-func (s *server) getter(path string) func(context.Context) (contract, error) {
-	return func(ctx context.Context) (found contract, err error) {
-		err = s.api.Do(ctx, http.MethodGet, path, nil, &found)
-		return found, err
-	}
-}
-
-// versionGetter is like getter, for a version that may be deleted.
+// versionGetter returns a function that asks for a version, which may be deleted.
 func (s *server) versionGetter(v schema.Version) func(context.Context) (contract, error) {
-	get := s.getter(fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(v.QualifiedSubject()), v.Number))
-	return func(ctx context.Context) (contract, error) { return get(sr.WithParams(ctx, sr.ShowDeleted)) }
+	send := get[contract](s, fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(v.QualifiedSubject()), v.Number))
+	return func(ctx context.Context) (contract, error) { return send(sr.WithParams(ctx, sr.ShowDeleted)) }
 }
 
 func (s *server) byGUID(ctx context.Context, guid string) (registered, error) {
 	found, err := request(ctx, s, func(ctx context.Context) (contract, error) {
-		found, err := s.getter("/schemas/guids/" + guid)(ctx)
+		found, err := get[contract](s, "/schemas/guids/"+guid)(ctx)
 		if isUnknownPath(err) { // The registry is older than GUIDs.
 			err = schema.ErrNotFound
 		}

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/login"
+	"klogfs/internal/schema"
 )
 
 // settings say how to connect.
@@ -24,6 +25,8 @@ type settings struct {
 	user     func() (name, password string, _ error)
 	tokens   func() *login.Tokens
 	identity string
+	// clusterID is "", or selects the associations of one cluster.
+	clusterID string
 	// transports has one for each URL.
 	transports []*http.Transport
 }
@@ -111,6 +114,7 @@ func (r *settingsReader) apply(s *settings, file login.Properties) error {
 	if err != nil {
 		return err
 	}
+	s.clusterID = p[schema.ClusterIDKey]
 	if s.urls == nil {
 		if p["url"] == "" {
 			return errors.New("schema.registry.url: not set; set it, or use --schema-registry")

@@ -8,132 +8,124 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/sr"
-
 	"klogfs/internal/schema"
 )
 
-// FindFor is like Find, for the records of a topic. A registry may have given the ID to the schemas of two subjects, and
-// answers with either. So FindFor prefers the topic's own subjects.
+// FindFor is like Find, for the records of a topic. Each context of a registry assigns its own numbers, so it sends the
+// subject of the topic's values, and that of its keys, as Confluent's deserializers do.
 func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*schema.Schema, error) {
-	byID, answered, err := c.find(ctx, id)
-	if err != nil || id.Number == 0 || id.Global {
-		return byID, err
+	if id.Number == 0 || id.Global {
+		return c.Find(ctx, id)
 	}
-	var chosen [2]*schema.Schema // nil if the registry doesn't tell
-	if answered {
-		chosen, err = c.servers[c.first.Load()].choose(ctx, id, topic, byID)
-	}
-	for i, field := range []string{"-value", "-key"} {
-		switch name := (choiceID{id, topic + field, byID.Sum()}); {
-		case c.cache == nil:
-		case chosen[i] == nil:
-			chosen[i] = c.cache.get(name)
-		default:
-			c.cache.put(name, chosen[i])
-		}
-	}
-	if err != nil && slices.Contains(chosen[:], nil) {
-		return nil, schema.Unavailable(fmt.Errorf("its subjects are unknown: registry %s %w", c, err))
-	}
-	found := *cmp.Or(chosen[0], byID)
-	if forKeys := cmp.Or(chosen[1], byID); !forKeys.Equal(&found) {
-		found.Key = forKeys
-	}
-	return &found, nil
-}
-
-// choose returns the schemas for the values and for the keys of a topic, or nil for one that the server doesn't tell.
-func (s *server) choose(ctx context.Context, id schema.ID, topic string, byID *schema.Schema) (chosen [2]*schema.Schema, err error) {
-	found, err := optional(ctx, s, func(ctx context.Context) ([]sr.SubjectVersion, error) {
-		return s.api.SchemaVersionsByID(sr.WithParams(ctx, sr.ShowDeleted), int(id.Number))
-	})
-	if err != nil || len(found) == 0 {
-		return chosen, err
-	}
-	var versions []schema.Version
-	for _, v := range found {
-		versions = append(versions, schema.NewVersion("", v.Subject, v.Version))
-	}
-	for i, keys := range []bool{false, true} {
-		ownership := func(v schema.Version) schema.Ownership { return schema.OwnershipOf(v.Subject, topic, keys) }
-		own := slices.MinFunc(versions, func(a, b schema.Version) int { return schema.CompareSubjects(a.Subject, b.Subject, topic, keys) })
-		if chosen[i] = byID; len(versions) > 1 && ownership(own) < schema.Shared {
-			if chosen[i], err = s.schemaOf(ctx, own, byID); err != nil {
-				return [2]*schema.Schema{}, err
-			}
-		}
-		if keys && !slices.ContainsFunc(versions, func(v schema.Version) bool { return !ownership(v).IsForeign() }) {
-			chosen[i] = new(*cmp.Or(chosen[i], byID))
-			chosen[i].Foreign = true
-		}
-	}
-	return chosen, nil
-}
-
-// schemaOf returns the schema of a version, which is often byID, or nil if the server doesn't tell.
-func (s *server) schemaOf(ctx context.Context, v schema.Version, byID *schema.Schema) (*schema.Schema, error) {
-	found, err := optional(ctx, s, s.versionGetter(v))
-	if err != nil || found.Schema.Schema == "" {
-		return nil, err
-	}
-	if found.Schema.Schema == byID.Text {
-		return byID, nil
-	}
-	root, err := convert(found, v.Context)
-	if err != nil {
-		return nil, err
-	}
-	return root.Resolve(func(v schema.Version) (registered, error) { return s.byVersion(ctx, v) })
-}
-
-// optional sends a request that not all registries know, and not all users may send. It returns the zero value for such a
-// refusal, and an error only if a later request may get an answer.
-func optional[T any](ctx context.Context, s *server, send func(context.Context) (T, error)) (T, error) {
-	return request(ctx, s, func(ctx context.Context) (none T, _ error) {
-		found, err := send(ctx)
-		if err != nil && isRefusal(explain(err)) {
-			return none, nil
-		}
-		return found, err
-	})
-}
-
-func isRefusal(f *failure) bool {
-	switch f.status {
-	case http.StatusUnauthorized: // the same credentials have just worked for the ID
-		return true
-	case http.StatusNotImplemented:
-		return true
-	}
-	return !f.outage && !f.temporary
-}
-
-// Latest looks for the latest version of a subject. It never uses the cache, because that may be outdated.
-func (c *Client) Latest(ctx context.Context, subject, topic string) (schema.Lookup, error) {
-	if v := schema.NewVersion("", subject, 0); v.Context != "" { // Find would look for its ID in another context
-		return schema.Lookup{}, fmt.Errorf("give only its name, and end the registry's URL in /contexts/.%.100s", v.Context)
-	}
-	var found schema.Lookup
-	err := c.askAny(ctx, func(s *server) (err error) {
-		found, err = s.latest(ctx, subject, topic)
+	var found *schema.Schema
+	name := topicID{id: id, topic: topic}
+	err := c.askAndWarn(ctx, func(s *server) (err error) {
+		l := newLookup(s, id)
+		found, err = l.pair(ctx, topic)
+		name.answer = cmp.Or(l.firstText, name.answer)
 		return err
 	})
+	switch {
+	case c.cache == nil:
+	case err == nil:
+		c.cache.put(name, found)
+		c.cache.put(topicID{id: id, topic: topic}, found)
+	case !errors.Is(ctx.Err(), context.Canceled):
+		if cached := c.cache.get(name); cached != nil {
+			return cached, nil
+		}
+	}
 	return found, err
 }
 
-func (s *server) latest(ctx context.Context, subject, topic string) (schema.Lookup, error) {
-	found, err := request(ctx, s, func(ctx context.Context) (sr.SubjectSchema, error) {
-		return s.api.SchemaByVersion(ctx, subject, schema.Latest)
-	})
-	switch {
-	case errors.Is(err, schema.ErrNotFound):
-		others, _ := optional(ctx, s, s.api.Subjects) // they are only a hint
-		return schema.Missing(subject, topic, others), nil
-	case err != nil:
-		return schema.Lookup{}, err
-	case found.ID <= 0:
-		return schema.Lookup{}, errNoRegistry
+// pair returns what the ID means for the values and the keys of a topic.
+func (l *lookup) pair(ctx context.Context, topic string) (*schema.Schema, error) {
+	associated, err := l.server.recentAssociations(ctx, topic)
+	if err != nil {
+		return nil, err
 	}
-	return schema.Lookup{ID: int32(found.ID)}, nil
+	find := func(o schema.Owner) schema.Meaning { return l.meaning(ctx, o) }
+	values := schema.Owner{Topic: topic}
+	forValues := values.Associated(associated.of(values), find)
+	if errors.As(forValues.Err, new(*failure)) {
+		return nil, forValues.Err
+	}
+	keys := schema.Owner{Topic: topic, Keys: true}
+	forKeys := keys.Associated(associated.of(keys), find)
+	switch {
+	case ctx.Err() != nil:
+		return nil, ctx.Err()
+	case statusOf(forKeys.Err) == http.StatusForbidden: // who reads only values needs no right to the subject of the keys
+		forKeys.Err = fmt.Errorf("for the subject of the keys, registry %s %w", l.server.url, forKeys.Err)
+	case errors.As(forKeys.Err, new(*failure)):
+		return nil, forKeys.Err
+	}
+	return schema.Pair(forValues, forKeys)
+}
+
+// meaning returns what the ID means for the keys or values of a topic.
+func (l *lookup) meaning(ctx context.Context, o schema.Owner) schema.Meaning {
+	a, err := l.ask(ctx, o.Subject())
+	if err != nil {
+		a, err = l.askOtherwise(ctx, o, err)
+	}
+	if err != nil {
+		return schema.Meaning{Err: err}
+	}
+	found, err := l.choose(ctx, a, o)
+	if err == nil && o.Keys {
+		found.Foreign, err = l.isForeign(ctx, a, o)
+	}
+	return schema.Meaning{Schema: found, Err: err, Ownership: a.ownership(o)}
+}
+
+// askOtherwise looks for the ID after the registry has failed for the owner's subject. If it gets no answer that is safe to
+// use, it returns that cause.
+func (l *lookup) askOtherwise(ctx context.Context, o schema.Owner, cause error) (*answer, error) {
+	status := statusOf(cause)
+	isMissing := errors.Is(cause, schema.ErrNotFound)
+	switch {
+	case !isMissing && status != http.StatusForbidden && status != http.StatusBadRequest && status != http.StatusUnprocessableEntity:
+		return nil, cause
+	case o.Named.Context != "": // the records may be older than the association
+		return l.askIf(ctx, o.DefaultSubject(), cause, func(a *answer) bool { return a.ownership(o).IsOwn() })
+	case status == http.StatusForbidden: // the subject may be in another context, so the schema of another topic is no substitute
+		return l.askIf(ctx, "", cause, func(a *answer) bool { return len(a.versions) > 0 && !a.isForeign(o) })
+	}
+	// If the URL names a context, the registry looks only in the given subject. Others don't take the parameter.
+	a, err := l.ask(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	target, err := l.server.aliasOf(ctx, o.Subject())
+	if err == nil && target.Context != "" && target.Context != a.context(o) {
+		err = cause
+	}
+	return a, err
+}
+
+// askIf returns the answer for a subject if it is acceptable, and else a given error.
+func (l *lookup) askIf(ctx context.Context, subject string, otherwise error, accept func(*answer) bool) (*answer, error) {
+	a, err := l.ask(ctx, subject)
+	if errors.Is(err, schema.ErrNotFound) || err == nil && !accept(a) {
+		return nil, otherwise
+	}
+	return a, err
+}
+
+// isForeign reports whether all subjects of an answer were made for other data. The owner may have an alias for one of them.
+func (l *lookup) isForeign(ctx context.Context, a *answer, o schema.Owner) (_ bool, err error) {
+	ofOtherTopic := func(v schema.Version) bool { return o.Of(v) == schema.OtherTopic }
+	if a.isForeign(o) && slices.ContainsFunc(a.versions, ofOtherTopic) {
+		o.Named, err = l.server.aliasOf(ctx, o.Subject())
+	}
+	return a.isForeign(o), err
+}
+
+// statusOf returns the HTTP status of a failure, or 0.
+func statusOf(err error) int {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.status
+	}
+	return 0
 }

@@ -66,13 +66,7 @@ type answers struct {
 	frozen *contents
 }
 
-// pick returns the schema for keys if these are the answers for keys.
-func (all *answers) pick(s *schema.Schema, err error) (*schema.Schema, error) {
-	if err == nil && all == &all.e.keys {
-		s = s.ForKeys()
-	}
-	return s, err
-}
+func (all *answers) areForKeys() bool { return all == &all.e.keys }
 
 // of is like get, but faster if the last record had the same ID.
 func (all *answers) of(id schema.WireID) *answer {
@@ -107,7 +101,7 @@ func (all *answers) get(id schema.ID) *answer {
 	case frozen:
 		a = all.add(id, nil)
 	default:
-		s, err := all.pick(all.e.r.Find(id, all.e.tp))
+		s, err := all.e.r.findFor(id, all.e.tp, all.areForKeys())
 		a = all.add(id, newAnswer(id, s, err))
 	}
 	all.last.Store(a)
@@ -145,7 +139,7 @@ var errNotAsked = errors.New("not looked up, because too many others are missing
 
 // frozenAnswer returns the answer of the frozen contents. The caller must hold mu.
 func (all *answers) frozenAnswer(id schema.ID) *answer {
-	s, err := all.pick(all.frozen.find(id, all.e.tp))
+	s, err := all.frozen.find(id, all.e.tp, all.areForKeys())
 	if err != nil && len(all.e.r.asked.finders) > 0 {
 		err = errNotAsked
 		if all.unavailable {
@@ -164,7 +158,7 @@ func (all *answers) hold(known func() contents) bool {
 		return false
 	}
 	return !slices.ContainsFunc(given, func(a *answer) bool {
-		s, err := all.pick(all.e.r.find(a.id, all.e.tp, known))
+		s, err := all.e.r.find(a.id, all.e.tp, all.areForKeys(), known)
 		if a.err == nil {
 			return err == nil && !s.Equal(a.schema)
 		}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -39,32 +40,41 @@ func (e *Encoder) find(s *side, c *Choice, mayBePlain bool) (*answer, error) {
 func (e *Encoder) lookUp(name schemaName, mayLack bool) (*answer, error) {
 	id := name.id
 	if id == (schema.ID{}) {
-		subject := name.subject
-		if subject == "" {
-			subject = e.tp.Topic + "-" + name.side.name
+		number, err := e.latest(name, mayLack)
+		if number == 0 {
+			return nil, err
 		}
-		switch found, err := e.r.Latest(subject, e.tp); {
-		case err != nil:
-			return nil, fmt.Errorf("subject %.100q: %w", subject, err)
-		case found.ID == 0 && mayLack:
-			return nil, nil
-		case found.NoRegistry != "":
-			return nil, fmt.Errorf("subject %.100q: %s", subject, found.NoRegistry)
-		case found.ID == 0:
-			return nil, missingSubject(subject, name.side, found.Candidates)
-		default:
-			id.Number = found.ID
-		}
+		id.Number = number
 	}
-	s, err := e.r.Find(id, e.tp)
-	if err == nil && name.side == keySide {
-		s = s.ForKeys()
-	}
+	s, err := e.r.findFor(id, e.tp, name.side == keySide)
 	a := newAnswer(id, s, err)
 	if a.err != nil && name.id == id && !errors.Is(a.err, schema.ErrUnavailable) {
 		return nil, fmt.Errorf("%w; if the ID is from another registry, name a subject with --%s-schema, or remove it from decoded.%s", a.err, name.side.name, name.side.about)
 	}
 	return a, a.err
+}
+
+// latest returns the ID of the latest version of a subject. It returns 0 and no error for one that may be missing, and is.
+func (e *Encoder) latest(name schemaName, mayLack bool) (int32, error) {
+	subject := cmp.Or(name.subject, e.tp.Topic+"-"+name.side.name)
+	asked := subject
+	if _, ok := schema.OwnerOf(name.subject, e.tp.Topic); ok { // no association overrides the user's choice
+		asked = schema.Verbatim + subject
+	}
+	switch found, err := e.r.Latest(asked, e.tp); {
+	case err != nil:
+		return 0, fmt.Errorf("subject %.100q: %w", subject, err)
+	case found.ID == 0 && mayLack:
+		return 0, nil
+	case found.NoRegistry != "":
+		return 0, fmt.Errorf("subject %.100q: %s", subject, found.NoRegistry)
+	case found.ID == 0:
+		return 0, missingSubject(subject, name.side, found.Candidates)
+	case found.NotForKeys && name.side == keySide, found.NotForValues && name.side == valueSide:
+		return 0, fmt.Errorf("subject %.100q: %w", subject, misread(found.ID, e.tp))
+	default:
+		return found.ID, nil
+	}
 }
 
 func missingSubject(subject string, s *side, candidates []string) error {

@@ -94,44 +94,44 @@ func (r *Registry) For(tp logstore.TopicPartition) func() format.Schemas {
 	return (&editions{r: r, tp: tp}).current
 }
 
-// Find returns the schema for a record of a partition. An error says why it is missing.
+// Find returns the schemas for the values and keys of a partition, as schema.Pair joins them. An error says why they are missing.
 func (r *Registry) Find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
-	return r.find(id, tp, func() contents {
-		known := r.topic.catchUp(r.ctx, maxAge, r.opts.Patience)
-		if _, err := known.find(id, tp); err != nil { // the schema may be as new as the record
-			known = r.topic.catchUp(r.ctx, 0, r.opts.Patience)
+	known := sync.OnceValue(func() contents { return r.contentsFor(id, tp, false, true) })
+	var values, keys schema.Meaning
+	values.Schema, values.Err = r.find(id, tp, false, known)
+	keys.Schema, keys.Err = r.find(id, tp, true, known)
+	for _, err := range []error{values.Err, keys.Err} {
+		if errors.Is(err, schema.ErrUnavailable) { // a pair would keep only its text
+			return nil, err
 		}
-		return known
-	})
+	}
+	return schema.Pair(values, keys)
 }
 
-// Latest looks for the latest version of a subject that isn't deleted. It returns an error if it can't tell whether there is one.
-func (r *Registry) Latest(subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
-	if r.opts.Latest != nil {
-		if found, err = r.opts.Latest(r.ctx, subject, tp); err == nil {
-			return found, nil
+// findFor returns the schema for the keys of a partition, or else for its values.
+func (r *Registry) findFor(id schema.ID, tp logstore.TopicPartition, keys bool) (*schema.Schema, error) {
+	return r.find(id, tp, keys, func() contents { return r.contentsFor(id, tp, keys) })
+}
+
+// contentsFor returns recent contents of the topic, or the current ones if those lack a schema for keys or values. It may be
+// as new as the record.
+func (r *Registry) contentsFor(id schema.ID, tp logstore.TopicPartition, keys ...bool) contents {
+	known := r.topic.catchUp(r.ctx, maxAge, r.opts.Patience)
+	for _, forKeys := range keys {
+		if _, err := known.find(id, tp, forKeys); err != nil {
+			return r.topic.catchUp(r.ctx, 0, r.opts.Patience)
 		}
 	}
-	known := r.topic.catchUp(r.ctx, 0, r.opts.Patience)
-	found = known.Latest(subject, tp.Topic)
-	switch {
-	case !known.isWhole || found.ID == 0 && err != nil:
-		return schema.Lookup{}, cmp.Or(err, errors.New(known.notFound))
-	case found.Error != "":
-		return schema.Lookup{}, errors.New(found.Error)
-	case known.isAbsent:
-		found.NoRegistry = known.notFound
-	}
-	return found, nil
+	return known
 }
 
 // find asks the finders, and then looks at the contents of the topic. If none has the schema, it returns the first error.
-func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, known func() contents) (*schema.Schema, error) {
-	s, first := r.asked.find(r.ctx, id, tp)
+func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, keys bool, known func() contents) (*schema.Schema, error) {
+	s, first := r.asked.find(r.ctx, id, tp, keys)
 	if s != nil {
 		return s, nil
 	}
-	s, err := known().find(id, tp)
+	s, err := known().find(id, tp, keys)
 	if err != nil {
 		return nil, cmp.Or(first, err)
 	}

@@ -61,8 +61,12 @@ type contents struct {
 	hasFailed bool
 }
 
-func (c contents) find(id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
+// find returns the schema for the keys of a partition, or else for its values.
+func (c contents) find(id schema.ID, tp logstore.TopicPartition, keys bool) (*schema.Schema, error) {
 	s, err := c.Find(id, tp.Topic)
+	if err == nil {
+		s, err = s.For(keys)
+	}
 	mayExist := c.hasFailed && errors.Is(err, schema.ErrNotFound)
 	if err == schema.ErrNotFound { //nolint:errorlint // a missing reference wraps it, and has a better message
 		err = errors.New(c.notFound)
