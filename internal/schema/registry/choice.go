@@ -62,8 +62,12 @@ func (c *Choice) parseMember(v *value.Value) error {
 		}
 	case name == "branches":
 		return c.parseBranches(v)
+	case name == "encoding" && v.Is("avro-json"):
+		c.AvroJSON = true
+	case name == "encoding":
+		return v.Expected(`"avro-json"`)
 	case name != "subject" && name != "message" && name != "type" && name != "window":
-		return errors.New("unknown field; fields are id, subject, message, branches, type and window")
+		return errors.New("unknown field; fields are id, subject, message, branches, encoding, type and window")
 	case v.Kind != value.String:
 		return v.Expected("a string")
 	case name == "subject":
