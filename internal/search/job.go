@@ -151,7 +151,7 @@ func (j *job) newWhere(ctx context.Context, matcher *where.Matcher) func(*batch.
 		case errors.Is(err, schema.ErrUnavailable):
 			j.abortAt(r, err)
 		case errors.Is(err, where.ErrEndless):
-			j.aborted = fmt.Errorf("%s at offset %d: %w", j.s.TopicPartition, r.Offset, err)
+			j.aborted = err
 		default:
 			j.failures.note(failure{TopicPartition: j.s.TopicPartition, offset: r.Offset, timestamp: r.Timestamp}, err)
 		}

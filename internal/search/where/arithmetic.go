@@ -71,6 +71,8 @@ func (e *evaluator) calculateAsJQ(op gojq.Operator, l, r any) any {
 	switch {
 	case op == gojq.OpSub && isLeftArray && isRightArray:
 		return e.without(leftArray, rightArray)
+	case op == gojq.OpAdd:
+		e.budget.checkSize(float64(ownSize(l) + ownSize(r)))
 	case op == gojq.OpMul:
 		e.checkProduct(l, r)
 		e.checkProduct(r, l)
@@ -83,6 +85,15 @@ func (e *evaluator) calculateAsJQ(op gojq.Operator, l, r any) any {
 		e.budget.checkDigits(n)
 	}
 	return result
+}
+
+// elementSize is the bytes of an element of an array.
+const elementSize = 16
+
+// ownSize returns the bytes of a string, or of an array without what its elements refer to.
+func ownSize(v any) int {
+	text, _ := v.(string)
+	return len(text) + elementSize*len(asArray(v))
 }
 
 // checkProduct ends the budget if a string would be repeated too often, or an object is too large to be merged.

@@ -1,18 +1,18 @@
 package where
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/big"
 	"runtime"
-	"sync/atomic"
 	"time"
 )
 
 // The limits for one record. They grow with its size in bytes.
 const (
-	leastSteps, stepsPerByte   = 200_000_000, 500
+	leastSteps, stepsPerByte   = 100_000_000, 500
 	leastTime, timePerByte     = 10 * time.Second, 10 * time.Microsecond
 	leastMemory, memoryPerByte = 64 << 20, 32
 	// leastBits limits integers, whose arithmetic takes more than linear time.
@@ -30,9 +30,8 @@ const stepsPerLook = 32
 // are the same on all machines. Time matters only if single steps are slow, and is that of the processor.
 type budget struct {
 	context.Context
-	// largest is shared by all budgets of a condition, as the heap is. It is the size of the largest record so far.
-	largest *atomic.Int64
-	size    int64
+	shared *sharedBudget
+	size   int64
 	// err is why the test must end, or nil.
 	err error
 	// lacksMemory is set if that is the size of the heap.
@@ -54,8 +53,8 @@ func (b *budget) begin(ctx context.Context, size int) {
 	b.steps = 0
 	b.interval = stepsPerLook
 	b.countdown = stepsPerLook
-	if b.size > b.largest.Load() {
-		b.largest.Store(b.size)
+	if b.size > b.shared.largest.Load() {
+		b.shared.largest.Store(b.size)
 	}
 }
 
@@ -115,7 +114,7 @@ func (b *budget) look() bool {
 }
 
 func (b *budget) checkUsage() {
-	b.err = b.Context.Err()
+	b.err = cmp.Or(b.Context.Err(), b.shared.err())
 	if b.err != nil {
 		b.countdown = 0
 		return
@@ -130,7 +129,7 @@ func (b *budget) checkUsage() {
 }
 
 func (b *budget) mostMemory() int64 {
-	return leastMemory + memoryPerByte*b.largest.Load()*int64(runtime.GOMAXPROCS(0))
+	return leastMemory + memoryPerByte*b.shared.largest.Load()*int64(runtime.GOMAXPROCS(0))
 }
 
 // mostSize limits a value that is made in one step. As an array of characters, it needs many times as much.

@@ -39,7 +39,7 @@ func TestEndlessExpressions(t *testing.T) {
 		`def f: f; f`:                 "",
 		`[repeat(1)]`:                 "",
 		`def f: 1 + f; f`:             "",
-		`"x" | until(false; . + .)`:   "memory",
+		`"x" | until(false; . + .)`:   "",
 		`"x" | until(false; tojson)?`: "",
 	})
 }

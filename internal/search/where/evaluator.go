@@ -28,7 +28,7 @@ type program struct {
 func newEvaluator(c *Condition) *evaluator {
 	return &evaluator{
 		condition: c,
-		budget:    budget{largest: &c.largest, usage: usage{origin: time.Now()}},
+		budget:    budget{shared: &c.budgets, usage: usage{origin: time.Now()}},
 		programs:  make([]program, len(c.expressions)),
 	}
 }

@@ -92,10 +92,9 @@ func (e *evaluator) checkValue(v any) any {
 
 // checkPath returns an index or a path, but ends the budget if an array with that index would be too large.
 func (e *evaluator) checkPath(path any) any {
-	const perElement = 16
 	for _, step := range append([]any{path}, asArray(path)...) {
 		index, _ := gojq.ToFloat64(step)
-		e.budget.checkSize(perElement * index)
+		e.budget.checkSize(elementSize * index)
 	}
 	return path
 }

@@ -61,8 +61,10 @@ func (m *madeTexts) kindOf(v any) kind {
 		return timeOfDay
 	case text[len(text)-1] == 's':
 		return duration
+	case isNumberText(text):
+		return decimal
 	}
-	return decimal
+	return instant // in a form of its producer
 }
 
 // textOf returns the text of a string or a json.Number.

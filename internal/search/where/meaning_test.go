@@ -38,7 +38,7 @@ const order = `{"price":~"12.50","low":~"9.50","tenth":~"0.10","five":~"5","text
 	"huge":~"12345678901234567890.123456789012345678","odd":~"9007199254740993","nan":~"NaN","inf":~"Infinity",
 	"items":[{"price":~"9.50"},{"price":~"480.00"},{"price":~"12.50"},{"price":~"12.5"}],
 	"at":~"2026-12-17T14:00:00.123Z","noon":~"2026-12-17T12:00:00Z","local":~"2026-12-17T14:00:00.000","day":~"2026-12-17",
-	"clock":~"14:00:00.500","took":~"90.500s"}`
+	"clock":~"14:00:00.500","took":~"90.500s","never":~"infinity","far":~"+10000-01-01T00:00:00Z"}`
 
 // outcome returns what an expression makes of the order, with its error and its warning.
 func outcome(t *testing.T, text string) string {
@@ -95,7 +95,7 @@ func TestMeanings(t *testing.T) {
 		`.at > "2026-12"`, `.at < "2027"`, `.at > .noon`, `.day < .at`, `.day == "2026-12-17"`, `.local == "2026-12-17T14:00:00"`,
 		`.at == 1797516000123`, `.at == 1797516000.123`, `.at < 1797516000123001`, `.at > 1797516000122999999`, `.at > 0`,
 		`(.at | fromdate) - (.noon | fromdate) == 7200.123`, `.clock > "14:00"`, `.clock == "14:00:00.5"`, `.clock > "9:30"`,
-		`.took > "9s"`, `.took < 100`, `.took > "1m30s"`, `.took == "90.5s"`,
+		`.never > .at`, `.never > "2027"`, `.never == "infinity"`, `.took > "9s"`, `.took < 100`, `.took > "1m30s"`, `.took == "90.5s"`,
 	} {
 		checkOutcome(t, text, "true <nil> <nil>")
 	}
@@ -112,7 +112,7 @@ func TestDoubtfulComparisons(t *testing.T) {
 			`[.qty] - ["3"]`, `"\(.text > 1)"`, `{a: (.text > 1)}`, `reduce .text as $x (0; $x > .)`, `(.price | tostring) > 1`, `.price * 2 == "25"`,
 		},
 		"a decimal with a string": {`.price > "cheap"`},
-		"no clear meaning":        {`.at > 20804`, `.day == 20261217`, `.at > "yesterday"`, `.clock > 14`, `.clock > .at`, `.at > .price`},
+		"no clear meaning":        {`.far > "2026"`, `.at > 20804`, `.day == 20261217`, `.at > "yesterday"`, `.clock > 14`, `.clock > .at`, `.at > .price`},
 		"without a zone":          {`.local > "2026-12-17T14:00:00+01:00"`},
 		"use fromdate":            {`.at * 2`, `.at + .noon`, `.at - 60`},
 		"only one is a decimal":   {`.price + .text`},

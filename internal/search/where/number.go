@@ -37,12 +37,16 @@ func approximate(v any) (float64, bool) {
 	if !isText {
 		return gojq.ToFloat64(v)
 	}
-	isSpecial := text == "NaN" || text == "Infinity" || text == "-Infinity"
-	if !isSpecial && strings.ContainsFunc(text, isNotInNumber) {
+	if !isNumberText(text) {
 		return 0, false
 	}
 	f, err := strconv.ParseFloat(text, 64)
 	return f, err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// isNumberText refuses the words and hexadecimal numbers that package strconv would accept.
+func isNumberText(text string) bool {
+	return !strings.ContainsFunc(text, isNotInNumber) || text == "NaN" || text == "Infinity" || text == "-Infinity"
 }
 
 func isNotInNumber(c rune) bool {

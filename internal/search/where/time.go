@@ -16,6 +16,9 @@ type moment struct {
 // parseMoment reads a time as in RFC 3339. It may lack its zone and its last parts, and have a space for the T.
 func parseMoment(text string) (m moment, ok bool) {
 	const layout, dateSize = "2006-01-02T15:04:05", len(time.DateOnly)
+	if t, ok := postgresTime(text); ok {
+		return moment{Time: t, hasZone: true}, true
+	}
 	var zone string
 	if len(text) > dateSize {
 		if text[dateSize] == ' ' || text[dateSize] == 't' {
@@ -33,6 +36,18 @@ func parseMoment(text string) (m moment, ok bool) {
 	t, err := time.Parse(layout[:size], text)
 	offset, ok := parseZone(zone)
 	return moment{t.Add(-offset), zone != "", offset != 0}, ok && err == nil
+}
+
+// postgresTime reads the times before and after all others, which Debezium passes on.
+func postgresTime(text string) (time.Time, bool) {
+	const far = 1 << 50 // seconds
+	switch text {
+	case "infinity":
+		return time.Unix(far, 0), true
+	case "-infinity":
+		return time.Unix(-far, 0), true
+	}
+	return time.Time{}, false
 }
 
 func parseZone(zone string) (offset time.Duration, ok bool) {

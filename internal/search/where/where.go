@@ -11,12 +11,13 @@
 //	made.go        knows the made texts; number.go and time.go read them
 //	compare.go     compares values, also for arrays.go; warnings.go has the doubtful cases
 //	arithmetic.go  calculates; operators.go leaves the ordinary cases to gojq
-//	budget.go      stops an expression that doesn't end; usage.go measures it
+//	budget.go      stops an expression that doesn't end; usage.go measures it, and endless.go stops the others
 package where
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,8 +36,7 @@ type Condition struct {
 	record shape
 	// warning is about the first doubtful comparison.
 	warning atomic.Pointer[error]
-	// largest is as in a budget.
-	largest atomic.Int64
+	budgets sharedBudget
 	// idle has the evaluators of released matchers, because each compiles its own code.
 	idle sync.Pool
 }
@@ -94,12 +94,18 @@ func (m *Matcher) Release() {
 
 // Match reports whether each expression has an output that is neither false nor null. It returns an error if an expression
 // fails before that, if it needs a key or value that can't be decoded, if the context ends while it runs, or ErrEndless.
+// That error names a record, which may be one of another matcher.
 func (m *Matcher) Match(ctx context.Context, r *batch.Record) (bool, error) {
 	const mostTries = 8 // other goroutines have their own limits, so they can't be the cause for long
 	for try := 1; ; try++ {
 		matches, err := m.match(ctx, r)
-		if err == nil || try == mostTries || !m.evaluator.wasWronglyStopped() {
-			return matches, err
+		switch {
+		case err == nil:
+			return matches, nil
+		case !errors.Is(err, ErrEndless):
+			return false, err
+		case try == mostTries || !m.evaluator.wasWronglyStopped():
+			return false, m.evaluator.condition.budgets.end(fmt.Errorf("%s at offset %d: %w", m.input.format.TopicPartition, r.Offset, err))
 		}
 	}
 }
