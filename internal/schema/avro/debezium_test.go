@@ -3,7 +3,10 @@ package avro
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
+
+	"klogfs/internal/schema"
 )
 
 func connect(base, name string) string {
@@ -12,6 +15,19 @@ func connect(base, name string) string {
 
 const variableScale = `{"type":"record","name":"VariableScaleDecimal","namespace":"io.debezium.data",
 	"fields":[{"name":"scale","type":"int"},{"name":"value","type":"bytes"}],"connect.name":"io.debezium.data.VariableScaleDecimal"}`
+
+// A search compares a ZonedTimestamp as a time, and other strings as text.
+func TestZonedTimestampIsMarked(t *testing.T) {
+	c := newCodec(t, record("R", `"string"`, connect("string", "ZonedTimestamp")))
+	p := schema.Payload{Data: []byte("\x02x\x02y")}
+	w := schema.NewWriter(nil, p)
+	w.Debezium = true
+	w.Marks = new(schema.Marks)
+	err := c.Decode(&w, p)
+	if err != nil || !slices.Equal(*w.Marks, schema.Marks{len(`{"a":"x","b":`)}) {
+		t.Errorf("got %v and the marks %v in %s", err, *w.Marks, w.B)
+	}
+}
 
 func TestDebezium(t *testing.T) {
 	for _, test := range []struct{ name, schema, plain, shown string }{

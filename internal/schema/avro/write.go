@@ -34,6 +34,9 @@ func (r *renderer) write(n *node) (err error) {
 	case kindDouble:
 		w.Float(math.Float64frombits(binary.LittleEndian.Uint64(r.next(8))), 64)
 	case kindString:
+		if n.isZoned && w.Debezium {
+			w.Mark()
+		}
 		return w.Text(r.next(int(r.long())))
 	case kindBytes:
 		err = writeBytes(w, n, r.next(int(r.long())))
