@@ -33,7 +33,7 @@ func TestCookbook(t *testing.T) {
 			}
 			first := toolPath(t, kind, fileTools)
 			testscript.Run(t, testscript.Params{
-				Files: []string{"testdata/cookbook.txtar", "testdata/cookbook_sql.txtar"},
+				Files: []string{"testdata/cookbook.txtar", "testdata/cookbook_sql.txtar", "testdata/cookbook_copy.txtar", "testdata/cookbook_csv.txtar"},
 				Cmds: map[string]func(*testscript.TestScript, bool, []string){
 					"mounted": mounted, "bash": bash, "examples": examples, "require": requireInScript,
 				},
