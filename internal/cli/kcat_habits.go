@@ -23,8 +23,6 @@ func kcatAdvice(command, flag string) string {
 		return "the topic is an argument, as in " + form
 	case "C":
 		return "to consume, write klogfs cat kafka://HOST:PORT TOPIC"
-	case "P":
-		return "to produce, write klogfs produce kafka://HOST:PORT TOPIC"
 	case "J":
 		return "for JSON, use --format jsonl"
 	case "X":
@@ -32,6 +30,9 @@ func kcatAdvice(command, flag string) string {
 	}
 	if command == "cat" {
 		return kcatAdviceForCat(flag)
+	}
+	if flag == "P" { // for cat, it is more likely grep's
+		return "write " + form
 	}
 	return ""
 }
