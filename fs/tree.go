@@ -47,7 +47,7 @@ func Tree() []Part {
 			file("<p>/write.blob", "Produce a whole file as one value: `cp photo.jpg orders-0/write.blob`."),
 			file("<p>/write.batch", "Produce whole record batches, as a producer sends them or a segment contains them."),
 			file("topics/<topic>/write topics/<topic>/write.jsonl topics/<topic>/write.tsv topics/<topic>/write.decoded.jsonl topics/<topic>/write.blob",
-				"Produce to the partition that the key selects, as Kafka's own producers do."),
+				"Produce to the partition that the key selects."),
 		}},
 		{"Topics, keys and consumer groups", []File{
 			file("topics/<topic>/", "A topic. `mkdir` creates it, and `rmdir` deletes it if the mount has `--allow-delete`."),

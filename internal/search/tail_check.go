@@ -12,7 +12,7 @@ import (
 
 // slightDisorder is how far timestamps may be out of order without a warning, unless Options.Grace says that. The clocks
 // and the batches of several producers cause some disorder in most partitions.
-const slightDisorder = 5 * time.Second
+const slightDisorder = 500 * time.Millisecond
 
 // All partitions together are searched for about checkedBytes, so that one stray timestamp doesn't make the search read whole logs.
 const checkedBytes, leastCheckedBytes = 64 << 20, 256 << 10

@@ -49,7 +49,8 @@ func TestTailWarnsOfNewerRecord(t *testing.T) {
 		{"not selected", [][]int64{replayed}, func(o *search.Options) { o.Filter.Value = compile(t, "1") }, "10 10", nil},
 		{"after until", [][]int64{replayed}, func(o *search.Options) { o.Until = 900_000 }, "10 10", nil},
 		{"before the offset", [][]int64{replayed}, func(o *search.Options) { o.Offsets.From = new(int64(2)) }, "10 10", nil},
-		{"slight disorder", [][]int64{{12, 10, 11}, {9, 8}}, nil, "10 11", nil},
+		{"one second", [][]int64{{12, 10, 11}, {9, 8}}, nil, "10 11", []string{"offset 0"}},
+		{"same time", [][]int64{{11, 10, 11}, {9, 8}}, nil, "10 11", nil},
 		{"late record", [][]int64{{500, 600, 10, 700}}, nil, "10 700", nil},
 		{"old disorder", [][]int64{replayed, {1000, 1001}}, nil, "1000 1001", nil},
 	} {
