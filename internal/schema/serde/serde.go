@@ -26,7 +26,6 @@ var settings = []struct {
 	set  func(*Options)
 }{
 	{"debezium", func(o *Options) { o.Debezium = true }},
-	{string(ConnectJSON), func(o *Options) { o.ConnectJSON = true }},
 	{"int-keys", func(o *Options) { o.Key = Int }},
 	{"long-keys", func(o *Options) { o.Key = Long }},
 	{"double-keys", func(o *Options) { o.Key = Double }},
@@ -38,6 +37,7 @@ var settings = []struct {
 	{"window-store-keys", func(o *Options) { o.Window = StoreWindow }},
 	{"apicurio", func(o *Options) { o.Apicurio = GlobalIDs }},
 	{"apicurio-content-ids", func(o *Options) { o.Apicurio = ContentIDs }},
+	{string(ConnectJSON), func(o *Options) { o.ConnectJSON = true }},
 }
 
 // Names returns the words that a rule can have.
