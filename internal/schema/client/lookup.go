@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,6 +20,7 @@ type lookup struct {
 	firstText string
 
 	bySubject  map[string]*answer
+	missing    map[string]bool // by subject
 	references map[schema.Version]registered
 }
 
@@ -30,7 +32,10 @@ type answer struct {
 }
 
 func newLookup(s *server, id schema.ID) *lookup {
-	return &lookup{server: s, id: id, bySubject: map[string]*answer{}, references: map[schema.Version]registered{}}
+	return &lookup{
+		server: s, id: id,
+		bySubject: map[string]*answer{}, missing: map[string]bool{}, references: map[schema.Version]registered{},
+	}
 }
 
 // ask returns the answer for a subject, which may be "".
@@ -38,9 +43,13 @@ func (l *lookup) ask(ctx context.Context, subject string) (*answer, error) {
 	if known := l.bySubject[subject]; known != nil {
 		return known, nil
 	}
+	if l.missing[subject] {
+		return nil, schema.ErrNotFound
+	}
 	path := fmt.Sprint("/schemas/ids/", l.id.Number)
 	found, err := request(withSubject(ctx, subject), l.server, get[contract](l.server, path))
 	if err != nil {
+		l.missing[subject] = errors.Is(err, schema.ErrNotFound)
 		return nil, err
 	}
 	if found.Schema.Schema == "" {

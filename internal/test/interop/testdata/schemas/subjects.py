@@ -134,7 +134,8 @@ with mounted():
 flag = "--schema-registry=" + url
 compare_everywhere(flag)
 # A key without a subject stays text.
-klogfs("produce", "--format=decoded", "-K", "|", "--value-schema=plain-value", flag, "data", "text", text=f"k|{json.dumps(NAMES)}\n")
+line = f"k|{json.dumps(NAMES)}\n"
+klogfs("produce", "--format=decoded", "-K", "|", "--value-schema=plain-value", flag, "data", "text", text=line)
 assert json.loads(klogfs("cat", "--format=jsonl", flag, "data", "text"))["key"] == "k"
 if not GIVEN_URL:
     compare_references(flag)
