@@ -78,6 +78,7 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 // sendGood sends the lines before the first bad one, and returns where that begins. If all are good, the chunk's text
 // may be overwritten at once.
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
+	e.to.schemas.begin(ctx, c, e.opts)
 	most := mostLines(e.opts.Syntax.Headers, e.buffers.size)
 	for done := 0; ; {
 		part, rest := c.cutAfter(most)
@@ -113,6 +114,7 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 	for _, w := range c.encoded.Warnings() {
 		e.warnAt(c, w)
 	}
+	e.to.schemas.awaitWritable()
 	if ctx.Err() != nil {
 		c.encoded.Release()
 		return ErrInterrupted

@@ -95,6 +95,10 @@ func TestBadInput(t *testing.T) {
 		{"after a key", format.Syntax{Format: format.Decoded, Encoder: anyJSON.Encoder, Separator: []byte(":")}, "k:1\nkey:x\n", "k=1", "a: line 2, byte 5: invalid JSON…"},
 		{"no schema", format.Syntax{Format: format.Decoded}, "[]\n", "", "a: line 1: no schema is known…"},
 		{"UTF-16", jsonl, a + "\f\xff\xfe{\x00\n\x00", "a", "b: the text is UTF-16…line 1 of a"},
+		{"CSV", tsv, "k,v\n", "", "a: line 1, byte 4: missing tab…use -K , or…"},
+		{"comment", jsonl, "// orders\n" + a, "", "a: line 1, byte 1: …remove the comment…"},
+		{"Python's print", jsonl, "{'value': 'a'}\n", "", "a: line 1, byte 2: …only double quotes…"},
+		{"Markdown", objects, "```json\n{}\n```\n", "", "a: line 1, byte 1: …code fence…"},
 		{"gzip", values, "\x1f\x8b\x08\x00", "", "a: the input is compressed with gzip…"},
 	})
 }
@@ -110,6 +114,7 @@ func TestWarnings(t *testing.T) {
 		{name: "quotes", syntax: tsv, input: "k\tv\n\"k\"\t\"v\"\n", message: "a: line 2: quotes …--format jsonl"},
 		{name: "quotes with -K", syntax: commas, input: "c1,Ann\nc2,\"Lee, Ben\"\n", message: "a: line 2: quotes …--format jsonl"},
 		{name: "JSON with -K", syntax: keyed, input: "{\"a\":1}::\"b\"\n\"c\"::{}\n"},
+		{name: "title", syntax: commas, input: "Customers,,\n,,\nc1,Ann,Rome\n", message: "a: line 2: an empty row…above them"},
 		{name: "cut key", syntax: keyed, input: "k::v\n{\"a\":\"::\"}::{}\n", message: `a: line 2: the first separator "::" is within JSON…jsonl`},
 		{name: "Windows-1252", syntax: tsv, input: "k\tv\nl\tcaf\xe9\n", message: "a: line 2: the text is not UTF-8…WINDOWS-1252 -t UTF-8"},
 		{name: "escaped bytes", syntax: tsv, input: "k\tcaf\\xe9\n"},

@@ -55,7 +55,9 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	} else if err != nil {
 		return Result{}, err
 	}
+	oneAtATime(&opts)
 	newest := recent.NewReader(s)
+	to.schemas.hasSchemas = newest.HasSchemas
 	if opts.Partition == nil {
 		opts.Syntax.Router = newRouter(ctx, s, newest, &opts)
 	}
@@ -88,6 +90,7 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 	}()
 
 	st := &storer{opts: &opts, buffers: pool, syncer: syncer{sync: to.Sync}}
+	defer to.schemas.running.Wait()
 	err := st.run(ctx, chunks, cancel)
 	err, st.result.BadLines = cmp.Or(err, inputErr), e.badLines
 	if opts.DryRun || st.result.Records == 0 && st.result.Doubt == nil {

@@ -16,7 +16,8 @@ type topic struct {
 	// only is the partition for all records, or nil.
 	only *int32
 	// config is the configuration at the last call of choose.
-	config *config.Topic
+	config  *config.Topic
+	schemas schemaCheck
 }
 
 // openTopic also checks the partition, so that even an empty input finds a mistake.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"sync"
 
 	"klogfs/internal/base/diagnose"
 	"klogfs/logstore/format"
@@ -14,7 +15,28 @@ import (
 func (e *encoder) warn(in *Input, line int64, message, detail string) {
 	if !e.warned[message] {
 		e.warned[message] = true
-		e.opts.Warn(fmt.Sprintf("%s: line %d: %s: %s", in.name, line, message, detail))
+		e.opts.Warn(warningText(in, line, message, detail))
+	}
+}
+
+func warningText(in *Input, line int64, message, detail string) string {
+	return fmt.Sprintf("%s: line %d: %s: %s", in.name, line, message, detail)
+}
+
+// oneAtATime makes the functions that report safe for concurrent use.
+func oneAtATime(opts *Options) {
+	var mu sync.Mutex
+	warn := opts.Warn
+	badLine := opts.BadLine
+	opts.Warn = func(message string) {
+		mu.Lock()
+		defer mu.Unlock()
+		warn(message)
+	}
+	opts.BadLine = func(err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		badLine(err)
 	}
 }
 

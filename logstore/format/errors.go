@@ -28,6 +28,14 @@ func (p *Parser) adviseAt(at int, advice diagnose.Advice, format string, args ..
 	return invalidLine(problem)
 }
 
+// jsonAdvice returns the advice for a common mistake in JSON at a position of the line, or else another one.
+func (p *Parser) jsonAdvice(at int, other diagnose.Advice) diagnose.Advice {
+	if advice := diagnose.JSONAdvice(p.line[at:]); advice != "" {
+		return diagnose.Always(advice)
+	}
+	return other
+}
+
 // encoderProblem returns the error of an Encoder as a problem without a position in the line.
 func encoderProblem(cause error) *diagnose.Problem {
 	return &diagnose.Problem{Reason: cause.Error(), Err: cause}
@@ -54,6 +62,9 @@ func (p *Parser) decodedProblem(s *Syntax, cause error) *diagnose.Problem {
 	if cut := diagnose.CutKey(p.line, len(key), s.Separator); cut.Message != "" {
 		return &diagnose.Problem{Byte: len(key) + 1, Reason: cut.Message, Advice: cut.Advice, Err: cause}
 	}
+	if problem.Byte > 0 && problem.Byte <= len(p.line) {
+		problem.Advice = p.jsonAdvice(problem.Byte-1, problem.Advice)
+	}
 	if bytes.HasPrefix(value, []byte(`"{""`)) || bytes.HasPrefix(value, []byte(`"[{""`)) {
 		problem.Reason = "the JSON has the quotes of a CSV file"
 		problem.Advice = diagnose.Always("save the file without them, or export the column with DuckDB")
@@ -64,7 +75,11 @@ func (p *Parser) decodedProblem(s *Syntax, cause error) *diagnose.Problem {
 var (
 	plainLinesAdvice = diagnose.Advice{Mount: "write plain lines to the file write", Command: "for plain lines, use --format values"}
 	wholeLinesAdvice = diagnose.Advice{Mount: "the file write stores whole lines as values", Command: "--format values stores whole lines as values"}
-	backslashAdvice  = diagnose.Advice{
+	commasAdvice     = diagnose.Advice{
+		Mount:   "if it has commas or semicolons, save the file with tabs",
+		Command: "if it has commas or semicolons, use -K , or -K ';' instead of --format tsv",
+	}
+	backslashAdvice = diagnose.Advice{
 		Mount:   `write a backslash as \\, as jq's @tsv does, or use write.jsonl`,
 		Command: `write a backslash as \\, as jq's @tsv does, or use --format jsonl`,
 	}

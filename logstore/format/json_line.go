@@ -11,6 +11,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/lazy"
 )
 
@@ -34,7 +35,7 @@ func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
 		return p.errorAt(p.pos-1, "expected a JSON object, not an array; jq -c '.[]' prints one object per line")
 	}
 	if !p.accept('{') {
-		return p.adviseAt(p.pos, plainLinesAdvice, `expected a JSON object such as {"value":"text"}`)
+		return p.adviseAt(p.pos, p.jsonAdvice(p.pos, plainLinesAdvice), `expected a JSON object such as {"value":"text"}`)
 	}
 	seen := 0
 	for first := true; !p.accept('}'); first = false {
@@ -170,7 +171,7 @@ func (p *Parser) unexpected(at int, message string) error {
 	if at == len(p.line) && at > 0 {
 		message = "the line ends within the JSON object; if the JSON is indented, jq -c . prints one object per line"
 	}
-	return p.errorAt(at, "%s", message)
+	return p.adviseAt(at, p.jsonAdvice(at, diagnose.Advice{}), "%s", message)
 }
 
 // acceptWord skips white space and then a word, and reports whether the word was next.

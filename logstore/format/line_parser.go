@@ -61,14 +61,17 @@ func (p *Parser) Trim() {
 // parseTSV parses a key, a tab and a value in the text format of PostgreSQL's COPY.
 func (p *Parser) parseTSV(r *ProducerRecord) error {
 	if cr := bytes.IndexByte(p.line, '\r'); cr >= 0 {
-		return p.errorAt(cr, `carriage return; write it as \r, and end lines with LF or CRLF`)
+		return p.errorAt(cr, `carriage return; write it as \r, and end lines with LF or CRLF; tr '\r' '\n' converts lines that end with CR`)
 	}
 	tab := bytes.IndexByte(p.line, '\t')
+	if tab < 0 && bytes.ContainsAny(p.line, ",;") {
+		return p.adviseAt(len(p.line), commasAdvice, "missing tab between key and value")
+	}
 	if tab < 0 {
 		return p.errorAt(len(p.line), "missing tab between key and value")
 	}
 	if more := bytes.IndexByte(p.line[tab+1:], '\t'); more >= 0 {
-		return p.errorAt(tab+1+more, `second tab; a line has only a key and a value, so write a tab in a value as \t`)
+		return p.errorAt(tab+1+more, `second tab; a line has only a key and a value, so remove other columns with cut -f 1,2, or write a tab in a value as \t`)
 	}
 	var err error
 	if r.Key, err = p.parseTSVField(0, tab); err != nil {

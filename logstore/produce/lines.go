@@ -177,6 +177,9 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	if isSuspect(r) {
 		e.noteSuspect(line, r, end)
 	}
+	if len(r.Key) == 0 {
+		e.noteEmptyRow(line, end)
+	}
 	if r.Key == nil {
 		e.noteKeyless(line, end)
 	}

@@ -51,6 +51,17 @@ func (e *encodedLines) noteReplaced(line []byte, r *format.ProducerRecord, end i
 	}
 }
 
+// noteEmptyRow keeps the first line that has only separators.
+func (e *encodedLines) noteEmptyRow(line []byte, end int) {
+	separator := e.syntax.Separator
+	if e.syntax.Format == format.TSV {
+		separator = tab
+	}
+	if len(line) > 0 && len(separator) > 0 && line[0] == separator[0] {
+		e.note(emptyRow, end, diagnose.EmptyRow(line, separator))
+	}
+}
+
 // noteEncoding keeps the first line with a key whose text isn't UTF-8. The lines end at a position of the input.
 func (e *encodedLines) noteEncoding(lines []byte, end int) {
 	isText := e.syntax.Format == format.TSV || e.syntax.Format == format.Values && len(e.syntax.Separator) > 0

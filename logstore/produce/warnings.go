@@ -22,6 +22,7 @@ const (
 	missingSeparator
 	spreadsheetQuotes
 	cutKey
+	emptyRow
 	otherEncoding
 	replacedBytes
 	warningKinds

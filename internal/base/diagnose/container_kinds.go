@@ -60,7 +60,7 @@ var containers = []container{
 	{magic: "ARROW1\x00\x00", is: "an Arrow file", advice: Advice{Mount: arrowAdvice}},
 	{magic: "\xff\xff\xff\xff???\x00\x10\x00\x00\x00", is: "an Arrow stream", advice: Advice{Mount: arrowAdvice}},
 	{magic: "SQLite format 3\x00", is: "an SQLite database", advice: Advice{Mount: `export a table with sqlite3 -json FILE 'SELECT * FROM name' | jq -c '.[]'`}},
-	{at: 8, magic: "DUCK?\x00\x00\x00", is: "a DuckDB database", advice: Advice{Mount: `export a table with duckdb FILE -c "COPY name TO 'name.jsonl'"`}},
+	{at: 8, magic: "DUCK??\x00\x00", is: "a DuckDB database", advice: Advice{Mount: `export a table with duckdb FILE -c "COPY name TO 'name.jsonl'"`}},
 	{magic: "PGDMP\x01", is: "an archive of pg_dump", advice: Advice{Mount: "restore it, and export a table with COPY"}},
 	{magic: "SEQ\x06", is: "a SequenceFile of Hadoop", advice: Advice{Mount: "print it with hadoop fs -text"}},
 	{magic: "\x00\x00", confirm: isSegment, size: batchHeaderSize, is: "a segment of a Kafka log", advice: Advice{
@@ -91,12 +91,13 @@ func isTar(start []byte) bool { return start[99] == 0 && start[tarMagicAt-1] == 
 // isAvro checks the number of entries of the header. The byte 1 also separates the fields of Hive's text.
 func isAvro(start []byte) bool { return start[4] < ' ' && bytes.Contains(start, []byte("avro.")) }
 
-// isORC looks for the length of a compressed chunk, or for an index in Protobuf.
+// isORC looks for the length of a compressed chunk, or for an index or the footer in Protobuf.
 func isORC(start []byte) bool {
 	const mostChunks = 8 // the length's highest byte
 	isCompressed := start[5] <= mostChunks && (!isPrintable(start[3]) || !isPrintable(start[4]))
 	isIndex := start[3] == '\n' && (start[5] == '\n' || start[5] == 0x12) && hasControls(start[:8])
-	return isCompressed || isIndex
+	isEmpty := bytes.HasPrefix(start, []byte("ORC\x08\x03\x10"))
+	return isCompressed || isIndex || isEmpty
 }
 
 // isPDF looks for the comment or the object after the first line.

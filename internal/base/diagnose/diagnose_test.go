@@ -21,7 +21,7 @@ func zipOf(t *testing.T, name string) string {
 	return b.String()
 }
 
-// The script produce_containers has files of real programs.
+// The script produce_input has files of real programs.
 func TestContainers(t *testing.T) {
 	var archive bytes.Buffer
 	if err := tar.NewWriter(&archive).WriteHeader(&tar.Header{Name: "a.txt"}); err != nil {

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 )
 
+const windows1252Advice = "if it is Windows-1252, as Excel saves it, convert it with iconv -f WINDOWS-1252 -t UTF-8"
+
 // Encoding returns a warning for the first line of a text that isn't UTF-8, unless it looks like binary data. The separator may be
 // any bytes. To be fast, it decides by what follows the first byte that isn't ASCII.
 func Encoding(lines, separator []byte) Warning {
@@ -25,8 +27,7 @@ func Encoding(lines, separator []byte) Warning {
 		if isBinary(lines[end-len(line):], separator) {
 			break
 		}
-		return Warning{end, "the text is not UTF-8, but is stored as it is", Always(
-			"if it is Windows-1252, as Excel saves it, convert it with iconv -f WINDOWS-1252 -t UTF-8")}
+		return Warning{end, "the text is not UTF-8, but is stored as it is", Always(windows1252Advice)}
 	}
 	return Warning{}
 }

@@ -37,6 +37,20 @@ func isCell(field []byte) bool {
 	return bytes.Contains(inner, []byte(`""`)) && !json.Valid(field)
 }
 
+// EmptyRow returns a warning without a position if a line has only separators. A spreadsheet has such rows below its title.
+func EmptyRow(line, separator []byte) Warning {
+	if len(separator) == 0 || !bytes.HasPrefix(line, separator) {
+		return Warning{}
+	}
+	for bytes.HasPrefix(line, separator) {
+		line = line[len(separator):]
+	}
+	if len(line) > 0 && string(line) != "\r" {
+		return Warning{}
+	}
+	return Warning{Message: "an empty row is taken for a record", Advice: Always("remove empty rows, and any title above them")}
+}
+
 // CutKey returns a warning without a position if the first separator of a line, which follows keySize bytes, is within JSON.
 func CutKey(line []byte, keySize int, separator []byte) Warning {
 	if keySize == 0 || !isOneOf(line[0], `{["`) || endOfJSON(line[:keySize]) > 0 {

@@ -59,6 +59,11 @@ func NewReader(s source.Source) *Reader {
 // A caller that depends on the answer gives a time since that isn't zero. Then the records were read at that time or later,
 // an earlier failure doesn't count, and the source's timeout applies.
 func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]Record, error) {
+	return r.records(ctx, name, since, func() {})
+}
+
+// records is like Records. If it reads the topic, it calls hasEnds as read does.
+func (r *Reader) records(ctx context.Context, name string, since time.Time, hasEnds func()) ([]Record, error) {
 	t := r.topic(name)
 	select {
 	case t.busy <- struct{}{}:
@@ -78,7 +83,7 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 	if !since.IsZero() {
 		limit = max(limit, r.source.Info().Timeout)
 	}
-	records, err := r.readWithin(ctx, limit, name)
+	records, err := r.readWithin(ctx, limit, name, hasEnds)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -99,10 +104,10 @@ func (r *Reader) topic(name string) *topic {
 }
 
 // readWithin is like read, with a time limit.
-func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string) ([]Record, error) {
+func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string, hasEnds func()) ([]Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	records, err := read(ctx, r.source, name)
+	records, err := read(ctx, r.source, name, hasEnds)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("no answer within %v", limit)
 	}

@@ -30,16 +30,18 @@ type Record struct {
 	// Key is nil if it is null.
 	Key         []byte
 	IsTombstone bool
-	// HasSchemaID is set if the key or the value has one.
-	HasSchemaID bool
+	// HasValueSchema is set if the value has a schema ID.
+	HasValueSchema bool
 }
 
-// read returns the newest records of some partitions. With an error, it returns those that it could read.
-func read(ctx context.Context, s source.Source, topic string) ([]Record, error) {
+// read returns the newest records of some partitions. With an error, it returns those that it could read. It calls hasEnds once
+// it knows where the logs end.
+func read(ctx context.Context, s source.Source, topic string, hasEnds func()) ([]Record, error) {
 	logs, err := s.Watch(source.Topics{topic}).Logs(ctx)
 	if err != nil {
 		return nil, err
 	}
+	hasEnds()
 	logs = spread(withRecords(ctx, logs))
 	records := make([][]Record, len(logs))
 	errs := make([]error, len(logs))
@@ -118,7 +120,8 @@ func (t *tail) add(records *batch.Records, only logstore.Selection) error {
 	var r batch.Record
 	for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
 		t.records = append(t.records, Record{
-			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasSchemaID: schema.HasID(&r),
+			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil,
+			HasValueSchema: schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
 		})
 		t.keyBytes += len(r.Key)
 		for t.keyBytes > mostKeyBytes && len(t.records) > 1 {
