@@ -1,6 +1,9 @@
 package batch
 
-import "bytes"
+import (
+	"bytes"
+	"sync"
+)
 
 // Producer is the identity of an idempotent producer (KIP-98).
 type Producer struct {
@@ -33,10 +36,16 @@ type Builder struct {
 	count         int32
 	baseTimestamp int64
 	maxTimestamp  int64
+}
 
+// A packer compresses the records of a batch.
+type packer struct {
 	compressors
 	packed []byte
 }
+
+// packers is shared, because a compressor takes megabytes, and a producer has a Builder for each partition.
+var packers = sync.Pool{New: func() any { return new(packer) }}
 
 // Begin starts a batch at the end of dst. The caller must not use dst until Finish.
 func (b *Builder) Begin(dst []byte, opts BuilderOptions) {
@@ -132,12 +141,14 @@ func (b *Builder) Finish() ([]byte, error) {
 		attributes |= controlBit
 	}
 	if b.opts.Codec != CodecNone && b.count > 0 {
+		p := packers.Get().(*packer)
+		defer packers.Put(p)
 		var err error
-		b.packed, err = b.compress(b.opts.Codec, b.opts.Level, b.packed[:0], dst[b.start+HeaderSize:])
+		p.packed, err = p.compress(b.opts.Codec, b.opts.Level, p.packed[:0], dst[b.start+HeaderSize:])
 		if err != nil {
 			return dst[:b.start], err
 		}
-		dst = append(dst[:b.start+HeaderSize], b.packed...)
+		dst = append(dst[:b.start+HeaderSize], p.packed...)
 	}
 	b.putHeader(dst[b.start:], attributes)
 	return dst, nil
