@@ -47,6 +47,9 @@ func PlainJSON(s *format.Syntax, lines []byte) (end int) {
 		if s.IsBlank(line) {
 			continue
 		}
+		if s.Format == format.JSONL && bytes.Contains(line, []byte(`"decoded":`)) { // parsing it may wait for a registry
+			return 0
+		}
 		if !s.IsPlain() && parser.ParseAs(s, line, &r) != nil {
 			return 0
 		}
