@@ -8,7 +8,7 @@
 // This package manages the log directories and the topics, and runs retention and compaction. The
 // packages below it do the rest. A record passes through them in this order:
 //
-//   - produce checks it, encodes it as part of a batch, and chooses the partition.
+//   - produce checks it, encodes it as part of a batch, and lets a partitioner choose the partition.
 //   - partition assigns its offset, and decides when a new segment begins.
 //   - segment writes the batch to the log file, adds it to the indexes, and makes it visible to readers.
 //   - record and view read it, as a record or as text. keys finds it by its key, and groups remembers
