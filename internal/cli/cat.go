@@ -134,7 +134,7 @@ func cat(c *cli.Context) (found int64, err error) {
 	if err == nil {
 		warnOfKcatValues(c)
 	}
-	return found, err
+	return found, explainExitFlag(c, err)
 }
 
 func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *catOutput) (found int64, err error) {

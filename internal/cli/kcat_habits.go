@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/search"
 	"klogfs/internal/source/open"
 )
 
@@ -15,6 +17,7 @@ func kcatAdvice(command, flag string) string {
 	if command != "cat" && command != "produce" {
 		return ""
 	}
+	flag = withoutValue(flag)
 	form := "klogfs " + command + " kafka://HOST:PORT TOPIC"
 	switch flag {
 	case "b":
@@ -35,6 +38,18 @@ func kcatAdvice(command, flag string) string {
 		return "write " + form
 	}
 	return ""
+}
+
+// withoutValue returns the letter of a flag to which kcat's value is attached, as in -bhost:9092, -K: or -Xacks. Other flags stay.
+func withoutValue(flag string) string {
+	if len(flag) < 2 {
+		return flag
+	}
+	letter, value := flag[:1], flag[1:]
+	if strings.Contains("KDX", letter) || letter == "b" && strings.ContainsAny(value, ":.") {
+		return letter
+	}
+	return flag
 }
 
 const (
@@ -75,6 +90,26 @@ func checkKcatValues(c *cli.Context) error {
 	return nil
 }
 
+// explainExitFlag replaces the error for an unknown topic, if -e has taken one of kcat's flags, and left its value.
+func explainExitFlag(c *cli.Context, err error) error {
+	flag := flagAsPattern(c, "-o", "-p", "-t", "-s", "-K", "-D", "-X")
+	_, isUnknown := errors.AsType[*search.UnknownTopicError](err)
+	if flag == "" || !isUnknown {
+		return err
+	}
+	return usage("%s was taken for a pattern, because %s", flag, exitAdvice)
+}
+
+// flagAsPattern returns the one of some flags that follows -e, or "".
+func flagAsPattern(c *cli.Context, flags ...string) string {
+	for _, given := range lineOf(c).flags {
+		if given.name == "e" && slices.Contains(flags, given.value) {
+			return given.value
+		}
+	}
+	return ""
+}
+
 func isSource(word string) bool {
 	first, _, _ := strings.Cut(word, ",")
 	_, err := os.Stat(first)
@@ -97,9 +132,8 @@ func warnOfKcatValues(c *cli.Context) {
 	if number != "" {
 		warn(c, "%s was taken for a name, because %s", number, limitAdvice(number))
 	}
-	for _, given := range lineOf(c).flags {
-		if given.name == "e" && slices.Contains([]string{"-q", "-u", "-J", "-C", "-Z"}, given.value) {
-			warn(c, "%s was taken for a pattern, because %s", given.value, exitAdvice)
-		}
+	flag := flagAsPattern(c, "-q", "-u", "-J", "-C", "-Z")
+	if flag != "" {
+		warn(c, "%s was taken for a pattern, because %s", flag, exitAdvice)
 	}
 }
