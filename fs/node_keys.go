@@ -271,6 +271,7 @@ func (n *keyNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint
 	if err != nil {
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
+	n.checkSplit()
 	return &keyHandle{h, n.m.nodes.read(n.StableAttr())}, fuse.FOPEN_DIRECT_IO, 0
 }
 

@@ -2,6 +2,7 @@ package fs
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"klogfs/internal/source/placement"
@@ -32,6 +33,16 @@ func (n *keyNode) checkPlacement(ctx context.Context) {
 	}
 }
 
+// checkSplit warns if a key has values in several partitions, of which its file shows only one.
+func (n *keyNode) checkSplit() {
+	partitions := n.log.PartitionsWithKey(n.key)
+	if len(partitions) > 1 {
+		n.m.warn("topics/"+n.log.Name()+"/"+nameKeys, 0, "a key has values in several partitions", fmt.Sprintf(
+			"%.100q is in partitions %d and %d, and its file shows that of %s, which may not be the newest; rm erases all; to prevent this, mount with the --partitioner of the topic's other producers",
+			n.key, partitions[0], partitions[1], n.r.p.TopicPartition()))
+	}
+}
+
 // newRouter returns the router for a file that writes to a topic.
 func (m *Mount) newRouter(topic, path string, request func() context.Context) *placement.Router {
 	return placement.New(placement.Options{
@@ -45,6 +56,13 @@ func (m *Mount) newRouter(topic, path string, request func() context.Context) *p
 				return err
 			})
 			return records, err
+		},
+		Oldest: func() (records []recent.Record) {
+			_ = m.untilEnded(request(), func(ctx context.Context) error { // the write itself notices a signal
+				records = m.recent.Oldest(ctx, topic)
+				return nil
+			})
+			return records
 		},
 	})
 }

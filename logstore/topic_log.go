@@ -199,6 +199,12 @@ func (t *TopicLog) FindKey(key []byte) (*Partition, record.Location, error) {
 	return parts[i], l, err
 }
 
+// PartitionsWithKey returns the numbers of the partitions in which a key has a value, if there are several. It may miss
+// a value that was just appended.
+func (t *TopicLog) PartitionsWithKey(key []byte) []int {
+	return t.s.keyIndexes(t.Partitions()).PartitionsWithKey(key)
+}
+
 // DeleteKey appends a tombstone for a key to each partition that has it. It returns ErrNoRecord if
 // there is none.
 func (t *TopicLog) DeleteKey(key []byte) error {

@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"klogfs/logstore/layout"
 	"klogfs/logstore/record"
@@ -39,6 +40,27 @@ func (t Topic) Find(key []byte) (int, record.Location, error) {
 		}
 	}
 	return at, l, err
+}
+
+// PartitionsWithKey returns the numbers of the partitions in which a key has a value, if there are several. It may miss
+// a value that was just appended, because it reads no log for a key that one index alone has.
+func (t Topic) PartitionsWithKey(key []byte) (numbers []int) {
+	for i, x := range t {
+		offset, err := x.offsetOf(key)
+		if err == nil && offset >= 0 {
+			numbers = append(numbers, i)
+		}
+	}
+	if len(numbers) > 1 {
+		numbers = slices.DeleteFunc(numbers, func(i int) bool {
+			_, err := t[i].Find(key)
+			return err != nil
+		})
+	}
+	if len(numbers) < 2 {
+		return nil
+	}
+	return numbers
 }
 
 // home returns the partition to which the partitioner sends a key.

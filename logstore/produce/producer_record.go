@@ -15,6 +15,9 @@ func Produce(ctx context.Context, to Target, r format.ProducerRecord) error {
 	if err != nil {
 		return err
 	}
+	if len(r.Key) > 0 {
+		keyless = 0 // if the partitioner ignores keys, a lookup of the key begins there
+	}
 	i := to.Config().Partitioner.Partition(r.Key, len(partitions), keyless)
 	encoding := partitions[i].Encoding()
 	e := newEncoder(encoding.Config, encoding.Now)

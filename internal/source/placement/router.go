@@ -27,6 +27,8 @@ type Options struct {
 	KeepPartition bool
 	// Recent returns the newest records of the topic, as recent.Reader does.
 	Recent func(since time.Time) ([]recent.Record, error)
+	// Oldest returns its oldest records, as recent.Reader does.
+	Oldest func() []recent.Record
 	// Warn is called at most once for each message, and never by two goroutines at once.
 	Warn   func(message, detail string)
 	Advice Advice
@@ -44,7 +46,7 @@ type Advice struct {
 type Router struct {
 	opts Options
 	// These are set when a record has been checked. refusal doesn't change after tombstoneChecked.
-	moveChecked, keyChecked, tombstoneChecked atomic.Bool
+	moveChecked, keyChecked, tombstoneChecked, schemaChecked atomic.Bool
 
 	mu    sync.Mutex
 	begun time.Time
@@ -66,8 +68,11 @@ func (r *Router) Route(record *format.ProducerRecord, named []byte, chosen, part
 			return 0, err
 		}
 	}
+	if record.Value == nil && record.Key != nil && !r.schemaChecked.Load() {
+		r.checkKeySchema(record.Key)
+	}
 	if named != nil && !r.moveChecked.Load() {
-		r.checkMove(named, chosen, partitions)
+		r.checkMove(record.Key, named, chosen, partitions)
 	}
 	return chosen, nil
 }
@@ -93,7 +98,7 @@ func parsePartition(named []byte) (int, bool) {
 }
 
 // checkMove warns if a record goes to another partition than its line names.
-func (r *Router) checkMove(named []byte, chosen, partitions int) {
+func (r *Router) checkMove(key, named []byte, chosen, partitions int) {
 	from, ok := parsePartition(named)
 	if !ok || from == chosen || r.moveChecked.Swap(true) {
 		return
@@ -101,6 +106,9 @@ func (r *Router) checkMove(named []byte, chosen, partitions int) {
 	advice := r.opts.Advice.Keep
 	if from >= partitions {
 		advice = fmt.Sprintf("give %s as many partitions as the source has, and %s", r.opts.Topic, advice)
+	}
+	if idOf(key) != nil {
+		advice += ", unless the keys have got another schema ID"
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,42 +128,21 @@ func (r *Router) CheckKey(isTombstone bool, partitions int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.keyChecked.Load() {
-		records, _ := r.opts.Recent(time.Time{}) // the record is stored anyway, and an outage fails its write
-		r.found = judge(records, r.opts.Partitioner, partitions)
-		if r.found.misplaced > 0 {
-			r.opts.Warn("keys go to other partitions than before", r.found.explain(&r.opts))
-		}
+		r.checkFirstKey(partitions, isChosen)
 		r.keyChecked.Store(true)
 	}
 	return nil
 }
 
-func (r *Router) checkTombstone(partitions int) error {
-	if r.tombstoneChecked.Load() {
-		return r.refusal
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.tombstoneChecked.Load() {
-		return r.refusal
-	}
-	found, err := r.judgeAgain(partitions)
+// checkFirstKey only warns. The caller must hold mu.
+func (r *Router) checkFirstKey(partitions int, isChosen bool) {
+	records, err := r.opts.Recent(time.Time{})
+	r.found = judge(records, r.opts.Partitioner, partitions)
 	switch {
-	case found.misplaced > 0:
-		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts))
-	case err != nil && found.keys == 0: // the next write tries again
-		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %v; try again, or %s %s", //nolint:errorlint // the line is refused, whatever the cause
-			ErrMissesKey, r.opts.Topic, err, r.opts.Advice.Partitioner, r.opts.Partitioner)
+	case r.found.misplaced > 0:
+		r.opts.Warn("keys go to other partitions than before", r.found.explain(&r.opts))
+	case errors.Is(err, recent.ErrNoAnswer) && r.found.keys == 0 && !isChosen: // a slow cluster may still take the records
+		r.opts.Warn("the partitioner is not checked", fmt.Sprintf("can't read the newest records of %s: %v; if its other producers don't use %s, %s NAME",
+			r.opts.Topic, err, r.opts.Partitioner, r.opts.Advice.Partitioner))
 	}
-	r.tombstoneChecked.Store(true)
-	return r.refusal
-}
-
-// judgeAgain doesn't go by what a mount remembers, which may be from before another client wrote the keys.
-func (r *Router) judgeAgain(partitions int) (verdict, error) {
-	if r.found.misplaced > 0 {
-		return r.found, nil
-	}
-	records, err := r.opts.Recent(r.begun)
-	return judge(records, r.opts.Partitioner, partitions), err
 }

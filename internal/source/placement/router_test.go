@@ -39,6 +39,7 @@ func erased(records []recent.Record) []recent.Record {
 // fakeTopic counts how often a router reads it, and keeps the warnings.
 type fakeTopic struct {
 	records  []recent.Record
+	oldest   []recent.Record
 	err      error
 	reads    int
 	warnings []string
@@ -52,6 +53,7 @@ func (f *fakeTopic) router(p partitioner.Partitioner) *Router {
 			f.reads++
 			return f.records, f.err
 		},
+		Oldest: func() []recent.Record { return f.oldest },
 	})
 }
 
@@ -117,12 +119,49 @@ func TestTopicCantBeRead(t *testing.T) {
 	}
 }
 
+// The oldest keys cause a warning only if another family of clients wrote them.
+func TestOldestKeys(t *testing.T) {
+	for name, test := range map[string]struct {
+		oldest   []recent.Record
+		warnings int
+	}{
+		"Java":        {written(t, "murmur2", 50, partitions), 0},
+		"grown":       {written(t, "murmur2", 50, 4), 0},
+		"round robin": {written(t, "random", 50, partitions), 0},
+		"librdkafka":  {written(t, "consistent", 50, partitions), 1},
+	} {
+		topic := &fakeTopic{records: written(t, "murmur2", 50, partitions), oldest: test.oldest}
+		err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
+		if err != nil || len(topic.warnings) != test.warnings {
+			t.Errorf("%s: got %v and the warnings %q", name, err, topic.warnings)
+		}
+	}
+}
+
+// A cluster that is too slow for the check may still take the records.
+func TestSlowTopic(t *testing.T) {
+	topic := &fakeTopic{err: recent.ErrNoAnswer}
+	err := topic.router(partitioner.Partitioner{}).CheckKey(false, partitions)
+	if err != nil || len(topic.warnings) != 1 {
+		t.Errorf("got %v and the warnings %q", err, topic.warnings)
+	}
+}
+
+// Large numbers of eight bytes begin like keys with a schema ID.
+func TestNumbersHaveNoSchema(t *testing.T) {
+	topic := &fakeTopic{records: []recent.Record{{Key: []byte{0, 0, 0, 0, 2, 0, 0, 1}}}}
+	_, err := topic.router(partitioner.Partitioner{}).Route(&format.ProducerRecord{Key: []byte{0, 0, 0, 0, 0, 0, 0, 1}}, nil, 0, 1)
+	if err != nil || topic.warnings != nil {
+		t.Errorf("got %v and the warnings %q", err, topic.warnings)
+	}
+}
+
 // The topic is read only if the answer matters.
 func TestNoNeedlessRead(t *testing.T) {
 	topic := new(fakeTopic)
 	r := topic.router(partitioner.Partitioner{})
 	_, keyless := r.Route(&format.ProducerRecord{Value: []byte("v")}, nil, 1, partitions)
-	_, single := r.Route(&format.ProducerRecord{Key: []byte("k")}, []byte("0"), 0, 1)
+	_, single := r.Route(&format.ProducerRecord{Key: []byte("k"), Value: []byte("v")}, []byte("0"), 0, 1)
 	if err := errors.Join(keyless, single); err != nil || topic.reads > 0 || topic.warnings != nil {
 		t.Errorf("got %v after %d reads, and the warnings %q", err, topic.reads, topic.warnings)
 	}

@@ -24,13 +24,22 @@ const (
 	mostTopics = 64
 )
 
+// ErrNoAnswer is returned if the source is too slow.
+var ErrNoAnswer = errors.New("no answer")
+
 // A Reader reads the newest records of topics, and remembers them for a while: a shell loop opens a file for each line.
 // It is safe for concurrent use.
 type Reader struct {
 	source source.Source
 
 	mu     sync.Mutex
-	topics *simplelru.LRU[string, *topic]
+	topics *simplelru.LRU[topicEnd, *topic]
+}
+
+// topicEnd stands for the newest or the oldest records of a topic.
+type topicEnd struct {
+	name     string
+	isOldest bool
 }
 
 // topic has the result of the last read.
@@ -43,28 +52,39 @@ type topic struct {
 	begun    time.Time
 	expiry   time.Time
 	isDenied bool
-	records  []Record
-	err      error
+	sample
+	err error
 }
 
 // NewReader returns a Reader of a source.
 func NewReader(s source.Source) *Reader {
-	topics, _ := simplelru.NewLRU[string, *topic](mostTopics, nil) // it refuses only a size of 0
+	topics, _ := simplelru.NewLRU[topicEnd, *topic](mostTopics, nil) // it refuses only a size of 0
 	return &Reader{source: s, topics: topics}
 }
 
-// Records returns a few of the newest records of a topic, which must not be changed. They were read at most a minute
-// ago. There are none if the user may not read. With an error, there may be some.
+// Records returns a few of the newest records of a topic, which must not be changed. If the last ones have few keys with values,
+// it adds older ones that do. They were read at most a minute ago. There are none if the user may not read. With an error,
+// there may be some.
 //
 // A caller that depends on the answer gives a time since that isn't zero. Then the records were read at that time or later,
 // an earlier failure doesn't count, and the source's timeout applies.
 func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]Record, error) {
-	return r.records(ctx, name, since, func() {})
+	return r.find(ctx, name, since, search{needsKeys: true})
 }
 
-// records is like Records. If it reads the topic, it calls hasEnds as read does.
+// Oldest is like Records, for the first records of a topic. It returns those that it can read in a short time.
+func (r *Reader) Oldest(ctx context.Context, name string) []Record {
+	records, _ := r.find(ctx, name, time.Time{}, search{wantsOldest: true})
+	return records
+}
+
+// records is like Records, but needs only the last records. If it reads the topic, it calls hasEnds as a search does.
 func (r *Reader) records(ctx context.Context, name string, since time.Time, hasEnds func()) ([]Record, error) {
-	t := r.topic(name)
+	return r.find(ctx, name, since, search{hasEnds: hasEnds})
+}
+
+func (r *Reader) find(ctx context.Context, name string, since time.Time, q search) ([]Record, error) {
+	t := r.topic(topicEnd{name, q.wantsOldest})
 	select {
 	case t.busy <- struct{}{}:
 		defer func() { <-t.busy }()
@@ -75,7 +95,8 @@ func (r *Reader) records(ctx context.Context, name string, since time.Time, hasE
 	if err != nil {
 		return nil, err
 	}
-	if first == t.first && t.answers(since) {
+	isTooShort := q.needsKeys && t.lacksKeys
+	if first == t.first && t.answers(since) && !isTooShort {
 		return t.records, t.err
 	}
 	begun := time.Now()
@@ -83,35 +104,35 @@ func (r *Reader) records(ctx context.Context, name string, since time.Time, hasE
 	if !since.IsZero() {
 		limit = max(limit, r.source.Info().Timeout)
 	}
-	records, err := r.readWithin(ctx, limit, name, hasEnds)
+	found, err := r.readWithin(ctx, limit, name, q)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	t.first = first
-	t.remember(begun, records, err)
+	t.remember(begun, found, err)
 	return t.records, t.err
 }
 
-func (r *Reader) topic(name string) *topic {
+func (r *Reader) topic(end topicEnd) *topic {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t, ok := r.topics.Get(name)
+	t, ok := r.topics.Get(end)
 	if !ok {
 		t = &topic{busy: make(chan struct{}, 1)}
-		r.topics.Add(name, t)
+		r.topics.Add(end, t)
 	}
 	return t
 }
 
-// readWithin is like read, with a time limit.
-func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string, hasEnds func()) ([]Record, error) {
+// readWithin searches a topic, with a time limit.
+func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string, q search) (sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	records, err := read(ctx, r.source, name, hasEnds)
+	found, err := q.read(ctx, r.source, name)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("no answer within %v", limit)
+		err = fmt.Errorf("%w within %v", ErrNoAnswer, limit)
 	}
-	return records, err
+	return found, err
 }
 
 // answers reports whether the last result is good enough for a call of Records.
@@ -125,15 +146,15 @@ func (t *topic) answers(since time.Time) bool {
 	return t.err == nil && !t.begun.Before(since)
 }
 
-func (t *topic) remember(begun time.Time, records []Record, err error) {
+func (t *topic) remember(begun time.Time, found sample, err error) {
 	t.begun = begun
-	t.records = records
+	t.sample = found
 	t.err = err
 	t.isDenied = isDenied(err)
 	t.expiry = time.Now().Add(maxAge)
 	if t.isDenied {
 		t.err = nil
-	} else if err == nil && len(records) == 0 {
+	} else if err == nil && len(t.records) == 0 {
 		t.expiry = time.Now().Add(emptyAge)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/format"
 )
 
 // countingSource counts the reads of a store, which fail while err is set.
@@ -57,12 +59,30 @@ func TestFewRecords(t *testing.T) {
 	s := newSource(t)
 	s.fill(t, 20, 40, "")
 	records, err := NewReader(s).Records(t.Context(), "t", time.Time{})
-	if err != nil || len(records) != mostPartitions*mostOffsets {
+	if err != nil || len(records) != mostPartitions*firstOffsets {
 		t.Fatalf("got %d records, %v", len(records), err)
 	}
 	first, last := records[0], records[len(records)-1]
 	if got := fmt.Sprintf("%d %s, %d %s", first.Partition, first.Key, last.Partition, last.Key); got != "0 8, 19 39" {
 		t.Errorf("the first and the last record are %s", got)
+	}
+}
+
+// Keys are found behind tombstones, up to a limit, even if the last records were read before.
+func TestGoesBackForKeys(t *testing.T) {
+	for tombstones, want := range map[int]int{mostOffsets - 3: 3, mostOffsets: 0} {
+		s := newSource(t)
+		s.fill(t, 1, 3, "")
+		_, err := teststore.Partition(t, s.store, "t-0").Append(slices.Repeat([]format.ProducerRecord{{Timestamp: -1, Key: []byte("k")}}, tombstones)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := NewReader(s)
+		r.HasSchemas(t.Context(), "t", func() {})
+		records, err := r.Records(t.Context(), "t", time.Time{})
+		if err != nil || len(records) != firstOffsets+want {
+			t.Errorf("behind %d tombstones: got %d records, %v", tombstones, len(records), err)
+		}
 	}
 }
 

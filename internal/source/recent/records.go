@@ -2,7 +2,6 @@
 package recent
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,18 +9,18 @@ import (
 	"slices"
 	"sync"
 
-	"klogfs/batch"
-	"klogfs/internal/schema"
 	"klogfs/internal/source"
-	"klogfs/logstore"
 )
 
-// These limit what is read of a topic, and what is kept of each partition.
+// These limit what is read of a topic.
 const (
 	mostPartitions = 8
-	mostOffsets    = 32
-	mostKeyBytes   = 64 << 10
-	partBytes      = 64 << 10
+	// firstOffsets is how many offsets of a partition are read at first. If these have fewer than enoughKeys in all partitions
+	// together, each further step goes stepFactor times as far back, up to mostOffsets.
+	firstOffsets = 32
+	stepFactor   = 8
+	mostOffsets  = 16384
+	enoughKeys   = 16
 )
 
 // A Record is what is kept of a record.
@@ -30,38 +29,86 @@ type Record struct {
 	// Key is nil if it is null.
 	Key         []byte
 	IsTombstone bool
-	// HasValueSchema is set if the value has a schema ID.
+	// HasValueSchema is set if the value has a schema ID, and is among the last ones of its partition.
 	HasValueSchema bool
 }
 
-// read returns the newest records of some partitions. With an error, it returns those that it could read. It calls hasEnds once
-// it knows where the logs end.
-func read(ctx context.Context, s source.Source, topic string, hasEnds func()) ([]Record, error) {
-	logs, err := s.Watch(source.Topics{topic}).Logs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	hasEnds()
-	logs = spread(withRecords(ctx, logs))
-	records := make([][]Record, len(logs))
-	errs := make([]error, len(logs))
-	var wg sync.WaitGroup
-	for i, log := range logs {
-		wg.Go(func() { records[i], errs[i] = readEnd(ctx, log) })
-	}
-	wg.Wait()
-	return slices.Concat(records...), cmp.Or(errs...)
+// A search says which records of a topic are read.
+type search struct {
+	// needsKeys makes it go further back if the last records have few keys with values.
+	needsKeys bool
+	// wantsOldest makes it read the starts of the logs, not their ends.
+	wantsOldest bool
+	// hasEnds, unless it is nil, is called when the ends of the logs are known.
+	hasEnds func()
 }
 
-// withRecords leaves out the logs that are known to be empty.
-func withRecords(ctx context.Context, logs []source.State) []source.State {
-	return slices.DeleteFunc(logs, func(log source.State) bool {
+// A sample is the result of a search.
+type sample struct {
+	records []Record
+	// lacksKeys is set if a search that needs keys would have read more.
+	lacksKeys bool
+}
+
+// read returns records of some partitions. With an error, it returns those that it could read.
+func (q search) read(ctx context.Context, s source.Source, topic string) (sample, error) {
+	logs, err := s.Watch(source.Topics{topic}).Logs(ctx)
+	if err != nil {
+		return sample{}, err
+	}
+	if q.hasEnds != nil {
+		q.hasEnds()
+	}
+	var readers []*logReader
+	for _, log := range choose(ctx, logs) {
+		readers = append(readers, &logReader{log: log})
+	}
+	if q.wantsOldest {
+		return step(readers, func(r *logReader) error { return r.readStart(ctx) })
+	}
+	for depth := int64(firstOffsets); ; depth *= stepFactor {
+		found, err := step(readers, func(r *logReader) error { return r.readBack(ctx, depth) })
+		if err != nil || !q.needsKeys || !found.lacksKeys {
+			return found, err
+		}
+	}
+}
+
+// step lets all readers read at the same time, and returns all that they have.
+func step(readers []*logReader, read func(*logReader) error) (sample, error) {
+	errs := make([]error, len(readers))
+	var wg sync.WaitGroup
+	for i, r := range readers {
+		wg.Go(func() { errs[i] = read(r) })
+	}
+	wg.Wait()
+	var found sample
+	keys, hasMore := 0, false
+	for _, r := range readers {
+		found.records = append(found.records, r.records...)
+		keys += len(r.keys)
+		hasMore = hasMore || r.hasMore
+	}
+	err := cmp.Or(errs...)
+	found.lacksKeys = err == nil && hasMore && keys < enoughKeys
+	return found, err
+}
+
+// choose returns a few logs with records. It asks all logs for their starts only if it must, because that may open each.
+func choose(ctx context.Context, logs []source.State) []source.State {
+	isEmpty := func(log source.State) bool {
 		if log.Err != nil {
 			return false
 		}
 		start, err := log.LogStartOffset(ctx)
 		return err == nil && start >= log.End
-	})
+	}
+	logs = slices.DeleteFunc(logs, func(log source.State) bool { return log.Err == nil && log.End == 0 })
+	chosen := spread(logs)
+	if slices.ContainsFunc(chosen, isEmpty) {
+		return spread(slices.DeleteFunc(logs, isEmpty))
+	}
+	return chosen
 }
 
 // spread returns at most mostPartitions logs, from the first to the last. Only the last ones show that a topic has grown.
@@ -74,62 +121,6 @@ func spread(logs []source.State) []source.State {
 		chosen[i] = logs[i*(len(logs)-1)/(mostPartitions-1)]
 	}
 	return chosen
-}
-
-// readEnd returns the records at the last offsets of a log.
-func readEnd(ctx context.Context, log source.State) ([]Record, error) {
-	if log.Err != nil {
-		return nil, log.Err
-	}
-	start, err := log.LogStartOffset(ctx)
-	if err != nil {
-		return nil, err
-	}
-	d := batch.NewDecodingFor(ctx)
-	defer d.Release()
-	kept := tail{partition: int(log.Partition)}
-	only := logstore.Everything()
-	only.From = max(start, log.End-mostOffsets)
-	only.To = log.End
-	for only.From < only.To {
-		part, err := log.Read(ctx, only, partBytes)
-		if err != nil || part.Next <= only.From {
-			return kept.records, err
-		}
-		for records, err := range part.Batches(d) {
-			if err == nil {
-				err = kept.add(records, only)
-			}
-			if err != nil {
-				return kept.records, err
-			}
-		}
-		only.From = part.Next
-	}
-	return kept.records, nil
-}
-
-// tail has the last records of a partition.
-type tail struct {
-	partition int
-	records   []Record
-	keyBytes  int
-}
-
-func (t *tail) add(records *batch.Records, only logstore.Selection) error {
-	var r batch.Record
-	for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
-		t.records = append(t.records, Record{
-			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil,
-			HasValueSchema: schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
-		})
-		t.keyBytes += len(r.Key)
-		for t.keyBytes > mostKeyBytes && len(t.records) > 1 {
-			t.keyBytes -= len(t.records[0].Key)
-			t.records = slices.Delete(t.records, 0, 1)
-		}
-	}
-	return records.Err()
 }
 
 // isDenied reports whether the user may not read a topic, from a cluster or through a mount.

@@ -1,0 +1,135 @@
+package recent
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"klogfs/batch"
+	"klogfs/internal/schema"
+	"klogfs/internal/source"
+	"klogfs/logstore"
+)
+
+// These limit what one step reads of a partition, and what it keeps.
+const (
+	partBytes    = 64 << 10
+	mostBytes    = 2 << 20
+	mostKeyBytes = 64 << 10
+)
+
+// A logReader reads a few records of one partition, in steps.
+type logReader struct {
+	log     source.State
+	records []Record
+	// keys has those that were seen with a value.
+	keys map[string]bool
+	// depth is how many offsets at the end were read. hasMore is set if another step may go further back.
+	depth   int64
+	hasMore bool
+}
+
+func (r *logReader) start(ctx context.Context) (int64, error) {
+	if r.log.Err != nil {
+		return 0, r.log.Err
+	}
+	return r.log.LogStartOffset(ctx)
+}
+
+// readStart reads the first records of the log.
+func (r *logReader) readStart(ctx context.Context) error {
+	start, err := r.start(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = r.read(ctx, start, min(start+firstOffsets, r.log.End))
+	return err
+}
+
+// readBack reads what the earlier steps have left of the last offsets.
+func (r *logReader) readBack(ctx context.Context, depth int64) error {
+	if r.depth > 0 && !r.hasMore {
+		return nil
+	}
+	start, err := r.start(ctx)
+	if err != nil {
+		return err
+	}
+	from := max(start, r.log.End-depth)
+	isWhole, err := r.read(ctx, from, r.log.End-r.depth)
+	r.depth = depth
+	r.hasMore = isWhole && from > start && depth < mostOffsets
+	return err
+}
+
+// read keeps the last records between two offsets. It gives up if they are large.
+func (r *logReader) read(ctx context.Context, from, to int64) (isWhole bool, _ error) {
+	d := batch.NewDecodingFor(ctx)
+	defer d.Release()
+	kept := &tail{partition: int(r.log.Partition), keepsAll: r.depth == 0}
+	defer r.keep(kept)
+	only := logstore.Everything()
+	only.From = from
+	only.To = to
+	for size := int64(0); only.From < only.To && size < mostBytes; {
+		part, err := r.log.Read(ctx, only, int(max(size, partBytes)))
+		if err != nil || part.Next <= only.From {
+			return err == nil, err
+		}
+		for records, err := range part.Batches(d) {
+			if err == nil {
+				err = kept.add(records, only)
+			}
+			if err != nil {
+				return false, err
+			}
+		}
+		only.From = part.Next
+		size += part.Bytes
+	}
+	return only.From >= only.To, nil
+}
+
+func (r *logReader) keep(t *tail) {
+	if r.keys == nil {
+		r.keys = map[string]bool{}
+	}
+	for _, record := range t.records {
+		if record.Key != nil && !record.IsTombstone {
+			r.keys[string(record.Key)] = true
+		}
+	}
+	r.records = append(t.records, r.records...)
+}
+
+// tail has the last records of one step.
+type tail struct {
+	partition int
+	// keepsAll is set for the first step. The others look only for different keys with values.
+	keepsAll bool
+	records  []Record
+	keyBytes int
+}
+
+func (t *tail) add(records *batch.Records, only logstore.Selection) error {
+	var r batch.Record
+	for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
+		if !t.keepsAll && (r.Key == nil || r.Value == nil || t.has(r.Key)) {
+			continue
+		}
+		t.records = append(t.records, Record{
+			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil,
+			HasValueSchema: t.keepsAll && schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
+		})
+		t.keyBytes += len(r.Key)
+		for len(t.records) > firstOffsets || t.keyBytes > mostKeyBytes && len(t.records) > 1 {
+			t.keyBytes -= len(t.records[0].Key)
+			t.records = slices.Delete(t.records, 0, 1)
+		}
+	}
+	return records.Err()
+}
+
+func (t *tail) has(key []byte) bool {
+	return slices.ContainsFunc(t.records, func(r Record) bool { return bytes.Equal(r.Key, key) })
+}
