@@ -3,11 +3,11 @@ package cli
 import (
 	"errors"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/search"
 	"klogfs/internal/source/open"
 )
@@ -34,8 +34,15 @@ func kcatAdvice(command, flag string) string {
 	if command == "cat" {
 		return kcatAdviceForCat(flag)
 	}
-	if flag == "P" { // for cat, it is more likely grep's
+	switch flag {
+	case "P": // for cat, it is more likely grep's
 		return "write " + form
+	case "l":
+		return "each line is a record without a flag, as in " + form + " FILE"
+	case "k":
+		return "put the key into each line, and use -K"
+	case "D":
+		return "a record is a line; for values with newlines, use --format jsonl"
 	}
 	return ""
 }
@@ -65,8 +72,14 @@ func kcatAdviceForCat(flag string) string {
 	switch {
 	case flag == "K" || flag == "D":
 		return `for keys and delimiters, use --printf, as in --printf '%k:%s\n'`
-	case flag == "q":
-		return "cat needs no flag to be quiet"
+	case flag == "q" || flag == "u":
+		return "cat needs no flag to be quiet or unbuffered"
+	case flag == "s" || flag == "r":
+		return "to decode, use --format decoded, with --schema-registry URL or --decode"
+	case flag == "Z":
+		return "--format jsonl shows null keys and values"
+	case flag == "G":
+		return "cat joins no group; a mount has the unread records of each in groups/"
 	case strings.HasPrefix(flag, "f") && strings.Contains(flag, "%"):
 		return printfAdvice
 	case strings.HasPrefix(flag, "c") && wholeNumber().MatchString(flag[1:]):
@@ -92,7 +105,7 @@ func checkKcatValues(c *cli.Context) error {
 
 // explainExitFlag replaces the error for an unknown topic, if -e has taken one of kcat's flags, and left its value.
 func explainExitFlag(c *cli.Context, err error) error {
-	flag := flagAsPattern(c, "-o", "-p", "-t", "-s", "-K", "-D", "-X")
+	flag := flagAsPattern(c)
 	_, isUnknown := errors.AsType[*search.UnknownTopicError](err)
 	if flag == "" || !isUnknown {
 		return err
@@ -100,10 +113,13 @@ func explainExitFlag(c *cli.Context, err error) error {
 	return usage("%s was taken for a pattern, because %s", flag, exitAdvice)
 }
 
-// flagAsPattern returns the one of some flags that follows -e, or "".
-func flagAsPattern(c *cli.Context, flags ...string) string {
+// kcatFlag matches the flags that users of kcat write after its -e.
+var kcatFlag = lazy.Regexp(`^-([CDGJKXZcfopqstu]|[cop]-?\d+|o(beginning|end)|K\W)$`)
+
+// flagAsPattern returns the flag of kcat that follows -e, or "".
+func flagAsPattern(c *cli.Context) string {
 	for _, given := range lineOf(c).flags {
-		if given.name == "e" && slices.Contains(flags, given.value) {
+		if given.name == "e" && kcatFlag().MatchString(given.value) {
 			return given.value
 		}
 	}
@@ -132,7 +148,7 @@ func warnOfKcatValues(c *cli.Context) {
 	if number != "" {
 		warn(c, "%s was taken for a name, because %s", number, limitAdvice(number))
 	}
-	flag := flagAsPattern(c, "-q", "-u", "-J", "-C", "-Z")
+	flag := flagAsPattern(c)
 	if flag != "" {
 		warn(c, "%s was taken for a pattern, because %s", flag, exitAdvice)
 	}
