@@ -7,7 +7,7 @@ import (
 	input "klogfs/internal/schema/value"
 )
 
-const nameOne = `name one in "message" of "valueSchema" or "keySchema" in write.jsonl, or with --value-message of klogfs produce`
+const nameOne = `name one in "message" of "valueSchema" or "keySchema" in write.jsonl, or with --value-message or --key-message of klogfs produce`
 
 // choose returns the message type for a value.
 //

@@ -32,6 +32,11 @@ func CompileEncoder(s *schema.Schema) (schema.Encoder, error) {
 // Memory implements schema.Encoder. The rules add up to an eighth, as measured.
 func (e encoder) Memory() int64 { return e.decoder.Memory() * 5 / 4 }
 
+// IsString implements schema.StringTeller.
+func (e encoder) IsString() bool {
+	return len(e.decoder.top) == 1 && e.decoder.top[0].name() == "google.protobuf.StringValue"
+}
+
 // Encode implements schema.Encoder. It appends the message indexes, and then the message. If it fails, it returns dst.
 func (e encoder) Encode(dst []byte, v *input.Value, variant schema.Variant) ([]byte, error) {
 	if len(variant.Branches) > 0 {

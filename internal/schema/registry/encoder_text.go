@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"
@@ -54,7 +55,7 @@ func (e *Encoder) textRuleOf(s *side) textRule {
 		return onlyJSON
 	}
 	switch teller, tells := e.r.encoders.of(a, &a.encoder).result.(schema.StringTeller); {
-	case tells && teller.IsString():
+	case tells && teller.IsString(), strings.HasSuffix(c.Message, "StringValue"): // one of the wrappers of Protobuf
 		return isString
 	case a.schema.Type == schema.JSON:
 		return mayBeString

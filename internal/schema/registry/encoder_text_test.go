@@ -43,6 +43,7 @@ func TestKeysAsText(t *testing.T) {
 		{`{"type":"string","logicalType":"uuid"}`, "", texts},
 		{`["null","string"]`, "", texts},
 		{`{"type":"string"}`, isJSON, texts},
+		{`syntax = "proto3"; package google.protobuf; message StringValue { string value = 1; }`, `,"schemaType":"PROTOBUF"`, texts},
 		{`{"oneOf":[{"type":"null"},{"$ref":"#/definitions/id"}],"definitions":{"id":{"type":"string"}}}`, isJSON, texts},
 		{`["null","string"]`, "", map[string]string{`{"string":"a"}`: `"a"`, `{"base64":"/w=="}`: `{"base64":"/w=="}`}},
 		{`{"type":"enum","name":"E","symbols":["true","null"]}`, "", map[string]string{"true": `"true"`, "null": `"null"`, "1": "error"}},
