@@ -22,7 +22,7 @@ const (
 	onlyAvro
 )
 
-const sayAvroJSON = `use klogfs produce --format decoded --avro-json, or "encoding":"avro-json" in decoded.valueSchema`
+const sayAvroJSON = `use klogfs produce --format decoded --avro-json, or "encoding":"avro-json" in decoded.valueSchema of write.jsonl`
 
 // clues are what a value shows of its dialect. Trials add none.
 type clues struct {
