@@ -63,28 +63,31 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 			return nil, usage("--decode: %v", err)
 		}
 	}
-	server, err := registryClient(c, opts.Log)
+	var schemas *registry.Registry
+	server, err := registryClient(c, opts.Log, func() string { return schemas.ClusterID() })
 	if err != nil {
 		return nil, err
 	}
 	if server != nil {
 		opts.Finders = []registry.Finder{askServer(server)}
+		opts.LastResort = server.OldCopy
 		opts.Latest = func(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error) {
 			return server.Latest(ctx, subject, tp.Topic)
 		}
 	}
-	return registry.New(opts), nil
+	schemas = registry.New(opts)
+	return schemas, nil
 }
 
 // registryClient returns a client for the registry in the flags, or else in the cluster's file. It returns nil if neither
 // names a registry.
-func registryClient(c *cli.Context, log *slog.Logger) (*client.Client, error) {
+func registryClient(c *cli.Context, log *slog.Logger, clusterID func() string) (*client.Client, error) {
 	brokers, err := loggedInClient(c, log)
 	if err != nil {
 		return nil, err
 	}
 	brokers = cmp.Or(brokers, &clusterClient{})
-	cfg := client.Config{URLs: c.String("schema-registry"), Brokers: brokers.login, CacheDir: schemaCacheDir(c), Log: log}
+	cfg := client.Config{URLs: c.String("schema-registry"), Brokers: brokers.login, ClusterID: clusterID, CacheDir: schemaCacheDir(c), Log: log}
 	flagged := c.IsSet("schema-registry") || c.IsSet("schema-registry-config")
 	switch name := c.String("schema-registry-config"); {
 	case !flagged && !client.IsIn(brokers.file):

@@ -68,11 +68,6 @@ func Dangling(what string, subject Version) Lookup {
 	return Lookup{Error: fmt.Sprintf("%s names the subject %.100q, which has no version; register one, or name another subject", what, subject.QualifiedSubject())}
 }
 
-// Undecided returns the result for an owner with which at least two subjects are associated.
-func (o Owner) Undecided(subjects []Version) Lookup {
-	return Lookup{Error: fmt.Sprintf("%v, or name one with --%s-schema", o.SeveralAssociations(subjects), o.Field())}
-}
-
 // Missing returns the result for a subject of a topic that is not among some others. Subjects that are named after a
 // record can't be found by the topic's name.
 func Missing(subject, topic string, others []string) Lookup {

@@ -70,6 +70,8 @@ type Info struct {
 	Name, What string
 	// LogDirs has the log directories, also those behind a mount. A cluster has none.
 	LogDirs []string
+	// ClusterID is that of a cluster, also for a broker's disk or a mirror. It is "" for a store or a mount, and if it is unknown.
+	ClusterID string
 	// SkipCorrupt is set if readers should skip damaged batches.
 	SkipCorrupt bool
 	// Timeout is how long a call waits for a network. It is 0 if no call does.

@@ -51,7 +51,7 @@ func (s Snapshot) meaning(id schema.ID, positions []int, o schema.Owner) schema.
 		positions = c.preferDefaultContext(positions)
 		best = c.closest(positions, o)
 		if err := c.checkRivals(best, positions, o); err != nil {
-			return schema.Meaning{Err: err}
+			return schema.Meaning{Err: err, Ownership: o.Of(best.version)}
 		}
 	}
 	found, err := best.Resolve(s.follow)

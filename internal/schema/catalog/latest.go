@@ -61,27 +61,22 @@ func (c *Catalog) deleteSubject(key, value []byte) error {
 func (s Snapshot) Latest(subject, topic string) schema.Lookup {
 	s.catalog.mu.RLock()
 	defer s.catalog.mu.RUnlock()
-	v := schema.NewVersion("", subject, schema.Latest)
-	var namedBy string
-	if o, ok := schema.OwnerOf(subject, topic); ok {
-		subjects := s.associations(o)
-		if len(subjects) > 1 {
-			return o.Undecided(subjects)
-		}
-		if len(subjects) == 1 {
-			v = subjects[0]
-			namedBy = "an association"
-		}
+	o, ok := schema.OwnerOf(subject, topic)
+	if !ok {
+		return s.latest(subject, topic)
 	}
-	if target, ok := s.alias(v); ok {
-		v = target
-		namedBy = "an alias"
-	}
+	found, _ := o.Latest(s.associations(o), func(subject string) (schema.Lookup, error) { return s.latest(subject, topic), nil })
+	return found
+}
+
+// latest is like Latest, without associations. The caller must hold mu.
+func (s Snapshot) latest(subject, topic string) schema.Lookup {
+	v, isAlias := s.alias(schema.NewVersion("", subject, schema.Latest))
 	switch found := s.inContexts(v); {
 	case len(found) > 0:
 		return s.agreed(found)
-	case namedBy != "":
-		return schema.Dangling(namedBy, v)
+	case isAlias:
+		return schema.Dangling("an alias", v)
 	}
 	return schema.Missing(v.QualifiedSubject(), topic, s.catalog.live.subjects())
 }

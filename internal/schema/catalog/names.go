@@ -29,6 +29,7 @@ type naming struct {
 type binding struct {
 	// record tells the associations of a topic apart, as their keys do.
 	record  string
+	cluster string
 	subject schema.Version
 }
 
@@ -66,7 +67,7 @@ func (c *Catalog) addName(key, value []byte) error {
 	case cmp.Or(k.ResourceType, "topic") != "topic":
 		return nil
 	}
-	b := binding{record: string(appendStrings(nil, k.Tenant, k.ResourceNamespace, k.Subject))}
+	b := binding{record: string(appendStrings(nil, k.Tenant, k.ResourceNamespace, k.Subject)), cluster: k.ResourceNamespace}
 	if len(value) > 0 && !v.Deleted {
 		b.subject = schema.NewVersion("", cmp.Or(v.Subject, k.Subject), schema.Latest)
 	}
@@ -111,12 +112,13 @@ func (c *Catalog) bindings(n name, changes int) []binding {
 	return nil
 }
 
-// associations returns the subjects that are associated with the keys or values of a topic. The caller must hold mu.
-func (s Snapshot) associations(o schema.Owner) (subjects []schema.Version) {
+// associations returns those of the keys or values of a topic. The caller must hold mu.
+func (s Snapshot) associations(o schema.Owner) schema.Associations {
+	var all []schema.Association
 	for _, b := range s.catalog.bindings(name{topic: o.Topic, field: o.Field()}, s.namings) {
-		subjects = append(subjects, b.subject)
+		all = append(all, schema.Association{Cluster: b.cluster, Subject: b.subject})
 	}
-	return schema.SortSubjects(subjects)
+	return schema.AssociationsFor(s.cluster, all)
 }
 
 // alias returns the subject for which another one stands. As in a registry, that can't be an alias again. The caller must hold mu.

@@ -82,3 +82,25 @@ func TestInvalidNames(t *testing.T) {
 		}
 	}
 }
+
+// The associations of other clusters count after the topic's own subjects.
+func TestAssociationsOfTheCluster(t *testing.T) {
+	east := associate("east", "key", ":.a:s")
+	for name, tt := range map[string]struct {
+		changes []change
+		want    string
+	}{
+		"both":            {[]change{east, associate("west", "key", ":.b:s")}, "b false | b."},
+		"for all":         {[]change{east, associate(schema.AnyCluster, "key", ":.b:s")}, "b false | b."},
+		"own subject":     {[]change{east, register("t-key", 1, 1, "own")}, "own false | own."},
+		"restored":        {[]change{east}, "a false | a."},
+		"maybe plain":     {[]change{east, register("t-value", 1, 2, "own")}, "a false | only another cluster has an association"},
+		"own association": {[]change{associate("west", "key", ":.b:s"), register("t-key", 1, 1, "own")}, "b false | b."},
+	} {
+		c := New()
+		mustAdd(t, c, register(":.a:s", 1, 1, "a"), register(":.b:s", 1, 1, "b"))
+		if got := describeKeys(mustAdd(t, c, tt.changes...).For("west")); !strings.HasPrefix(got, tt.want) {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}

@@ -16,13 +16,20 @@ type Snapshot struct {
 	length  int // of catalog.entries
 	namings int
 	sum     uint64
+	cluster string
 }
 
 // Snapshot returns the current state. It takes constant time.
 func (c *Catalog) Snapshot() Snapshot {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return Snapshot{c, len(c.entries), c.namings, c.sum}
+	return Snapshot{catalog: c, length: len(c.entries), namings: c.namings, sum: c.sum}
+}
+
+// For returns the snapshot for the topics of a cluster, which prefers that cluster's associations.
+func (s Snapshot) For(cluster string) Snapshot {
+	s.cluster = cluster
+	return s
 }
 
 // Sum returns a checksum of all that Find can return. It depends only on the records, and is 0 at first.

@@ -37,21 +37,6 @@ type cache struct {
 	warned bool
 }
 
-// topicID is the name in a cache of what a number means for the keys and values of a topic. A number alone is no such name,
-// because each context assigns its own.
-type topicID struct {
-	id    schema.ID
-	topic string
-	// answer is the registry's first schema for the ID, so that a copy doesn't outlive a reset of the registry. It is "" for
-	// the copy that is used if there is no answer.
-	answer string
-}
-
-// String returns a part of a file name.
-func (t topicID) String() string {
-	return fmt.Sprintf("%s-topic-%.16x", t.id, sha256.Sum256([]byte(t.topic+"/"+t.answer)))
-}
-
 // cacheFile is the content of a file.
 type cacheFile struct {
 	Schema *schema.Schema `json:"schema"`

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"klogfs/internal/kafka/login"
@@ -23,6 +24,8 @@ type Config struct {
 	File *login.File
 	// Brokers is the login to the cluster, if there is one. The registry is behind its tunnel, and may share its credentials.
 	Brokers login.Config
+	// ClusterID is nil, or returns the ID of the topics' cluster, or "". It is first called for a lookup. An ID in File overrides it.
+	ClusterID func() string
 	// CacheDir is the directory for copies of schemas. If it is empty, there is no cache.
 	CacheDir string
 	// Log gets warnings. The default discards them.
@@ -37,6 +40,8 @@ type Client struct {
 	log     *slog.Logger
 	// failing is set if no server has answered the last time.
 	failing atomic.Bool
+	// oldCopyWarning is for the first result of OldCopy.
+	oldCopyWarning sync.Once
 }
 
 // New checks the configuration and reads its files. It doesn't connect. Its errors never contain a password.
@@ -52,7 +57,9 @@ func New(cfg Config) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.servers, identity = append(c.servers, server), append(identity, server.url, cmp.Or(s.identity, u.User.Username()))
+		server.names = newNames(s, cfg.ClusterID, c.log)
+		c.servers = append(c.servers, server)
+		identity = append(identity, server.url, cmp.Or(s.identity, u.User.Username()))
 	}
 	if s.clusterID != "" {
 		identity = append(identity, s.clusterID)

@@ -108,7 +108,8 @@ func TestFindForSendsSubjects(t *testing.T) {
 		"alias into a context":      {changes{"/schemas/ids/1 t-key": "400", "/config/t-key": `{"alias":":.c:s"}`}, "unavailable: true"},
 		"subjects are refused":      {changes{"/schemas/ids/1 t-key": "422"}, usual},
 		"keys are denied":           {changes{"/schemas/ids/1 t-key": "403"}, "eu+eu-part | for the subject of the keys"},
-		"values are denied":         {changes{"/schemas/ids/1 t-value": "403"}, "unavailable: true"},
+		"associations crash":        {changes{associationsOfT: "500"}, "unavailable: true"},
+		"the parameter is unknown":  {changes{"/schemas/ids/1 t-value": "404"}, "default | default (foreign)"},
 		"keys fail":                 {changes{"/schemas/ids/1 t-key": "500"}, "unavailable: true"},
 		"only the record's subject is allowed": {
 			changes{"/schemas/ids/1 t-value": "403", "/schemas/ids/1/versions": `[{"subject":"shop.Order","version":1}]`}, "default | default.",
@@ -129,7 +130,7 @@ func TestFindForWithoutSubject(t *testing.T) {
 	}
 }
 
-// A copy serves only its topic. One for the bare number, as earlier releases have saved, serves none.
+// A copy serves only its topic. One for the bare number is left to OldCopy.
 func TestCacheKeepsContextsApart(t *testing.T) {
 	server := serve(t, inContexts(nil))
 	cfg := Config{URLs: server.URL, CacheDir: t.TempDir()}

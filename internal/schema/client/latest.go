@@ -28,18 +28,12 @@ func (c *Client) Latest(ctx context.Context, subject, topic string) (schema.Look
 // latestFor looks for the latest version for the keys or values of a topic.
 func (s *server) latestFor(ctx context.Context, o schema.Owner) (schema.Lookup, error) {
 	all, err := s.askAssociations(ctx, o.Topic)
-	subjects := all.of(o)
-	switch {
-	case err != nil:
+	if err != nil {
 		return schema.Lookup{}, err
-	case len(subjects) == 0:
-		return s.latest(ctx, o.DefaultSubject(), o.Topic)
-	case len(subjects) > 1:
-		return o.Undecided(subjects), nil
 	}
-	found, err := s.latest(ctx, subjects[0].QualifiedSubject(), o.Topic)
-	if err == nil && found.ID == 0 {
-		found = schema.Dangling("an association", subjects[0])
+	found, err := o.Latest(all.of(o), func(subject string) (schema.Lookup, error) { return s.latest(ctx, subject, o.Topic) })
+	if all.areDenied && o.Keys && err == nil && found.ID == 0 && found.Error == "" {
+		s.associationsWarning.Do(s.warnOfDeniedAssociations)
 	}
 	return found, err
 }

@@ -18,6 +18,10 @@ type lookup struct {
 	id     schema.ID
 	// firstText is the schema in the first answer, or "".
 	firstText string
+	// cluster is "" unless the result may depend on it.
+	cluster string
+	// elsewhere is nil before the other contexts were asked.
+	elsewhere *elsewhere
 
 	bySubject  map[string]*answer
 	missing    map[string]bool // by subject

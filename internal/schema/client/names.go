@@ -1,32 +1,65 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"log/slog"
 	"net/http"
 	"net/url"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"klogfs/internal/schema"
+	lru "klogfs/logstore/cache"
 )
 
 const (
-	// anyCluster is the namespace that selects the associations of all clusters.
-	anyCluster = "-"
 	// associationsAge is how long readers use the associations of a topic for further IDs.
 	associationsAge = time.Second
 	// associationsMemory is how many bytes of them are kept.
 	associationsMemory = 1 << 20
 )
 
-// associations are the subjects that a registry names for the keys and values of a topic.
-type associations struct {
-	byField map[string][]schema.Version
-	when    time.Time
+// names is what a server needs to find the subjects of topics.
+type names struct {
+	// namespace is that of the requests for associations, or "" if none are sent.
+	namespace string
+	// cluster returns the ID of the cluster whose associations are preferred, or "".
+	cluster func() string
+	// associated has the last associations of each topic.
+	associated *lru.Cache[string, associations]
+
+	log *slog.Logger
+	// These are for the first request that is denied.
+	associationsWarning, contextsWarning sync.Once
 }
 
-func (a associations) of(o schema.Owner) []schema.Version { return a.byField[o.Field()] }
+func newNames(s *settings, cluster func() string, log *slog.Logger) *names {
+	n := &names{cluster: cluster, associated: lru.New[string, associations](associationsMemory), log: log}
+	if cluster == nil || s.clusterID != "" {
+		n.cluster = func() string { return "" }
+	}
+	if !s.skipsAssociations {
+		n.namespace = cmp.Or(s.clusterID, schema.AnyCluster)
+	}
+	return n
+}
+
+// associations are the subjects that a registry names for the keys and values of a topic.
+type associations struct {
+	byField map[string][]schema.Association
+	cluster string
+	// areDenied is set if the user may not ask for them.
+	areDenied bool
+	when      time.Time
+}
+
+func (a associations) of(o schema.Owner) schema.Associations {
+	return schema.AssociationsFor(a.cluster, a.byField[o.Field()])
+}
 
 // recentAssociations is like askAssociations, but may return the last answer.
 func (s *server) recentAssociations(ctx context.Context, topic string) (associations, error) {
@@ -39,25 +72,52 @@ func (s *server) recentAssociations(ctx context.Context, topic string) (associat
 
 // askAssociations returns those of a topic. A registry that doesn't know the request, or refuses it, has none.
 func (s *server) askAssociations(ctx context.Context, topic string) (associations, error) {
-	type association struct{ Subject, AssociationType string }
+	found := associations{byField: map[string][]schema.Association{}, cluster: s.cluster(), when: time.Now()}
+	if s.namespace == "" {
+		return found, nil
+	}
+	type association struct{ Subject, AssociationType, ResourceNamespace string }
 	path := "/associations/resources/" + url.PathEscape(s.namespace) + "/" + url.PathEscape(topic)
 	query := sr.RawParams(url.Values{"resourceType": {"topic"}})
-	list, err := optional(sr.WithParams(ctx, query), s, get[[]association](s, path))
+	list, err := optional(sr.WithParams(ctx, query), s, func(ctx context.Context) ([]association, error) {
+		list, err := get[[]association](s, path)(ctx)
+		found.areDenied = isDenied(err)
+		return list, err
+	})
 	if err != nil {
-		return associations{}, err
+		return associations{}, withStrategyAdvice(err)
 	}
-	found := associations{byField: map[string][]schema.Version{}, when: time.Now()}
 	size := len(topic)
 	for _, a := range list {
-		subjects := append(found.byField[a.AssociationType], schema.NewVersion("", a.Subject, schema.Latest))
-		found.byField[a.AssociationType] = subjects
-		size += len(a.AssociationType) + len(a.Subject)
-	}
-	for field, subjects := range found.byField {
-		found.byField[field] = schema.SortSubjects(subjects)
+		subject := schema.NewVersion("", a.Subject, schema.Latest)
+		named := schema.Association{Cluster: cmp.Or(a.ResourceNamespace, schema.AnyCluster), Subject: subject}
+		found.byField[a.AssociationType] = append(found.byField[a.AssociationType], named)
+		size += len(a.AssociationType) + len(a.Subject) + len(a.ResourceNamespace)
 	}
 	s.associated.Add(topic, found, int64(size))
 	return found, nil
+}
+
+const withoutAssociations = "if the registry has none, set " + strategyKey + "=TOPIC in --schema-registry-config"
+
+// withStrategyAdvice completes the failure of a registry that may not know the request for associations.
+func withStrategyAdvice(err error) error {
+	f, ok := errors.AsType[*failure](err)
+	if !ok || f.status != http.StatusInternalServerError {
+		return err
+	}
+	advised := *f
+	advised.text += " when asked for associations: " + withoutAssociations
+	return &advised
+}
+
+func (s *server) warnOfDeniedAssociations() {
+	s.log.Warn("keys stay plain text, but an association may name a subject for them: get the right to read associations, or " + withoutAssociations)
+}
+
+func isDenied(err error) bool {
+	r, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden)
 }
 
 // aliasOf returns the subject for which another one stands, or zero. A registry follows aliases by itself, so this only

@@ -13,12 +13,15 @@ import (
 // prefix marks the keys for the registry in a file that also has keys for the brokers.
 const prefix = "schema.registry."
 
+// strategyKey says how Confluent's clients name subjects. Only with its default do they ask for associations.
+const strategyKey = "subject.name.strategy.type"
+
 // knownKeys are the keys of Confluent's clients that are used or safe to ignore, except those for TLS.
 var knownKeys = []string{
 	"url", "basic.auth.credentials.source", "basic.auth.user.info",
 	"bearer.auth.credentials.source", "bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
 	"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
-	"https.ca.location", "https.ca.pem", schema.ClusterIDKey,
+	"https.ca.location", "https.ca.pem", schema.ClusterIDKey, strategyKey,
 	// These only tune a client.
 	"bearer.auth.cache.expiry.buffer.seconds", "bearer.auth.scope.claim.name", "bearer.auth.sub.claim.name",
 	"url.randomize", "http.connect.timeout.ms", "http.read.timeout.ms", "max.retries", "retries.wait.ms", "retries.max.wait.ms",

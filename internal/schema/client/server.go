@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +14,6 @@ import (
 
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/schema"
-	lru "klogfs/logstore/cache"
 )
 
 const (
@@ -31,9 +29,7 @@ type server struct {
 	api  *sr.Client
 	http *http.Client
 	*pacer
-	// namespace is that of the associations, and associated has the last ones of each topic.
-	namespace  string
-	associated *lru.Cache[string, associations]
+	*names
 	// triesOnce is set if requests aren't repeated, because another server may answer.
 	triesOnce bool
 }
@@ -43,10 +39,7 @@ func newServer(s *login.Renewed[*settings], index int) (*server, error) {
 	address := public(s.Get().urls[index])
 	client := &http.Client{Transport: loggedIn{s, index}, CheckRedirect: checkRedirect}
 	api, err := sr.NewClient(sr.URLs(address), sr.UserAgent("klogfs"), sr.HTTPClient(client))
-	return &server{
-		url: address, api: api, http: client, pacer: newPacer(),
-		namespace: cmp.Or(s.Get().clusterID, anyCluster), associated: lru.New[string, associations](associationsMemory),
-	}, err
+	return &server{url: address, api: api, http: client, pacer: newPacer()}, err
 }
 
 // checkRedirect keeps passwords, tokens and client certificates from other servers.

@@ -27,6 +27,8 @@ type settings struct {
 	identity string
 	// clusterID is "", or selects the associations of one cluster.
 	clusterID string
+	// skipsAssociations is set if subjects are only named after topics or records.
+	skipsAssociations bool
 	// transports has one for each URL.
 	transports []*http.Transport
 }
@@ -115,6 +117,7 @@ func (r *settingsReader) apply(s *settings, file login.Properties) error {
 		return err
 	}
 	s.clusterID = p[schema.ClusterIDKey]
+	s.skipsAssociations = p[strategyKey] != "" && !strings.EqualFold(p[strategyKey], "ASSOCIATED")
 	if s.urls == nil {
 		if p["url"] == "" {
 			return errors.New("schema.registry.url: not set; set it, or use --schema-registry")

@@ -18,20 +18,26 @@ func (c *Client) FindFor(ctx context.Context, id schema.ID, topic string) (*sche
 		return c.Find(ctx, id)
 	}
 	var found *schema.Schema
-	name := topicID{id: id, topic: topic}
+	var last *lookup
+	var answer string
 	err := c.askAndWarn(ctx, func(s *server) (err error) {
-		l := newLookup(s, id)
-		found, err = l.pair(ctx, topic)
-		name.answer = cmp.Or(l.firstText, name.answer)
+		last = newLookup(s, id)
+		found, err = last.pair(ctx, topic)
+		answer = cmp.Or(last.firstText, answer)
 		return err
 	})
+	if c.cache != nil && answer != "" {
+		c.cache.checkOldCopy(id, answer)
+	}
+	name := topicID{id: id, topic: topic, answer: answer}
 	switch {
 	case c.cache == nil:
 	case err == nil:
-		c.cache.put(name, found)
-		c.cache.put(topicID{id: id, topic: topic}, found)
+		name.cluster = last.cluster
+		c.cache.putFor(name, found)
 	case !errors.Is(ctx.Err(), context.Canceled):
-		if cached := c.cache.get(name); cached != nil {
+		name.cluster = c.servers[0].cluster()
+		if cached := c.cache.getFor(name); cached != nil {
 			return cached, nil
 		}
 	}
@@ -43,6 +49,9 @@ func (l *lookup) pair(ctx context.Context, topic string) (*schema.Schema, error)
 	associated, err := l.server.recentAssociations(ctx, topic)
 	if err != nil {
 		return nil, err
+	}
+	if len(associated.byField) > 0 {
+		l.cluster = associated.cluster
 	}
 	find := func(o schema.Owner) schema.Meaning { return l.meaning(ctx, o) }
 	values := schema.Owner{Topic: topic}
@@ -69,6 +78,9 @@ func (l *lookup) meaning(ctx context.Context, o schema.Owner) schema.Meaning {
 	if err != nil {
 		a, err = l.askOtherwise(ctx, o, err)
 	}
+	if o.Named.Subject == "" {
+		a, err = l.preferOwnContext(ctx, o, a, err)
+	}
 	if err != nil {
 		return schema.Meaning{Err: err}
 	}
@@ -83,14 +95,14 @@ func (l *lookup) meaning(ctx context.Context, o schema.Owner) schema.Meaning {
 // use, it returns that cause.
 func (l *lookup) askOtherwise(ctx context.Context, o schema.Owner, cause error) (*answer, error) {
 	status := statusOf(cause)
-	isMissing := errors.Is(cause, schema.ErrNotFound)
+	isMissing := errors.Is(cause, schema.ErrNotFound) || errors.Is(cause, errNoRegistry)
 	switch {
 	case !isMissing && status != http.StatusForbidden && status != http.StatusBadRequest && status != http.StatusUnprocessableEntity:
 		return nil, cause
 	case o.Named.Context != "": // the records may be older than the association
-		return l.askIf(ctx, o.DefaultSubject(), cause, func(a *answer) bool { return a.ownership(o).IsOwn() })
-	case status == http.StatusForbidden: // the subject may be in another context, so the schema of another topic is no substitute
-		return l.askIf(ctx, "", cause, func(a *answer) bool { return len(a.versions) > 0 && !a.isForeign(o) })
+		return l.askIfOwn(ctx, o, cause)
+	case status == http.StatusForbidden:
+		return l.askWithoutRight(ctx, o, cause)
 	}
 	// If the URL names a context, the registry looks only in the given subject. Others don't take the parameter.
 	a, err := l.ask(ctx, "")
@@ -104,10 +116,10 @@ func (l *lookup) askOtherwise(ctx context.Context, o schema.Owner, cause error) 
 	return a, err
 }
 
-// askIf returns the answer for a subject if it is acceptable, and else a given error.
-func (l *lookup) askIf(ctx context.Context, subject string, otherwise error, accept func(*answer) bool) (*answer, error) {
-	a, err := l.ask(ctx, subject)
-	if errors.Is(err, schema.ErrNotFound) || err == nil && !accept(a) {
+// askIfOwn returns the answer for TOPIC-key or TOPIC-value if that has the ID, and else a given error.
+func (l *lookup) askIfOwn(ctx context.Context, o schema.Owner, otherwise error) (*answer, error) {
+	a, err := l.ask(ctx, o.DefaultSubject())
+	if errors.Is(err, schema.ErrNotFound) || err == nil && !a.ownership(o).IsOwn() {
 		return nil, otherwise
 	}
 	return a, err

@@ -33,6 +33,8 @@ type Options struct {
 	Topic string
 	// Finders are asked in their order, before the topic is read.
 	Finders []Finder
+	// LastResort is nil, or is asked if the finders are unavailable and the topic lacks a schema. It returns nil if it does too.
+	LastResort func(id schema.ID, topic string) *schema.Schema
 	// Latest is nil, or looks for a subject before the topic is read.
 	Latest SubjectFinder
 	// Serdes say which topics have data of other serializers than Confluent's.
@@ -83,8 +85,14 @@ func (r *Registry) ReadFrom(s source.Source) {
 		}
 		return
 	}
-	r.topic.logs, r.topic.timeout = s.Watch(source.Topics{r.opts.Topic}), s.Info().Timeout
+	info := s.Info()
+	r.topic.logs = s.Watch(source.Topics{r.opts.Topic})
+	r.topic.timeout = info.Timeout
+	r.topic.cluster = info.ClusterID
 }
+
+// ClusterID returns that of the source, or "".
+func (r *Registry) ClusterID() string { return r.topic.cluster }
 
 // Close ends all lookups.
 func (r *Registry) Close() { r.cancel() }
@@ -132,10 +140,15 @@ func (r *Registry) find(id schema.ID, tp logstore.TopicPartition, keys bool, kno
 		return s, nil
 	}
 	s, err := known().find(id, tp, keys)
-	if err != nil {
-		return nil, cmp.Or(first, err)
+	if err == nil {
+		return s, nil
 	}
-	return s, nil
+	if r.opts.LastResort != nil && errors.Is(first, schema.ErrUnavailable) {
+		if s = r.opts.LastResort(id, tp.Topic); s != nil {
+			return s.For(keys)
+		}
+	}
+	return nil, cmp.Or(first, err)
 }
 
 // mostLogged limits the warnings of each kind, because binary data can look like millions of IDs.

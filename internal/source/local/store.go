@@ -30,6 +30,8 @@ type Store struct {
 	justOpened atomic.Bool
 	// seen has the topics that Options.Topics was asked about. Listing them needs none of their logs.
 	seen *sync.Map
+	// origin returns the ID of the cluster whose records these are, or "".
+	origin func() string
 }
 
 // Open opens log directories.
@@ -54,6 +56,7 @@ func Open(dirs []string, opts logstore.Options) (*Store, error) {
 // New returns the source for a store that is open.
 func New(store *logstore.Store) *Store {
 	s := &Store{Store: store, seen: new(sync.Map)}
+	s.origin = sync.OnceValue(s.readOrigin)
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
 		Source: s, Describe: s.describe, Metrics: s.collect,
@@ -69,7 +72,7 @@ func New(store *logstore.Store) *Store {
 func (s *Store) Info() source.Info {
 	return source.Info{
 		Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers(),
-		Partitioner: s.Partitioner(),
+		Partitioner: s.Partitioner(), ClusterID: s.origin(),
 	}
 }
 

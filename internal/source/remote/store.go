@@ -116,7 +116,7 @@ func (s *Store) Close() error {
 func (s *Store) Info() source.Info {
 	return source.Info{
 		Name: s.Name(), What: "a Kafka cluster", SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
-		Partitioner: s.opts.Partitioner,
+		Partitioner: s.opts.Partitioner, ClusterID: s.client.ID(),
 	}
 }
 

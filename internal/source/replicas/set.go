@@ -119,7 +119,7 @@ func (s *Set) identify(dirs []string) (stores [][]string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		id, err := clusterID(dir, kind)
+		id, err := local.ClusterID(dir, kind)
 		if err != nil {
 			return nil, err
 		}
@@ -145,20 +145,6 @@ func (s *Set) identify(dirs []string) (stores [][]string, _ error) {
 		s.info.ClusterID = layout.FormatUUID(derivedID(strings.Join(slices.Sorted(slices.Values(s.info.LogDirs)), "\x00")))
 	}
 	return stores, nil
-}
-
-// clusterID returns the ID of a directory's cluster. It is empty for an old broker, or a copy of only the logs.
-func clusterID(dir string, kind logdir.Kind) (string, error) {
-	if kind == logdir.Mirror {
-		file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MirrorFile))
-		if err != nil {
-			return "", err
-		}
-		mirror, err := layout.ParseMirror(file)
-		return mirror.ClusterID, err
-	}
-	file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MetaPropertiesFile))
-	return layout.Property(file, "cluster.id="), layout.IgnoreMissing(err)
 }
 
 // derivedID stands in for an ID that the directories lack. It is the same at each start.
