@@ -80,6 +80,7 @@ func writeBytes(w *schema.Writer, n *node, b []byte) error {
 		}
 		w.Raw(`"`)
 	case formDuration:
+		w.Mark()
 		w.String(avro.DurationFromBytes(b).String())
 	default:
 		w.Bytes(b)

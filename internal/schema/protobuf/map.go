@@ -58,6 +58,9 @@ func (r *renderer) mapKey(f *field, v value) error {
 	if f.kind == protoreflect.StringKind {
 		return r.scalar(f, v)
 	}
+	if f.kind != protoreflect.BoolKind {
+		r.w.Mark()
+	}
 	r.w.Raw(`"`)
 	if err := r.scalar(f, v); err != nil {
 		return err

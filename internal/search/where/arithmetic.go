@@ -16,6 +16,8 @@ func (e *evaluator) calculate(op gojq.Operator, l, r any) any {
 	k := max(e.made.kindOf(l), e.made.kindOf(r))
 	switch {
 	case k == ordinary || l == nil || r == nil:
+	case k == duration && e.isQuantity(e.inSeconds(l)) && e.isQuantity(e.inSeconds(r)):
+		return e.calculateExactly(op, e.inSeconds(l), e.inSeconds(r))
 	case k == decimal && e.isQuantity(l) && e.isQuantity(r):
 		return e.calculateExactly(op, l, r)
 	case k != decimal && !e.isText(l) && !e.isText(r):
@@ -76,6 +78,8 @@ func (e *evaluator) calculateAsJQ(op gojq.Operator, l, r any) any {
 	case op == gojq.OpMul:
 		e.checkProduct(l, r)
 		e.checkProduct(r, l)
+	case op == gojq.OpDiv:
+		e.checkPieces(l)
 	}
 	if e.budget.err != nil {
 		return nil

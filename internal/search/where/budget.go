@@ -40,6 +40,8 @@ type budget struct {
 	// countdown is how many steps of the interval are left before the next look.
 	countdown, interval int
 	steps               int64
+	// replaced is the bytes that have replaced matches in strings.
+	replaced int64
 	// isBrief ends the test at the next look.
 	isBrief bool
 	usage   usage
@@ -51,6 +53,7 @@ func (b *budget) begin(ctx context.Context, size int) {
 	b.size = int64(size)
 	b.err = nil
 	b.steps = 0
+	b.replaced = 0
 	b.interval = stepsPerLook
 	b.countdown = stepsPerLook
 	if b.size > b.shared.largest.Load() {
@@ -105,7 +108,7 @@ func (b *budget) look() bool {
 		b.interval = 1
 	}
 	b.countdown = b.interval
-	if most := leastSteps + stepsPerByte*b.size; b.steps > most {
+	if most := b.shared.steps + stepsPerByte*b.size; b.steps > most {
 		b.stop("it has no result after %d million steps", most/1e6)
 	} else if isDue {
 		b.checkUsage()
@@ -119,7 +122,7 @@ func (b *budget) checkUsage() {
 		b.countdown = 0
 		return
 	}
-	if most := leastTime + timePerByte*time.Duration(b.size); b.usage.busy() > most {
+	if most := b.shared.time + timePerByte*time.Duration(b.size); b.usage.busy() > most {
 		b.stop("it has no result after %d seconds", most/time.Second)
 	}
 	if most := b.mostMemory(); b.usage.hasGrownBy(most) {

@@ -4,6 +4,7 @@ import (
 	_ "embed" // for builtins.jq
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/itchyny/gojq"
@@ -12,9 +13,15 @@ import (
 //go:embed builtins.jq
 var builtinsText string
 
-var parseBuiltins = sync.OnceValues(func() (*gojq.Query, error) { return gojq.Parse(builtinsText + ".") })
+var parseBuiltins = sync.OnceValues(func() (*gojq.Query, error) {
+	var text strings.Builder
+	for _, w := range wrappers() {
+		text.WriteString(w.definitions())
+	}
+	return gojq.Parse(text.String() + builtinsText + ".")
+})
 
-// builtinsFor returns the definitions of builtins.jq that a query may need. To compile all would take milliseconds.
+// builtinsFor returns the definitions of the wrappers and of builtins.jq that a query may need. To compile all would take milliseconds.
 func builtinsFor(q *gojq.Query) ([]*gojq.FuncDef, error) {
 	all, err := parseBuiltins()
 	if err != nil {
@@ -22,8 +29,13 @@ func builtinsFor(q *gojq.Query) ([]*gojq.FuncDef, error) {
 	}
 	isCalled := map[string]bool{"tostring": true, "tojson": true} // by interpolations and formats
 	note := func(node any) {
-		if f, ok := node.(*gojq.Func); ok {
-			isCalled[f.Name] = true
+		switch node := node.(type) {
+		case *gojq.Func:
+			isCalled[node.Name] = true
+		case *gojq.Term:
+			isCalled[formatFunction(node.Format)] = true
+		case *gojq.String:
+			isCalled[formatFunction(node.Format)] = true
 		}
 	}
 	eachNode(reflect.ValueOf(q), note)
@@ -37,3 +49,6 @@ func builtinsFor(q *gojq.Query) ([]*gojq.FuncDef, error) {
 	slices.Reverse(needed)
 	return needed, nil
 }
+
+// formatFunction returns the function that gojq calls for a format such as @base64.
+func formatFunction(format string) string { return strings.Replace(format, "@", "_to", 1) }

@@ -32,7 +32,11 @@ func relationOf(op gojq.Operator) (relation, bool) {
 
 // holds reports whether a relation holds between two values.
 func (e *evaluator) holds(rel relation, l, r any) bool {
-	switch e.compare(l, r, comparing{needsOrder: rel.less != rel.greater}) {
+	needsOrder := rel.less != rel.greater
+	if needsOrder && (isWholeAndPart(l, r) || isWholeAndPart(r, l)) {
+		e.warn(wholeAndPart, l, r)
+	}
+	switch e.compare(l, r, comparing{needsOrder: needsOrder}) {
 	case -1:
 		return rel.less
 	case 0:
@@ -41,6 +45,15 @@ func (e *evaluator) holds(rel relation, l, r any) bool {
 		return rel.greater
 	}
 	return rel.less && rel.greater
+}
+
+// isWholeAndPart reports whether an array or object is compared with what it might contain. An amount of money can be an object.
+func isWholeAndPart(whole, part any) bool {
+	switch whole.(type) {
+	case []any, map[string]any:
+		return isNumber(part) || isString(part)
+	}
+	return false
 }
 
 func (e *evaluator) equal(l, r any) bool { return e.compare(l, r, comparing{}) == 0 }
@@ -84,8 +97,11 @@ func (e *evaluator) compare(l, r any, c comparing) int {
 	return gojq.Compare(l, r)
 }
 
-// compareMeanings returns false unless one value is a made text, and the other one can be read as the same kind.
+// compareMeanings returns false unless one value is a made text or NaN, and the other one can be read as the same kind.
 func (e *evaluator) compareMeanings(l, r any, c comparing) (order int, ok bool) {
+	if isNaN(l) && isNumber(r) || isNaN(r) && isNumber(l) { // it comes from a made text, and jq would take it for the least number
+		return compareNumbers(l, r)
+	}
 	left := e.made.kindOf(l)
 	right := e.made.kindOf(r)
 	if left < right {

@@ -1,6 +1,7 @@
 package where
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -23,6 +24,8 @@ type program struct {
 	code *gojq.Code
 	// loop is the running code, or nil.
 	loop gojq.Iter
+	// tests counts the uses of the code.
+	tests int
 }
 
 func newEvaluator(c *Condition) *evaluator {
@@ -69,6 +72,10 @@ func (e *evaluator) test(index int, record any) (_ bool, err error) {
 		}
 	}
 	p := &e.programs[index]
+	if x.hasComputedPattern && p.tests == testsPerCode {
+		*p = program{}
+	}
+	p.tests++
 	if p.code == nil {
 		p.code, err = e.compile(x.text)
 		if err != nil {
@@ -98,7 +105,10 @@ func (e *evaluator) run(p *program, record any) (bool, error) {
 	if halt, ok := errors.AsType[*gojq.HaltError](err); ok && halt.ExitCode() == 0 {
 		return false, nil
 	}
-	return false, err
+	if failure, ok := errors.AsType[gojq.ValueError](err); ok { // its message has the whole value
+		e.checkValue(failure.Value())
+	}
+	return false, cmp.Or(e.budget.err, err)
 }
 
 // finish moves a loop to the end of a test that has its result. If that end isn't near, it drops the loop.

@@ -8,7 +8,7 @@ import (
 	"github.com/itchyny/gojq"
 )
 
-// functions returns the functions that builtins.jq and a rewritten query call.
+// functions returns the functions that builtins.jq, the wrappers and a rewritten query call.
 func (e *evaluator) functions() []gojq.CompilerOption {
 	all := []gojq.CompilerOption{
 		withInput("_where_is_made", func(v any) any { return e.isMade(v) }),
@@ -18,6 +18,12 @@ func (e *evaluator) functions() []gojq.CompilerOption {
 		withInput("_where_ordinary", e.ordinary),
 		withInput("_where_checked", e.checkValue),
 		withInput("_where_path", e.checkPath),
+		withInput("_where_matrix", e.checkMatrix),
+		withInput("_where_pieces", e.checkPieces),
+		withInput("_where_replacement", e.checkReplacement),
+		withArguments("_where_are_arrays", 1, func(v any, a []any) any { return isArray(a[0]) && isArray(v) }),
+		withArguments("_where_joined", 1, func(v any, a []any) any { return e.checkJoin(v, a[0]) }),
+		withArguments("_where_round", 1, func(v any, a []any) any { return e.round(a[0].(string), v) }),
 		withArguments("_where_keys", 1, func(v any, a []any) any { return e.sortKeys(v, asArray(a[0])) }),
 		withArguments("_where_literal", 1, func(_ any, a []any) any { return json.Number(a[0].(string)) }),
 		withArguments("_where_contains", 1, func(v any, a []any) any { return e.contains(v, a[0], 0) }),
@@ -38,6 +44,11 @@ func withInput(name string, f func(any) any) gojq.CompilerOption {
 
 func withArguments(name string, count int, f func(any, []any) any) gojq.CompilerOption {
 	return gojq.WithFunction(name, count, count, f)
+}
+
+func isArray(v any) bool {
+	_, ok := v.([]any)
+	return ok
 }
 
 func asArray(v any) []any {
@@ -72,29 +83,4 @@ func (e *evaluator) ordinary(v any) any {
 		return strings.Clone(text)
 	}
 	return e.checkValue(v)
-}
-
-// checkValue returns its input, but ends the budget if the text of that would be too large. An array can have the same
-// value many times without needing memory for it.
-func (e *evaluator) checkValue(v any) any {
-	size := 0
-	e.walk(v, 0, func(part any) {
-		text, _ := textOf(part)
-		size += len(text) + len(`"",`)
-		object, _ := part.(map[string]any)
-		for name := range object {
-			size += len(name)
-		}
-		e.budget.checkSize(float64(size))
-	})
-	return v
-}
-
-// checkPath returns an index or a path, but ends the budget if an array with that index would be too large.
-func (e *evaluator) checkPath(path any) any {
-	for _, step := range append([]any{path}, asArray(path)...) {
-		index, _ := gojq.ToFloat64(step)
-		e.budget.checkSize(elementSize * index)
-	}
-	return path
 }

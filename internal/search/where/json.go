@@ -38,7 +38,7 @@ func (p *parser) value(s *shape) any {
 		}
 		object := map[string]any{}
 		for p.at++; p.next() != '}'; {
-			name := string(p.string())
+			name := p.ownString()
 			object[name] = p.value(nil)
 		}
 		p.at++
@@ -51,12 +51,17 @@ func (p *parser) value(s *shape) any {
 		p.at++
 		return array
 	case '"':
-		if p.isAtMark() {
-			return p.made.add(p.string())
-		}
-		return string(p.string())
+		return p.ownString()
 	}
 	return literalValue(p.literal())
+}
+
+// ownString returns a copy of the content of a string, and notes if it is a made text.
+func (p *parser) ownString() string {
+	if p.isAtMark() {
+		return p.made.add(p.string())
+	}
+	return string(p.string())
 }
 
 func (p *parser) isAtMark() bool {

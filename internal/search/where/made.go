@@ -59,7 +59,7 @@ func (m *madeTexts) kindOf(v any) kind {
 		return instant
 	case len(text) > 2 && text[2] == ':':
 		return timeOfDay
-	case text[len(text)-1] == 's':
+	case text[len(text)-1] == 's' || text[0] == 'P':
 		return duration
 	case isNumberText(text):
 		return decimal

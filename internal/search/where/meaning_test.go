@@ -38,7 +38,8 @@ const order = `{"price":~"12.50","low":~"9.50","tenth":~"0.10","five":~"5","text
 	"huge":~"12345678901234567890.123456789012345678","odd":~"9007199254740993","nan":~"NaN","inf":~"Infinity",
 	"items":[{"price":~"9.50"},{"price":~"480.00"},{"price":~"12.50"},{"price":~"12.5"}],
 	"at":~"2026-12-17T14:00:00.123Z","noon":~"2026-12-17T12:00:00Z","local":~"2026-12-17T14:00:00.000","day":~"2026-12-17",
-	"clock":~"14:00:00.500","took":~"90.500s","never":~"infinity","far":~"+10000-01-01T00:00:00Z"}`
+	"clock":~"14:00:00.500","took":~"90.500s","never":~"infinity","far":~"+10000-01-01T00:00:00Z","first":~"2026-12-01",
+	"debt":~"-2.50","near":~"2.999999999999999999","span":~"P1DT1.500S","month":~"P1M","byID":{~"10":1,~"9":2},"field":"qty"}`
 
 // outcome returns what an expression makes of the order, with its error and its warning.
 func outcome(t *testing.T, text string) string {
@@ -96,6 +97,17 @@ func TestMeanings(t *testing.T) {
 		`.at == 1797516000123`, `.at == 1797516000.123`, `.at < 1797516000123001`, `.at > 1797516000122999999`, `.at > 0`,
 		`(.at | fromdate) - (.noon | fromdate) == 7200.123`, `.clock > "14:00"`, `.clock == "14:00:00.5"`, `.clock > "9:30"`,
 		`.never > .at`, `.never > "2027"`, `.never == "infinity"`, `.took > "9s"`, `.took < 100`, `.took > "1m30s"`, `.took == "90.5s"`,
+		`.first > "2026-12"`, `.first != "2026-12"`, `.first == "2026-12-01"`, `.took * 1000 == 90500`, `(.took | floor) == 90`, `.took + "!" == "90.500s!"`,
+		`.span == 86401.5`, `.span > "PT9H"`, `.span < "25h"`, `.span - .took == 86311`, `.month == "P1M"`, `.took == "PT1M30.5S"`,
+
+		`[.price | floor, ceil, round, trunc, rint, nearbyint, fabs] == [12, 13, 13, 12, 12, 12, 12.5]`,
+		`[.debt | floor, ceil, round, trunc, rint, fabs, abs] == [-3, -2, -3, -2, -2, 2.5, 2.5]`, `[.low, .five | rint] == [10, 5]`,
+		`(.near | floor) == 2`, `(.near + 1 | floor) == 3`, `(.odd | round) == 9007199254740993`, `(.inf | floor) > 1e308`,
+		`(.price * 2 | sqrt) == 5`, `(.price | sqrt | floor) == 3`, `pow(.price; 2) == 156.25`, `[range(.five)] == [0, 1, 2, 3, 4]`,
+		`.nan * 2 < 100 | not`, `(.nan | tonumber) < 100 | not`, `100 > (.nan | floor) | not`, `def floor: .; (.price | floor) == "12.50"`,
+		`[.items[].price][[480]] == [1]`, `([1] | path(.[[1]])) == [[1]]`,
+		`(.byID | keys | max) == 10`, `(.byID | to_entries | map(select(.key > 9).value)) == [1]`, `.byID["9"] == 2`,
+		`{a: .}.a[.field]? == 3`, `{v: ., i: 1} | .v.items[.i]?.price == 480 and (.v.items[.i:]? | length) == 3`, `{v: ., f: "qty"} | .v."\(.f)"? == 3`,
 	} {
 		checkOutcome(t, text, "true <nil> <nil>")
 	}
@@ -110,9 +122,11 @@ func TestDoubtfulComparisons(t *testing.T) {
 			`.text > 100`, `.text == 12.5`, `12.5 != .text`, `.qty == "three"`, `.digit == 5`, `[.text] == [1]`, `{a: .qty} < {a: "x"}`,
 			`any(.text, 1; . > 100)`, `[.text, 1] | max`, `[.text, 1] | sort_by(.)`, `.qty | IN("3")`, `[.text] | index(1)`, `[.qty] | inside(["3"])`,
 			`[.qty] - ["3"]`, `"\(.text > 1)"`, `{a: (.text > 1)}`, `reduce .text as $x (0; $x > .)`, `(.price | tostring) > 1`, `.price * 2 == "25"`,
+			`[.text][[1]]`,
 		},
+		"an array or object":      {`.byID > 100`, `1 <= .items`, `.items > .price`},
 		"a decimal with a string": {`.price > "cheap"`},
-		"no clear meaning":        {`.far > "2026"`, `.at > 20804`, `.day == 20261217`, `.at > "yesterday"`, `.clock > 14`, `.clock > .at`, `.at > .price`},
+		"no clear meaning":        {`.far > "2026"`, `.at > 20804`, `.day == 20261217`, `.at > "yesterday"`, `.clock > 14`, `.clock > .at`, `.at > .price`, `.month > "P9D"`},
 		"without a zone":          {`.local > "2026-12-17T14:00:00+01:00"`},
 		"use fromdate":            {`.at * 2`, `.at + .noon`, `.at - 60`},
 		"only one is a decimal":   {`.price + .text`},

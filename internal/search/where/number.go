@@ -23,6 +23,11 @@ func isNumber(v any) bool {
 	return false
 }
 
+func isNaN(v any) bool {
+	f, ok := v.(float64)
+	return ok && math.IsNaN(f)
+}
+
 // literalNumber returns a number of an expression. One that a float64 would round keeps its digits, for a comparison with a decimal.
 func literalNumber(text string) any {
 	if len(text) > floatDigits && strings.ContainsAny(text, ".eE") {
@@ -96,8 +101,9 @@ func compareNumbers(l, r any) (order int, ok bool) {
 	return 0, true
 }
 
-// number returns a decimal as a number of jq, and other values as they are.
+// number returns a decimal or a duration as a number of jq, and other values as they are.
 func (e *evaluator) number(v any) any {
+	v = e.inSeconds(v)
 	text, isText := v.(string)
 	if !isText || e.made.kindOf(v) != decimal {
 		return v

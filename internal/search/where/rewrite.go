@@ -27,6 +27,7 @@ func rewrite(q *gojq.Query) {
 			rewriteOperator(node)
 		case *gojq.Term:
 			rewriteTerm(node)
+			rewriteIndexes(node)
 		}
 	})
 }
@@ -56,8 +57,9 @@ func rewriteOperator(q *gojq.Query) {
 
 func rewriteAssignment(q *gojq.Query) {
 	isUpdate := int(q.Op) < len(updateOperators) && updateOperators[q.Op] != 0
-	if isUpdate || q.Op == gojq.OpAssign || q.Op == gojq.OpModify || q.Op == gojq.OpUpdateAlt {
-		eachNode(reflect.ValueOf(q.Left), checkIndex)
+	isAssignment := isUpdate || q.Op == gojq.OpAssign || q.Op == gojq.OpModify || q.Op == gojq.OpUpdateAlt
+	if isAssignment && directQuery(q.Left) == nil { // a direct one has only names in its path
+		q.Left = call("_where_assigned", q.Left)
 	}
 	if !isUpdate {
 		return
@@ -66,14 +68,9 @@ func rewriteAssignment(q *gojq.Query) {
 	const operand = "$_where_operand"
 	identity := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeIdentity}}
 	update := &gojq.Query{Left: q.Left, Op: gojq.OpModify, Right: call(operatorNames[updateOperators[q.Op]], identity, call(operand))}
-	*q = gojq.Query{FuncDefs: q.FuncDefs, Left: q.Right, Op: gojq.OpPipe, Patterns: []*gojq.Pattern{{Name: operand}}, Right: update}
-}
-
-// checkIndex adds a check to an index that is assigned to, because an array grows up to it.
-func checkIndex(node any) {
-	if index, ok := node.(*gojq.Index); ok && index.Start != nil && !index.IsSlice {
-		index.Start = piped(index.Start, call("_where_path"))
-	}
+	rewritten := bound(q.Right, operand, update)
+	rewritten.FuncDefs = q.FuncDefs
+	*q = *rewritten
 }
 
 func rewriteTerm(t *gojq.Term) {
@@ -81,11 +78,11 @@ func rewriteTerm(t *gojq.Term) {
 	case t.Type == gojq.TermTypeNumber:
 		if _, isLong := literalNumber(t.Number).(json.Number); isLong {
 			digits := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeString, Str: &gojq.String{Str: t.Number}}}
-			*t = gojq.Term{Type: gojq.TermTypeQuery, Query: call("_where_literal", digits), SuffixList: t.SuffixList}
+			*t = parenthesized(call("_where_literal", digits), t.SuffixList)
 		}
 	case t.Type == gojq.TermTypeUnary && t.Unary.Op == gojq.OpSub && t.Unary.Term.Type != gojq.TermTypeNumber:
 		negative := piped(&gojq.Query{Term: t.Unary.Term}, call("_where_negate"))
-		*t = gojq.Term{Type: gojq.TermTypeQuery, Query: negative, SuffixList: t.SuffixList}
+		*t = parenthesized(negative, t.SuffixList)
 	}
 }
 

@@ -78,7 +78,11 @@ func (e *evaluator) compareInstant(text string, other any) (order int, ok bool) 
 	if ok && (!left.hasZone && right.hasOffset || !right.hasZone && left.hasOffset) {
 		e.warn(missingZone, text, other)
 	}
-	return left.Compare(right.Time), ok
+	order = left.Compare(right.Time)
+	if order == 0 && len(otherText) <= len("2006-01") { // the first day of a month or year is in it like the others, as for a text
+		order = 1
+	}
+	return order, ok
 }
 
 // compareWithEpoch compares a time with a number of seconds, milliseconds, microseconds or nanoseconds since 1970. The number
@@ -114,20 +118,6 @@ func parseTimeOfDay(text string) (time.Duration, bool) {
 	minutes, seconds, _ := strings.Cut(rest, ":")
 	d, err := time.ParseDuration(hours + "h" + minutes + "m" + cmp.Or(seconds, "0") + "s")
 	return d, err == nil
-}
-
-// compareDurations returns false unless the other value is a number of seconds, or a text such as "1.5s" or "2h30m".
-func compareDurations(text string, other any) (order int, ok bool) {
-	seconds := strings.TrimSuffix(text, "s")
-	otherText, isText := other.(string)
-	if !isText {
-		return compareNumbers(seconds, other)
-	}
-	d, err := time.ParseDuration(otherText)
-	if err == nil {
-		return compareNumbers(seconds, fmt.Sprintf("%de-9", d))
-	}
-	return compareNumbers(seconds, strings.TrimSuffix(otherText, "s"))
 }
 
 // seconds returns a date or timestamp in seconds since 1970, and nil for other values.

@@ -7,11 +7,13 @@
 //	shape.go       finds the parts of a record that an expression can see
 //	input.go       builds these parts; json.go does that for a key or value
 //	direct.go      runs simple expressions without gojq's virtual machine, which is slower
-//	evaluator.go   runs the others; rewrite.go, builtins.go and functions.go make them call our own operations
-//	made.go        knows the made texts; number.go and time.go read them
+//	evaluator.go   runs the others; rewrite*.go, builtins.go, wrappers.go and functions.go make them call our own operations
+//	patterns.go    limits the regular expressions that gojq keeps
+//	made.go        knows the made texts; number.go, time.go and duration.go read them
 //	compare.go     compares values, also for arrays.go; warnings.go has the doubtful cases
-//	arithmetic.go  calculates; operators.go leaves the ordinary cases to gojq
+//	arithmetic.go  calculates, and round.go rounds; operators.go leaves the ordinary cases to gojq
 //	budget.go      stops an expression that doesn't end; usage.go measures it, and endless.go stops the others
+//	sizes.go       stops it before it makes a huge value in one step
 package where
 
 import (
@@ -44,13 +46,14 @@ type Condition struct {
 type expression struct {
 	text string
 	// direct may be nil.
-	direct direct
+	direct             direct
+	hasComputedPattern bool
 }
 
 // Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
 func Compile(expressions ...string) (*Condition, error) {
 	lateinit.JQ()
-	c := new(Condition)
+	c := &Condition{budgets: sharedBudget{steps: leastSteps, time: leastTime}}
 	for _, text := range expressions {
 		if strings.TrimSpace(text) == "" {
 			return nil, errors.New("the expression is empty: write a condition such as '.value.qty > 3'")
@@ -66,7 +69,7 @@ func Compile(expressions ...string) (*Condition, error) {
 		if err := findSlip(text, query, &c.record); err != nil {
 			return nil, err
 		}
-		c.expressions = append(c.expressions, expression{text: text, direct: directCondition(query)})
+		c.expressions = append(c.expressions, expression{text: text, direct: directCondition(query), hasComputedPattern: hasComputedPattern(query)})
 	}
 	return c, nil
 }

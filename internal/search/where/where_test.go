@@ -3,6 +3,7 @@ package where
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
@@ -169,7 +170,7 @@ func plainMatch(code *gojq.Code, text []byte) (bool, error) {
 func TestShortcuts(t *testing.T) {
 	rng := fixture.Rand(1)
 	forms := append([]string{
-		"E, E", "E // E", "E + E", "-(E)", "(E)[]", "(E)[]?", "(E).b?", "(E)[E]", "(E)[E:E]", ".a[E]", ".a.b[E]?", `"\(E)"`, `.a."\(E)"`, `@json "\(E)"`, "@json",
+		"E, E", "E // E", "E + E", "-(E)", "(E)[]", "(E)[]?", "(E).b?", "(E)[E]", "(E)[E:E]", ".a[E]", ".[E]?", ".a[E].b[E:]", `"\(E)"`, `.a."\(E)"`, `@json "\(E)"`, "@json",
 		"try E catch E", "if E then E end", "if E then E elif E then E end", "any(E; E)", "all(E; E)", "first(E)", "isempty(E)", "E | length",
 		"E as {a: $x} | $x", "E as {(E): $x} | $x", "def select(f): length; select(E)", "reduce E as $x (E; E)", "{a}", "..", ".a |= E", "[paths]",
 		`E | startswith("a")`, `E | endswith("a")`, `E | contains("]")`, `E | test("^.$")`, `E | test("(")`, "label $x | E, break $x",
@@ -177,6 +178,7 @@ func TestShortcuts(t *testing.T) {
 		"[E, E] | min", "E | max", "[E, E] | min_by(E)", "[E, E] | max_by(E)", "[E, E, E] | sort_by(E)", "[E, E, E] | group_by(E)", "unique_by(E)",
 		"contains(E)", "[E, E] | inside([E])", "IN(E, E)", "IN(E; E)", "index(E)", "[E, E] | rindex(E)", "[E, E] | indices(E)", "[E, E] | bsearch(E)",
 		"[E, E] - [E]", "E | tonumber", "E | flatten", "[E] | join(E)", "setpath([E]; E)", "E | isnan", "9223372036854775807 + E",
+		"[E, E][[E]]", ".[E] |= E", "pick(.[E])", "del(.[E])", "fromstream(E)", "E | floor", "E | fabs", "pow(E; E)", `@base64 "\(E)"`, "gsub(E; E)",
 	}, commonForms...)
 	for range 3000 {
 		text := fmt.Sprintf(pick(rng, ".value | %s", "select(.value | %s)", `(.value | %s | tojson | length) %% 2 == 0`), randomExpression(rng, forms, 3))
@@ -185,7 +187,11 @@ func TestShortcuts(t *testing.T) {
 		code, _ := gojq.Compile(query)
 		for range 10 {
 			r := &batch.Record{Value: []byte(randomJSON(rng, 3))}
-			if got, want := fmt.Sprint(m.Match(t.Context(), r)), fmt.Sprint(plainMatch(code, r.Value)); got != want {
+			matches, err := m.Match(t.Context(), r)
+			if errors.Is(err, ErrEndless) { // the large number has become an index or a factor
+				break
+			}
+			if got, want := fmt.Sprint(matches, err), fmt.Sprint(plainMatch(code, r.Value)); got != want {
 				t.Fatalf("%s for %s: got %s, want %s", text, r.Value, got, want)
 			}
 		}
