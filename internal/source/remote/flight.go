@@ -162,10 +162,11 @@ func (f *flight) fail(cause error) {
 		seq.restart()
 	}
 	f.w.finish(f, func(r *request) error {
-		err := fmt.Errorf("append to %s: %w", f.w.p.Name(), cause)
+		err := cause
 		if errors.Is(cause, context.Canceled) && f.givenUp != nil {
 			err = f.givenUp
 		}
+		err = fmt.Errorf("append to %s: %w", f.w.p.Name(), err)
 		inDoubt := slices.Contains(doubtful, r) || f.shared && len(doubtful) > 0
 		if inDoubt && !errors.Is(cause, logstore.ErrDeleted) {
 			return unconfirmed(err)
