@@ -59,6 +59,7 @@ func (n Type) Encode(dst []byte, v *value.Value) ([]byte, error) {
 		return append(dst, text...), err
 	case JSON:
 		return append(dst, v.Raw...), nil
+	default:
+		return dst, fmt.Errorf("the type %.40q is not one of int, long, double, text, json", n)
 	}
-	return dst, fmt.Errorf("the type %.40q is not one of int, long, double, text, json", n)
 }

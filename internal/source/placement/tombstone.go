@@ -24,8 +24,8 @@ func (r *Router) checkTombstone(partitions int) error {
 	case found.misplaced > 0:
 		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts))
 	case err != nil && found.keys == 0: // the next write tries again
-		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %v; try again, or %s %s", //nolint:errorlint // the line is refused, whatever the cause
-			ErrMissesKey, r.opts.Topic, err, r.opts.Advice.Partitioner, r.opts.Partitioner)
+		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %s; try again, or %s %s",
+			ErrMissesKey, r.opts.Topic, err.Error(), r.opts.Advice.Partitioner, r.opts.Partitioner)
 	case found.keys > 0:
 		r.checkOldest(partitions)
 	}
