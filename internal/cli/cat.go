@@ -51,8 +51,9 @@ A record must match --grep, --key and each --header. A TIME looks like 14:00,
 2026-12-17T14:00, -15m or now.
 
 An EXPRESSION is in the language of jq. It gets .key and .value, decoded or parsed as JSON,
-and .headers, .topic, .partition, .offset and .timestamp. It selects a record if one of its
-results is neither false nor null. Records on which it fails are left out and counted.
+and .headers, .topic, .partition, .offset and .timestamp in milliseconds. It selects a record
+if one of its results is neither false nor null. Records on which it fails are left out and
+counted.
 
 On a terminal, each line begins with the time, the partition and the offset. In a pipe, the
 lines are the same as in the files values, records.jsonl, records.tsv and decoded.jsonl

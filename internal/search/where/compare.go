@@ -33,10 +33,15 @@ func relationOf(op gojq.Operator) (relation, bool) {
 // holds reports whether a relation holds between two values.
 func (e *evaluator) holds(rel relation, l, r any) bool {
 	needsOrder := rel.less != rel.greater
-	if needsOrder && (isWholeAndPart(l, r) || isWholeAndPart(r, l)) {
-		e.warn(wholeAndPart, l, r)
+	holds := rel.has(e.compare(l, r, comparing{needsOrder: needsOrder}))
+	if needsOrder {
+		e.checkOrder(l, r, holds)
 	}
-	switch e.compare(l, r, comparing{needsOrder: needsOrder}) {
+	return holds
+}
+
+func (rel relation) has(order int) bool {
+	switch order {
 	case -1:
 		return rel.less
 	case 0:
@@ -45,15 +50,6 @@ func (e *evaluator) holds(rel relation, l, r any) bool {
 		return rel.greater
 	}
 	return rel.less && rel.greater
-}
-
-// isWholeAndPart reports whether an array or object is compared with what it might contain. An amount of money can be an object.
-func isWholeAndPart(whole, part any) bool {
-	switch whole.(type) {
-	case []any, map[string]any:
-		return isNumber(part) || isString(part)
-	}
-	return false
 }
 
 func (e *evaluator) equal(l, r any) bool { return e.compare(l, r, comparing{}) == 0 }
@@ -79,7 +75,7 @@ func (e *evaluator) compare(l, r any, c comparing) int {
 	case nil, bool:
 	case string:
 		if isNumber(r) {
-			e.warn(numberAndString, l, r)
+			e.warnOfString(l, r)
 		}
 	case []any:
 		if right, ok := r.([]any); ok {
@@ -91,7 +87,7 @@ func (e *evaluator) compare(l, r any, c comparing) int {
 		}
 	default:
 		if isString(r) {
-			e.warn(numberAndString, l, r)
+			e.warnOfString(l, r)
 		}
 	}
 	return gojq.Compare(l, r)

@@ -12,6 +12,9 @@ import (
 type evaluator struct {
 	condition *Condition
 	made      madeTexts
+	facts     facts
+	// withNull has the values of a comparison with null that was true for the record.
+	withNull  [2]any
 	budget    budget
 	operators operators
 	// programs has one for each expression.
@@ -114,6 +117,7 @@ func (e *evaluator) run(p *program, record any) (bool, error) {
 // finish moves a loop to the end of a test that has its result. If that end isn't near, it drops the loop.
 func (e *evaluator) finish(p *program) {
 	const mostSteps = 64
+	withNull := e.withNull
 	countdown := e.budget.countdown
 	e.budget.countdown = mostSteps
 	e.budget.isBrief = true
@@ -124,6 +128,7 @@ func (e *evaluator) finish(p *program) {
 	e.budget.countdown = countdown
 	e.budget.isBrief = false
 	e.budget.err = nil
+	e.withNull = withNull
 }
 
 // forget drops all that refers to an input, or to values made from it.
@@ -132,6 +137,7 @@ func (e *evaluator) forget() {
 		e.programs[i].loop = nil
 	}
 	e.operators.loops = nil
+	e.withNull = [2]any{}
 	e.made.reset()
 }
 

@@ -1,6 +1,7 @@
 package where
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
 	"unicode/utf8"
@@ -13,13 +14,21 @@ import (
 // recordFields are the fields of an expression's input.
 var recordFields = []string{"key", "value", "headers", "topic", "partition", "offset", "timestamp"}
 
+// facts has what warnings need to know of a record.
+type facts struct {
+	timestamp int64
+	// hasEnvelope is set if a key or value still has Kafka Connect's schema around it.
+	hasEnvelope bool
+}
+
 // An input builds what expressions see of the records of one partition.
 type input struct {
 	record *shape
 	format *format.Formatter
 	// made gets the made texts of the last record, and size is the bytes of its parts that were built.
-	made *madeTexts
-	size int
+	made  *madeTexts
+	size  int
+	facts facts
 	// These are used again for each record.
 	document batch.Record
 	text     []byte
@@ -49,6 +58,7 @@ func (s *shape) forInput() *shape {
 func (in *input) build(r *batch.Record) (_ any, err error) {
 	in.made.reset()
 	in.size = 0
+	in.facts = facts{timestamp: r.Timestamp}
 	object := in.record.object
 	for _, f := range in.record.fields {
 		switch f.name {
@@ -91,6 +101,7 @@ func (in *input) field(r *batch.Record, raw []byte, s *shape) (_ any, err error)
 		in.text = format.Formatter{Format: format.Decoded}.AppendRecord(in.text, nil, &in.document)
 	}
 	in.size += len(in.text)
+	in.facts.hasEnvelope = in.facts.hasEnvelope || bytes.HasPrefix(in.text, []byte(`{"schema":{"type":`))
 	p := parser{text: in.text, marks: in.marks, made: in.made}
 	return p.value(s), nil
 }

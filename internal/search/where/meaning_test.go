@@ -150,3 +150,28 @@ func TestMadeTextsEndWithTheirRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestAdvice(t *testing.T) {
+	const envelope = `{"schema":{"type":"struct"},"payload":{"price":"A7Y=","text":"9","qty":3}}`
+	for text, want := range map[string]string{
+		`.timestamp > "2026-12-17T15:00+01:00"`:            "that time is 1797516000000 milliseconds",
+		`.timestamp > ("2030-01-01T00:00:00Z" | fromdate)`: "looks like seconds",
+		`now - 60 < .timestamp`:                            "looks like seconds",
+		`.value.payload.price > 10`:                        "--decode connect-json",
+		`.value.payload.text > 10`:                         "add tonumber",
+		`.topic > 10`:                                      "the string is no number",
+		`.value.prize < 10`:                                "with null",
+		`[.value.at][0] < "2026"`:                          "with null",
+		`.value.prize > 10`:                                "<nil>",
+		`.value.prize < 10 and .value.prize != null`:       "<nil>",
+		`.value.prize == null or .value.prize < 10`:        "<nil>",
+		`(.value.prize // 0) < 10`:                         "<nil>",
+		`.timestamp > now * 1000 or .timestamp > 0`:        "<nil>",
+	} {
+		m := matcher(t, text)
+		_, err := m.Match(t.Context(), &batch.Record{Value: []byte(envelope), Timestamp: 1797516000123})
+		if got := fmt.Sprint(m.evaluator.condition.Warning()); err != nil || !strings.Contains(got, want) {
+			t.Errorf("%s: got %v and %s, want %q", text, err, got, want)
+		}
+	}
+}

@@ -12,8 +12,10 @@ import (
 type doubt string
 
 const (
-	numberAndString doubt = "a number with a string, which is always greater (%s and %s): add tonumber to the string, or tostring to the number"
+	numberAndString doubt = "a number with a string, which is always greater (%s and %s): " // the advice follows
 	wholeAndPart    doubt = "a number or string with an array or object, which is always greater (%s and %s): name an element or a field"
+	nullAndOther    doubt = `a value with null, which is always less (%s and %s): check the name of the field, or begin with "FIELD != null and"`
+	wrongUnit       doubt = "milliseconds since 1970 with what looks like seconds (%s and %s): multiply the result of now or fromdate by 1000"
 	decimalAndText  doubt = "a decimal with a string that is no number (%s and %s): write a number, or add tostring to compare texts"
 	timeAndOther    doubt = `a time with a value that has no clear meaning as such a time (%s and %s): write that in the same form`
 	missingZone     doubt = "times with and without a zone (%s and %s), and has taken the missing zone for UTC: write both in the same form"

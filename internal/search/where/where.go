@@ -10,7 +10,7 @@
 //	evaluator.go   runs the others; rewrite*.go, builtins.go, wrappers.go and functions.go make them call our own operations
 //	patterns.go    limits the regular expressions that gojq keeps
 //	made.go        knows the made texts; number.go, time.go and duration.go read them
-//	compare.go     compares values, also for arrays.go; warnings.go has the doubtful cases
+//	compare.go     compares values, also for arrays.go; warnings.go and advice.go have the doubtful cases
 //	arithmetic.go  calculates, and round.go rounds; operators.go leaves the ordinary cases to gojq
 //	budget.go      stops an expression that doesn't end; usage.go measures it, and endless.go stops the others
 //	sizes.go       stops it before it makes a huge value in one step
@@ -118,11 +118,14 @@ func (m *Matcher) match(ctx context.Context, r *batch.Record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	m.evaluator.facts = m.input.facts
+	m.evaluator.withNull = [2]any{}
 	m.evaluator.budget.begin(ctx, m.input.size)
 	for i := range m.evaluator.programs {
 		if holds, err := m.evaluator.test(i, record); !holds {
 			return false, err
 		}
 	}
+	m.evaluator.warnOfNull()
 	return true, nil
 }
