@@ -66,7 +66,8 @@ var remedies = []struct {
 	{logstore.ErrTooLarge, "write smaller records, or raise max.message.bytes in the topic's config"},
 	{logstore.ErrInvalidLine, "correct the input, and write the rest again"},
 	{logstore.ErrInvalidBatch, "write record batches as a producer sends them, and text to the file write"},
-	{logstore.ErrInvalidRecord, "write.tsv and write.jsonl take keys, and the topic's status.json shows its settings"},
+	{logstore.ErrInvalidRecord, `write.tsv and write.jsonl take keys; to encode with schemas, give write.jsonl {"decoded":{"key":…,"value":…}}; ` +
+		"the topic's status.json shows its settings"},
 	{logstore.ErrInvalidConfig, "correct it, and try again"},
 	{logstore.ErrOffsetOutOfRange, "the partition's status.json has the range of its offsets"},
 	{logstore.ErrDeleted, "open the file again"},

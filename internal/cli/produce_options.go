@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
+	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/load"
@@ -54,6 +55,9 @@ func checkPartitionFlags(c *cli.Context, f format.Format) error {
 }
 
 func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
+	if strings.EqualFold(c.String("format"), "csv") {
+		return s, usage("--format csv is not one of values, jsonl, tsv, decoded: %s", diagnose.CSVRecipe)
+	}
 	if s.Format, err = parseFormat(c); err != nil {
 		return s, err
 	}
@@ -90,7 +94,8 @@ func warnOfHeaders(opts *load.Options) {
 	for _, h := range opts.Syntax.Headers {
 		name, rest, hasColon := strings.Cut(string(h.Key), ":")
 		isPadding := len(h.Value) > 0 && strings.Trim(string(h.Value), "=") == "" // of base64
-		if hasColon && (len(h.Value) == 0 || isPadding || strings.Contains(rest, " ") || strings.Contains(rest, "://")) {
+		isValue := strings.ContainsAny(rest, ` "&,;?{`) || strings.Contains(rest, "://") // a name may have a colon, or be a URL
+		if hasColon && (len(h.Value) == 0 || isPadding || isValue) {
 			opts.Warn(fmt.Sprintf("-H %s:…: the colon and what follows it are taken for a part of the header's name: write -H %[1]s=VALUE", name))
 		}
 	}

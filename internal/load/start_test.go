@@ -31,6 +31,21 @@ func TestLostBytes(t *testing.T) {
 	})
 }
 
+// A spreadsheet's quotes get a warning in any column, and also between tabs.
+func TestQuotedCells(t *testing.T) {
+	for _, c := range []struct {
+		syntax format.Syntax
+		input  string
+	}{
+		{format.Syntax{Separator: []byte(",")}, "a,Ann,\"Main St\nRome, Italy\",5\n"},
+		{format.Syntax{Format: format.TSV}, "a\t\"Lee, Ann\"\nb\tJones\n"},
+	} {
+		a := attempt{Options: Options{Syntax: c.syntax}}
+		checkMessage(t, a.load(t, c.input), "")
+		checkMessage(t, strings.Join(a.messages, "|"), "a: line 1: quotes are taken…")
+	}
+}
+
 // A container is refused even if its first line comes alone, and text that begins like one is stored.
 func TestContainerInPieces(t *testing.T) {
 	for input, want := range map[string]string{

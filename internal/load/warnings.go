@@ -2,7 +2,6 @@ package load
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"sync"
 
@@ -44,13 +43,15 @@ func oneAtATime(opts *Options) {
 func (e *encoder) warnAt(c chunk, w produce.Warning) {
 	if w.End > 0 && !e.warned[w.Message] {
 		_, rest := c.cut(c.startOfLine(w.End))
-		e.warn(c.in, rest.firstLine(), w.Message, cmp.Or(w.CommandDetail, w.Detail))
+		e.warn(c.in, rest.firstLine(), w.Message, w.Detail)
 	}
 }
 
 // warnOf is like warnAt, for what package diagnose has found.
-func (e *encoder) warnOf(c chunk, w diagnose.Warning) {
-	e.warnAt(c, produce.Warning{End: w.End, Message: w.Message, Detail: w.Advice.ForCommand()})
+func (e *encoder) warnOf(c chunk, found ...diagnose.Warning) {
+	for _, w := range found {
+		e.warnAt(c, produce.Warning{End: w.End, Message: w.Message, Detail: w.Advice.ForCommand()})
+	}
 }
 
 // warnOfStart warns if an input is probably not what the format expects.
@@ -58,14 +59,12 @@ func (e *encoder) warnOfStart(in *Input, start []byte) {
 	c := chunk{in: in, text: start}
 	switch s := &e.opts.Syntax; {
 	case s.Format == format.TSV:
-		e.warnOf(c, diagnose.HeaderRow(start, []byte("\t")))
+		e.warnOf(c, diagnose.TSV(start)...)
 	case s.Format != format.Values:
 	case e.opts.WarnOfRecords && looksLikeRecord(start):
 		e.warn(in, 1, "the input looks like records in JSON, but each line is stored as a value", "add --format jsonl, or --format values if that is what you want")
 	default:
-		for _, w := range diagnose.Values(start, s.Separator) {
-			e.warnOf(c, w)
-		}
+		e.warnOf(c, diagnose.Values(start, s.Separator)...)
 	}
 }
 

@@ -36,6 +36,15 @@ func (p *Parser) jsonAdvice(at int, other diagnose.Advice) diagnose.Advice {
 	return other
 }
 
+// otherFormatAdvice returns the advice for a line that doesn't begin like JSON.
+func (p *Parser) otherFormatAdvice() diagnose.Advice {
+	if !bytes.ContainsAny(p.line, ",;") {
+		return plainLinesAdvice
+	}
+	const csv = ", or " + diagnose.CSVRecipe
+	return diagnose.Advice{Mount: plainLinesAdvice.Mount + csv, Command: plainLinesAdvice.Command + csv}
+}
+
 // encoderProblem returns the error of an Encoder as a problem without a position in the line.
 func encoderProblem(cause error) *diagnose.Problem {
 	return &diagnose.Problem{Reason: cause.Error(), Err: cause}

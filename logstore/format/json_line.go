@@ -35,7 +35,7 @@ func (p *Parser) parseJSON(r *ProducerRecord, s *Syntax) error {
 		return p.errorAt(p.pos-1, "expected a JSON object, not an array; jq -c '.[]' prints one object per line")
 	}
 	if !p.accept('{') {
-		return p.adviseAt(p.pos, p.jsonAdvice(p.pos, plainLinesAdvice), `expected a JSON object such as {"value":"text"}`)
+		return p.adviseAt(p.pos, p.jsonAdvice(p.pos, p.otherFormatAdvice()), `expected a JSON object such as {"value":"text"}`)
 	}
 	seen := 0
 	for first := true; !p.accept('}'); first = false {

@@ -32,8 +32,8 @@ func (e *escapes) note(r rune, end int) {
 func (p *Parser) hasLostBytes() bool { return !p.escapes.hasText && rpkRecord().Match(p.line) }
 
 func (p *Parser) refuseLostBytes() error {
-	const remedy = "export the records with klogfs cat --format jsonl or kcat -J, or with rpk's --format and %v{base64}; to store them as they are, "
-	advice := diagnose.Advice{Mount: remedy + "use klogfs produce --force", Command: remedy + "add --force"}
+	const remedy = "export the records with klogfs cat --format jsonl or kcat -J; to store them as they are, "
+	advice := diagnose.Advice{Mount: remedy + "pipe them through jq -c ., or use klogfs produce --force", Command: remedy + "add --force"}
 	at := p.escapes.replacementEnd - len(`\ufffd`)
 	return p.adviseAt(at, advice, `rpk has printed \ufffd for binary data that isn't UTF-8, so those bytes are lost`)
 }

@@ -52,13 +52,11 @@ func (w *LineWriter) warnOfStart(ctx context.Context, start []byte) {
 	case format.Values:
 		all = diagnose.Values(start, nil)
 	case format.TSV:
-		all = append(all, diagnose.HeaderRow(start, tab))
+		all = diagnose.TSV(start)
 	default: // JSON is refused unless it is right
 	}
 	for _, found := range all {
-		if found.End > 0 {
-			w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
-		}
+		w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
 	}
 	if host, ok := w.host.(topicHost); ok {
 		host.CompareWithTopic(ctx, &w.syntax, start)

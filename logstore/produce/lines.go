@@ -174,7 +174,7 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 		return &inputError{end, err}
 	}
 	e.noteIgnored(end)
-	if isSuspect(r) {
+	if isSuspect(r) || e.mayHaveQuotes(r) {
 		e.noteSuspect(line, r, end)
 	}
 	if len(r.Key) == 0 {

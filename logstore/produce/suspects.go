@@ -21,6 +21,11 @@ func isSuspect(r *format.ProducerRecord) bool {
 	return len(r.Value) > 0 && suspectStart[r.Value[0]] || len(r.Key) > 0 && (suspectStart[r.Key[0]] || r.Key[0] == '{' || r.Key[0] == '[')
 }
 
+// mayHaveQuotes reports whether a line of CSV may have quotes in a later column.
+func (e *encodedLines) mayHaveQuotes(r *format.ProducerRecord) bool {
+	return diagnose.IsOfCSV(e.syntax.Separator) && len(r.Value) > 0 && r.Value[0] != '{' && bytes.IndexByte(r.Value, '"') >= 0
+}
+
 // noteSuspect keeps the first lines whose key or value is probably not what the user means.
 func (e *encodedLines) noteSuspect(line []byte, r *format.ProducerRecord, end int) {
 	switch separator := e.syntax.Separator; e.syntax.Format {
@@ -78,6 +83,7 @@ func (e *encodedLines) note(kind, end int, w diagnose.Warning) {
 	}
 }
 
+// warningAt needs advice that applies both to a mount and to klogfs produce.
 func warningAt(end int, w diagnose.Warning) Warning {
-	return Warning{End: end, Message: w.Message, Detail: w.Advice.Mount, CommandDetail: w.Advice.Command}
+	return Warning{End: end, Message: w.Message, Detail: w.Advice.Mount}
 }

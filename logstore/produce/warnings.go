@@ -11,8 +11,6 @@ type Warning struct {
 	End int
 	// These are the arguments of Host.Warn.
 	Message, Detail string
-	// CommandDetail is empty, or replaces a Detail that names the files of a mount. It names the flags of klogfs produce.
-	CommandDetail string
 }
 
 // The kinds of warnings. A writer gives one of each.

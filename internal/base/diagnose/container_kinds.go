@@ -21,7 +21,7 @@ type container struct {
 
 const (
 	sheetAdvice = "save the sheet as CSV in UTF-8"
-	zipAdvice   = "pipe it through funzip, or use unzip -p ARCHIVE FILE. If it is a workbook, " + sheetAdvice
+	zipAdvice   = "print its files with unzip -p. If it is a workbook, " + sheetAdvice
 	arrowAdvice = "convert it to lines of JSON, as Polars does with write_ndjson"
 )
 
@@ -53,13 +53,14 @@ var containers = []container{
 
 	{magic: "PAR1\x15", is: "a Parquet file", advice: Advice{Mount: `convert it with duckdb -c "COPY (FROM 'FILE.parquet') TO 'FILE.jsonl'"`}},
 	{magic: "Obj\x01", confirm: isAvro, size: 5, is: "an Avro container file", advice: Advice{
-		Mount:   "convert it with avro-tools tojson, and write that to write.decoded.jsonl",
-		Command: "convert it with avro-tools tojson, and use --format decoded",
+		Mount:   "convert it with avro-tools tojson, and use klogfs produce --format decoded --avro-json",
+		Command: "convert it with avro-tools tojson, and use --format decoded --avro-json",
 	}},
 	{magic: "ORC", confirm: isORC, size: 8, is: "an ORC file", advice: Advice{Mount: "convert it to lines of JSON with orc-contents"}},
 	{magic: "ARROW1\x00\x00", is: "an Arrow file", advice: Advice{Mount: arrowAdvice}},
-	{magic: "\xff\xff\xff\xff???\x00\x10\x00\x00\x00", is: "an Arrow stream", advice: Advice{Mount: arrowAdvice}},
-	{magic: "SQLite format 3\x00", is: "an SQLite database", advice: Advice{Mount: `export a table with sqlite3 -json FILE 'SELECT * FROM name' | jq -c '.[]'`}},
+	{magic: "FEA1\x00\x00\x00\x00", is: "a Feather file", advice: Advice{Mount: "convert it to lines of JSON, as pandas does with to_json"}},
+	{magic: "\xff\xff\xff\xff???\x00?\x00\x00\x00", confirm: isArrowStream, is: "an Arrow stream", advice: Advice{Mount: arrowAdvice}},
+	{magic: "SQLite format 3\x00", is: "an SQLite database", advice: Advice{Mount: `export a table with sqlite3 -json FILE 'SELECT * FROM name' | sed '1s/.//; s/.$//'`}},
 	{at: 8, magic: "DUCK??\x00\x00", is: "a DuckDB database", advice: Advice{Mount: `export a table with duckdb FILE -c "COPY name TO 'name.jsonl'"`}},
 	{magic: "PGDMP\x01", is: "an archive of pg_dump", advice: Advice{Mount: "restore it, and export a table with COPY"}},
 	{magic: "SEQ\x06", is: "a SequenceFile of Hadoop", advice: Advice{Mount: "print it with hadoop fs -text"}},
@@ -88,8 +89,15 @@ const tarMagicAt = 257
 // isTar checks the zeros that end the name and the name of a link.
 func isTar(start []byte) bool { return start[99] == 0 && start[tarMagicAt-1] == 0 }
 
-// isAvro checks the number of entries of the header. The byte 1 also separates the fields of Hive's text.
-func isAvro(start []byte) bool { return start[4] < ' ' && bytes.Contains(start, []byte("avro.")) }
+// isAvro checks the number of entries of the header, because the byte 1 also separates the fields of Hive's text. Only a number
+// that such a text may have there needs Avro's own entries, which may come after long ones.
+func isAvro(start []byte) bool {
+	isCount := start[4] < ' ' && !isOneOf(start[4], "\x01"+space)
+	return isCount || start[4] < ' ' && bytes.Contains(start, []byte("avro."))
+}
+
+// isArrowStream checks the size of the first message and the position of its table, which are aligned.
+func isArrowStream(start []byte) bool { return start[4]%8 == 0 && start[8]%4 == 0 && start[8] > 0 }
 
 // isORC looks for the length of a compressed chunk, or for an index or the footer in Protobuf.
 func isORC(start []byte) bool {

@@ -28,13 +28,16 @@ func TestContainers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for start, want := range map[string]string{
-		zipOf(t, "xl/workbook.xml"):      "a workbook",
-		zipOf(t, "a.csv"):                "a zip archive",
-		archive.String():                 "a tar archive",
-		"Obj\x01\x04\x14avro.codec":      "an Avro container",
-		"ORC\x11\x00\x00\n\x06":          "an ORC file",
-		"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n":  "a PDF file",
-		"\xff\x06\x00\x00sNaPpY\x01\x00": "compressed with snappy",
+		zipOf(t, "xl/workbook.xml"):                        "a workbook",
+		zipOf(t, "a.csv"):                                  "a zip archive",
+		archive.String():                                   "a tar archive",
+		"Obj\x01\x04\x14avro.codec":                        "an Avro container",
+		"Obj\x01\x06\x0aspark\xe0\x5dxx":                   "an Avro container",
+		"\xff\xff\xff\xff\xa8\x00\x00\x00\x04\x00\x00\x00": "an Arrow stream",
+		"FEA1\x00\x00\x00\x00":                             "a Feather file",
+		"ORC\x11\x00\x00\n\x06":                            "an ORC file",
+		"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n":                    "a PDF file",
+		"\xff\x06\x00\x00sNaPpY\x01\x00":                   "compressed with snappy",
 	} {
 		if p := Container([]byte(start)); p == nil || !strings.HasPrefix(p.Reason, "the input is "+want) {
 			t.Errorf("%.20q: got %v, want %s", start, p, want)
@@ -44,7 +47,7 @@ func TestContainers(t *testing.T) {
 
 func TestTextIsNoContainer(t *testing.T) {
 	for _, start := range []string{
-		"", "PAR1", "PAR1,Paris\n", "PK\n", "PK,name\n", "ORC\nA\nB\nC\n", "ORCHID\x01red\n", "ORCAS\x01big\n", "Obj\x01avro.\n", "BZh9 is a magic\n",
+		"", "PAR1", "PAR1,Paris\n", "PK\n", "PK,name\n", "ORC\nA\nB\nC\n", "ORCHID\x01red\n", "ORCAS\x01big\n", "Obj\x01avro.\n", "Obj\x01\n", "Obj\x01\x01a\n", "BZh9 is a magic\n",
 		"ARROW1\n", "SQLite format 3\n", "%PDF-1.7\nis a magic\n", strings.Repeat("m", 257) + "ustard\n", "12345678DUCK\n",
 		"\x00\x00\x00\x00\x01" + strings.Repeat("\x02", 80),
 	} {
@@ -63,6 +66,15 @@ func TestValues(t *testing.T) {
 		{"\n[\n\t{\"a\":1},\n\t{\"a\":2}\n]\n", "", "2: the input looks like indented"},
 		{"[ {\n  \"a\" : 1\n} ]\n", "", "1: the input looks like indented"},
 		{"k|{\n  \"a\": 1\n}\n", "|", "1: the input looks like indented"},
+		{"{ \"a\": 1\n, \"b\": 2\n}\n", "", "1: the input looks like indented"},
+		{"{\"a\":\n  1}\n", "", "1: the input looks like indented"},
+		{"{\"cut\":1\n{\"a\":1}\n", "", ""},
+		{"[1\n", "", ""},
+		{"a\tJones\nb\t\"Lee, Ann\"\r\n", "\t", "2: quotes"},
+		{"a\t\"Jones\"\nb\t\"Lee, Ann\"\nc\tnull\nd\t5\n", "\t", ""},
+		{"key:value\n", ":", ""},
+		{"api_key=abc\nport1=3\n", "=", ""},
+		{"id,5\nid2,7\n", ",", ""},
 		{"{\"a\":1},\n[1,2]\n", "", ""},
 		{"[INFO] starting,\n", "", ""},
 		{"[\n\\\n]\n^\n", "", ""},
@@ -90,7 +102,7 @@ func TestEncoding(t *testing.T) {
 	if w := Encoding([]byte(ascii), []byte("\xff")); w.End > 0 {
 		t.Errorf("the separator needn't be UTF-8: %v", w)
 	}
-	late := strings.Repeat("key\tvalue\n", 10_000) + "k\t\x80 5\n"
+	late := strings.Repeat("key\tMüller\n", 10_000) + "k\t\x80 5\n"
 	if w := Encoding([]byte(late+"k\tv\n"), nil); w.End != len(late) {
 		t.Errorf("got %v, want the line before %d", w, len(late))
 	}
@@ -100,6 +112,8 @@ func TestEncoding(t *testing.T) {
 func TestFields(t *testing.T) {
 	for line, want := range map[string]string{
 		`,"c1","Ann"`: "quotes", `,"Lee, Ann",5`: "quotes", `;c1;"Ann"`: "quotes", "\tc1\t\"5\"\" nail\"": "quotes", "\tc1\t\"first line": "quotes",
+		`,c1,Ann,"Main St`: "quotes", `,c1, "Lee, Ann"`: "quotes", `|c1|"Lee|Ann"`: "quotes", `|c1|"Lee"|"Ann"`: "quotes",
+		`,c1,7,{"a":1,"b":2}`: "", `,c1,7,[1,"b"]`: "", `:c1:"12:30"`: "", ` {"id": 1} x`: "cut", `:{"id":1}|x`: "cut", `,[1, 2] done`: "",
 		`,c1,5" nail`: "", "\tc1\t\"text\"": "", "\tc1\t\"Yes\" he said": "", `|c1|""`: "", `|c1|"a\""`: "", `,"c1",{"a":1}`: "",
 		`:{"id":1}:{"a":2}`: "cut", `,{"a":{"b":1},"c":2},x`: "cut", `:{"id":1}`: "cut", `:["a:b"]:x`: "cut",
 		`|{"id":1}|{"a":"|"}`: "", `:[12:00] started`: "", `:{a:b}:c`: "",

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 	"unicode/utf8"
 )
@@ -10,15 +9,13 @@ import (
 const windows1252Advice = "if it is Windows-1252, as Excel saves it, convert it with iconv -f WINDOWS-1252 -t UTF-8"
 
 // Encoding returns a warning for the first line of a text that isn't UTF-8, unless it looks like binary data. The separator may be
-// any bytes. To be fast, it decides by what follows the first byte that isn't ASCII.
+// any bytes.
 func Encoding(lines, separator []byte) Warning {
-	first := skipASCII(lines)
-	from := bytes.LastIndexByte(lines[:first], '\n') + 1
-	end := from
-	for line := range bytes.Lines(lines[from:]) {
-		if first == len(lines) || end > first+8*StartBytes {
-			break
-		}
+	if utf8.Valid(lines) {
+		return Warning{}
+	}
+	end := 0
+	for line := range bytes.Lines(lines) {
 		end += len(line)
 		key, value, _ := bytes.Cut(line, separator)
 		if utf8.Valid(key) && utf8.Valid(value) {
@@ -30,23 +27,6 @@ func Encoding(lines, separator []byte) Warning {
 		return Warning{end, "the text is not UTF-8, but is stored as it is", Always(windows1252Advice)}
 	}
 	return Warning{}
-}
-
-// skipASCII returns the position of the first byte that isn't ASCII, or the length.
-func skipASCII(text []byte) int {
-	word := binary.LittleEndian.Uint64
-	rest := text
-	for len(rest) >= 64 {
-		all := word(rest) | word(rest[8:]) | word(rest[16:]) | word(rest[24:]) | word(rest[32:]) | word(rest[40:]) | word(rest[48:]) | word(rest[56:])
-		if all&0x8080808080808080 != 0 {
-			break
-		}
-		rest = rest[64:]
-	}
-	for len(rest) > 0 && rest[0] < utf8.RuneSelf {
-		rest = rest[1:]
-	}
-	return len(text) - len(rest)
 }
 
 // isBinary reports whether the first lines have control characters, or nothing that all encodings of text have in common.

@@ -6,37 +6,6 @@ import (
 	"fmt"
 )
 
-var quote = []byte(`"`)
-
-// Quotes returns a warning without a position if a key or value has the quotes of a spreadsheet. Each may also be a string of JSON,
-// which needs no warning.
-func Quotes(key, value, separator []byte) Warning {
-	value = bytes.TrimSuffix(value, []byte("\r"))
-	hasJSONValue := len(value) > 0 && isOneOf(value[0], "{[")
-	isCSV := isOfCSV(separator)
-	inKey := bytes.HasPrefix(key, quote) && !hasJSONValue && (isCSV || bytes.HasSuffix(key, quote) || isCell(key))
-	inValue := bytes.HasPrefix(value, quote) && (isCSV || isCell(value))
-	if !inKey && !inValue {
-		return Warning{}
-	}
-	return Warning{Message: "quotes are taken for a part of the key and the value", Advice: Advice{
-		Mount:   "save the file without them, or convert the CSV to JSON, as DuckDB does, and use write.jsonl",
-		Command: "save the file without them, or convert the CSV to JSON, as DuckDB does, and use --format jsonl",
-	}}
-}
-
-func isOfCSV(separator []byte) bool { return len(separator) == 1 && isOneOf(separator[0], ",;") }
-
-// isCell reports whether a field that begins with a quote goes on in the next line, or has doubled quotes.
-func isCell(field []byte) bool {
-	inner, isClosed := bytes.CutSuffix(field[1:], quote)
-	if !isClosed {
-		inner = bytes.ReplaceAll(inner, []byte(`""`), nil)
-		return !bytes.Contains(inner, quote)
-	}
-	return bytes.Contains(inner, []byte(`""`)) && !json.Valid(field)
-}
-
 // EmptyRow returns a warning without a position if a line has only separators. A spreadsheet has such rows below its title.
 func EmptyRow(line, separator []byte) Warning {
 	if len(separator) == 0 || !bytes.HasPrefix(line, separator) {
@@ -56,12 +25,13 @@ func CutKey(line []byte, keySize int, separator []byte) Warning {
 	if keySize == 0 || !isOneOf(line[0], `{["`) || endOfJSON(line[:keySize]) > 0 {
 		return Warning{}
 	}
-	if line[0] == '"' && isOfCSV(separator) { // these are a spreadsheet's quotes
+	if line[0] == '"' && IsOfCSV(separator) { // these are a spreadsheet's quotes
 		return Warning{}
 	}
 	end := endOfJSON(line)
 	rest := bytes.TrimLeft(line[end:], " \r")
-	if end == 0 || len(rest) > 0 && !bytes.HasPrefix(rest, separator) || !json.Valid(line[:end]) {
+	isKey := line[0] == '{' || len(rest) == 0 || bytes.HasPrefix(rest, separator) // a line of a log may begin with [1, 2] or a quote
+	if end == 0 || !isKey || !json.Valid(line[:end]) {
 		return Warning{}
 	}
 	return Warning{Message: fmt.Sprintf("the first separator %q is within JSON, and ends the key there", separator), Advice: Always(

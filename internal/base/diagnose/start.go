@@ -26,13 +26,23 @@ const (
 // Values returns the warnings for the start of an input whose lines are stored byte for byte. The separator may be empty.
 func Values(start, separator []byte) []Warning {
 	end := endOfLine(start)
-	all := []Warning{lineEnds(start), indented(start, separator), HeaderRow(start, separator)}
+	all := []Warning{lineEnds(start), indented(start, separator), HeaderRow(start, separator), QuotedCommas(start, separator)}
 	if bytes.HasPrefix(start, []byte(bom)) {
 		all = append(all, Warning{end, "a byte order mark is stored with the record", Always(`to drop it, use sed '1s/^\xef\xbb\xbf//'`)})
 	}
 	if whole := bytes.LastIndexByte(start, '\n') + 1; len(separator) == 0 { // with keys, all lines are checked
 		all = append(all, Encoding(start[:whole], nil))
 	}
+	return withoutEmpty(all)
+}
+
+// TSV is like Values, for the format TSV.
+func TSV(start []byte) []Warning {
+	tab := []byte("\t")
+	return withoutEmpty([]Warning{HeaderRow(start, tab), QuotedCommas(start, tab)})
+}
+
+func withoutEmpty(all []Warning) []Warning {
 	return slices.DeleteFunc(all, func(w Warning) bool { return w.Message == "" })
 }
 
@@ -64,34 +74,35 @@ func indented(start, separator []byte) Warning {
 		return Warning{}
 	}
 	return Warning{end, "the input looks like indented JSON, but each line is stored as a record", Always(
-		"jq -c . prints a line for each document, and jq -c '.[]' for each element of an array")}
+		"jq -c . prints a line for each document, and jq -c '.[]' for each element of an array; before 1.7, jq rounds long numbers")}
 }
 
 // beginsDocument reports whether a text is JSON as far as it goes, and its first line ends within an object or an array.
 func beginsDocument(text []byte) bool {
 	line := bytes.Trim(text[:endOfLine(text)], space)
-	if len(line) == 0 || !isOneOf(line[0], "{[") || !isOneOf(line[len(line)-1], "{[,") || endOfJSON(line) > 0 {
+	if len(line) == 0 || !isOneOf(line[0], "{[") || endOfJSON(line) > 0 {
 		return false
 	}
 	err := json.NewDecoder(bytes.NewReader(text[:min(len(text), StartBytes)])).Decode(new(json.RawMessage))
 	if err != nil && len(line) == 1 { // people leave comments and commas in their JSON
 		return bytes.HasPrefix(bytes.TrimLeft(text[1:], space+"{["), []byte(`"`)) || errors.Is(err, io.ErrUnexpectedEOF)
 	}
-	return err == nil || errors.Is(err, io.ErrUnexpectedEOF)
+	isContinued := isOneOf(line[len(line)-1], "{[,") || endOfLine(text) < len(text)
+	return err == nil || isContinued && errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // HeaderRow warns if the first line has the names of columns.
 func HeaderRow(start, separator []byte) Warning {
 	end := endOfLine(start)
-	if len(separator) == 0 || end > StartBytes {
+	if !isOfSpreadsheet(separator) || end > StartBytes {
 		return Warning{}
 	}
-	key, value, _ := strings.Cut(strings.ToLower(string(start[:end])), strings.ToLower(string(separator)))
+	key, value, _ := strings.Cut(strings.ToLower(string(start[:end])), string(separator))
 	key = strings.Trim(key, bom+space+`"`)
 	value = strings.Trim(value, space+`"`)
 	nextKey, _, _ := bytes.Cut(start[end:][:endOfLine(start[end:])], separator)
 	// Other names can be told from data only if the next key differs in kind.
-	areNames := isNameOfKey(key) && value != "" && !strings.ContainsAny(value, "{[") && bytes.ContainsAny(nextKey, "0123456789")
+	areNames := isNameOfKey(key) && value != "" && !isOneOf(value[0], "0123456789") && !strings.ContainsAny(value, "{[") && bytes.ContainsAny(nextKey, "0123456789")
 	if key == "key" && value == "value" || key == "sep=" || areNames {
 		return Warning{end, "a header row is taken for a record", Always("leave it out with tail -n +2")}
 	}
