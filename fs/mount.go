@@ -87,6 +87,8 @@ type Mount struct {
 	errors        errorsFile
 	memory        openMemory
 	lastXattrs    lastXattrs
+	// recentOfPartitions is for the files of partitions. People fill those one after another, and recent would remember only the first.
+	recentOfPartitions *recent.Reader
 	// stopWatching makes the store stop reporting changes of topics.
 	stopWatching func()
 }
@@ -108,6 +110,7 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m.can = source.AbilitiesOf(store)
 	m.info = m.can.Info()
 	m.recent = recent.NewReader(m.can.Source)
+	m.recentOfPartitions = recent.NewReader(m.can.Source)
 	for _, dir := range store.LogDirs() {
 		m.noPassthrough[dir] = isStacked(dir)
 	}

@@ -13,6 +13,7 @@ import (
 func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 	h.noteWriter(ctx)
 	if h.value == nil {
+		defer h.awaitWarnings(ctx)
 		return h.closedBy(ctx)
 	}
 	var failed syscall.Errno

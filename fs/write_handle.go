@@ -11,6 +11,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/recent"
 	"klogfs/logstore"
 	"klogfs/logstore/produce"
 )
@@ -33,6 +34,8 @@ type writeHandle struct {
 	// shells have started those authors that have closed the file. They may have more commands for the record.
 	shells   processes
 	failures failures
+	// look compares lines with the topic's records. It is nil for other writers.
+	look *recent.Look
 
 	mu sync.Mutex
 	memoryShare

@@ -14,22 +14,36 @@ var placementAdvice = placement.Advice{
 	Partitioner: "mount with --partitioner",
 	Partition:   "write to the files of the key's partition",
 	Keep:        "write to the files of each partition, or use klogfs produce --keep-partition",
+	Encode:      `give write.jsonl {"decoded":{"key":…,"value":…}}`,
+	Insist:      "write to the files of the key's partition",
 }
 
-// checkPlacement makes a writer of a whole topic warn of keys that go astray. With a partition's file, the user has chosen.
+// checkPlacement makes a writer of lines warn of keys that go astray. With a partition's file, the user has chosen, and insists.
 func (h *writeHandle) checkPlacement() {
-	topic, isTopic := h.n.to.(TopicLog)
 	lines, hasLines := h.w.(*produce.LineWriter)
-	if isTopic && hasLines {
-		lines.SetRouter(h.n.m.newRouter(topic.Name(), h.n.Path(nil), func() context.Context { return h.request }))
+	if !hasLines {
+		return
 	}
+	topic := h.n.to.Name()
+	reader := h.n.m.recent
+	p, isPartition := h.n.to.(Partition)
+	if isPartition {
+		topic = p.TopicPartition().Topic
+		reader = h.n.m.recentOfPartitions
+	}
+	h.look = reader.NewLook(context.Background(), topic) // it outlasts the request, and has its own time limit
+	opts := h.n.m.routerOptions(reader, topic, h.n.Path(nil), func() context.Context { return h.request })
+	opts.HasPartition = isPartition
+	opts.Insists = isPartition
+	opts.Later = h.look.Check
+	lines.SetRouter(placement.New(opts))
 }
 
 // checkPlacement warns if a new value goes to another partition than the other writers of the topic would choose.
 func (n *keyNode) checkPlacement(ctx context.Context) {
 	if partitions := len(n.log.Partitions()); partitions > 1 && n.log.Writable() {
-		router := n.m.newRouter(n.log.Name(), "topics/"+n.log.Name()+"/"+nameKeys, func() context.Context { return ctx })
-		_ = router.CheckKey(false, partitions) // it refuses only tombstones
+		opts := n.m.routerOptions(n.m.recent, n.log.Name(), "topics/"+n.log.Name()+"/"+nameKeys, func() context.Context { return ctx })
+		_ = placement.New(opts).CheckKey(false, partitions) // it refuses only tombstones
 	}
 }
 
@@ -43,26 +57,26 @@ func (n *keyNode) checkSplit() {
 	}
 }
 
-// newRouter returns the router for a file that writes to a topic.
-func (m *Mount) newRouter(topic, path string, request func() context.Context) *placement.Router {
-	return placement.New(placement.Options{
+// routerOptions returns the options of a router for a file that writes to a topic.
+func (m *Mount) routerOptions(reader *recent.Reader, topic, path string, request func() context.Context) placement.Options {
+	return placement.Options{
 		Topic:       topic,
 		Partitioner: m.info.Partitioner,
 		Advice:      placementAdvice,
 		Warn:        func(message, detail string) { m.warn(path, 0, message, detail) },
 		Recent: func(since time.Time) (records []recent.Record, err error) {
 			err = m.untilEnded(request(), func(ctx context.Context) (err error) {
-				records, err = m.recent.Records(ctx, topic, since)
+				records, err = reader.Records(ctx, topic, since)
 				return err
 			})
 			return records, err
 		},
 		Oldest: func() (records []recent.Record) {
 			_ = m.untilEnded(request(), func(ctx context.Context) error { // the write itself notices a signal
-				records = m.recent.Oldest(ctx, topic)
+				records = reader.Oldest(ctx, topic)
 				return nil
 			})
 			return records
 		},
-	})
+	}
 }

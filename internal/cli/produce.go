@@ -44,9 +44,9 @@ record of jsonl is an object with the fields value, key, headers and timestamp, 
 kcat -J or rpk topic consume print it; its offset is ignored. A line of tsv has
 a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
 as JSON, which is encoded with the topic's schema. So are decoded.key and decoded.value in a
-record of jsonl that lacks key or value, and a key before -K if TOPIC-key exists. With
---value-schema or --key-schema, each record of jsonl is encoded again. Use them for a copy to
-another registry, because its IDs differ. A record of rpk without a value is a tombstone.
+record of jsonl that lacks key or value, and, only with decoded, a key before -K if TOPIC-key
+exists. With --value-schema or --key-schema, each record of jsonl is encoded again. Use them for a
+copy to another registry, because its IDs differ. A record of rpk without a value is a tombstone.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
 array. With decoded, an array that the schema takes as a value is one record. Except in values,
@@ -69,7 +69,7 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			partitionerFlag("that of the mount, or murmur2_random"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
-			boolFlag("force", "take input that is otherwise refused: archives and other files without lines, and records in which rpk has lost bytes"),
+			boolFlag("force", "take input that is otherwise refused: files without lines, records in which rpk has lost bytes, and tombstones with plain keys among encoded ones"),
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
 			&cli.StringFlag{Name: "value-schema", DefaultText: "that of the record, or TOPIC-value", Usage: "encode values with the schema `ID|SUBJECT`; of a subject, with the latest version"},
 			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for keys: `ID|SUBJECT`"},

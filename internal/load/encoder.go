@@ -26,6 +26,8 @@ type encoder struct {
 	lastBad  *LineError
 	// warned has the kinds of warnings that were given.
 	warned map[string]bool
+	// areSchemasChecked is set once that check has begun, or the first lines haven't needed it.
+	areSchemasChecked bool
 }
 
 // run returns at the end of the inputs, or when it has sent all that comes before an error.
@@ -78,7 +80,7 @@ func (e *encoder) encode(ctx context.Context, c chunk) error {
 // sendGood sends the lines before the first bad one, and returns where that begins. If all are good, the chunk's text
 // may be overwritten at once.
 func (e *encoder) sendGood(ctx context.Context, c chunk) (at int, bad *produce.LineError, err error) {
-	e.to.schemas.begin(ctx, c, e.opts)
+	e.checkSchemas(c)
 	most := mostLines(e.opts.Syntax.Headers, e.buffers.size)
 	for done := 0; ; {
 		part, rest := c.cutAfter(most)
@@ -114,7 +116,7 @@ func (e *encoder) send(ctx context.Context, c chunk) error {
 	for _, w := range c.encoded.Warnings() {
 		e.warnAt(c, w)
 	}
-	e.to.schemas.awaitWritable()
+	e.areSchemasChecked = true
 	if ctx.Err() != nil {
 		c.encoded.Release()
 		return ErrInterrupted

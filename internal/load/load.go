@@ -29,7 +29,7 @@ type Options struct {
 	KeepPartition bool
 	// DryRun checks all lines, and stores nothing.
 	DryRun bool
-	// Force stores the lines of an input that is no text, such as an archive.
+	// Force stores the lines of an input that is no text, such as an archive, and tombstones whose keys lack the schema of the topic's keys.
 	Force bool
 	// AnyCodec lets a mount encode plain lines, with its own codec.
 	AnyCodec bool
@@ -57,10 +57,9 @@ func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (R
 	}
 	oneAtATime(&opts)
 	newest := recent.NewReader(s)
-	to.schemas.hasSchemas = newest.HasSchemas
-	if opts.Partition == nil {
-		opts.Syntax.Router = newRouter(ctx, s, newest, &opts)
-	}
+	to.look = newest.NewLook(ctx, opts.Topic)
+	defer to.look.Wait(ctx)
+	opts.Syntax.Router = newRouter(ctx, s, newest, to.look, &opts)
 	blockBytes := localBlockBytes
 	if s.Info().Slow() {
 		blockBytes = clusterBlockBytes
@@ -90,7 +89,6 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 	}()
 
 	st := &storer{opts: &opts, buffers: pool, syncer: syncer{sync: to.Sync}}
-	defer to.schemas.running.Wait()
 	err := st.run(ctx, chunks, cancel)
 	err, st.result.BadLines = cmp.Or(err, inputErr), e.badLines
 	if opts.DryRun || st.result.Records == 0 && st.result.Doubt == nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/recent"
 	"klogfs/logstore/config"
 	"klogfs/logstore/produce"
 )
@@ -16,8 +17,9 @@ type topic struct {
 	// only is the partition for all records, or nil.
 	only *int32
 	// config is the configuration at the last call of choose.
-	config  *config.Topic
-	schemas schemaCheck
+	config *config.Topic
+	// look is nil if the topic's records aren't compared with the input.
+	look *recent.Look
 }
 
 // openTopic also checks the partition, so that even an empty input finds a mistake.

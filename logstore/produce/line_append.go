@@ -15,7 +15,7 @@ func (w *LineWriter) append(ctx context.Context, b []byte, from int) (int, error
 		w.advance(1)
 		return from, nil
 	}
-	if err := w.checkStart(ctx, b[from:]); err != nil {
+	if err := w.checkStart(b[from:]); err != nil {
 		return 0, w.badLine(b[:from], err)
 	}
 	queue, isBehind := w.host.(queueHost)

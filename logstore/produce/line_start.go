@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"context"
 	"fmt"
 
 	"klogfs/internal/base/diagnose"
@@ -12,7 +11,7 @@ import (
 // topicHost is a Host that knows what records the topic has.
 type topicHost interface {
 	// CompareWithTopic gets the first lines before they are stored, and may warn of them.
-	CompareWithTopic(ctx context.Context, s *format.Syntax, start []byte)
+	CompareWithTopic(s *format.Syntax, start []byte)
 }
 
 // checkContainer refuses an input that has no lines. It looks at each write up to the first newline, because there may be none.
@@ -27,7 +26,7 @@ func (w *LineWriter) checkContainer(b []byte) error {
 }
 
 // checkStart looks at the first lines. It refuses UTF-16, unless the lines are stored byte for byte.
-func (w *LineWriter) checkStart(ctx context.Context, lines []byte) error {
+func (w *LineWriter) checkStart(lines []byte) error {
 	if w.startChecked {
 		return nil
 	}
@@ -41,12 +40,12 @@ func (w *LineWriter) checkStart(ctx context.Context, lines []byte) error {
 	case cause != nil:
 		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
 	default:
-		w.warnOfStart(ctx, start)
+		w.warnOfStart(start)
 	}
 	return nil
 }
 
-func (w *LineWriter) warnOfStart(ctx context.Context, start []byte) {
+func (w *LineWriter) warnOfStart(start []byte) {
 	var all []diagnose.Warning
 	switch w.syntax.Format {
 	case format.Values:
@@ -59,7 +58,7 @@ func (w *LineWriter) warnOfStart(ctx context.Context, start []byte) {
 		w.host.Warn(w.lines+countLines(start[:found.End-1])+1, found.Message, found.Advice.Mount)
 	}
 	if host, ok := w.host.(topicHost); ok {
-		host.CompareWithTopic(ctx, &w.syntax, start)
+		host.CompareWithTopic(&w.syntax, start)
 	}
 }
 

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/schema"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
 )
 
-// ErrMissesKey is returned for a tombstone that would go to another partition than the records of its key.
+// ErrMissesKey is returned for a tombstone that would go to another partition than the records of its key, or whose
+// key lacks their schema ID.
 var ErrMissesKey = errors.New("a tombstone may miss its key")
 
 // Options say how a Router works.
@@ -25,6 +27,12 @@ type Options struct {
 	Partitioner partitioner.Partitioner
 	// KeepPartition sends each record to the partition that its line names.
 	KeepPartition bool
+	// HasPartition is set if the user has chosen one partition for all records.
+	HasPartition bool
+	// Insists takes a tombstone with a warning, although its key lacks the schema ID of the topic's keys.
+	Insists bool
+	// Later calls a function with the newest records in the background, as recent.Look does.
+	Later func(check func([]recent.Record))
 	// Recent returns the newest records of the topic, as recent.Reader does.
 	Recent func(since time.Time) ([]recent.Record, error)
 	// Oldest returns its oldest records, as recent.Reader does.
@@ -40,13 +48,17 @@ type Advice struct {
 	Partitioner string
 	// Partition says how to choose the partition oneself, and Keep how a copy keeps the partitions.
 	Partition, Keep string
+	// Encode says how to encode keys, and Insist how to store a tombstone whose key isn't encoded.
+	Encode, Insist string
 }
 
 // A Router is the format.Router of one run of a command, or of one open file.
 type Router struct {
 	opts Options
 	// These are set when a record has been checked. refusal doesn't change after tombstoneChecked.
-	moveChecked, keyChecked, tombstoneChecked, schemaChecked atomic.Bool
+	moveChecked, keyChecked, tombstoneChecked, plainKeyChecked, tombstoneKeyWarned atomic.Bool
+	// knownKeyIDs is nil before the first tombstone.
+	knownKeyIDs atomic.Pointer[[]schema.WireID]
 
 	mu    sync.Mutex
 	begun time.Time
@@ -60,6 +72,14 @@ func New(opts Options) *Router { return &Router{opts: opts, begun: time.Now()} }
 
 // Route implements format.Router.
 func (r *Router) Route(record *format.ProducerRecord, named []byte, chosen, partitions int) (int, error) {
+	if record.Key != nil {
+		if err := r.checkKeySchema(record); err != nil {
+			return 0, err
+		}
+	}
+	if r.opts.HasPartition {
+		return chosen, nil
+	}
 	if r.opts.KeepPartition {
 		return r.keep(named, partitions)
 	}
@@ -67,9 +87,6 @@ func (r *Router) Route(record *format.ProducerRecord, named []byte, chosen, part
 		if err := r.CheckKey(record.Value == nil, partitions); err != nil {
 			return 0, err
 		}
-	}
-	if record.Value == nil && record.Key != nil && !r.schemaChecked.Load() {
-		r.checkKeySchema(record.Key)
 	}
 	if named != nil && !r.moveChecked.Load() {
 		r.checkMove(record.Key, named, chosen, partitions)

@@ -47,6 +47,7 @@ type fakeTopic struct {
 
 func (f *fakeTopic) router(p partitioner.Partitioner) *Router {
 	return New(Options{
+		Later: func(check func([]recent.Record)) { check(f.records) },
 		Topic: "t", Partitioner: p, Advice: Advice{Partitioner: "use", Partition: "choose one", Keep: "keep"},
 		Warn: func(_, detail string) { f.warnings = append(f.warnings, detail) },
 		Recent: func(time.Time) ([]recent.Record, error) {
@@ -147,6 +148,27 @@ func TestSlowTopic(t *testing.T) {
 	}
 }
 
+// A plain key among encoded ones gets a warning, and its tombstone is refused, even after an earlier mistake.
+func TestPlainKeys(t *testing.T) {
+	const encoded = "\x00\x00\x00\x00\x07\x0aAnnie"
+	topic := &fakeTopic{records: []recent.Record{{Key: []byte(encoded)}, {Key: []byte("mistake")}}}
+	r := topic.router(partitioner.Partitioner{})
+	route := func(key string, value []byte, warnings int, want error) {
+		t.Helper()
+		_, err := r.Route(&format.ProducerRecord{Key: []byte(key), Value: value}, nil, 0, 1)
+		if !errors.Is(err, want) || len(topic.warnings) != warnings {
+			t.Errorf("%q: got %v and the warnings %q", key, err, topic.warnings)
+		}
+	}
+	route(encoded, []byte("v"), 0, nil)
+	route(encoded, nil, 0, nil)
+	route("Annie", nil, 0, ErrMissesKey)
+	route("Annie", []byte("v"), 1, nil)
+	route("Annie", []byte("v"), 1, nil)
+	r.opts.Insists = true
+	route("Annie", nil, 2, nil)
+}
+
 // Large numbers of eight bytes begin like keys with a schema ID.
 func TestNumbersHaveNoSchema(t *testing.T) {
 	topic := &fakeTopic{records: []recent.Record{{Key: []byte{0, 0, 0, 0, 2, 0, 0, 1}}}}
@@ -168,7 +190,8 @@ func TestNoNeedlessRead(t *testing.T) {
 }
 
 func TestKeepPartition(t *testing.T) {
-	r := New(Options{Topic: "t", KeepPartition: true})
+	r := new(fakeTopic).router(partitioner.Partitioner{})
+	r.opts.KeepPartition = true
 	for named, want := range map[string]string{
 		"0": "0 <nil>", "5": "5 <nil>", "6": "there is no partition 6", "-1": "needs a number", "null": "needs a number",
 		`"1"`: "needs a number", "1.5": "needs a number", "99999999999999999999": "needs a number",

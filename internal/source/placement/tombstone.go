@@ -1,13 +1,6 @@
 package placement
 
-import (
-	"bytes"
-	"fmt"
-	"time"
-
-	"klogfs/internal/schema"
-	"klogfs/internal/source/recent"
-)
+import "fmt"
 
 // checkTombstone returns ErrMissesKey unless the topic's newest keys are where the default partitioner puts them.
 func (r *Router) checkTombstone(partitions int) error {
@@ -54,40 +47,3 @@ func (r *Router) checkOldest(partitions int) {
 		"klogfs cat --latest names the keys that stay; to erase those too, %s %[3]s",
 		r.opts.Topic, r.opts.Partitioner, other.name, other.clients, r.opts.Advice.Partitioner))
 }
-
-// checkKeySchema warns if the first tombstone's key lacks the schema ID that all of the topic's newest keys begin with. Compaction
-// compares the bytes of keys, so the partition doesn't matter then.
-func (r *Router) checkKeySchema(key []byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.schemaChecked.Load() {
-		return
-	}
-	defer r.schemaChecked.Store(true)
-	records, _ := r.opts.Recent(time.Time{}) // a warning isn't worth a failure
-	theirs := commonID(witnesses(records))
-	ours := idOf(key)
-	const longSize = 8 // large numbers only seem to have IDs
-	if theirs == nil || bytes.Equal(theirs, ours) || len(key) == longSize && key[0] == 0 {
-		return
-	}
-	has := "none"
-	if ours != nil {
-		has = "the ID " + ours.Parse().String()
-	}
-	r.opts.Warn("a tombstone may erase nothing", fmt.Sprintf("the newest keys of %s have the schema ID %s, but this key has %s, and so other bytes; "+
-		"encode it with klogfs produce --format decoded --key-schema %[2]s", r.opts.Topic, theirs.Parse(), has))
-}
-
-// commonID returns the schema ID that the keys of all records begin with, or nil.
-func commonID(keys []recent.Record) (id schema.WireID) {
-	for i, r := range keys {
-		if i > 0 && !bytes.Equal(id, idOf(r.Key)) {
-			return nil
-		}
-		id = idOf(r.Key)
-	}
-	return id
-}
-
-func idOf(key []byte) schema.WireID { return schema.SplitWith(key, nil, new(schema.Payload)) }

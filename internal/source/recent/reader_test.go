@@ -78,7 +78,9 @@ func TestGoesBackForKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := NewReader(s)
-		r.HasSchemas(t.Context(), "t", func() {})
+		look := r.NewLook(t.Context(), "t")
+		look.Check(func([]Record) {})
+		look.Wait(t.Context())
 		records, err := r.Records(t.Context(), "t", time.Time{})
 		if err != nil || len(records) != firstOffsets+want {
 			t.Errorf("behind %d tombstones: got %d records, %v", tombstones, len(records), err)

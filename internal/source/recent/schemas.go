@@ -2,9 +2,7 @@ package recent
 
 import (
 	"bytes"
-	"context"
 	"slices"
-	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/base/diagnose"
@@ -16,20 +14,13 @@ import (
 var SchemasWarning = diagnose.Warning{
 	Message: "the topic's newest values have schemas, but JSON is stored without one, which their consumers can't read",
 	Advice: diagnose.Advice{
-		Mount:   `to encode it, write the values to write.decoded.jsonl, or give write.jsonl {"decoded":{"value":…}}`,
-		Command: "to encode it, use --format decoded, or --format jsonl with --value-schema",
+		Mount:   `to encode it, write the values to write.decoded.jsonl, or give write.jsonl {"decoded":{"key":…,"value":…}}`,
+		Command: "to encode it, use --format decoded, or --format jsonl with --value-schema, and --key-schema if the keys have one",
 	},
 }
 
-// HasSchemas reports whether any of a topic's newest values has a schema ID. It is false if they can't be read. It calls mayWrite
-// at least once, as soon as new records no longer change the answer.
-func (r *Reader) HasSchemas(ctx context.Context, topic string, mayWrite func()) bool {
-	begun := time.Now()
-	records, err := r.records(ctx, topic, time.Time{}, mayWrite)
-	if err == nil && len(records) == 0 { // an earlier writer may have found the topic empty, and filled it
-		records, _ = r.records(ctx, topic, begun, mayWrite) // a warning isn't worth a failure
-	}
-	mayWrite()
+// HaveSchemas reports whether any of some values has a schema ID.
+func HaveSchemas(records []Record) bool {
 	return slices.ContainsFunc(records, func(r Record) bool { return r.HasValueSchema })
 }
 
