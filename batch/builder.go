@@ -44,8 +44,17 @@ type packer struct {
 	packed []byte
 }
 
-// packers is shared, because a compressor takes megabytes, and a producer has a Builder for each partition.
-var packers = sync.Pool{New: func() any { return new(packer) }}
+// packers has a *sync.Pool for each level. Builders share them, because a compressor takes megabytes, and a producer has a Builder
+// for each partition. A packer that got another level would make all its compressors again.
+var packers sync.Map
+
+func packersOf(level int) *sync.Pool {
+	pool, ok := packers.Load(level)
+	if !ok {
+		pool, _ = packers.LoadOrStore(level, &sync.Pool{New: func() any { return new(packer) }})
+	}
+	return pool.(*sync.Pool)
+}
 
 // Begin starts a batch at the end of dst. The caller must not use dst until Finish.
 func (b *Builder) Begin(dst []byte, opts BuilderOptions) {
@@ -141,8 +150,9 @@ func (b *Builder) Finish() ([]byte, error) {
 		attributes |= controlBit
 	}
 	if b.opts.Codec != CodecNone && b.count > 0 {
-		p := packers.Get().(*packer)
-		defer packers.Put(p)
+		pool := packersOf(b.opts.Level)
+		p := pool.Get().(*packer)
+		defer pool.Put(p)
 		var err error
 		p.packed, err = p.compress(b.opts.Codec, b.opts.Level, p.packed[:0], dst[b.start+HeaderSize:])
 		if err != nil {

@@ -28,3 +28,16 @@ func TestBuildersShareCompressors(t *testing.T) {
 	}
 	runtime.KeepAlive(builders)
 }
+
+// Builders with different levels don't take each other's compressors.
+func TestLevelsKeepCompressors(t *testing.T) {
+	var b Builder
+	b.Begin(nil, BuilderOptions{Codec: CodecGzip, Level: 7})
+	b.AppendValue(0, []byte("value"))
+	if _, err := b.Finish(); err != nil {
+		t.Fatal(err)
+	}
+	if p := packersOf(0).Get().(*packer); p.level != 0 {
+		t.Errorf("the default level gets a packer of level %d", p.level)
+	}
+}
