@@ -2,7 +2,9 @@ package load
 
 import (
 	"bytes"
+	"errors"
 
+	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/format"
 )
@@ -41,9 +43,21 @@ func (d *documents) split() (c chunk, bad *LineError) {
 	}
 	d.size, d.count, c.lines = len(c.text), len(c.documents), len(c.documents)
 	if bad != nil {
+		if mayBeCSV(c, bad) {
+			bad.Reason += "; if it is a spreadsheet, " + diagnose.CSVRecipe
+		}
 		c = c.withoutLine(bad.Line)
 	}
 	return c, bad
+}
+
+// mayBeCSV reports whether a fault follows a word, a number or a string in its line.
+func mayBeCSV(c chunk, bad *LineError) bool {
+	if len(c.documents) == 0 || !errors.Is(bad, format.ErrInvalidLine) {
+		return false
+	}
+	last := c.documents[len(c.documents)-1]
+	return last.line == bad.Line && !last.inArray && last.text[0] != '{' && last.text[0] != '['
 }
 
 // next takes a document, or a bracket or comma of an array. It reports false if it needs more text.
