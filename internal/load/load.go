@@ -49,14 +49,14 @@ type Progress struct{ Bytes, Records atomic.Int64 }
 // Run produces the records of the inputs, up to the first bad line, and makes them durable. The result tells what was
 // stored, also after an error. If the context ends, Run returns ErrInterrupted, and may leave a read of an input behind.
 func Run(ctx context.Context, s source.Source, inputs []*Input, opts Options) (Result, error) {
-	to, err := openTopic(ctx, s, opts.Topic, opts.Partition)
+	newest := recent.NewReader(s)
+	to, err := openTopic(ctx, s, newest, opts.Topic, opts.Partition)
 	if ctx.Err() != nil {
 		return Result{}, ErrInterrupted
 	} else if err != nil {
 		return Result{}, err
 	}
 	oneAtATime(&opts)
-	newest := recent.NewReader(s)
 	to.look = newest.NewLook(ctx, opts.Topic)
 	defer to.look.Wait(ctx)
 	opts.Syntax.Router = newRouter(ctx, s, newest, to.look, &opts)

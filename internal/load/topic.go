@@ -23,10 +23,13 @@ type topic struct {
 }
 
 // openTopic also checks the partition, so that even an empty input finds a mistake.
-func openTopic(ctx context.Context, s source.Source, name string, only *int32) (*topic, error) {
+func openTopic(ctx context.Context, s source.Source, newest *recent.Reader, name string, only *int32) (*topic, error) {
 	to, err := source.OpenDestination(ctx, s, name)
 	if err != nil {
 		return nil, err
+	}
+	if s.Info().Slow() {
+		newest.Prepare(ctx, name)
 	}
 	t := &topic{Destination: to, name: name, only: only}
 	_, _, err = t.choose(ctx, 0)

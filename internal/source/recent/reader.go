@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -31,6 +32,7 @@ var ErrNoAnswer = errors.New("no answer")
 // It is safe for concurrent use.
 type Reader struct {
 	source source.Source
+	early  atomic.Pointer[earlyLogs]
 
 	mu     sync.Mutex
 	topics *simplelru.LRU[topicEnd, *topic]
@@ -128,7 +130,7 @@ func (r *Reader) topic(end topicEnd) *topic {
 func (r *Reader) readWithin(ctx context.Context, limit time.Duration, name string, q search) (sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	found, err := q.read(ctx, r.source, name)
+	found, err := q.read(ctx, r, name)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("%w within %v", ErrNoAnswer, limit)
 	}

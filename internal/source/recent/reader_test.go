@@ -129,3 +129,19 @@ func TestReadsOnce(t *testing.T) {
 	check("tombstone after the outage", begun, 4, "<nil>")
 	check("denied", time.Now(), 4, "<nil>")
 }
+
+// After Prepare, the records are those from before the writer's own, and the source is asked only once.
+func TestPrepare(t *testing.T) {
+	s := newSource(t)
+	s.fill(t, 1, 1, "theirs")
+	r := NewReader(s)
+	r.Prepare(t.Context(), "t")
+	early := r.early.Load()
+	<-early.done
+	early.answered = time.Now().Add(time.Hour) // however slow the test is
+	teststore.Put(t, teststore.Partition(t, s.store, "t-0"), "own", "v")
+	records, err := r.Records(t.Context(), "t", time.Time{})
+	if err != nil || len(records) != 1 || s.reads != 1 {
+		t.Errorf("got %+v after %d reads, %v", records, s.reads, err)
+	}
+}

@@ -51,8 +51,8 @@ type sample struct {
 }
 
 // read returns records of some partitions. With an error, it returns those that it could read.
-func (q search) read(ctx context.Context, s source.Source, topic string) (sample, error) {
-	logs, err := s.Watch(source.Topics{topic}).Logs(ctx)
+func (q search) read(ctx context.Context, from *Reader, topic string) (sample, error) {
+	logs, err := from.logs(ctx, topic)
 	if err != nil {
 		return sample{}, err
 	}
