@@ -41,12 +41,13 @@ without a key fill one partition at a time.
 
 In the format values, a line is a value, byte for byte; with -K, it is a key and a value. A
 record of jsonl is an object with the fields value, key, headers and timestamp, as klogfs cat,
-kcat -J or rpk topic consume print it; its offset is ignored. A line of tsv has
-a key, a tab and a value, with the escapes of PostgreSQL's COPY. A record of decoded is a value
-as JSON, which is encoded with the topic's schema. So are decoded.key and decoded.value in a
-record of jsonl that lacks key or value, and, only with decoded, a key before -K if TOPIC-key
-exists. With --value-schema or --key-schema, each record of jsonl is encoded again. Use them for a
-copy to another registry, because its IDs differ. A record of rpk without a value is a tombstone.
+kcat -J or rpk topic consume print it; its offset is ignored. A record of rpk without a value is
+a tombstone. A line of tsv has a key, a tab and a value, with the escapes of PostgreSQL's COPY.
+
+A record of decoded is a value as JSON, which is encoded with the topic's schema. Only this
+format encodes a key before -K. A record of jsonl that lacks key or value gets decoded.key or
+decoded.value encoded. With --value-schema or --key-schema, each record of jsonl is encoded
+again. Use them for a copy to another registry, because its IDs differ.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
 array. With decoded, an array that the schema takes as a value is one record. Except in values,

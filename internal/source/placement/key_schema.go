@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
@@ -17,7 +19,7 @@ import (
 // checkKeySchema looks at a record with a key.
 func (r *Router) checkKeySchema(record *format.ProducerRecord) error {
 	if record.Value == nil {
-		return r.checkTombstoneKey(record.Key)
+		return r.checkTombstoneKey(record)
 	}
 	if !r.plainKeyChecked.Load() && isPlain(record.Key) && !r.plainKeyChecked.Swap(true) {
 		r.opts.Later(r.warnOfPlainKey)
@@ -37,12 +39,18 @@ func (r *Router) warnOfPlainKey(newest []recent.Record) {
 }
 
 // checkTombstoneKey refuses a plain key among keys with schema IDs, and warns of an ID that none of them has.
-func (r *Router) checkTombstoneKey(key []byte) error {
-	theirs := r.newestKeyIDs()
-	if theirs == nil || isNumber(key) {
+func (r *Router) checkTombstoneKey(record *format.ProducerRecord) error {
+	known := r.newestKeySchemas()
+	if known.areInHeaders && !slices.ContainsFunc(record.Headers, isKeyHeader) { // a copied key may be right without one
+		r.warnOfTombstone(fmt.Sprintf("the newest keys of %s are encoded, with their schema ID in the header %s, which this record lacks; "+
+			"take its key and headers from klogfs cat --format jsonl", r.opts.Topic, schema.KeyHeader))
 		return nil
 	}
-	ours := idOf(key)
+	theirs := known.ids
+	if theirs == nil || isNumber(record.Key) {
+		return nil
+	}
+	ours := idOf(record.Key)
 	for _, id := range theirs {
 		if bytes.Equal(id, ours) {
 			return nil
@@ -51,12 +59,18 @@ func (r *Router) checkTombstoneKey(key []byte) error {
 	if ours == nil && !r.opts.Insists {
 		return fmt.Errorf("%w: %s; to store it as it is, %s", ErrMissesKey, r.explainID(theirs[0], ours), r.opts.Advice.Insist)
 	}
+	r.warnOfTombstone(r.explainID(theirs[0], ours))
+	return nil
+}
+
+func isKeyHeader(h batch.RecordHeader) bool { return string(h.Key) == schema.KeyHeader }
+
+func (r *Router) warnOfTombstone(detail string) {
 	if !r.tombstoneKeyWarned.Swap(true) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.opts.Warn("a tombstone may erase nothing", r.explainID(theirs[0], ours))
+		r.opts.Warn("a tombstone may erase nothing", detail)
 	}
-	return nil
 }
 
 func (r *Router) explainID(theirs, ours schema.WireID) string {
@@ -69,10 +83,17 @@ func (r *Router) explainID(theirs, ours schema.WireID) string {
 	return fmt.Sprintf("the newest keys of %s have the schema ID %s, but this key has %s, and so other bytes; to encode it, %s", r.opts.Topic, theirs.Parse(), has, remedy)
 }
 
-// newestKeyIDs returns the keyIDs of the topic. Most topics have none, so a failure to read it refuses nothing.
-func (r *Router) newestKeyIDs() []schema.WireID {
-	if known := r.knownKeyIDs.Load(); known != nil {
-		return *known
+// keySchemas tells how the newest keys of a topic are encoded.
+type keySchemas struct {
+	// ids is the result of keyIDs.
+	ids          []schema.WireID
+	areInHeaders bool
+}
+
+// newestKeySchemas reads the topic. Most topics have plain keys, so a failure refuses nothing.
+func (r *Router) newestKeySchemas() *keySchemas {
+	if known := r.knownKeys.Load(); known != nil {
+		return known
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,11 +101,12 @@ func (r *Router) newestKeyIDs() []schema.WireID {
 	if err == nil && len(newest) == 0 { // an earlier writer may have found the topic empty, and filled it
 		newest, err = r.opts.Recent(r.begun)
 	}
-	ids := keyIDs(newest)
+	known := &keySchemas{ids: keyIDs(newest)}
+	known.areInHeaders = known.ids == nil && slices.ContainsFunc(newest, func(r recent.Record) bool { return r.HasKeyHeader })
 	if !errors.Is(err, context.Canceled) { // an interrupted write may be repeated
-		r.knownKeyIDs.Store(&ids)
+		r.knownKeys.Store(known)
 	}
-	return ids
+	return known
 }
 
 // keyIDs returns the schema IDs that keys begin with. It returns nil unless at least half of them have one: a few plain keys may

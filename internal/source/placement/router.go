@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/schema"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
@@ -57,8 +56,8 @@ type Router struct {
 	opts Options
 	// These are set when a record has been checked. refusal doesn't change after tombstoneChecked.
 	moveChecked, keyChecked, tombstoneChecked, plainKeyChecked, tombstoneKeyWarned atomic.Bool
-	// knownKeyIDs is nil before the first tombstone.
-	knownKeyIDs atomic.Pointer[[]schema.WireID]
+	// knownKeys is nil before the first tombstone.
+	knownKeys atomic.Pointer[keySchemas]
 
 	mu    sync.Mutex
 	begun time.Time

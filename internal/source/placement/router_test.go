@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/batch"
+	"klogfs/internal/schema"
 	"klogfs/internal/source/recent"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partitioner"
@@ -198,6 +200,18 @@ func TestKeepPartition(t *testing.T) {
 	} {
 		if got := fmt.Sprint(r.Route(&format.ProducerRecord{Key: []byte("k")}, []byte(named), 1, partitions)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", named, got, want)
+		}
+	}
+}
+
+// If keys have their schema ID in a header, a tombstone without that header gets a warning.
+func TestKeyIDInHeader(t *testing.T) {
+	header := []batch.RecordHeader{{Key: []byte(schema.KeyHeader), Value: []byte("\x00\x00\x00\x00\x01")}}
+	for want, headers := range [][]batch.RecordHeader{header, nil} {
+		topic := &fakeTopic{records: []recent.Record{{Key: []byte("\x06ann"), HasKeyHeader: true}}}
+		_, err := topic.router(partitioner.Partitioner{}).Route(&format.ProducerRecord{Key: []byte("ann"), Headers: headers}, nil, 0, 1)
+		if err != nil || len(topic.warnings) != want {
+			t.Errorf("got %v and the warnings %q, want %d", err, topic.warnings, want)
 		}
 	}
 }

@@ -118,7 +118,7 @@ func (t *tail) add(records *batch.Records, only logstore.Selection) error {
 			continue
 		}
 		t.records = append(t.records, Record{
-			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil,
+			Partition: t.partition, Key: bytes.Clone(r.Key), IsTombstone: r.Value == nil, HasKeyHeader: hasKeyHeader(&r),
 			HasValueSchema: t.keepsAll && schema.Split(&r, r.Value, schema.ValueHeader, new(schema.Payload)) != nil,
 		})
 		t.keyBytes += len(r.Key)
@@ -128,6 +128,15 @@ func (t *tail) add(records *batch.Records, only logstore.Selection) error {
 		}
 	}
 	return records.Err()
+}
+
+func hasKeyHeader(r *batch.Record) bool {
+	for name := range r.Headers() {
+		if string(name) == schema.KeyHeader {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *tail) has(key []byte) bool {

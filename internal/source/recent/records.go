@@ -29,6 +29,8 @@ type Record struct {
 	// Key is nil if it is null.
 	Key         []byte
 	IsTombstone bool
+	// HasKeyHeader is set if the schema ID of the key is in a header.
+	HasKeyHeader bool
 	// HasValueSchema is set if the value has a schema ID, and is among the last ones of its partition.
 	HasValueSchema bool
 }
