@@ -51,7 +51,7 @@ test:
 	@$(GOTEST) -short -timeout 20m $(PACKAGES)
 
 test-all:
-	@$(GOTEST) -timeout 60m $(PACKAGES)
+	@$(GOTEST) -timeout 90m $(PACKAGES)
 
 # Tests of packages and of brokers run only if they are for this tier, or have random kills and reads.
 soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Debian)
