@@ -29,18 +29,13 @@ func TestRelease(t *testing.T) {
 	t.Run("Reproducible", func(t *testing.T) { testReproducible(t, dist) })
 	t.Run("Static", func(t *testing.T) { testStatic(t, dist) })
 	t.Run("Lintian", func(t *testing.T) {
-		fixture.Soak(t)
 		fixture.Require(t, "lintian")
 		host(t, dist, "lintian --fail-on error,warning *.deb")
 	})
 	t.Run("Debian", func(t *testing.T) { testDebian(t, dist) })
-	t.Run("RPMAndArchive", func(t *testing.T) {
-		fixture.Soak(t)
-		testRPMAndArchive(t, dist)
-	})
+	t.Run("RPMAndArchive", func(t *testing.T) { testRPMAndArchive(t, dist) })
 	t.Run("Reboot", func(t *testing.T) { testReboot(t, dist) })
 	t.Run("Cluster", func(t *testing.T) {
-		fixture.Soak(t)
 		broker := startBroker(t)
 		t.Run("Services", func(t *testing.T) { testClusterServices(t, dist, broker.In(t)) })
 		t.Run("Containers", func(t *testing.T) { testContainers(t, source, broker.In(t)) })
