@@ -93,7 +93,7 @@ func parseSyntax(c *cli.Context) (s format.Syntax, err error) {
 func warnOfHeaders(opts *load.Options) {
 	for _, h := range opts.Syntax.Headers {
 		name, rest, hasColon := strings.Cut(string(h.Key), ":")
-		isPadding := len(h.Value) > 0 && strings.Trim(string(h.Value), "=") == "" // of base64
+		isPadding := len(h.Value) > 0 && strings.Trim(string(h.Value), "=") == ""        // of base64
 		isValue := strings.ContainsAny(rest, ` "&,;?{`) || strings.Contains(rest, "://") // a name may have a colon, or be a URL
 		if hasColon && (len(h.Value) == 0 || isPadding || isValue) {
 			opts.Warn(fmt.Sprintf("-H %s:…: the colon and what follows it are taken for a part of the header's name: write -H %[1]s=VALUE", name))

@@ -82,10 +82,10 @@ func (o Owner) agreed(subjects []Version, find func(Owner) Meaning) Meaning {
 
 // rank is lowest for the meaning that counts. A failure comes first, because it may hide the right schema.
 func (m Meaning) rank() int {
-	switch {
-	case m.Err == nil:
+	if m.Err == nil {
 		return int(min(m.Ownership, Shared))
-	case m.Err == ErrNotFound: //nolint:errorlint // a missing reference wraps it, but then the subject has the ID
+	}
+	if m.Err == ErrNotFound { //nolint:errorlint // a missing reference wraps it, but then the subject has the ID
 		return int(OtherTopic)
 	}
 	return -1

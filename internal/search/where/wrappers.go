@@ -21,8 +21,11 @@ func wrappers() []wrapper {
 			"sqrt cbrt exp exp2 exp10 expm1 log log2 log10 log1p logb frexp modf significand gamma tgamma lgamma erf erfc j0 j1 y0 y1 " +
 			"sin cos tan asin acos atan sinh cosh tanh asinh acosh atanh", asNumber, nil},
 		{"range", ".", []string{asNumber}},
-		{"range pow atan2 copysign drem fdim fmax fmin fmod hypot jn yn nextafter nexttoward remainder ldexp scalb scalbln",
-			".", []string{asNumber, asNumber}},
+		{
+			"range pow atan2 copysign drem fdim fmax fmin fmod hypot jn yn nextafter nexttoward remainder ldexp scalb scalbln",
+			".",
+			[]string{asNumber, asNumber},
+		},
 		{"range fma", ".", []string{asNumber, asNumber, asNumber}},
 
 		// These can make a huge value in one step. The names with _to are those of formats such as @base64.
