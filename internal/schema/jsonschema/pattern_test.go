@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/base/lateinit"
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/test/fixture"
 )
 
 // A patternCase has a pattern, a text that it matches, and one that it doesn't.
@@ -82,14 +83,11 @@ func TestPatterns(t *testing.T) {
 
 // JavaScript agrees with the cases.
 func TestPatternsInNode(t *testing.T) {
-	node, err := exec.LookPath("node")
-	if err != nil {
-		t.Skip("node is not installed")
-	}
+	fixture.Require(t, "node")
 	cases, _ := json.Marshal(ecmaCases)
 	const script = `for (const [p, yes, no] of JSON.parse(process.argv[1]))
 		if (!RegExp(p, "u").test(yes) || RegExp(p, "u").test(no)) console.log(p)`
-	if out, err := exec.CommandContext(t.Context(), node, "-e", script, string(cases)).CombinedOutput(); err != nil || len(out) > 0 {
+	if out, err := exec.CommandContext(t.Context(), "node", "-e", script, string(cases)).CombinedOutput(); err != nil || len(out) > 0 {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
