@@ -102,7 +102,9 @@ func HeaderRow(start, separator []byte) Warning {
 	value = strings.Trim(value, space+`"`)
 	nextKey, _, _ := bytes.Cut(start[end:][:endOfLine(start[end:])], separator)
 	// Other names can be told from data only if the next key differs in kind.
-	areNames := isNameOfKey(key) && value != "" && !isOneOf(value[0], "0123456789") && !strings.ContainsAny(value, "{[") && bytes.ContainsAny(nextKey, "0123456789")
+	const digits = "0123456789"
+	isNameOfValue := value != "" && !isOneOf(value[0], digits) && !strings.ContainsAny(value, "{[")
+	areNames := isNameOfKey(key) && isNameOfValue && bytes.ContainsAny(nextKey, digits)
 	if key == "key" && value == "value" || key == "sep=" || areNames {
 		return Warning{end, "a header row is taken for a record", Always("leave it out with tail -n +2")}
 	}

@@ -37,8 +37,8 @@ func (c *patternClock) start(size int) {
 	*c = patternClock{limit: leastTime + time.Duration(size)*timePerByte}
 }
 
-// left returns the remaining time. If there is none, it ends the check: "no match" would be taken for an answer, which "not"
-// turns into success.
+// left returns the remaining time. When the time is up, left ends the whole check. It can't report a mismatch,
+// because the keyword "not" would turn that into success.
 func (c *patternClock) left(pattern string) time.Duration {
 	if c.end.IsZero() {
 		c.end = time.Now().Add(timelimit.Of(c.limit))

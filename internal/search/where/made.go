@@ -8,8 +8,8 @@ import (
 
 // madeTexts has the strings of a record that a decoder has made of numbers and times, and the exact results of arithmetic on them.
 //
-// gojq has no place for a type of ours. So these are ordinary strings and json.Numbers, and are known by the address of their
-// bytes. The address stays the same in variables, arrays and functions. Texts that are built from them are ordinary.
+// gojq accepts only JSON's types. So made texts are ordinary strings and json.Numbers, and the address of their bytes
+// identifies them. The address stays the same in variables, arrays and functions. Texts that are built from them are ordinary.
 type madeTexts struct {
 	lengths map[*byte]int
 }
