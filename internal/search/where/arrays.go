@@ -47,6 +47,22 @@ func (e *evaluator) ranks(keys []any) []any {
 	return ranks
 }
 
+// keepExtreme cuts an array down to its first least or its last greatest element. It returns other values unchanged.
+func (e *evaluator) keepExtreme(v any, wantsLeast bool) any {
+	array := asArray(v)
+	if len(array) == 0 {
+		return v
+	}
+	best := 0
+	for i := 1; i < len(array) && e.budget.step(); i++ {
+		isLess := e.order(array[best], array[i]) > 0
+		if isLess == wantsLeast {
+			best = i
+		}
+	}
+	return array[best : best+1 : best+1]
+}
+
 // walk calls visit for a value and all values in it, unless the budget ends first.
 func (e *evaluator) walk(v any, depth int, visit func(any)) {
 	if !e.budget.stepAt(depth) {

@@ -13,6 +13,8 @@ func (e *evaluator) functions() []gojq.CompilerOption {
 	all := []gojq.CompilerOption{
 		withInput("_where_is_made", func(v any) any { return e.isMade(v) }),
 		withInput("_where_has_made", func(v any) any { return e.hasMade(v) }),
+		withInput("_where_least", func(v any) any { return e.keepExtreme(v, true) }),
+		withInput("_where_greatest", func(v any) any { return e.keepExtreme(v, false) }),
 		withInput("_where_number", e.number),
 		withInput("_where_seconds", e.seconds),
 		withInput("_where_ordinary", e.ordinary),

@@ -246,6 +246,7 @@ func BenchmarkMatch(b *testing.B) {
 	r := &batch.Record{Value: []byte(`{"order_id":1234,"customer":"c42445","sku":"SKU-2471","qty":8,"price":325.47,"ts":1750000000000}`)}
 	for name, text := range map[string]string{
 		"comparison": `.value.qty > 7 and .value.price < 10`, "text": `.value.sku | test("^SKU-004")`, "gojq": `.value.qty * .value.price > 4000`,
+		"max": `[.value.qty, 3] | max > 8`,
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
