@@ -53,7 +53,7 @@ func Require(tb testing.TB) *Kafka {
 	if err != nil {
 		fixture.Missing(tb, "kafka", err.Error())
 	}
-	return &Kafka{dir: dir}
+	return (&Kafka{dir: dir}).withArchive(tb)
 }
 
 // RequireInShort is like Require, but also lets a test run in make test, if Kafka was downloaded before.
