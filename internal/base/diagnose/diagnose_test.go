@@ -86,6 +86,11 @@ func TestValues(t *testing.T) {
 		{"a\nM\xfcller\n", "", "2: the text is not UTF-8"},
 		{"Müller\n", "", ""},
 		{"\x08\x96\x01\n", "", ""},
+		{"\x00\x00\x00\x00\x01\napple\n", "", "1: the input is binary"},
+		{"\x80\x04\x95\x1c\x00\x00\x00\x00\x00\x00\x00]\x94K\na.", "", "1: the input is binary"},
+		{"\x00\x00\x00\x00\x01\x06tea\n", "", ""},
+		{"a\x001\nb\x002\n", "\x00", ""},
+		{"a\x011\nb\x012\n", "", ""},
 	} {
 		got := ""
 		for _, w := range Values([]byte(c.start), []byte(c.separator)) {

@@ -27,6 +27,7 @@ const (
 func Values(start, separator []byte) []Warning {
 	end := endOfLine(start)
 	all := []Warning{lineEnds(start), indented(start, separator), HeaderRow(start, separator), QuotedCommas(start, separator)}
+	all = append(all, cutBinary(start, separator))
 	if bytes.HasPrefix(start, []byte(bom)) {
 		all = append(all, Warning{end, "a byte order mark is stored with the record", Always(`to drop it, use sed '1s/^\xef\xbb\xbf//'`)})
 	}
@@ -63,6 +64,19 @@ func lineEnds(start []byte) Warning {
 		return CRLF(len(line))
 	}
 	return Warning{}
+}
+
+// cutBinary warns of binary data with several lines, because its newline bytes are probably no borders of records.
+func cutBinary(start, separator []byte) Warning {
+	end := endOfLine(start)
+	sample := bytes.ReplaceAll(start[:min(len(start), StartBytes)], separator, nil)
+	if end == len(start) || bytes.IndexByte(sample, 0) < 0 {
+		return Warning{}
+	}
+	return Warning{end, "the input is binary, but each newline byte in it ends a record", Advice{
+		Mount:   "write.blob stores a whole file as one value, and write.jsonl copies the records of records.jsonl",
+		Command: "to copy binary records, use --format jsonl for both klogfs cat and klogfs produce; " + wholeFile.Command,
+	}}
 }
 
 // indented warns if the first line that isn't blank begins a JSON document, and the next lines continue it.
