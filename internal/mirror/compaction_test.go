@@ -134,3 +134,18 @@ func TestPolicyOfRecreatedTopic(t *testing.T) {
 		w.checkRecords(w.aside(1)[0], "a-0", "0:1 1:2 2:3")
 	})
 }
+
+// TestErasure: a single run compacts an erased value away, if the topic limits the lag of its compaction.
+func TestErasure(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a", "cleanup.policy", "compact")
+		w.produce(l, "gone=secret kept=2")
+		w.must(w.once())
+		w.topics["a"].config["max.compaction.lag.ms"] = "60000"
+		w.produce(l, "gone=")
+		w.pass(61 * time.Second)
+		w.produce(l, "gone=")
+		w.must(w.once())
+		w.checkRecords(dir, "a-0", "1:2 2: 3:")
+	})
+}
