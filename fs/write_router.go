@@ -52,7 +52,8 @@ func (n *keyNode) checkSplit() {
 	partitions := n.log.PartitionsWithKey(n.key)
 	if len(partitions) > 1 {
 		n.m.warn("topics/"+n.log.Name()+"/"+nameKeys, 0, "a key has values in several partitions", fmt.Sprintf(
-			"%.100q is in partitions %d and %d, and its file shows that of %s, which may not be the newest; rm erases all; to prevent this, mount with the --partitioner of the topic's other producers",
+			"%.100q is in partitions %d and %d, and its file shows that of %s, which may not be the newest; "+
+				"rm erases all; to prevent this, mount with the --partitioner of the topic's other producers",
 			n.key, partitions[0], partitions[1], n.r.p.TopicPartition()))
 	}
 }

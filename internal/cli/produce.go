@@ -70,7 +70,8 @@ Log directories that aren't mounted have Kafka's defaults for what their topics 
 			partitionerFlag("that of the mount, or murmur2_random"),
 			&cli.GenericFlag{Name: "header", Aliases: []string{"H"}, Value: &verbatim{}, Usage: "add the header `NAME=VALUE` to each record; without =, its value is null"},
 			&cli.StringFlag{Name: "compression", Aliases: []string{"z"}, Value: "none", Usage: "the codec, unless the topic's compression.type names one: none, gzip, snappy, lz4 or zstd"},
-			boolFlag("force", "take input that is otherwise refused: files without lines, records in which rpk has lost bytes, and tombstones with plain keys among encoded ones"),
+			boolFlag("force", "take input that is otherwise refused: files without lines, records in which rpk has lost bytes, "+
+				"and tombstones with plain keys among encoded ones"),
 			boolFlag("dry-run", "check all lines and count the records, but store nothing"),
 			&cli.StringFlag{Name: "value-schema", DefaultText: "that of the record, or TOPIC-value", Usage: "encode values with the schema `ID|SUBJECT`; of a subject, with the latest version"},
 			&cli.StringFlag{Name: "key-schema", DefaultText: "that of the record, or TOPIC-key", Usage: "the same for keys: `ID|SUBJECT`"},

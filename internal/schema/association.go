@@ -124,7 +124,8 @@ func doubtfulKeys(subject Version) Lookup {
 
 // severalAssociations returns the error for an owner with which at least two subjects are associated.
 func (o Owner) severalAssociations(subjects []Version) error {
-	return fmt.Errorf("the %ss of %s have several associations, with the subjects %.100q and %.100q: ask the registry, with %s in --schema-registry-config",
+	return fmt.Errorf("the %ss of %s have several associations, with the subjects %.100q and %.100q: "+
+		"ask the registry, with %s in --schema-registry-config",
 		o.Field(), o.Topic, subjects[0].QualifiedSubject(), subjects[1].QualifiedSubject(), ClusterIDKey)
 }
 

@@ -65,7 +65,8 @@ type Lookup struct {
 
 // Dangling returns the result for an association or an alias whose subject has no version.
 func Dangling(what string, subject Version) Lookup {
-	return Lookup{Error: fmt.Sprintf("%s names the subject %.100q, which has no version; register one, or name another subject", what, subject.QualifiedSubject())}
+	const message = "%s names the subject %.100q, which has no version; register one, or name another subject"
+	return Lookup{Error: fmt.Sprintf(message, what, subject.QualifiedSubject())}
 }
 
 // Missing returns the result for a subject of a topic that is not among some others. Subjects that are named after a

@@ -129,10 +129,12 @@ func tailWarning(checks []tailCheck) error {
 	}
 	switch {
 	case newest != nil:
-		return fmt.Errorf("--tail has left out a newer record, because the timestamps of %s are out of order: to see offset %d, use --since %s in place of --tail",
+		return fmt.Errorf("--tail has left out a newer record, because the timestamps of %s are out of order: "+
+			"to see offset %d, use --since %s in place of --tail",
 			newest.TopicPartition, newest.found.offset, timestamp.Format(newest.found.timestamp))
 	case unsure != nil:
-		return fmt.Errorf("--tail may have left out a newer record, because the timestamps of %s are out of order: to search for it, use --since %s in place of --tail",
+		return fmt.Errorf("--tail may have left out a newer record, because the timestamps of %s are out of order: "+
+			"to search for it, use --since %s in place of --tail",
 			unsure.TopicPartition, timestamp.Format(unsure.since))
 	}
 	return nil

@@ -12,7 +12,8 @@ import (
 // placeholders has the letters that may follow a percent sign. They are those of kcat.
 const placeholders = "sSRkKhtpoT"
 
-const placeholderAdvice = "use %s (value), %k (key), %S, %K or %R (lengths), %h (headers), %t (topic), %p (partition), %o (offset), %T (timestamp) or %%"
+const placeholderAdvice = "use %s (value), %k (key), %S, %K or %R (lengths), %h (headers), " +
+	"%t (topic), %p (partition), %o (offset), %T (timestamp) or %%"
 
 // ParseTemplate parses a format of kcat's -f. It refuses the escapes that kcat and printf(1) read differently.
 func ParseTemplate(text string) (*Template, error) {
@@ -88,7 +89,8 @@ func parseHex(text string) (b byte, n int, err error) {
 	case digits == "":
 		return 0, 0, errors.New(`\x needs two hexadecimal digits, as in \x1f`)
 	case len(digits) > 2 && digits[0] == '0':
-		return 0, 0, fmt.Errorf(`%s is ambiguous: write \x%s for one byte, as kcat reads it, or %s\x%02x for two`, text[:5], digits[1:3], text[:4], digits[2])
+		return 0, 0, fmt.Errorf(`%s is ambiguous: write \x%s for one byte, as kcat reads it, or %s\x%02x for two`,
+			text[:5], digits[1:3], text[:4], digits[2])
 	}
 	digits = digits[:min(len(digits), 2)]
 	value, err := strconv.ParseUint(digits, 16, 8)

@@ -71,7 +71,8 @@ func (p *Parser) parseTSV(r *ProducerRecord) error {
 		return p.errorAt(len(p.line), "missing tab between key and value")
 	}
 	if more := bytes.IndexByte(p.line[tab+1:], '\t'); more >= 0 {
-		return p.errorAt(tab+1+more, `second tab; a line has only a key and a value, so remove other columns with cut -f 1,2, or write a tab in a value as \t`)
+		return p.errorAt(tab+1+more, `second tab; a line has only a key and a value, `+
+			`so remove other columns with cut -f 1,2, or write a tab in a value as \t`)
 	}
 	var err error
 	if r.Key, err = p.parseTSVField(0, tab); err != nil {

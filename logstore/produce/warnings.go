@@ -41,6 +41,7 @@ func (e *encodedLines) noteIgnored(end int) {
 // noteKeyless keeps the first line that should have a key, but lacks the separator.
 func (e *encodedLines) noteKeyless(line []byte, end int) {
 	if separator := e.syntax.Separator; e.warnings[missingSeparator].End == 0 && !bytes.Contains(line, separator) {
-		e.warnings[missingSeparator] = Warning{End: end, Message: fmt.Sprintf("the separator %q is missing", separator), Detail: "the whole line is the value, and the key is null"}
+		message := fmt.Sprintf("the separator %q is missing", separator)
+		e.warnings[missingSeparator] = Warning{End: end, Message: message, Detail: "the whole line is the value, and the key is null"}
 	}
 }

@@ -25,7 +25,10 @@ const (
 	arrowAdvice = "convert it to lines of JSON, as Polars does with write_ndjson"
 )
 
-var wholeFile = Advice{Mount: "write.blob stores a whole file as one value", Command: "the file write.blob of a mount stores a whole file as one value"}
+var wholeFile = Advice{
+	Mount:   "write.blob stores a whole file as one value",
+	Command: "the file write.blob of a mount stores a whole file as one value",
+}
 
 // containers has no magic that an ordinary text may begin with. The first match counts.
 var containers = []container{
@@ -60,7 +63,9 @@ var containers = []container{
 	{magic: "ARROW1\x00\x00", is: "an Arrow file", advice: Advice{Mount: arrowAdvice}},
 	{magic: "FEA1\x00\x00\x00\x00", is: "a Feather file", advice: Advice{Mount: "convert it to lines of JSON, as pandas does with to_json"}},
 	{magic: "\xff\xff\xff\xff???\x00?\x00\x00\x00", confirm: isArrowStream, is: "an Arrow stream", advice: Advice{Mount: arrowAdvice}},
-	{magic: "SQLite format 3\x00", is: "an SQLite database", advice: Advice{Mount: `export a table with sqlite3 -json FILE 'SELECT * FROM name' | sed '1s/.//; s/.$//'`}},
+	{magic: "SQLite format 3\x00", is: "an SQLite database", advice: Advice{
+		Mount: `export a table with sqlite3 -json FILE 'SELECT * FROM name' | sed '1s/.//; s/.$//'`,
+	}},
 	{at: 8, magic: "DUCK??\x00\x00", is: "a DuckDB database", advice: Advice{Mount: `export a table with duckdb FILE -c "COPY name TO 'name.jsonl'"`}},
 	{magic: "PGDMP\x01", is: "an archive of pg_dump", advice: Advice{Mount: "restore it, and export a table with COPY"}},
 	{magic: "SEQ\x06", is: "a SequenceFile of Hadoop", advice: Advice{Mount: "print it with hadoop fs -text"}},

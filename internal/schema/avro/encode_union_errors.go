@@ -97,5 +97,6 @@ func ambiguous(n *node, v *value.Value, readings []reading) error {
 	if branch := n.children[readings[0].branch]; branch.kind == kindBytes && branch.logical.form == formNone {
 		example = `{"base64":…}` // a string in this tag could be Avro's own JSON
 	}
-	return fmt.Errorf("%s fits the branches %s; choose one with a tag, such as {%s:%s}, or use records.jsonl, which names it", v, quoteAll(names), first, example)
+	return fmt.Errorf("%s fits the branches %s; choose one with a tag, such as {%s:%s}, or use records.jsonl, which names it",
+		v, quoteAll(names), first, example)
 }

@@ -70,5 +70,6 @@ func (r *Registry) isMisread(latest schema.Lookup, tp logstore.TopicPartition, k
 }
 
 func misread(id int32, tp logstore.TopicPartition) error {
-	return fmt.Errorf("another subject has its ID %d too, so readers of %s may take another schema; register it under the topic's own subject", id, tp.Topic)
+	return fmt.Errorf("another subject has its ID %d too, so readers of %s may take another schema; "+
+		"register it under the topic's own subject", id, tp.Topic)
 }

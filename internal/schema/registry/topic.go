@@ -113,7 +113,13 @@ func (t *topic) update(ctx context.Context) {
 	case t.isDamaged:
 		notFound += ", which has records that can't be read"
 	}
-	t.known.Store(&contents{Snapshot: t.catalog.Snapshot().For(t.cluster), notFound: notFound, isWhole: err == nil, isAbsent: logs == 0, hasFailed: err != nil})
+	t.known.Store(&contents{
+		Snapshot:  t.catalog.Snapshot().For(t.cluster),
+		notFound:  notFound,
+		isWhole:   err == nil,
+		isAbsent:  logs == 0,
+		hasFailed: err != nil,
+	})
 }
 
 // read adds the new records of all partitions to the catalog, and returns the number of these. It begins a new catalog if

@@ -34,8 +34,8 @@ func (r *Router) warnOfPlainKey(newest []recent.Record) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.opts.Warn("keys are stored without a schema", fmt.Sprintf("the newest keys of %s have the schema ID %s, and their consumers can't read plain ones; "+
-		"to encode them, %s", r.opts.Topic, theirs[0].Parse(), r.opts.Advice.Encode))
+	r.opts.Warn("keys are stored without a schema", fmt.Sprintf("the newest keys of %s have the schema ID %s, "+
+		"and their consumers can't read plain ones; to encode them, %s", r.opts.Topic, theirs[0].Parse(), r.opts.Advice.Encode))
 }
 
 // checkTombstoneKey refuses a plain key among keys with schema IDs, and warns of an ID that none of them has.
@@ -80,7 +80,8 @@ func (r *Router) explainID(theirs, ours schema.WireID) string {
 		has = "the ID " + ours.Parse().String()
 		remedy = "use klogfs produce --key-schema " + theirs.Parse().String()
 	}
-	return fmt.Sprintf("the newest keys of %s have the schema ID %s, but this key has %s, and so other bytes; to encode it, %s", r.opts.Topic, theirs.Parse(), has, remedy)
+	return fmt.Sprintf("the newest keys of %s have the schema ID %s, but this key has %s, and so other bytes; to encode it, %s",
+		r.opts.Topic, theirs.Parse(), has, remedy)
 }
 
 // keySchemas tells how the newest keys of a topic are encoded.

@@ -102,7 +102,8 @@ func (r *Router) keep(named []byte, partitions int) (int, error) {
 	case !ok:
 		return 0, fmt.Errorf(`the field "partition" is %s, but --keep-partition needs a number from 0`, usertext.Clip(string(named), 40))
 	case n >= partitions:
-		return 0, fmt.Errorf("there is no partition %d: %s has only %d; add partitions with klogfs topic alter, or leave out --keep-partition", n, r.opts.Topic, partitions)
+		return 0, fmt.Errorf("there is no partition %d: %s has only %d; "+
+			"add partitions with klogfs topic alter, or leave out --keep-partition", n, r.opts.Topic, partitions)
 	}
 	return n, nil
 }
@@ -128,7 +129,8 @@ func (r *Router) checkMove(key, named []byte, chosen, partitions int) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.opts.Warn("records are moved to other partitions", fmt.Sprintf("one of partition %d goes to partition %d; to keep them where they were, %s", from, chosen, advice))
+	detail := fmt.Sprintf("one of partition %d goes to partition %d; to keep them where they were, %s", from, chosen, advice)
+	r.opts.Warn("records are moved to other partitions", detail)
 }
 
 // CheckKey must be called before a record with a key goes to the partition that the partitioner chooses. It warns if the

@@ -43,7 +43,8 @@ func (r *Router) checkOldest(partitions int) {
 		return
 	}
 	other := families[old.fitting[0]]
-	r.opts.Warn("a tombstone may miss an old key", fmt.Sprintf("the newest keys of %s are where %s puts them, but the oldest fit %s, the default of %s; "+
+	r.opts.Warn("a tombstone may miss an old key", fmt.Sprintf("the newest keys of %s are where %s puts them, "+
+		"but the oldest fit %s, the default of %s; "+
 		"klogfs cat --latest names the keys that stay; to erase those too, %s %[3]s",
 		r.opts.Topic, r.opts.Partitioner, other.name, other.clients, r.opts.Advice.Partitioner))
 }
