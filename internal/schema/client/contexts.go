@@ -113,7 +113,7 @@ func (l *lookup) askWithoutRight(ctx context.Context, o schema.Owner, cause erro
 	case err != nil, len(a.versions) > 0 && !a.isForeign(o):
 		return a, err
 	case o.Keys && l.bySubject[schema.Owner{Topic: o.Topic}.DefaultSubject()] != nil:
-		// A user who reads only values needs no right to the subject of the keys.
+		// Decoding values must not require access to the subject of the keys.
 		return nil, cause
 	}
 	others, err := l.askElsewhere(ctx)

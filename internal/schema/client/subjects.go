@@ -64,7 +64,7 @@ func (l *lookup) pair(ctx context.Context, topic string) (*schema.Schema, error)
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case statusOf(forKeys.Err) == http.StatusForbidden: // a user who reads only values needs no right to the subject of the keys
+	case statusOf(forKeys.Err) == http.StatusForbidden: // the values can still be decoded
 		forKeys.Err = fmt.Errorf("for the subject of the keys, registry %s %w", l.server.url, forKeys.Err)
 	case errors.As(forKeys.Err, new(*failure)):
 		return nil, forKeys.Err
