@@ -10,7 +10,7 @@
 //
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
-// which batches it has (catch_up.go). So the journal may be behind the cluster, but never ahead of it.
+// which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it.
 package replay
 
 import (

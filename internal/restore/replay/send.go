@@ -43,7 +43,7 @@ func (r *replay) send(ctx context.Context) error {
 	return r.onLeaders(ctx, r.parts, (*partition).isUnsent, func(all share) {
 		// Several connections let a broker work on one request while another one waits for replicas.
 		const connections, mostPerBroker = 9, 3
-		s.catchUp(ctx, all)
+		s.resolveDoubts(ctx, all)
 		lanes := min(max(connections/all.brokers, 1), mostPerBroker, len(all.parts))
 		reader := r.readBehind(ctx, all)
 		defer reader.finish()
