@@ -16,7 +16,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/search"
 )
 
@@ -65,23 +64,17 @@ var errReaderGone = errors.New("standard output was closed")
 
 // watch calls run, and shows the progress if it takes long.
 func (o *catOutput) watch(ctx context.Context, follows bool, run func(context.Context) error) error {
-	const delay, interval = time.Second, 200 * time.Millisecond
 	ctx, cancel := context.WithCancelCause(ctx)
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		defer o.stderr.erase()
-		for begun := time.Now(); ctx.Err() == nil; _ = timelimit.Sleep(ctx, interval) {
-			if follows && isReaderGone(o.stdout) { // as with klogfs cat --follow | head
+	defer cancel(nil)
+	defer o.stderr.redraw(o.showProgress)()
+	if follows {
+		defer repeat(0, redrawInterval, func() {
+			if isReaderGone(o.stdout) { // as with klogfs cat --follow | head
 				cancel(errReaderGone)
 			}
-			if o.stderr.terminal != nil && time.Since(begun) >= delay {
-				o.showProgress()
-			}
-		}
-	})
+		})()
+	}
 	err := run(ctx)
-	cancel(nil)
-	watcher.Wait()
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), errReaderGone) {
 		err = nil
 	}

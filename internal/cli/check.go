@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,11 +8,9 @@ import (
 	"io"
 	"os/signal"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/dustin/go-humanize"
-	"github.com/schollz/progressbar/v3"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/logstore/check"
@@ -58,9 +55,8 @@ func checkAction(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	out := bufio.NewWriter(c.App.Writer)
-	summary, err := runCheck(ctx, c, dirs, out)
-	if err := errors.Join(err, out.Flush()); err != nil {
+	summary, err := runCheck(ctx, c, dirs, progressLineOf(c).above(c.App.Writer))
+	if err != nil {
 		return hint(err)
 	}
 	if !c.Bool("quiet") {
@@ -88,7 +84,7 @@ func found(s check.Summary) string {
 }
 
 func runCheck(ctx context.Context, c *cli.Context, dirs []string, out io.Writer) (check.Summary, error) {
-	progress, done := progressTo(ctx, c.App.ErrWriter, "check")
+	progress, done := progressLineOf(c).showStep("check")
 	defer done()
 	var failed error
 	summary, err := check.Run(ctx, dirs, check.Options{
@@ -127,28 +123,4 @@ func placeOf(f check.Finding) string {
 		place += " of " + f.TopicPartition
 	}
 	return place
-}
-
-// progressTo shows a progress bar in bytes if w is a terminal. Otherwise progress is nil. At the end, the bar is
-// full unless the context has ended.
-func progressTo(ctx context.Context, w io.Writer, what string) (progress func(done, total int64), end func()) {
-	if !isTerminal(w) {
-		return nil, func() {}
-	}
-	var bar atomic.Pointer[progressbar.ProgressBar]
-	progress = func(done, total int64) {
-		if bar.Load() == nil {
-			bar.CompareAndSwap(nil, progressbar.DefaultBytes(total, what))
-		}
-		_ = bar.Load().Set64(min(done, total)) // the command goes on without a bar
-	}
-	return progress, func() {
-		switch b := bar.Load(); {
-		case b == nil:
-		case ctx.Err() != nil:
-			_ = b.Exit()
-		default:
-			_ = b.Finish()
-		}
-	}
 }

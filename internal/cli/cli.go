@@ -76,7 +76,7 @@ func run(app *cli.App, args []string) int {
 	ordered, err := line.flagsFirst()
 	if err == nil {
 		line.command.HideHelpCommand = true // or the library would take a directory named help for a command
-		app.Metadata = map[string]any{lineKey: line}
+		app.Metadata = map[string]any{lineKey: line, progressKey: newProgressLine(app.ErrWriter)}
 		err = app.Run(append(args[:1:1], ordered...))
 	}
 	return exitCode(err, strings.Join(append([]string{app.Name}, line.path...), " "), app.ErrWriter)
@@ -162,7 +162,7 @@ func usageError(_ *cli.Context, err error, _ bool) error { return usage("%v", er
 
 // warn prints a warning.
 func warn(c *cli.Context, format string, a ...any) {
-	fmt.Fprintf(c.App.ErrWriter, "klogfs: warning: %s\n", usertext.Escape(fmt.Sprintf(format, a...)))
+	fmt.Fprintf(progressLineOf(c), "klogfs: warning: %s\n", usertext.Escape(fmt.Sprintf(format, a...)))
 }
 
 // plural returns a number with its noun.

@@ -13,41 +13,35 @@ import (
 // showMirror calls run, and shows the progress of a mirror until it has caught up. A single run has done that only
 // when it has ended, with everything on disk.
 func showMirror(out *progressLine, m *mirror.Mirror, once bool, run func() error) error {
-	started, ended := time.Now(), make(chan error, 1)
+	started := time.Now()
+	var speed speedometer
+	stop := out.redraw(func() {
+		s := m.Summary()
+		out.show(progressText(s, speed.rate(time.Now(), s.CopiedBytes)))
+	})
+	ended := make(chan error, 1)
 	go func() { ended <- run() }()
-	var tick <-chan time.Time
-	if out.terminal != nil {
-		tick = time.Tick(250 * time.Millisecond)
-	}
 	var caughtUp <-chan struct{}
 	if !once {
 		caughtUp = m.CaughtUp()
 	}
-	recent := []status.Summary{m.Summary()}
-	for {
-		select {
-		case <-tick:
-			const window = 20 // ticks
-			recent = append(recent[max(len(recent)-window, 0):], m.Summary())
-			out.show(progressText(recent[0], recent[len(recent)-1]))
-		case <-caughtUp:
-			tick, caughtUp = nil, nil
-			fmt.Fprintf(out, "%s; following the cluster\n", caughtUpText(m, started))
-		case err := <-ended:
-			last := ""
-			if once && err == nil {
-				last = caughtUpText(m, started) + "\n"
-			}
-			fmt.Fprint(out, last)
-			return err
+	select {
+	case <-caughtUp:
+		stop()
+		fmt.Fprintf(out, "%s; following the cluster\n", caughtUpText(m, started))
+		return <-ended
+	case err := <-ended:
+		stop()
+		if once && err == nil {
+			fmt.Fprintln(out, caughtUpText(m, started))
 		}
+		return err
 	}
 }
 
-// progressText describes the progress, with the rate since an earlier status.
-func progressText(earlier, now status.Summary) string {
+// progressText describes the progress. rate is in bytes per second.
+func progressText(now status.Summary, rate float64) string {
 	total := now.CopiedBytes + now.Bytes
-	rate := float64(now.CopiedBytes-earlier.CopiedBytes) / max(now.Updated.Sub(earlier.Updated), time.Millisecond).Seconds()
 	text := transferText(now.CopiedBytes, total, rate)
 	switch {
 	case rate > 0:

@@ -120,7 +120,7 @@ func produceAction(c *cli.Context) error {
 		}
 		var ctx context.Context
 		ctx, stop = daemon.UntilSignal(c.Context)
-		defer out.showProgress(ctx)()
+		defer out.showProgress()()
 		defer context.AfterFunc(ctx, schemas.Close)()
 		schemas.ReadFrom(s)
 		choice := func(side string) registry.Choice {

@@ -1,18 +1,14 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/load"
 )
@@ -48,22 +44,11 @@ func newProduceOutput(c *cli.Context, inputs []*load.Input, opts *load.Options) 
 }
 
 // showProgress shows the progress on a terminal if the command takes long, until stop is called.
-func (o *produceOutput) showProgress(ctx context.Context) (stop func()) {
-	const delay, interval = time.Second, 200 * time.Millisecond
-	ctx, cancel := context.WithCancel(ctx)
-	var shower sync.WaitGroup
-	if o.stderr.terminal != nil && !o.typed {
-		shower.Go(func() {
-			defer o.stderr.erase()
-			for wait := delay; timelimit.Sleep(ctx, wait) == nil; wait = interval {
-				o.stderr.show(o.progress())
-			}
-		})
+func (o *produceOutput) showProgress() (stop func()) {
+	if o.typed {
+		return func() {}
 	}
-	return func() {
-		cancel()
-		shower.Wait()
-	}
+	return o.stderr.redraw(func() { o.stderr.show(o.progress()) })
 }
 
 func (o *produceOutput) progress() string {

@@ -90,7 +90,7 @@ func recoverAction(c *cli.Context) error {
 // damagedLogs checks all logs and returns the names of the damaged ones. Opening a store after a
 // clean shutdown doesn't read them.
 func damagedLogs(ctx context.Context, c *cli.Context, dirs []string) ([]string, error) {
-	progress, done := progressTo(ctx, c.App.ErrWriter, "check")
+	progress, done := progressLineOf(c).showStep("check")
 	defer done()
 	damaged := map[string]bool{}
 	_, err := check.Run(ctx, dirs, check.Options{Progress: progress, Found: func(f check.Finding) {
@@ -143,9 +143,9 @@ type recovered struct {
 	read       int64 // bytes
 }
 
-// waitRecovered waits until all logs are open. It shows a progress bar on a terminal.
+// waitRecovered waits until all logs are open. It shows the progress on a terminal.
 func waitRecovered(ctx context.Context, c *cli.Context, s *logstore.Store) recovered {
-	defer showProgress(ctx, c, "recover", func() *partition.Progress {
+	defer progressLineOf(c).pollStep("recover", func() *partition.Progress {
 		_, all := s.Recovery()
 		return &all
 	})()

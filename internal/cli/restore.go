@@ -110,15 +110,16 @@ func restoreAction(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
-	stderr, begun := c.App.ErrWriter, time.Now()
+	stderr, begun := progressLineOf(c), time.Now()
 	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
 	opts.Warn = func(message string) { warn(c, "%s", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {
 		if step == restore.StepWait {
 			waiting()
+			return nil, func() {}
 		}
-		return progressTo(ctx, stderr, step)
+		return stderr.showStep(step)
 	}
 	if isClusterRestore(c) {
 		return restoreIntoCluster(ctx, c, opts)

@@ -113,7 +113,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		if step == restore.StepWait {
 			return asForDisks(step)
 		}
-		return showRestore(out, step)
+		return out.showOrLogStep(step)
 	}
 	opts.Warn = func(message string) { fmt.Fprintf(out, "klogfs: warning: %s\n", usertext.Escape(message)) }
 	report, err := restore.IntoCluster(ctx, opts, running, journal)

@@ -2,70 +2,19 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
-	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
 )
-
-// showRestore shows the progress of a step: all the time in a terminal, and otherwise in a line now and then.
-func showRestore(out *progressLine, step string) (progress func(done, total int64), end func()) {
-	type sample struct {
-		at   time.Time
-		done int64
-	}
-	var done, total atomic.Int64
-	var recent []sample
-	// The first call has what earlier runs have done, which says nothing about the rate.
-	first := sync.OnceFunc(func() { recent = []sample{{time.Now(), done.Load()}} })
-	interval, show := 5*time.Second, func(text string) { fmt.Fprintln(out, "klogfs:", text) }
-	if out.terminal != nil {
-		interval, show = 250*time.Millisecond, out.show
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		const window = 20 // samples
-		for timelimit.Sleep(ctx, interval) == nil {
-			first()
-			now := sample{time.Now(), done.Load()}
-			recent = append(recent[max(len(recent)-window, 0):], now)
-			rate := float64(now.done-recent[0].done) / max(now.at.Sub(recent[0].at), time.Millisecond).Seconds()
-			show(step + " " + transferText(now.done, max(total.Load(), now.done), rate))
-		}
-	})
-	progress = func(bytes, all int64) {
-		done.Store(bytes)
-		total.Store(all)
-		first()
-	}
-	return progress, func() {
-		cancel()
-		wg.Wait()
-		out.erase()
-	}
-}
-
-// transferText describes how far a transfer has got, with the time left if it moves.
-func transferText(done, total int64, rate float64) string {
-	text := fmt.Sprintf("%3d%%  %s of about %s", 100*done/max(total, 1), humanize.Bytes(uint64(done)), humanize.Bytes(uint64(total)))
-	if rate <= 0 {
-		return text
-	}
-	return fmt.Sprintf("%s  %s/s  %v left", text, humanize.Bytes(uint64(rate)), time.Duration(float64(total-done)/rate+0.5)*time.Second)
-}
 
 // printRestorePlan prints what a restore into a cluster would do.
 func printRestorePlan(w io.Writer, r *replay.Report) error {

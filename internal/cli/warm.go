@@ -107,7 +107,7 @@ func warmAction(c *cli.Context) error {
 		return hint(err)
 	}
 	start := time.Now()
-	end := showProgress(ctx, c, "warm", store.Warming)
+	end := progressLineOf(c).pollStep("warm", store.Warming)
 	resident, err := store.Warm(ctx, opts)
 	end()
 	fmt.Fprintf(c.App.ErrWriter, "klogfs: %s in the page cache after %s\n", humanize.Bytes(uint64(resident)), time.Since(start).Round(time.Millisecond))

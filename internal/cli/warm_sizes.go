@@ -70,8 +70,8 @@ func measure(ctx context.Context, c *cli.Context, s source.Source, save func() e
 		return err
 	}
 	start := time.Now()
-	end := showProgress(ctx, c, "measure", func() *partition.Progress {
-		st, _ := k.Status() // the command goes on without a bar
+	end := progressLineOf(c).pollStep("measure", func() *partition.Progress {
+		st, _ := k.Status() // the command goes on without its progress
 		return st.Sizing
 	})
 	bytes, err := k.MeasureSizes(ctx)
@@ -87,31 +87,4 @@ func measure(ctx context.Context, c *cli.Context, s source.Source, save func() e
 	fmt.Fprintf(c.App.ErrWriter, "klogfs: measured %s in %s (%s/s); all files have exact sizes in %s\n",
 		humanize.Bytes(uint64(bytes)), took.Round(time.Millisecond), humanize.Bytes(uint64(float64(bytes)/took.Seconds())), where)
 	return nil
-}
-
-// showProgress shows a progress bar on a terminal, until the caller calls end.
-func showProgress(ctx context.Context, c *cli.Context, what string, current func() *partition.Progress) (end func()) {
-	progress, done := progressTo(ctx, c.App.ErrWriter, what)
-	if progress == nil {
-		return done
-	}
-	ended := make(chan struct{})
-	go func() {
-		ticker := time.NewTicker(100 * time.Millisecond)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ended:
-				return
-			case <-ticker.C:
-				if p := current(); p != nil && p.Total > 0 {
-					progress(p.Bytes, p.Total)
-				}
-			}
-		}
-	}()
-	return func() {
-		close(ended)
-		done()
-	}
 }
