@@ -53,6 +53,12 @@ linters:
             - {pkg: "klogfs/internal/source/mounted", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/replicas", desc: "use package source; package open chooses the implementation"}
             - {pkg: "klogfs/internal/source/open", desc: "use package source; package open chooses the implementation"}
+        features:
+          list-mode: lax
+          files: ["**/internal/source/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/mirror", desc: "features stand above the sources"}
+            - {pkg: "klogfs/internal/restore", desc: "features stand above the sources"}
         commands:
           list-mode: lax
           files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/test/**", "!$test"]

@@ -7,7 +7,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/mirror"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 )
 
 // showMirror calls run, and shows the progress of a mirror until it has caught up. A single run has done that only

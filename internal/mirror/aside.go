@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )

@@ -7,7 +7,7 @@
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster, and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets
-//	report.go     writes the status, logs problems, and notices when the mirror has caught up
+//	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
 // where to continue, so a start after a crash is like any other.
@@ -71,6 +71,7 @@ type Mirror struct {
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
 	failures failures
+	upToDate upToDate
 	// clock stands still while a request waits for a quota.
 	clock timelimit.Clock
 	// seenConfigs has the settings that were read last, for the topics that are fetched by name.
@@ -99,6 +100,7 @@ func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 	m.poller = newPoller(m)
+	m.upToDate.resume(m.lastStatus())
 	return m
 }
 
@@ -120,6 +122,9 @@ func (m *Mirror) Run(ctx context.Context) error {
 	err := g.Wait()
 	if end := (*finished)(nil); errors.As(err, &end) {
 		err = cmp.Or(end.failure, m.followLogStarts(), describer.update(ctx), m.store.Sync())
+		if err == nil {
+			m.upToDate.advance(m.survey(nil).complete)
+		}
 	}
 	return cmp.Or(err, m.writeStatus(false))
 }
@@ -127,7 +132,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 // maintain syncs the logs and deletes what the leaders have deleted.
 func (m *Mirror) maintain(ctx context.Context) error {
 	for sleep(ctx, m.interval(), nil) {
-		err := m.store.Sync()
+		err := m.sync()
 		if errors.Is(err, partition.ErrOffline) {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

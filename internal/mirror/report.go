@@ -10,7 +10,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -21,6 +21,9 @@ var errSilent = errors.New("the brokers send no records: look for errors in the 
 // groupsTask is the name of the poller in problems.
 const groupsTask = "ask for the offsets of groups"
 
+// statusTask is the name of writeStatus in problems.
+const statusTask = "write the status"
+
 // survey is the state of all topics and replicas.
 type survey struct {
 	lag      status.Lag
@@ -29,6 +32,8 @@ type survey struct {
 	caughtUp, waiting, blocked int
 	// silent has the waiting ones that have no error.
 	silent problems
+	// complete is a time before which the logs have all records, or zero if this run doesn't know one.
+	complete time.Time
 }
 
 // survey looks at all replicas. It adds them to partitions, unless that is nil.
@@ -39,16 +44,19 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.waiting++
 		return s
 	}
+	s.complete = m.listedAt(set)
 	for name, err := range set.failed {
 		s.count(name, false, err)
 	}
-	if polls := m.poller.current(); polls.isWaiting() {
+	polls := m.poller.current()
+	if polls.isWaiting() {
 		s.count(groupsTask, false, polls.err)
 	} else if polls.err != nil {
 		s.problems.add(groupsTask, polls.err)
 	}
 	committed := m.committed.Load()
 	for r := range set.replicas {
+		s.complete = status.Earlier(s.complete, r.upToDateAt())
 		p, caughtUp, err := r.status(now)
 		name := r.name
 		if !caughtUp && err == nil && p.Records > 0 || errors.Is(err, errWithheld) {
@@ -68,6 +76,9 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	}
 	if m.committed.Load() != committed {
 		s.waiting++ // those that were counted before may need more records now
+	}
+	if s.waiting+s.blocked > 0 || polls.err != nil {
+		s.complete = time.Time{}
 	}
 	return s
 }
@@ -129,7 +140,7 @@ func (m *Mirror) report(ctx context.Context) error {
 		if now.Sub(written) >= m.interval() {
 			written = now
 			log.update(s.problems, now)
-			m.failures.set("write the status", m.writeStatus(true))
+			m.failures.set(statusTask, m.writeStatus(true))
 		}
 	}
 	return ctx.Err()
@@ -139,7 +150,7 @@ func (m *Mirror) report(ctx context.Context) error {
 // last progress.
 func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 	if s.waiting+s.blocked == 0 && !m.hasCaughtUp() {
-		close(m.caughtUp)
+		m.announceCaughtUp()
 	}
 	switch blocking := s.cause(true); {
 	case m.opts.Once && s.waiting == 0:
@@ -150,6 +161,15 @@ func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 		return blocking // nothing at all can be copied
 	}
 	return nil
+}
+
+// announceCaughtUp closes the channel of CaughtUp. Whoever learns of it finds the time in the status file.
+func (m *Mirror) announceCaughtUp() {
+	if !m.opts.Once {
+		m.failures.set("sync", m.sync())
+		m.failures.set(statusTask, m.writeStatus(true))
+	}
+	close(m.caughtUp)
 }
 
 // finished ends the goroutines of a single run when nothing more can be copied. failure is nil if it has caught up.
@@ -188,8 +208,9 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 	sum := status.Summary{
 		ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Running: true, Updated: time.Now().Truncate(time.Millisecond), CaughtUp: m.hasCaughtUp(),
 		CopiedBytes: m.copiedBytes.Load(), MissedOffsets: m.missed.Load(), TruncatedOffsets: m.truncated.Load(), Problems: []string{},
-		Quotas: m.cluster.Quotas(),
+		Quotas: m.cluster.Quotas(), Selection: new(status.Selection(m.opts.Topics)), PollsGroups: m.poller.current().on,
 	}
+	sum.UpToDate = m.upToDateAt()
 	s := m.survey(partitions)
 	sum.Lag = s.lag
 	for _, p := range s.problems.sorted() {
@@ -220,10 +241,16 @@ func writeJSON(store *logstore.Mirror, name string, v any) error {
 	return store.ReplaceFile(name, append(file, '\n'))
 }
 
-// lastComplete returns when the partitions were last complete according to the status file, by their names.
-func (m *Mirror) lastComplete() map[string]time.Time {
+// lastStatus returns the content of the status file, or an empty status.
+func (m *Mirror) lastStatus() *status.Status {
 	var last status.Status
 	m.readJSON(layout.MirrorStatusFile, &last)
+	return &last
+}
+
+// lastComplete returns when the partitions were last complete according to the status file, by their names.
+func (m *Mirror) lastComplete() map[string]time.Time {
+	last := m.lastStatus()
 	complete := make(map[string]time.Time, len(last.Partitions))
 	for name, p := range last.Partitions {
 		complete[name] = last.Updated.Add(-max(p.Duration(), time.Second)) // a lag of less is shown as 0

@@ -1,15 +1,15 @@
 package mirror
 
 import (
-	"path"
 	"slices"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 
 // Selection chooses topics by patterns of path.Match. The zero value has all topics.
-type Selection struct{ Include, Exclude []string }
+type Selection status.Selection
 
 // Validate returns an error for a malformed pattern.
 func (s Selection) Validate() error {
@@ -17,16 +17,7 @@ func (s Selection) Validate() error {
 }
 
 // Has reports whether a topic is selected.
-func (s Selection) Has(topic string) bool {
-	return (len(s.Include) == 0 || matches(topic, s.Include...)) && !matches(topic, s.Exclude...)
-}
-
-func matches(topic string, patterns ...string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		ok, _ := path.Match(pattern, topic) // validated
-		return ok
-	})
-}
+func (s Selection) Has(topic string) bool { return status.Selection(s).Has(topic) }
 
 // names returns the selected topics that are known by name. Only for these can the cluster be asked why it doesn't
 // list them.
@@ -39,6 +30,6 @@ func (s Selection) names() []string {
 // Unmatched returns the included patterns that match none of some topics.
 func (s Selection) Unmatched(topics []string) []string {
 	return slices.DeleteFunc(slices.Clone(s.Include), func(pattern string) bool {
-		return slices.ContainsFunc(topics, func(topic string) bool { return matches(topic, pattern) })
+		return slices.ContainsFunc(topics, Selection{Include: []string{pattern}}.Has)
 	})
 }

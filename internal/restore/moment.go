@@ -14,7 +14,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/transactions"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"klogfs/internal/base/metric"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"

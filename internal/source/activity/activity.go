@@ -12,7 +12,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/mirror/status"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"

@@ -12,11 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/mirror/status"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
 )
 
 // Store is a source.Source and a source.Store.
@@ -47,14 +48,16 @@ func Open(dirs []string, opts logstore.Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := New(store)
+	s := newStore(store, opts.Disk)
 	s.seen = seen
 	s.justOpened.Store(!opts.Background)
 	return s, nil
 }
 
-// New returns the source for a store that is open.
-func New(store *logstore.Store) *Store {
+// New returns the source for a store that is open, and on the machine's file system.
+func New(store *logstore.Store) *Store { return newStore(store, nil) }
+
+func newStore(store *logstore.Store, d disk.FS) *Store {
 	s := &Store{Store: store, seen: new(sync.Map)}
 	s.origin = sync.OnceValue(s.readOrigin)
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
@@ -64,7 +67,7 @@ func New(store *logstore.Store) *Store {
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 	}
 	if store.IsMirror() {
-		s.Can.Mirror = (&status.Reader{Dir: store.LogDirs()[0]}).Read
+		s.Can.Mirror = (&status.Reader{Disk: d, Dir: store.LogDirs()[0]}).Read
 	}
 	return s
 }

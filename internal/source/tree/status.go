@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/mirror/status"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"

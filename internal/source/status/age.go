@@ -1,0 +1,71 @@
+package status
+
+import "time"
+
+// clockSkew is how far the clock of a mirror may be ahead of a reader's.
+const clockSkew = time.Minute
+
+// UpToDateAt returns what can be believed of UpToDate in the content of a file.
+func (s *Summary) UpToDateAt(now time.Time) time.Time {
+	switch {
+	case s.isFromFuture(now):
+		return time.Time{}
+	case s.Selection != nil:
+		return Earlier(s.UpToDate, s.Updated)
+	// Release 0.1.0 has only the lag. That is a guess until the run has caught up, and lacks the topics that aren't copied.
+	case !s.CaughtUp, s.Updated.IsZero(), len(s.Problems) > 0 && s.Seconds == 0:
+		return time.Time{}
+	}
+	return s.Updated.Add(-max(s.Duration(), time.Second)) // a lag of less is shown as 0
+}
+
+func (s *Summary) isFromFuture(now time.Time) bool { return s.Updated.After(now.Add(clockSkew)) }
+
+func (s *Summary) setUpToDate(at, now time.Time) {
+	s.UpToDate = at
+	s.AgeSeconds = nil
+	if !at.IsZero() {
+		s.AgeSeconds = new(Seconds(now.Sub(at)))
+	}
+}
+
+// Age returns AgeSeconds of a status that was read. ok is false if the mirror isn't known to have ever been up to date.
+func (s *Summary) Age() (age time.Duration, ok bool) {
+	if s.AgeSeconds == nil {
+		return 0, false
+	}
+	return time.Duration(*s.AgeSeconds * float64(time.Second)), true
+}
+
+// Log describes the log of a partition as it is on the disk.
+type Log struct {
+	EndOffset int64
+	// Modified is when its last segment was written.
+	Modified time.Time
+}
+
+// LimitTo corrects the age of a status that was read, if the logs lack records that the mirror had: a partition was moved
+// out, or a program has copied it before the status. logs has all partitions by name, as they were after Read.
+func (s *Status) LimitTo(logs map[string]Log) {
+	if s.Running {
+		return // it may have set a topic aside just now
+	}
+	at := s.UpToDate
+	for name, p := range s.Partitions {
+		switch log, ok := logs[name]; {
+		case !ok:
+			at = time.Time{}
+		case log.EndOffset < p.LogEndOffset:
+			at = Earlier(at, log.Modified)
+		}
+	}
+	s.setUpToDate(at, time.Now())
+}
+
+// Earlier returns the earlier of two times. So it returns the zero time if either is zero.
+func Earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,41 @@
+package status
+
+import (
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"klogfs/internal/base/metric"
+	"klogfs/internal/kafka/quota"
+	"klogfs/logstore/layout"
+)
+
+// Collect sends the metrics of a mirror.
+func (s *Status) Collect(to metric.To) {
+	running := int64(0)
+	if s.Running {
+		running = 1
+	}
+	to.Gauge("klogfs_mirror_running", "1 if the mirror runs, otherwise 0.", running)
+	upToDate := int64(0)
+	if !s.UpToDate.IsZero() {
+		upToDate = s.UpToDate.Unix()
+	}
+	to.Gauge("klogfs_mirror_up_to_date_timestamp_seconds", "Time before which the mirror has every record, or 0 if it has never caught up.", upToDate)
+	to.Gauge("klogfs_mirror_problems", "Problems that keep the mirror from copying.", int64(len(s.Problems)))
+	to.Counter("klogfs_mirror_copied_bytes_total", "Copied bytes.", s.CopiedBytes)
+	to.Counter("klogfs_mirror_missed_offsets_total", "Offsets that the cluster deleted before they were copied.", s.MissedOffsets)
+	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
+	quota.Collect(to, "klogfs_mirror_quota_wait_seconds_total", s.Quotas)
+	for name, p := range s.Partitions {
+		tp, err := layout.ParseTopicPartition(name)
+		if err != nil {
+			to <- prometheus.NewInvalidMetric(prometheus.NewInvalidDesc(err), err)
+			continue
+		}
+		labels := []string{"topic", tp.Topic, "partition", strconv.Itoa(int(tp.Partition))}
+		to.Gauge("klogfs_mirror_lag_records", "Offsets of a partition that aren't copied yet.", p.Records, labels...)
+		to.Gauge("klogfs_mirror_lag_bytes", "Estimated size of the records that aren't copied yet.", p.Bytes, labels...)
+		to.Send(prometheus.GaugeValue, "klogfs_mirror_lag_seconds", "Age from which on all records of a partition are copied.", p.Seconds, labels)
+	}
+}
