@@ -30,6 +30,7 @@ type cursor struct {
 	at, end int64
 	// foreign is set after a batch of another producer, and mixed if one of the restore has followed.
 	foreign, mixed bool
+	suspects       suspects
 	// highWatermark is that of the last answer.
 	highWatermark int64
 	// others, if not nil, gets the batches of other producers.
@@ -120,6 +121,9 @@ func (r *replay) readAnswer(p *partition, c *cursor, a *cluster.Answer, visit vi
 			continue
 		case h.ProducerID != *r.journal.Producer:
 			c.foreign = true
+			if err := c.suspects.add(h, bytes, p.source.Newest); err != nil {
+				return err
+			}
 			if c.others == nil {
 				break
 			}

@@ -37,6 +37,9 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic, current map[
 	for _, t := range topics {
 		drafts[t] = &draft{current: current[t.Name]}
 	}
+	if err := refuseHeld(topics, current); err != nil {
+		return err
+	}
 	if err := r.checkOwnPolicies(topics, current); err != nil {
 		return err
 	}

@@ -27,6 +27,9 @@ func (r *replay) verify(ctx context.Context) error {
 	var changed, cleaned []*partition
 	var mixed []string
 	for _, p := range parts {
+		if err := r.refuseRival(ctx, p, p.check.suspects.take(false)); err != nil {
+			return fmt.Errorf("%s: %w", p.TopicPartition, err)
+		}
 		switch c := &p.check; {
 		case p.topic.Compacts && (c.digest != p.Mark.digest || c.Records != p.source.Records):
 			cleaned = append(cleaned, p)

@@ -107,6 +107,7 @@ func (w *window) endRound(ctx context.Context) {
 	for i := range oldest.loads {
 		if s, ok := w.endLoad(&oldest.loads[i]); ok {
 			stored = append(stored, s)
+			w.stopForRival(ctx, s.p)
 		}
 	}
 	bytes := len(oldest.packer.buf)
@@ -114,6 +115,14 @@ func (w *window) endRound(ctx context.Context) {
 	if len(stored) > 0 {
 		w.reader.add(stored)
 		w.sendLimit.Wait(ctx, bytes, w.progress)
+	}
+}
+
+// stopForRival ends the restore early if another one doubles its records. verify looks at the later suspects.
+func (w *window) stopForRival(ctx context.Context, p *partition) {
+	err := w.refuseRival(ctx, p, p.check.suspects.take(true))
+	if err != nil {
+		w.own.fail(p, err)
 	}
 }
 

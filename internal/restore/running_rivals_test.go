@@ -1,0 +1,87 @@
+package restore_test
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+
+	"klogfs/internal/kafka/cluster"
+)
+
+// elsewhere returns the same cluster, as another machine sees it.
+func (s *server) elsewhere() *server {
+	other := *s
+	other.stateDir = s.t.TempDir()
+	return &other
+}
+
+// refuseMarks is the answer of a cluster that doesn't take the settings by which restores know of each other.
+func refuseMarks(key, _ string) error {
+	if strings.HasSuffix(key, ".max.ms") {
+		return cluster.ErrPolicy
+	}
+	return nil
+}
+
+func TestSecondRestoreIsRefused(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	second := via(s)
+	second.running.Append = true
+	tryAlso := sync.OnceFunc(func() {
+		err := s.elsewhere().try(backup, second).err
+		if err == nil || !strings.Contains(err.Error(), "another restore is writing to topic a") {
+			t.Errorf("the second restore got %v", err)
+		}
+	})
+	s.restore(backup, via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+		tryAlso()
+		return send(appends)
+	}}))
+	s.has("a-0", "1 2 3")
+	s.hasConfig("a", "[cleanup.policy:delete retention.bytes:-1 retention.ms:-1]")
+}
+
+func TestRestoreAfterAbandonedOne(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	s.interrupt(backup)
+	again := via(s)
+	again.running.Append = true
+	const advice = "--topic a --delete-config message.timestamp.after.max.ms --delete-config message.timestamp.before.max.ms"
+	s.elsewhere().refuses(backup, again, advice)
+	reset := map[string]*string{"message.timestamp.after.max.ms": nil, "message.timestamp.before.max.ms": nil}
+	failed, err := s.AlterTopicConfigs(t.Context(), s.Seeds()[0], map[string]map[string]*string{"a": reset}, false)
+	s.must(errors.Join(err, failed["a"]))
+	s.elsewhere().restore(backup, again)
+	s.has("a-0", "1 1 2 3")
+}
+
+func TestRivalShowsInLog(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	var rivalErr error
+	rival := sync.OnceFunc(func() { rivalErr = s.elsewhere().try(backup, via(&flaky{Cluster: s, refuse: refuseMarks})).err })
+	s.refuses(backup, via(&flaky{Cluster: s, refuse: refuseMarks, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+		rival()
+		return send(appends)
+	}}), "a-0: another restore has sent the backup's records, too, such as the one at offset 0 of the cluster")
+	s.must(rivalErr)
+}
+
+// An idempotent producer with old timestamps is no restore, unless it has the backup's records.
+func TestOldRecordsOfOthersAreNoRival(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	other := newSource(t, "a-0")
+	other.value("a-0", 1, noProducer, "x")
+	var otherErr error
+	produce := sync.OnceFunc(func() { otherErr = s.elsewhere().try(other.closed(), via(&flaky{Cluster: s, refuse: refuseMarks})).err })
+	s.restore(backup, via(&flaky{Cluster: s, refuse: refuseMarks, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+		produce()
+		return send(appends)
+	}})).says("other producers wrote to a-0")
+	s.must(otherErr)
+	s.has("a-0", "x 1 2 3")
+}
