@@ -66,6 +66,8 @@ type topic struct {
 	adopted bool
 	// tiered is set if the old cluster may have moved records to tiered storage.
 	tiered bool
+	// unused is as in replay.Topic.
+	unused bool
 	parts  []*part
 }
 

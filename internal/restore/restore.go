@@ -59,6 +59,8 @@ type Options struct {
 	Verify bool
 	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
 	SkipDamage bool
+	// Schemas is for a running cluster.
+	Schemas SchemaOptions
 
 	// Warn is called with what the user should know, and Damaged with each damaged place, one call at a time.
 	Warn    func(string)
@@ -107,6 +109,8 @@ type restore struct {
 	groups map[commitKey]*commit
 	// readsOthers is set for the groups with commits for topics that aren't selected.
 	readsOthers map[string]bool
+	// schemas is set for a running cluster.
+	schemas *schemaCheck
 }
 
 // UnfinishedError is returned if a restore has failed, and the targets are no longer as they were. It hides its
