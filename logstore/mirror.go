@@ -11,6 +11,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,9 +32,11 @@ type Mirror struct {
 	s    *Store
 	opts MirrorOptions
 
-	// mu guards meta and layout.MirrorFile. meta.Keep doesn't change.
+	// mu guards meta and layout.MirrorFile. meta.Keep and meta.SetAsideMs don't change.
 	mu   locks.Mutex[locks.MirrorMu]
 	meta layout.Mirror
+	// expiring is locked for reading while a directory is filled that DeleteExpired could delete, before all other locks.
+	expiring sync.RWMutex
 }
 
 // MirrorOptions configure a Mirror.
@@ -42,6 +45,9 @@ type MirrorOptions struct {
 	ClusterID string
 	// Keep is remembered in the directory. Nil means what it was the last time, or layout.KeepCluster.
 	Keep *layout.Keep
+	// SetAside is how long the mirror keeps what it sets aside, and is remembered like Keep. Nil means what it was the
+	// last time, or layout.DefaultSetAside in a new directory.
+	SetAside *time.Duration
 	// Disk and Log are as in Options.
 	Disk disk.FS
 	Log  *slog.Logger
@@ -68,7 +74,8 @@ func (m *Mirror) claim() error {
 	if err == nil {
 		m.meta, err = layout.ParseMirror(file)
 	} else if errors.Is(err, fs.ErrNotExist) {
-		m.meta, err = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID}, nil
+		m.meta = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID, SetAsideMs: new(layout.DefaultSetAside.Milliseconds())}
+		err = nil
 	}
 	if err != nil {
 		return fmt.Errorf("open mirror %s: %w", m.Dir(), err)
@@ -82,6 +89,7 @@ func (m *Mirror) claim() error {
 		}
 		m.meta.Keep = *m.opts.Keep
 	}
+	m.chooseSetAside()
 	return m.writeMeta()
 }
 
@@ -172,6 +180,9 @@ func (m *Mirror) Configure(name, id string, settings map[string]string) error {
 	if record, ok := m.s.catalog.topic(name); !ok || record.ID != id || maps.Equal(record.Config, settings) {
 		return nil
 	}
+	if err := m.rememberRetention(name, settings); err != nil {
+		return err
+	}
 	return m.s.AlterTopic(name, settings)
 }
 
@@ -202,14 +213,26 @@ func (m *Mirror) Sync() error {
 // FollowLogStarts deletes the records below the log start offsets of the leaders, as far as Keep allows. So a duration is a
 // minimum: what the cluster still has stays at any age, and so does a segment with one recent timestamp.
 func (m *Mirror) FollowLogStarts(leaders map[*partition.Log]int64) error {
-	keepSince := m.s.now() - time.Duration(m.Keep()).Milliseconds()
-	switch m.Keep() {
-	case layout.KeepForever:
+	if m.Keep() == layout.KeepForever {
 		return nil
-	case layout.KeepCluster:
-		keepSince = math.MaxInt64 // even timestamps in the future keep nothing
 	}
-	return partition.FollowLogStarts(m.s.logs, leaders, keepSince)
+	return partition.FollowLogStarts(m.s.logs, leaders, m.keepSince())
+}
+
+// KeptFrom returns the offset below which FollowLogStarts would now delete the records of a log.
+func (m *Mirror) KeptFrom(log *partition.Log, leaderStart int64) (int64, error) {
+	if m.Keep() == layout.KeepForever {
+		return log.LogStartOffset(), nil
+	}
+	return log.KeptFrom(min(leaderStart, log.EndOffset()), m.keepSince())
+}
+
+// keepSince returns the timestamp after which Keep protects records.
+func (m *Mirror) keepSince() int64 {
+	if m.Keep() == layout.KeepCluster {
+		return math.MaxInt64 // even timestamps in the future keep nothing
+	}
+	return m.s.now() - time.Duration(m.Keep()).Milliseconds()
 }
 
 // Clean compacts those logs of some topics that are dirty enough, as far as Keep allows. If some can't be cleaned, it

@@ -2,10 +2,12 @@ package logstore
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"time"
 
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -13,11 +15,34 @@ import (
 // A mirror may have the last copy of records that the cluster has lost, or that somebody has deleted by mistake. So
 // it sets them aside, in a log directory within its own.
 
-// leastAside is how long a mirror keeps what it has set aside, unless Keep is longer.
-const leastAside = 7 * 24 * time.Hour
+// chooseSetAside applies MirrorOptions.SetAside.
+func (m *Mirror) chooseSetAside() {
+	if m.opts.SetAside == nil {
+		return
+	}
+	chosen := *m.opts.SetAside
+	if chosen < time.Duration(m.Keep()) && chosen < m.meta.KeepsEarly() {
+		m.s.log.Info("the mirror is an archive, so deleted topics and records stay for as long as it keeps all records", slog.Any("keep", m.Keep()))
+	}
+	m.meta.SetAsideMs = new(chosen.Milliseconds())
+}
+
+// Choices returns the Keep and the SetAsideMs of the directory, and the ID of its cluster.
+func (m *Mirror) Choices() layout.Mirror {
+	return layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID, Keep: m.Keep(), SetAsideMs: m.meta.SetAsideMs}
+}
+
+// Disk returns the file system of the directory.
+func (m *Mirror) Disk() disk.FS { return m.s.opts.Disk }
 
 // SetTopicAside removes a topic from the mirror, and returns the directory that then has its partitions.
 func (m *Mirror) SetTopicAside(name string) (dir string, err error) {
+	m.expiring.RLock()
+	defer m.expiring.RUnlock()
+	return m.setTopicAside(name)
+}
+
+func (m *Mirror) setTopicAside(name string) (dir string, err error) {
 	dir = m.newAside(TopicPartition{Topic: name})
 	if record, _ := m.s.catalog.record(name); record.Aside != "" {
 		dir = filepath.Join(m.Dir(), record.Aside) // an error has interrupted the last call
@@ -28,6 +53,8 @@ func (m *Mirror) SetTopicAside(name string) (dir string, err error) {
 
 // CopyAside copies the records of a log from an offset on, and returns the directory that has the copy.
 func (m *Mirror) CopyAside(log *partition.Log, offset int64) (dir string, err error) {
+	m.expiring.RLock()
+	defer m.expiring.RUnlock()
 	if err := m.CheckRoom(0); err != nil { // the truncation writes checkpoints
 		return "", err
 	}
@@ -52,14 +79,30 @@ func (m *Mirror) newAside(tp TopicPartition) string {
 	}
 }
 
-// DeleteExpired deletes what was set aside long enough ago.
+// DeleteExpired deletes what was set aside long enough ago. It leaves directories with a layout.DeletedRecordsFile to their
+// writer, because their records are from several times.
 func (m *Mirror) DeleteExpired() error {
+	m.expiring.Lock()
+	defer m.expiring.Unlock()
 	entries, err := m.s.opts.Disk.ListDirs(m.Dir())
 	for _, e := range entries {
-		if at, ok := layout.ParseAsideName(e.Name); ok && m.s.opts.Clock().Sub(at) > max(leastAside, time.Duration(m.Keep())) {
+		if m.hasExpired(e.Name) {
 			m.s.log.Info("deleting records that were set aside", slog.String("directory", e.Name))
 			err = errors.Join(err, layout.RemoveAll(m.s.opts.Disk, filepath.Join(m.Dir(), e.Name)))
 		}
 	}
 	return err
+}
+
+// hasExpired reports whether DeleteExpired deletes a directory.
+func (m *Mirror) hasExpired(name string) bool {
+	at, ok := layout.ParseAsideName(name)
+	if !ok {
+		return false
+	}
+	if keeps := m.Choices().KeepsAside(); keeps > 0 && m.s.opts.Clock().Sub(at) <= keeps {
+		return false
+	}
+	_, err := m.s.opts.Disk.Stat(filepath.Join(m.Dir(), name, layout.DeletedRecordsFile))
+	return errors.Is(err, fs.ErrNotExist)
 }

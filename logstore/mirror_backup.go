@@ -14,6 +14,8 @@ import (
 // checkpoints. fill adds what else belongs to the topic, before its partitions are moved there. After an error or a crash,
 // the topic is either in a complete directory, or the next call begins again.
 func (m *Mirror) SetBackupAside(name string, fill func(backup *Mirror) error) (dir string, err error) {
+	m.expiring.RLock()
+	defer m.expiring.RUnlock()
 	if record, _ := m.s.catalog.record(name); !record.Deleting {
 		if dir, err = m.reserveAside(name); err == nil {
 			err = m.prepareBackup(name, dir, fill)
@@ -22,7 +24,7 @@ func (m *Mirror) SetBackupAside(name string, fill func(backup *Mirror) error) (d
 			return "", fmt.Errorf("set the copy aside: %w", err)
 		}
 	}
-	return m.SetTopicAside(name)
+	return m.setTopicAside(name)
 }
 
 // reserveAside records a new directory for a topic, and deletes the one that an earlier attempt has left.

@@ -140,7 +140,7 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 	tp, err := layout.ParseTopicPartition(info.Name)
 	_, aside := layout.ParseAsideName(info.Name)
 	switch {
-	case d.mirror && (aside || info.Name == layout.MirrorStatusFile):
+	case d.mirror && (aside || info.Name == layout.MirrorStatusFile || info.Name == layout.DeletedRecordsFile):
 		return "", "", false
 	case info.Kind == disk.KindDir && err == nil && d.isUnfinished(tp):
 		return "the creation of the partition has not ended", recoverRemove, false

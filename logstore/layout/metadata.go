@@ -51,6 +51,8 @@ type Topic struct {
 	Dirs []string `json:"dirs,omitempty"`
 	// Config has the configuration keys that were set for this topic.
 	Config map[string]string `json:"config,omitempty"`
+	// FormerRetention has what the topic of a mirror had instead of the retention in Config, in the last days.
+	FormerRetention []Retention `json:"formerRetention,omitempty"`
 	// Deleting is set while the topic is being deleted, until its directories are gone.
 	Deleting bool `json:"deleting,omitempty"`
 	// Removing is the number of partitions being deleted. Their numbers follow those of the

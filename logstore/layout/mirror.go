@@ -16,6 +16,8 @@ const (
 	ClusterFile = "cluster.json"
 	// MirrorStatusFile tells how far the mirror is behind.
 	MirrorStatusFile = "status.json"
+	// DeletedRecordsFile is only in a directory with records that the cluster has deleted early. It says which they are.
+	DeletedRecordsFile = "deleted-records.json"
 )
 
 // OtherHistoryFile marks a partition of a mirror whose leader was found to have other records. It is empty.
@@ -32,10 +34,45 @@ type Mirror struct {
 	Version   int    `json:"version"`
 	ClusterID string `json:"clusterId"`
 	Keep      Keep   `json:"keep"`
+	// SetAsideMs is for how many milliseconds the mirror keeps what it sets aside. It is nil in a mirror that began
+	// before it could be chosen. Such a mirror doesn't set aside records that the cluster deletes early.
+	SetAsideMs *int64 `json:"setAsideMs,omitempty"`
 	// GroupsTopicID is the ID of the cluster's GroupsTopic, even if that isn't copied. It is empty until it is known.
 	GroupsTopicID string `json:"groupsTopicId,omitempty"`
 	// Missed has the offsets that the cluster deleted before they were copied, by topic ID and partition.
 	Missed map[string]map[int32][]OffsetRange `json:"missed,omitempty"`
+}
+
+// DefaultSetAside is how long a mirror keeps what it has set aside, unless it was told otherwise.
+const DefaultSetAside = 7 * 24 * time.Hour
+
+// KeepsEarly returns how long records stay set aside that the cluster has deleted early. An archive has already kept
+// them for Keep by then.
+func (m Mirror) KeepsEarly() time.Duration {
+	if m.SetAsideMs == nil {
+		return 0
+	}
+	const most = math.MaxInt64 / int64(time.Millisecond)
+	return time.Duration(min(max(*m.SetAsideMs, 0), most)) * time.Millisecond
+}
+
+// KeepsAside returns how long a deleted topic stays set aside, and records that the cluster has lost.
+func (m Mirror) KeepsAside() time.Duration {
+	if m.SetAsideMs == nil {
+		return max(DefaultSetAside, time.Duration(m.Keep))
+	}
+	return max(m.KeepsEarly(), time.Duration(m.Keep))
+}
+
+// Retention is what the configuration of a topic lets a cluster delete.
+type Retention struct {
+	// Ms is retention.ms, and Bytes is retention.bytes. Both are −1 if cleanup.policy lacks delete.
+	Ms    int64 `json:"ms"`
+	Bytes int64 `json:"bytes"`
+	// Compact is set if cleanup.policy has compact.
+	Compact bool `json:"compact,omitempty"`
+	// Until is when a mirror saw that it was replaced. It is zero for the present one.
+	Until time.Time `json:"until"`
 }
 
 // OffsetRange is the offsets from From up to, but not including, To.

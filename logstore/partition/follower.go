@@ -84,7 +84,7 @@ func FollowLogStarts(e *Env, leaders map[*Log]int64, keepSince int64) error {
 	var errs []error
 	starts := map[*Log]int64{}
 	for p, start := range leaders {
-		start, err := p.keptFrom(min(start, p.EndOffset()), keepSince)
+		start, err := p.KeptFrom(min(start, p.EndOffset()), keepSince)
 		if err == nil && start == p.EndOffset() {
 			_, err = p.rollAt(start) // so that the last segment is deleted, too
 		}
@@ -97,8 +97,8 @@ func FollowLogStarts(e *Env, leaders map[*Log]int64, keepSince int64) error {
 	return errors.Join(append(errs, removeHeads(e, starts))...)
 }
 
-// keptFrom returns the log start offset for FollowLogStarts.
-func (p *Log) keptFrom(leaderStart, keepSince int64) (int64, error) {
+// KeptFrom returns the log start offset that FollowLogStarts chooses.
+func (p *Log) KeptFrom(leaderStart, keepSince int64) (int64, error) {
 	for _, s := range p.Segments() {
 		if s.Base >= leaderStart {
 			break

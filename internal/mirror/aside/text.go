@@ -1,0 +1,44 @@
+package aside
+
+import (
+	"fmt"
+	"time"
+
+	"klogfs/internal/base/usertext"
+)
+
+// AnyCluster stands for a cluster in a command, if its address is unknown.
+const AnyCluster = "kafka://HOST:PORT"
+
+// String says in one line what the directory has, why, and for how long.
+func (e Entry) String() string {
+	what := e.Topic
+	switch {
+	case e.Offsets == 1:
+		what = "1 offset of " + e.Topic
+	case e.Offsets > 1:
+		what = fmt.Sprintf("%d offsets of %s", e.Offsets, e.Topic)
+	}
+	until := "for ever"
+	if !e.Until.IsZero() {
+		until = "until " + e.Until.UTC().Format(time.RFC3339)
+	}
+	return fmt.Sprintf("%s (%s), kept %s in %s", what, e.Reason, until, usertext.ShellPath(e.Dir))
+}
+
+// RestoreCommand returns the command that sends records that were deleted early to a cluster. target has its address and
+// the flags for logging in, quoted for a shell.
+func (e Entry) RestoreCommand(target string) string {
+	command := "klogfs restore " + usertext.ShellPath(e.Dir) + " " + target
+	if !e.Compacted {
+		return command + " --append"
+	}
+	// Appended to the topic, old values would replace newer ones.
+	const longest = 200
+	return fmt.Sprintf("%s --rename=%s=%s-%s", command, e.Topic, e.Topic[:min(len(e.Topic), longest)], e.Since.UTC().Format("20060102T150405"))
+}
+
+// Advice says what was deleted early, and how to get it back.
+func (e Entry) Advice() string {
+	return fmt.Sprintf("the mirror has set aside %s; to bring them back: %s", e, e.RestoreCommand(AnyCluster))
+}
