@@ -82,10 +82,8 @@ func (f *topicFollower) backupStatus(name string, replicas []*replica) *status.S
 		p.Missed = f.store.Missed(r.log.TopicPartition())
 		s.Partitions[r.name] = p
 	}
-	own := &status.Status{
-		Summary:    status.Summary{ClusterID: f.cluster.ID(), Keep: f.store.Keep(), Updated: s.Updated, Problems: []string{}},
-		Partitions: map[string]status.Partition{},
-	}
+	own := &status.Status{Summary: f.summaryOfDeleted(name), Partitions: map[string]status.Partition{}}
+	own.Updated = s.Updated
 	for _, log := range f.store.Logs(name) {
 		p, ok := s.Partitions[log.Name()]
 		if !ok {

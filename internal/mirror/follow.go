@@ -144,6 +144,8 @@ func (r *replica) startOver(a *cluster.Answer, reason string) error {
 		return err
 	}
 	r.log.Env.Log.Warn("copying the partition again, the old copy was set aside", slog.String("cause", reason), slog.String("directory", dir))
+	r.caughtUp = false
+	r.m.upToDate.forget()
 	if err := r.startAt(a.LogStart); err != nil {
 		return err
 	}

@@ -28,6 +28,8 @@ type topicSet struct {
 	// failed has the reasons why topics can't be followed, by their names or patterns.
 	failed              map[string]error
 	partitions, brokers int
+	// listed is when the cluster was asked for its topics.
+	listed time.Time
 }
 
 type topic struct {
@@ -103,7 +105,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 		return err
 	}
 	listed := slices.Collect(maps.Keys(meta.Topics))
-	f.next = &topicSet{byName: maps.Clone(f.next.byName), failed: map[string]error{}, brokers: len(meta.Brokers)}
+	f.next = &topicSet{byName: maps.Clone(f.next.byName), failed: map[string]error{}, brokers: len(meta.Brokers), listed: f.asked}
 	if err := f.checkNotRebuilt(ctx, meta); err != nil {
 		return err
 	}
@@ -130,6 +132,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	if len(meta.Topics)+len(f.next.failed) == 0 && len(f.opts.Topics.Exclude) > 0 {
 		f.next.failed["topics that aren't excluded"] = errNoTopic
 	}
+	f.upToDate.checkCovers(f.next)
 	f.assign(ctx, meta.Brokers)
 	f.topics.Store(f.next)
 	f.advanced.send()
@@ -238,7 +241,7 @@ func (f *topicFollower) addNew(ctx context.Context, meta cluster.Metadata) {
 		}
 	}
 	// The configuration comes first, also after a restart: it tells where to roll, and whether tombstones can be missed.
-	err := f.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(unknown)), func(name string, c cluster.TopicConfig) {
+	err := f.firstConfigs(ctx, slices.Sorted(maps.Keys(unknown)), func(name string, c cluster.TopicConfig) {
 		if !unknown[name] || ctx.Err() != nil {
 			return
 		}
