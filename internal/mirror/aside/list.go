@@ -147,3 +147,15 @@ func checkpointedOffsets(d disk.FS, dir, topic string) (sum int64) {
 	}
 	return sum
 }
+
+// Parent returns the mirror that has set a directory aside. It has the schemas, and may have set aside more of the
+// topic. ok is false for any other directory, and for one that was moved out of its mirror.
+func Parent(d disk.FS, dir string) (root string, ok bool) {
+	dir, err := filepath.Abs(dir)
+	if _, aside := layout.ParseAsideName(filepath.Base(dir)); err != nil || !aside {
+		return "", false
+	}
+	root = filepath.Dir(dir)
+	_, err = d.Stat(filepath.Join(root, layout.MirrorFile))
+	return root, err == nil
+}
