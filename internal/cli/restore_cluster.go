@@ -53,7 +53,7 @@ func restoreClusterFlags() []cli.Flag {
 		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send and read back at most `BYTES` per second, for example 50MB"},
 		&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "for a running cluster: fail after `DURATION` without progress"},
 		&cli.StringFlag{Name: "state-dir", DefaultText: "~/.local/state/klogfs/restore", Usage: "for a running cluster: keep the progress, the table of offsets and the scripts in `DIR`"},
-	}, loginFlags()...)
+	}, append(restoreSchemaFlags(), loginFlags()...)...)
 }
 
 func isClusterRestore(c *cli.Context) bool { return c.NArg() == 2 && open.IsCluster(c.Args().Get(1)) }
@@ -97,6 +97,10 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	}
 	defer client.Close()
 	client.OnQuota(out.warnOfQuota)
+	opts.Schemas, err = restoreSchemaOptions(c, out, client.ID())
+	if err != nil {
+		return err
+	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50) // most of the heap is buffers, which cost little to collect
 	}

@@ -41,8 +41,9 @@ func IntoCluster(ctx context.Context, opts Options, running RunningOptions, jour
 		return nil, err
 	}
 	defer r.close()
+	r.schemas = r.newSchemaCheck(running.Options, journal)
 	selectRecords := func(ctx context.Context) error { return r.selectRecords(ctx, journal) }
-	for _, step := range []func(context.Context) error{r.cut, r.checkQuickly, selectRecords, r.readGroups} {
+	for _, step := range []func(context.Context) error{r.cut, r.checkQuickly, r.schemas.prepare, selectRecords, r.schemas.finish, r.readGroups} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -79,11 +80,11 @@ func (r *restore) selectRecords(ctx context.Context, journal *replay.Journal) er
 	progress, end := r.Progress(stepCheck)
 	var done atomic.Int64
 	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
-		p.selection, err = p.log.Select(ctx, logcopy.Survey{Since: journal.Since, Decided: r.decided, Earlier: earlier[p], Progress: func(bytes int64) {
+		p.selection, err = p.log.Select(ctx, r.schemas.adapt(p, logcopy.Survey{Since: journal.Since, Decided: r.decided, Earlier: earlier[p], Progress: func(bytes int64) {
 			if progress != nil {
 				progress(done.Add(bytes), total)
 			}
-		}})
+		}}))
 		return err
 	})
 	if end(); batch.IsCorruption(err) {
@@ -109,7 +110,7 @@ func (r *restore) toReplay(setAside string) replay.Backup {
 			continue
 		}
 		if t := p.topic; p.Partition == 0 {
-			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: setAside})
+			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: setAside, Unused: t.unused})
 		}
 		t := &b.Topics[len(b.Topics)-1]
 		if t.Logs = append(t.Logs, p.selection); p.source != nil {

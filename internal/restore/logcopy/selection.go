@@ -53,7 +53,8 @@ type Selection struct {
 
 	log *Log
 	// dropped has the offsets of each producer's transactions that weren't committed, in order.
-	dropped map[int64][]layout.OffsetRange
+	dropped  map[int64][]layout.OffsetRange
+	observer Observer
 }
 
 // Survey says which records of a log are wanted.
@@ -65,6 +66,8 @@ type Survey struct {
 	Earlier *Extent
 	// Progress is called with the number of bytes that were just read.
 	Progress func(bytes int64)
+	// Observer may be nil.
+	Observer Observer
 }
 
 // transaction is what a producer has written since its last marker.
@@ -78,7 +81,7 @@ type transaction struct {
 // Select verifies the checksums of the log, and finds its committed records. It goes by the markers, and trusts no
 // transaction index. Unless SkipDamage was called, it returns a *batch.CorruptionError for damage.
 func (l *Log) Select(ctx context.Context, s Survey) (_ *Selection, err error) {
-	c := &Selection{log: l, dropped: map[int64][]layout.OffsetRange{}}
+	c := &Selection{log: l, dropped: map[int64][]layout.OffsetRange{}, observer: s.Observer}
 	d := batch.NewDecoding()
 	defer d.Release()
 	if s.Earlier != nil {
@@ -113,6 +116,9 @@ func (c *Selection) scan(ctx context.Context, d *batch.Decoding, progress func(i
 	return open, c.walk(ctx, c.Start, func(w *segment.Walker) (bool, error) {
 		progress(w.Stop - w.Pos)
 		marker, totals, err := c.inspect(w, d)
+		if err == nil && totals.Records > 0 {
+			err = c.observe(w, d)
+		}
 		damaged := c.log.rewrite && batch.IsCorruption(err)
 		if damaged || c.log.rewrite && w.Pos == 0 && next < w.Segment.Base && !c.log.source.EverCleaned() {
 			for _, t := range open {
@@ -149,6 +155,9 @@ func (c *Selection) end(open map[int64]*transaction, producer int64, commit bool
 		c.Add(t.Totals)
 	} else if t != nil {
 		c.dropped[producer] = append(c.dropped[producer], layout.OffsetRange{From: t.first, To: before})
+	}
+	if t := open[producer]; t != nil && c.observer != nil {
+		c.observer.End(producer, commit && !t.damaged)
 	}
 	delete(open, producer)
 }

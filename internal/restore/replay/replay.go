@@ -83,6 +83,8 @@ type Topic struct {
 	Logs                 []*logcopy.Selection
 	// SetAside, if not empty, names the directories with deleted topics that had this name.
 	SetAside string
+	// Unused is set if the records that the cluster's topic has mean nothing, so that it needs no Options.Append.
+	Unused bool
 }
 
 // Commit is the offset of a group in the backup. Its topic has the new name.

@@ -75,7 +75,7 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 		case t.Append && t.source.SetAside != "" && t.OldID == m.Topics[t.Name].ID:
 			return fmt.Errorf("topic %s was created again, and the mirror has that one: "+
 				"to restore the deleted one, give %s as the backup, with --append or --rename", t.Name, t.source.SetAside)
-		case t.Append && !r.Append:
+		case t.Append && !r.Append && !t.source.Unused:
 			used = append(used, t.Name)
 		case t.Append && partitions < len(t.parts):
 			return fmt.Errorf("topic %s has records, and only %d of the backup's %d partitions: "+

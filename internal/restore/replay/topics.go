@@ -81,7 +81,7 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 		}
 	})
 	for _, p := range r.parts {
-		if err == nil && used[p.index] && !p.topic.Begun && !r.Append {
+		if err == nil && used[p.index] && !p.topic.Begun && !r.Append && !p.topic.source.Unused {
 			err = fmt.Errorf("topic %s has got records since the restore began: stop its producers, and then add --append, or delete the topic", p.Topic)
 		}
 	}
