@@ -59,6 +59,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the copy of {{ $labels.topic }} is {{ $value | humanizeDuration }} behind the cluster"
+      # This also fires if a mirror has stopped, has no partitions, or has never caught up. If a timer runs the mirror, take
+      # the metric from a mount or from klogfs serve, and raise the limits of this rule and of KlogfsMirrorBehind.
+      - alert: KlogfsBackupOld
+        expr: time() - klogfs_mirror_up_to_date_timestamp_seconds > 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the backup at {{ $labels.instance }} has not been up to date for over an hour; klogfs check says why"
       - alert: KlogfsMirrorProblems
         expr: klogfs_mirror_problems > 0
         for: 10m

@@ -70,6 +70,8 @@ the start. No group is then ahead of the copied records, as it can be while a mi
 				Usage: "keep records for `cluster|forever|DURATION`: as long as the cluster does, always, or at least up to an age such as 90d",
 			},
 			boolFlag("once", "stop when everything is copied that the cluster had at the start"),
+			boolFlag("quiet", "print only problems"),
+			boolFlag("allow-missing-settings", "succeed without the topic settings that the cluster withholds"),
 			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "with --once: fail after `DURATION` without progress, unless the disk is full"},
 			&cli.StringFlag{Name: "rate", Usage: "fetch at most `BYTES` per second, for example 50MB"},
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9309"},
@@ -91,7 +93,7 @@ func mirrorAction(c *cli.Context) error {
 		return err
 	}
 	out := progressLineOf(c)
-	if opts.Log, err = newLogger(out, c.String("log-level"), c.String("log-format")); err != nil {
+	if opts.Log, err = newLogger(out, mirrorLogLevel(c), c.String("log-format")); err != nil {
 		return err
 	}
 	defer daemon.FlushLog(opts.Log)
@@ -111,7 +113,9 @@ func mirrorAction(c *cli.Context) error {
 	logQuota := quota.LogTo(opts.Log)
 	client.OnQuota(func(s quota.Status) {
 		out.quotas.note(s)
-		logQuota(s)
+		if !opts.Quiet {
+			logQuota(s)
+		}
 	})
 	var running atomic.Pointer[mirror.Mirror]
 	metrics.Serve(daemon.Registry(func(to metric.To) {
@@ -128,14 +132,25 @@ func mirrorAction(c *cli.Context) error {
 		m := mirror.New(client, store, opts)
 		running.Store(m)
 		defer running.Store(nil)
-		return showMirror(out, m, opts.Once, func() error {
+		run := func() error {
 			err, closing := m.Run(ctx), store.Close()
 			if errors.Is(err, context.Canceled) {
 				return cmp.Or(closing, err)
 			}
 			return cmp.Or(err, closing)
-		})
+		}
+		if opts.Quiet {
+			return run()
+		}
+		return showMirror(out, m, opts.Once, run)
 	}), opts.Once)
+}
+
+func mirrorLogLevel(c *cli.Context) string {
+	if c.Bool("quiet") && !c.IsSet("log-level") {
+		return "warn"
+	}
+	return c.String("log-level")
 }
 
 func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
@@ -152,7 +167,7 @@ func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluste
 
 // mirrorOptions parses the flags. keep is nil without --keep.
 func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err error) {
-	opts = mirror.Options{Once: c.Bool("once"), Timeout: c.Duration("timeout")}
+	opts = mirror.Options{Once: c.Bool("once"), Timeout: c.Duration("timeout"), Quiet: c.Bool("quiet"), AllowMissingSettings: c.Bool("allow-missing-settings")}
 	if opts.Topics, err = topicSelection(c); err != nil {
 		return opts, nil, err
 	}

@@ -114,6 +114,7 @@ func TestUnknownPolicy(t *testing.T) {
 		l := w.create("a", "cleanup.policy", "compact", "segment.bytes", "100")
 		w.must(w.once())
 		w.topics["a"].configErr = cluster.ErrDenied
+		w.opts.AllowMissingSettings = true
 		w.produce(l, "k=1 k=2 k=3")
 		w.must(w.once())
 		w.checkRecords(dir, "a-0", "0:1 1:2 2:3")

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
@@ -26,6 +25,9 @@ type Description struct {
 	Outdated map[string]string `json:"outdated,omitempty"`
 }
 
+// topicsField is the name of Description.Topics in Outdated.
+const topicsField = "topics"
+
 // TopicDescription describes a topic as the cluster has it.
 type TopicDescription struct {
 	ID                string `json:"topicId"`
@@ -39,7 +41,9 @@ type TopicDescription struct {
 // that the cluster still compacts them. Only one goroutine at a time uses it.
 type describer struct {
 	*Mirror
-	last       Description
+	last Description
+	// written has the topics as the file has them.
+	written    map[string]TopicDescription
 	conditions condition.Tracker
 	// denied has the settings that aren't asked for until a time, because a broker logs an error for each attempt.
 	denied      map[string]error
@@ -49,6 +53,7 @@ type describer struct {
 func newDescriber(m *Mirror) *describer {
 	d := &describer{Mirror: m}
 	m.readJSON(layout.ClusterFile, &d.last)
+	d.written = d.last.Topics
 	return d
 }
 
@@ -76,34 +81,73 @@ func (d *describer) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// finish is the last update of a single run. It tries again after temporary errors, because no later update will.
+func (d *describer) finish(ctx context.Context) error {
+	const longest = 10 * time.Second
+	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
+	for begun := time.Now(); ; {
+		err := d.update(ctx)
+		err = cmp.Or(d.settingsProblem(), err)
+		if !cluster.IsTemporary(err) || time.Since(begun) > longest || !sleep(ctx, pauses.Next(), nil) {
+			return err
+		}
+	}
+}
+
 func (d *describer) update(ctx context.Context) error {
 	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
 	failed := d.readSettings(ctx, &next.Settings)
-	settings, err := d.readTopics(ctx, next.Topics, failed)
+	unsaved := map[string]error{}
+	settings, err := d.readTopics(ctx, next.Topics, unsaved)
 	if err != nil {
 		return err
 	}
-	for name, settings := range settings {
-		err = cmp.Or(err, d.store.Configure(name, next.Topics[name].ID, settings))
+	if len(unsaved) > 0 {
+		failed[topicsField] = unsaved[slices.Min(slices.Collect(maps.Keys(unsaved)))]
 	}
-	if err == nil {
-		confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
-		d.failures.set("compact", d.store.Clean(ctx, confirmed))
+	for name, settings := range settings {
+		unsaved[name] = d.store.Configure(name, next.Topics[name].ID, settings)
+		err = cmp.Or(err, unsaved[name])
 	}
 	for name, cause := range failed {
 		next.Outdated[name] = cause.Error()
 	}
+	saving := d.save(next, unsaved) // before the compaction, which can take long
+	if err == nil {
+		confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
+		d.failures.set("compact", d.store.Clean(ctx, confirmed))
+	}
 	d.warn(failed)
 	d.warnOfUnsaved(&next.Settings)
 	d.last = next
-	file, encoding := json.MarshalIndent(next, "", "  ")
-	if encoding != nil {
-		return encoding
+	return cmp.Or(err, d.store.DeleteExpired(), saving)
+}
+
+// save writes a description, and records whose settings are saved now. unsaved has the result so far for each topic.
+func (d *describer) save(next Description, unsaved map[string]error) error {
+	err := d.write(next)
+	if err == nil {
+		d.written = next.Topics
+	}
+	for name, reason := range unsaved {
+		onDisk := d.written[name]
+		if onDisk.ID != next.Topics[name].ID || onDisk.Config == nil || !maps.Equal(onDisk.Config, next.Topics[name].Config) {
+			reason = cmp.Or(reason, err)
+		}
+		d.unsaved.set(name, reason)
+	}
+	return err
+}
+
+func (d *describer) write(next Description) error {
+	file, err := json.MarshalIndent(next, "", "  ")
+	if err != nil {
+		return err
 	}
 	if len(file) >= layout.MaxFileSize {
 		return fmt.Errorf("%s would have %d bytes, more than a restore reads: spread the topics over several mirrors", layout.ClusterFile, len(file))
 	}
-	return cmp.Or(err, d.store.DeleteExpired(), d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')))
+	return d.store.ReplaceFile(layout.ClusterFile, append(file, '\n'))
 }
 
 // readSettings updates settings, and returns the errors of those that can't be read.
@@ -118,8 +162,8 @@ func (d *describer) readSettings(ctx context.Context, s *cluster.Settings) map[s
 }
 
 // readTopics describes the topics of the store, and returns the configurations for their copies. If one can't be
-// read, it adds the reason to failed.
-func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescription, failed map[string]error) (map[string]map[string]string, error) {
+// read, it adds the reason to unsaved.
+func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescription, unsaved map[string]error) (map[string]map[string]string, error) {
 	for name, id := range d.store.TopicIDs() {
 		if d.last.Topics[name].ID == id {
 			topics[name] = d.last.Topics[name] // it may no longer be selected
@@ -127,7 +171,7 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 	}
 	copied, configs := d.topics.Load().byName, map[string]cluster.TopicConfig{}
 	settings := map[string]map[string]string{}
-	err := d.cluster.TopicConfigs(ctx, slices.Sorted(maps.Keys(copied)), func(name string, c cluster.TopicConfig) {
+	err := d.readConfigs(ctx, slices.Sorted(maps.Keys(copied)), func(name string, c cluster.TopicConfig) {
 		if c.Err == nil {
 			settings[name] = settingsFor(name, c)
 		}
@@ -149,52 +193,17 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 			continue
 		}
 		if c.Err != nil {
-			c.Own, failed["topics"] = topics[name].Config, cmp.Or(failed["topics"], c.Err)
+			c.Own = topics[name].Config
+			unsaved[name] = unreadError{c.Err}
 		}
 		topics[name] = TopicDescription{t.ID, len(copied[name].replicas), t.ReplicationFactor, c.Own}
 	}
 	return settings, nil
 }
 
-// warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.
-func (d *describer) warn(failed map[string]error) {
-	for _, name := range slices.Concat(slices.Sorted(maps.Keys(failed)), slices.Collect(maps.Keys(d.last.Outdated))) {
-		if cause := failed[name]; !cluster.IsTemporary(cause) || d.opts.Once || d.last.Outdated[name] != "" {
-			d.conditions.Report(d.opts.Log, slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
-		}
-	}
-}
-
-// warnOfUnsaved logs what the cluster has, but a restore won't bring back.
-func (d *describer) warnOfUnsaved(s *cluster.Settings) {
-	var users, acls []string
-	for _, u := range s.SCRAMUsers {
-		users = append(users, u.Name)
-	}
-	for _, a := range s.ACLs {
-		if a.IsIncomplete() {
-			acls = append(acls, a.String())
-		}
-	}
-	report := func(what string, names []string, format string) {
-		const most = 10
-		if names = slices.Compact(names); len(names) > most {
-			names = append(names[:most], fmt.Sprintf("and %d more", len(names)-most))
-		}
-		var cause error
-		if len(names) > 0 {
-			cause = fmt.Errorf(format, strings.Join(names, ", "))
-		}
-		d.conditions.Report(d.opts.Log, slog.LevelWarn, "the mirror lacks "+what, cause)
-	}
-	report("SCRAM passwords", users, "brokers never send those of %s: keep them for klogfs restore --scram-passwords")
-	report("parts of ACLs", acls, "they are UNKNOWN in %s")
-	report("dynamic configuration", slices.Clone(s.UnsavedConfigs), "after a restore, set it again with kafka-configs.sh: %s")
-}
-
 // settingsFor returns the configuration for the copy of a topic.
 func settingsFor(name string, c cluster.TopicConfig) map[string]string {
-	if c.Err != nil && (name == layout.GroupsTopic || name == layout.TransactionsTopic) {
+	if c.Err != nil && hasKnownSettings(name) {
 		return map[string]string{"cleanup.policy": "compact"} // as in every cluster
 	}
 	return config.FromCluster(c.Own, c.Inherited)

@@ -99,8 +99,12 @@ func (p *poller) run(ctx context.Context) error {
 
 // report publishes the result of a poll that has begun in a state.
 func (p *poller) report(before pollState, poll *poll) {
+	log := p.m.opts.notices()
+	if cluster.LacksACL(poll.refused) { // groups are known to be missing, and somebody can change that
+		log = p.m.opts.Log
+	}
 	if poll.refused != nil || poll.failed == nil {
-		p.conditions.Report(p.m.opts.Log, slog.LevelWarn, "the mirror may lack consumer groups", poll.refused)
+		p.conditions.Report(log, slog.LevelWarn, "the mirror may lack consumer groups", poll.refused)
 	}
 	if p.m.opts.Once && poll.failed == nil && poll.offsets > 0 {
 		p.m.committed.Store(int64(time.Since(p.m.started)))

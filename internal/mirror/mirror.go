@@ -5,7 +5,7 @@
 //	topics.go     reads the metadata, adds topics, sets them aside (aside.go), and assigns replicas to their leaders' fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go)
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
-//	describe.go   saves the configuration of the cluster, and compacts the logs
+//	describe.go   saves the configuration of the cluster (settings.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
 //
@@ -56,7 +56,11 @@ type Options struct {
 	Timeout time.Duration
 	// Rate limits the bytes that are fetched per second. 0 means no limit.
 	Rate int64
-	Log  *slog.Logger
+	// AllowMissingSettings lets the mirror catch up although the cluster doesn't tell the settings of some topics.
+	AllowMissingSettings bool
+	// Quiet leaves out the warnings that a good run has each time on some clusters.
+	Quiet bool
+	Log   *slog.Logger
 }
 
 // Mirror follows a cluster.
@@ -72,6 +76,7 @@ type Mirror struct {
 	topics   atomic.Pointer[topicSet]
 	failures failures
 	upToDate upToDate
+	unsaved  unsavedSettings
 	// clock stands still while a request waits for a quota.
 	clock timelimit.Clock
 	// seenConfigs has the settings that were read last, for the topics that are fetched by name.
@@ -96,7 +101,7 @@ type Mirror struct {
 // New returns a mirror that copies a cluster to a store.
 func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 	m := &Mirror{
-		cluster: &identified{Cluster: c, store: store, log: opts.Log}, store: store, opts: opts, limit: byterate.New(opts.Rate), started: time.Now(),
+		cluster: &identified{Cluster: c, store: store, log: opts.notices()}, store: store, opts: opts, limit: byterate.New(opts.Rate), started: time.Now(),
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 	m.poller = newPoller(m)
@@ -121,12 +126,23 @@ func (m *Mirror) Run(ctx context.Context) error {
 	g.Go(func() error { return m.report(running) })
 	err := g.Wait()
 	if end := (*finished)(nil); errors.As(err, &end) {
-		err = cmp.Or(end.failure, m.followLogStarts(), describer.update(ctx), m.store.Sync())
-		if err == nil {
-			m.upToDate.advance(m.survey(nil).complete)
-		}
+		err = m.finish(ctx, describer, end.failure)
 	}
 	return cmp.Or(err, m.writeStatus(false))
+}
+
+// finish completes a single run that can copy nothing more. failure is nil if it has all records.
+func (m *Mirror) finish(ctx context.Context, d *describer, failure error) error {
+	err := cmp.Or(failure, m.followLogStarts(), d.finish(ctx), m.store.Sync())
+	if err != nil {
+		if unsaved := m.settingsProblem(); failure != nil && unsaved != nil {
+			m.opts.Log.Warn(incomplete, slog.Any("cause", unsaved))
+		}
+		return err
+	}
+	m.upToDate.advance(m.survey(nil).complete)
+	close(m.caughtUp)
+	return nil
 }
 
 // maintain syncs the logs and deletes what the leaders have deleted.

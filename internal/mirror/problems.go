@@ -91,9 +91,18 @@ func (f *failures) addTo(ps problems) {
 
 // problemLog logs each problem when it begins and when it ends.
 type problemLog struct {
-	log    *slog.Logger
-	began  map[string]time.Time
-	logged map[string]bool
+	// temporary is the log for problems that usually end by themselves.
+	log, temporary *slog.Logger
+	began          map[string]time.Time
+	logged         map[string]bool
+}
+
+func newProblemLog(opts Options) *problemLog {
+	l := &problemLog{log: opts.Log, temporary: opts.Log, began: map[string]time.Time{}, logged: map[string]bool{}}
+	if opts.Once { // it fails if they last
+		l.temporary = opts.notices()
+	}
+	return l
 }
 
 // grace is how long a temporary problem must last to be logged. Most end sooner, with new metadata.
@@ -114,9 +123,14 @@ func (l *problemLog) update(ps problems, now time.Time) {
 		if l.began[message].IsZero() {
 			l.began[message] = now
 		}
-		if !l.logged[message] && (!cluster.IsTemporary(p.err) || now.Sub(l.began[message]) >= grace) {
+		log, delay := l.log, time.Duration(0)
+		if cluster.IsTemporary(p.err) {
+			log = l.temporary
+			delay = grace
+		}
+		if !l.logged[message] && now.Sub(l.began[message]) >= delay {
 			l.logged[message] = true
-			l.log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
+			log.Warn("can't copy, will try again", slog.String("cause", p.Error()))
 		}
 	}
 }

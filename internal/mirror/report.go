@@ -32,6 +32,8 @@ type survey struct {
 	caughtUp, waiting, blocked int
 	// silent has the waiting ones that have no error.
 	silent problems
+	// unsaved is the problem with the settings of topics. It holds up no records, so it isn't in problems.
+	unsaved error
 	// complete is a time before which the logs have all records, or zero if this run doesn't know one.
 	complete time.Time
 }
@@ -45,6 +47,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		return s
 	}
 	s.complete = m.listedAt(set)
+	s.unsaved = m.settingsProblem()
 	for name, err := range set.failed {
 		s.count(name, false, err)
 	}
@@ -77,7 +80,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	if m.committed.Load() != committed {
 		s.waiting++ // those that were counted before may need more records now
 	}
-	if s.waiting+s.blocked > 0 || polls.err != nil {
+	if s.waiting+s.blocked > 0 || polls.err != nil || s.unsaved != nil {
 		s.complete = time.Time{}
 	}
 	return s
@@ -125,7 +128,7 @@ func (s *survey) causeOfWait() error {
 
 // report logs problems and writes the status, until there is a reason to end.
 func (m *Mirror) report(ctx context.Context) error {
-	log := problemLog{m.opts.Log, map[string]time.Time{}, map[string]bool{}}
+	log := newProblemLog(m.opts)
 	written, steps := time.Now(), int64(0)
 	progressed := m.clock.Now()
 	for sleep(ctx, m.interval()/100, nil) && sleep(ctx, m.interval()-time.Since(written), m.advanced) {
@@ -149,7 +152,7 @@ func (m *Mirror) report(ctx context.Context) error {
 // reasonToEnd notices when the mirror has caught up, and returns nil if it should go on. idle is the time since the
 // last progress.
 func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
-	if s.waiting+s.blocked == 0 && !m.hasCaughtUp() {
+	if s.waiting+s.blocked == 0 && s.unsaved == nil && !m.opts.Once && !m.hasCaughtUp() {
 		m.announceCaughtUp()
 	}
 	switch blocking := s.cause(true); {
@@ -165,10 +168,8 @@ func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 
 // announceCaughtUp closes the channel of CaughtUp. Whoever learns of it finds the time in the status file.
 func (m *Mirror) announceCaughtUp() {
-	if !m.opts.Once {
-		m.failures.set("sync", m.sync())
-		m.failures.set(statusTask, m.writeStatus(true))
-	}
+	m.failures.set("sync", m.sync())
+	m.failures.set(statusTask, m.writeStatus(true))
 	close(m.caughtUp)
 }
 
@@ -190,7 +191,11 @@ func (m *Mirror) hasCaughtUp() bool {
 // Status describes the mirror and its partitions.
 func (m *Mirror) Status() *status.Status {
 	partitions := make(map[string]status.Partition, m.Partitions())
-	return &status.Status{Summary: m.summary(partitions), Partitions: partitions}
+	s := &status.Status{Summary: m.summary(partitions), Partitions: partitions, UnsavedSettings: map[string]string{}}
+	for name, reason := range m.unsavedTopics() {
+		s.UnsavedSettings[name] = reason.Error()
+	}
+	return s
 }
 
 // Summary is like Status, without the partitions.
@@ -209,12 +214,17 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 		ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Running: true, Updated: time.Now().Truncate(time.Millisecond), CaughtUp: m.hasCaughtUp(),
 		CopiedBytes: m.copiedBytes.Load(), MissedOffsets: m.missed.Load(), TruncatedOffsets: m.truncated.Load(), Problems: []string{},
 		Quotas: m.cluster.Quotas(), Selection: new(status.Selection(m.opts.Topics)), PollsGroups: m.poller.current().on,
+		AllowsMissingSettings: m.opts.AllowMissingSettings,
 	}
 	sum.UpToDate = m.upToDateAt()
 	s := m.survey(partitions)
 	sum.Lag = s.lag
 	for _, p := range s.problems.sorted() {
 		sum.Problems = append(sum.Problems, p.Error())
+	}
+	if s.unsaved != nil {
+		sum.CaughtUp = false
+		sum.Problems = append(sum.Problems, s.unsaved.Error())
 	}
 	return sum
 }

@@ -38,7 +38,7 @@ type Stored interface {
 	// Commit stores commits as they are, also beyond the end of a log. With an error, it stores none.
 	Commit(group string, commits map[logstore.TopicPartition]groups.Committed) error
 
-	// Collect sends the metrics of a store that this process writes to.
+	// Collect sends the metrics of a mirror, or of a store that this process writes to.
 	Collect(metric.To)
 	Close() error
 }

@@ -98,7 +98,7 @@ func (r *row) measure(now *activity.Partition, s step) {
 		before, s.seconds = now, unknown
 	}
 	r.part, r.size, r.mirrorLag, r.state = now, figure(now.Bytes), unknown, stateOf(before, now)
-	if now.Mirror != nil && now.Mirror.HighWatermark >= 0 {
+	if knowsMirrorLag(now.Mirror) {
 		r.mirrorLag = figure(now.Mirror.Records)
 	}
 	r.rates = rates{in: s.rate(before.End, now.End), inBytes: s.rate(before.AddedBytes, now.AddedBytes), outBytes: unknown}

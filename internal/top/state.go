@@ -2,9 +2,11 @@ package top
 
 import (
 	"fmt"
+	"time"
 
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/status"
 )
 
 // state is what happens to a partition. A topic has the highest state of its partitions.
@@ -14,6 +16,7 @@ const (
 	stateOK state = iota
 	stateCleaning
 	stateRecovering
+	stateMirrorStopped
 	stateUncleanable
 	stateNotMirrored
 	stateDamaged
@@ -21,10 +24,10 @@ const (
 )
 
 func (s state) String() string {
-	return [...]string{"ok", "cleaning", "recovering", "uncleanable", "stalled", "damaged", "offline"}[s]
+	return [...]string{"ok", "cleaning", "recovering", "stopped", "uncleanable", "stalled", "damaged", "offline"}[s]
 }
 
-func (s state) isProblem() bool { return s >= stateUncleanable }
+func (s state) isProblem() bool { return s >= stateMirrorStopped }
 
 // stateOf returns the state of a partition between two samples.
 func stateOf(before, now *activity.Partition) state {
@@ -37,6 +40,8 @@ func stateOf(before, now *activity.Partition) state {
 		return stateNotMirrored
 	case now.Uncleanable != "":
 		return stateUncleanable
+	case now.Mirror != nil && now.Mirror.Stopped:
+		return stateMirrorStopped
 	case now.Recovery != nil:
 		return stateRecovering
 	case now.Cleaning, before.End >= 0 && now.CleanedTo > before.CleanedTo: // most passes end between two samples
@@ -78,13 +83,26 @@ func problems(p *activity.Partition) (all []string) {
 func storeProblems(s *activity.Sample) (all []string) {
 	if s.Mirror != nil {
 		if !s.Mirror.Running {
-			all = append(all, "the mirror is not running")
+			all = append(all, stoppedText(s.Mirror))
 		}
 		all = append(all, s.Mirror.Problems...)
 		all = append(all, quota.Messages(s.Mirror.Quotas)...)
 	}
 	all = append(all, quota.Messages(s.Quotas)...)
 	return append(all, s.Problems...)
+}
+
+// stoppedText describes a mirror that doesn't run. It has no age, because plain output prints each new text.
+func stoppedText(s *status.Summary) string {
+	if s.UpToDate.IsZero() {
+		return "the mirror is not running, and isn't known to have caught up"
+	}
+	return "the mirror is not running, last up to date " + s.UpToDate.UTC().Format(time.RFC3339)
+}
+
+// knowsMirrorLag reports whether the number of records that a copy lacks is worth showing. p may be nil.
+func knowsMirrorLag(p *status.Partition) bool {
+	return p != nil && p.HighWatermark >= 0 && (!p.Stopped || p.Records > 0)
 }
 
 // isReadingGroups reports whether the commits are unknown only because they haven't been read yet.

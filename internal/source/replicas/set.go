@@ -167,6 +167,10 @@ func (s *Set) start(stateDir string) (err error) {
 		return nil
 	}
 	s.Catalog(true)
+	if i := slices.IndexFunc(s.stores, (*logstore.Store).IsMirror); i >= 0 && !s.borrowed {
+		mirror := local.New(s.stores[i]).Can.Mirror
+		s.metrics = func(to metric.To) { mirror().Collect(to) }
+	}
 	if len(s.stores) > 1 {
 		s.stored = s.bestGroups()
 	}

@@ -54,6 +54,7 @@ func (s *Status) markStopped(silence time.Duration) {
 	s.Seconds = Seconds(s.Duration() + silence)
 	for name, p := range s.Partitions {
 		p.Seconds = Seconds(p.Duration() + silence)
+		p.Stopped = true
 		s.Partitions[name] = p
 	}
 }

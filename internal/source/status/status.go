@@ -76,6 +76,8 @@ type Partition struct {
 	Lag
 	// Missed has the offsets that the cluster deleted before they were copied, also in earlier runs.
 	Missed []layout.OffsetRange `json:"missed,omitempty"`
+	// Stopped is set by Read if the mirror doesn't run. The leader may then have more than HighWatermark.
+	Stopped bool `json:"stopped,omitempty"`
 	// Error is the reason if the partition isn't being copied.
 	Error string `json:"error,omitempty"`
 }

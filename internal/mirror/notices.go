@@ -1,0 +1,75 @@
+package mirror
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"klogfs/internal/kafka/cluster"
+	"klogfs/logstore/layout"
+)
+
+// incomplete is the message for the error of settingsProblem.
+const incomplete = "the copy is incomplete"
+
+// notices returns the log for what a good run says each time on some clusters.
+func (o Options) notices() *slog.Logger {
+	if o.Quiet {
+		return slog.New(slog.DiscardHandler)
+	}
+	return o.Log
+}
+
+// warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.
+func (d *describer) warn(failed map[string]error) {
+	if !d.opts.Once { // whose result has the problem
+		d.conditions.Report(d.opts.Log, slog.LevelWarn, incomplete, d.settingsProblem())
+	}
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(failed)), slices.Collect(maps.Keys(d.last.Outdated))) {
+		cause := failed[name]
+		if cause != nil && name == topicsField && d.settingsProblem() != nil {
+			continue
+		}
+		if !cluster.IsTemporary(cause) || d.opts.Once || d.last.Outdated[name] != "" {
+			d.conditions.Report(d.logFor(name, cause), slog.LevelWarn, fmt.Sprintf("can't update %s in %s", name, layout.ClusterFile), cause)
+		}
+	}
+}
+
+// logFor returns the log for a field that can't be read. A refusal is routine, unless the field could be read until now.
+func (d *describer) logFor(field string, cause error) *slog.Logger {
+	isNew := d.last.ClusterID != "" && d.last.Outdated[field] == ""
+	if field == topicsField || isRefusal(cause) && !isNew {
+		return d.opts.notices()
+	}
+	return d.opts.Log
+}
+
+// warnOfUnsaved logs what the cluster has, but a restore won't bring back.
+func (d *describer) warnOfUnsaved(s *cluster.Settings) {
+	var users, acls []string
+	for _, u := range s.SCRAMUsers {
+		users = append(users, u.Name)
+	}
+	for _, a := range s.ACLs {
+		if a.IsIncomplete() {
+			acls = append(acls, a.String())
+		}
+	}
+	report := func(what string, names []string, format string) {
+		const most = 10
+		if names = slices.Compact(names); len(names) > most {
+			names = append(names[:most], fmt.Sprintf("and %d more", len(names)-most))
+		}
+		var cause error
+		if len(names) > 0 {
+			cause = fmt.Errorf(format, strings.Join(names, ", "))
+		}
+		d.conditions.Report(d.opts.notices(), slog.LevelWarn, "the mirror lacks "+what, cause)
+	}
+	report("SCRAM passwords", users, "brokers never send those of %s: keep them for klogfs restore --scram-passwords")
+	report("parts of ACLs", acls, "they are UNKNOWN in %s")
+	report("dynamic configuration", slices.Clone(s.UnsavedConfigs), "after a restore, set it again with kafka-configs.sh: %s")
+}
