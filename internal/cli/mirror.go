@@ -69,6 +69,7 @@ the start. No group is then ahead of the copied records, as it can be while a mi
 				Name: "keep", DefaultText: "as in the last run, at first cluster",
 				Usage: "keep records for `cluster|forever|DURATION`: as long as the cluster does, always, or at least up to an age such as 90d",
 			},
+			setAsideFlag(),
 			boolFlag("once", "stop when everything is copied that the cluster had at the start"),
 			boolFlag("quiet", "print only problems"),
 			boolFlag("allow-missing-settings", "succeed without the topic settings that the cluster withholds"),
@@ -90,6 +91,10 @@ func mirrorAction(c *cli.Context) error {
 	}
 	opts, keep, err := mirrorOptions(c)
 	if err := cmp.Or(err, checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
+		return err
+	}
+	setAside, err := setAsideTime(c)
+	if err != nil {
 		return err
 	}
 	out := progressLineOf(c)
@@ -124,7 +129,7 @@ func mirrorAction(c *cli.Context) error {
 		}
 	}), opts.Log)
 	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
-		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, Log: opts.Log})
+		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, SetAside: setAside, Log: opts.Log})
 		if err != nil {
 			return err
 		}
@@ -168,6 +173,7 @@ func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluste
 // mirrorOptions parses the flags. keep is nil without --keep.
 func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err error) {
 	opts = mirror.Options{Once: c.Bool("once"), Timeout: c.Duration("timeout"), Quiet: c.Bool("quiet"), AllowMissingSettings: c.Bool("allow-missing-settings")}
+	opts.RestoreTarget = restoreTarget(c)
 	if opts.Topics, err = topicSelection(c); err != nil {
 		return opts, nil, err
 	}

@@ -43,7 +43,7 @@ seconds, so this rate is smoothed. LAG is the offsets that the slowest group has
 If groups answer slowly, it can be 5 seconds old.
 
 STATE is offline, damaged (a read has found a bad batch), stalled (a mirror can't copy),
-uncleanable, recovering, cleaning or ok.
+uncleanable, stopped (a mirror doesn't run), recovering, cleaning or ok.
 
 If the first sample fails, the command exits with 1. Later it keeps trying, so you can restart
 a mount under it.`,

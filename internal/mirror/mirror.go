@@ -6,7 +6,7 @@
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go)
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster (settings.go), and compacts the logs
-//	mirror.go     syncs the logs, and follows the log start offsets
+//	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
@@ -58,6 +58,8 @@ type Options struct {
 	Rate int64
 	// AllowMissingSettings lets the mirror catch up although the cluster doesn't tell the settings of some topics.
 	AllowMissingSettings bool
+	// RestoreTarget has the arguments with which klogfs restore reaches the cluster, for messages.
+	RestoreTarget string
 	// Quiet leaves out the warnings that a good run has each time on some clusters.
 	Quiet bool
 	Log   *slog.Logger
@@ -75,6 +77,7 @@ type Mirror struct {
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
 	failures failures
+	early    earlyDeletions
 	upToDate upToDate
 	unsaved  unsavedSettings
 	// clock stands still while a request waits for a quota.
@@ -170,7 +173,7 @@ func (m *Mirror) followLogStarts() error {
 			starts[r.log] = start
 		}
 	}
-	return m.store.FollowLogStarts(starts)
+	return m.deleteBelow(starts)
 }
 
 // interval returns the time between two runs of a task that looks at all partitions. It grows with their number, so

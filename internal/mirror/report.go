@@ -46,7 +46,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.waiting++
 		return s
 	}
-	s.complete = m.listedAt(set)
+	s.complete = set.listed
 	s.unsaved = m.settingsProblem()
 	for name, err := range set.failed {
 		s.count(name, false, err)
@@ -216,7 +216,9 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 		Quotas: m.cluster.Quotas(), Selection: new(status.Selection(m.opts.Topics)), PollsGroups: m.poller.current().on,
 		AllowsMissingSettings: m.opts.AllowMissingSettings,
 	}
-	sum.UpToDate = m.upToDateAt()
+	sum.UpToDate = m.upToDate.get()
+	sum.SetAsideOffsets = m.early.setAside.Load()
+	sum.DeletedEarlyOffsets = m.early.dropped.Load()
 	s := m.survey(partitions)
 	sum.Lag = s.lag
 	for _, p := range s.problems.sorted() {

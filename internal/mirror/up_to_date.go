@@ -25,13 +25,18 @@ func (u *upToDate) resume(last *status.Status) {
 	u.at = last.UpToDateAt(time.Now())
 }
 
+func (u *upToDate) get() time.Time {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.at
+}
+
 // advance sets the time, unless it is zero.
 func (u *upToDate) advance(at time.Time) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if at.After(u.forgotten) {
 		u.at = at.Truncate(time.Millisecond)
-		u.last = nil
 	}
 }
 
@@ -69,19 +74,6 @@ func covers(last *status.Status, set *topicSet) bool {
 	return true
 }
 
-// upToDateAt returns status.Summary.UpToDate.
-func (m *Mirror) upToDateAt() time.Time {
-	if set := m.topics.Load(); set != nil {
-		m.upToDate.checkCovers(set)
-	}
-	m.upToDate.mu.Lock()
-	defer m.upToDate.mu.Unlock()
-	return m.upToDate.at
-}
-
-// listedAt returns a time at which the cluster had no selected partition that a set lacks.
-func (m *Mirror) listedAt(*topicSet) time.Time { return time.Now() }
-
 // upToDateAt returns a time before which the log has all records, or zero if this run doesn't know one.
 func (r *replica) upToDateAt() time.Time {
 	r.mu.Lock()
@@ -109,6 +101,6 @@ func (m *Mirror) sync() error {
 func (m *Mirror) summaryOfDeleted(name string) status.Summary {
 	sum := status.Summary{ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Problems: []string{}}
 	sum.Selection = &status.Selection{Include: []string{name}}
-	sum.UpToDate = m.upToDateAt()
+	sum.UpToDate = m.upToDate.get()
 	return sum
 }

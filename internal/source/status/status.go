@@ -47,6 +47,10 @@ type Summary struct {
 	CopiedBytes      int64 `json:"copiedBytes"`
 	MissedOffsets    int64 `json:"missedOffsets"`
 	TruncatedOffsets int64 `json:"truncatedOffsets"`
+	// The offsets that the cluster has deleted early since the start: those that were set aside, and those that the
+	// mirror has deleted, too.
+	SetAsideOffsets     int64 `json:"setAsideOffsets"`
+	DeletedEarlyOffsets int64 `json:"deletedEarlyOffsets"`
 	// Problems has what keeps the mirror from copying.
 	Problems []string `json:"problems"`
 	// Quotas has those that brokers have enforced since the start. They slow the mirror down, but are no problems.
