@@ -93,7 +93,17 @@ func (p *pass) checkRecoveryPoints(d *directory, exists map[layout.TopicPartitio
 // mustHave reports whether the store created the partition in this directory and hasn't deleted it.
 func (d *directory) mustHave(tp layout.TopicPartition) bool {
 	topic, i := d.topics[tp.Topic], int(tp.Partition)
-	return i < len(topic.Dirs) && topic.Dirs[i] == d.ID && !topic.IsDeleting(tp.Partition)
+	dirs := d.dirsOf(topic)
+	return i < len(dirs) && dirs[i] == d.ID && !topic.IsDeleting(tp.Partition)
+}
+
+// dirsOf returns the ID of the log directory of each partition of a topic. A mirror has all of them itself, also if it has
+// lost its ID or was set aside.
+func (d *directory) dirsOf(topic layout.Topic) []string {
+	if !d.mirror {
+		return topic.Dirs
+	}
+	return slices.Repeat([]string{d.ID}, max(len(topic.Dirs), int(topic.Partitions)))
 }
 
 // missingPartition returns the finding for a partition that the directory must have.
@@ -115,7 +125,7 @@ func (p *pass) checkTopics(exists map[layout.TopicPartition]bool) {
 	for _, d := range p.dirs {
 		for _, name := range slices.Sorted(maps.Keys(d.topics)) {
 			topic := d.topics[name]
-			for i, id := range topic.Dirs {
+			for i, id := range d.dirsOf(topic) {
 				tp := layout.TopicPartition{Topic: name, Partition: int32(i)}
 				switch {
 				case exists[tp], topic.IsDeleting(tp.Partition):
