@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,7 +14,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/verdict"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk"
 )
 
 // errDamaged is returned when a command has found damage and printed it.
@@ -22,10 +25,11 @@ var errDamaged = errors.New("damage found")
 func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "check",
-		Usage:     "verify log directories without changing them",
+		Usage:     "verify log directories, and tell whether a backup is good",
 		ArgsUsage: "LOGDIR...",
 		Description: `  klogfs check /var/lib/klogfs
   klogfs check --json /var/lib/kafka/data | jq 'select(.damage)'
+  klogfs check --max-age 26h --against kafka://broker:9092 /backup/kafka
 
 Reads every record batch, index and checkpoint. LOGDIR may belong to klogfs or to a
 broker, and may be in use. For each problem, the command prints a line with the file, the
@@ -38,13 +42,14 @@ The files of a directory in use can disagree for a moment. So the command looks 
 to 7 seconds, and reports only what it has found each time.
 
 With --json, each object has the fields logDir, partition, file, segment, position,
-problem, recovery and damage. An unknown segment or position is -1.` + exitHelp("check"),
+problem, recovery and damage. An unknown segment or position is -1. --max-age and
+--against add a last object with the field verdict.` + exitHelp("check"),
 		OnUsageError: usageError,
 		Action:       checkAction,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			boolFlag("json", "print each problem as a JSON object, one per line"),
-			boolFlag("quiet", "print only damage, no notes and no summary"),
-		},
+			boolFlag("quiet", "print only problems, no notes and no summary"),
+		}, verdictFlags()...),
 	}
 }
 
@@ -53,11 +58,41 @@ func checkAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	opts, err := verdictOptions(c)
+	if err != nil {
+		return err
+	}
+	if err := verdict.RequireLogDirs(disk.OS{}, dirs); err != nil {
+		return hint(err)
+	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	pending := startVerdict(ctx, c, dirs, opts)
+	damaged, err := checkFiles(ctx, c, dirs)
+	if err != nil {
+		stop()
+	}
+	result := <-pending
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return hint(err)
+	}
+	if err := printVerdict(c, result, damaged); err != nil {
+		return err
+	}
+	if damaged {
+		return errDamaged
+	}
+	if asksForVerdict(c) {
+		return verdictError(result)
+	}
+	return nil
+}
+
+// checkFiles prints the findings in the files, and their summary.
+func checkFiles(ctx context.Context, c *cli.Context, dirs []string) (damaged bool, _ error) {
 	summary, err := runCheck(ctx, c, dirs, progressLineOf(c).above(c.App.Writer))
 	if err != nil {
-		return hint(err)
+		return false, err
 	}
 	if !c.Bool("quiet") {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: checked %s, %s, %s, %s, %s: %s\n",
@@ -65,10 +100,7 @@ func checkAction(c *cli.Context) error {
 			plural(int(summary.Batches), "batch", "batches"), plural(int(summary.Records), "record", "records"),
 			humanize.IBytes(uint64(summary.Bytes)), found(summary))
 	}
-	if summary.Damage > 0 {
-		return errDamaged
-	}
-	return nil
+	return summary.Damage > 0, nil
 }
 
 // found describes the findings in a few words, such as "no damage, 2 notes".

@@ -149,6 +149,9 @@ func exitCode(err error, command string, stderr io.Writer) int {
 	if errors.Is(err, dump.ErrDamaged) || errors.Is(err, errDamaged) {
 		return exitDamaged
 	}
+	if errors.Is(err, errNotGood) {
+		return exitNotGood
+	}
 	return exitFailed
 }
 
@@ -201,6 +204,7 @@ const (
 	exitFailed  = 1 // the command failed
 	exitUsage   = 2 // the command line is wrong
 	exitDamaged = 3 // the command succeeded, but found damaged data
+	exitNotGood = 4 // check has found a backup old, incomplete or different
 )
 
 // The exit codes of cat are those of grep.
@@ -216,9 +220,9 @@ var usualStatus = exitStatus{0: "success", exitFailed: "the command failed", exi
 
 // exitStatuses has the commands that don't have usualStatus. "" stands for klogfs as a whole.
 var exitStatuses = map[string]exitStatus{
-	"":         withDamage("damaged data was found"),
+	"":         append(withDamage("damaged data was found"), "check has found that a backup is not good"),
 	"cat":      {0: "a record was found", exitNothingFound: "no record was found", exitTrouble: "an error occurred"},
-	"check":    withDamage("there is damage"),
+	"check":    append(withDamage("there is damage"), "with --max-age or --against: the backup is old, incomplete or differs"),
 	"dump-log": withDamage("there is damage"),
 	"recover":  withDamage("records that were already synced to disk are damaged or lost"),
 	"restore":  withDamage("the backup is damaged"),

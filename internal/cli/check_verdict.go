@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/source/open"
+	"klogfs/internal/verdict"
+)
+
+// errNotGood is returned when check has found a backup old, incomplete or different, and has printed why.
+var errNotGood = errors.New("the backup is not good")
+
+func verdictFlags() []cli.Flag {
+	return append([]cli.Flag{
+		&cli.StringFlag{Name: "max-age", Usage: "fail if the backup is older than `DURATION`, such as 26h or 2d"},
+		&cli.StringFlag{Name: "against", Usage: "compare the backup with the cluster at `kafka://HOST:PORT`, or @NAME"},
+		boolFlag("all", "with --against: compare all record batches, not a sample"),
+	}, clientFlags()...)
+}
+
+// asksForVerdict reports whether the verdict decides the exit code.
+func asksForVerdict(c *cli.Context) bool { return c.IsSet("max-age") || c.IsSet("against") }
+
+// verdictOptions parses the flags, and reads the files of the login.
+func verdictOptions(c *cli.Context) (opts verdict.Options, err error) {
+	opts = verdict.Options{All: c.Bool("all"), Timeout: c.Duration("timeout"), LookAgain: asksForVerdict(c)}
+	if c.IsSet("max-age") {
+		opts.MaxAge, err = timestamp.ParseDuration(c.String("max-age"))
+		if err != nil || opts.MaxAge <= 0 {
+			return opts, usage("--max-age %q is not a duration such as 26h or 2d", c.String("max-age"))
+		}
+	}
+	switch {
+	case !c.IsSet("against"):
+		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "timeout", "all")...)
+	case !open.IsCluster(c.String("against")):
+		return opts, usage("--against takes kafka://HOST:PORT or @NAME")
+	case opts.Timeout <= 0:
+		return opts, usage("--timeout %v is not above 0", opts.Timeout)
+	}
+	_, err = clientAt(c, c.String("against"))
+	return opts, err
+}
+
+// reached is a verdict, or nil, and the reason if it is missing or lacks the comparison.
+type reached struct {
+	*verdict.Verdict
+	err error
+}
+
+// startVerdict begins to reach the verdict while the files are checked. The channel gets one value.
+func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) <-chan reached {
+	result := make(chan reached, 1)
+	if !asksForVerdict(c) && (c.Bool("quiet") || c.Bool("json")) {
+		result <- reached{}
+		return result
+	}
+	out := progressLineOf(c)
+	if !c.Bool("quiet") {
+		opts.Waiting = func(most time.Duration) {
+			fmt.Fprintf(out, "klogfs: the backup is in use, and gets up to %v to catch up\n", most.Round(time.Second))
+		}
+	}
+	go func() { result <- reachVerdict(ctx, c, dirs, opts) }()
+	return result
+}
+
+func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) reached {
+	var unreachable error
+	if c.IsSet("against") {
+		out := progressLineOf(c)
+		client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
+		unreachable = err
+		if err == nil {
+			defer client.Close()
+			opts.Cluster = client
+		}
+		if err == nil && !c.Bool("quiet") {
+			client.OnQuota(out.warnOfQuota)
+		}
+	}
+	v, err := verdict.Reach(ctx, dirs, opts)
+	if v == nil {
+		return reached{err: fmt.Errorf("can't tell what the backup is: %w", err)}
+	}
+	if err := cmp.Or(unreachable, err); err != nil {
+		v.Problems = append(v.Problems, verdict.Problem{Kind: verdict.NotCompared, Text: err.Error()})
+	}
+	return reached{Verdict: v}
+}
+
+// printVerdict ends the output of check. Without --max-age and --against, it leaves standard output to the findings.
+func printVerdict(c *cli.Context, r reached, damaged bool) error {
+	if r.Verdict == nil {
+		if r.err != nil && (damaged || !asksForVerdict(c)) {
+			warn(c, "%v", r.err)
+		}
+		return nil
+	}
+	if err := printProblems(c, r.Verdict, damaged); err != nil || c.Bool("quiet") {
+		return err
+	}
+	for _, line := range r.Lines() {
+		fmt.Fprintln(c.App.ErrWriter, "klogfs:", line)
+	}
+	return nil
+}
+
+func printProblems(c *cli.Context, v *verdict.Verdict, damaged bool) error {
+	good := len(v.Problems) == 0 && !damaged
+	if c.Bool("json") {
+		if good && c.Bool("quiet") {
+			return nil
+		}
+		return printVerdictJSON(c.App.Writer, v, good)
+	}
+	for _, p := range v.Problems {
+		if !asksForVerdict(c) {
+			fmt.Fprintln(c.App.ErrWriter, "klogfs:", p)
+		} else if _, err := fmt.Fprintln(c.App.Writer, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printVerdictJSON(w io.Writer, v *verdict.Verdict, good bool) error {
+	type withResult struct {
+		Good bool `json:"good"`
+		*verdict.Verdict
+	}
+	return json.NewEncoder(w).Encode(map[string]withResult{"verdict": {good, v}})
+}
+
+// verdictError returns the error for a backup without damage that isn't known to be good.
+func verdictError(r reached) error {
+	if r.err != nil {
+		return hint(r.err)
+	}
+	var reasons []string
+	for _, reason := range []struct {
+		kind verdict.ProblemKind
+		text string
+	}{{verdict.Old, "is old"}, {verdict.Incomplete, "is incomplete"}, {verdict.Differs, "differs from the cluster"}} {
+		if r.Has(reason.kind) {
+			reasons = append(reasons, reason.text)
+		}
+	}
+	if reasons != nil {
+		return fmt.Errorf("%w: it %s", errNotGood, strings.Join(reasons, ", and "))
+	}
+	if len(r.Problems) > 0 {
+		return errors.New("can't tell whether the backup is good, because not all of it was compared")
+	}
+	return nil
+}

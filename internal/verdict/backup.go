@@ -1,0 +1,185 @@
+package verdict
+
+import (
+	"cmp"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"klogfs/internal/kafka/inventory"
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+	"klogfs/logstore/metalog"
+	"klogfs/logstore/partition"
+)
+
+// backup is some log directories as they were when they were opened.
+type backup struct {
+	disk  disk.FS
+	store *logstore.Store
+	kind  Kind
+	// clusterIDs has the IDs of the directories, sorted. Each directory of a store has its own.
+	clusterIDs []string
+	// nodes is the number of brokers whose disks the directories are.
+	nodes  int
+	topics map[string]*inventory.Topic
+	// logs includes the metadata log.
+	logs   []*partition.Log
+	groups map[string]map[layout.TopicPartition]int64
+	// mirror is nil unless the directory has the files of a mirror.
+	mirror *mirrorFiles
+	// whyAgeless is the reason if the age is unknown.
+	whyAgeless string
+	findings
+}
+
+func openBackup(d disk.FS, dirs []string) (*backup, error) {
+	b := &backup{disk: d}
+	if err := b.identify(dirs); err != nil { // first, so that the logs have all that a mirror's status promises
+		return nil, err
+	}
+	store, err := logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true})
+	if err != nil {
+		return nil, err
+	}
+	b.store = store
+	if err := b.findTopics(); err != nil {
+		b.close()
+		return nil, err
+	}
+	b.groups, err = store.GroupOffsets()
+	if err != nil {
+		b.incomplete("", "groups", "some offsets of groups can't be read: %v", err)
+	}
+	return b, nil
+}
+
+func (b *backup) close() { _ = b.store.Close() } // it was only read
+
+// identify finds the kind of the backup, and where it is from.
+func (b *backup) identify(dirs []string) error {
+	kind, err := logdir.Identify(b.disk, dirs[0])
+	if err != nil {
+		return err
+	}
+	switch kind {
+	case logdir.Mirror:
+		b.kind = Mirror
+		b.mirror, err = readMirrorFiles(b.disk, dirs[0])
+		if err != nil {
+			return err
+		}
+		b.clusterIDs = []string{b.mirror.ClusterID}
+	case logdir.Own:
+		b.kind = Store
+		b.readProperties(dirs)
+	default:
+		b.kind = Logs
+		b.readProperties(dirs)
+		if b.nodes > 0 {
+			b.kind = Broker
+		}
+	}
+	if wasSetAside(b.disk, dirs[0]) {
+		b.kind = SetAside
+	}
+	return nil
+}
+
+func wasSetAside(d disk.FS, dir string) bool {
+	path, _ := filepath.Abs(dir) // the store reports the error
+	_, hasName := layout.ParseAsideName(filepath.Base(path))
+	_, err := d.Stat(filepath.Join(dir, layout.DeletedRecordsFile))
+	return hasName || err == nil
+}
+
+func (b *backup) readProperties(dirs []string) {
+	nodes := map[string]bool{}
+	for _, dir := range dirs {
+		file, err := layout.ReadFile(b.disk, filepath.Join(dir, layout.MetaPropertiesFile))
+		if err != nil {
+			continue // the check of the files reports it
+		}
+		nodes[cmp.Or(layout.Property(file, "node.id="), layout.Property(file, "broker.id="))] = true
+		if id := layout.Property(file, "cluster.id="); id != "" {
+			b.clusterIDs = append(b.clusterIDs, id)
+		}
+	}
+	slices.Sort(b.clusterIDs)
+	b.clusterIDs = slices.Compact(b.clusterIDs)
+	b.nodes = len(nodes)
+}
+
+func (b *backup) findTopics() (err error) {
+	var c inventory.Contents
+	ids := map[string]string{}
+	for _, t := range b.store.Topics() {
+		ids[t.Name] = t.ID
+	}
+	if c.Recorded, err = b.readMarker(); err != nil {
+		return err
+	}
+	for _, p := range b.store.Partitions() {
+		log := p.Files()
+		tp := log.TopicPartition()
+		b.logs = append(b.logs, log)
+		isUnfinished := tp.Partition >= c.Recorded[tp.Topic].Partitions && log.Dir.Marked() && log.Empty()
+		if !isUnfinished {
+			c.Replicas = append(c.Replicas, inventory.Replica{Log: log, TopicID: ids[tp.Topic]})
+		}
+		if inventory.IsCurrentMetadata(log) {
+			c.Cluster = b.readMetadata(log)
+		}
+	}
+	b.topics = inventory.Take(c).Topics
+	return nil
+}
+
+func (b *backup) readMetadata(log *partition.Log) *metalog.Image {
+	image, err := metalog.Read(log)
+	if err != nil {
+		b.incomplete(log.Name(), "metadata", "%v: topics and their settings may be missing", err)
+	}
+	return image
+}
+
+func (b *backup) readMarker() (map[string]layout.Topic, error) {
+	file, err := b.store.RootFile(layout.MarkerFile)
+	if layout.IsGone(err) && b.kind == Mirror {
+		b.incomplete(layout.MarkerFile, "file", "the file is missing: it has the topics and their settings")
+	}
+	if err != nil {
+		return nil, layout.IgnoreMissing(err)
+	}
+	m, err := layout.ParseStoreMetadata(file.Content)
+	return m.Topics, err
+}
+
+func (b *backup) isInUse() bool {
+	return slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool {
+		locked, _ := b.disk.Locked(filepath.Join(dir, logdir.LockFile)) // a copy may not have the file
+		return locked
+	})
+}
+
+// follows reports whether a topic is meant to be in the backup, and up to date.
+func (b *backup) follows(topic string) bool {
+	switch {
+	case b.kind == SetAside:
+		return b.topics[topic] != nil && !isInternal(topic)
+	case b.mirror == nil || b.mirror.status == nil:
+		return true
+	case b.mirror.status.Selection == nil && b.topics[topic] == nil:
+		return true // the selection is unknown
+	}
+	return b.mirror.status.Follows(topic)
+}
+
+// topicNames returns the names of the topics in order.
+func (b *backup) topicNames() []string { return slices.Sorted(maps.Keys(b.topics)) }
+
+func isInternal(topic string) bool {
+	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
+}

@@ -1,0 +1,181 @@
+package verdict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/mirror"
+	"klogfs/logstore/layout"
+)
+
+// fetchMemory limits the bytes of all fetches that are in flight or being compared.
+const fetchMemory = 32 << 20
+
+// comparison compares a backup with a cluster once.
+type comparison struct {
+	*remote
+	*findings
+	backup *backup
+	opts   Options
+	result *Comparison
+	// common has the topics that are the same on both sides, as the cluster has them.
+	common map[string]cluster.Topic
+	// memory has fetchMemory, and readers a place for each goroutine that may read the backup.
+	memory  *semaphore.Weighted
+	readers chan struct{}
+}
+
+// compare adds the differences to a verdict. only is as for look.
+func compare(ctx context.Context, b *backup, v *Verdict, opts Options, only map[string]bool) error {
+	if id := opts.Cluster.ID(); len(b.clusterIDs) > 0 && !slices.Contains(b.clusterIDs, id) {
+		v.add(Problem{Kind: Differs, Text: fmt.Sprintf("the backup is of cluster %s, but this is cluster %s: check the address", v.ClusterID, id), key: "cluster"})
+		return nil
+	}
+	c := &comparison{
+		remote: &remote{Cluster: opts.Cluster, timeout: opts.Timeout}, findings: &v.findings, backup: b, opts: opts,
+		result: &Comparison{LeftOut: []string{}}, common: map[string]cluster.Topic{},
+		memory: semaphore.NewWeighted(fetchMemory), readers: make(chan struct{}, runtime.GOMAXPROCS(0)),
+	}
+	meta, err := c.readMetadata(ctx)
+	if err != nil {
+		return err
+	}
+	c.compareTopics(meta)
+	c.explainUnlisted(ctx, meta)
+	var groups, settings findings
+	var others sync.WaitGroup
+	if b.kind != SetAside { // it has only a part of these
+		others.Go(func() { c.compareGroups(ctx, &groups) })
+		others.Go(func() { c.compareClusterSettings(ctx, &settings) })
+	}
+	compacted := c.compareTopicSettings(ctx)
+	c.comparePartitions(ctx, c.pairs(compacted, only))
+	others.Wait()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	v.Problems = append(v.Problems, slices.Concat(groups.Problems, settings.Problems)...)
+	v.Notes = append(v.Notes, slices.Concat(groups.Notes, settings.Notes)...)
+	v.Comparison = c.result
+	return nil
+}
+
+// compareTopics finds the common topics, and reports the cluster's others.
+func (c *comparison) compareTopics(meta *cluster.Metadata) {
+	for _, name := range slices.Sorted(maps.Keys(meta.Topics)) {
+		theirs := meta.Topics[name]
+		own := c.backup.topics[name]
+		switch {
+		case name == layout.GroupsTopic && (own == nil || c.backup.pollsGroups()): // the groups themselves are compared
+		case !c.backup.follows(name):
+			c.leaveOut(name)
+		case theirs.Err != nil:
+			c.notCompared("topic "+name, theirs.Err)
+		case own == nil && name == layout.TransactionsTopic: // the first transaction has created it, so it is new records
+			c.note("the backup has no %s yet", name)
+		case own == nil:
+			c.differs("topic "+name, "topic", "the backup lacks it%s", c.adviseOfSelection())
+		case own.LogID != "" && theirs.ID != "" && own.LogID != theirs.ID && !mirror.IsMadeUp(own.LogID):
+			c.differs("topic "+name, "topic", "it was created again: the backup has the one with ID %s, the cluster %s", own.LogID, theirs.ID)
+		default:
+			c.common[name] = theirs
+			c.comparePartitionNumbers(name)
+		}
+	}
+	c.noteNames("the mirror was told to leave out %s", c.result.LeftOut)
+}
+
+func (c *comparison) leaveOut(topic string) {
+	if c.backup.kind == Mirror {
+		c.result.LeftOut = append(c.result.LeftOut, topic)
+	}
+}
+
+func (c *comparison) adviseOfSelection() string {
+	if m := c.backup.mirror; m != nil && m.status != nil && m.status.Selection == nil {
+		return "; if you have left it out, run the mirror once more, so that it records --topic and --exclude"
+	}
+	return ""
+}
+
+func (c *comparison) comparePartitionNumbers(name string) {
+	own := c.backup.topics[name]
+	partitions := int32(len(c.common[name].Leaders))
+	var lacking []string
+	for number := range partitions {
+		if own.Logs[number] == nil {
+			lacking = append(lacking, layout.TopicPartition{Topic: name, Partition: number}.String())
+		}
+	}
+	if lacking != nil {
+		c.differs("topic "+name, "partitions", "the backup lacks %s", usertext.Summary(lacking))
+	}
+	if own.Partitions > partitions {
+		c.differs("topic "+name, "partitions", "the backup has %d partitions, but the cluster only %d", own.Partitions, partitions)
+	}
+}
+
+// explainUnlisted finds out why the cluster doesn't list topics of the backup. It also hides those without an ACL.
+func (c *comparison) explainUnlisted(ctx context.Context, meta *cluster.Metadata) {
+	names := slices.DeleteFunc(c.backup.topicNames(), func(name string) bool {
+		_, listed := meta.Topics[name]
+		return listed || !c.backup.follows(name) || name == layout.GroupsTopic
+	})
+	if len(names) == 0 {
+		return
+	}
+	found, err := c.findTopics(ctx, names)
+	var deleted []string
+	for _, name := range names {
+		if errors.Is(found[name].Err, cluster.ErrUnknownTopic) {
+			deleted = append(deleted, name)
+		} else {
+			c.notCompared("topic "+name, cmp.Or(err, found[name].Err, errors.New("only some brokers list it: try again")))
+		}
+	}
+	c.noteNames("the cluster no longer has these topics of the backup: %s", deleted)
+}
+
+// findTopics asks any broker for some topics.
+func (r *remote) findTopics(ctx context.Context, names []string) (found map[string]cluster.Topic, _ error) {
+	err := r.retry(ctx, func(ctx context.Context) error {
+		err := cluster.ErrNoLeader
+		for _, b := range r.meta.Load().Brokers {
+			if found, err = r.FindTopics(ctx, b, names); err == nil {
+				break
+			}
+		}
+		return err
+	})
+	return found, err
+}
+
+// pairs returns the partitions whose records to compare, in order.
+func (c *comparison) pairs(compacted, only map[string]bool) (pairs []*pair) {
+	for _, name := range slices.Sorted(maps.Keys(c.common)) {
+		t := c.common[name]
+		for number := range int32(len(t.Leaders)) {
+			logs := c.backup.topics[name].Logs[number]
+			if logs == nil || only != nil && !only[logs[0].Name()] {
+				continue
+			}
+			p := &pair{TopicPartition: logs[0].TopicPartition(), topicID: t.ID, log: logs[0], compacted: compacted[name]}
+			p.backupEnd = p.log.EndOffset()
+			if err := p.log.CheckOpen(); err != nil {
+				p.err = localError{err}
+			}
+			pairs = append(pairs, p)
+		}
+	}
+	return pairs
+}
