@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -15,6 +16,12 @@ const retentionHistory = 7 * 24 * time.Hour
 func (m *Mirror) Retentions(name string) []layout.Retention {
 	record, _ := m.s.catalog.topic(name)
 	return append([]layout.Retention{retentionOf(record.Config)}, m.recent(record.FormerRetention)...)
+}
+
+// TopicConfig returns the configuration of a topic, or nil if there is no such topic.
+func (m *Mirror) TopicConfig(name string) map[string]string {
+	record, _ := m.s.catalog.topic(name)
+	return maps.Clone(record.Config)
 }
 
 // recent returns a copy of former retentions without those that are too old.

@@ -60,5 +60,11 @@ func caughtUpText(m *mirror.Mirror, started time.Time) string {
 	if s.MissedOffsets > 0 {
 		text += fmt.Sprintf("; missed %s that the cluster had deleted (see status.json)", plural(int(s.MissedOffsets), "offset", "offsets"))
 	}
+	if s.SetAsideOffsets > 0 {
+		text += fmt.Sprintf("; set aside %s that the cluster had deleted early", plural(int(s.SetAsideOffsets), "offset", "offsets"))
+	}
+	if s.DeletedEarlyOffsets > 0 {
+		text += fmt.Sprintf("; deleted %s that the cluster had deleted early (see --set-aside)", plural(int(s.DeletedEarlyOffsets), "offset", "offsets"))
+	}
 	return text
 }

@@ -40,6 +40,9 @@ func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, 
 	return dir, err
 }
 
+// deletedAtOnce ends a message about records that a mirror would otherwise have set aside.
+const deletedAtOnce = "was deleted, because of --set-aside 0"
+
 // clockSkew is how far the clock of a coordinator, or the metadata of another broker, may be behind.
 const clockSkew = time.Minute
 

@@ -140,6 +140,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 		})
 	}
 	_ = g.Wait() // the replicas have the errors
+	f.emptyOvertaken(ctx, answers)
 	for i := range answers {
 		f.update(f.replicas[answers[i].Partition])
 	}

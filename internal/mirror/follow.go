@@ -139,11 +139,11 @@ func (r *replica) deleteRetention() time.Duration {
 
 // startOver sets the whole log aside, to copy it again.
 func (r *replica) startOver(a *cluster.Answer, reason string) error {
-	dir, err := r.m.store.CopyAside(r.log, partition.WholeLog)
+	fate, dir, err := r.copyAside(partition.WholeLog)
 	if err != nil {
 		return err
 	}
-	r.log.Env.Log.Warn("copying the partition again, the old copy was set aside", slog.String("cause", reason), slog.String("directory", dir))
+	r.log.Env.Log.Warn("copying the partition again, the old copy "+fate, slog.String("cause", reason), dir)
 	r.caughtUp = false
 	r.m.upToDate.forget()
 	if err := r.startAt(a.LogStart); err != nil {
@@ -176,14 +176,23 @@ func (r *replica) truncate(a *cluster.Answer) error {
 }
 
 func (r *replica) cutAt(offset int64) error {
-	dir, err := r.m.store.CopyAside(r.log, offset)
+	fate, dir, err := r.copyAside(offset)
 	if err != nil {
 		return err
 	}
-	r.log.Env.Log.Warn("the cluster has lost records, as in an unclean election: their copy was set aside",
-		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), slog.String("directory", dir))
+	r.log.Env.Log.Warn("the cluster has lost records, as in an unclean election: their copy "+fate,
+		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), dir)
 	_, err = r.log.TruncateTo(offset)
 	return err
+}
+
+// copyAside sets the records from an offset on aside, unless the mirror keeps nothing. fate and dir are for the message.
+func (r *replica) copyAside(offset int64) (fate string, dir slog.Attr, _ error) {
+	if r.m.store.Choices().KeepsAside() == 0 {
+		return deletedAtOnce, dir, nil
+	}
+	path, err := r.m.store.CopyAside(r.log, offset)
+	return "was set aside", slog.String("directory", path), err
 }
 
 // missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange. It
@@ -203,9 +212,14 @@ func (r *replica) missedBy(a *cluster.Answer) layout.OffsetRange {
 
 // skip continues at the leader's log start offset.
 func (r *replica) skip(a *cluster.Answer) error {
-	if r.isArchive() && !r.isEmpty() {
+	switch {
+	case r.isEmpty():
+		r.overtaking.err = nil
+		return r.startAt(a.LogStart)
+	case r.isArchive():
 		r.skipped = a.LogStart
 		return nil
 	}
-	return r.startAt(a.LogStart)
+	r.overtaking.start = a.LogStart // the answer comes again when the log is empty
+	return r.overtaking.err
 }

@@ -19,6 +19,8 @@ var errWithheld = cluster.Again(errors.New("the high watermark is behind the log
 // stands still while too few replicas are in sync, and a new leader's may be below records that were acknowledged.
 type leaderEnd struct {
 	offset int64
+	// latest is the last answer, which may be higher.
+	latest int64
 	// since is when offset was set, or zero if no leader has answered.
 	since time.Time
 	// asked is when the leader with epoch last answered. err is set if it has failed to since.
@@ -46,6 +48,7 @@ func (r *replica) setLeaderEnd(epoch int32, end cluster.LogEnd) {
 		return
 	}
 	r.complete, e.asked, e.epoch = r.completeAt(), now, epoch
+	e.latest = end.Offset
 	if !e.isKnown() || !r.m.opts.Once && r.caughtUp && r.next() >= e.offset {
 		e.offset, e.since = end.Offset, now
 	} else {

@@ -38,7 +38,8 @@ type replica struct {
 	// stopped is set for good if the comparison has failed, also in an earlier run.
 	stopped bool
 	// skipped is the offset to fetch if the leader's log begins after the end of this one, else 0.
-	skipped int64
+	skipped    int64
+	overtaking overtaking
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
 	refilled time.Time
 	progress

@@ -190,9 +190,13 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 		}
 	}
 	for _, name := range f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed) {
-		if dir, err := f.setAside(ctx, name); err != nil {
+		switch dir, err := f.setAside(ctx, name); {
+		case err != nil:
 			f.next.failed[name] = err
-		} else {
+		case f.store.Choices().KeepsAside() == 0:
+			f.failures.set(deleteTask, f.store.DeleteExpired())
+			f.opts.Log.Warn("the cluster has deleted a topic, its copy "+deletedAtOnce, slog.String("topic", name))
+		default:
 			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", dir))
 		}
 	}

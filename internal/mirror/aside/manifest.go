@@ -38,6 +38,10 @@ type logState struct {
 	// Growing is the base offset of the last segment before the tail, and Size its size. Size is 0 if it must not grow.
 	Growing int64 `json:"growing,omitempty"`
 	Size    int64 `json:"size,omitempty"`
+	// Epoch is the leader epoch of the last record that was deleted.
+	Epoch int32 `json:"epoch,omitempty"`
+	// Gaps is set if offsets may be missing between its segments, as after compaction.
+	Gaps bool `json:"gaps,omitempty"`
 	// Waiting has the producers of the transactions whose markers the mirror didn't have below the offset Searched.
 	Waiting  []int64 `json:"waiting,omitempty"`
 	Searched int64   `json:"searched,omitempty"`
@@ -64,6 +68,18 @@ func (s *logState) to() int64 {
 		return 0
 	}
 	return s.Spans[len(s.Spans)-1].To
+}
+
+// spanLength returns for how long deletions join the same span. So a partition has few spans however often it is purged, and
+// no record stays much longer than it should.
+func spanLength(keeps time.Duration) time.Duration { return keeps / 10 }
+
+func (m *manifest) write(d disk.FS, dir string) error {
+	file, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return layout.ReplaceFile(d, filepath.Join(dir, layout.DeletedRecordsFile), append(file, '\n'))
 }
 
 func readManifest(d disk.FS, dir string) (m manifest, err error) {

@@ -1,0 +1,156 @@
+package mirror
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/mirror/aside"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+	"klogfs/logstore/segment"
+)
+
+// A leader doesn't say why its log start offset has risen. A deletion is early if one of the retentions that the topic had
+// in the last 7 days explains it neither by the age of the records nor by the size of what is left.
+
+// isPurgedRoutinely reports whether Kafka or Kafka Streams deletes the records of a topic as soon as it is done with them.
+func isPurgedRoutinely(topic string) bool {
+	switch topic {
+	case layout.GroupsTopic, layout.TransactionsTopic, layout.SharesTopic:
+		return true
+	}
+	return strings.HasSuffix(topic, "-repartition")
+}
+
+// deletedEarly looks at the records that the mirror would delete for a log start offset of the leader. It returns the
+// offsets from the first early one on. They end where the log may start now, even if there are none.
+func (r *replica) deletedEarly(leaderStart int64, retentions []layout.Retention) (early layout.OffsetRange, err error) {
+	to, err := r.m.store.KeptFrom(r.log, leaderStart)
+	early = layout.OffsetRange{From: to, To: to}
+	if err != nil || to <= r.log.LogStartOffset() {
+		return early, err
+	}
+	for _, retention := range retentions {
+		explained, known, err := r.isExplainedBySize(to, leaderStart, retention.Bytes)
+		if err != nil || !known {
+			return layout.OffsetRange{}, err
+		}
+		if explained {
+			continue
+		}
+		from, err := firstYoung(r.log, to, retention.Ms)
+		if err != nil {
+			return early, err
+		}
+		early.From = min(early.From, from)
+	}
+	return early, nil
+}
+
+// isExplainedBySize reports whether retention.bytes can have deleted the records below an offset. A leader deletes a segment
+// only if at least that many bytes are left. known is false if the mirror is about to copy more of what is left.
+func (r *replica) isExplainedBySize(to, leaderStart, limit int64) (explained, known bool, _ error) {
+	if limit < 0 {
+		return false, true, nil
+	}
+	// The leader also counts the records above the high watermark.
+	enough := float64(limit) * 0.95
+	copied, err := bytesFrom(r.log, to)
+	if err != nil || float64(copied) >= enough {
+		return true, true, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	lag := max(r.end(), r.leaderEnd.latest) - max(r.log.EndOffset(), leaderStart)
+	if lag > 0 && !r.caughtUp && r.problem() == nil && leaderStart <= r.log.EndOffset() {
+		return false, false, nil
+	}
+	const margin = 2 // newer records may be larger
+	return float64(copied)+margin*float64(max(lag, 0))*max(r.bytesPerOffset(), averageSize(r.log)) >= enough, true, nil
+}
+
+// averageSize returns the bytes of a log for each offset.
+func averageSize(log *partition.Log) float64 {
+	return float64(log.Bytes()) / float64(max(log.EndOffset()-log.Segments()[0].Base, 1))
+}
+
+// bytesFrom returns the size of the batches of a log that end after an offset.
+func bytesFrom(log *partition.Log, offset int64) (bytes int64, _ error) {
+	for _, s := range log.Segments() {
+		if s.Next() <= offset {
+			continue
+		}
+		pos, err := positionOf(s, offset)
+		if err != nil {
+			return 0, err
+		}
+		bytes += s.Size() - pos
+	}
+	return bytes, nil
+}
+
+// positionOf returns the position of the first batch of a segment that ends after an offset.
+func positionOf(s *segment.Segment, offset int64) (int64, error) {
+	if offset <= s.Base {
+		return 0, nil
+	}
+	pos, err := s.SeekOffset(offset)
+	if err != nil {
+		return 0, err
+	}
+	w := s.Walk(pos)
+	defer w.Close()
+	for w.Next() && w.NextOffset <= offset {
+		pos = w.Stop
+	}
+	return pos, w.IOErr
+}
+
+// firstYoung returns the offset of the first record below to that a retention.ms would have kept, or else to. A leader deletes
+// a segment only if all of its timestamps are too old, so their order doesn't matter.
+func firstYoung(log *partition.Log, to, retentionMs int64) (int64, error) {
+	from := log.LogStartOffset()
+	now := time.Now().UnixMilli()
+	if retentionMs < 0 || retentionMs >= now {
+		return aside.FirstRecord(log, from, to)
+	}
+	skew := min(clockSkew.Milliseconds(), retentionMs/10)
+	switch first, err := log.OffsetForTime(now - retentionMs + skew); {
+	case err == nil:
+		from = min(first.Offset, to)
+	case errors.Is(err, layout.ErrNoRecord):
+		from = to
+	case !batch.IsCorruption(err): // damage may hide young records, so then all count
+		return 0, err
+	}
+	// The copy of a segment is newer than the leader's by an unknown time.
+	from, err := firstWithoutTimestamps(log, from, now-retentionMs/2)
+	if err != nil {
+		return 0, err
+	}
+	return aside.FirstRecord(log, from, to)
+}
+
+// firstWithoutTimestamps returns the first offset of a segment below to that has no timestamps, and was written after a time.
+// Kafka takes that time for the age of such a segment. Without one, it returns to.
+func firstWithoutTimestamps(log *partition.Log, to, since int64) (int64, error) {
+	for _, s := range log.LiveSegments() {
+		if s.Next() > to || s.Size() == 0 {
+			continue
+		}
+		newest, err := s.MaxTimestamp()
+		if err != nil {
+			return 0, err
+		}
+		if newest >= 0 {
+			continue
+		}
+		written, err := s.LargestTimestamp()
+		if err != nil || written > since {
+			return max(s.Base, log.LogStartOffset()), err
+		}
+	}
+	return to, nil
+}
