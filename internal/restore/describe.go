@@ -93,16 +93,40 @@ func (b *backup) readMarker() (map[string]layout.Topic, error) {
 	return m.Topics, nil
 }
 
+func (b *backup) readDescription() (d mirror.Description, _ error) {
+	file, err := b.store.RootFile(layout.ClusterFile)
+	if err != nil {
+		return d, err
+	}
+	err = usertext.ParseJSON(file.Content, &d)
+	return d, err
+}
+
+// warnOfDefaultSettings names the selected topics whose settings a mirror has never been able to read.
+func (b *backup) warnOfDefaultSettings() {
+	if !b.store.IsMirror() {
+		return
+	}
+	unsaved := b.mirrorStatus().UnsavedSettings
+	d, _ := b.readDescription() // describeMirror has reported the error
+	var names []string
+	for name, t := range b.topics {
+		described, ok := d.Topics[name]
+		failed := ok && described.ID == t.id || unsaved[name] != ""
+		if failed && described.Config == nil && len(t.config) == 0 && !isInternal(name) {
+			names = append(names, name)
+		}
+	}
+	warnOf(b.warn, names, "the mirror couldn't save the settings of %s, so the cluster's defaults apply, "+
+		"and even a compacted topic would delete old records: set cleanup.policy and the retention with kafka-configs.sh")
+}
+
 // describeMirror adds what layout.ClusterFile has.
 func (b *backup) describeMirror() {
 	if t := b.topics[layout.GroupsTopic]; t != nil && strings.HasPrefix(t.id, mirror.PolledPrefix) {
 		delete(t.config, mirror.HistorySetting) // a broker would have to load a week of commits at each start
 	}
-	var d mirror.Description
-	file, err := b.store.RootFile(layout.ClusterFile)
-	if err == nil {
-		err = usertext.ParseJSON(file.Content, &d)
-	}
+	d, err := b.readDescription()
 	if err != nil {
 		b.damage = append(b.damage, problem{layout.ClusterFile, fmt.Sprintf("%v: ACLs, quotas, users, feature levels and the configurations of groups are unknown", err)})
 		return

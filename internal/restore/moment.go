@@ -59,6 +59,9 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	if !s.Updated.IsZero() {
 		b.complete = upToDateAt(s)
 	}
+	if s.Selection != nil && s.UpToDate.IsZero() { // the lag is a guess then
+		b.complete = time.Time{}
+	}
 	if opts.ClusterID != "" && opts.ClusterID == s.ClusterID {
 		b.warn("the new cluster has the ID of the old one: stop the mirror, because it would follow the new cluster into the backup")
 	}
