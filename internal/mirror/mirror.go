@@ -129,21 +129,21 @@ func (m *Mirror) Run(ctx context.Context) error {
 	g.Go(func() error { return m.report(running) })
 	err := g.Wait()
 	if end := (*finished)(nil); errors.As(err, &end) {
-		err = m.finish(ctx, describer, end.failure)
+		err = m.finish(ctx, describer, end)
 	}
 	return cmp.Or(err, m.writeStatus(false))
 }
 
-// finish completes a single run that can copy nothing more. failure is nil if it has all records.
-func (m *Mirror) finish(ctx context.Context, d *describer, failure error) error {
-	err := cmp.Or(failure, m.followLogStarts(), d.finish(ctx), m.store.Sync())
+// finish completes a single run that can copy nothing more.
+func (m *Mirror) finish(ctx context.Context, d *describer, end *finished) error {
+	err := cmp.Or(end.failure, m.followLogStarts(), d.finish(ctx), m.store.Sync())
 	if err != nil {
-		if unsaved := m.settingsProblem(); failure != nil && unsaved != nil {
+		if unsaved := m.settingsProblem(); end.failure != nil && unsaved != nil {
 			m.opts.Log.Warn(incomplete, slog.Any("cause", unsaved))
 		}
 		return err
 	}
-	m.upToDate.advance(m.survey(nil).complete)
+	m.upToDate.advance(end.last)
 	close(m.caughtUp)
 	return nil
 }

@@ -36,11 +36,14 @@ type survey struct {
 	unsaved error
 	// complete is a time before which the logs have all records, or zero if this run doesn't know one.
 	complete time.Time
+	begun    time.Time
 }
 
 // survey looks at all replicas. It adds them to partitions, unless that is nil.
 func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
-	s, set, now := &survey{problems: problems{}, silent: problems{}}, m.topics.Load(), time.Now()
+	now := time.Now()
+	s := &survey{problems: problems{}, silent: problems{}, begun: now}
+	set := m.topics.Load()
 	m.failures.addTo(s.problems)
 	if set == nil {
 		s.waiting++
@@ -80,7 +83,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	if m.committed.Load() != committed {
 		s.waiting++ // those that were counted before may need more records now
 	}
-	if s.waiting+s.blocked > 0 || polls.err != nil || s.unsaved != nil {
+	if s.waiting+s.blocked > 0 || polls.err != nil {
 		s.complete = time.Time{}
 	}
 	return s
@@ -157,7 +160,7 @@ func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 	}
 	switch blocking := s.cause(true); {
 	case m.opts.Once && s.waiting == 0:
-		return &finished{blocking}
+		return &finished{s, blocking}
 	case m.opts.Once && idle > m.opts.Timeout:
 		return fmt.Errorf("no progress for %v: %w", m.opts.Timeout, s.causeOfWait())
 	case s.waiting+s.caughtUp == 0 && !m.hasCaughtUp() && errors.Is(blocking, cluster.ErrDenied):
@@ -174,7 +177,10 @@ func (m *Mirror) announceCaughtUp() {
 }
 
 // finished ends the goroutines of a single run when nothing more can be copied. failure is nil if it has caught up.
-type finished struct{ failure error }
+type finished struct {
+	last    *survey
+	failure error
+}
 
 // Error implements error.
 func (*finished) Error() string { return "finished" }

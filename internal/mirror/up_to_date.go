@@ -31,12 +31,12 @@ func (u *upToDate) get() time.Time {
 	return u.at
 }
 
-// advance sets the time, unless it is zero.
-func (u *upToDate) advance(at time.Time) {
+// advance takes the time of a survey, if it has one that still holds.
+func (u *upToDate) advance(s *survey) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if at.After(u.forgotten) {
-		u.at = at.Truncate(time.Millisecond)
+	if !s.complete.IsZero() && !s.begun.Before(u.forgotten) {
+		u.at = s.complete.Truncate(time.Millisecond)
 	}
 }
 
@@ -89,10 +89,10 @@ func (m *Mirror) sync() error {
 	if m.opts.Once {
 		return m.store.Sync()
 	}
-	complete := m.survey(nil).complete
+	before := m.survey(nil)
 	err := m.store.Sync()
-	if err == nil {
-		m.upToDate.advance(complete)
+	if err == nil && before.unsaved == nil {
+		m.upToDate.advance(before)
 	}
 	return err
 }

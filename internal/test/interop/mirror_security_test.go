@@ -140,8 +140,12 @@ func (s *secureBroker) losesConfig(t *testing.T) {
 	s.revoke(t, acl)
 	produceNumbers(t, s.In(t), "payments", "0", 100, 200)
 	for _, m := range []*secureMirror{m, s.newUserMirror(t, user)} {
-		secureCheckLine(t, m.run(0), "User:"+user, "DescribeConfigs ", "payments")
+		secureCheckLine(t, m.run(1), "User:"+user, "DescribeConfigs ", "payments", "--allow-missing-settings")
 		m.checkCopied("orders", "payments")
+		secureCheckLine(t, m.run(0, "--allow-missing-settings"), "User:"+user, "DescribeConfigs ", "payments")
+		if out := m.run(0, "--allow-missing-settings", "--quiet"); out != "" { // although the cluster has SCRAM users
+			t.Errorf("a quiet run has printed %s", out)
+		}
 	}
 	if saved := string(readFile(t, filepath.Join(m.dir, "cluster.json"))); strings.Count(saved, `"retention.ms"`) != 2 {
 		t.Errorf("cluster.json doesn't have the configuration of both topics:\n%s", saved)

@@ -132,7 +132,11 @@ func TestHostedServices(t *testing.T) {
 }
 
 func (s *olderServer) newMirror(topic string) *mirrorDir {
-	m := s.kafkaClient.newMirror(append([]string{"--topic", topic}, s.args[:len(s.args)-1]...)...)
+	flags := append([]string{"--topic", topic}, s.args[:len(s.args)-1]...)
+	if !s.has(kmsg.DescribeConfigs) {
+		flags = append(flags, "--allow-missing-settings")
+	}
+	m := s.kafkaClient.newMirror(flags...)
 	m.url = s.args[len(s.args)-1]
 	return m
 }
