@@ -64,7 +64,7 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 		}
 	}
 	var schemas *registry.Registry
-	server, err := registryClient(c, opts.Log, func() string { return schemas.ClusterID() })
+	server, err := registryClient(c, opts.Log, schemaCacheDir(c), func() string { return schemas.ClusterID() })
 	if err != nil {
 		return nil, err
 	}
@@ -80,14 +80,14 @@ func newRegistry(c *cli.Context, opts registry.Options) (*registry.Registry, err
 }
 
 // registryClient returns a client for the registry in the flags, or else in the cluster's file. It returns nil if neither
-// names a registry.
-func registryClient(c *cli.Context, log *slog.Logger, clusterID func() string) (*client.Client, error) {
+// names a registry. cacheDir may be empty.
+func registryClient(c *cli.Context, log *slog.Logger, cacheDir string, clusterID func() string) (*client.Client, error) {
 	brokers, err := loggedInClient(c, log)
 	if err != nil {
 		return nil, err
 	}
 	brokers = cmp.Or(brokers, &clusterClient{})
-	cfg := client.Config{URLs: c.String("schema-registry"), Brokers: brokers.login, ClusterID: clusterID, CacheDir: schemaCacheDir(c), Log: log}
+	cfg := client.Config{URLs: c.String("schema-registry"), Brokers: brokers.login, ClusterID: clusterID, CacheDir: cacheDir, Log: log}
 	flagged := c.IsSet("schema-registry") || c.IsSet("schema-registry-config")
 	switch name := c.String("schema-registry-config"); {
 	case !flagged && !client.IsIn(brokers.file):

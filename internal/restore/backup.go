@@ -45,6 +45,8 @@ type backup struct {
 	byOldName map[string]*topic
 	// unselected is set for the other topics of the backup.
 	unselected map[string]bool
+	// schemasTopic is the name that the topic of the schema registry has in the backup, if it has one.
+	schemasTopic string
 	// recoveryPoints tell where logs ended that are lost.
 	recoveryPoints map[layout.TopicPartition]int64
 	// transactions has the states in a store that isn't in use, and unmarked the outcomes of those that aren't complete.
@@ -148,7 +150,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{warn: opts.Warn, onlyTopics: opts.running, alone: map[string]*logstore.Store{}}
+	b := &backup{warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
 	if b.store, err = openReadOnly(opts.Backup); err != nil {
 		return nil, err
 	}
@@ -227,6 +229,8 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 	if err := b.rename(names); err != nil {
 		return err
 	}
+	b.findSchemasTopic()
+	b.fitSchemasTopic(logs)
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
 		if int(t.partitions) > len(logs)+inventory.MostMissing {

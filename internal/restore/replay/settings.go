@@ -53,7 +53,7 @@ func (r *replay) planSettings(ctx context.Context, topics []*topic, current map[
 		if err := t.adopt(drafts[t]); err != nil {
 			return err
 		}
-		if t.Append && drafts[t].effective().compacts() {
+		if t.Append && !t.source.Unused && drafts[t].effective().compacts() {
 			overwritten = append(overwritten, t.Name)
 		}
 	}
