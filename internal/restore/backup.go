@@ -129,20 +129,28 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.readTransactions()
+	if err := b.freezeLogs(ctx); err != nil {
+		b.close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// freezeLogs takes the logs of the selected topics as they are.
+func (b *backup) freezeLogs(ctx context.Context) error {
 	if file, err := b.store.RootFile(layout.RecoveryPointFile); err == nil {
 		b.recoveryPoints, _ = layout.ParseOffsets(file.Content) // verify reports errors of the file
 	}
-	b.readTransactions()
 	// The groups come first, so that they aren't ahead of the records.
 	for _, internal := range []bool{true, false} {
 		parts := slices.DeleteFunc(slices.Clone(b.parts), func(p *part) bool { return isInternal(p.Topic) != internal })
-		if err = each(ctx, parts, b.freeze); err != nil {
-			b.close()
-			return nil, err
+		if err := each(ctx, parts, b.freeze); err != nil {
+			return err
 		}
 	}
 	b.warnOfTiered()
-	return b, nil
+	return nil
 }
 
 // describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.
