@@ -172,7 +172,8 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	if c.IsSet("max-messages") && opts.Limit == 0 {
 		return 0, nil
 	}
-	schemas.ReadFrom(in)
+	defer readSchemasFrom(c, schemas, in)()
+	pointToSetAside(c, in.Info().LogDirs, &opts)
 	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
 	if !opts.Format.Decodes() && opts.Filter.Where == nil && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))

@@ -197,7 +197,7 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 			return err
 		}
 	}
-	schemas.ReadFrom(opened.Source)
+	defer readSchemasFrom(c, schemas, opened.Source)()
 	if names, err := os.ReadDir(point); err == nil && len(names) > 0 {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: files in %s are hidden while it is mounted\n", point)
 	}

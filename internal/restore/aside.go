@@ -5,18 +5,22 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
+	"klogfs/internal/mirror/aside"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
 // findSetAside returns the log directories to restore. If the only selected topic was deleted, that is the copy that the mirror
 // has set aside. If the mirror has a new topic with that name, others names the copies.
 func findSetAside(opts Options) (dirs []string, others string, _ error) {
+	warnOfDeletedEarly(opts)
 	if len(opts.Backup) != 1 || len(opts.Topics.Include) != 1 {
 		return opts.Backup, "", nil
 	}
@@ -39,6 +43,40 @@ func findSetAside(opts Options) (dirs []string, others string, _ error) {
 	return copies, "", nil
 }
 
+// warnOfDeletedEarly names the records of the selected topics that the restore leaves out, because the mirror has set them aside.
+func warnOfDeletedEarly(opts Options) {
+	for _, dir := range opts.Backup {
+		entries, err := setAsideFrom(dir)
+		if err != nil {
+			opts.Warn(fmt.Sprintf("can't tell what the mirror has set aside: %v", err))
+		}
+		for _, line := range aside.Advise(slices.DeleteFunc(entries, func(e aside.Entry) bool { return !opts.Topics.Has(e.Topic) })) {
+			opts.Warn("this restore lacks records: " + line)
+		}
+	}
+}
+
+// setAsideFrom returns what was set aside from a backup. If that was itself set aside, these are the other directories of its topic.
+func setAsideFrom(dir string) ([]aside.Entry, error) {
+	root, ok := aside.Parent(disk.OS{}, dir)
+	if !ok {
+		return aside.List(disk.OS{}, dir)
+	}
+	own, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := aside.List(disk.OS{}, root)
+	return slices.DeleteFunc(entries, func(e aside.Entry) bool {
+		return e.Dir == own || !exists(filepath.Join(own, layout.TopicPartition{Topic: e.Topic}.String()))
+	}), err
+}
+
+// isDeletedTopic reports whether a directory that was set aside has a whole topic.
+func isDeletedTopic(dir string) bool {
+	return exists(filepath.Join(dir, layout.ClusterFile)) && !exists(filepath.Join(dir, layout.DeletedRecordsFile))
+}
+
 // copiesOf returns the directories in which a mirror has set a whole topic aside, the oldest first, and the sizes of their logs.
 // Empty ones count only if there are no others: a client may have created the topic again.
 func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
@@ -47,7 +85,7 @@ func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
 	for _, e := range entries {
 		dir := filepath.Join(root, e.Name())
 		if _, ok := layout.ParseAsideName(e.Name()); !ok ||
-			!exists(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) || !exists(filepath.Join(dir, layout.ClusterFile)) {
+			!exists(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) || !isDeletedTopic(dir) {
 			continue
 		}
 		var size uint64
@@ -75,7 +113,8 @@ func adviseOfDeleted(root string, patterns []string) string {
 	logs, _ := fs.Glob(os.DirFS(root), "*/*-0") // the pattern is valid
 	for _, log := range logs {
 		dir, name := filepath.Dir(log), strings.TrimSuffix(filepath.Base(log), "-0")
-		if _, aside := layout.ParseAsideName(dir); aside && !isInternal(name) && (mirror.Selection{Include: patterns}).Has(name) {
+		_, setAside := layout.ParseAsideName(dir)
+		if setAside && isDeletedTopic(filepath.Join(root, dir)) && !isInternal(name) && (mirror.Selection{Include: patterns}).Has(name) {
 			names = append(names, name)
 		}
 	}

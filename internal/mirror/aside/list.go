@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"klogfs/logstore/disk"
@@ -49,8 +50,11 @@ type Entry struct {
 // mirror. With an error, it still returns the entries that it could read.
 func List(d disk.FS, root string) ([]Entry, error) {
 	file, err := layout.ReadFile(d, filepath.Join(root, layout.MirrorFile))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	}
 	if err != nil {
-		return nil, layout.IgnoreMissing(err)
+		return nil, err
 	}
 	choices, err := layout.ParseMirror(file)
 	if err != nil {

@@ -38,7 +38,21 @@ func (e Entry) RestoreCommand(target string) string {
 	return fmt.Sprintf("%s --rename=%s=%s-%s", command, e.Topic, e.Topic[:min(len(e.Topic), longest)], e.Since.UTC().Format("20060102T150405"))
 }
 
-// Advice says what was deleted early, and how to get it back.
-func (e Entry) Advice() string {
-	return fmt.Sprintf("the mirror has set aside %s; to bring them back: %s", e, e.RestoreCommand(AnyCluster))
+// Advise returns a few lines that say what was deleted early, and how to get it back. It leaves out other entries.
+func Advise(entries []Entry) (lines []string) {
+	const most = 5
+	var others []string
+	for _, e := range entries {
+		switch {
+		case e.Reason != DeletedEarly:
+		case len(lines) < most:
+			lines = append(lines, fmt.Sprintf("the mirror has set aside %s; to bring them back: %s", e, e.RestoreCommand(AnyCluster)))
+		default:
+			others = append(others, e.Topic)
+		}
+	}
+	if len(others) > 0 {
+		lines = append(lines, fmt.Sprintf("it has also set aside records of %s, which were deleted early: see klogfs check", usertext.Summary(others)))
+	}
+	return lines
 }

@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/mirror/aside"
+	"klogfs/internal/schema/registry"
+	"klogfs/internal/search"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+)
+
+// pointToSetAside warns if a search of a mirror would have found records that the cluster has deleted early.
+func pointToSetAside(c *cli.Context, dirs []string, opts *search.Options) {
+	var entries []aside.Entry
+	for _, dir := range dirs {
+		all, _ := aside.List(disk.OS{}, dir) // the user of a mount may have no access, and klogfs check reports the rest
+		entries = append(entries, slices.DeleteFunc(all, func(e aside.Entry) bool { return !concerns(opts, e) })...)
+	}
+	for _, line := range aside.Advise(entries) {
+		warn(c, "%s", line)
+	}
+}
+
+// concerns reports whether a search may select records that were deleted early.
+func concerns(opts *search.Options, e aside.Entry) bool {
+	onlyNew := opts.Offsets.Last != nil && *opts.Offsets.Last == 0 || opts.Tail != nil && *opts.Tail == 0
+	if onlyNew || !opts.Topics.Has(e.Topic) {
+		return false
+	}
+	isSelected := func(s aside.Span) bool {
+		from, to := opts.Offsets.From, opts.Offsets.To
+		return (from == nil || *from < s.To) && (to == nil || *to > s.From) && opts.Since <= s.Last.UnixMilli()
+	}
+	for number, spans := range e.Spans {
+		has := func(r search.PartitionRange) bool { return int(r.First) <= number && number <= int(r.Last) }
+		if (len(opts.Partitions) == 0 || slices.ContainsFunc(opts.Partitions, has)) && slices.ContainsFunc(spans, isSelected) {
+			return true
+		}
+	}
+	return false
+}
+
+// readSchemasFrom lets a registry read the schemas of a source. Those of a directory that was set aside are in the mirror
+// around it. The caller must call the result when it no longer needs them.
+func readSchemasFrom(c *cli.Context, schemas *registry.Registry, s source.Source) (done func()) {
+	topic := c.String("schemas-topic")
+	if root, ok := mirrorWithSchemas(s.Info().LogDirs, topic); ok {
+		var opts source.Options
+		opts.MustExist = true
+		opts.ReadOnly = true
+		opts.Topics = func(name string) bool { return name == topic }
+		opts.Log = slog.New(slog.DiscardHandler)
+		if mirror, err := open.Source(c.Context, open.Address{LogDirs: []string{root}}, opts); err == nil { // else the schemas are missing
+			schemas.ReadFrom(mirror)
+			return func() { closeSoon(mirror) }
+		}
+	}
+	schemas.ReadFrom(s)
+	return func() {}
+}
+
+// mirrorWithSchemas returns the mirror that has set some log directories aside, unless they have the topic with the schemas.
+func mirrorWithSchemas(dirs []string, topic string) (root string, ok bool) {
+	if len(dirs) != 1 {
+		return "", false
+	}
+	if root, ok = aside.Parent(disk.OS{}, dirs[0]); !ok {
+		return "", false
+	}
+	_, err := os.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))
+	return root, err != nil
+}
