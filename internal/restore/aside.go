@@ -74,7 +74,7 @@ func setAsideFrom(dir string) ([]aside.Entry, error) {
 
 // isDeletedTopic reports whether a directory that was set aside has a whole topic.
 func isDeletedTopic(dir string) bool {
-	return exists(filepath.Join(dir, layout.ClusterFile)) && !exists(filepath.Join(dir, layout.DeletedRecordsFile))
+	return exists(filepath.Join(dir, layout.ClusterFile)) && !hasDeletedEarly(dir)
 }
 
 // copiesOf returns the directories in which a mirror has set a whole topic aside, the oldest first, and the sizes of their logs.
@@ -122,4 +122,16 @@ func adviseOfDeleted(root string, patterns []string) string {
 		return ""
 	}
 	return "; the mirror has set aside " + usertext.Summary(names) + ": restore each deleted topic with a command of its own, and --topic NAME"
+}
+
+// hasDeletedEarly reports whether a log directory has records that a mirror has set aside, because the cluster had deleted them
+// early. The next such deletion adds records below the end of its logs.
+func hasDeletedEarly(dir string) bool { return exists(filepath.Join(dir, layout.DeletedRecordsFile)) }
+
+// lockedDir returns the directory whose lock the writer of a log directory holds.
+func lockedDir(dir string) string {
+	if root, ok := aside.Parent(disk.OS{}, dir); ok && hasDeletedEarly(dir) {
+		return root
+	}
+	return dir
 }
