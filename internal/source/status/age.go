@@ -25,7 +25,8 @@ func (s *Summary) setUpToDate(at, now time.Time) {
 	s.UpToDate = at
 	s.AgeSeconds = nil
 	if !at.IsZero() {
-		s.AgeSeconds = new(Seconds(now.Sub(at)))
+		const roundUp = 50*time.Millisecond - 1
+		s.AgeSeconds = new(Seconds(now.Sub(at) + roundUp))
 	}
 }
 
