@@ -23,9 +23,10 @@ func startBroker(t *testing.T) *kafkatest.Broker {
 func testClusterServices(t *testing.T, dist string, broker *kafkatest.Broker) {
 	s := bootContainer(t, dist)
 	s.run(t, "dpkg -i dist/*.deb")
-	addresses := []string{"broker:9092", broker.Addr(), "127.0.0.1:19092", kafkatest.ReserveAddr(t)}
-	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "Serve clients as a service", "A cluster in fstab"),
-		addresses...)
+	addresses := []string{"broker:9092", broker.Addr(), "127.0.0.1:19092", kafkatest.ReserveAddr(t), "curl -fsSX POST", "logger --tag pushed"}
+	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "Back up on a timer",
+		"Serve clients as a service", "A cluster in fstab"), addresses...)
+	s.steps(t, "timer.sh", addresses...)
 	s.steps(t, "cluster.sh", addresses...)
 }
 

@@ -49,7 +49,7 @@ stage() {
 	gzip -9n "$root"/share/man/*/*
 	for file in mount.klogfs mount.fuse.klogfs; do ln -s klogfs-mount.8.gz "$root/share/man/man8/$file.8.gz"; done
 	ln -s ../man1/klogfs-umount.1.gz "$root/share/man/man8/umount.fuse.klogfs.8.gz"
-	for file in internal/dist/systemd/*.service; do put "lib/systemd/system/${file##*/}" < "$file"; done
+	for file in internal/dist/systemd/*.{service,timer}; do put "lib/systemd/system/${file##*/}" < "$file"; done
 	for file in internal/dist/etc/*; do put "share/klogfs/etc/${file##*/}" < "$file"; done
 	put share/klogfs/shared.conf < internal/dist/systemd/shared.conf
 	put share/doc/klogfs/copyright < internal/dist/copyright

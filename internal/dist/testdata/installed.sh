@@ -1,5 +1,5 @@
 # Checks an installation, and leaves nothing behind.
-systemd-analyze verify --recursive-errors=no klogfs@a.service klogfs-mirror@a.service klogfs-serve@a.service > /run/verify 2>&1 || { cat /run/verify; exit 1; }
+systemd-analyze verify --recursive-errors=no klogfs@a.service klogfs-mirror@a.service klogfs-serve@a.service klogfs-backup@a.{service,timer} > /run/verify 2>&1 || { cat /run/verify; exit 1; }
 diff /dev/null /run/verify
 for page in '1 klogfs' '1 klogfs-top' '5 klogfs' '8 klogfs-mount' '8 mount.klogfs' '8 umount.fuse.klogfs'; do
 	man $page | grep -c SYNOPSIS
