@@ -73,7 +73,7 @@ func (m *Mirror) settingsProblem() error {
 	}
 	names := slices.Sorted(maps.Keys(reasons))
 	first := reasons[names[0]]
-	advice := "the records are copied, but a restore may give them other settings"
+	advice := "the records are copied, but a restore may use the wrong settings"
 	if isUnread(first) {
 		advice += "; to accept that, give --allow-missing-settings"
 	}
