@@ -75,7 +75,7 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"topic --mo^ list":                       "--mount",
 		"help topic l^":                          "list",
 		"frob ^":                                 "",
-		"check --quiet -^":                       "--help --json",
+		"check --quiet -^":                       "--against --all --command-config --connect-to --help --json --max-age --proxy --timeout",
 		"check -- -^":                            "",
 		"log-dirs --mount m ^":                   "--describe --help --log-dirs --topic-list",
 		"groups --group a --gr^":                 "--group",

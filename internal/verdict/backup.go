@@ -124,7 +124,7 @@ func (b *backup) findTopics() (err error) {
 	for _, p := range b.store.Partitions() {
 		log := p.Files()
 		tp := log.TopicPartition()
-		b.logs = append(b.logs, log)
+		b.addLog(log)
 		isUnfinished := tp.Partition >= c.Recorded[tp.Topic].Partitions && log.Dir.Marked() && log.Empty()
 		if !isUnfinished {
 			c.Replicas = append(c.Replicas, inventory.Replica{Log: log, TopicID: ids[tp.Topic]})
@@ -135,6 +135,17 @@ func (b *backup) findTopics() (err error) {
 	}
 	b.topics = inventory.Take(c).Topics
 	return nil
+}
+
+func (b *backup) addLog(log *partition.Log) {
+	b.logs = append(b.logs, log)
+	if log.Offline() == nil {
+		return
+	}
+	// Opening fails if a cleaner renames a segment just then, and the log would seem empty.
+	if err := log.Refresh(); err != nil {
+		b.incomplete(log.Name(), "log", "it can't be read: %v", err)
+	}
 }
 
 func (b *backup) readMetadata(log *partition.Log) *metalog.Image {

@@ -171,7 +171,7 @@ func (c *comparison) pairs(compacted, only map[string]bool) (pairs []*pair) {
 			}
 			p := &pair{TopicPartition: logs[0].TopicPartition(), topicID: t.ID, log: logs[0], compacted: compacted[name]}
 			p.backupEnd = p.log.EndOffset()
-			if err := p.log.CheckOpen(); err != nil {
+			if err := p.log.CheckUsable(); err != nil {
 				p.err = localError{err}
 			}
 			pairs = append(pairs, p)

@@ -32,9 +32,10 @@ func (c *comparison) plan(p *pair, partitions int) ([]span, error) {
 	if size < min(smallLogBytes/partitions, largestFetch) {
 		spans[0].bytes = size
 	}
-	inner := int64(min(innerSamples/partitions, mostInnerSamples))
+	inner := min(innerSamples/partitions, mostInnerSamples)
+	step := float64(to-from) / float64(inner+1)
 	for i := range inner {
-		spans = append(spans, sampleAt(from+(to-from)/(inner+1)*(i+1), 0))
+		spans = append(spans, sampleAt(from+int64(step*float64(i+1)), 0))
 	}
 	for _, gap := range gaps {
 		if from <= gap && gap < to {

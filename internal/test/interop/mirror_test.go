@@ -34,6 +34,7 @@ func TestMirrorOfCluster(t *testing.T) {
 		{"MissedOffsets", testMirrorMissedOffsets},
 		{"KeepForever", testMirrorKeepForever},
 		{"Lag", testMirrorLag},
+		{"Verdict", testMirrorVerdict},
 		{"FullDisk", testMirrorFullDisk},
 		{"WrongDirectory", testMirrorWrongDirectory},
 		{"ManyPartitions", testMirrorManyPartitions}, // last, because it slows the cluster down
