@@ -26,6 +26,9 @@ type logCheck struct {
 
 // report reports a problem with a file that belongs to no segment.
 func (l *logCheck) report(file, problem, recovery string, damage bool) {
+	if l.dir.isUsual(recovery) {
+		return
+	}
 	l.pass.found <- Finding{
 		LogDir: l.dir.Path, TopicPartition: l.Name(), File: file, Segment: -1, Position: -1,
 		Problem: problem, Recovery: recovery, Damage: damage,

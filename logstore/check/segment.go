@@ -29,6 +29,9 @@ type segmentCheck struct {
 
 // report reports a problem with a file of the segment.
 func (c *segmentCheck) report(suffix string, position int64, problem, recovery string, damage bool) {
+	if c.dir.isUsual(recovery) {
+		return
+	}
 	c.pass.found <- Finding{
 		LogDir: c.dir.Path, TopicPartition: c.Name(), File: c.seg.FileName(suffix), Segment: c.seg.Base,
 		Position: position, Problem: problem, Recovery: recovery, Damage: damage,

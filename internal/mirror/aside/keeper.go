@@ -89,7 +89,7 @@ func (k *Keeper) directoryFor(t Topic, deletions []Deletion) (*directory, error)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	d := &directory{store: k.store, path: k.unusedPath(t.Name)}
-	d.manifest = manifest{Version: manifestVersion, Topic: t.Name, TopicID: t.ID}
+	d.manifest = manifest{Version: Version, Topic: t.Name, TopicID: t.ID}
 	if err := d.create(); err != nil {
 		return nil, err
 	}

@@ -10,8 +10,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// manifestVersion is the version of layout.DeletedRecordsFile that this code reads and writes.
-const manifestVersion = 1
+// Version is the version of layout.DeletedRecordsFile that this code reads and writes.
+const Version = 1
 
 // manifest is the content of layout.DeletedRecordsFile. Replacing it commits a change of the directory.
 type manifest struct {
@@ -91,8 +91,8 @@ func readManifest(d disk.FS, dir string) (m manifest, err error) {
 	if err := json.Unmarshal(file, &m); err != nil {
 		return m, fmt.Errorf("parse %s: %w", path, err)
 	}
-	if m.Version != manifestVersion {
-		return m, fmt.Errorf("%s has version %d, this klogfs knows %d", path, m.Version, manifestVersion)
+	if m.Version != Version {
+		return m, fmt.Errorf("%s has version %d, this klogfs knows %d", path, m.Version, Version)
 	}
 	if err := layout.ValidateTopic(m.Topic); err != nil {
 		return m, fmt.Errorf("parse %s: %w", path, err)

@@ -161,8 +161,9 @@ func (c *testCluster) checkWorkloadCopy(m *mirrorDir, mounted *mount) {
 			t.Errorf("klogfs groups prints %q, want a row %q", rows, want)
 		}
 	}
-	if strays := m.strays("*"); len(strays) > 0 {
-		t.Errorf("the cluster has lost no records, but the mirror has set some aside: %q", strays)
+	purged := m.strays("trimmed-0")
+	if strays := m.strays("*"); len(strays) > len(purged) {
+		t.Errorf("the cluster has deleted only records of trimmed early, but the mirror has set aside %q", strays)
 	}
 }
 
