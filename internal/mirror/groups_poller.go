@@ -41,6 +41,8 @@ type pollState struct {
 	expectsGroups bool
 	// wanted grows whenever earlier answers aren't enough. answered is its value at the start of the last complete poll.
 	wanted, answered int
+	// polled is when the last complete poll began.
+	polled time.Time
 	// err is the error of the last poll.
 	err error
 }
@@ -87,18 +89,19 @@ func (p *poller) run(ctx context.Context) error {
 		if pause = p.m.interval(); !before.on || p.m.opts.Once && !before.isWaiting() || p.m.topics.Load() == nil {
 			continue
 		}
+		begun := time.Now()
 		poll := p.poll(ctx, before.expectsGroups)
 		if ctx.Err() != nil {
 			break
 		}
-		p.report(before, poll)
+		p.report(before, begun, poll)
 		pause = max(pause, poll.pause())
 	}
 	return ctx.Err()
 }
 
-// report publishes the result of a poll that has begun in a state.
-func (p *poller) report(before pollState, poll *poll) {
+// report publishes the result of a poll that has begun in a state, and at a time.
+func (p *poller) report(before pollState, begun time.Time, poll *poll) {
 	log := p.m.opts.notices()
 	if cluster.LacksACL(poll.refused) { // groups are known to be missing, and somebody can change that
 		log = p.m.opts.Log
@@ -112,6 +115,7 @@ func (p *poller) report(before pollState, poll *poll) {
 	p.change(func(s *pollState) {
 		if s.err = poll.failed; s.err == nil {
 			s.answered = before.wanted
+			s.polled = begun
 		}
 	})
 	if before.isWaiting() && poll.failed == nil {

@@ -55,6 +55,9 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.count(name, false, err)
 	}
 	polls := m.poller.current()
+	if polls.on {
+		s.complete = status.Earlier(s.complete, polls.polled)
+	}
 	if polls.isWaiting() {
 		s.count(groupsTask, false, polls.err)
 	} else if polls.err != nil {
@@ -83,7 +86,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 	if m.committed.Load() != committed {
 		s.waiting++ // those that were counted before may need more records now
 	}
-	if s.waiting+s.blocked > 0 || polls.err != nil {
+	if s.waiting+s.blocked > 0 {
 		s.complete = time.Time{}
 	}
 	return s

@@ -87,6 +87,19 @@ func TestAgeOfRunningMirror(t *testing.T) {
 	})
 }
 
+// Polled groups are only as recent as the last poll, and many groups are polled seldom.
+func TestAgeOfPolledGroups(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.create("a")
+		w.start()
+		w.pass(time.Minute)
+		w.m.poller.change(func(s *pollState) { s.polled = time.Now().Add(-day) })
+		if age := time.Since(w.m.survey(nil).complete); age != day {
+			t.Errorf("the age is %v", age)
+		}
+	})
+}
+
 func TestAgeWithoutPartitions(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.start()

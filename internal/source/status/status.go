@@ -29,7 +29,7 @@ type Summary struct {
 	// CaughtUp is set once all records were copied that the cluster had when the mirror started, while the settings
 	// are saved, too. Read clears it if the mirror doesn't run.
 	CaughtUp bool `json:"caughtUp"`
-	// UpToDate is a time before which the disk has every record of the selected topics, except for those that were
+	// UpToDate is a time before which the disk has every commit, and every record of the selected topics that wasn't
 	// missed. It can be from an earlier run. It is zero if there is no such time.
 	UpToDate time.Time `json:"upToDate,omitzero"`
 	// AgeSeconds is the time since UpToDate, or nil if that is zero. Read computes it, and the file doesn't have it.
