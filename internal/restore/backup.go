@@ -231,6 +231,7 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 		return b.unselected[name]
 	})
 	b.leaveOutRemoteMetadata()
+	b.warnOfDefaultSettings()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
 		return fmt.Errorf("%s has no topics to restore", usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
 	}
