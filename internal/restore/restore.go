@@ -139,9 +139,9 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 		return nil, err
 	}
 	defer r.close()
-	steps := []func(context.Context) error{r.planNew, r.cut, r.prepare, r.verify, r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew}
+	steps := []func(context.Context) error{r.planNew, r.cut, r.prepare, r.verify, r.warnOfMissingSchemas, r.copyLogs, r.restoreGroups, r.restoreShares, r.finishNew}
 	if opts.Existing {
-		steps = []func(context.Context) error{r.planExisting, r.cut, r.prepare, r.verify, r.copyLogs, r.readGroups, r.finishExisting}
+		steps = []func(context.Context) error{r.planExisting, r.cut, r.prepare, r.verify, r.warnOfMissingSchemas, r.copyLogs, r.readGroups, r.finishExisting}
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

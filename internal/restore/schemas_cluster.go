@@ -8,6 +8,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/restore/schemas"
+	"klogfs/internal/schema/registry"
 )
 
 // clusterTopic is a topic of the cluster that has schemas, or may get some.
@@ -18,6 +19,8 @@ type clusterTopic struct {
 	// err says why its schemas are unknown.
 	err error
 }
+
+func (t *clusterTopic) isMissing() bool { return t.err == nil && t.Partitions == 0 }
 
 func (c *schemaCheck) readCluster(ctx context.Context, name string) *clusterTopic {
 	t := &clusterTopic{name: name, Topic: schemas.NewTopic()}
@@ -50,8 +53,13 @@ func (c *schemaCheck) readTarget(ctx context.Context) {
 		return
 	}
 	c.target = c.readCluster(ctx, name)
+	if c.target.isMissing() && c.source == nil && name != registry.DefaultTopic {
+		if usual := c.readCluster(ctx, registry.DefaultTopic); usual.HasSchemas() {
+			c.target = usual // the name was meant for the backup
+		}
+	}
 	switch {
-	case c.target.err != nil || c.target.Partitions > 0:
+	case !c.target.isMissing():
 	case c.source != nil:
 		c.target = c.destination
 		c.r.Warn(fmt.Sprintf("the cluster has no topic %s, and the schemas go to %s: give its registry kafkastore.topic=%[2]s", name, c.source.name))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
@@ -134,11 +135,22 @@ func (c *schemaCheck) copyCommand(all findings, name string) string {
 			subjects = append(subjects, "--value-schema "+t.oldName+"-value")
 		}
 	}
+	return fmt.Sprintf("klogfs topic create %s --topic %s --partitions %d --if-not-exists && ", c.r.Schemas.Cluster, name, t.partitions) +
+		fmt.Sprintf("klogfs cat --isolation read_committed --format jsonl %s %s | ", c.catArguments(), t.oldName) +
+		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(subjects), " "), c.r.Schemas.Target, name)
+}
+
+// catArguments returns the arguments with which klogfs cat reads what the restore has selected.
+func (c *schemaCheck) catArguments() string {
 	from := usertext.ShellPath(strings.Join(c.r.store.LogDirs(), ","))
 	if c.r.schemasTopic != registry.DefaultTopic {
 		from = "--schemas-topic " + c.r.schemasTopic + " " + from
 	}
-	return fmt.Sprintf("klogfs topic create %s --topic %s --partitions %d --if-not-exists && ", c.r.Schemas.Cluster, name, t.partitions) +
-		fmt.Sprintf("klogfs cat --isolation read_committed --format jsonl %s %s | ", from, t.oldName) +
-		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(subjects), " "), c.r.Schemas.Target, name)
+	if since := c.journal.Since; since != nil {
+		from = "--since " + time.UnixMilli(*since).Format(time.RFC3339Nano) + " " + from
+	}
+	if until := c.journal.Until; until != nil { // cat leaves that millisecond out
+		from = "--until " + time.UnixMilli(*until+1).Format(time.RFC3339Nano) + " " + from
+	}
+	return from
 }

@@ -51,7 +51,7 @@ func (c *schemaCheck) warnOfSince(ctx context.Context) error {
 			compacted = append(compacted, p)
 		}
 	}
-	warnOf(c.r.Warn, whole, "restoring %s from its start in spite of --since, because newer records need its schemas")
+	warnOf(c.r.Warn, whole, "restoring %s from the start in spite of --since, because newer records need older schemas")
 	warnOf(c.r.Warn, cut, "--since leaves out the older schemas in %s, because the cluster has records in that topic")
 	incomplete, err := c.r.findLostKeys(ctx, compacted)
 	warnOf(c.r.Warn, incomplete, "--since leaves out keys that have no newer record in the compacted %s: restore such a topic with a command of its own, without --since")

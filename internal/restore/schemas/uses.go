@@ -125,6 +125,9 @@ func (u *Uses) addSide(t *tally, side int, r *batch.Record, data []byte, header 
 	}
 }
 
+// IsEmpty reports whether no ID was found.
+func (u *Uses) IsEmpty() bool { return len(u.found()) == 0 }
+
 // found returns the IDs that were found, whether or not the backup has their schemas.
 func (u *Uses) found() []Use {
 	all := append(u.selected.unknown[values].credible(), u.selected.unknown[keys].credible()...)

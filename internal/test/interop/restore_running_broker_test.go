@@ -52,6 +52,8 @@ func TestRestoreIntoBroker(t *testing.T) {
 		{"AppendBesideProducer", (*brokerRestore).appendsBesideProducer},
 		{"ActiveGroup", (*brokerRestore).leavesActiveGroup},
 		{"DeletedTopic", (*brokerRestore).bringsBackDeletedTopic},
+		{"Registry", (*brokerRestore).comparesWithRegistry},
+		{"SchemasTopic", (*brokerRestore).fillsSchemasTopic},
 		{"HostileDefaults", (*brokerRestore).withHostileDefaults}, // last, because they stay
 	} {
 		t.Run(test.name, func(t *testing.T) {
