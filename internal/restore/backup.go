@@ -163,7 +163,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 		return nil, err
 	}
 	for _, dir := range b.store.LogDirs() {
-		locked, err := disk.OS{}.Locked(filepath.Join(dir, logdir.LockFile))
+		locked, err := disk.OS{}.Locked(filepath.Join(lockedDir(dir), logdir.LockFile))
 		b.inUse = b.inUse || locked || err != nil
 	}
 	if wait {
