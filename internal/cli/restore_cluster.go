@@ -53,7 +53,7 @@ func restoreClusterFlags() []cli.Flag {
 		&cli.StringFlag{Name: "rate", Usage: "for a running cluster: send and read back at most `BYTES` per second, for example 50MB"},
 		&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "for a running cluster: fail after `DURATION` without progress"},
 		&cli.StringFlag{Name: "state-dir", DefaultText: "~/.local/state/klogfs/restore", Usage: "for a running cluster: keep the progress, the table of offsets and the scripts in `DIR`"},
-	}, append(restoreSchemaFlags(), loginFlags()...)...)
+	}, slices.Concat(restoreMoveFlags(), restoreSchemaFlags(), loginFlags())...)
 }
 
 func isClusterRestore(c *cli.Context) bool { return c.NArg() == 2 && open.IsCluster(c.Args().Get(1)) }
@@ -123,14 +123,17 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	report, err := restore.IntoCluster(ctx, opts, running, journal)
 	switch {
 	case report != nil && running.DryRun:
-		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err)
+		if report.Move != nil {
+			printMove(out, report)
+		}
+		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err, checkFinal(c, report))
 	case report != nil:
 		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
 	}
 	if err != nil {
 		return clusterRestoreError(err, journal.HasBegun() && !running.DryRun)
 	}
-	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup))
+	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup), checkFinal(c, report))
 }
 
 // runningOptions parses the flags for a running cluster.
@@ -151,6 +154,9 @@ func runningOptions(c *cli.Context, until *int64) (opts restore.RunningOptions, 
 		if until != nil && since > *until {
 			return opts, usage("--since %s is after --until %s", c.String("since"), c.String("until"))
 		}
+	}
+	if err := setMoveOptions(c, &opts); err != nil {
+		return opts, err
 	}
 	opts.Rate, err = rateFlag(c)
 	return opts, err
@@ -218,6 +224,8 @@ func clusterArguments(c *cli.Context) string {
 // clusterRestoreError adds advice to an error. begun is set if the cluster may have been changed.
 func clusterRestoreError(err error, begun bool) error {
 	switch {
+	case errors.As(err, new(*replay.RefusalError)):
+		return err
 	case !begun:
 		return restoreError(err)
 	case errors.Is(err, context.Canceled):

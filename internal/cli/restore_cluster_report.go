@@ -23,7 +23,7 @@ func printRestorePlan(w io.Writer, r *replay.Report) error {
 		action, from := "fill", ""
 		if t.Create {
 			action = "create"
-		} else if t.Append {
+		} else if t.Append || t.Again {
 			action = "append to"
 		}
 		if t.OldName != t.Name {
@@ -76,7 +76,11 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 	fmt.Fprintf(w, "klogfs: restored %s, %s and %s, and verified %s, %s, in %v\n", plural(len(r.Topics), "topic", "topics"),
 		plural(int(partitions), "partition", "partitions"), plural(len(r.Groups), "group", "groups"), plural(int(records), "record", "records"),
 		humanize.Bytes(uint64(bytes)), took.Round(10*time.Millisecond))
-	printTimes(w, &r.Backup)
+	if r.Move != nil {
+		printMove(w, r)
+	} else {
+		printTimes(w, &r.Backup)
+	}
 	if until != nil {
 		fmt.Fprintf(w, "klogfs: left out the records after %s\n", time.UnixMilli(*until).Format(time.RFC3339Nano))
 	}

@@ -32,11 +32,20 @@ func (r *restore) verify(ctx context.Context) error {
 
 // check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.
 func (r *restore) check(ctx context.Context, all bool) error {
+	return r.checkTopics(ctx, all, func(*topic) bool { return true })
+}
+
+// checkTopics is like check, but reads only the logs of some topics.
+func (r *restore) checkTopics(ctx context.Context, all bool, wanted func(*topic) bool) error {
+	checked := map[string]bool{layout.MetadataTopic: true}
+	for name, t := range r.byOldName {
+		checked[name] = wanted(t)
+	}
 	progress, end := r.Progress(stepCheck)
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
 		Quick: !all, Gaps: true, Progress: progress,
-		Topics: func(name string) bool { return r.byOldName[name] != nil || name == layout.MetadataTopic },
+		Topics: func(name string) bool { return checked[name] },
 		Found:  func(f check.Finding) { findings = append(findings, f) },
 	})
 	if end(); err != nil {

@@ -24,6 +24,8 @@ type commit struct {
 	coordinator.OffsetCommit
 	offset int64 // of the record
 	late   bool
+	// original is Offset before it was moved back to the end of the partition.
+	original int64
 }
 
 // replaces reports whether a commit counts instead of an old one, which may be nil. The newest one before the cut
@@ -47,10 +49,18 @@ type groupLog struct {
 	shareGroups map[string]logcopy.Record
 }
 
+// groupReader calls visit with the committed records of a partition of __consumer_offsets.
+type groupReader func(ctx context.Context, from *part, visit func(logcopy.Record)) error
+
+// allGroupRecords is a groupReader that reads the whole log.
+func (r *restore) allGroupRecords(ctx context.Context, from *part, visit func(logcopy.Record)) error {
+	return from.log.Records(ctx, r.decided, visit)
+}
+
 // readGroupLog reads a partition of __consumer_offsets.
-func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, error) {
+func (r *restore) readGroupLog(ctx context.Context, read groupReader, from *part) (*groupLog, error) {
 	l, invalid := &groupLog{map[commitKey]*commit{}, map[string]logcopy.Record{}}, 0
-	err := from.log.Records(ctx, r.decided, func(record logcopy.Record) {
+	err := read(ctx, from, func(record logcopy.Record) {
 		parsed, ok := coordinator.ParseOffsetCommit(record.Key, record.Value)
 		if !ok && coordinator.IsCommitKey(record.Key) {
 			invalid++
@@ -68,7 +78,7 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 			return
 		}
 		p.seenEpoch, parsed.Topic = max(p.seenEpoch, parsed.LeaderEpoch), p.Topic
-		key, c := commitKey{parsed.Group, p.TopicPartition}, &commit{parsed, record.Offset, record.Late}
+		key, c := commitKey{parsed.Group, p.TopicPartition}, &commit{parsed, record.Offset, record.Late, parsed.Offset}
 		if c.replaces(l.commits[key]) {
 			l.commits[key] = c
 		}
@@ -86,11 +96,11 @@ func (r *restore) readGroupLog(ctx context.Context, from *part) (*groupLog, erro
 
 // eachGroupLog reads the groups, moves them back to the ends of their partitions, and calls a function with each
 // partition of __consumer_offsets.
-func (r *restore) eachGroupLog(ctx context.Context, f func(*part, *groupLog) error) error {
+func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*part, *groupLog) error) error {
 	r.groups, r.readsOthers = map[commitKey]*commit{}, map[string]bool{}
 	names, late := map[string]bool{}, []string{}
 	for _, p := range r.partsOf(layout.GroupsTopic) {
-		l, err := r.readGroupLog(ctx, p)
+		l, err := r.readGroupLog(ctx, read, p)
 		if err != nil {
 			return err
 		}
@@ -135,7 +145,7 @@ func (b *backup) partsOf(topic string) []*part {
 
 // readGroups only reads the groups.
 func (r *restore) readGroups(ctx context.Context) error {
-	return r.eachGroupLog(ctx, func(*part, *groupLog) error { return nil })
+	return r.eachGroupLog(ctx, r.allGroupRecords, func(*part, *groupLog) error { return nil })
 }
 
 // restoreGroups writes __consumer_offsets with the offsets of the groups, but without their members: new ones needn't
@@ -150,7 +160,7 @@ func (r *restore) restoreGroups(ctx context.Context) error {
 			return fmt.Errorf("restore %s: %w", p, err)
 		}
 	}
-	return r.eachGroupLog(ctx, func(p *part, l *groupLog) error {
+	return r.eachGroupLog(ctx, r.allGroupRecords, func(p *part, l *groupLog) error {
 		records := slices.SortedFunc(maps.Values(l.shareGroups), func(a, b logcopy.Record) int { return cmp.Compare(a.Offset, b.Offset) })
 		for _, c := range slices.SortedFunc(maps.Values(l.commits), func(a, b *commit) int { return cmp.Compare(a.offset, b.offset) }) {
 			records = append(records, logcopy.Record{Key: c.Key(), Value: c.LastingValue()})

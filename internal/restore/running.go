@@ -5,10 +5,12 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
+	"klogfs/internal/source/status"
 )
 
 // RunningOptions are the options of IntoCluster besides Options.
@@ -16,6 +18,10 @@ type RunningOptions struct {
 	replay.Options
 	// Since, if not nil, makes each partition begin with its first record of this time or a later one.
 	Since *int64
+	// CatchUp sends what the backup has gained since the last restore that has finished. It implies HoldBack.
+	CatchUp bool
+	// HoldBack ends each partition before its first open transaction. It excludes Options.Until.
+	HoldBack bool
 }
 
 // RunningReport describes a restore into a running cluster.
@@ -23,103 +29,196 @@ type RunningReport struct {
 	*replay.Report
 	// Backup has what Report says about any backup.
 	Backup Report
+	// Move is set with HoldBack.
+	Move *MoveReport
+}
+
+// round is a restore into a running cluster, or a catch-up.
+type round struct {
+	*restore
+	opts    RunningOptions
+	journal *replay.Journal
+	// setAside is as in replay.Topic.
+	setAside string
+	// begun is when the round began. mirror is the status of a mirror before its logs were taken, or nil.
+	begun  time.Time
+	mirror *status.Status
+	// groupNotes has what is known of each partition of __consumer_offsets.
+	groupNotes map[int32]*groupNote
+	// pendingCommits counts the offsets for restored partitions in open transactions.
+	pendingCommits int
 }
 
 // IntoCluster restores a backup into a running cluster, or goes on with the restore in the journal. It can return both a report
 // and an error. The caller must finish the journal.
-func IntoCluster(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (_ *RunningReport, err error) {
-	var setAside string
-	if !journal.Resumes {
-		journal.Since, journal.Until = running.Since, opts.Until
-		if journal.Backup, setAside, err = findSetAside(opts); err != nil {
-			return nil, err
-		}
+func IntoCluster(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
+	if running.CatchUp {
+		return catchUp(ctx, opts, running, journal)
 	}
-	opts.Backup, opts.Until, opts.running = journal.Backup, journal.Until, true
-	r := &restore{Options: opts}
-	if r.backup, err = openBackup(ctx, opts); err != nil {
+	if journal.Round > 0 {
+		return nil, replay.Refuse("a catch-up of this restore is unfinished: add --catch-up")
+	}
+	return runRound(ctx, opts, running, journal)
+}
+
+func runRound(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
+	r := &round{restore: &restore{Options: opts}, opts: running, journal: journal, begun: time.Now()}
+	if err := r.open(ctx); err != nil {
 		return nil, err
 	}
 	defer r.close()
+	if !r.store.IsMirror() {
+		r.mirror = nil // a store may have been one
+	}
 	r.schemas = r.newSchemaCheck(running.Options, journal)
-	selectRecords := func(ctx context.Context) error { return r.selectRecords(ctx, journal) }
-	for _, step := range []func(context.Context) error{r.cut, r.checkQuickly, r.schemas.prepare, selectRecords, r.schemas.finish, r.readGroups} {
+	steps := []func(context.Context) error{
+		r.cut, r.checkQuickly, r.checkSequels, r.schemas.prepare, r.selectRecords, r.schemas.finish, r.readNewGroups,
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
 	}
-	report, err := replay.Run(ctx, running.Options, r.toReplay(setAside), journal)
+	report, err := replay.Run(ctx, running.Options, r.toReplay(), journal)
 	if report == nil {
 		return nil, err
 	}
-	return &RunningReport{report, r.report}, err
+	if err == nil && !running.DryRun {
+		err = r.saveGroupNotes()
+	}
+	return &RunningReport{report, r.report, r.describeMove(report)}, err
 }
 
-// checkQuickly finds the damage that selectRecords can't, such as missing segments.
-func (r *restore) checkQuickly(ctx context.Context) error {
-	return r.check(ctx, r.Verify || r.SkipDamage)
+// open opens the backup that the journal is for.
+func (r *round) open(ctx context.Context) (err error) {
+	j := r.journal
+	if j.Round > 0 {
+		err = replay.ForgetDeleted(ctx, r.opts.Options, j, r.Warn)
+	} else if !j.Resumes {
+		j.Since = r.opts.Since
+		j.Until = r.Until
+		j.Backup, r.setAside, err = findSetAside(r.Options)
+	}
+	if err != nil {
+		return err
+	}
+	r.Backup = j.Backup
+	r.Until = j.Until
+	r.running = true
+	if r.opts.HoldBack {
+		return r.openNewest(ctx)
+	}
+	r.mirror, _ = status.Read(nil, r.Backup[0]) // only a mirror has one, and chooseMoment warns if it lacks it
+	r.backup, err = openBackup(ctx, r.Options)
+	return err
 }
 
-// selectRecords finds the committed records of each partition. A later run takes the same ones, even if the backup has grown.
-func (r *restore) selectRecords(ctx context.Context, journal *replay.Journal) error {
-	earlier, parts, total := map[*part]*logcopy.Extent{}, []*part(nil), int64(0)
-	for name, planned := range journal.Topics {
-		if t := r.topics[name]; t == nil || len(t.parts) < len(planned.Partitions) {
-			return journal.Outdated(planned.OldName)
-		}
-		for number, extent := range journal.Extents(name) {
-			earlier[r.topics[name].parts[number]] = extent
+// checkQuickly finds the damage that selectRecords can't, such as missing segments. Of the topics that an earlier round has
+// checked, only the new offsets matter, and selectRecords counts the missing ones.
+func (r *round) checkQuickly(ctx context.Context) error {
+	if r.Verify || r.SkipDamage {
+		return r.check(ctx, true)
+	}
+	return r.checkTopics(ctx, false, func(t *topic) bool {
+		planned := r.journal.Topics[t.name]
+		wasChecked := planned != nil && planned.Again || r.journal.Round > 0 && isInternal(t.name)
+		return !wasChecked || slices.ContainsFunc(t.parts, r.looksDamaged)
+	})
+}
+
+// looksDamaged reports whether a log couldn't be opened, or lacks records that were durable.
+func (r *round) looksDamaged(p *part) bool {
+	return p.source == nil || p.source.Offline() != nil || p.source.EndOffset() < r.recoveryPoints[p.origin()]
+}
+
+// surveys says which records of each partition are wanted. A later run of a round takes the same ones, even if the backup has grown.
+func (r *round) surveys() (parts []*part, _ map[*part]logcopy.Survey) {
+	surveys := map[*part]logcopy.Survey{}
+	for _, t := range r.topics {
+		extents := r.journal.Extents(t.name)
+		sequels := r.journal.Sequels(t.name)
+		for number, p := range t.parts {
+			s := logcopy.Survey{Since: r.journal.Since, Decided: r.decided, Stable: r.opts.HoldBack}
+			known := number < len(extents)
+			switch {
+			case isInternal(t.name), r.journal.Resumes && !known:
+				continue
+			case r.journal.Resumes:
+				s.Earlier = extents[number]
+			case known:
+				s.After = sequels[number]
+			}
+			surveys[p] = s
 		}
 	}
 	for _, p := range r.parts {
-		if !isInternal(p.Topic) && (!journal.Resumes || earlier[p] != nil) {
-			bytes, _ := p.log.Size()
-			parts, total = append(parts, p), total+bytes
+		if _, wanted := surveys[p]; wanted {
+			parts = append(parts, p)
 		}
+	}
+	return parts, surveys
+}
+
+// selectRecords finds the committed records of each partition.
+func (r *round) selectRecords(ctx context.Context) error {
+	parts, surveys := r.surveys()
+	var total int64
+	for p, s := range surveys {
+		total += p.log.SizeFrom(s.From())
 	}
 	progress, end := r.Progress(stepCheck)
 	var done atomic.Int64
 	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
-		p.selection, err = p.log.Select(ctx, r.schemas.adapt(p, logcopy.Survey{Since: journal.Since, Decided: r.decided, Earlier: earlier[p], Progress: func(bytes int64) {
+		s := surveys[p]
+		s.Progress = func(bytes int64) {
 			if progress != nil {
-				progress(done.Add(bytes), total)
+				progress(min(done.Add(bytes), total), total)
 			}
-		}}))
+		}
+		p.selection, err = p.log.Select(ctx, r.schemas.adapt(p, s))
 		return err
 	})
-	if end(); batch.IsCorruption(err) {
+	end()
+	if batch.IsCorruption(err) {
 		return cmp.Or(r.check(ctx, true), err) // that names all damage
-	} else if err != nil {
-		return err
 	}
+	if err == nil {
+		r.summarizeSelections(parts)
+	}
+	return err
+}
+
+func (r *round) summarizeSelections(parts []*part) {
 	for _, p := range parts {
 		p.written = logcopy.Result{Ended: p.selection.Ended, Torn: p.selection.Torn, Timestamp: p.selection.Newest}
 	}
-	if (journal.Since != nil || journal.Until != nil) && !slices.ContainsFunc(parts, func(p *part) bool { return p.selection.Records > 0 }) {
+	isLimited := r.journal.Round == 0 && (r.journal.Since != nil || r.journal.Until != nil)
+	if isLimited && !slices.ContainsFunc(parts, func(p *part) bool { return p.selection.Records > 0 }) {
 		r.Warn("no committed record is within --since and --until, so all topics are empty")
 	}
 	r.summarize(parts)
-	return nil
 }
 
-// toReplay returns the selected records, and the groups that read them. setAside is as in replay.Topic.
-func (r *restore) toReplay(setAside string) replay.Backup {
+// toReplay returns the selected records, and the groups that read them.
+func (r *round) toReplay() replay.Backup {
 	b := replay.Backup{Warn: r.Warn, Progress: r.Progress}
 	for _, p := range r.parts {
 		if p.selection == nil {
 			continue
 		}
 		if t := p.topic; p.Partition == 0 {
-			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: setAside, Unused: t.unused})
+			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: r.setAside, Unused: t.unused})
 		}
 		t := &b.Topics[len(b.Topics)-1]
-		if t.Logs = append(t.Logs, p.selection); p.source != nil {
+		t.Logs = append(t.Logs, p.selection)
+		t.Histories = append(t.Histories, r.historyOf(p))
+		if p.source != nil {
 			t.OldID = cmp.Or(t.OldID, p.source.TopicID())
 		}
 	}
 	for key, c := range r.groups {
 		if r.part(key.Topic, key.Partition).selection != nil {
-			b.Commits = append(b.Commits, replay.Commit{Group: key.group, TopicPartition: key.TopicPartition, Offset: c.Offset, Metadata: c.Metadata})
+			b.Commits = append(b.Commits, replay.Commit{Group: key.group, TopicPartition: key.TopicPartition, Offset: c.original, Metadata: c.Metadata})
 		}
 	}
 	return b

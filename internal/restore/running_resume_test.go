@@ -28,8 +28,15 @@ func TestIntoClusterAfterChanges(t *testing.T) {
 		source.value("a-0", 11, noProducer, "11")
 		_, err := source.part("a-0").DeleteRecords(3)
 		s.must(err)
-		o := s.restore(source.closed(), attempt{})
-		if o.says("has removed records from the backup since the restore began"); o.Backup.Aborts != 1 {
+		backup := source.closed()
+		for range 2 {
+			s.refuses(backup, attempt{}, "the restore is incomplete: 2 records had yet to be sent")
+		}
+		accepting := attempt{}
+		accepting.running.AcceptLoss = true
+		o := s.restore(backup, accepting)
+		o.says("removed them from the backup: a-0 (2)")
+		if o.Backup.Aborts != 1 {
 			t.Errorf("%d open transactions are reported", o.Backup.Aborts)
 		}
 		s.has("a-0", "1 4 5 6 7 9")

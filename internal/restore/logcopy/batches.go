@@ -20,7 +20,7 @@ type Batch struct {
 
 // Each calls visit for the batches from an offset on, until visit returns false.
 func (c *Selection) Each(ctx context.Context, from int64, visit func(*Batch) (more bool, _ error)) error {
-	b := Batch{d: batch.NewDecoding(), from: max(from, c.Start), to: c.End}
+	b := Batch{d: batch.NewDecoding(), from: max(from, c.first()), to: c.End}
 	defer b.d.Release()
 	err := c.walk(ctx, b.from, func(w *segment.Walker) (bool, error) {
 		err := w.Err
@@ -29,7 +29,7 @@ func (c *Selection) Each(ctx context.Context, from int64, visit func(*Batch) (mo
 				return true, nil
 			}
 		}
-		if h := &w.Header; err != nil || h.Attributes.Control() || h.Magic == batch.Magic && h.Count == 0 || c.isDropped(h) {
+		if h := &w.Header; err != nil || h.Attributes.Control() || h.Magic == batch.Magic && h.Count == 0 || c.isDropped(h) || c.isOld(h) {
 			return err == nil, err
 		}
 		b.Header, b.w = &w.Header, w

@@ -4,7 +4,8 @@
 // leader epochs and a producer snapshot, and no open transaction. Unless batches must change, Copy reads only the
 // headers of those after the newest producer snapshot, and lets the file system share the bytes if it can.
 //
-// Select is for a running cluster, which takes only records: it finds the committed ones.
+// Select is for a running cluster, which takes only records: it finds the committed ones. With a Sequel, it goes on where an
+// earlier selection has ended.
 package logcopy
 
 import (
@@ -210,6 +211,17 @@ func (l *Log) Size() (bytes int64, segments int) {
 		bytes += l.keptSize(i)
 	}
 	return bytes, max(len(l.kept()), 1)
+}
+
+// SizeFrom estimates the number of bytes from an offset on.
+func (l *Log) SizeFrom(offset int64) (bytes int64) {
+	for i, s := range l.kept() {
+		if s.Next() > offset {
+			share := float64(s.Next()-max(offset, s.Base)) / float64(max(s.Next()-s.Base, 1))
+			bytes += int64(share * float64(l.keptSize(i)))
+		}
+	}
+	return bytes
 }
 
 // LastBase returns the base offset of the last segment to copy.

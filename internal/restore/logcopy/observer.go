@@ -18,5 +18,5 @@ func (c *Selection) observe(w *segment.Walker, d *batch.Decoding) error {
 	if c.observer == nil {
 		return nil
 	}
-	return c.observer.Batch(&Batch{&w.Header, w, d, c.Start, c.End})
+	return c.observer.Batch(&Batch{&w.Header, w, d, c.first(), c.End})
 }

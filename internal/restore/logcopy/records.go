@@ -3,6 +3,7 @@ package logcopy
 import (
 	"bytes"
 	"context"
+	"sort"
 
 	"klogfs/batch"
 	"klogfs/logstore/segment"
@@ -20,10 +21,23 @@ type Record struct {
 // Records calls visit with each committed record, also after the cut. Those of a transaction come when it ends. visit
 // may keep them. Unless SkipDamage was called, Records returns an error for damage before the cut.
 func (l *Log) Records(ctx context.Context, decided Decided, visit func(Record)) error {
+	_, err := l.RecordsFrom(ctx, 0, decided, visit)
+	return err
+}
+
+// RecordsFrom is like Records, from the batch with an offset on. It returns the records of the transactions that stay open.
+func (l *Log) RecordsFrom(ctx context.Context, from int64, decided Decided, visit func(Record)) (pending []Record, _ error) {
+	start, err := l.placeOf(from)
+	if err != nil {
+		return nil, err
+	}
 	open := map[int64][]Record{}
 	d := batch.NewDecoding()
 	defer d.Release()
-	err := l.walk(ctx, place{}, len(l.segs), func(at place, w *segment.Walker) (bool, error) {
+	err = l.walk(ctx, start, len(l.segs), func(at place, w *segment.Walker) (bool, error) {
+		if intact(w) && w.Header.LastOffset() < from {
+			return true, nil
+		}
 		late := !l.Includes(w.Segment.Base, at.pos)
 		records, marker, err := l.readRecords(w, d, late)
 		h := &w.Header
@@ -60,9 +74,23 @@ func (l *Log) Records(ctx context.Context, decided Decided, visit func(Record)) 
 			for _, r := range records {
 				visit(r)
 			}
+		} else {
+			pending = append(pending, records...)
 		}
 	}
-	return err
+	return pending, err
+}
+
+// placeOf returns a place from which a walk gets to an offset.
+func (l *Log) placeOf(offset int64) (at place, err error) {
+	if offset == 0 {
+		return at, nil
+	}
+	at.segment = sort.Search(len(l.segs), func(i int) bool { return l.segs[i].Next() > offset })
+	if at.segment < len(l.segs) {
+		at.pos, err = l.segs[at.segment].SeekOffset(offset)
+	}
+	return at, err
 }
 
 // readRecords returns the records of the current batch, or its marker.

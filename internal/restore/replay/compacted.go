@@ -38,7 +38,7 @@ func (r *replay) compareCompacted(ctx context.Context, parts []*partition) error
 func (r *replay) auditUntilStable(ctx context.Context, parts []*partition) error {
 	const attempts = 3
 	rows := map[*partition][]row{}
-	err := r.eachRow(func(p *partition, w row) {
+	err := r.eachRow(r.journal.RoundRow, func(p *partition, w row) {
 		if slices.Contains(parts, p) {
 			rows[p] = append(rows[p], w)
 		}

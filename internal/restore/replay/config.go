@@ -14,15 +14,16 @@ import (
 
 // Keys of a topic's configuration.
 const (
-	policyKey        = "cleanup.policy"
-	minLagKey        = "min.compaction.lag.ms"
-	maxLagKey        = "max.compaction.lag.ms"
-	retentionTimeKey = "retention.ms"
-	retentionSizeKey = "retention.bytes"
-	maxBatchKey      = "max.message.bytes"
-	segmentSizeKey   = "segment.bytes"
-	minInSyncKey     = "min.insync.replicas"
-	timestampTypeKey = "message.timestamp.type"
+	policyKey          = "cleanup.policy"
+	minLagKey          = "min.compaction.lag.ms"
+	maxLagKey          = "max.compaction.lag.ms"
+	retentionTimeKey   = "retention.ms"
+	retentionSizeKey   = "retention.bytes"
+	deleteRetentionKey = "delete.retention.ms"
+	maxBatchKey        = "max.message.bytes"
+	segmentSizeKey     = "segment.bytes"
+	minInSyncKey       = "min.insync.replicas"
+	timestampTypeKey   = "message.timestamp.type"
 	// Kafka 3.6 has replaced the last of these by the first two.
 	beforeKey     = "message.timestamp.before.max.ms"
 	afterKey      = "message.timestamp.after.max.ms"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -14,44 +15,47 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// The reasons why a group is left alone.
-var (
-	errMembers = errors.New("it has members")
-	errUnread  = errors.New("it would skip records that the topic had before")
+// leftAlone is a reason why a group is left alone.
+type leftAlone string
+
+func (reason leftAlone) Error() string { return string(reason) }
+
+const (
+	errMembers   leftAlone = "it has members"
+	errUnread    leftAlone = "it would skip records that the topic had before"
+	errOwn       leftAlone = "it has committed other offsets in the target"
+	errReordered leftAlone = "it is amid records that have another order in the target, and would read some twice"
+	errRetained  leftAlone = "the target has already deleted records that it hasn't read"
 )
 
 const skipWarning = "these groups have no offsets for the records that the topics had before, and skip them: %s"
 
 // restoreGroups writes the table of offsets, and commits the new offsets of the groups.
 func (r *replay) restoreGroups(ctx context.Context) error {
+	if r.Interim {
+		return nil
+	}
+	if err := r.extendTable(); err != nil {
+		return err
+	}
 	groups, err := r.translate()
 	if err != nil {
 		return err
 	}
+	if err := r.journal.update(func() { r.noteTranslations(groups) }); err != nil {
+		return err
+	}
+	r.findAhead(groups)
+	r.warnOfVanished(groups)
 	var skipping []string
 	err = r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		r.journal.mu.Lock()
-		commits := slices.DeleteFunc(slices.Clone(groups[group]), func(t *translation) bool { return t.p.topic.Committed[group] }) // it may have read on since
-		r.journal.mu.Unlock()
-		if len(commits) == 0 {
-			return nil
-		}
-		skips, err := r.checkUnread(ctx, group, commits)
-		if err == nil {
-			err = r.commit(ctx, group, commits)
-		}
-		if err != nil {
-			return err
-		}
+		skips, err := r.moveGroup(ctx, group, groups[group])
 		r.journal.mu.Lock()
 		defer r.journal.mu.Unlock()
-		for _, t := range commits {
-			t.p.topic.Committed[group] = true
-		}
-		if skips {
+		if skips && err == nil {
 			skipping = append(skipping, usertext.ShellWord(group))
 		}
-		return nil
+		return err
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -64,17 +68,119 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	return cmp.Or(err, writing)
 }
 
+// moveGroup commits those offsets of a group that no earlier run of this round has. skips is as for checkUnread.
+func (r *replay) moveGroup(ctx context.Context, group string, commits []*translation) (skips bool, err error) {
+	r.journal.mu.Lock()
+	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return t.p.topic.Committed[group] }) // it may have read on since
+	r.journal.mu.Unlock()
+	if len(commits) == 0 {
+		return false, nil
+	}
+	skips, err = r.checkGroup(ctx, group, commits)
+	if err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(commits, (*translation).wouldMiss) {
+		return false, errRetained
+	}
+	if err := r.commit(ctx, group, commits); err != nil {
+		return false, err
+	}
+	r.journal.mu.Lock()
+	defer r.journal.mu.Unlock()
+	for _, t := range commits {
+		t.p.topic.Committed[group] = true
+		t.p.Groups[group].Ours = []int64{t.new}
+	}
+	return skips, nil
+}
+
+// noteTranslations adds the new offsets to the state. That must be saved before they are committed, or the next round would take
+// them for commits of the groups.
+func (r *replay) noteTranslations(groups map[string][]*translation) {
+	for group, commits := range groups {
+		for _, t := range commits {
+			if t.p.Groups == nil {
+				t.p.Groups = map[string]*groupState{}
+			}
+			ours := []int64{t.new}
+			if last := t.p.Groups[group]; last != nil {
+				ours = slices.Compact(append(last.Ours, t.new))
+			}
+			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours}
+		}
+	}
+}
+
+// findAhead sets Report.Ahead.
+func (r *replay) findAhead(groups map[string][]*translation) {
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		if slices.ContainsFunc(groups[group], (*translation).isAhead) {
+			r.report.Ahead = append(r.report.Ahead, group)
+		}
+	}
+}
+
+// warnOfVanished names the groups that have got offsets which the backup no longer has.
+func (r *replay) warnOfVanished(groups map[string][]*translation) {
+	current := map[*groupState]bool{}
+	for group, commits := range groups {
+		for _, t := range commits {
+			current[t.p.Groups[group]] = true
+		}
+	}
+	vanished := map[string]bool{}
+	for _, p := range r.parts {
+		for group, s := range p.Groups {
+			if !current[s] {
+				vanished[usertext.ShellWord(group)] = true
+			}
+		}
+	}
+	r.warnOf(slices.Collect(maps.Keys(vanished)),
+		"offsets of these groups were deleted or have expired in the backup, but the target may keep those of an earlier run: %s")
+}
+
+// checkGroup returns the reason if a group must be left alone. skips is as for checkUnread.
+func (r *replay) checkGroup(ctx context.Context, group string, commits []*translation) (skips bool, _ error) {
+	if slices.ContainsFunc(commits, (*translation).isAmidReordered) {
+		return false, errReordered
+	}
+	if err := r.checkOwnCommits(ctx, group, commits); err != nil {
+		return false, err
+	}
+	return r.checkUnread(ctx, group, commits)
+}
+
+// checkOwnCommits returns errOwn if a group has an offset in a topic of an earlier round that it hasn't got from the restore.
+func (r *replay) checkOwnCommits(ctx context.Context, group string, commits []*translation) error {
+	if !slices.ContainsFunc(commits, func(t *translation) bool { return t.p.topic.Again }) {
+		return nil
+	}
+	current, err := r.Cluster.Commits(ctx, group)
+	for _, t := range commits {
+		c, ok := current[group][t.TopicPartition]
+		last := t.p.Groups[group]
+		isOurs := last != nil && slices.Contains(last.Ours, c.Offset)
+		hasReadNothing := last == nil && c.Offset <= t.p.Origin
+		if ok && t.p.topic.Again && !isOurs && !hasReadNothing {
+			return errOwn
+		}
+	}
+	return err
+}
+
 // checkUnread returns errUnread if a group is in the midst of the records that a topic had before. It reports whether the group
 // has no offset for such records.
 func (r *replay) checkUnread(ctx context.Context, group string, commits []*translation) (skips bool, _ error) {
-	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return !t.p.topic.Append || t.p.Start == 0 })
+	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return !t.p.topic.Append || t.p.Origin == 0 })
 	if len(commits) == 0 {
 		return false, nil
 	}
 	current, err := r.Cluster.Commits(ctx, group)
 	for _, t := range commits {
 		c, ok := current[group][t.TopicPartition]
-		if skips = skips || !ok; ok && c.Offset < t.p.Start {
+		if skips = skips || !ok; ok && c.Offset < t.p.Origin {
 			return false, errUnread
 		}
 	}
@@ -98,10 +204,11 @@ func (r *replay) commit(ctx context.Context, group string, commits []*translatio
 // planGroups finds the groups that would be left alone now.
 func (r *replay) planGroups(ctx context.Context) error {
 	groups := r.translations()
+	r.findAhead(groups)
 	var mu sync.Mutex
 	var skipping []string
 	err := r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		skips, err := r.checkUnread(ctx, group, groups[group])
+		skips, err := r.checkGroup(ctx, group, groups[group])
 		if err != nil {
 			return err
 		}
@@ -142,7 +249,7 @@ func (r *replay) eachGroup(ctx context.Context, f func(context.Context, string) 
 	for i, group := range groups {
 		if err := results[i]; err == nil {
 			r.report.Groups = append(r.report.Groups, group)
-		} else if r.report.Left[group] = err; first == nil && !errors.Is(err, errMembers) && !errors.Is(err, errUnread) {
+		} else if r.report.Left[group] = err; first == nil && !errors.As(err, new(leftAlone)) {
 			first = fmt.Errorf("group %s: %w", usertext.ShellWord(group), err)
 		}
 	}

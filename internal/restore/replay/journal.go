@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -27,14 +26,15 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// The files of a restore that isn't finished.
+// The files of a journal. journalFile becomes finishedFile at the end of each round.
 const (
-	journalFile = "journal.json"
-	rowsFile    = "offsets.partial"
+	journalFile  = "journal.json"
+	finishedFile = "finished.json"
+	rowsFile     = "offsets.partial"
 )
 
 // JournalVersion is the version of journalFile and rowsFile. A new one needs archives in testdata/promises.
-const JournalVersion = 1
+const JournalVersion = 2
 
 // giveUp is the advice for a journal that is damaged.
 const giveUp = "to give that restore up, remove its directory; its topics keep their records and settings"
@@ -46,10 +46,13 @@ type Journal struct {
 	// Dir exists once the restore has begun. Resumes is set if an earlier run has begun it.
 	Dir     string
 	Resumes bool
+	// Continues is set if this run begins a later round. Until it has a plan, the topics are as the last round has left them.
+	Continues bool
 	// Finished is the directory of the last such restore that has finished, or "".
 	Finished string
 
-	lock io.Closer
+	stateDir string
+	lock     io.Closer
 	// mu guards state, rows and buffered while saveDuring runs. saving is held while the files are written.
 	mu, saving sync.Mutex
 	rows       *os.File
@@ -61,8 +64,9 @@ type Journal struct {
 func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
 	key := fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
 	j := &Journal{
-		state: state{ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}},
-		Dir:   filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
+		state:    state{ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}},
+		Dir:      filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
+		stateDir: stateDir,
 	}
 	if !readOnly {
 		if err = os.MkdirAll(stateDir, 0o700); err == nil {
@@ -81,11 +85,21 @@ func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal
 	for dir, s := range all {
 		j.state, j.Dir, j.Resumes = *s, dir, true
 	}
-	done, err := fs.Glob(os.DirFS(stateDir), "*-"+key+"/"+offsetsFile)
-	if len(done) > 0 && !j.Resumes {
-		j.Finished = filepath.Join(stateDir, filepath.Dir(done[len(done)-1]))
+	if !j.Resumes {
+		j.Finished = lastFinished(stateDir, key)
 	}
-	return j, err
+	return j, nil
+}
+
+// lastFinished returns the directory of the last restore with a key, or "". Version 1 has left only the table.
+func lastFinished(stateDir, key string) (last string) {
+	for _, name := range []string{finishedFile, offsetsFile} {
+		files, _ := fs.Glob(os.DirFS(stateDir), "*-"+key+"/"+name) // the pattern is valid
+		for _, file := range files {
+			last = max(last, filepath.Join(stateDir, filepath.Dir(file)))
+		}
+	}
+	return last
 }
 
 // unfinished returns the journals in those directories of stateDir whose names end with a suffix.
@@ -100,7 +114,7 @@ func unfinished(stateDir, suffix string) (map[string]*state, error) {
 			continue
 		}
 		dir := filepath.Join(stateDir, e.Name())
-		s, err := readState(dir)
+		s, err := readState(dir, journalFile)
 		if layout.IgnoreMissing(err) != nil {
 			return nil, fmt.Errorf("read the journal in %s: %w: "+giveUp, usertext.ShellPath(dir), err)
 		} else if err == nil {
@@ -139,18 +153,6 @@ func (j *Journal) begin() (err error) {
 	return cmp.Or(j.rows.Truncate(j.RowBytes), j.save(), disk.OS{}.SyncDir(filepath.Dir(j.Dir)))
 }
 
-// checkRows verifies the checksum of rowsFile. No rows may be buffered.
-func (j *Journal) checkRows() error {
-	sum := crc32.NewIEEE()
-	if _, err := io.Copy(sum, io.NewSectionReader(j.rows, 0, j.RowBytes)); err != nil {
-		return err
-	}
-	if sum.Sum32() != j.RowSum {
-		return fmt.Errorf("%s is damaged: %s", j.rows.Name(), giveUp)
-	}
-	return nil
-}
-
 // update calls a function that changes the state, and saves it.
 func (j *Journal) update(change func()) error {
 	j.mu.Lock()
@@ -166,10 +168,11 @@ func (j *Journal) advance(p *partition, m mark, rows []row) error {
 	defer j.mu.Unlock()
 	start := len(j.buffered)
 	for _, row := range rows {
-		j.buffered = row.append(j.buffered, p.index)
+		j.buffered = row.append(j.buffered, p.Row)
 	}
-	j.RowSum = crc32.Update(j.RowSum, crc32.IEEETable, j.buffered[start:])
-	if p.Mark, j.RowBytes = m, j.RowBytes+int64(len(rows))*rowSize; len(j.buffered) < mostBuffered {
+	j.addRowBytes(j.buffered[start:])
+	p.Mark = m
+	if len(j.buffered) < mostBuffered {
 		return nil
 	}
 	return j.flush()
@@ -187,7 +190,7 @@ func (j *Journal) save() error {
 	j.saving.Lock()
 	defer j.saving.Unlock()
 	j.mu.Lock()
-	file, err := j.encode()
+	file, err := seal(&j.state)
 	err = cmp.Or(err, j.flush())
 	j.mu.Unlock()
 	if err = cmp.Or(err, j.rows.Sync()); err != nil {
@@ -220,12 +223,18 @@ func (j *Journal) saveDuring(ctx context.Context, f func(context.Context) error)
 	return nil
 }
 
-// Finish removes the journal. From then on, the same command is a new restore.
+// Finish ends the round. From then on, the same command is a new restore, unless it calls Continue.
 func (j *Journal) Finish() error {
-	if err := os.Remove(filepath.Join(j.Dir, journalFile)); err != nil {
+	if err := j.save(); err != nil {
 		return err
 	}
-	return cmp.Or(os.Remove(j.rows.Name()), disk.OS{}.SyncDir(j.Dir))
+	if err := os.Rename(filepath.Join(j.Dir, journalFile), filepath.Join(j.Dir, finishedFile)); err != nil {
+		return err
+	}
+	rows := j.rows
+	j.rows = nil
+	j.Finished = j.Dir
+	return cmp.Or(rows.Close(), disk.OS{}.SyncDir(j.Dir))
 }
 
 // Close lets other processes run the command.

@@ -3,10 +3,8 @@ package replay
 import (
 	"bufio"
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,72 +15,71 @@ import (
 // offsetsFile is the table from old to new offsets.
 const offsetsFile = "offsets.csv"
 
-// row says which new offsets some records have whose old offsets follow each other.
-type row struct{ old, new, count int64 }
-
-// rowSize is the size of a row in rowsFile. It begins with partition.index.
-const rowSize = 32
-
-func (w row) append(dst []byte, index int) []byte {
-	for _, n := range [...]int64{int64(index), w.old, w.new, w.count} {
-		dst = binary.BigEndian.AppendUint64(dst, uint64(n))
-	}
-	return dst
+// table says how much of offsetsFile is complete: some bytes, which have the rows before a position in rowsFile.
+type table struct {
+	Bytes int64 `json:"bytes"`
+	Row   int64 `json:"row"`
 }
 
-// extend adds the next row to this one, if no offset is between them.
-func (w *row) extend(next row) bool {
-	follows := w.old+w.count == next.old && w.new+w.count == next.new
-	if follows {
-		w.count += next.count
-	}
-	return follows
-}
-
-func addRow(rows []row, next row) []row {
-	if n := len(rows); n > 0 && rows[n-1].extend(next) {
-		return rows
-	}
-	return append(rows, next)
-}
-
-// eachRow calls visit with the rows in the journal. Those of a partition come in order, and are as long as possible.
-func (r *replay) eachRow(visit func(*partition, row)) error {
-	if err := r.journal.checkRows(); err != nil { // they may have been on disk for hours
+// extendTable adds the new rows to offsetsFile. If the file has lost some, it is written anew.
+func (r *replay) extendTable() (err error) {
+	file, err := os.OpenFile(filepath.Join(r.journal.Dir, offsetsFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+	if err != nil {
 		return err
 	}
-	last := make([]row, len(r.parts))
-	in := bufio.NewReader(io.NewSectionReader(r.journal.rows, 0, r.journal.RowBytes))
-	var b [rowSize]byte
-	field := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
-	for pos := int64(0); pos < r.journal.RowBytes; pos += rowSize {
-		if _, err := io.ReadFull(in, b[:]); err != nil {
-			return fmt.Errorf("read %s: %w", r.journal.rows.Name(), err)
-		}
-		r.progress()
-		i, next := field(0), row{field(1), field(2), field(3)}
-		switch {
-		case pos < r.parts[i].topic.FirstRow, last[i].count > 0 && last[i].extend(next):
-			continue
-		case last[i].count > 0:
-			visit(r.parts[i], last[i])
-		}
-		last[i] = next
+	defer func() { err = cmp.Or(err, file.Close()) }()
+	size, err := file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
 	}
-	for i, row := range last {
-		if row.count > 0 {
-			visit(r.parts[i], row)
-		}
+	t := r.journal.Table
+	if size < t.Bytes {
+		t = table{}
 	}
-	return nil
+	if err := file.Truncate(t.Bytes); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.writeRows(file, t), file.Sync()); err != nil {
+		return err
+	}
+	size, err = file.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	return r.journal.update(func() { r.journal.Table = table{Bytes: size, Row: r.journal.RowBytes} })
+}
+
+// writeRows writes what follows a table.
+func (r *replay) writeRows(to io.Writer, t table) error {
+	out := bufio.NewWriter(to)
+	if t.Bytes == 0 {
+		fmt.Fprintln(out, "old_topic,new_topic,partition,old_offset,new_offset,records")
+	}
+	err := r.eachRow(t.Row, func(p *partition, w row) {
+		fmt.Fprintf(out, "%s,%s,%d,%d,%d,%d\n", p.topic.OldName, p.Topic, p.Partition, w.old, w.new, w.count)
+	})
+	return cmp.Or(err, out.Flush())
 }
 
 // translation finds the new offset of a commit.
 type translation struct {
 	Commit
 	p *partition
-	// new is the offset after the last restored record that the group has read.
-	new int64
+	// old is the offset in the backup that is translated, and new the offset after the last restored record before it.
+	old, new int64
+}
+
+// isAmidReordered reports whether no offset in the cluster is after all that the group has read, and before all the rest.
+func (t *translation) isAmidReordered() bool {
+	return t.p.Reordered.From < t.Offset && t.Offset < t.p.Reordered.To
+}
+
+// isAhead reports whether the group has read records that weren't restored yet.
+func (t *translation) isAhead() bool { return t.Offset > t.p.source.End }
+
+// wouldMiss reports whether the cluster has deleted records that the group could still read in the backup. It needs new.
+func (t *translation) wouldMiss() bool {
+	return t.new < t.p.logStart && t.Offset >= t.p.history().LogStart
 }
 
 // translations returns the commits of each group, in the order of their partitions, without their new offsets.
@@ -92,7 +89,12 @@ func (r *replay) translations() map[string][]*translation {
 		parts[p.TopicPartition] = p
 	}
 	for _, c := range r.Commits {
-		groups[c.Group] = append(groups[c.Group], &translation{Commit: c, p: parts[c.TopicPartition]})
+		t := &translation{Commit: c, p: parts[c.TopicPartition]}
+		t.old = min(c.Offset, t.p.source.End)
+		if t.isAmidReordered() {
+			t.old = t.p.Reordered.From // it then skips nothing
+		}
+		groups[c.Group] = append(groups[c.Group], t)
 	}
 	for _, commits := range groups {
 		slices.SortFunc(commits, func(a, b *translation) int { return cmp.Compare(a.p.index, b.p.index) })
@@ -100,36 +102,63 @@ func (r *replay) translations() map[string][]*translation {
 	return groups
 }
 
-// translate writes offsetsFile, and returns the translations with their new offsets.
-func (r *replay) translate() (map[string][]*translation, error) {
-	// ahead has the commits of each partition that are after the rows so far, in order, and ends the new offset after these rows.
-	groups, ahead, ends := r.translations(), make([][]*translation, len(r.parts)), make([]int64, len(r.parts))
-	all := slices.Concat(slices.Collect(maps.Values(groups))...)
-	slices.SortFunc(all, func(a, b *translation) int { return cmp.Compare(a.Offset, b.Offset) })
-	for _, t := range all {
-		ahead[t.p.index], ends[t.p.index] = append(ahead[t.p.index], t), t.p.Start
+// translateQuickly sets new if that needs no rows, and reports whether it could.
+func (t *translation) translateQuickly() bool {
+	p := t.p
+	if t.old >= p.Sequel.After {
+		t.new = p.Mark.Offset
+		return true
 	}
-	file, err := os.Create(filepath.Join(r.journal.Dir, offsetsFile))
-	if err != nil {
-		return nil, err
+	last := p.Groups[t.Group]
+	if last != nil && last.Old == t.old && (p.Reordered.To == 0 || t.old <= p.Reordered.From) {
+		t.new = last.New
+		return true
 	}
-	out := bufio.NewWriter(file)
-	fmt.Fprintln(out, "old_topic,new_topic,partition,old_offset,new_offset,records")
-	err = r.eachRow(func(p *partition, w row) {
-		fmt.Fprintf(out, "%s,%s,%d,%d,%d,%d\n", p.topic.OldName, p.Topic, p.Partition, w.old, w.new, w.count)
-		for i := p.index; len(ahead[i]) > 0 && ahead[i][0].Offset < w.old+w.count; ahead[i] = ahead[i][1:] {
-			if t := ahead[i][0]; t.Offset > w.old {
-				t.new = w.new + t.Offset - w.old
-			} else {
-				t.new = ends[i]
+	return false
+}
+
+// translateWith sets new, unless a row is after the commit. It must get the rows of the partition from the last to the first.
+func (t *translation) translateWith(w row) bool {
+	// Records that were gone from the backup before they were noted have no row. They are just before the next one.
+	found := t.old > w.old || t.old == w.old && t.p.Shrunk
+	if found {
+		t.new = w.new + min(t.old-w.old, w.count)
+	}
+	return found
+}
+
+// translate returns the translations with their new offsets. It reads the rows backwards, because most groups are near the end.
+func (r *replay) translate() (_ map[string][]*translation, err error) {
+	groups := r.translations()
+	waiting := map[*partition][]*translation{}
+	for _, commits := range groups {
+		for _, t := range commits {
+			if !t.translateQuickly() {
+				t.new = t.p.Origin
+				waiting[t.p] = append(waiting[t.p], t)
 			}
 		}
-		ends[p.index] = w.new + w.count
-	})
-	for i, rest := range ahead {
-		for _, t := range rest {
-			t.new = ends[i]
+	}
+	for _, commits := range waiting {
+		slices.SortFunc(commits, func(a, b *translation) int { return cmp.Compare(b.old, a.old) })
+	}
+	in := r.newRowReader()
+	var rows []placedRow
+	for block := r.journal.blocks() - 1; block >= 0 && len(waiting) > 0; block-- {
+		rows, err = in.read(rows[:0], block)
+		if err != nil {
+			return nil, err
+		}
+		for _, w := range slices.Backward(rows) {
+			commits := waiting[w.p]
+			for len(commits) > 0 && commits[0].translateWith(w.row) {
+				commits = commits[1:]
+				waiting[w.p] = commits
+			}
+			if len(commits) == 0 {
+				delete(waiting, w.p)
+			}
 		}
 	}
-	return groups, cmp.Or(err, out.Flush(), file.Sync(), file.Close())
+	return groups, nil
 }

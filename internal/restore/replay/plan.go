@@ -43,13 +43,18 @@ func (r *replay) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	earlier := maps.Clone(r.journal.Topics)
 	if err := r.forgetOutdated(ctx, m); err != nil {
 		return err
 	}
-	unplanned, err := r.addTopics(m)
+	unplanned, err := r.addTopics(m, earlier)
 	if err != nil {
 		return err
 	}
+	if err := r.planRound(ctx, m); err != nil {
+		return err
+	}
+	r.noteSelections()
 	if len(unplanned) > 0 {
 		if err := r.planTopics(ctx, m, unplanned); err != nil {
 			return err
@@ -106,9 +111,14 @@ func sideBySide(ctx context.Context, steps ...func(context.Context) error) (firs
 func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
 	var unsure []string
 	for name, t := range r.journal.Topics {
-		if current, exists := m.Topics[name]; !exists || t.Begun && t.ID != current.ID {
+		current, exists := m.Topics[name]
+		gone := !exists || t.Begun && t.ID != current.ID
+		switch {
+		case gone && t.Again: // only its new records are selected
+			return fmt.Errorf("topic %s has just been deleted in the cluster", name)
+		case gone:
 			delete(r.journal.Topics, name)
-		} else if !t.Begun {
+		case !t.Begun:
 			unsure = append(unsure, name)
 		}
 	}
@@ -126,46 +136,63 @@ func (p *Plan) isIn(c cluster.TopicConfig) bool {
 	return c.Err != nil || c.Own[beforeKey] == anyTime || c.Own[differenceKey] == anyTime || maps.Equal(config(c.Own).with(p.First), config(c.Own))
 }
 
-// addTopics sets topics and parts. It returns the topics without a plan.
-func (r *replay) addTopics(m cluster.Metadata) (unplanned []*topic, _ error) {
-	var shrunk []string
+// addTopics sets topics and parts. It returns the topics without a plan. earlier also has the plans that were outdated.
+func (r *replay) addTopics(m cluster.Metadata, earlier map[string]*topicState) (unplanned []*topic, _ error) {
 	for _, source := range r.Topics {
 		t := &topic{topicState: r.journal.Topics[source.Name], source: source}
-		_, exists := m.Topics[source.Name]
-		if t.topicState != nil && t.OldID != source.OldID {
+		switch {
+		case t.topicState == nil:
+			_, exists := m.Topics[source.Name]
+			t.topicState = r.journal.newTopicState(source, earlier[source.Name])
+			t.Create = !exists
+			unplanned = append(unplanned, t)
+		case t.OldID != source.OldID:
 			return nil, r.journal.Outdated(source.OldName)
+		case r.journal.Continues:
+			t.beginRound(r.journal)
 		}
-		if t.topicState == nil {
-			t.topicState, unplanned = newTopicState(source, r.journal.RowBytes), append(unplanned, t)
-			t.Create, r.journal.Topics[source.Name] = !exists, t.topicState
-		}
-		for number, log := range source.Logs {
-			p := &partition{
-				partitionState: t.Partitions[number], TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)},
-				topic: t, source: log, index: len(r.parts),
-			}
-			if p.inDoubt = t.Begun && p.Mark.Next < log.End; p.hasShrunk() {
-				shrunk = append(shrunk, p.String())
-			}
-			t.totals.Add(log.Totals)
-			t.parts, r.parts = append(t.parts, p), append(r.parts, p)
-		}
+		r.addParts(t)
 		r.topics = append(r.topics, t)
 	}
-	r.warnOf(shrunk, "retention or compaction has removed records from the backup since the restore began, so the cluster may lack records or keys of %s")
 	return unplanned, nil
 }
 
-func newTopicState(source Topic, firstRow int64) *topicState {
-	t := &topicState{Name: source.Name, OldName: source.OldName, OldID: source.OldID, FirstRow: firstRow, Committed: map[string]bool{}}
-	for _, log := range source.Logs {
-		t.Partitions = append(t.Partitions, &partitionState{Extent: log.Extent, Records: log.Records, Mark: mark{Next: log.Start}})
+func (r *replay) addParts(t *topic) {
+	for number, log := range t.source.Logs {
+		p := &partition{
+			partitionState: t.Partitions[number], TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)},
+			topic: t, source: log, index: len(r.parts),
+		}
+		p.inDoubt = t.Begun && !r.journal.Continues && p.Mark.Next < log.End
+		t.totals.Add(log.Totals)
+		t.parts = append(t.parts, p)
+		r.parts = append(r.parts, p)
 	}
+}
+
+// newTopicState adds a topic. earlier may be an outdated plan for it.
+func (j *Journal) newTopicState(source Topic, earlier *topicState) *topicState {
+	t := &topicState{Name: source.Name, OldName: source.OldName, OldID: source.OldID, FirstRow: j.RowBytes, Committed: map[string]bool{}}
+	for number, log := range source.Logs {
+		p := &partitionState{Extent: log.Extent, Records: log.Records, Mark: mark{Next: log.Start}, Row: j.newRow()}
+		if earlier != nil && !earlier.Begun { // the user hasn't begun anew, so lost records count
+			p.Records = max(p.Records, earlier.Partitions[number].Records)
+		}
+		t.Partitions = append(t.Partitions, p)
+	}
+	if earlier != nil {
+		j.Table = table{}
+	}
+	j.Topics[source.Name] = t
 	return t
 }
 
 // Outdated returns the error for a topic that has changed in the backup since the first run.
 func (j *Journal) Outdated(topic string) error {
+	if j.Round > 0 {
+		return Refuse("the backup no longer has the topic %s that was restored, or has a new one with that name: "+
+			"delete the topic in the target; --catch-up then sends the new one, if there is one", topic)
+	}
 	return fmt.Errorf("the backup no longer has the topic %s that this restore has begun with: to give that restore up, remove %s",
 		topic, usertext.ShellPath(j.Dir))
 }

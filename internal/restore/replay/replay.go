@@ -11,6 +11,8 @@
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
 // which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it.
+//
+// A catch-up takes the same steps for what the backup has gained (rounds.go, untouched.go, losses.go, settings_again.go).
 package replay
 
 import (
@@ -56,6 +58,10 @@ type Options struct {
 	Append bool
 	// DryRun makes Run only plan.
 	DryRun bool
+	// AcceptLoss makes it a warning if records have left the backup before they were sent.
+	AcceptLoss bool
+	// Interim means that another round follows at once. That one moves the groups, and sends what has replaced compacted records.
+	Interim bool
 	// Replicas is the replication factor of new topics. 0 means that of the backup, if the cluster accepts it.
 	Replicas int16
 	// Rate limits the bytes per second that are sent, and that are read back. 0 means no limit.
@@ -81,6 +87,8 @@ type Topic struct {
 	Replicas             int
 	Config               map[string]string
 	Logs                 []*logcopy.Selection
+	// Histories has one for each log.
+	Histories []History
 	// SetAside, if not empty, names the directories with deleted topics that had this name.
 	SetAside string
 	// Unused is set if the records that the cluster's topic has mean nothing, so that it needs no Options.Append.
@@ -101,6 +109,8 @@ type Report struct {
 	// Groups has the groups that get their offsets, and Left the reason why each of the others doesn't.
 	Groups []string
 	Left   map[string]error
+	// Ahead has the groups that have read records which the cluster lacks, and would read these again.
+	Ahead []string
 	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
 	OffsetsFile, RetentionFile, GroupsFile string
 }
@@ -111,6 +121,8 @@ type TopicReport struct {
 	Partitions    int
 	logcopy.Totals
 	Plan
+	// Again is set if an earlier round has restored the topic.
+	Again bool
 	// Restored is the number of records that are known to be in the cluster.
 	Restored int64
 }
@@ -168,6 +180,8 @@ type partition struct {
 	leader cluster.Replica
 	// maxBatch is the size of the largest batch that the leader accepts, and maxSent that of the largest one that fits into a request.
 	maxBatch, maxSent int
+	// logStart is the log start offset in the cluster, for a topic of an earlier round.
+	logStart int64
 	// inDoubt is set if the log may have batches after the mark.
 	inDoubt bool
 	// producer tells whether the leader checks sequence numbers. The numbers themselves are in the mark.
@@ -196,7 +210,8 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		return nil, err
 	}
 	err := journal.saveDuring(ctx, func(ctx context.Context) error { return r.watch(ctx, r.restore) })
-	if r.describe(); r.report.OffsetsFile == "" {
+	r.describe()
+	if err != nil && r.report.OffsetsFile == "" {
 		return nil, err
 	}
 	return &r.report, err
@@ -204,7 +219,8 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 
 func (r *replay) restore(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		r.createTopics, r.prepareLogs, r.checkCreated, r.send, r.verify, r.releaseTopics, r.restoreGroups,
+		r.createTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
+		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.restoreGroups,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -217,7 +233,7 @@ func (r *replay) restore(ctx context.Context) error {
 // describe adds the topics to the report.
 func (r *replay) describe() {
 	for _, t := range r.topics {
-		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.Plan}
+		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.Plan, Again: t.Again}
 		for _, p := range t.parts {
 			described.Restored += p.Mark.Records
 		}

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/layout"
 )
 
 // sealedState is the content of journalFile. A wrong mark could lose records, so the state has a checksum.
@@ -21,30 +24,55 @@ type sealedState struct {
 	State   json.RawMessage `json:"state"`
 }
 
-func (s *state) encode() ([]byte, error) {
-	text, err := json.Marshal(s)
+func seal(content any) ([]byte, error) {
+	text, err := json.Marshal(content)
 	if err != nil {
 		return nil, err
 	}
 	return fmt.Appendf(nil, `{"version":%d,"sum":%d,"state":%s}`, JournalVersion, crc32.ChecksumIEEE(text), text), nil
 }
 
-func readState(dir string) (*state, error) {
+// unseal reads a file that seal has made, and returns its version.
+func unseal(path string, content any) (int, error) {
 	var sealed sealedState
-	file, err := os.ReadFile(filepath.Join(dir, journalFile))
+	file, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(file, &sealed)
 	}
 	switch {
 	case err != nil:
-		return nil, err
-	case sealed.Version != JournalVersion:
-		return nil, fmt.Errorf("it has version %d, which this release of klogfs doesn't know", sealed.Version)
+		return 0, err
+	case sealed.Version < 1 || sealed.Version > JournalVersion:
+		return 0, fmt.Errorf("it has version %d, which this release of klogfs doesn't know", sealed.Version)
 	case sealed.Sum != crc32.ChecksumIEEE(sealed.State):
-		return nil, errors.New("its checksum is wrong")
+		return 0, errors.New("its checksum is wrong")
 	}
+	return sealed.Version, json.Unmarshal(sealed.State, content)
+}
+
+func readState(dir, name string) (*state, error) {
 	var s state
-	return &s, json.Unmarshal(sealed.State, &s)
+	version, err := unseal(filepath.Join(dir, name), &s)
+	if version == 1 {
+		s.upgrade()
+	}
+	return &s, err
+}
+
+// upgrade adds what version 1 didn't store. Its rows count the partitions in the order of their names.
+func (s *state) upgrade() {
+	for _, name := range slices.Sorted(maps.Keys(s.Topics)) {
+		for _, p := range s.Topics[name].Partitions {
+			p.Row = s.newRow()
+			p.Origin = p.Start
+		}
+	}
+}
+
+// newRow returns the number for the rows of a new partition.
+func (s *state) newRow() int {
+	s.NextRow++
+	return s.NextRow - 1
 }
 
 // state is what a journal remembers.
@@ -57,12 +85,20 @@ type state struct {
 	Since  *int64   `json:"since,omitempty"`
 	Until  *int64   `json:"until,omitempty"`
 
+	// Round counts the catch-ups. The producer, the extents and the marks are those of this round.
+	Round    int                    `json:"round,omitempty"`
 	Producer *int64                 `json:"producerId,omitempty"`
 	Topics   map[string]*topicState `json:"topics"`
 	// RowBytes is how much of rowsFile belongs to the marks.
 	RowBytes int64 `json:"rowBytes"`
-	// RowSum is the checksum of these bytes.
-	RowSum uint32 `json:"rowSum"`
+	// RowSum is the checksum of these bytes, and BlockSums has its value at the end of each block.
+	RowSum    uint32   `json:"rowSum"`
+	BlockSums []uint32 `json:"blockSums,omitempty"`
+	// RoundRow is the position in rowsFile at which this round begins.
+	RoundRow int64 `json:"roundRow,omitempty"`
+	// NextRow is the next free value of partitionState.Row.
+	NextRow int   `json:"nextRow"`
+	Table   table `json:"table,omitzero"`
 }
 
 type topicState struct {
@@ -70,6 +106,12 @@ type topicState struct {
 	OldName string `json:"oldName"`
 	OldID   string `json:"oldId"`
 	Plan
+	// Again is set if an earlier round has restored the topic.
+	Again bool `json:"again,omitempty"`
+	// Config has the backup's settings, without the changes that the cluster's topic lacks.
+	Config config `json:"config"`
+	// Others has the end offsets of the partitions that only the cluster had.
+	Others map[int32]int64 `json:"others,omitempty"`
 	// Begun is set once records may have been sent. ID is then that of the cluster's topic, if it has one.
 	Begun bool   `json:"begun"`
 	ID    string `json:"id"`
@@ -86,9 +128,37 @@ type partitionState struct {
 	// Extent and Records are what the first run has found in the backup.
 	Extent  logcopy.Extent `json:"extent"`
 	Records int64          `json:"records"`
-	// Start is where the cluster's log ended before the restore.
-	Start int64 `json:"start"`
-	Mark  mark  `json:"mark"`
+	// Start is where the cluster's log ended before this round, and Origin where it did before the first.
+	Start  int64 `json:"start"`
+	Origin int64 `json:"origin,omitempty"`
+	Mark   mark  `json:"mark"`
+	// Row identifies the partition in rowsFile.
+	Row int `json:"row"`
+	// Earlier counts the records of earlier rounds.
+	Earlier int64 `json:"earlier,omitempty"`
+	// Sequel is for the next round.
+	Sequel *logcopy.Sequel `json:"sequel"`
+	// Seen and SeenBefore are History.Seen of this round and the last one, in milliseconds since 1970.
+	Seen       int64 `json:"seen"`
+	SeenBefore int64 `json:"seenBefore,omitempty"`
+	// LogStart is the offset before which the cluster's log is known to lack records, or has none of the restore.
+	LogStart int64 `json:"logStart,omitempty"`
+	// Shrunk is set if the backup has ever lost records during a round. Deleted is set if its log start offset has passed the
+	// mark in this one.
+	Shrunk  bool `json:"shrunk,omitempty"`
+	Deleted bool `json:"deleted,omitempty"`
+	// Reordered has the offsets in the backup whose records have another order in the cluster.
+	Reordered layout.OffsetRange     `json:"reordered,omitzero"`
+	Groups    map[string]*groupState `json:"groups,omitempty"`
+}
+
+// groupState is what the restore has made of a group's offset in a partition.
+type groupState struct {
+	// Old and New are the last translation.
+	Old int64 `json:"old"`
+	New int64 `json:"new"`
+	// Ours has the offsets that the group may have in the cluster because of the restore or its script.
+	Ours []int64 `json:"ours"`
 }
 
 // mark says how far a partition is known to be stored.

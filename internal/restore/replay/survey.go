@@ -63,7 +63,13 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 			p.topic.Append = p.topic.Append || ends[p] > start
 			if int(p.Partition) < len(p.topic.parts) {
 				p.topic.parts[p.Partition].Start = ends[p] // for a dry run
+				p.topic.parts[p.Partition].Origin = ends[p]
+				continue
 			}
+			if p.topic.Others == nil {
+				p.topic.Others = map[int32]int64{}
+			}
+			p.topic.Others[p.Partition] = ends[p]
 		}
 	})
 	if err != nil {
@@ -87,6 +93,14 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	}
 	if r.journal.Finished != "" && slices.ContainsFunc(topics, func(t *topic) bool { return t.Append }) {
 		r.Warn("the cluster may have these records already: the same restore has finished before, in " + usertext.ShellPath(r.journal.Finished))
+	}
+	if len(used) > 0 && r.journal.Finished != "" {
+		return fmt.Errorf("the cluster already has records in %s: send only what the backup has gained with --catch-up, "+
+			"choose another name with --rename OLD=NEW, or add all records again with --append", usertext.Summary(used))
+	}
+	if len(used) > 0 && r.journal.Round > 0 {
+		return Refuse("the backup has the new topic %s, but the target already has records there: delete it in the target, or add to it with --append",
+			usertext.Summary(used))
 	}
 	if len(used) > 0 {
 		return fmt.Errorf("the cluster already has records in %s: "+

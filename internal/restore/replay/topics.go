@@ -17,7 +17,7 @@ import (
 
 // createTopics gives the cluster the topics, with their partitions and their first settings.
 func (r *replay) createTopics(ctx context.Context) error {
-	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun })
+	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun && (!t.Again || t.Verified) })
 	created := map[*topic]bool{}
 	var doubtful []string // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
@@ -92,6 +92,8 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 		for _, p := range r.parts {
 			if !p.topic.Begun {
 				p.Start, p.Mark.Offset, p.topic.Append = ends[p.index], ends[p.index], p.topic.Append || used[p.index]
+				p.Origin = p.Start
+				p.LogStart = p.Start
 			}
 			p.check.at = p.Start
 		}

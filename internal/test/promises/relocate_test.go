@@ -12,6 +12,7 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -105,7 +106,30 @@ func moveJournal(t *testing.T, dir, from, to string) {
 	t.Helper()
 	from += "/backup"
 	to += "/backup"
-	name := find(t, dir, journalPattern)[0]
+	var clusterID, before, after string
+	for _, name := range slices.Concat(find(t, dir, journalPattern), finishedJournals(t, dir)) {
+		clusterID, before, after = moveJournalFile(t, name, from, to)
+	}
+	key := func(command string) string {
+		return fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
+	}
+	for _, pattern := range []string{"state/*-%s", "state/.%s.lock"} {
+		old := find(t, dir, fmt.Sprintf(pattern, key(before)))[0]
+		check(t, os.Rename(old, strings.Replace(old, key(before), key(after), 1)))
+	}
+}
+
+// finishedJournals returns the journal of the last round that has finished in an archive, if there is one.
+func finishedJournals(t *testing.T, dir string) []string {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(dir, "state", "*", "finished.json"))
+	check(t, err)
+	return names
+}
+
+// moveJournalFile changes the path of the backup in a journal. It returns the command before and after that.
+func moveJournalFile(t *testing.T, name, from, to string) (clusterID, before, after string) {
+	t.Helper()
 	var journal struct {
 		Version int             `json:"version"`
 		Sum     uint32          `json:"sum"`
@@ -121,12 +145,5 @@ func moveJournal(t *testing.T, dir, from, to string) {
 	journal.State = replaceString(t, journal.State, from, to)
 	journal.Sum = crc32.ChecksumIEEE(journal.State)
 	fixture.WriteFile(t, name, []byte(strings.TrimSpace(jsonLine(t, journal))))
-
-	key := func(command string) string {
-		return fmt.Sprintf("%.6x", sha256.Sum256([]byte(state.ClusterID+" "+command)))
-	}
-	for _, pattern := range []string{"state/*-%s", "state/.%s.lock"} {
-		old := find(t, dir, fmt.Sprintf(pattern, key(state.Command)))[0]
-		check(t, os.Rename(old, strings.Replace(old, key(state.Command), key(command), 1)))
-	}
+	return state.ClusterID, state.Command, command
 }

@@ -22,7 +22,7 @@ func restoreCommand(target *server) string {
 // restoredNames has the name in the target for each partition of the backup.
 var restoredNames = map[string]string{"orders-0": "restored-0", "orders-1": "restored-1", "state-0": "state-0"}
 
-// TestRestoresGoOn finishes the restores into a running cluster that earlier commits have begun.
+// TestRestoresGoOn finishes the restores and catch-ups into a running cluster that earlier commits have begun.
 func TestRestoresGoOn(t *testing.T) {
 	if *writer != "" {
 		writeRestores(t, program(*writer))
@@ -30,7 +30,10 @@ func TestRestoresGoOn(t *testing.T) {
 	restoreFormat.forEach(t, func(t *testing.T, dir string) {
 		moveJournal(t, dir, archivePath, realPath(t, dir))
 		s := current.serve(t, dir, targetSource)
-		current.run(t, dir, restoreCommand(s))
+		if len(finishedJournals(t, dir)) == 0 {
+			current.run(t, dir, restoreCommand(s))
+		}
+		current.run(t, dir, restoreCommand(s)+" --catch-up")
 		s.stop()
 		current.run(t, dir, "klogfs check target")
 

@@ -13,44 +13,46 @@ import (
 	"klogfs/batch"
 )
 
-// writeRestores lets a program begin to restore one store into another that it serves. For each ending of the restore, it
-// packs both stores and the state directory.
+// writeRestores lets a program restore one store into another that it serves, and begin to catch up. For each ending of
+// the catch-up, it packs both stores and the state directory.
 func writeRestores(t *testing.T, old program) {
 	t.Helper()
 	const flags = "-c log.index.size.max.bytes=4096 -c offsets.topic.num.partitions=2 "
 	for ending, signal := range endings {
 		dir := realPath(t, t.TempDir())
 		m := old.mount(t, dir, flags+"--allow-delete -c log.retention.ms=-1 --isolation "+committed+" backup")
-		fillBackup(t, m)
+		m.createTopic("orders", 2)
+		m.createTopic("state", 1, "cleanup.policy=compact")
+		fillBackup(t, m, 0)
+		m.write("orders-1/log-start-offset", "5\n")
+		s := old.serve(t, dir, flags+"--create "+targetSource)
+		old.run(t, dir, restoreCommand(s))
+		fillBackup(t, m, 1)
 		m.contents().save(t, filepath.Join(dir, "want", committed))
 		m.stop()
 
-		s := old.serve(t, dir, flags+"--create "+targetSource)
-		interrupt(t, dir, s, old.start(t, dir, restoreCommand(s)+" --rate 3000"), signal)
+		interrupt(t, dir, s, old.start(t, dir, restoreCommand(s)+" --catch-up --rate 3000"), signal)
 		s.stop()
 		moveJournal(t, dir, dir, archivePath)
 		restoreFormat.pack(t, ending, dir, "backup", "target", "state", "want")
 	}
 }
 
-// fillBackup writes records whose offsets change in a restore, and groups all over them.
-func fillBackup(t *testing.T, m *mount) {
+// fillBackup writes records whose offsets change in a restore, and groups all over them. part is 0 or 1.
+func fillBackup(t *testing.T, m *mount, part int32) {
 	t.Helper()
-	m.createTopic("orders", 2)
-	for i := range int32(60) {
+	for i := 60 * part; i < 60*(part+1); i++ {
 		m.write("orders-0/write.batch", transactional(t, 7, 2*i, "committed")+transactional(t, 8, 2*i, "aborted")+
 			marker(t, 7, batch.ControlCommit)+marker(t, 8, batch.ControlAbort))
 		m.write("orders-0/write.jsonl", variedRecord(t, int(i)))
 		m.write("orders-1/write.jsonl", variedRecord(t, int(i)))
 	}
-	m.write("orders-1/log-start-offset", "5\n")
 	m.write("groups/billing/orders-1/offset", "30\n")
 	// Each round above takes 7 offsets, so the groups are at all kinds of records. The last one is at the end.
 	for offset := 0; offset <= 420; offset += 30 {
-		m.write(fmt.Sprintf("groups/at-%d/orders-0/offset", offset), fmt.Sprintln(offset))
+		m.write(fmt.Sprintf("groups/at-%d/orders-0/offset", offset), fmt.Sprintln(offset*int(part+1)))
 	}
 
-	m.createTopic("state", 1, "cleanup.policy=compact")
 	for i := range 60 {
 		m.write("state-0/write.jsonl", jsonLine(t, object{
 			"timestamp": longAgo.UnixMilli(), "key": fmt.Sprint("k", i%8), "value": fmt.Sprint(strings.Repeat("long ", 20), i),
@@ -62,9 +64,10 @@ func fillBackup(t *testing.T, m *mount) {
 // interrupt ends a restore in its middle. After SIGKILL, the target has records that the journal lacks.
 func interrupt(t *testing.T, dir string, target *server, restore *process, signal syscall.Signal) {
 	t.Helper()
+	before := target.records()
 	restore.until(func() error {
-		if noted, _ := journaled(t, dir); noted == 0 || target.records() <= noted {
-			return errors.New("the journal has no records, or all that the target has")
+		if noted, _ := journaled(t, dir); noted <= before || target.records() <= noted {
+			return errors.New("the journal has no new records, or all that the target has")
 		}
 		return nil
 	})
@@ -91,8 +94,8 @@ func journaled(t *testing.T, dir string) (noted, total int64) {
 		State struct {
 			Topics map[string]struct {
 				Partitions []struct {
-					Records int64
-					Mark    struct{ Records int64 }
+					Earlier, Records int64
+					Mark             struct{ Records int64 }
 				}
 			}
 		}
@@ -100,8 +103,8 @@ func journaled(t *testing.T, dir string) (noted, total int64) {
 	check(t, readJSON(filepath.Join(dir, names[0]), &journal))
 	for _, topic := range journal.State.Topics {
 		for _, p := range topic.Partitions {
-			noted += p.Mark.Records
-			total += p.Records
+			noted += p.Earlier + p.Mark.Records
+			total += p.Earlier + p.Records
 		}
 	}
 	return noted, total

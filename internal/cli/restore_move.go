@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore"
+)
+
+// restoreMoveFlags returns the flags of restore for moving to another cluster.
+func restoreMoveFlags() []cli.Flag {
+	return []cli.Flag{
+		boolFlag("hold-back", "for a running cluster: end each partition before its first open transaction"),
+		boolFlag("catch-up", "for a running cluster: send what the backup has gained; implies --hold-back"),
+		boolFlag("final", "with --catch-up: fail unless the move is exact"),
+		boolFlag("accept-loss", "for a running cluster: only warn if unsent records are gone"),
+	}
+}
+
+// setMoveOptions parses restoreMoveFlags.
+func setMoveOptions(c *cli.Context, opts *restore.RunningOptions) error {
+	opts.CatchUp = c.Bool("catch-up")
+	opts.HoldBack = c.Bool("hold-back")
+	opts.AcceptLoss = c.Bool("accept-loss")
+	switch {
+	case c.Bool("final") && !opts.CatchUp:
+		return usage("--final needs --catch-up")
+	case c.IsSet("until") && (opts.CatchUp || opts.HoldBack):
+		return usage("--until fixes the end of a restore, so it excludes --catch-up and --hold-back")
+	}
+	return nil
+}
+
+// printMove says how old the backup is, and what keeps the target from being its equal.
+func printMove(w io.Writer, r *restore.RunningReport) {
+	m := r.Move
+	when := fmt.Sprintf("%s, %v ago", m.Time.Format(time.RFC3339), max(time.Since(m.Time), 0).Round(time.Second))
+	switch {
+	case m.Time.IsZero():
+		fmt.Fprintln(w, "klogfs: the age of the backup is unknown")
+	case m.IsMirror:
+		fmt.Fprintf(w, "klogfs: the mirror was last up to date at %s: later records and commits may be missing\n", when)
+	default:
+		fmt.Fprintf(w, "klogfs: the backup was last written at %s\n", when)
+	}
+	for _, line := range unfinishedMove(r) {
+		fmt.Fprintf(w, "klogfs: %s\n", usertext.Escape(line))
+	}
+}
+
+// unfinishedMove describes what a later catch-up may still bring.
+func unfinishedMove(r *restore.RunningReport) (lines []string) {
+	m := r.Move
+	if m.Held.Transactions > 0 {
+		lines = append(lines, fmt.Sprintf("held back %s for %s in %s", plural(int(m.Held.Records), "record", "records"),
+			plural(m.Held.Transactions, "open transaction", "open transactions"), usertext.Summary(m.HeldIn)))
+	}
+	if m.PendingCommits > 0 {
+		lines = append(lines, fmt.Sprintf("held back %s in open transactions", plural(m.PendingCommits, "offset of a group", "offsets of groups")))
+	}
+	if len(r.Ahead) > 0 {
+		lines = append(lines, "these groups are ahead of the restored records, and would read some twice: "+summarizeGroups(r.Ahead))
+	}
+	return append(lines, m.Doubts...)
+}
+
+func summarizeGroups(groups []string) string {
+	words := make([]string, len(groups))
+	for i, group := range groups {
+		words[i] = usertext.ShellWord(group)
+	}
+	return usertext.Summary(words)
+}
+
+// checkFinal returns an error if --final is set, and applications wouldn't go on at exactly their next records.
+func checkFinal(c *cli.Context, r *restore.RunningReport) error {
+	if !c.Bool("final") {
+		return nil
+	}
+	reasons := unfinishedMove(r)
+	if len(r.Move.Growing) > 0 {
+		reasons = append(reasons, "the backup still gets records in "+usertext.Summary(r.Move.Growing))
+	}
+	if len(r.Left) > 0 {
+		reasons = append(reasons, "these groups were left alone: "+summarizeGroups(slices.Collect(maps.Keys(r.Left))))
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return errors.New("the move isn't exact, so don't start the applications yet: " + usertext.Escape(strings.Join(reasons, "; ")) +
+		"; when they have stopped on both clusters and their transactions have ended, run the command again")
+}

@@ -1,0 +1,218 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore/logcopy"
+	"klogfs/logstore/layout"
+)
+
+// A catch-up is another round of the same restore. It has its own extents, producer and marks, and is sent, verified and
+// resumed like the first one. The rows and the table go on.
+
+// RefusalError is returned if the same command would fail again. Its text names the way out.
+type RefusalError struct{ error }
+
+// Refuse returns a *RefusalError.
+func Refuse(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
+
+// StartOver is the way out for a topic that a catch-up can't continue.
+const StartOver = "delete the topic in the target, and --catch-up sends it whole"
+
+// Continue makes the next Run a new round of the last restore that has finished.
+func (j *Journal) Continue() error {
+	if j.Finished == "" {
+		return Refuse("--catch-up goes on after a restore, but %s has none of %s into this cluster: "+
+			"give the same backup, selection and --state-dir as then, or restore without --catch-up first",
+			usertext.ShellPath(j.stateDir), j.Command)
+	}
+	s, err := readState(j.Finished, finishedFile)
+	if layout.IsGone(err) {
+		return Refuse("the restore in %s has kept no journal, as with klogfs 0.1.0, so --catch-up can't go on: "+
+			"delete its topics, and restore them again", usertext.ShellPath(j.Finished))
+	}
+	if err != nil {
+		return Refuse("read the journal in %s: %w: delete its topics, and restore them again", usertext.ShellPath(j.Finished), err)
+	}
+	j.state = *s
+	j.Dir = j.Finished
+	j.Finished = ""
+	j.Resumes = false
+	j.Continues = true
+	j.Round++
+	j.RoundRow = j.RowBytes
+	j.Producer = nil // the leaders may have forgotten the last one
+	for _, t := range j.Topics {
+		t.Again = true
+	}
+	return nil
+}
+
+// Sequels returns where the records of each partition of a topic go on after the journal's round. They may be nil.
+func (j *Journal) Sequels(topic string) (sequels []*logcopy.Sequel) {
+	if t := j.Topics[topic]; t != nil {
+		for _, p := range t.Partitions {
+			sequels = append(sequels, p.Sequel)
+		}
+	}
+	return sequels
+}
+
+// ForgetDeleted removes the topics that the cluster doesn't have, so that a new round sends them whole. It
+// must be called before their records are selected.
+func ForgetDeleted(ctx context.Context, opts Options, journal *Journal, warn func(string)) error {
+	r := &replay{Options: opts, Backup: Backup{Warn: warn}, journal: journal}
+	return r.watch(ctx, func(ctx context.Context) error {
+		return r.withMetadata(ctx, func(m cluster.Metadata, _ cluster.Broker) error { return r.forgetDeleted(m) })
+	})
+}
+
+func (r *replay) forgetDeleted(m cluster.Metadata) error {
+	var deleted []string
+	for _, name := range slices.Sorted(maps.Keys(r.journal.Topics)) {
+		t := r.journal.Topics[name]
+		current, exists := m.Topics[name]
+		switch {
+		case !exists && !t.Begun:
+			delete(r.journal.Topics, name)
+		case !exists:
+			deleted = append(deleted, name)
+		case !t.Begun:
+		case current.Err != nil:
+			return fmt.Errorf("%s: %w", name, current.Err)
+		case current.ID != t.ID:
+			return Refuse("topic %s was deleted and created again in the target: stop its clients there; then %s", name, StartOver)
+		}
+	}
+	for _, name := range deleted {
+		delete(r.journal.Topics, name)
+		r.journal.Table = table{}
+	}
+	r.warnOf(deleted, "the target no longer has %s: beginning anew there")
+	return nil
+}
+
+// beginRound prepares the state of a topic for the records that follow the last round.
+func (t *topic) beginRound(j *Journal) {
+	t.Plan = Plan{Append: t.Append, Replicas: t.Replicas, Retention: t.Retention}
+	t.Committed = map[string]bool{}
+	t.Verified = len(t.source.Logs) == len(t.Partitions) // then there is nothing to do, unless it has new records
+	for number, log := range t.source.Logs {
+		if number == len(t.Partitions) {
+			start := t.Others[int32(number)]
+			delete(t.Others, int32(number))
+			t.Partitions = append(t.Partitions, &partitionState{Row: j.newRow(), Origin: start, LogStart: start, Start: start, Mark: mark{Offset: start}})
+		}
+		t.Partitions[number].beginRound(log)
+		t.Verified = t.Verified && log.Records == 0
+	}
+}
+
+func (p *partitionState) beginRound(log *logcopy.Selection) {
+	p.Extent = log.Extent
+	p.Records = log.Records
+	p.Start += p.Mark.Records // the log ends later if somebody else has written to it
+	p.Earlier += p.Mark.Records
+	p.Mark = mark{Next: log.Start, Offset: p.Start}
+	if log.Records == 0 {
+		p.Mark.Next = log.End
+	}
+	p.Deleted = false
+}
+
+// planRound checks that a later round can go on with the topics of earlier ones, and plans their settings.
+func (r *replay) planRound(ctx context.Context, m cluster.Metadata) error {
+	topics := filter(r.topics, func(t *topic) bool { return t.Again })
+	if len(topics) == 0 {
+		return nil
+	}
+	if err := r.checkUntouched(ctx, m); err != nil || !r.journal.Continues {
+		return err
+	}
+	current, err := r.readConfigs(ctx, namesOf(topics))
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(r.checkLogStarts(topics, current), r.checkHistories(topics), r.checkOrder(ctx, topics)); err != nil {
+		return err
+	}
+	if err := r.planSettingsAgain(ctx, topics, current); err != nil {
+		return err
+	}
+	return r.registerProducer(ctx, topics[0])
+}
+
+// noteSelections adds to the state what the next round must know about this one.
+func (r *replay) noteSelections() {
+	for _, t := range r.topics {
+		if t.Config == nil {
+			t.Config = config(t.source.Config).with(nil)
+		}
+		for _, p := range t.parts {
+			switch {
+			case r.journal.Continues || !t.Begun && p.Sequel == nil:
+				p.Sequel = &p.source.Sequel
+				p.SeenBefore = p.Seen
+				p.Seen = p.history().Seen.UnixMilli()
+			case p.Sequel == nil: // version 1 has begun it, at an unknown time
+				p.Sequel = &p.source.Sequel
+			}
+			p.Shrunk = p.Shrunk || p.hasShrunk()
+			p.Deleted = p.Deleted || p.hasShrunk() && p.source.Start+p.source.Deleted > p.Mark.Next
+		}
+	}
+}
+
+// checkOrder notes the transactions that come after later records, because the first round has passed them while they were open.
+// It refuses them if that would give a key an outdated value.
+func (r *replay) checkOrder(ctx context.Context, topics []*topic) error {
+	var reordered []string
+	for _, t := range topics {
+		for _, p := range t.parts {
+			late, err := p.findReordered(ctx)
+			if err != nil {
+				return err
+			}
+			if late {
+				reordered = append(reordered, p.String())
+			}
+		}
+	}
+	r.warnOf(reordered, "transactions that were open during the first restore now follow later records of other producers in %s: "+
+		"--hold-back in a first restore avoids that; to get the backup's order, "+StartOver)
+	return nil
+}
+
+// findReordered sets Reordered, and reports whether this round sends such records.
+func (p *partition) findReordered(ctx context.Context) (bool, error) {
+	if len(p.source.Late) == 0 {
+		return false, nil
+	}
+	first := p.Sequel.After
+	for record, err := range p.records(ctx, p.source.Start) {
+		if err != nil {
+			return false, err
+		}
+		first = record.Offset
+		break
+	}
+	if first >= p.Sequel.After {
+		return false, nil
+	}
+	p.Reordered = layout.OffsetRange{From: first, To: p.Sequel.After}
+	if !p.topic.mayBeCompacted() {
+		return true, nil
+	}
+	offset, err := p.source.Overtaken(ctx)
+	if err == nil && offset >= 0 {
+		err = Refuse("%s: the record at offset %d was in an open transaction during the first restore, and would now replace a later value of its key: %s",
+			p.TopicPartition, offset, StartOver)
+	}
+	return true, err
+}
