@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"klogfs/internal/test/fixture"
 )
 
 // printedRestore matches the command in a mirror's message about records that it has set aside.
@@ -39,7 +41,7 @@ func testMirrorEarlyDeletions(t *testing.T, c *testCluster) {
 	c.waitForCopy(m, topic)
 	cut := c.endOffset(topic) - 5
 	retry(t, func(ctx context.Context) error { return c.deleteRecords(ctx, topic, cut) })
-	c.waitForCopy(m, topic)
+	fixture.Eventually(t, func() bool { return printedRestore.MatchString(m.stderr.String()) })
 	for end, client := range clients {
 		if err := client.EndTransaction(t.Context(), end); err != nil {
 			t.Fatal(err)

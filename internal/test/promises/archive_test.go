@@ -17,6 +17,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"klogfs/internal/mirror/aside"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
@@ -40,6 +41,8 @@ type format struct {
 var (
 	storeFormat  = format{"store", "d1/klogfs.json", layout.MarkerVersion}
 	mirrorFormat = format{"mirror", "mirror/mirror.json", layout.MirrorVersion}
+	// asideFormat is a mirror with records that the cluster has deleted early.
+	asideFormat = format{"aside", "mirror/*-stray/deleted-records.json", aside.Version}
 	// transactionsFormat is a store that Kafka's producers have used.
 	transactionsFormat = format{"transactions", "data/klogfs.json", layout.MarkerVersion}
 	// serveFormat is the state directory of klogfs serve.
@@ -60,7 +63,7 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	for _, f := range []format{storeFormat, mirrorFormat, transactionsFormat, serveFormat, restoreFormat} {
+	for _, f := range []format{storeFormat, mirrorFormat, asideFormat, transactionsFormat, serveFormat, restoreFormat} {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
 				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {
