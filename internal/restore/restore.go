@@ -10,6 +10,7 @@
 //
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
 // IntoCluster takes the first two steps, and leaves the rest to package replay (running.go).
+// Before that, it compares the schemas of both sides (schemas*.go, since.go).
 package restore
 
 import (

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
+	"klogfs/internal/restore/replay"
 	"klogfs/internal/restore/schemas"
 	"klogfs/internal/schema/registry"
 )
@@ -18,7 +19,7 @@ func (c *schemaCheck) refuse(problem, advice string) error {
 		c.r.Warn(problem)
 		return nil
 	}
-	return fmt.Errorf("%s (--ignore-schemas goes on all the same): %s", problem, advice)
+	return replay.Refuse("%s (--ignore-schemas goes on all the same): %s", problem, advice)
 }
 
 // findings are some results of a comparison.

@@ -199,3 +199,24 @@ func TestSchemasTopicWithAnotherName(t *testing.T) {
 	s.refuses(usual, a, misread)
 	serverWith(t, stockAs1).refuses(named, a, misread)
 }
+
+// TestSchemasOfCatchUp: only the new records count, and their new schemas come with them.
+func TestSchemasOfCatchUp(t *testing.T) {
+	t.Parallel()
+	b := payments(t, payAs1)
+	apart, first := serverWith(t, stockAs1, registration{"other-value", 2, stockSchema}), onlyPay()
+	first.Schemas.Ignore = true
+	apart.restore(b.dir, first)
+	together := newServer(t)
+	together.restore(b.dir, attempt{})
+
+	all, next := attempt{}, onlyPay()
+	all.running.CatchUp, next.running.CatchUp = true, true
+	b.value("pay-0", 101, noProducer, "plain")
+	apart.restore(b.dir, next).warnsOnly()
+	key, value := payAs2.record(`,"seq":1`)
+	b.record("_schemas-0", 102, noProducer, key, value)
+	b.record("pay-0", 103, noProducer, nil, framed(2))
+	apart.refuses(b.dir, next, "another schema than the backup for ID 2 in the values of pay (")
+	together.restore(b.dir, all).warnsOnly()
+}
