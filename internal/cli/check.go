@@ -14,7 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/verdict"
+	"klogfs/internal/mirror/verdict"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 )

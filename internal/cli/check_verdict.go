@@ -14,8 +14,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/mirror/verdict"
 	"klogfs/internal/source/open"
-	"klogfs/internal/verdict"
 )
 
 // errNotGood is returned when check has found a backup old, incomplete or different, and has printed why.
@@ -79,15 +80,11 @@ func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdi
 func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) reached {
 	var unreachable error
 	if c.IsSet("against") {
-		out := progressLineOf(c)
-		client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
+		client, err := dialAgainst(ctx, c)
 		unreachable = err
 		if err == nil {
 			defer client.Close()
 			opts.Cluster = client
-		}
-		if err == nil && !c.Bool("quiet") {
-			client.OnQuota(out.warnOfQuota)
 		}
 	}
 	v, err := verdict.Reach(ctx, dirs, opts)
@@ -98,6 +95,23 @@ func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdi
 		v.Problems = append(v.Problems, verdict.Problem{Kind: verdict.NotCompared, Text: err.Error()})
 	}
 	return reached{Verdict: v}
+}
+
+// dialAgainst connects to the cluster of --against.
+func dialAgainst(ctx context.Context, c *cli.Context) (*cluster.Client, error) {
+	out := progressLineOf(c)
+	given, err := loggedInClient(c, slog.New(slog.NewTextHandler(out, nil)))
+	if err != nil {
+		return nil, err
+	}
+	if c.IsSet("timeout") {
+		given.login.Timeout = c.Duration("timeout")
+	}
+	client, err := cluster.Dial(ctx, given.brokers, given.login)
+	if err == nil && !c.Bool("quiet") {
+		client.OnQuota(out.warnOfQuota)
+	}
+	return client, err
 }
 
 // printVerdict ends the output of check. Without --max-age and --against, it leaves standard output to the findings.

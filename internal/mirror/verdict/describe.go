@@ -7,6 +7,7 @@ import (
 
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/inventory"
 	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -38,7 +39,8 @@ func (b *backup) describe() *Verdict {
 func (b *backup) findMissingLogs(v *Verdict) {
 	var missing []string
 	for name, t := range b.topics {
-		for number := range t.Partitions {
+		// A damaged metadata log may have any number.
+		for number := range min(t.Partitions, int32(len(t.Logs)+inventory.MostMissing)) {
 			if t.Logs[number] == nil {
 				missing = append(missing, layout.TopicPartition{Topic: name, Partition: number}.String())
 			}

@@ -59,7 +59,11 @@ func compare(ctx context.Context, b *backup, v *Verdict, opts Options, only map[
 		others.Go(func() { c.compareClusterSettings(ctx, &settings) })
 	}
 	compacted := c.compareTopicSettings(ctx)
-	c.comparePartitions(ctx, c.pairs(compacted, only))
+	if hasDeletedRecords(b.disk, b.store.LogDirs()[0]) {
+		c.note("the records aren't compared, because the cluster has deleted them")
+	} else {
+		c.comparePartitions(ctx, c.pairs(compacted, only))
+	}
 	others.Wait()
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -117,7 +121,7 @@ func (c *comparison) comparePartitionNumbers(name string) {
 			lacking = append(lacking, layout.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
-	if lacking != nil {
+	if lacking != nil && c.backup.kind != SetAside { // the topic may have grown since
 		c.differs("topic "+name, "partitions", "the backup lacks %s", usertext.Summary(lacking))
 	}
 	if own.Partitions > partitions {

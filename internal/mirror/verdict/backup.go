@@ -91,8 +91,13 @@ func (b *backup) identify(dirs []string) error {
 func wasSetAside(d disk.FS, dir string) bool {
 	path, _ := filepath.Abs(dir) // the store reports the error
 	_, hasName := layout.ParseAsideName(filepath.Base(path))
+	return hasName || hasDeletedRecords(d, dir)
+}
+
+// hasDeletedRecords reports whether a directory has records that the cluster has deleted early.
+func hasDeletedRecords(d disk.FS, dir string) bool {
 	_, err := d.Stat(filepath.Join(dir, layout.DeletedRecordsFile))
-	return hasName || err == nil
+	return err == nil
 }
 
 func (b *backup) readProperties(dirs []string) {
@@ -165,7 +170,10 @@ func (b *backup) readMarker() (map[string]layout.Topic, error) {
 		return nil, layout.IgnoreMissing(err)
 	}
 	m, err := layout.ParseStoreMetadata(file.Content)
-	return m.Topics, err
+	if err != nil {
+		return nil, err
+	}
+	return m.Topics, nil
 }
 
 func (b *backup) isInUse() bool {

@@ -122,8 +122,11 @@ func (b *backup) settings(name string) map[string]string {
 
 // doesWithoutSettings reports whether the backup isn't meant to have the settings of a topic.
 func (b *backup) doesWithoutSettings(name string) bool {
+	if b.kind == SetAside {
+		return true // it has those of an earlier time
+	}
 	if b.mirror == nil {
-		return b.kind == SetAside
+		return false
 	}
 	s := b.mirror.status
 	return s != nil && s.AllowsMissingSettings && (s.UnsavedSettings[name] != "" || isInternal(name))
