@@ -3,6 +3,7 @@ package interop
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,7 +63,11 @@ func testMirrorVerdict(t *testing.T, c *testCluster) {
 func (c *testCluster) newVerdictLoad() *workload {
 	l := &workload{t: c.t, workers: map[string]*worker{}}
 	c.t.Cleanup(l.running.Wait)
-	c.createTopic("verdict-table", 1, 3, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "20000"})
+	table := maps.Clone(compactEagerly)
+	if fixture.Soaking() { // only then is there the time for tombstones and markers to expire
+		table["delete.retention.ms"] = "20000"
+	}
+	c.createTopic("verdict-table", 1, 3, table)
 	c.createTopic("verdict-short", 1, 3, map[string]string{"retention.bytes": "1048576"})
 	plain := c.connect()
 	l.repeat("retention", func(ctx context.Context, _ int64) error {
