@@ -32,6 +32,7 @@ func TestMirrorOfCluster(t *testing.T) {
 		{"ChangedConfig", testMirrorChangedConfig},
 		{"DeletedTopics", testMirrorDeletedTopics},
 		{"MissedOffsets", testMirrorMissedOffsets},
+		{"EarlyDeletions", testMirrorEarlyDeletions},
 		{"KeepForever", testMirrorKeepForever},
 		{"Lag", testMirrorLag},
 		{"Verdict", testMirrorVerdict},
