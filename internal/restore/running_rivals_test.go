@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore/replay"
 )
 
 // elsewhere returns the same cluster, as another machine sees it.
@@ -63,11 +64,14 @@ func TestRivalShowsInLog(t *testing.T) {
 	s, backup := newServer(t), counted(t, 3, nil).closed()
 	var rivalErr error
 	rival := sync.OnceFunc(func() { rivalErr = s.elsewhere().try(backup, via(&flaky{Cluster: s, refuse: refuseMarks})).err })
-	s.refuses(backup, via(&flaky{Cluster: s, refuse: refuseMarks, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
+	loser := s.refuses(backup, via(&flaky{Cluster: s, refuse: refuseMarks, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
 		rival()
 		return send(appends)
 	}}), "a-0: another restore has sent the backup's records, too, such as the one at offset 0 of the cluster")
 	s.must(rivalErr)
+	if !errors.As(loser.err, new(*replay.RefusalError)) {
+		t.Errorf("the user would be told that the same command goes on: %v", loser.err)
+	}
 }
 
 // An idempotent producer with old timestamps is no restore, unless it has the backup's records.

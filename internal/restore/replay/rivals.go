@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -29,7 +28,7 @@ func refuseHeld(topics []*topic, current map[string]cluster.TopicConfig) error {
 			continue
 		}
 		flags := "--delete-config " + strings.Join(slices.Sorted(maps.Keys(held)), " --delete-config ")
-		return fmt.Errorf("another restore is writing to topic %s, or was interrupted: let it finish; "+
+		return Refuse("another restore is writing to topic %s, or was interrupted: let it finish; "+
 			"if it was given up, delete the topic, or run klogfs topic alter with --topic %s %s", t.Name, usertext.ShellWord(t.Name), flags)
 	}
 	return nil
@@ -117,7 +116,7 @@ func (r *replay) refuseRival(ctx context.Context, p *partition, foreign map[fing
 			continue
 		}
 		if offset, ok := foreign[fingerprintOf(record)]; ok {
-			return fmt.Errorf("another restore has sent the backup's records, too, such as the one at offset %d of the cluster: stop it; then %s",
+			return Refuse("another restore has sent the backup's records, too, such as the one at offset %d of the cluster: stop it; then %s",
 				offset, p.beginAnew())
 		}
 	}
