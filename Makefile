@@ -122,6 +122,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/produce.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/restore_running.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/catch_up.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/check.sh
 	internal/test/bench/restore.sh
 

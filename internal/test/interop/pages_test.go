@@ -143,11 +143,14 @@ func testRestorePage(t *testing.T, c *kafkaClient) {
 	dir := t.TempDir()
 	shell := c.newPageShell(dir, "/backup/kafka", "backup", "/mnt/disk", dir+"/disk", "/var/lib/kafka/data", "earlier",
 		"2026-12-17T14:00", now.Add(-time.Minute).Format("2006-01-02T15:04"),
+		"kafka://new:9092", c.sourceURL()+" --topic orders --rename orders=moved",
 		"localhost:19092", kafkatest.ReserveAddr(t), "localhost:19093", kafkatest.ReserveAddr(t))
 	shell.MustRun(t, console.Example{Command: "mkdir disk1 disk2 disk3"})
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier state")...)
 	shell.MustRun(t, console.Example{Command: "export XDG_STATE_HOME=$PWD/state"})
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "A running cluster")...)
+	shell.MustRun(t, console.Example{Command: "klogfs mirror --once --quiet " + c.sourceURL() + " backup"})
+	shell.MustRun(t, console.Load(t, "docs/restore.md", "Move to another cluster")...)
 
 	checkEqual(t, "values of the earlier state", newMount(t, dir+"/earlier").read("orders-0", "values"), []byte(`{"a":"\t"}`+"\n\xff\n\n"))
 	records := fmt.Sprintf("%d 1 k 10 {\"a\":\"\\t\"} \n%d -1  2 \xff\n h=1\n%d 2 k\t -1  \n",
