@@ -111,7 +111,7 @@ func restoreAction(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
 	stderr, begun := progressLineOf(c), time.Now()
-	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror, so that transactions are whole") })
+	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror,", reasonToWait(c)) })
 	opts.Warn = func(message string) { warn(c, "%s", message) }
 	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {

@@ -19,8 +19,8 @@ import (
 func restoreMoveFlags() []cli.Flag {
 	return []cli.Flag{
 		boolFlag("hold-back", "for a running cluster: end each partition before its first open transaction"),
-		boolFlag("catch-up", "for a running cluster: send what the backup has gained; implies --hold-back"),
-		boolFlag("final", "with --catch-up: fail unless the move is exact"),
+		boolFlag("catch-up", "for a running cluster: send what the backup has gained, with --hold-back"),
+		boolFlag("final", "fail unless a catch-up is exact"),
 		boolFlag("accept-loss", "for a running cluster: only warn if unsent records are gone"),
 	}
 }
@@ -37,6 +37,14 @@ func setMoveOptions(c *cli.Context, opts *restore.RunningOptions) error {
 		return usage("--until fixes the end of a restore, so it excludes --catch-up and --hold-back")
 	}
 	return nil
+}
+
+// reasonToWait says why a restore waits for a running mirror.
+func reasonToWait(c *cli.Context) string {
+	if c.Bool("catch-up") || c.Bool("hold-back") {
+		return "until it has all that its cluster has now"
+	}
+	return "so that transactions are whole"
 }
 
 // printMove says how old the backup is, and what keeps the target from being its equal.

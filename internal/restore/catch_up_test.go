@@ -299,7 +299,7 @@ func TestCatchUpCountsLostRecords(t *testing.T) {
 	b.add("5", "6", "7")
 	b.deleteBefore(6)
 	for range 2 {
-		s.refuses(b.dir, catchingUp, "the backup has lost up to 2 records before they were sent")
+		s.refuses(b.dir, catchingUp, "the backup has lost or missed up to 2 records")
 	}
 	s.restore(b.dir, acceptingLoss).says("a-0 (2)")
 	s.restore(b.dir, catchingUp).isQuiet()
@@ -323,7 +323,7 @@ func TestCatchUpNoticesMissingSegment(t *testing.T) {
 		b.add(value)
 	}
 	s.must(os.Remove(filepath.Join(b.closed(), "a-0", layout.SegmentFile(4, layout.SuffixLog))))
-	s.refuses(b.dir, catchingUp, "lost up to 1 record")
+	s.refuses(b.dir, catchingUp, "lost or missed up to 1 record")
 }
 
 // Records that compaction has replaced are missing in a resumed restore, unless the newer ones are sent.
@@ -334,7 +334,7 @@ func TestResumeAfterCompaction(t *testing.T) {
 	s.interrupt(b.dir)
 	b.add("2")
 	b.compact()
-	s.refuses(b.dir, attempt{}, "1 record had yet to be sent when retention, compaction or a deletion removed them from the backup: a-0 (1): add --catch-up")
+	s.refuses(b.dir, attempt{}, "1 record from the backup that it had yet to send: a-0 (1): add --catch-up")
 	s.restore(b.dir, catchingUp).isQuiet()
 	s.has("a-0", "1 3 2")
 }

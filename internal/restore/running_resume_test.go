@@ -30,12 +30,12 @@ func TestIntoClusterAfterChanges(t *testing.T) {
 		s.must(err)
 		backup := source.closed()
 		for range 2 {
-			s.refuses(backup, attempt{}, "the restore is incomplete: 2 records had yet to be sent")
+			s.refuses(backup, attempt{}, "has taken 2 records from the backup that it had yet to send")
 		}
 		accepting := attempt{}
 		accepting.running.AcceptLoss = true
 		o := s.restore(backup, accepting)
-		o.says("removed them from the backup: a-0 (2)")
+		o.says("had yet to send: a-0 (2)")
 		if o.Backup.Aborts != 1 {
 			t.Errorf("%d open transactions are reported", o.Backup.Aborts)
 		}

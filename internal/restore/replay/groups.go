@@ -162,8 +162,7 @@ func (r *replay) checkOwnCommits(ctx context.Context, group string, commits []*t
 		c, ok := current[group][t.TopicPartition]
 		last := t.p.Groups[group]
 		isOurs := last != nil && slices.Contains(last.Ours, c.Offset)
-		hasReadNothing := last == nil && c.Offset <= t.p.Origin
-		if ok && t.p.topic.Again && !isOurs && !hasReadNothing {
+		if ok && t.p.topic.Again && !isOurs {
 			return errOwn
 		}
 	}

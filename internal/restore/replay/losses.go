@@ -83,7 +83,8 @@ func (r *replay) checkHistories(topics []*topic) error {
 	}
 	var errs []error
 	if gone.total > 0 {
-		what := fmt.Sprintf("the backup has lost up to %s before they were sent, at the offsets after the last run: %s", records(gone.total), usertext.Summary(gone.places))
+		what := fmt.Sprintf("since the last run, the backup has lost or missed up to %s that the target lacks: %s",
+			records(gone.total), usertext.Summary(gone.places))
 		errs = append(errs, r.lose(what, ""))
 	}
 	if len(outdated) > 0 {
@@ -128,7 +129,7 @@ func (r *replay) checkComplete(context.Context) error {
 	if gone.total == 0 {
 		return nil
 	}
-	return r.lose(fmt.Sprintf("the restore is incomplete: %s had yet to be sent when retention, compaction or a deletion removed them from the backup: %s",
+	return r.lose(fmt.Sprintf("the restore is incomplete: retention, compaction or a deletion has taken %s from the backup that it had yet to send: %s",
 		records(gone.total), usertext.Summary(gone.places)), repair)
 }
 

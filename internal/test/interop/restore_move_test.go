@@ -53,6 +53,7 @@ func TestMoveToAnotherCluster(t *testing.T) {
 	checkContains(t, "the messages", m.restore(0, "--catch-up"), "going on with the restore", "the mirror was last up to date at")
 
 	m.awaitLoad()
+	m.awaitCompaction()
 	stop()
 	m.old.waitForMarkers("events")
 	late := m.old.connect(kgo.TransactionalID("late"), kgo.TransactionTimeout(10*time.Minute))
@@ -97,7 +98,6 @@ func (m *move) args(flags ...string) []string {
 func (m *move) restore(code int, flags ...string) string {
 	m.t.Helper()
 	_, messages := runProgram(m.t, code, klogfsBinary(m.t), m.args(flags...)...)
-	m.t.Log(messages)
 	return messages
 }
 
@@ -112,6 +112,17 @@ func (m *move) awaitLoad() {
 	fixture.Eventually(m.t, func() bool {
 		steps, read := counts()
 		return steps > firstSteps+30 && read > firstRead
+	})
+}
+
+// awaitCompaction waits until the old cluster's cleaner has removed records from table.
+func (m *move) awaitCompaction() {
+	retry(m.t, func(context.Context) error {
+		log := m.old.readLogs("table")[0]
+		if len(log) == 0 || log[len(log)-1].Offset < int64(len(log)) {
+			return errors.New("table has all its records")
+		}
+		return nil
 	})
 }
 
