@@ -44,6 +44,16 @@ func TestSecondRestoreIsRefused(t *testing.T) {
 	s.hasConfig("a", "[cleanup.policy:delete retention.bytes:-1 retention.ms:-1]")
 }
 
+func TestRestoresCreateOneTopic(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	loser := via(racing{s, sync.OnceFunc(func() { s.elsewhere().interrupt(backup) }), func() {}})
+	loser.running.Append = true
+	s.refuses(backup, loser, "somebody else has just created topic a")
+	s.refuses(backup, loser, "another restore is writing to topic a")
+	s.has("a-0", "1")
+}
+
 func TestRestoreAfterAbandonedOne(t *testing.T) {
 	t.Parallel()
 	s, backup := newServer(t), counted(t, 3, nil).closed()

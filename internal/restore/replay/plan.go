@@ -116,7 +116,7 @@ func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
 		switch {
 		case gone && t.Again: // only its new records are selected
 			return fmt.Errorf("topic %s has just been deleted in the cluster", name)
-		case gone:
+		case gone || t.Taken:
 			delete(r.journal.Topics, name)
 		case !t.Begun:
 			unsure = append(unsure, name)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
@@ -19,10 +20,18 @@ import (
 func (r *replay) createTopics(ctx context.Context) error {
 	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun && (!t.Again || t.Verified) })
 	created := map[*topic]bool{}
+	asked := map[*topic]bool{}
+	var taken []string    // somebody else has created them
 	var doubtful []string // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
 		chunk = slices.DeleteFunc(slices.Clone(chunk), func(t *topic) bool { return created[t] })
 		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return t.First }, false)
+		for _, t := range chunk {
+			if errors.Is(failed[t], cluster.ErrTopicExists) && t.Create && !asked[t] && !r.journal.Resumes {
+				taken = append(taken, t.Name)
+			}
+			asked[t] = true
+		}
 		if err != nil {
 			return err
 		}
@@ -44,6 +53,9 @@ func (r *replay) createTopics(ctx context.Context) error {
 		}
 		return err
 	})
+	if len(taken) > 0 {
+		return r.refuseTaken(taken)
+	}
 	if err != nil {
 		return err
 	}
@@ -54,6 +66,18 @@ func (r *replay) createTopics(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// refuseTaken returns the error for topics that somebody else has created first. It marks their plans as outdated, or the next run
+// would take the settings of another restore for its own.
+func (r *replay) refuseTaken(names []string) error {
+	err := r.journal.update(func() {
+		for _, name := range names {
+			r.journal.Topics[name].Taken = true
+		}
+	})
+	return errors.Join(Refuse("somebody else has just created topic %s: if that is another restore, let it finish; "+
+		"otherwise stop the topic's producers, and run this command again", usertext.Summary(names)), err)
 }
 
 // prepareLogs waits until the leaders have the first settings, and notes where their logs end.
