@@ -88,7 +88,7 @@ func (c *comparison) compareTopics(meta *cluster.Metadata) {
 		case own == nil && name == layout.TransactionsTopic: // the first transaction has created it, so it is new records
 			c.note("the backup has no %s yet", name)
 		case own == nil:
-			c.differs("topic "+name, "topic", "the backup lacks it%s", c.adviseOfSelection())
+			c.differs("topic "+name, "topic", "the backup lacks it%s", c.adviseOfNewTopic())
 		case own.LogID != "" && theirs.ID != "" && own.LogID != theirs.ID && !mirror.IsMadeUp(own.LogID):
 			c.differs("topic "+name, "topic", "it was created again: the backup has the one with ID %s, the cluster %s", own.LogID, theirs.ID)
 		default:
@@ -105,11 +105,19 @@ func (c *comparison) leaveOut(topic string) {
 	}
 }
 
-func (c *comparison) adviseOfSelection() string {
-	if m := c.backup.mirror; m != nil && m.status != nil && m.status.Selection == nil {
-		return "; if you have left it out, run the mirror once more, so that it records --topic and --exclude"
+// adviseOfNew returns what to do about something that only the cluster has. The cluster doesn't tell since when.
+func (c *comparison) adviseOfNew() string {
+	if c.backup.kind == Mirror {
+		return "; if it is newer than the backup, run the mirror again"
 	}
-	return ""
+	return "; if it is newer than the backup, make a new one"
+}
+
+func (c *comparison) adviseOfNewTopic() string {
+	if m := c.backup.mirror; m != nil && m.status != nil && m.status.Selection == nil {
+		return "; if it is newer than the backup, or you have left it out, run the mirror again, which also records --topic and --exclude"
+	}
+	return c.adviseOfNew()
 }
 
 func (c *comparison) comparePartitionNumbers(name string) {

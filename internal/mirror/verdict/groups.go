@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
@@ -31,6 +32,7 @@ func (c *comparison) compareGroups(ctx context.Context, f *findings) {
 	names = slices.AppendSeq(names, maps.Keys(c.backup.groups))
 	names = slices.DeleteFunc(names, func(name string) bool { return len(name) > coordinator.MaxGroupLength })
 	slices.Sort(names)
+	var unsaved []string
 	for some := range slices.Chunk(slices.Compact(names), atOnce) {
 		answers, err := c.readCommits(ctx, some)
 		if err != nil {
@@ -38,9 +40,21 @@ func (c *comparison) compareGroups(ctx context.Context, f *findings) {
 			return
 		}
 		for _, name := range some {
-			c.compareGroup(f, name, answers[name])
+			switch {
+			case !isThrowAway(name):
+				c.compareGroup(f, name, answers[name])
+			case c.backup.groups[name] == nil && c.committedPartitions(answers[name]) != nil:
+				unsaved = append(unsaved, name)
+			}
 		}
 	}
+	f.noteNames("the backup lacks these throw-away groups of Kafka's console tools: %s", unsaved)
+}
+
+// isThrowAway reports whether a group has the name that a console tool of Kafka makes up for one run.
+func isThrowAway(group string) bool {
+	tool := strings.TrimRight(group, "0123456789")
+	return tool != group && (tool == "console-consumer-" || tool == "perf-consumer-")
 }
 
 // readCommits asks for the offsets of some groups, and waits for coordinators that are loading.
@@ -72,7 +86,7 @@ func (c *comparison) compareGroup(f *findings, name string, theirs cluster.Group
 		committed := theirs.Commits[tp].Offset
 		switch {
 		case own == nil:
-			f.differs(subject, "group", "the backup lacks it")
+			f.differs(subject, "group", "the backup lacks it%s", c.adviseOfNew())
 			return
 		case !known || offset < committed:
 			isBehind = true

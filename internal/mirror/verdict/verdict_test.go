@@ -34,7 +34,7 @@ func TestTopicsGroupsAndSettings(t *testing.T) {
 	}{
 		"nothing":           {func(*fakeCluster) {}, "", "the backup isn't behind"},
 		"another cluster":   {func(c *fakeCluster) { c.id = otherID }, "differs: the backup is of cluster " + clusterID + ", but this is cluster " + otherID, ""},
-		"a new topic":       {func(c *fakeCluster) { c.topics["n"] = topicOf() }, "differs: topic n: the backup lacks it", ""},
+		"a new topic":       {func(c *fakeCluster) { c.topics["n"] = topicOf() }, "differs: topic n: the backup lacks it; if it is newer than the backup, run the mirror again", ""},
 		"an excluded topic": {func(c *fakeCluster) { c.topics["x1"] = topicOf() }, "", "the mirror was told to leave out x1"},
 		"a deleted topic":   {func(c *fakeCluster) { clear(c.topics) }, "", "the cluster no longer has these topics of the backup: t"},
 		"created again":     {func(c *fakeCluster) { c.topics["t"].id = otherID }, "differs: topic t: it was created again", ""},
@@ -45,6 +45,8 @@ func TestTopicsGroupsAndSettings(t *testing.T) {
 		"a throttle":        {set("leader.replication.throttled.replicas", "*"), "", ""},
 		"a new user":        {func(c *fakeCluster) { c.settings.SCRAMUsers = []cluster.SCRAMUser{{Name: "ana"}} }, `differs: scramUsers: the backup lacks {"name":"ana"`, ""},
 		"a new group":       {func(c *fakeCluster) { c.groups["h\n\x1b"] = 0 }, `differs: group h\x0A\x1B: the backup lacks it`, ""},
+		"a console tool":    {func(c *fakeCluster) { c.groups["console-consumer-123"] = 1 }, "", "console tools: console-consumer-123"},
+		"a similar name":    {func(c *fakeCluster) { c.groups["console-consumer-eu1"] = 1 }, "differs: group console-consumer-eu1: the backup lacks it; if it is newer", ""},
 		"a group reads on":  {func(c *fakeCluster) { c.groups["g"] = 6 }, "", "behind by the commits of 1 group"},
 		"a group is reset":  {func(c *fakeCluster) { c.groups["g"] = 4 }, "differs: group g: it was moved back: its offset in t-0 is 5 in the backup, but 4", ""},
 		"a group expires":   {func(c *fakeCluster) { clear(c.groups) }, "", ""},
