@@ -71,10 +71,11 @@ func (b *backup) describeMirror(v *Verdict) {
 func (b *backup) takeAge(v *Verdict) {
 	logs := make(map[string]status.Log, len(b.logs))
 	for _, log := range b.logs {
-		logs[log.Name()] = status.Log{EndOffset: log.EndOffset(), Modified: log.ModTime()}
+		logs[log.Name()] = log
 	}
 	s := b.mirror.status
-	s.LimitTo(logs)
+	short := s.LimitTo(func(name string, _ int64) (status.Log, bool) { return logs[name], true })
+	v.noteNames("the logs of %s end before "+layout.MirrorStatusFile+" says, as in a copy of a running mirror: the age is that of their files", short)
 	v.UpToDate = s.UpToDate.UTC()
 	v.AgeSeconds = s.AgeSeconds
 }

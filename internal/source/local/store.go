@@ -14,7 +14,6 @@ import (
 
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
@@ -67,7 +66,7 @@ func newStore(store *logstore.Store, d disk.FS) *Store {
 		RoomForConfig: store.RoomForConfig, Raw: store, Keeper: s, AfterTopicChange: store.AfterTopicChange,
 	}
 	if store.IsMirror() {
-		s.Can.Mirror = (&status.Reader{Disk: d, Dir: store.LogDirs()[0]}).Read
+		s.Can.Mirror = mirrorStatus(store, d)
 	}
 	return s
 }

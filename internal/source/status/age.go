@@ -38,31 +38,6 @@ func (s *Summary) Age() (age time.Duration, ok bool) {
 	return time.Duration(*s.AgeSeconds * float64(time.Second)), true
 }
 
-// Log describes the log of a partition as it is on the disk.
-type Log struct {
-	EndOffset int64
-	// Modified is when its last segment was written.
-	Modified time.Time
-}
-
-// LimitTo corrects the age of a status that was read, if the logs lack records that the mirror had: a partition was moved
-// out, or a program has copied it before the status. logs has all partitions by name, as they were after Read.
-func (s *Status) LimitTo(logs map[string]Log) {
-	if s.Running {
-		return // it may have set a topic aside just now
-	}
-	at := s.UpToDate
-	for name, p := range s.Partitions {
-		switch log, ok := logs[name]; {
-		case !ok:
-			at = time.Time{}
-		case log.EndOffset < p.LogEndOffset:
-			at = Earlier(at, log.Modified)
-		}
-	}
-	s.setUpToDate(at, time.Now())
-}
-
 // Earlier returns the earlier of two times. So it returns the zero time if either is zero.
 func Earlier(a, b time.Time) time.Time {
 	if b.Before(a) {

@@ -64,6 +64,8 @@ type Reader struct {
 	// Disk and Dir are as for Read.
 	Disk disk.FS
 	Dir  string
+	// Logs, if set, returns the argument for LimitTo.
+	Logs func() FindLog
 
 	mu   sync.Mutex
 	last *Status
@@ -79,6 +81,9 @@ func (r *Reader) Read() *Status {
 		var err error
 		if r.last, err = Read(r.Disk, r.Dir); err != nil {
 			r.last = &Status{Summary: Summary{Problems: []string{fmt.Sprintf("the lag is unknown: %v", err)}}}
+		}
+		if r.Logs != nil && !r.last.Running {
+			r.last.LimitTo(r.Logs())
 		}
 		r.read = time.Now()
 	}

@@ -83,6 +83,14 @@ func TestReadWithoutFile(t *testing.T) {
 	}
 }
 
+type testLog struct {
+	end int64
+	age time.Duration
+}
+
+func (l testLog) EndOffset() int64   { return l.end }
+func (l testLog) ModTime() time.Time { return ago(l.age) }
+
 // A copy of a mirror is only as recent as its logs.
 func TestLimitTo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -90,15 +98,21 @@ func TestLimitTo(t *testing.T) {
 			Summary:    Summary{Selection: &Selection{}, Updated: ago(time.Minute), UpToDate: ago(time.Minute)},
 			Partitions: map[string]Partition{"a-0": {LogEndOffset: 5}},
 		}
-		for want, logs := range map[time.Duration]map[string]Log{
-			time.Minute: {"a-0": {EndOffset: 5, Modified: ago(week)}},
-			time.Hour:   {"a-0": {EndOffset: 4, Modified: ago(time.Hour)}},
-			never:       {},
+		for name, c := range map[string]struct {
+			log   Log
+			known bool
+			age   time.Duration
+			lag   Lag
+		}{
+			"idle":    {testLog{5, week}, true, time.Minute, Lag{Seconds: 60}},
+			"short":   {testLog{4, time.Hour}, true, time.Hour, Lag{Records: 1, Seconds: 3600}},
+			"missing": {nil, true, never, Lag{Records: 5, Seconds: 60}},
+			"hidden":  {nil, false, time.Minute, Lag{Seconds: 60}},
 		} {
 			s := read(t, file, false)
-			s.LimitTo(logs)
-			if got := ageOf(s); got != want {
-				t.Errorf("the age with %v is %v, want %v", logs, got, want)
+			s.LimitTo(func(string, int64) (Log, bool) { return c.log, c.known })
+			if ageOf(s) != c.age || s.Lag != c.lag || s.Partitions["a-0"].Lag != c.lag {
+				t.Errorf("%s: age %v, lag %+v; want %v and %+v", name, ageOf(s), s.Lag, c.age, c.lag)
 			}
 		}
 	})
