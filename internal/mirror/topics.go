@@ -60,6 +60,8 @@ type topicFollower struct {
 	fetching sync.WaitGroup
 	// complete has replica.complete of the last run, by the name of the partition.
 	complete map[string]time.Time
+	// initial has replica.initial for the partitions that have no replica yet. It is nil until the metadata was read.
+	initial map[layout.TopicPartition]bool
 	// existed has the last time at which the metadata of this run had a topic of the store, by its name.
 	existed map[string]time.Time
 	// asked is when the metadata was asked for that is being applied.
@@ -103,6 +105,9 @@ func (f *topicFollower) update(ctx context.Context) error {
 	meta, err := f.cluster.Metadata(ctx)
 	if err != nil {
 		return err
+	}
+	if f.initial == nil {
+		f.initial = initialPartitions(f.upToDate.lastRun(), meta)
 	}
 	listed := slices.Collect(maps.Keys(meta.Topics))
 	f.next = &topicSet{byName: maps.Clone(f.next.byName), failed: map[string]error{}, brokers: len(meta.Brokers), listed: f.asked}
@@ -300,7 +305,10 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 				f.next.failed[name] = err
 				break
 			}
-			replicas = append(replicas, newReplica(f.Mirror, log, t.ID, f.complete[log.Name()]))
+			r := newReplica(f.Mirror, log, t.ID, f.complete[log.Name()])
+			r.initial.Store(f.initial[log.TopicPartition()])
+			replicas = append(replicas, r)
+			delete(f.initial, log.TopicPartition())
 			delete(f.complete, log.Name())
 			f.steps.Add(1)
 		}

@@ -25,6 +25,13 @@ func (u *upToDate) resume(last *status.Status) {
 	u.at = last.UpToDateAt(time.Now())
 }
 
+// lastRun returns the status of the last run. It must be called before checkCovers.
+func (u *upToDate) lastRun() *status.Status {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.last
+}
+
 func (u *upToDate) get() time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()

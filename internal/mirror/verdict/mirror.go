@@ -19,6 +19,7 @@ import (
 // mirrorFiles has the files at the root of a mirror.
 type mirrorFiles struct {
 	layout.Mirror
+	missTimes
 	dir string
 	// status is nil if there is a statusErr.
 	status    *status.Status
@@ -33,6 +34,9 @@ func readMirrorFiles(d disk.FS, dir string) (*mirrorFiles, error) {
 	file, err := layout.ReadFile(d, filepath.Join(dir, layout.MirrorFile))
 	if err == nil {
 		m.Mirror, err = layout.ParseMirror(file)
+	}
+	if err == nil {
+		err = usertext.ParseJSON(file, &m.missTimes)
 	}
 	if err != nil {
 		return nil, err
@@ -115,19 +119,6 @@ func (b *backup) reportStatus(v *Verdict) {
 	if s.Selection == nil && unset != nil { // later releases have that among their problems
 		v.incomplete("", "settings", "the mirror has never read the settings of %s: allow DescribeConfigs on them", usertext.Summary(unset))
 	}
-}
-
-func (b *backup) findMissed(v *Verdict) {
-	var partitions []string
-	for name, t := range b.topics {
-		for number, ranges := range b.mirror.Missed[t.ID] {
-			for _, r := range ranges {
-				v.MissedOffsets += r.To - r.From
-			}
-			partitions = append(partitions, layout.TopicPartition{Topic: name, Partition: number}.String())
-		}
-	}
-	v.noteNames("the cluster has deleted records of %s before they were copied: "+layout.MirrorStatusFile+" lists them as missed", partitions)
 }
 
 func (b *backup) findSetAside(v *Verdict) {

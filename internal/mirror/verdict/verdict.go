@@ -141,6 +141,7 @@ func look(ctx context.Context, dirs []string, opts Options, only map[string]bool
 	defer b.close()
 	v := b.describe()
 	v.judgeAge(opts.MaxAge, b.whyAgeless)
+	b.judgeMissed(v, opts.MaxAge)
 	if opts.Cluster != nil {
 		err = compare(ctx, b, v, opts, only)
 	}

@@ -1,0 +1,28 @@
+package mirror
+
+import (
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/source/status"
+	"klogfs/logstore/layout"
+)
+
+// MayMiss reports whether a good backup may have missed offsets of a topic, because they were no longer needed.
+func MayMiss(topic string) bool { return isPurgedRoutinely(topic) }
+
+// initialPartitions returns the partitions in the first metadata of a run whose copy has yet to begin: the mirror is new,
+// no run has got as far as them, or they weren't selected. Other empty logs were created since the last complete run.
+func initialPartitions(last *status.Status, meta cluster.Metadata) map[layout.TopicPartition]bool {
+	initial := map[layout.TopicPartition]bool{}
+	wasComplete := !last.UpToDateAt(last.Updated).IsZero()
+	for name, t := range meta.Topics {
+		if wasComplete && (last.Selection == nil || last.Follows(name)) {
+			continue
+		}
+		for number := range int32(len(t.Leaders)) {
+			tp := layout.TopicPartition{Topic: name, Partition: number}
+			p, known := last.Partitions[tp.String()]
+			initial[tp] = !known || p.HighWatermark < 0
+		}
+	}
+	return initial
+}
