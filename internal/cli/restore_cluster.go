@@ -126,14 +126,14 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		if report.Move != nil {
 			printMove(out, report)
 		}
-		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err, checkFinal(c, report))
+		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err, checkMove(c, report))
 	case report != nil:
 		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
 	}
 	if err != nil {
 		return clusterRestoreError(err, journal.HasBegun() && !running.DryRun)
 	}
-	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup), checkFinal(c, report))
+	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup), checkMove(c, report))
 }
 
 // runningOptions parses the flags for a running cluster.

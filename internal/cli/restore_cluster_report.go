@@ -87,6 +87,7 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 	if r.Backup.Aborts > 0 {
 		fmt.Fprintf(w, "klogfs: left out %s\n", plural(r.Backup.Aborts, "transaction that was open in a partition", "transactions that were open in a partition"))
 	}
+	printPassed(w, r)
 	printTorn(w, &r.Backup)
 	fmt.Fprintf(w, "klogfs: the table of old and new offsets is in %s\n", usertext.ShellPath(r.OffsetsFile))
 	for _, group := range slices.Sorted(maps.Keys(r.Left)) {

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
+	"klogfs/internal/restore/replay"
 )
 
 // restoreMoveFlags returns the flags of restore for moving to another cluster.
@@ -86,6 +87,24 @@ func summarizeGroups(groups []string) string {
 		words[i] = usertext.ShellWord(group)
 	}
 	return usertext.Summary(words)
+}
+
+// printPassed says what it means for a catch-up if a restore has passed open transactions.
+func printPassed(w io.Writer, r *restore.RunningReport) {
+	if len(r.Passed) > 0 {
+		fmt.Fprintf(w, "klogfs: restored records follow an open transaction in %s: if it commits, --catch-up sends it after them, "+
+			"or fails if a key or a group would be wrong; a first restore with --hold-back keeps the order\n", usertext.Summary(r.Passed))
+	}
+}
+
+// checkMove returns an error if a group can't get an exact offset, and otherwise that of checkFinal.
+func checkMove(c *cli.Context, r *restore.RunningReport) error {
+	amid := r.AmidReordered()
+	if len(amid) == 0 {
+		return checkFinal(c, r)
+	}
+	return fmt.Errorf("these groups have no exact offset, because the first restore has passed an open transaction: %s: "+
+		"let them read on in the old cluster, and catch up again; or %s", usertext.Escape(summarizeGroups(amid)), replay.StartOver)
 }
 
 // checkFinal returns an error if --final is set, and applications wouldn't go on at exactly their next records.

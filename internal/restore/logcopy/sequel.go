@@ -45,6 +45,9 @@ func (s *Sequel) extent(end int64) Extent {
 	return e
 }
 
+// HasPassed reports whether a selected record follows the start of an open transaction.
+func (s *Sequel) HasPassed() bool { return s.extent(0).Start < s.After }
+
 // SequelAt returns the sequel of all records before an offset.
 func (l *Log) SequelAt(ctx context.Context, end int64) (s Sequel, err error) {
 	s = Sequel{End: end, After: end}
@@ -132,30 +135,4 @@ func (c *Selection) isOld(h *batch.Header) bool {
 	}
 	first, late := c.Late[h.ProducerID]
 	return !late || !h.Attributes.Transactional() || h.LastOffset() < first
-}
-
-// Overtaken returns the offset of the first record of a late transaction whose key also has a later record that an earlier
-// selection has passed. It returns −1 if there is none.
-func (c *Selection) Overtaken(ctx context.Context) (int64, error) {
-	overtaken := int64(-1)
-	late := map[string]int64{}
-	d := batch.NewDecoding()
-	defer d.Release()
-	err := c.walk(ctx, c.first(), func(w *segment.Walker) (bool, error) {
-		h := &w.Header
-		if !intact(w) || h.Attributes.Control() || c.isDropped(h) {
-			return true, nil
-		}
-		old := c.isOld(h)
-		err := (&Batch{h, w, d, c.first(), c.Fresh}).Records(func(r *batch.Record) bool {
-			if !old {
-				late[string(r.Key)] = r.Offset
-			} else if offset, ok := late[string(r.Key)]; ok {
-				overtaken = offset
-			}
-			return overtaken < 0
-		})
-		return overtaken < 0 && h.NextOffset() < c.Fresh, err
-	})
-	return overtaken, err
 }

@@ -103,13 +103,24 @@ func (r *replay) noteTranslations(groups map[string][]*translation) {
 			if t.p.Groups == nil {
 				t.p.Groups = map[string]*groupState{}
 			}
-			ours := []int64{t.new}
+			ours := []int64{t.p.Origin} // a group that is there has read nothing
 			if last := t.p.Groups[group]; last != nil {
-				ours = slices.Compact(append(last.Ours, t.new))
+				ours = last.Ours
 			}
+			ours = slices.Compact(append(ours, t.new))
 			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours}
 		}
 	}
+}
+
+// AmidReordered returns the groups for which no offset in the cluster is exact, because the records have another order there.
+func (r *Report) AmidReordered() (groups []string) {
+	for _, group := range slices.Sorted(maps.Keys(r.Left)) {
+		if errors.Is(r.Left[group], errReordered) {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }
 
 // findAhead sets Report.Ahead.
@@ -162,7 +173,8 @@ func (r *replay) checkOwnCommits(ctx context.Context, group string, commits []*t
 		c, ok := current[group][t.TopicPartition]
 		last := t.p.Groups[group]
 		isOurs := last != nil && slices.Contains(last.Ours, c.Offset)
-		if ok && t.p.topic.Again && !isOurs {
+		hasReadNothing := last == nil && c.Offset == t.p.Origin // in a dry run
+		if ok && t.p.topic.Again && !isOurs && !hasReadNothing {
 			return errOwn
 		}
 	}

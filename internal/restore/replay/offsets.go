@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -102,6 +103,9 @@ func (r *replay) translations() map[string][]*translation {
 	return groups
 }
 
+// untranslated is groupState.Old if the last translation is outdated. No log is that long.
+const untranslated = math.MaxInt64
+
 // translateQuickly sets new if that needs no rows, and reports whether it could.
 func (t *translation) translateQuickly() bool {
 	p := t.p
@@ -110,7 +114,7 @@ func (t *translation) translateQuickly() bool {
 		return true
 	}
 	last := p.Groups[t.Group]
-	if last != nil && last.Old == t.old && (p.Reordered.To == 0 || t.old <= p.Reordered.From) {
+	if last != nil && last.Old == t.old {
 		t.new = last.New
 		return true
 	}

@@ -111,6 +111,8 @@ type Report struct {
 	Left   map[string]error
 	// Ahead has the groups that have read records which the cluster lacks, and would read these again.
 	Ahead []string
+	// Passed has the partitions in which a first round has records that follow an open transaction, if a catch-up can bring that.
+	Passed []string
 	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
 	OffsetsFile, RetentionFile, GroupsFile string
 }
@@ -236,6 +238,9 @@ func (r *replay) describe() {
 		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.Plan, Again: t.Again}
 		for _, p := range t.parts {
 			described.Restored += p.Mark.Records
+			if r.journal.Round == 0 && r.journal.Until == nil && p.source.Sequel.HasPassed() {
+				r.report.Passed = append(r.report.Passed, p.String())
+			}
 		}
 		r.report.Topics = append(r.report.Topics, described)
 	}

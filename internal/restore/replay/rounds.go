@@ -124,6 +124,11 @@ func (p *partitionState) beginRound(log *logcopy.Selection) {
 		p.Mark.Next = log.End
 	}
 	p.Deleted = false
+	for _, g := range p.Groups {
+		if g.Old > log.Start { // late records may now come before it
+			g.Old = untranslated
+		}
+	}
 }
 
 // planRound checks that a later round can go on with the topics of earlier ones, and plans their settings.
@@ -206,13 +211,10 @@ func (p *partition) findReordered(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	p.Reordered = layout.OffsetRange{From: first, To: p.Sequel.After}
-	if !p.topic.mayBeCompacted() {
-		return true, nil
-	}
 	offset, err := p.source.Overtaken(ctx)
 	if err == nil && offset >= 0 {
-		err = Refuse("%s: the record at offset %d was in an open transaction during the first restore, and would now replace a later value of its key: %s",
-			p.TopicPartition, offset, StartOver)
+		err = Refuse("%s: the record at offset %d was in an open transaction during the first restore, and would now replace a later value of its key: "+
+			"catch up when that key has a newer record, or %s", p.TopicPartition, offset, StartOver)
 	}
 	return true, err
 }
