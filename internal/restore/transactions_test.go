@@ -189,7 +189,11 @@ func TestRunningMirror(t *testing.T) {
 	s.value("b-0", 1, 8, "old")
 	s.marker("b-0", 99, 8, batch.ControlCommit) // by a broker whose clock is ahead
 	asMirror(t, s.dir, "")
-	s.setStatus("__transaction_state-0", 0, time.Now().Add(time.Hour)) // so that no wait takes time
+	catchUp := func(string) (func(int64, int64), func()) {
+		s.setStatus("__transaction_state-0", 0, time.Now().Add(50*time.Second)) // so that no wait takes time
+		return nil, func() {}
+	}
+	catchUp("")
 	waits := []func(){
 		func() { s.state(2, 7, coordinator.PrepareCommit) },
 		func() { s.value("a-1", 1, 7, "first") },       // its broker is slow to write the marker
@@ -206,7 +210,7 @@ func TestRunningMirror(t *testing.T) {
 			waits[0]()
 			waits = waits[1:]
 		}
-		return nil, func() {}
+		return catchUp(step)
 	}}).open()
 	for partition, want := range map[string]string{"a-0": "first", "a-1": "first", "b-0": "old plain"} {
 		if got := values(t, restored, partition); got != want {
@@ -215,7 +219,8 @@ func TestRunningMirror(t *testing.T) {
 	}
 
 	s.state(7, 9, coordinator.PrepareCommit)
-	run(t, s.dir, restore.Options{}).says("the cluster hasn't finished a commit")
+	catchUp("")
+	run(t, s.dir, restore.Options{Progress: catchUp}).says("the cluster hasn't finished a commit")
 
 	// If the cluster is dead, or if __transaction_state is no longer copied, everything counts.
 	for partition, lag := range map[string]int{"__transaction_state-0": 60, "a-0": 5} {
