@@ -120,8 +120,17 @@ func checkFinal(c *cli.Context, r *restore.RunningReport) error {
 		reasons = append(reasons, "these groups were left alone: "+summarizeGroups(slices.Collect(maps.Keys(r.Left))))
 	}
 	if len(reasons) == 0 {
-		return nil
+		return checkShareGroups(r.Move)
 	}
 	return errors.New("the move isn't exact, so don't start the applications yet: " + usertext.Escape(strings.Join(reasons, "; ")) +
 		"; when they have stopped on both clusters and their transactions have ended, run the command again")
+}
+
+// checkShareGroups returns an error if share groups read the moved topics. No later run changes that.
+func checkShareGroups(m *restore.MoveReport) error {
+	if len(m.ShareGroups) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the move is exact except for these share groups, whose state can't be restored: %s: "+
+		"set their offsets with kafka-share-groups.sh --reset-offsets before you start them", usertext.Escape(summarizeGroups(m.ShareGroups)))
 }

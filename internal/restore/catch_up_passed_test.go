@@ -2,9 +2,13 @@ package restore_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/restore"
+	"klogfs/logstore/layout"
 )
 
 // A group that reads uncommitted records can have an offset behind a transaction that a first restore leaves out.
@@ -104,4 +108,37 @@ func TestCatchUpMovesGroupThatHasReadNothing(t *testing.T) {
 	b.commit(1, noProducer, "new", "a-0", 1)
 	s.restore(b.dir, catchingUp).isQuiet()
 	s.hasOffset("new", 1)
+}
+
+func TestCatchUpNamesShareGroups(t *testing.T) {
+	t.Parallel()
+	b, s := moved(t, nil)
+	for group, id := range map[byte]string{'s': b.part("a-0").Files().TopicID(), 'o': layout.NewUUID()} {
+		// This is a ShareGroupStatePartitionMetadata with partition 0 of one topic.
+		topic := layout.ParseUUID(id)
+		value := append([]byte{0, 0, 1, 2}, topic[:]...)
+		value = append(value, 2, 'a', 2, 0, 0, 0, 0, 0, 1, 0)
+		b.record("__consumer_offsets-0", 1, noProducer, []byte{0, 15, 0, 1, group}, value)
+	}
+	for range 2 { // the second round has them from its notes
+		if got := s.restore(b.dir, catchingUp).Move.ShareGroups; fmt.Sprint(got) != "[s]" {
+			t.Errorf("got %v", got)
+		}
+	}
+}
+
+// A repeated restore advises a catch-up only if that can follow.
+func TestCatchUpIsNotAdvisedInVain(t *testing.T) {
+	t.Parallel()
+	const advice = "the cluster already has records in a: choose another name"
+	backup := counted(t, 3, nil).closed()
+	s := newServer(t)
+	s.must(os.Remove(filepath.Join(s.restore(backup, attempt{}).journal, "finished.json"))) // as release 0.1.0 does
+	s.refuses(backup, attempt{}, advice)
+	s.refuses(backup, catchingUp, "has kept no journal")
+
+	s = newServer(t)
+	earlier := attempt{Options: restore.Options{Until: new(int64(2))}}
+	s.restore(backup, earlier)
+	s.refuses(backup, earlier, advice)
 }

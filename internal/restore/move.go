@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,9 +9,11 @@ import (
 	"time"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/source/transactions"
+	"klogfs/logstore/layout"
 )
 
 // MoveReport says how far a target is from being the cluster of which the backup is a copy.
@@ -28,6 +31,8 @@ type MoveReport struct {
 	Doubts []string
 	// Growing has the partitions of the backup that have got records while the command ran.
 	Growing []string
+	// ShareGroups has the share groups that read restored topics. The target doesn't know what they have read.
+	ShareGroups []string
 }
 
 // justStopped is the age up to which a mirror that doesn't run is taken to have run just for this command.
@@ -38,7 +43,7 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 	if !r.opts.HoldBack {
 		return nil
 	}
-	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits}
+	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits, ShareGroups: r.findShareGroups()}
 	for _, p := range r.parts {
 		if p.selection != nil && p.selection.Held.Transactions > 0 {
 			m.Held.Transactions += p.selection.Held.Transactions
@@ -59,6 +64,29 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 		m.Doubts = r.doubtsOfMirror(report)
 	}
 	return m
+}
+
+// findShareGroups returns MoveReport.ShareGroups. One record of each share group has the IDs of its topics.
+func (r *round) findShareGroups() (groups []string) {
+	for _, note := range r.groupNotes {
+		for _, record := range note.Records {
+			group, isShare := coordinator.ShareGroupOf(record.Key)
+			if isShare && r.hasTopicIDIn(record.Value) {
+				groups = append(groups, group)
+			}
+		}
+	}
+	return groups
+}
+
+func (r *round) hasTopicIDIn(value []byte) bool {
+	for _, t := range r.topics {
+		id := layout.ParseUUID(t.id)
+		if bytes.Contains(value, id[:]) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasGrown reports whether a log has got records since it was taken. It must not be read after that.

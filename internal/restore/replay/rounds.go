@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"klogfs/internal/base/usertext"
@@ -54,6 +56,15 @@ func (j *Journal) Continue() error {
 	return nil
 }
 
+// canContinue reports whether a catch-up can follow the last restore that has finished.
+func (j *Journal) canContinue() bool {
+	if j.Finished == "" || j.Until != nil {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(j.Finished, finishedFile))
+	return err == nil
+}
+
 // Sequels returns where the records of each partition of a topic go on after the journal's round. They may be nil.
 func (j *Journal) Sequels(topic string) (sequels []*logcopy.Sequel) {
 	if t := j.Topics[topic]; t != nil {
@@ -94,7 +105,7 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		delete(r.journal.Topics, name)
 		r.journal.Table = table{}
 	}
-	r.warnOf(deleted, "the target no longer has %s: beginning anew there")
+	r.warnOf(deleted, "the target no longer has %s: sending all that the backup has of it")
 	return nil
 }
 

@@ -94,7 +94,7 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	if r.journal.Finished != "" && slices.ContainsFunc(topics, func(t *topic) bool { return t.Append }) {
 		r.Warn("the cluster may have these records already: the same restore has finished before, in " + usertext.ShellPath(r.journal.Finished))
 	}
-	if len(used) > 0 && r.journal.Finished != "" {
+	if len(used) > 0 && r.journal.canContinue() {
 		return fmt.Errorf("the cluster already has records in %s: send only what the backup has gained with --catch-up, "+
 			"choose another name with --rename OLD=NEW, or add all records again with --append", usertext.Summary(used))
 	}
