@@ -26,9 +26,10 @@ type draft struct {
 func (d *draft) own() config       { return d.added.with(d.current.Own) }
 func (d *draft) effective() config { return config(d.current.Inherited).with(d.own()) }
 
-// startsCompaction reports whether a topic exists, and only the backup's policy makes it a compacted one.
+// startsCompaction reports whether a topic exists, and only the backup's policy makes it a compacted one. A registry's topic
+// doesn't count: it gets its policy at once, because a registry may start at any time.
 func (d *draft) startsCompaction(t *topic) bool {
-	return !t.Create && d.added.compacts() && !effectiveConfig(d.current).compacts()
+	return !t.Create && !t.source.Unused && d.added.compacts() && !effectiveConfig(d.current).compacts()
 }
 
 // planSettings sets Compacts, First, Final and Retention.
