@@ -38,45 +38,46 @@ type schemaCheck struct {
 	// source is nil, or the backup's topic with the schemas if that is restored. destination is what the cluster has of it.
 	source      *topic
 	destination *clusterTopic
-	// target is the topic of the cluster's registry. It is nil until it is needed.
+	// target is the topic of the cluster's registry.
 	target *clusterTopic
 	// whole is set for the topics that are restored from their start in spite of --since.
 	whole map[*topic]bool
+	// apicurio is nil, or Apicurio's journal if it is restored, and the cluster has no other records in it.
+	apicurio *topic
 	// isSample is set if not all IDs are needed.
 	isSample bool
 
 	mu   sync.Mutex
-	uses map[*part]*schemas.Uses
+	uses map[*topic][]*schemas.Uses
 }
 
 func (r *restore) newSchemaCheck(cluster replay.Options, journal *replay.Journal) *schemaCheck {
 	return &schemaCheck{
 		r: r, cluster: cluster, journal: journal, source: r.byOldName[r.schemasTopic],
-		whole: map[*topic]bool{}, uses: map[*part]*schemas.Uses{},
+		whole: map[*topic]bool{}, uses: map[*topic][]*schemas.Uses{},
 	}
 }
 
 // prepare reads the schemas of both sides. It must run before the records are selected.
 func (c *schemaCheck) prepare(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{c.readBackup, c.readDestination, c.chooseWhole} {
+	for _, step := range []func(context.Context) error{c.readBackup, c.readDestination, c.peekAtJournal} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	if !c.backup.HasSchemas() {
-		c.isSample = true
-		return nil
-	}
+	c.chooseWhole()
 	c.readTarget(ctx)
 	c.isSample = !c.needsAllIDs()
 	return ctx.Err()
 }
 
-// needsAllIDs reports whether the result can depend on which of the backup's schemas the records use.
+// needsAllIDs reports whether the result can depend on which IDs the records use.
 func (c *schemaCheck) needsAllIDs() bool {
 	switch {
-	case c.r.Schemas.Registry != nil:
+	case c.r.Schemas.Registry != nil, !c.backup.Knows(c.target.Topic):
 		return true
+	case !c.backup.HasSchemas():
+		return false
 	case c.target.err != nil && !c.fillsTarget():
 		return false // there is nothing to compare with
 	case !c.backup.AgreesWith(c.target.Topic):
@@ -105,14 +106,14 @@ func (c *schemaCheck) adapt(p *part, s logcopy.Survey) logcopy.Survey {
 	if c.whole[p.topic] {
 		s.Since = nil
 	}
-	if p.topic == c.source {
+	if p.topic == c.source || p.topic.oldName == apicurioJournal {
 		return s
 	}
-	uses := schemas.NewUses(c.backup, p.topic.oldName, c.isSample)
+	uses := schemas.NewUses(c.backup, c.target.Topic, p.topic.oldName, c.isSample)
 	s.Observer = uses
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.uses[p] = uses
+	c.uses[p.topic] = append(c.uses[p.topic], uses)
 	return s
 }
 
@@ -134,14 +135,11 @@ func (c *schemaCheck) finish(ctx context.Context) error {
 // compare looks up the IDs of the selected records on both sides.
 func (c *schemaCheck) compare(ctx context.Context, restored *schemas.Topic) error {
 	comparison := schemas.Comparison{Backup: c.backup, Registry: c.r.Schemas.Registry}
-	for p, uses := range c.uses {
-		comparison.Add(uses, p.Topic)
+	for t, uses := range c.uses {
+		comparison.Add(uses, t.name)
 	}
+	c.warnOfApicurio()
 	c.uses = nil
-	if comparison.IsEmpty() {
-		return nil
-	}
-	c.readTarget(ctx)
 	comparison.Target = c.target.Topic
 	comparison.TargetErr = c.target.err
 	if c.fillsTarget() {

@@ -16,6 +16,8 @@ type clusterTopic struct {
 	name string
 	replay.Peeked
 	*schemas.Topic
+	// usedEnd is the offset after the last record that means something.
+	usedEnd int64
 	// err says why its schemas are unknown.
 	err error
 }
@@ -24,7 +26,12 @@ func (t *clusterTopic) isMissing() bool { return t.err == nil && t.Partitions ==
 
 func (c *schemaCheck) readCluster(ctx context.Context, name string) *clusterTopic {
 	t := &clusterTopic{name: name, Topic: schemas.NewTopic()}
-	t.Peeked, t.err = replay.Peek(ctx, c.cluster, c.r.Warn, name, func(r *batch.Record) { t.Add(r.Key, r.Value) })
+	t.Peeked, t.err = replay.Peek(ctx, c.cluster, c.r.Warn, name, func(r *batch.Record) {
+		t.Add(r.Key, r.Value)
+		if !schemas.IsNoop(r.Key) {
+			t.usedEnd = max(t.usedEnd, r.Offset+1)
+		}
+	})
 	if t.err != nil {
 		t.err = fmt.Errorf("read the cluster's %s: %w", name, t.err)
 	}
@@ -38,17 +45,19 @@ func (c *schemaCheck) readDestination(ctx context.Context) error {
 		return nil
 	}
 	c.destination = c.readCluster(ctx, c.source.name)
-	c.source.unused = c.destination.Partitions > 0 && !c.destination.IsUsed()
-	return c.destination.err
+	d := c.destination
+	if d.err != nil {
+		return d.err
+	}
+	c.source.unused = d.Partitions > 0 && !d.IsUsed()
+	c.journal.PassOver(d.name, d.usedEnd, d.End) // the cluster's registry may have started since the last round
+	return nil
 }
 
-// readTarget sets target, unless that was done. If the cluster lacks the topic, a registry can only use the restored one.
+// readTarget sets target. If the cluster lacks the topic, a registry can only use the restored one.
 func (c *schemaCheck) readTarget(ctx context.Context) {
 	name := c.r.Schemas.topic()
-	switch {
-	case c.target != nil:
-		return
-	case c.source != nil && c.source.name == name:
+	if c.source != nil && c.source.name == name {
 		c.target = c.destination
 		return
 	}

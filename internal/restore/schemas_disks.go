@@ -35,7 +35,7 @@ func (r *restore) warnOfMissingSchemas(ctx context.Context) error {
 // endsWithIDs reports whether the last records of a partition seem to have schema IDs.
 func (r *restore) endsWithIDs(ctx context.Context, p *part) bool {
 	const offsets = 10
-	uses := schemas.NewUses(schemas.NewTopic(), p.topic.oldName, true)
+	uses := schemas.NewUses(schemas.NewTopic(), nil, p.topic.oldName, true)
 	extent := logcopy.Extent{Start: max(p.log.Start, p.log.End-offsets), End: p.log.End}
 	// The check of the backup reports errors.
 	_, _ = p.log.Select(ctx, logcopy.Survey{Decided: r.decided, Earlier: &extent, Progress: func(int64) {}, Observer: uses})

@@ -54,7 +54,10 @@ func (all findings) topics() string {
 
 // report warns of the IDs that couldn't be compared, and refuses those with another meaning.
 func (c *schemaCheck) report(all findings) error {
-	if unknown := all.where(func(f *schemas.Finding) bool { return !f.InBackup }); unknown != nil {
+	isUnknown := func(f *schemas.Finding) bool {
+		return !f.InBackup && (f.Outcome != schemas.Unseen || !c.bringsApicurio())
+	}
+	if unknown := all.where(isUnknown); unknown != nil {
 		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s", unknown.topics(), c.whyUnknown(unknown)))
 	}
 	if unseen := all.where(func(f *schemas.Finding) bool { return f.InBackup && f.Err != nil }); unseen != nil {

@@ -93,6 +93,9 @@ func TestSchemaIDsInUse(t *testing.T) {
 			appendRecord(t, b.part("pay-0"), 100, nil, framed(1))
 			b.value("pay-0", 100, noProducer, "plain")
 		}, misread},
+		"short, in a copy": {func(b *source) {
+			b.record("pay-0", 100, noProducer, append(framed(1)[:5], 0x90, 0xa1, 0x0f), nil)
+		}, "ID 1 in the keys of pay"},
 		"committed": {func(b *source) {
 			b.record("pay-0", 100, 7, nil, framed(1))
 			b.marker("pay-0", 100, 7, batch.ControlCommit)
@@ -109,6 +112,7 @@ func TestSchemaIDsInUse(t *testing.T) {
 			for i := range 200 {
 				b.record("pay-0", 100, noProducer, long(1<<24+i<<16), nil)
 				b.record("pay-0", 100, noProducer, append(long(1<<24+i), long(i)...), long(1_700_000_000_000+i))
+				b.record("pay-0", 1_700_000_000_000, noProducer, append(long(i), 'a'), append(long(1_700_000_000_000+i), "text"...))
 				b.record("pay-0", 100, noProducer, nil, binary.BigEndian.AppendUint64([]byte{0, 0}, random.Uint64()))
 			}
 		}, ""},

@@ -39,6 +39,15 @@ func TestSchemasTopicExists(t *testing.T) {
 			t.Error(s.records("_schemas-0"))
 		}
 	})
+	t.Run("it is compacted before it gets records", func(t *testing.T) {
+		s := newServer(t)
+		teststore.NewTopic(t, s.store, "_schemas", nil)
+		s.interruptAttempt(backup, attempt{})
+		if !strings.Contains(s.config("_schemas"), "cleanup.policy:compact ") {
+			t.Error(s.config("_schemas"))
+		}
+		s.restore(backup, attempt{}).warnsOnly()
+	})
 	t.Run("policy", func(t *testing.T) {
 		s := newServer(t)
 		teststore.NewTopic(t, s.store, "_schemas", map[string]string{"cleanup.policy": "compact,delete"})
@@ -58,6 +67,29 @@ func TestSchemasTopicExists(t *testing.T) {
 	t.Run("has other IDs", func(t *testing.T) {
 		serverWith(t, registration{"stock-value", 7, stockSchema}).restore(backup, appending).warnsOnly("the backup's values come last")
 	})
+}
+
+// TestRegistryStartsBeforeCatchUp: what a registry writes when it starts is no reason to refuse, but a schema is.
+func TestRegistryStartsBeforeCatchUp(t *testing.T) {
+	t.Parallel()
+	b, s := payments(t, payAs1), newServer(t)
+	s.restore(b.dir, attempt{})
+	target, _ := s.store.Partition(teststore.ParsePartition(t, "_schemas-0"))
+	for id := 2; id <= 3; id++ {
+		appendRecord(t, target, 1, []byte(noopKey), nil)
+		s.restore(b.dir, catchingUp).warnsOnly()
+		appendRecord(t, target, 1, []byte(noopKey), nil)
+		key, value := registration{fmt.Sprint("s", id), id, stockSchema}.record("")
+		b.record("_schemas-0", 200, noProducer, key, value)
+		s.restore(b.dir, catchingUp).warnsOnly()
+	}
+	if got := s.records("_schemas-0"); len(got) != 7 {
+		t.Error(got)
+	}
+	key, value := registration{"own", 4, stockSchema}.record("")
+	appendRecord(t, target, 1, key, value)
+	appendRecord(t, target, 1, []byte(noopKey), nil)
+	s.refuses(b.dir, catchingUp, "somebody else has written to _schemas-0")
 }
 
 // TestRedpandasSequences: the warning counts the records that were at their "seq", and no longer are.

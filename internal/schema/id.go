@@ -109,7 +109,7 @@ func Split(r *batch.Record, data []byte, header string, p *Payload) WireID {
 			inHeader = value
 		}
 	}
-	if isMirrorMakers(r) {
+	if IsMirrorMakers(r) {
 		return nil
 	}
 	return SplitWith(data, inHeader, p)
@@ -134,7 +134,7 @@ func SplitWith(data, inHeader []byte, p *Payload) WireID {
 // HasID reports whether Split finds an ID for the key or the value of a record. It is fast for records that have none.
 func HasID(r *batch.Record) bool {
 	if idSize(r.Value) > 0 || idSize(r.Key) > 0 {
-		return !isMirrorMakers(r)
+		return !IsMirrorMakers(r)
 	}
 	for name := range r.Headers() {
 		if string(name) == KeyHeader || string(name) == ValueHeader {

@@ -7,10 +7,10 @@ import (
 	"klogfs/batch"
 )
 
-// isMirrorMakers reports whether a record is one of MirrorMaker's heartbeats, checkpoints or offset syncs. Their keys begin
+// IsMirrorMakers reports whether a record is one of MirrorMaker's heartbeats, checkpoints or offset syncs. Their keys begin
 // with a length of two bytes, and their values with a version or an offset, which both look like an ID. Users choose the
 // names of these topics, so only the records tell.
-func isMirrorMakers(r *batch.Record) bool {
+func IsMirrorMakers(r *batch.Record) bool {
 	const version, long, partition = 2, 8, 4
 	rest, ok := cutName(r.Key)
 	if !ok || len(r.Value) < version+long {

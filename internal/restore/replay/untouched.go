@@ -33,6 +33,19 @@ func (r *replay) checkUntouched(ctx context.Context, m cluster.Metadata) error {
 		usertext.Summary(slices.Collect(maps.Keys(written))), StartOver)
 }
 
+// PassOver lets a new round of a topic with one partition go on at the offset to, if the last one has ended at from or later. The
+// cluster's records between these offsets must mean nothing.
+func (j *Journal) PassOver(topic string, from, to int64) {
+	t := j.Topics[topic]
+	if t == nil || !j.Continues {
+		return
+	}
+	if p := t.Partitions[0]; from <= p.Mark.Offset && p.Mark.Offset < to {
+		p.Start += to - p.Mark.Offset
+		p.Mark.Offset = to
+	}
+}
+
 // checkStillUntouched is checkUntouched after the records were sent.
 func (r *replay) checkStillUntouched(ctx context.Context) error {
 	if r.journal.Round == 0 {

@@ -7,36 +7,52 @@ import (
 	"klogfs/internal/schema/registry"
 )
 
-// A candidate is a schema of the backup whose ID some data seems to have.
+// longSize is the size of a common kind of number. From 2²⁴ on, each one begins like an ID.
+const longSize = 8
+
+// A candidate is a schema whose ID some data seems to have.
 type candidate struct {
 	schema.Meaning
 	// decoder is weak, because the candidates of all partitions stay until the comparison.
 	decoder weak.Pointer[schema.Decoder]
 }
 
+// candidate returns the backup's schema for an ID, or else the target's, with which consumers would read the data, or nil.
 func (u *Uses) candidate(use Use) *candidate {
-	if u.candidates[use] == nil {
-		u.candidates[use] = &candidate{Meaning: u.backup.meaning(use.ID, schema.Owner{Topic: u.topic, Keys: use.Keys})}
+	if c := u.candidates[use]; c != nil {
+		return c
 	}
-	return u.candidates[use]
+	for _, t := range [2]*Topic{u.backup, u.target} {
+		if t != nil && t.ids[use.ID] != nil {
+			u.candidates[use] = &candidate{Meaning: t.meaning(use.ID, schema.Owner{Topic: u.topic, Keys: use.Keys})}
+			return u.candidates[use]
+		}
+	}
+	return nil
 }
 
-// accepts reports whether some data was written with the schema. Any binary data can begin like an ID, and each number of
-// eight bytes from 2²⁴ on does.
-func (c *candidate) accepts(data []byte, p *schema.Payload) bool {
-	const longSize = 8
+// evidence says whether some data was written with a schema.
+type evidence int
+
+const (
+	none evidence = iota
+	// doubtful data fits the schema, but may also be a number.
+	doubtful
+	certain
+)
+
+// judge returns the evidence of some data. Any binary data can begin like an ID.
+func (c *candidate) judge(data []byte, p *schema.Payload) evidence {
 	mayBeNumber := len(data) == longSize
 	switch {
-	case p.Header != nil:
-		return true
-	case c.Err != nil:
-		return !mayBeNumber
+	case p.Header != nil, !mayBeNumber && (c.Err != nil || c.Ownership.IsOwn()):
+		return certain
+	case c.Err != nil || !c.fits(p):
+		return none
 	case mayBeNumber && c.Ownership.IsForeign():
-		return false
-	case !mayBeNumber && c.Ownership.IsOwn():
-		return true
+		return doubtful
 	}
-	return c.fits(p)
+	return certain
 }
 
 // fits reports whether a payload can be decoded, or nobody can tell.

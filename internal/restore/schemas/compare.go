@@ -73,18 +73,28 @@ type Comparison struct {
 // askedAtOnce is the number of concurrent lookups. After so many failures, the registry counts as down.
 const askedAtOnce = 8
 
-// Add adds the IDs of a partition whose topic gets a name.
-func (c *Comparison) Add(u *Uses, name string) {
+// Add adds the IDs in all partitions of a topic that gets a name. A doubtful ID counts if no partition has numbers in its place.
+func (c *Comparison) Add(parts []*Uses, name string) {
 	if c.findings == nil {
 		c.findings = map[Finding]bool{}
 	}
-	for _, use := range u.found() {
-		c.findings[Finding{Use: use, OldName: u.topic, Name: name}] = true
+	hasNumbers := map[bool]bool{} // by Use.Keys
+	for _, u := range parts {
+		hasNumbers[false] = hasNumbers[false] || u.selected.hasNumbers[values]
+		hasNumbers[true] = hasNumbers[true] || u.selected.hasNumbers[keys]
+	}
+	for _, u := range parts {
+		found := u.selected.found()
+		for use := range u.selected.doubtful {
+			if !hasNumbers[use.Keys] {
+				found = append(found, use)
+			}
+		}
+		for _, use := range found {
+			c.findings[Finding{Use: use, OldName: u.topic, Name: name}] = true
+		}
 	}
 }
-
-// IsEmpty reports whether no record has an ID.
-func (c *Comparison) IsEmpty() bool { return len(c.findings) == 0 }
 
 // Run returns a finding for each ID, sorted by topic.
 func (c *Comparison) Run(ctx context.Context) ([]Finding, error) {

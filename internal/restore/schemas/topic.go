@@ -42,10 +42,13 @@ func parseKey(key []byte) (k recordKey) {
 	return k
 }
 
+// IsNoop reports whether a record is one that a registry writes when it starts, only to find the end of its topic.
+func IsNoop(key []byte) bool { return parseKey(key).Type == "NOOP" }
+
 // Add adds the next record.
 func (t *Topic) Add(key, value []byte) {
 	_ = t.catalog.Add(key, value) // the ID of a schema that is skipped counts as unknown
-	t.isUsed = t.isUsed || parseKey(key).Type != "NOOP"
+	t.isUsed = t.isUsed || !IsNoop(key)
 	if version, ok := catalog.VersionOf(key); ok {
 		t.removed[version] = len(value) == 0
 	}
@@ -82,6 +85,16 @@ func (t *Topic) meaning(id schema.ID, o schema.Owner) schema.Meaning {
 func (t *Topic) HasAllOf(other *Topic) bool {
 	for id := range other.kept {
 		if !t.kept[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// Knows reports whether the topic has a record for each ID of another one.
+func (t *Topic) Knows(other *Topic) bool {
+	for id := range other.ids {
+		if t.ids[id] == nil {
 			return false
 		}
 	}

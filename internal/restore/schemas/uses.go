@@ -1,8 +1,6 @@
 package schemas
 
 import (
-	"maps"
-
 	"klogfs/batch"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/schema"
@@ -19,8 +17,8 @@ type Use struct {
 
 // Uses finds the IDs in the selected records of one partition. It implements logcopy.Observer.
 type Uses struct {
-	backup *Topic
-	topic  string
+	backup, target *Topic
+	topic          string
 	// isSample is set if most batches are left unread. seen counts the bytes of all, and next is where one is read again.
 	isSample   bool
 	seen, next int64
@@ -33,20 +31,12 @@ type Uses struct {
 	candidates map[Use]*candidate
 }
 
-// tally describes some records.
-type tally struct {
-	// known has the IDs of the backup's schemas.
-	known map[Use]bool
-	// unknown is about other IDs, for values and for keys.
-	unknown [2]guess
-}
-
-// NewUses returns the observer for a partition of a topic, by its name in the backup. With isSample, it decompresses so few
-// batches that this costs no time.
-func NewUses(backup *Topic, topic string, isSample bool) *Uses {
+// NewUses returns the observer for a partition of a topic, by its name in the backup. target may be nil. With isSample, it
+// decompresses so few batches that this costs no time.
+func NewUses(backup, target *Topic, topic string, isSample bool) *Uses {
 	return &Uses{
-		backup: backup, topic: topic, isSample: isSample,
-		selected: tally{known: map[Use]bool{}}, open: map[int64]*tally{}, candidates: map[Use]*candidate{},
+		backup: backup, target: target, topic: topic, isSample: isSample,
+		selected: *newTally(), open: map[int64]*tally{}, candidates: map[Use]*candidate{},
 	}
 }
 
@@ -58,7 +48,7 @@ func (u *Uses) Batch(b *logcopy.Batch) error {
 	t := &u.selected
 	if b.Attributes.Transactional() {
 		if u.open[b.ProducerID] == nil {
-			u.open[b.ProducerID] = &tally{known: map[Use]bool{}}
+			u.open[b.ProducerID] = newTally()
 		}
 		t = u.open[b.ProducerID]
 	}
@@ -91,48 +81,54 @@ func (u *Uses) End(producer int64, selected bool) {
 	t := u.open[producer]
 	delete(u.open, producer)
 	if t != nil && selected {
-		maps.Copy(u.selected.known, t.known)
-		u.selected.unknown[values].merge(&t.unknown[values])
-		u.selected.unknown[keys].merge(&t.unknown[keys])
+		u.selected.merge(t)
 	}
 }
-
-// The indexes of the two sides of a record.
-const values, keys = 0, 1
 
 func (u *Uses) addRecord(t *tally, r *batch.Record) {
-	t.unknown[values].records++
-	t.unknown[keys].records++
-	if schema.HasID(r) {
-		u.addSide(t, values, r, r.Value, schema.ValueHeader)
-		u.addSide(t, keys, r, r.Key, schema.KeyHeader)
+	t.records++
+	t.addApicurio(r)
+	hasID := schema.HasID(r)
+	for side, data := range [2][]byte{values: r.Value, keys: r.Key} {
+		isExplained := hasID && u.addSide(t, side, r, data)
+		if !isExplained && len(data) == longSize {
+			t.hasNumbers[side] = true
+		}
 	}
 }
 
-func (u *Uses) addSide(t *tally, side int, r *batch.Record, data []byte, header string) {
+// addSide counts the ID of a key or value, and reports whether a schema explains the data.
+func (u *Uses) addSide(t *tally, side int, r *batch.Record, data []byte) bool {
 	var p schema.Payload
-	wire := schema.Split(r, data, header, &p)
+	wire := schema.Split(r, data, headers[side], &p)
 	if wire == nil || u.last[side] != (schema.ID{}) && wire.Is(&u.last[side]) {
-		return
+		return wire != nil
 	}
 	use := Use{ID: wire.Parse(), Keys: side == keys}
+	found := u.judge(t, use, data, &p)
 	switch {
-	case u.backup.ids[use.ID] == nil:
-		t.unknown[side].add(use, data, &p)
-	case t.known[use] || u.selected.known[use] || u.candidate(use).accepts(data, &p):
+	case found == certain:
 		t.known[use] = true
 		u.last[side] = use.ID
+	case found == doubtful:
+		t.doubtful[use] = true
+	case u.backup.ids[use.ID] != nil: // the data didn't have that meaning
+	case p.Header != nil || !isOtherData(use, data, r.Timestamp):
+		t.unknown[side].add(use, p.Header != nil)
 	}
+	return found != none
+}
+
+func (u *Uses) judge(t *tally, use Use, data []byte, p *schema.Payload) evidence {
+	if t.known[use] || u.selected.known[use] {
+		return certain
+	}
+	c := u.candidate(use)
+	if c == nil {
+		return none
+	}
+	return c.judge(data, p)
 }
 
 // IsEmpty reports whether no ID was found.
-func (u *Uses) IsEmpty() bool { return len(u.found()) == 0 }
-
-// found returns the IDs that were found, whether or not the backup has their schemas.
-func (u *Uses) found() []Use {
-	all := append(u.selected.unknown[values].credible(), u.selected.unknown[keys].credible()...)
-	for use := range u.selected.known {
-		all = append(all, use)
-	}
-	return all
-}
+func (u *Uses) IsEmpty() bool { return len(u.selected.found()) == 0 }
