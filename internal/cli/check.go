@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/mirror/verdict"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/partition"
 )
 
 // errDamaged is returned when a command has found damage and printed it.
@@ -68,11 +69,11 @@ func checkAction(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	pending := startVerdict(ctx, c, dirs, opts)
-	damaged, err := checkFiles(ctx, c, dirs)
+	damaged, err := checkFiles(ctx, c, dirs, pending.lend)
 	if err != nil {
 		stop()
 	}
-	result := <-pending
+	result := pending.wait()
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return hint(err)
 	}
@@ -88,9 +89,9 @@ func checkAction(c *cli.Context) error {
 	return nil
 }
 
-// checkFiles prints the findings in the files, and their summary.
-func checkFiles(ctx context.Context, c *cli.Context, dirs []string) (damaged bool, _ error) {
-	summary, err := runCheck(ctx, c, dirs, progressLineOf(c).above(c.App.Writer))
+// checkFiles prints the findings in the files, and their summary. checked is as in check.Options.
+func checkFiles(ctx context.Context, c *cli.Context, dirs []string, checked func([]*partition.Log)) (damaged bool, _ error) {
+	summary, err := runCheck(ctx, c, dirs, progressLineOf(c).above(c.App.Writer), checked)
 	if err != nil {
 		return false, err
 	}
@@ -115,12 +116,13 @@ func found(s check.Summary) string {
 	return damage
 }
 
-func runCheck(ctx context.Context, c *cli.Context, dirs []string, out io.Writer) (check.Summary, error) {
+func runCheck(ctx context.Context, c *cli.Context, dirs []string, out io.Writer, checked func([]*partition.Log)) (check.Summary, error) {
 	progress, done := progressLineOf(c).showStep("check")
 	defer done()
 	var failed error
 	summary, err := check.Run(ctx, dirs, check.Options{
 		Progress: progress,
+		Checked:  checked,
 		Found: func(f check.Finding) {
 			if c.Bool("quiet") && !f.Damage {
 				return

@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/verdict"
 	"klogfs/internal/source/open"
+	"klogfs/logstore/partition"
 )
 
 // errNotGood is returned when check has found a backup old, incomplete or different, and has printed why.
@@ -60,12 +61,26 @@ type reached struct {
 	err error
 }
 
-// startVerdict begins to reach the verdict while the files are checked. The channel gets one value.
-func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) <-chan reached {
-	result := make(chan reached, 1)
-	if !asksForVerdict(c) && (c.Bool("quiet") || c.Bool("json")) {
-		result <- reached{}
-		return result
+// pendingVerdict is a verdict that is reached while the files are checked.
+type pendingVerdict struct {
+	// logs is nil if the verdict opens the logs itself.
+	logs chan []*partition.Log
+	// result is set when done is closed.
+	result reached
+	done   chan struct{}
+}
+
+// startVerdict begins to reach the verdict. A mere description borrows the logs from the check of the files.
+func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) *pendingVerdict {
+	p := &pendingVerdict{done: make(chan struct{})}
+	switch {
+	case asksForVerdict(c):
+	case c.Bool("quiet"), c.Bool("json"):
+		close(p.done)
+		return p
+	default:
+		p.logs = make(chan []*partition.Log, 1)
+		opts.Logs = func() []*partition.Log { return <-p.logs }
 	}
 	out := progressLineOf(c)
 	if !c.Bool("quiet") {
@@ -73,8 +88,28 @@ func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdi
 			fmt.Fprintf(out, "klogfs: the backup is in use, and gets up to %v to catch up\n", most.Round(time.Second))
 		}
 	}
-	go func() { result <- reachVerdict(ctx, c, dirs, opts) }()
-	return result
+	go func() {
+		defer close(p.done)
+		p.result = reachVerdict(ctx, c, dirs, opts)
+	}()
+	return p
+}
+
+// lend passes logs to the verdict if it needs them, and returns when it is done with them.
+func (p *pendingVerdict) lend(logs []*partition.Log) {
+	if p.logs != nil {
+		p.logs <- logs
+		<-p.done
+	}
+}
+
+// wait returns the verdict. It is called after the check of the files, which lends no logs if it fails.
+func (p *pendingVerdict) wait() reached {
+	if p.logs != nil {
+		close(p.logs)
+	}
+	<-p.done
+	return p.result
 }
 
 func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) reached {

@@ -9,6 +9,7 @@ import (
 
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // Finding is a problem with a file of a log directory.
@@ -64,6 +65,8 @@ type Options struct {
 	// Progress is called with the number of bytes that have been checked, and the number of all
 	// bytes. Several goroutines may call it at once.
 	Progress func(done, total int64)
+	// Checked is called once with all logs after they were read. It may read them, too, until it returns.
+	Checked func([]*partition.Log)
 }
 
 // Summary says how much was checked, and how many problems were found.
@@ -101,7 +104,7 @@ func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 	if err != nil {
 		return sum, err
 	}
-	p := &pass{disk: opts.Disk, dirs: dirs, topics: opts.Topics, quick: opts.Quick, gaps: opts.Gaps, progress: opts.Progress}
+	p := &pass{disk: opts.Disk, dirs: dirs, topics: opts.Topics, quick: opts.Quick, gaps: opts.Gaps, progress: opts.Progress, checked: opts.Checked}
 	suspects, err := p.run(ctx, report)
 	sum.Partitions, sum.Segments = len(p.logs), p.segments
 	sum.Batches, sum.Records, sum.Bytes = p.batches.Load(), p.records.Load(), p.done.Load()

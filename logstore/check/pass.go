@@ -27,6 +27,7 @@ type pass struct {
 	quick    bool
 	gaps     bool
 	progress func(done, total int64)
+	checked  func([]*partition.Log)
 
 	logs     []*logCheck
 	segments int
@@ -63,7 +64,18 @@ func (p *pass) run(ctx context.Context, report func(Finding)) (suspects []Findin
 	err = p.check(ctx)
 	close(p.found)
 	<-ended
+	if err == nil && p.checked != nil {
+		p.checked(p.plainLogs())
+	}
 	return suspects, err
+}
+
+func (p *pass) plainLogs() []*partition.Log {
+	logs := make([]*partition.Log, len(p.logs))
+	for i, l := range p.logs {
+		logs[i] = l.Log
+	}
+	return logs
 }
 
 // open reads the directories, and opens the logs to check.

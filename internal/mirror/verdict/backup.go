@@ -35,23 +35,23 @@ type backup struct {
 	findings
 }
 
-func openBackup(d disk.FS, dirs []string) (*backup, error) {
-	b := &backup{disk: d}
+func openBackup(dirs []string, opts Options) (*backup, error) {
+	b := &backup{disk: opts.Disk}
 	if err := b.identify(dirs); err != nil { // first, so that the logs have all that a mirror's status promises
 		return nil, err
 	}
-	store, err := logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true})
+	opening := logstore.Options{Disk: opts.Disk, ReadOnly: true, MustExist: true, ByHand: true}
+	if opts.Logs != nil {
+		opening.Topics = func(name string) bool { return name == layout.GroupsTopic || name == layout.MetadataTopic }
+	}
+	store, err := logstore.Open(dirs, opening)
 	if err != nil {
 		return nil, err
 	}
 	b.store = store
-	if err := b.findTopics(); err != nil {
+	if err := b.read(opts.Logs); err != nil {
 		b.close()
 		return nil, err
-	}
-	b.groups, err = store.GroupOffsets()
-	if err != nil {
-		b.incomplete("", "groups", "some offsets of groups can't be read: %v", err)
 	}
 	return b, nil
 }
@@ -117,29 +117,44 @@ func (b *backup) readProperties(dirs []string) {
 	b.nodes = len(nodes)
 }
 
-func (b *backup) findTopics() (err error) {
+// read finds the topics and the groups. borrow is Options.Logs. It is called last, so that the rest is read while it would block.
+func (b *backup) read(borrow func() []*partition.Log) (err error) {
 	var c inventory.Contents
-	ids := map[string]string{}
-	for _, t := range b.store.Topics() {
-		ids[t.Name] = t.ID
-	}
 	if c.Recorded, err = b.readMarker(); err != nil {
 		return err
 	}
 	for _, p := range b.store.Partitions() {
-		log := p.Files()
-		tp := log.TopicPartition()
-		b.addLog(log)
-		isUnfinished := tp.Partition >= c.Recorded[tp.Topic].Partitions && log.Dir.Marked() && log.Empty()
-		if !isUnfinished {
-			c.Replicas = append(c.Replicas, inventory.Replica{Log: log, TopicID: ids[tp.Topic]})
-		}
-		if inventory.IsCurrentMetadata(log) {
-			c.Cluster = b.readMetadata(log)
+		b.addLog(p.Files())
+		if inventory.IsCurrentMetadata(p.Files()) {
+			c.Cluster = b.readMetadata(p.Files())
 		}
 	}
+	b.groups, err = b.store.GroupOffsets()
+	if err != nil {
+		b.incomplete("", "groups", "some offsets of groups can't be read: %v", err)
+	}
+	if borrow != nil {
+		b.logs = borrow()
+	}
+	c.Replicas = b.replicas(c.Recorded)
 	b.topics = inventory.Take(c).Topics
 	return nil
+}
+
+// replicas returns the logs, except those of partitions that are being created.
+func (b *backup) replicas(recorded map[string]layout.Topic) (replicas []inventory.Replica) {
+	ids := map[string]string{}
+	for _, t := range b.store.Topics() {
+		ids[t.Name] = t.ID
+	}
+	for _, log := range b.logs {
+		tp := log.TopicPartition()
+		isUnfinished := tp.Partition >= recorded[tp.Topic].Partitions && log.Dir.Marked() && log.Empty()
+		if !isUnfinished {
+			replicas = append(replicas, inventory.Replica{Log: log, TopicID: ids[tp.Topic]})
+		}
+	}
+	return replicas
 }
 
 func (b *backup) addLog(log *partition.Log) {

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/aside"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/partition"
 )
 
 // Options say what a good backup is.
@@ -30,6 +31,9 @@ type Options struct {
 	// LookAgain gives a process that writes to the backup the time to follow. Waiting, if set, is told when that begins.
 	LookAgain bool
 	Waiting   func(most time.Duration)
+	// Logs, if set, returns the logs of the backup that somebody else has opened, which saves the time to open them again.
+	// It may block. It can't be combined with Cluster or LookAgain, which need the logs as they are at a certain time.
+	Logs func() []*partition.Log
 }
 
 // Kind is the kind of a backup.
@@ -134,7 +138,7 @@ var leastToFollow = 25 * time.Second
 
 // look reads the backup once, and compares it. only has the partitions whose records to compare, or is nil for all.
 func look(ctx context.Context, dirs []string, opts Options, only map[string]bool) (*Verdict, error) {
-	b, err := openBackup(opts.Disk, dirs)
+	b, err := openBackup(dirs, opts)
 	if err != nil {
 		return nil, err
 	}

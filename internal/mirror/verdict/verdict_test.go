@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,9 +15,11 @@ import (
 	"klogfs/internal/source/status"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 )
 
 // What the cluster has gained or changed besides records is a difference, unless time explains it.
@@ -173,6 +176,26 @@ func TestAgeOfLogs(t *testing.T) {
 	} {
 		dir := testbatch.Broker(t, map[int64][]byte{0: testbatch.Values(t, 0, time.Now().Add(-age).UnixMilli(), "v")})
 		expect(t, dir, Options{MaxAge: 48 * time.Hour}, want...)
+	}
+}
+
+// With the logs that check has opened, the verdict is the same, and lists no partition again.
+func TestBorrowedLogs(t *testing.T) {
+	for _, dir := range []string{
+		testMirror{topics: onlyT(topicOf(records(t, 0, "a=1"))), groups: map[string]int64{"g": 1}}.write(t),
+		testbatch.Broker(t, map[int64][]byte{0: testbatch.Values(t, 0, time.Now().Add(-time.Hour).UnixMilli(), "v")}),
+	} {
+		want := expect(t, dir, Options{})
+		var got *Verdict
+		d := &failsOnce{}
+		_, err := check.Run(t.Context(), []string{dir}, check.Options{Checked: func(logs []*partition.Log) {
+			got = expect(t, dir, Options{Disk: d, Logs: func() []*partition.Log { return logs }})
+		}})
+		must(t, err)
+		got.AgeSeconds = want.AgeSeconds
+		if !reflect.DeepEqual(got, want) || d.failed.Load() {
+			t.Errorf("got %+v, want %+v; t-0 was listed: %t", got, want, d.failed.Load())
+		}
 	}
 }
 
