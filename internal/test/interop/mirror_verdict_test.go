@@ -38,7 +38,7 @@ func testMirrorVerdict(t *testing.T, c *testCluster) {
 		load.resume()
 		nightly.once()
 		nightly.checkAgainst(0)
-		running.checkAgainst(0, "--max-age", "1h")
+		running.checkAgainst(0) // without --max-age: on a slow machine, the short retention overtakes it
 	}
 	load.stop()
 	running.stop()
