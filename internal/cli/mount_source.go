@@ -20,6 +20,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 )
 
@@ -69,6 +70,7 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 	}
 	store := opened.(*local.Store).Store
 	announceNew(c.App.ErrWriter, store)
+	announceStopped(c, opened.(*local.Store).Can.Mirror)
 	if c.String("log-file") != "" || c.Bool("syslog") { // otherwise the log has shown them
 		for _, warning := range store.AdoptionWarnings() {
 			warn(c, "%s", warning)
@@ -88,6 +90,16 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
+}
+
+// announceStopped tells the age of a mirror that doesn't run. read is nil for other log directories.
+func announceStopped(c *cli.Context, read func() *status.Status) {
+	if read == nil {
+		return
+	}
+	if s := read(); !s.Running { // the logs may not be open yet, so only later reads are limited to them
+		fmt.Fprintf(c.App.ErrWriter, "klogfs: by its status, %s\n", status.StoppedText(&s.Summary))
+	}
 }
 
 // openClusterToMount opens a cluster, with those options of a store that apply to it.

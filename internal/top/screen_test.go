@@ -118,6 +118,15 @@ func TestScreens(t *testing.T) {
 	}
 }
 
+// A mirror that doesn't run can't know how many records it lacks.
+func TestStoppedMirror(t *testing.T) {
+	stopped := changed(func(_ int, s *activity.Sample) { s.Kind, s.Mirror = activity.Mirror, &status.Summary{} })
+	text := newDisplay(t, stopped, Options{}, 200, 14).refresh(2).text()
+	if !strings.Contains(text, "the mirror is not running") || strings.Contains(text, "mirror lag") {
+		t.Error(text)
+	}
+}
+
 // TestScreenInDocs checks that docs/monitoring.md shows a golden screen.
 func TestScreenInDocs(t *testing.T) {
 	page, err1 := os.ReadFile(filepath.Join(fixture.Root(t), "docs", "monitoring.md"))

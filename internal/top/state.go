@@ -2,7 +2,6 @@ package top
 
 import (
 	"fmt"
-	"time"
 
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source/activity"
@@ -83,21 +82,13 @@ func problems(p *activity.Partition) (all []string) {
 func storeProblems(s *activity.Sample) (all []string) {
 	if s.Mirror != nil {
 		if !s.Mirror.Running {
-			all = append(all, stoppedText(s.Mirror))
+			all = append(all, status.StoppedText(s.Mirror))
 		}
 		all = append(all, s.Mirror.Problems...)
 		all = append(all, quota.Messages(s.Mirror.Quotas)...)
 	}
 	all = append(all, quota.Messages(s.Quotas)...)
 	return append(all, s.Problems...)
-}
-
-// stoppedText describes a mirror that doesn't run. It has no age, because plain output prints each new text.
-func stoppedText(s *status.Summary) string {
-	if s.UpToDate.IsZero() {
-		return "the mirror is not running, and isn't known to have caught up"
-	}
-	return "the mirror is not running, last up to date " + s.UpToDate.UTC().Format(time.RFC3339)
 }
 
 // knowsMirrorLag reports whether the number of records that a copy lacks is worth showing. p may be nil.

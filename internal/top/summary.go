@@ -75,7 +75,7 @@ func (m *model) status(s *activity.Sample) (parts []string) {
 			parts = append(parts, state.style().Render(text))
 		}
 	}
-	if s.Mirror != nil {
+	if s.Mirror != nil && s.Mirror.Running { // otherwise the problems have its age, and the records are unknown
 		parts = append(parts, "mirror lag "+mirrorLag(s.Mirror.Records, s.Mirror.Seconds))
 	}
 	if s.Endpoint != nil {

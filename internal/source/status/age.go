@@ -38,6 +38,14 @@ func (s *Summary) Age() (age time.Duration, ok bool) {
 	return time.Duration(*s.AgeSeconds * float64(time.Second)), true
 }
 
+// StoppedText describes a mirror that doesn't run. It has no age, because top's plain output prints each new text.
+func StoppedText(s *Summary) string {
+	if s.UpToDate.IsZero() {
+		return "the mirror is not running, and isn't known to have caught up"
+	}
+	return "the mirror is not running, last up to date " + s.UpToDate.UTC().Format(time.RFC3339)
+}
+
 // Earlier returns the earlier of two times. So it returns the zero time if either is zero.
 func Earlier(a, b time.Time) time.Time {
 	if b.Before(a) {
