@@ -66,6 +66,11 @@ func checkAction(c *cli.Context) error {
 	if err := verdict.RequireLogDirs(disk.OS{}, dirs); err != nil {
 		return hint(err)
 	}
+	if asksForVerdict(c) {
+		if err := verdict.RequireOneBackup(disk.OS{}, dirs); err != nil {
+			return usage("%v", err)
+		}
+	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	pending := startVerdict(ctx, c, dirs, opts)

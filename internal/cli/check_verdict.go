@@ -160,7 +160,11 @@ func printVerdict(c *cli.Context, r reached, damaged bool) error {
 	if err := printProblems(c, r.Verdict, damaged); err != nil || c.Bool("quiet") {
 		return err
 	}
-	for _, line := range r.Lines() {
+	lines := r.Lines()
+	if asksForVerdict(c) && len(r.Problems) == 0 && !damaged {
+		lines[len(lines)-1] = "the backup is good: " + lines[len(lines)-1]
+	}
+	for _, line := range lines {
 		fmt.Fprintln(c.App.ErrWriter, "klogfs:", line)
 	}
 	return nil

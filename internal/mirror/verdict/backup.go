@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -36,6 +35,9 @@ type backup struct {
 }
 
 func openBackup(dirs []string, opts Options) (*backup, error) {
+	if err := RequireOneBackup(opts.Disk, dirs); err != nil {
+		return nil, err
+	}
 	b := &backup{disk: opts.Disk}
 	if err := b.identify(dirs); err != nil { // first, so that the logs have all that a mirror's status promises
 		return nil, err
@@ -107,7 +109,7 @@ func (b *backup) readProperties(dirs []string) {
 		if err != nil {
 			continue // the check of the files reports it
 		}
-		nodes[cmp.Or(layout.Property(file, "node.id="), layout.Property(file, "broker.id="))] = true
+		nodes[nodeOf(file)] = true
 		if id := layout.Property(file, "cluster.id="); id != "" {
 			b.clusterIDs = append(b.clusterIDs, id)
 		}

@@ -8,6 +8,8 @@ import (
 	"klogfs/logstore/layout"
 )
 
+const avoidMisses = "mirror more often, raise the retention, or exclude the topic"
+
 // missTimes is the part of layout.MirrorFile that layout.Mirror lacks.
 type missTimes struct {
 	// LastMissed has when the mirror last found that it had missed offsets, by topic ID.
@@ -38,8 +40,27 @@ func (b *backup) judgeMissed(v *Verdict, maxAge time.Duration) {
 		if !ok || time.Since(at) > maxAge || !b.follows(name) || mirror.MayMiss(name) {
 			continue
 		}
-		text := fmt.Sprintf("the cluster has deleted records before they were copied, as the mirror found at %s: "+
-			"mirror more often, raise the retention, or exclude the topic; this fails until it is older than --max-age", dateText(at))
+		text := fmt.Sprintf("the cluster has deleted records before they were copied, as the mirror found at %s: %s; "+
+			"this fails until it is older than --max-age", dateText(at), avoidMisses)
 		v.add(Problem{Kind: Incomplete, Subject: "topic " + name, Text: text, key: "missed"})
 	}
+}
+
+// accountedFor returns the offset up to which the backup has the records of a partition, or lists them as missed.
+func (b *backup) accountedFor(p *pair) int64 {
+	end := p.backupEnd
+	if b.mirror != nil {
+		for _, r := range b.mirror.Missed[b.topics[p.Topic].ID][p.Partition] {
+			end = max(end, r.To)
+		}
+	}
+	return end
+}
+
+// judgeOvertaken is judgeMissed for offsets that the next run will miss. A mirror that runs may have copied them by now.
+func (c *comparison) judgeOvertaken(p *pair, offsets int64) {
+	if c.backup.kind != Mirror || c.opts.MaxAge == 0 || mirror.MayMiss(p.Topic) || c.backup.isInUse() {
+		return
+	}
+	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s", count(offsets, "offset", "offsets"), avoidMisses)
 }

@@ -51,6 +51,7 @@ func (p *pair) commonEnd() int64 { return min(p.backupEnd, p.cluster.To) }
 func (c *comparison) comparePartitions(ctx context.Context, pairs []*pair) {
 	const sampledAtOnce, wholeAtOnce = 1024, 16
 	c.readBounds(ctx, pairs)
+	all := samplingOf(pairs)
 	var g errgroup.Group
 	g.SetLimit(sampledAtOnce)
 	if c.opts.All {
@@ -59,7 +60,7 @@ func (c *comparison) comparePartitions(ctx context.Context, pairs []*pair) {
 	for _, p := range pairs {
 		if p.err == nil && ctx.Err() == nil {
 			g.Go(func() error {
-				p.err = c.compareRecords(ctx, p, len(pairs))
+				p.err = c.compareRecords(ctx, p, all)
 				p.absent = nil
 				return nil
 			})
@@ -70,14 +71,14 @@ func (c *comparison) comparePartitions(ctx context.Context, pairs []*pair) {
 }
 
 // compareRecords compares one of a number of partitions, up to the first difference.
-func (c *comparison) compareRecords(ctx context.Context, p *pair, partitions int) error {
+func (c *comparison) compareRecords(ctx context.Context, p *pair, all sampling) error {
 	if p.backupEnd > p.leaderEnd {
 		return differencef("the backup ends at offset %d, but the cluster at %d: the cluster has lost records, or has another history", p.backupEnd, p.leaderEnd)
 	}
 	if p.cluster.From >= p.commonEnd() {
 		return nil
 	}
-	spans, err := c.plan(p, partitions)
+	spans, err := c.plan(p, all)
 	if err != nil {
 		return err
 	}
@@ -106,8 +107,10 @@ func (c *comparison) reportPartitions(pairs []*pair) {
 			c.result.BehindRecords += behind
 			c.result.BehindPartitions++
 		}
-		if p.cluster.From > p.backupEnd {
+		if offsets := p.cluster.From - c.backup.accountedFor(p); offsets > 0 {
+			c.result.GoneOffsets += offsets
 			overtaken = append(overtaken, p.String())
+			c.judgeOvertaken(p, offsets)
 		}
 	}
 	c.noteNames("the cluster has deleted these topics during the comparison: %s", gone)

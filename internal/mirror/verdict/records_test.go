@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
@@ -87,6 +88,28 @@ func TestSample(t *testing.T) {
 		t.Errorf("compared %d batches, want 16", v.Comparison.Batches)
 	}
 	expect(t, dir, Options{Cluster: c, All: true}, "differs: t-0: the record batch at offset 1")
+}
+
+// A sample has a batch of each segment.
+func TestReplacedSegment(t *testing.T) {
+	topic := topicOf(longLog(t)...)
+	topic.settings["segment.bytes"] = "100000" // 4 batches
+	dir := testMirror{topics: onlyT(topic)}.write(t)
+	for offset := range int64(4) {
+		topic.batches[4+offset] = records(t, 4+offset, "a=1")
+	}
+	expect(t, dir, Options{Cluster: &fakeCluster{topics: onlyT(topic)}}, "differs: t-0: the record batch at offset 4")
+}
+
+// Records that the cluster has deleted since the last run are missed, although the mirror doesn't know it yet.
+func TestOvertaken(t *testing.T) {
+	dir := testMirror{topics: onlyT(topicOf(records(t, 0, "a=1")))}.write(t)
+	c := &fakeCluster{topics: onlyT(topicOf().from(4))}
+	text := strings.Join(expect(t, dir, Options{Cluster: c}).Lines(), "\n")
+	if !strings.Contains(text, "behind by 3 deleted offsets") || !strings.Contains(text, "; 3 offsets missed") {
+		t.Error(text)
+	}
+	expect(t, dir, Options{Cluster: c, MaxAge: time.Hour}, "incomplete: t-0: the cluster has deleted 3 offsets")
 }
 
 // The files of a compacted log can't tell that a segment is missing. A sample looks where one may be.

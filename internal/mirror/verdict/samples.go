@@ -18,9 +18,49 @@ const (
 	mostInnerSamples = 14
 )
 
+// sampling is the size of all partitions that share the samples.
+type sampling struct {
+	partitions int
+	// sealed counts the segments except the last of each log.
+	sealed int
+	bytes  int64
+}
+
+func samplingOf(pairs []*pair) sampling {
+	s := sampling{partitions: len(pairs)}
+	for _, p := range pairs {
+		s.sealed += max(len(p.log.Segments())-1, 0)
+		s.bytes += p.log.Bytes()
+	}
+	return s
+}
+
+// inner returns evenly spaced offsets. A large log gets them even among thousands of small ones.
+func (s sampling) inner(p *pair) (offsets []int64) {
+	bySize := int(innerSamples * p.log.Bytes() / max(s.bytes, 1))
+	n := min(max(innerSamples/s.partitions, bySize), mostInnerSamples)
+	step := float64(p.commonEnd()-p.cluster.From) / float64(n+1)
+	for i := range n {
+		offsets = append(offsets, p.cluster.From+int64(step*float64(i+1)))
+	}
+	return offsets
+}
+
+// segments returns the first offsets of a log's segments, because a whole file is what gets replaced. If there are too many,
+// it takes every nth.
+func (s sampling) segments(p *pair) (offsets []int64) {
+	const ofAll, ofOne = 1024, 64
+	segments := p.log.Segments()
+	n := 1 + max(s.sealed/ofAll, len(segments)/ofOne)
+	for i := n; i < len(segments); i += n {
+		offsets = append(offsets, segments[i].Base)
+	}
+	return offsets
+}
+
 // plan returns the spans to compare, in order. A sample has the first and the last batch that both sides should have, some
 // in between, and those where a segment may be missing. A span whose bytes are 0 is one batch.
-func (c *comparison) plan(p *pair, partitions int) ([]span, error) {
+func (c *comparison) plan(p *pair, all sampling) ([]span, error) {
 	from := p.cluster.From
 	to := p.commonEnd()
 	size := int(min(p.log.Bytes(), largestFetch))
@@ -29,13 +69,13 @@ func (c *comparison) plan(p *pair, partitions int) ([]span, error) {
 	}
 	gaps, err := reading(c, func() ([]int64, error) { return segmentGaps(p.log) })
 	spans := []span{sampleAt(from, 0), sampleAt(to-1, 0)}
-	if size < min(smallLogBytes/partitions, largestFetch) {
+	if size < min(smallLogBytes/all.partitions, largestFetch) {
 		spans[0].bytes = size
 	}
-	inner := min(innerSamples/partitions, mostInnerSamples)
-	step := float64(to-from) / float64(inner+1)
-	for i := range inner {
-		spans = append(spans, sampleAt(from+int64(step*float64(i+1)), 0))
+	for _, offset := range slices.Concat(all.inner(p), all.segments(p)) {
+		if from <= offset && offset < to {
+			spans = append(spans, sampleAt(offset, 0))
+		}
 	}
 	for _, gap := range gaps {
 		if from <= gap && gap < to {

@@ -26,13 +26,17 @@ func (v *Verdict) Lines() []string {
 
 func (v *Verdict) summary() string {
 	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(), count(v.Topics, "topic", "topics"), count(v.Groups, "group", "groups"), v.ageText())
+	missed := v.MissedOffsets
+	if v.Comparison != nil && !v.InUse {
+		missed += v.Comparison.GoneOffsets
+	}
 	switch {
 	case v.Kind != Mirror:
 		return text
-	case v.MissedOffsets == 0 && len(v.SetAside) == 0:
+	case missed == 0 && len(v.SetAside) == 0:
 		return text + "; nothing missed or set aside"
 	}
-	return fmt.Sprintf("%s; %s missed, %s set aside", text, count(v.MissedOffsets, "offset", "offsets"), count(len(v.SetAside), "directory", "directories"))
+	return fmt.Sprintf("%s; %s missed, %s set aside", text, count(missed, "offset", "offsets"), count(len(v.SetAside), "directory", "directories"))
 }
 
 func (v *Verdict) originText() string {
@@ -88,6 +92,9 @@ func (v *Verdict) comparisonText() string {
 	var behind []string
 	if c.BehindRecords > 0 {
 		behind = append(behind, count(c.BehindRecords, "record", "records")+" in "+count(c.BehindPartitions, "partition", "partitions"))
+	}
+	if c.GoneOffsets > 0 {
+		behind = append(behind, count(c.GoneOffsets, "deleted offset", "deleted offsets"))
 	}
 	if c.BehindGroups > 0 {
 		behind = append(behind, "the commits of "+count(c.BehindGroups, "group", "groups"))

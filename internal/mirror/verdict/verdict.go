@@ -92,6 +92,8 @@ type Comparison struct {
 	// BehindRecords counts the newer offsets of the cluster, which are in BehindPartitions.
 	BehindRecords    int64 `json:"behindRecords"`
 	BehindPartitions int   `json:"behindPartitions"`
+	// GoneOffsets counts those after the end of the backup that the cluster has already deleted.
+	GoneOffsets int64 `json:"goneOffsets"`
 	// BehindGroups counts the groups that have read on since the backup.
 	BehindGroups int `json:"behindGroups"`
 	// LeftOut has the topics of the cluster that the mirror was told not to copy.
@@ -148,6 +150,8 @@ func look(ctx context.Context, dirs []string, opts Options, only map[string]bool
 	b.judgeMissed(v, opts.MaxAge)
 	if opts.Cluster != nil {
 		err = compare(ctx, b, v, opts, only)
+	} else if opts.MaxAge > 0 && v.Topics == 0 {
+		v.incomplete("", "topics", "it has no topics: check the address and the ACLs of what makes it; if the cluster has none, give --against")
 	}
 	v.InUse = v.InUse || b.isInUse() // a run may have begun meanwhile
 	return v, err
