@@ -3,14 +3,11 @@ package restore
 import (
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/restore/schemas"
-	"klogfs/internal/schema/registry"
 )
 
 // refuse returns an error, or only warns if the user wants to go on.
@@ -19,7 +16,7 @@ func (c *schemaCheck) refuse(problem, advice string) error {
 		c.r.Warn(problem)
 		return nil
 	}
-	return replay.Refuse("%s (--ignore-schemas goes on all the same): %s", problem, advice)
+	return replay.Refuse("%s (--ignore-schemas goes on all the same):\n%s", problem, advice)
 }
 
 // findings are some results of a comparison.
@@ -70,9 +67,7 @@ func (c *schemaCheck) report(all findings) error {
 	if different == nil {
 		return nil
 	}
-	return c.refuse("consumers would misread records, because the cluster's registry has another schema than the backup for "+different.ids(),
-		"import the backup's schemas with their IDs into an empty registry or context, "+
-			"or register them and copy each topic with cat | produce, which encodes the records again: "+c.copyCommand(all, different[0].Name))
+	return c.refuse("consumers would misread records, because the cluster's registry has another schema than the backup for "+different.ids(), c.adviseOfDifferent(all))
 }
 
 func (c *schemaCheck) whyUnknown(unknown findings) string {
@@ -124,37 +119,4 @@ func (c *schemaCheck) adviseOfUnselected() string {
 		return "restore them with " + flags
 	}
 	return "add " + flags
-}
-
-// copyCommand returns a shell command that copies a topic, and encodes it with the latest schemas of its subjects.
-func (c *schemaCheck) copyCommand(all findings, name string) string {
-	t := c.r.topics[name]
-	var subjects []string
-	for _, f := range all {
-		switch {
-		case f.Name != name || !f.InBackup:
-		case f.Keys:
-			subjects = append(subjects, "--key-schema "+t.oldName+"-key")
-		default:
-			subjects = append(subjects, "--value-schema "+t.oldName+"-value")
-		}
-	}
-	return fmt.Sprintf("klogfs topic create %s --topic %s --partitions %d --if-not-exists && ", c.r.Schemas.Cluster, name, t.partitions) +
-		fmt.Sprintf("klogfs cat --isolation read_committed --format jsonl %s %s | ", c.catArguments(), t.oldName) +
-		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(subjects), " "), c.r.Schemas.Target, name)
-}
-
-// catArguments returns the arguments with which klogfs cat reads what the restore has selected.
-func (c *schemaCheck) catArguments() string {
-	from := usertext.ShellPath(strings.Join(c.r.store.LogDirs(), ","))
-	if c.r.schemasTopic != registry.DefaultTopic {
-		from = "--schemas-topic " + c.r.schemasTopic + " " + from
-	}
-	if since := c.journal.Since; since != nil {
-		from = "--since " + time.UnixMilli(*since).Format(time.RFC3339Nano) + " " + from
-	}
-	if until := c.journal.Until; until != nil { // cat leaves that millisecond out
-		from = "--until " + time.UnixMilli(*until+1).Format(time.RFC3339Nano) + " " + from
-	}
-	return from
 }

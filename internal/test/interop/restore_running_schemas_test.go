@@ -52,8 +52,8 @@ func (r *brokerRestore) comparesWithRegistry() {
 	checkContains(t, "the warning", restore(0, 3, "--dry-run"), "lacks the schemas for ID 3 in the values of pay")
 	refusal := restore(1, 1)
 	checkContains(t, "the refusal", refusal, "another schema than the backup for ID 1 in the values of pay")
-	_, command, _ := strings.Cut(refusal, "encodes the records again: ")
-	runProgram(t, 0, "sh", "-c", `klogfs() { "$0" "$@"; }; `+command, klogfsBinary(t))
+	_, command, _ := strings.Cut(refusal, "most settings:\n")
+	runProgram(t, 0, "sh", "-ec", `klogfs() { "$0" "$@"; }; `+command, klogfsBinary(t))
 	decoded, _ := runProgram(t, 0, klogfsBinary(t), "cat", "--format", "decoded", "--schema-registry", url, r.sourceURL(), "pay")
 	checkContains(t, "the copy", decoded, `{"cents":1250}`)
 }
