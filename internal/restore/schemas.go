@@ -78,8 +78,6 @@ func (c *schemaCheck) needsAllIDs() bool {
 		return true
 	case !c.backup.HasSchemas():
 		return false
-	case c.target.err != nil && !c.fillsTarget():
-		return false // there is nothing to compare with
 	case !c.backup.AgreesWith(c.target.Topic):
 		return true
 	case len(c.r.Rename) > 0 && !c.backup.AgreesWith(c.backup):

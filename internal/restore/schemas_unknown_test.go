@@ -62,6 +62,16 @@ func TestIDThatOnlyTargetHas(t *testing.T) {
 	}
 }
 
+// TestLateIDsForUnseenTarget: a topic may have begun without schemas.
+func TestLateIDsForUnseenTarget(t *testing.T) {
+	t.Parallel()
+	b := newSource(t, "pay-0")
+	register(t, b.Store, "_schemas", payAs1)
+	appendValues(t, b, 10_000, func(int) []byte { return []byte("plain") })
+	appendRecord(t, b.part("pay-0"), 100, nil, framed(1))
+	newServer(t).restore(b.closed(), onlyPay()).warnsOnly("can't see the cluster's schemas")
+}
+
 // TestNumbersInOtherPartition: a number that fits a schema by chance is no ID.
 func TestNumbersInOtherPartition(t *testing.T) {
 	t.Parallel()
