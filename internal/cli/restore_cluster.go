@@ -126,14 +126,14 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		if report.Move != nil {
 			printMove(out, report)
 		}
-		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err, checkMove(c, report))
+		return cmp.Or(printRestorePlan(c.App.Writer, report.Report), err, checkMove(ctx, c, report, journal))
 	case report != nil:
 		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
 	}
 	if err != nil {
 		return clusterRestoreError(err, journal.HasBegun() && !running.DryRun)
 	}
-	return cmp.Or(journal.Finish(), skippedDamage(&report.Backup), checkMove(c, report))
+	return finishRestore(ctx, c, report, journal)
 }
 
 // runningOptions parses the flags for a running cluster.

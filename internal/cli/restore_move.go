@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -56,7 +58,7 @@ func printMove(w io.Writer, r *restore.RunningReport) {
 	case m.Time.IsZero():
 		fmt.Fprintln(w, "klogfs: the age of the backup is unknown")
 	case m.IsMirror:
-		fmt.Fprintf(w, "klogfs: the mirror was last up to date at %s: later records and commits may be missing\n", when)
+		fmt.Fprintf(w, "klogfs: the mirror was last up to date at %s\n", when)
 	default:
 		fmt.Fprintf(w, "klogfs: the backup was last written at %s\n", when)
 	}
@@ -98,32 +100,56 @@ func printPassed(w io.Writer, r *restore.RunningReport) {
 }
 
 // checkMove returns an error if a group can't get an exact offset, and otherwise that of checkFinal.
-func checkMove(c *cli.Context, r *restore.RunningReport) error {
-	amid := r.AmidReordered()
-	if len(amid) == 0 {
-		return checkFinal(c, r)
+func checkMove(ctx context.Context, c *cli.Context, r *restore.RunningReport, journal *replay.Journal) error {
+	if amid := r.AmidReordered(); len(amid) > 0 {
+		return fmt.Errorf("these groups have no exact offset, because the first restore has passed an open transaction: %s: "+
+			"let them read on in the old cluster, and catch up again; or %s", usertext.Escape(summarizeGroups(amid)), journal.StartOver())
 	}
-	return fmt.Errorf("these groups have no exact offset, because the first restore has passed an open transaction: %s: "+
-		"let them read on in the old cluster, and catch up again; or %s", usertext.Escape(summarizeGroups(amid)), replay.StartOver)
-}
-
-// checkFinal returns an error if --final is set, and applications wouldn't go on at exactly their next records.
-func checkFinal(c *cli.Context, r *restore.RunningReport) error {
 	if !c.Bool("final") {
 		return nil
 	}
+	if err := checkFinal(ctx, progressLineOf(c), r); err != nil {
+		return err
+	}
+	journal.Moved = true
+	return checkShareGroups(r.Move)
+}
+
+// checkFinal returns an error if applications wouldn't go on at exactly their next records.
+func checkFinal(ctx context.Context, w io.Writer, r *restore.RunningReport) (err error) {
 	reasons := unfinishedMove(r)
-	if len(r.Move.Growing) > 0 {
-		reasons = append(reasons, "the backup still gets records in "+usertext.Summary(r.Move.Growing))
+	if len(r.Move.Active) > 0 {
+		reasons = append(reasons, "these groups have members in the old cluster: "+summarizeGroups(r.Move.Active))
 	}
 	if len(r.Left) > 0 {
 		reasons = append(reasons, "these groups were left alone: "+summarizeGroups(slices.Collect(maps.Keys(r.Left))))
 	}
 	if len(reasons) == 0 {
-		return checkShareGroups(r.Move)
+		fmt.Fprintln(w, "klogfs: checking that the old cluster gets no more records or commits")
+		reasons, err = r.Move.Confirm(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("check that the applications have stopped: %w; run the command again", err)
+	}
+	if len(reasons) == 0 {
+		return nil
 	}
 	return errors.New("the move isn't exact, so don't start the applications yet: " + usertext.Escape(strings.Join(reasons, "; ")) +
 		"; when they have stopped on both clusters and their transactions have ended, run the command again")
+}
+
+// finishRestore ends a run that has sent all its records.
+func finishRestore(ctx context.Context, c *cli.Context, r *restore.RunningReport, journal *replay.Journal) error {
+	inexact := checkMove(ctx, c, r, journal)
+	if err := cmp.Or(journal.Finish(), skippedDamage(&r.Backup), inexact); err != nil || !c.Bool("final") {
+		return err
+	}
+	except := ""
+	if c.Bool("accept-loss") {
+		except = ", except for the accepted losses"
+	}
+	fmt.Fprintf(progressLineOf(c), "klogfs: the move is exact up to %s%s: start the applications on the new cluster\n", r.Move.Time.Format(time.RFC3339), except)
+	return nil
 }
 
 // checkShareGroups returns an error if share groups read the moved topics. No later run changes that.

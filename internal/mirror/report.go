@@ -247,6 +247,7 @@ func (m *Mirror) writeStatus(running bool) error {
 	}
 	s := m.Status()
 	s.Running = running
+	s.Finished = !running && m.opts.Once && m.hasCaughtUp()
 	if !running {
 		quota.End(s.Quotas)
 	}

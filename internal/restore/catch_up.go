@@ -145,6 +145,9 @@ func (r *round) stillHas(name string) bool {
 // forgetTopic gives up a topic that was deleted in the backup, if that is accepted.
 func (r *round) forgetTopic(name string) error {
 	what := fmt.Sprintf("the backup no longer has the topic %s, so the target may lack its last records", r.journal.Topics[name].OldName)
+	if !r.opts.AcceptLoss && r.journal.Moved {
+		return replay.Refuse("%s: add --accept-loss to keep it as it is", what)
+	}
 	if !r.opts.AcceptLoss {
 		return replay.Refuse("%s: delete %s in the target, too, or add --accept-loss to keep it as it is", what, name)
 	}
@@ -165,7 +168,7 @@ func (r *round) checkSequel(ctx context.Context, p *part, s *logcopy.Sequel) err
 	case r.journal.Round == 0:
 		return r.journal.Outdated(p.topic.oldName)
 	case shorter:
-		return replay.Refuse("its log in the backup %w: if the mirror is copying it again, wait for that; otherwise %s", err, replay.StartOver)
+		return replay.Refuse("its log in the backup %w: if the mirror is copying it again, wait for that; otherwise %s", err, r.journal.StartOver())
 	}
-	return replay.Refuse("its log in the backup %w, as after an unclean election: %s", err, replay.StartOver)
+	return replay.Refuse("its log in the backup %w, as after an unclean election: %s", err, r.journal.StartOver())
 }

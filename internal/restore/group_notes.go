@@ -48,9 +48,8 @@ func (r *round) readNewGroups(ctx context.Context) error {
 func (r *round) newGroupRecords(ctx context.Context, p *part, visit func(logcopy.Record)) error {
 	newest := map[string]notedRecord{}
 	add := func(record logcopy.Record) {
-		_, isShare := coordinator.ShareGroupOf(record.Key)
 		last, known := newest[string(record.Key)]
-		if (isShare || coordinator.IsCommitKey(record.Key)) && (!known || record.Offset > last.Offset) {
+		if isNoted(record.Key) && (!known || record.Offset > last.Offset) {
 			newest[string(record.Key)] = notedRecord{record.Offset, record.Key, record.Value}
 		}
 		visit(record)
@@ -76,6 +75,16 @@ func (r *round) newGroupRecords(ctx context.Context, p *part, visit func(logcopy
 	note.Sequel, err = p.log.SequelAt(ctx, end)
 	r.groupNotes[p.Partition] = note
 	return err
+}
+
+// isNoted reports whether a key is that of a commit, of members, or of a share group.
+func isNoted(key []byte) bool {
+	if coordinator.IsCommitKey(key) {
+		return true
+	}
+	_, isShare := coordinator.ShareGroupOf(key)
+	_, isMembership := coordinator.ParseMembership(key, nil)
+	return isShare || isMembership
 }
 
 // usableNote returns the note of a partition if its log goes on from there, and otherwise an empty one.

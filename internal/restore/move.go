@@ -29,10 +29,12 @@ type MoveReport struct {
 	Time     time.Time
 	// Doubts has the reasons why the backup may lack records or offsets that the old cluster had when the command began.
 	Doubts []string
-	// Growing has the partitions of the backup that have got records while the command ran.
-	Growing []string
+	// Active has the groups of restored topics that have members in the old cluster, if the backup shows those.
+	Active []string
 	// ShareGroups has the share groups that read restored topics. The target doesn't know what they have read.
 	ShareGroups []string
+
+	taken taken
 }
 
 // justStopped is the age up to which a mirror that doesn't run is taken to have run just for this command.
@@ -44,14 +46,13 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 		return nil
 	}
 	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits, ShareGroups: r.findShareGroups()}
+	m.Active = r.findActiveGroups()
+	m.taken = r.describeTaken()
 	for _, p := range r.parts {
 		if p.selection != nil && p.selection.Held.Transactions > 0 {
 			m.Held.Transactions += p.selection.Held.Transactions
 			m.Held.Records += p.selection.Held.Records
 			m.HeldIn = append(m.HeldIn, p.origin().String())
-		}
-		if p.selection != nil && r.hasGrown(p) {
-			m.Growing = append(m.Growing, p.origin().String())
 		}
 		if !m.IsMirror && p.source != nil && p.source.ModTime().After(m.Time) {
 			m.Time = p.source.ModTime()
@@ -89,9 +90,22 @@ func (r *round) hasTopicIDIn(value []byte) bool {
 	return false
 }
 
-// hasGrown reports whether a log has got records since it was taken. It must not be read after that.
-func (r *round) hasGrown(p *part) bool {
-	return r.inUse && p.source != nil && p.source.Refresh() == nil && p.source.EndOffset() > p.log.End
+// findActiveGroups returns MoveReport.Active.
+func (r *round) findActiveGroups() []string {
+	restored := map[string]bool{}
+	for key := range r.groups {
+		restored[key.group] = true
+	}
+	active := map[string]bool{}
+	for _, note := range r.groupNotes {
+		for _, record := range note.Records {
+			m, _ := coordinator.ParseMembership(record.Key, record.Value)
+			if m.Active && restored[m.Group] {
+				active[m.Group] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(active))
 }
 
 func (r *round) doubtsOfMirror(report *replay.Report) (doubts []string) {
@@ -107,6 +121,8 @@ func (r *round) doubtsOfMirror(report *replay.Report) (doubts []string) {
 		doubts = append(doubts, "the mirror doesn't run, and is more than a minute old: run it again")
 	case !s.Running && s.Records > 0:
 		doubts = append(doubts, "the mirror has stopped behind its cluster: run it again")
+	case !s.Running && !s.Finished:
+		doubts = append(doubts, "the mirror was stopped or killed: start it again, or run it with --once")
 	}
 	if len(s.Problems) > 0 {
 		doubts = append(doubts, "the mirror has problems: "+strings.Join(s.Problems, "; "))

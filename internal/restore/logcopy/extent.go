@@ -3,6 +3,7 @@ package logcopy
 import (
 	"context"
 	"math"
+	"slices"
 
 	"klogfs/batch"
 	"klogfs/logstore/segment"
@@ -61,4 +62,26 @@ func (l *Log) firstAfter(w *segment.Walker, d *batch.Decoding, after, otherwise 
 		return otherwise, nil
 	}
 	return offset, err
+}
+
+// LeavesOutFrom reports whether the log has records from an offset on that are before the selection.
+func (c *Selection) LeavesOutFrom(ctx context.Context, offset int64) (found bool, _ error) {
+	before := Selection{Extent: Extent{End: c.Start}, log: c.log}
+	err := before.walk(ctx, max(offset, c.log.Start), func(w *segment.Walker) (bool, error) {
+		h := &w.Header
+		isEmpty := h.Magic == batch.Magic && h.Count == 0
+		found = intact(w) && !h.Attributes.Control() && !isEmpty
+		return !found, nil
+	})
+	return found, err
+}
+
+// LastTimestamp returns the largest timestamp in the last segment that has batches, or −1.
+func (l *Log) LastTimestamp() (int64, error) {
+	for _, s := range slices.Backward(l.segs) {
+		if s.Size() > 0 {
+			return s.MaxTimestamp()
+		}
+	}
+	return -1, nil
 }

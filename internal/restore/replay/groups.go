@@ -46,6 +46,9 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 		return err
 	}
 	r.findAhead(groups)
+	if err := r.warnOfLeftOut(ctx, groups); err != nil {
+		return err
+	}
 	r.warnOfVanished(groups)
 	var skipping []string
 	err = r.eachGroup(ctx, func(ctx context.Context, group string) error {
@@ -132,6 +135,32 @@ func (r *replay) findAhead(groups map[string][]*translation) {
 	}
 }
 
+// warnOfLeftOut names the groups that have yet to read records which --since leaves out.
+func (r *replay) warnOfLeftOut(ctx context.Context, groups map[string][]*translation) error {
+	skipping := map[string]bool{}
+	for group, commits := range groups {
+		for _, t := range commits {
+			if r.journal.Since == nil || t.p.topic.Again || skipping[group] {
+				continue
+			}
+			skips, err := t.p.source.LeavesOutFrom(ctx, t.Offset)
+			if err != nil {
+				return err
+			}
+			r.progress()
+			skipping[group] = skips
+		}
+	}
+	var names []string
+	for group, skips := range skipping {
+		if skips {
+			names = append(names, usertext.ShellWord(group))
+		}
+	}
+	r.warnOf(names, "these groups haven't read all the records that --since leaves out, and skip them: %s")
+	return nil
+}
+
 // warnOfVanished names the groups that have got offsets which the backup no longer has.
 func (r *replay) warnOfVanished(groups map[string][]*translation) {
 	current := map[*groupState]bool{}
@@ -216,6 +245,9 @@ func (r *replay) commit(ctx context.Context, group string, commits []*translatio
 func (r *replay) planGroups(ctx context.Context) error {
 	groups := r.translations()
 	r.findAhead(groups)
+	if err := r.warnOfLeftOut(ctx, groups); err != nil {
+		return err
+	}
 	var mu sync.Mutex
 	var skipping []string
 	err := r.eachGroup(ctx, func(ctx context.Context, group string) error {

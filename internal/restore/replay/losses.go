@@ -90,7 +90,7 @@ func (r *replay) checkHistories(topics []*topic) error {
 	if len(outdated) > 0 {
 		what := "the last run is longer ago than delete.retention.ms, and compaction may have removed tombstones from " +
 			usertext.Summary(outdated) + " since, so the target could keep deleted keys"
-		errs = append(errs, r.lose(what, StartOver))
+		errs = append(errs, r.lose(what, r.journal.StartOver()))
 	}
 	return errors.Join(errs...)
 }

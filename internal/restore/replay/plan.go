@@ -190,8 +190,7 @@ func (j *Journal) newTopicState(source Topic, earlier *topicState) *topicState {
 // Outdated returns the error for a topic that has changed in the backup since the first run.
 func (j *Journal) Outdated(topic string) error {
 	if j.Round > 0 {
-		return Refuse("the backup no longer has the topic %s that was restored, or has a new one with that name: "+
-			"delete the topic in the target; --catch-up then sends the new one, if there is one", topic)
+		return Refuse("the backup no longer has the topic %s that was restored, or has a new one with that name: %s", topic, j.StartOver())
 	}
 	return fmt.Errorf("the backup no longer has the topic %s that this restore has begun with: to give that restore up, remove %s",
 		topic, usertext.ShellPath(j.Dir))

@@ -24,9 +24,6 @@ type RefusalError struct{ error }
 // Refuse returns a *RefusalError.
 func Refuse(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
 
-// StartOver is the way out for a topic that a catch-up can't continue.
-const StartOver = "delete the topic in the target, and --catch-up sends it whole"
-
 // Continue makes the next Run a new round of the last restore that has finished.
 func (j *Journal) Continue() error {
 	if j.Finished == "" {
@@ -98,7 +95,7 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		case current.Err != nil:
 			return fmt.Errorf("%s: %w", name, current.Err)
 		case current.ID != t.ID:
-			return Refuse("topic %s was deleted and created again in the target: stop its clients there; then %s", name, StartOver)
+			return Refuse("topic %s was deleted and created again in the target: stop its clients there; then %s", name, r.journal.StartOver())
 		}
 	}
 	for _, name := range deleted {
@@ -191,7 +188,7 @@ func (r *replay) checkOrder(ctx context.Context, topics []*topic) error {
 	var reordered []string
 	for _, t := range topics {
 		for _, p := range t.parts {
-			late, err := p.findReordered(ctx)
+			late, err := p.findReordered(ctx, r.journal.StartOver())
 			if err != nil {
 				return err
 			}
@@ -201,12 +198,12 @@ func (r *replay) checkOrder(ctx context.Context, topics []*topic) error {
 		}
 	}
 	r.warnOf(reordered, "transactions that were open during the first restore now follow later records of other producers in %s: "+
-		"--hold-back in a first restore avoids that; to get the backup's order, "+StartOver)
+		"--hold-back in a first restore avoids that; to get the backup's order, "+r.journal.StartOver())
 	return nil
 }
 
 // findReordered sets Reordered, and reports whether this round sends such records.
-func (p *partition) findReordered(ctx context.Context) (bool, error) {
+func (p *partition) findReordered(ctx context.Context, startOver string) (bool, error) {
 	if len(p.source.Late) == 0 {
 		return false, nil
 	}
@@ -225,7 +222,7 @@ func (p *partition) findReordered(ctx context.Context) (bool, error) {
 	offset, err := p.source.Overtaken(ctx)
 	if err == nil && offset >= 0 {
 		err = Refuse("%s: the record at offset %d was in an open transaction during the first restore, and would now replace a later value of its key: "+
-			"catch up when that key has a newer record, or %s", p.TopicPartition, offset, StartOver)
+			"catch up when that key has a newer record, or %s", p.TopicPartition, offset, startOver)
 	}
 	return true, err
 }

@@ -85,6 +85,8 @@ type state struct {
 	Since  *int64   `json:"since,omitempty"`
 	Until  *int64   `json:"until,omitempty"`
 
+	// Moved is set once a last catch-up has succeeded. From then on, the cluster may have records that nobody else has.
+	Moved bool `json:"moved,omitempty"`
 	// Round counts the catch-ups. The producer, the extents and the marks are those of this round.
 	Round    int                    `json:"round,omitempty"`
 	Producer *int64                 `json:"producerId,omitempty"`

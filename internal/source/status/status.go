@@ -29,6 +29,8 @@ type Summary struct {
 	// CaughtUp is set once all records were copied that the cluster had when the mirror started, while the settings
 	// are saved, too. Read clears it if the mirror doesn't run.
 	CaughtUp bool `json:"caughtUp"`
+	// Finished is set if the last run was a single one, and has caught up.
+	Finished bool `json:"finished,omitempty"`
 	// UpToDate is a time before which the disk has every commit, and every record of the selected topics that wasn't
 	// missed. It can be from an earlier run. It is zero if there is no such time.
 	UpToDate time.Time `json:"upToDate,omitzero"`

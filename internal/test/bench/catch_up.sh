@@ -30,7 +30,7 @@ measure() {
 	rm "$results/$topic.read"
 	for ((round = 1; round <= rounds; round++)); do
 		grow 10000
-		timed "$topic.later" restore --catch-up --final
+		timed "$topic.later" restore --catch-up
 	done
 	awk -v n="$2" -v first="$(median "$topic.first")" -v later="$(median "$topic.later")" -v bytes="$(median "$topic.read")" \
 		'BEGIN { printf "| %d | %d ms | %d ms | %.1f MB |\n", n, first, later, bytes / 1e6 }'

@@ -149,7 +149,7 @@ func testRestorePage(t *testing.T, c *kafkaClient) {
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "Test a backup", "A new cluster", "An earlier state")...)
 	shell.MustRun(t, console.Example{Command: "export XDG_STATE_HOME=$PWD/state"})
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "A running cluster")...)
-	shell.MustRun(t, console.Example{Command: "klogfs mirror --once --quiet " + c.sourceURL() + " backup"})
+	shell.MustRun(t, console.Example{Command: "sleep 5 && klogfs mirror --once --quiet " + c.sourceURL() + " backup"}) // a move needs a quiet end
 	shell.MustRun(t, console.Load(t, "docs/restore.md", "Move to another cluster")...)
 
 	checkEqual(t, "values of the earlier state", newMount(t, dir+"/earlier").read("orders-0", "values"), []byte(`{"a":"\t"}`+"\n\xff\n\n"))
