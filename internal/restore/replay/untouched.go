@@ -29,8 +29,7 @@ func (r *replay) checkUntouched(ctx context.Context, m cluster.Metadata) error {
 	if err != nil || len(written) == 0 {
 		return err
 	}
-	return Refuse("somebody else has written to %s in the target, so the backup's records can't follow the restored ones: stop that producer; then %s",
-		usertext.Summary(slices.Collect(maps.Keys(written))), StartOver)
+	return r.refuseWritten(slices.Collect(maps.Keys(written)))
 }
 
 // PassOver lets a new round of a topic with one partition go on at the offset to, if the last one has ended at from or later. The
@@ -124,7 +123,7 @@ func (r *replay) failShorter(ctx context.Context, s share) {
 	}
 	ends := r.Cluster.LogEnds(ctx, s.broker, epochs)
 	for _, p := range s.parts {
-		lost := fmt.Errorf("the target has lost restored records before offset %d: %s", p.Mark.Offset, StartOver)
+		lost := fmt.Errorf("the target has lost restored records before offset %d: %s", p.Mark.Offset, r.journal.StartOver())
 		if end := ends[p.TopicPartition]; end.Err == nil && end.Offset >= 0 && end.Offset < p.Mark.Offset {
 			s.fail(p, &RefusalError{lost})
 		} else {
@@ -149,5 +148,5 @@ func (r *replay) checkLogStarts(topics []*topic, current map[string]cluster.Topi
 	if len(purged) == 0 {
 		return nil
 	}
-	return r.lose("somebody has deleted restored records of "+usertext.Summary(purged)+" in the target", StartOver)
+	return r.lose("somebody has deleted restored records of "+usertext.Summary(purged)+" in the target", r.journal.StartOver())
 }
