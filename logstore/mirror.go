@@ -34,7 +34,7 @@ type Mirror struct {
 
 	// mu guards meta and layout.MirrorFile. meta.Keep and meta.SetAsideMs don't change.
 	mu   locks.Mutex[locks.MirrorMu]
-	meta layout.Mirror
+	meta mirrorFile
 	// expiring is locked for reading while a directory is filled that DeleteExpired could delete, before all other locks.
 	expiring sync.RWMutex
 }
@@ -72,9 +72,9 @@ func OpenMirror(dir string, opts MirrorOptions) (*Mirror, error) {
 func (m *Mirror) claim() error {
 	file, err := m.ReadFile(layout.MirrorFile)
 	if err == nil {
-		m.meta, err = layout.ParseMirror(file)
+		m.meta, err = parseMirrorFile(file)
 	} else if errors.Is(err, fs.ErrNotExist) {
-		m.meta = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID, SetAsideMs: new(layout.DefaultSetAside.Milliseconds())}
+		m.meta.Mirror = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID, SetAsideMs: new(layout.DefaultSetAside.Milliseconds())}
 		err = nil
 	}
 	if err != nil {
@@ -304,10 +304,13 @@ func (m *Mirror) RecordMissed(missed map[TopicPartition]layout.OffsetRange) erro
 		all[id][tp.Partition] = append(ranges[max(len(ranges)+1-most, 0):], r)
 	}
 	old := m.meta.Missed
+	oldTimes := m.meta.LastMissed
 	m.meta.Missed = all
+	m.meta.LastMissed = m.timesAfter(missed, ids)
 	err := m.writeMeta()
 	if err != nil {
 		m.meta.Missed = old
+		m.meta.LastMissed = oldTimes
 	}
 	return err
 }

@@ -20,8 +20,8 @@ type replica struct {
 	log  *partition.Log
 	name string
 	id   cluster.Partition
-	// initial is set if the partition existed when the mirror was begun, until the leader has sent its log. What was
-	// deleted before isn't missed.
+	// initial is set if the partition existed before the mirror first had to copy it, until the leader has sent its log.
+	// What was deleted before isn't missed.
 	initial atomic.Bool
 	// leaderStart is the leader's log start offset, or 0 until it has answered.
 	leaderStart atomic.Int64
@@ -76,7 +76,6 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	}
 	r.err = advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
 	r.stopped = r.err != nil
-	r.initial.Store(m.store.IsNew() && m.topics.Load() == nil)
 	return r
 }
 

@@ -131,6 +131,27 @@ func TestStatus(t *testing.T) {
 	}
 }
 
+// Missed offsets fail for MaxAge, unless nobody needs them.
+func TestMissed(t *testing.T) {
+	const topic, purged = "t", "app-repartition"
+	dir := filepath.Join(t.TempDir(), "mirror")
+	topics := map[string]*testTopic{topic: topicOf(), purged: {id: otherID}}
+	store := testMirror{topics: topics}.open(t, dir)
+	for _, name := range []string{topic, purged} {
+		must(t, store.RecordMissed(map[layout.TopicPartition]layout.OffsetRange{{Topic: name}: {To: 2}}))
+	}
+	must(t, store.Close())
+	must(t, testMirror{topics: topics}.open(t, dir).Close()) // a later run keeps the time
+	expect(t, dir, Options{MaxAge: time.Hour}, "incomplete: topic t: the cluster has deleted records before they were copied")
+	expect(t, dir, Options{MaxAge: time.Nanosecond}, "old: ")
+	if v := expect(t, dir, Options{}); v.MissedOffsets != 4 {
+		t.Errorf("%d offsets were missed, want 4", v.MissedOffsets)
+	}
+	exclude := func(s *status.Status) { s.Selection.Exclude = []string{topic} }
+	must(t, testMirror{topics: topics, change: exclude}.open(t, dir).Close())
+	expect(t, dir, Options{MaxAge: time.Hour})
+}
+
 func TestLostFiles(t *testing.T) {
 	for name, want := range map[string]string{
 		"t-0":                   "incomplete: there is no directory for t-0",
