@@ -46,7 +46,7 @@ type MirrorOptions struct {
 	// Keep is remembered in the directory. Nil means what it was the last time, or layout.KeepCluster.
 	Keep *layout.Keep
 	// SetAside is how long the mirror keeps what it sets aside, and is remembered like Keep. Nil means what it was the
-	// last time, or layout.DefaultSetAside in a new directory.
+	// last time, or 7 days in a new directory.
 	SetAside *time.Duration
 	// Disk and Log are as in Options.
 	Disk disk.FS
@@ -74,7 +74,8 @@ func (m *Mirror) claim() error {
 	if err == nil {
 		m.meta, err = parseMirrorFile(file)
 	} else if errors.Is(err, fs.ErrNotExist) {
-		m.meta.Mirror = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID, SetAsideMs: new(layout.DefaultSetAside.Milliseconds())}
+		m.meta.Mirror = layout.Mirror{Version: layout.MirrorVersion, ClusterID: m.opts.ClusterID}
+		m.meta.SetAsideMs = new(m.meta.KeepsEarly().Milliseconds())
 		err = nil
 	}
 	if err != nil {

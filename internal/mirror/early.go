@@ -52,21 +52,22 @@ type purge struct {
 func (m *Mirror) deleteBelow(starts map[*partition.Log]int64) (err error) {
 	e := &m.early
 	if e.keeper == nil {
-		if e.keeper, err = aside.Open(m.store, m.opts.Log); err != nil {
+		e.keeper, err = aside.Open(m.store, m.opts.Log)
+		if err != nil {
 			return err
 		}
 	}
 	expiring := e.keeper.Expire()
 	purges, finding := m.findPurges(starts)
 	failed := e.keeper.AddMarkers() // after findPurges has limited the offsets, so that it sees each marker below them
-	if m.store.Choices().KeepsEarly() > 0 {
+	if choices := m.store.Choices(); choices.SetAsideMs != nil && choices.KeepsEarly() > 0 {
 		maps.Copy(failed, m.setPurgesAside(purges))
 		purges = nil
 	}
 	maps.DeleteFunc(starts, func(log *partition.Log, _ int64) bool { return failed[log.TopicPartition().Topic] != nil })
 	err = m.store.FollowLogStarts(starts)
 	m.countDropped(purges)
-	m.logNotices()
+	m.logNotices(m.opts.Once)
 	if names := slices.Sorted(maps.Keys(failed)); len(names) > 0 {
 		return fmt.Errorf("set aside the records that the cluster has deleted from %s: %w", names[0], failed[names[0]])
 	}

@@ -45,8 +45,8 @@ func (ns *notices) add(p purge, offsets int64, entry aside.Entry) {
 	(*ns)[p.name] = n
 }
 
-// logNotices logs the early deletions whose pause has ended. A single run has no pauses, because it may end at any time.
-func (m *Mirror) logNotices() {
+// logNotices logs the early deletions whose pause has ended, or all of them.
+func (m *Mirror) logNotices(all bool) {
 	const mostLines = 10
 	now := time.Now()
 	var due int
@@ -56,7 +56,7 @@ func (m *Mirror) logNotices() {
 		if n.offsets == 0 && now.Sub(n.next) > longestNoticePause {
 			delete(m.early.notices, name)
 		}
-		if n.offsets == 0 || now.Before(n.next) && !m.opts.Once {
+		if n.offsets == 0 || now.Before(n.next) && !all {
 			continue
 		}
 		due++
@@ -96,7 +96,7 @@ func (m *Mirror) logNotice(topic string, n *notice) {
 
 // noticeLevel returns the level of lines about early deletions. They are no problem if the user has asked for them.
 func (m *Mirror) noticeLevel() slog.Level {
-	if choices := m.store.Choices(); choices.SetAsideMs != nil && choices.KeepsEarly() == 0 {
+	if m.store.Choices().KeepsEarly() == 0 {
 		return slog.LevelInfo
 	}
 	return slog.LevelWarn

@@ -44,7 +44,7 @@ func (r *replica) deletedEarly(leaderStart int64, retentions []layout.Retention)
 		if err != nil {
 			return early, err
 		}
-		early.From = min(early.From, from)
+		early.From = min(early.From, max(from, r.deletedBefore.Load()))
 	}
 	return early, nil
 }

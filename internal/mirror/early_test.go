@@ -264,6 +264,20 @@ func TestLargeSegmentsAreLinked(t *testing.T) {
 	})
 }
 
+// TestLargePurgeAfterTail: the first purge ends within the first batch of a large segment, and the second takes all of it.
+func TestLargePurgeAfterTail(t *testing.T) {
+	simulate(t, func(w *world) {
+		large := strings.Repeat("y", 2<<20)
+		l := w.create("a", "segment.bytes", "100000000")
+		w.produce(l, "w,x "+large)
+		w.must(w.once())
+		for _, l.start = range []int64{1, 3} {
+			w.must(w.once())
+		}
+		w.checkRecords(w.early(), "a-0", "0:w 1:x 2:"+large)
+	})
+}
+
 // TestPurgeOnFullDisk: the records stay until they are set aside, and other topics aren't held up.
 func TestPurgeOnFullDisk(t *testing.T) {
 	simulate(t, func(w *world) {
@@ -346,7 +360,8 @@ func TestEarlierMirrorDeletes(t *testing.T) {
 		l := w.create("a")
 		w.produce(l, "x y z")
 		w.must(w.once())
-		w.must(layout.ReplaceFile(w.disk, filepath.Join(dir, layout.MirrorFile), []byte(`{"version":1,"clusterId":"fake","keep":"cluster"}`)))
+		const earlier = `{"version":1,"clusterId":"fake","keep":"cluster"}`
+		w.must(layout.ReplaceFile(w.disk, filepath.Join(dir, layout.MirrorFile), []byte(earlier)))
 		l.start = 2
 		w.must(w.once())
 		w.aside(0)
@@ -355,6 +370,61 @@ func TestEarlierMirrorDeletes(t *testing.T) {
 		l.start = 3
 		w.must(w.once())
 		w.checkRecords(w.early(), "a-0", "2:z")
+		// An older release drops the choice.
+		w.must(layout.ReplaceFile(w.disk, filepath.Join(dir, layout.MirrorFile), []byte(earlier)))
+		w.must(w.once())
+		w.checkRecords(w.early(), "a-0", "2:z")
+		w.pass(8 * day)
+		w.must(w.once())
+		w.aside(0)
+	})
+}
+
+// TestDeletedBeforeTheCopy: the leader's log starts within a batch, so the mirror gets records that are already deleted.
+func TestDeletedBeforeTheCopy(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.produce(l, "x,y,z")
+		l.start = 1
+		w.must(w.once())
+		w.aside(0)
+		w.checkLogged(earlyNotice, 0)
+		l.start = 2
+		w.must(w.once())
+		w.checkRecords(w.early(), "a-0", "1:y")
+	})
+}
+
+// TestLastPurgeIsLogged: the mirror ends during the pause between two lines.
+func TestLastPurgeIsLogged(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		w.start()
+		w.do(func() { w.produce(l, "x y") })
+		for range 2 {
+			w.change(func() { l.start++ })
+			w.pass(2 * time.Second)
+		}
+		w.checkLogged(earlyNotice, 1)
+		w.must(w.stop())
+		w.checkLogged(earlyNotice, 2)
+	})
+}
+
+// TestPurgeOfAnotherHistory: the partition was copied again, and has other records at the same offsets and epochs.
+func TestPurgeOfAnotherHistory(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		empty := *l
+		for _, values := range []string{"x y", "u v"} {
+			*l = empty
+			w.produce(l, values)
+			w.must(w.once())
+			l.start = 1
+			w.must(w.once())
+			w.must(layout.RemoveAll(w.disk, filepath.Join(dir, "a-0")))
+		}
+		w.checkRecords(w.aside(2)[1], "a-0", "0:u")
 	})
 }
 
@@ -440,6 +510,9 @@ func TestUnreadableManifest(t *testing.T) {
 		if entries, err := aside.List(w.disk, dir); len(entries) != 1 || err == nil {
 			t.Errorf("got %v and %v, want one entry and an error", entries, err)
 		}
+		w.choose(0)
+		w.must(w.once())
+		w.aside(0)
 	})
 }
 

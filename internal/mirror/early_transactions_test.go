@@ -1,15 +1,16 @@
 package mirror
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/batch"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
+	"klogfs/logstore/check"
 	"klogfs/logstore/txn"
 )
 
@@ -145,26 +146,47 @@ func (m *purgeModel) delete(rng *rand.Rand) {
 	}
 }
 
-// TestCrashWhilePurgeIsSetAside: each record is set aside once, in the first purge and in one that replaces a tail.
+// TestCrashWhilePurgeIsSetAside: each record is set aside once, in the first purge and in those that replace a tail. The cluster
+// may be lost, so the directory must be readable before the mirror runs again.
 func TestCrashWhilePurgeIsSetAside(t *testing.T) {
-	for _, earlier := range []int64{0, 1} {
-		t.Run(fmt.Sprint("after ", earlier), func(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlier int64
+		value   string
+	}{
+		"the first purge":       {0, "x"},
+		"a later purge":         {1, "x"},
+		"a purge of two drafts": {1, strings.Repeat("x", 300<<10)},
+	} {
+		t.Run(name, func(t *testing.T) {
 			crashAtEachStep(t, func(w *world, crash func()) {
 				l := w.create("a")
 				w.begin(l, 1)
 				w.begin(l, 2)
-				w.produce(l, "x,y,z")
+				w.produce(l, c.value+" u,y,z")
 				w.end(l, 1, batch.ControlCommit)
 				w.end(l, 2, batch.ControlAbort)
 				w.must(w.once())
-				l.start = earlier
+				l.start = c.earlier
 				w.must(w.once())
-				l.start = 6
+				l.start = 7
 				crash()
+				for _, path := range w.listed() {
+					w.checkUndamaged(path)
+				}
 				w.must(w.once())
-				w.checkCommitted([]int64{0, 1, 4, 5}, w.listed()...)
-				w.checkRecords(dir, "a-0", "6:z")
+				w.checkCommitted([]int64{0, 1, 4, 5, 6}, w.listed()...)
+				w.checkRecords(dir, "a-0", "7:z")
 			})
 		})
 	}
+}
+
+func (w *world) checkUndamaged(path string) {
+	w.t.Helper()
+	_, err := check.Run(w.t.Context(), []string{path}, check.Options{Disk: w.disk, Found: func(f check.Finding) {
+		if f.Damage {
+			w.t.Errorf("%s: %s", f.Path(), f.Problem)
+		}
+	}})
+	w.must(err)
 }

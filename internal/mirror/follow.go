@@ -56,7 +56,9 @@ func (r *replica) isArchive() bool { return r.m.store.Keep() != layout.KeepClust
 
 // startAt empties the log.
 func (r *replica) startAt(offset int64) error {
-	r.skipped, r.goalTime = 0, time.Time{}
+	r.skipped = 0
+	r.goalTime = time.Time{}
+	r.deletedBefore.Store(0)
 	return r.log.StartAt(offset)
 }
 
@@ -103,7 +105,10 @@ func (r *replica) append(a *cluster.Answer) error {
 func (r *replica) makeWayFor(h *batch.Header) error {
 	switch {
 	case r.isEmpty() && h.BaseOffset < r.log.EndOffset(): // the leader's log starts within the batch
-		return r.startAt(h.BaseOffset)
+		start := r.log.EndOffset()
+		err := r.startAt(h.BaseOffset)
+		r.deletedBefore.Store(start)
+		return err
 	case r.skipped > 0:
 		if from := r.log.DivergesAt(partition.EpochEnd{LeaderEpoch: h.PartitionLeaderEpoch, EndOffset: h.BaseOffset}); from < r.log.EndOffset() {
 			return r.cutAt(from)

@@ -128,6 +128,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 	g.Go(func() error { return m.maintain(running) })
 	g.Go(func() error { return m.report(running) })
 	err := g.Wait()
+	m.logNotices(true)
 	if end := (*finished)(nil); errors.As(err, &end) {
 		err = m.finish(ctx, describer, end)
 	}

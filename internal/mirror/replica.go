@@ -25,6 +25,9 @@ type replica struct {
 	initial atomic.Bool
 	// leaderStart is the leader's log start offset, or 0 until it has answered.
 	leaderStart atomic.Int64
+	// deletedBefore is the leader's log start offset if the log began within a batch. The records of that batch below it
+	// were deleted before they were copied.
+	deletedBefore atomic.Int64
 
 	// mu guards the fields below, and is held while the log changes.
 	mu sync.Mutex

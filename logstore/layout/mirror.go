@@ -43,14 +43,14 @@ type Mirror struct {
 	Missed map[string]map[int32][]OffsetRange `json:"missed,omitempty"`
 }
 
-// DefaultSetAside is how long a mirror keeps what it has set aside, unless it was told otherwise.
-const DefaultSetAside = 7 * 24 * time.Hour
+// defaultSetAside is how long a mirror keeps what it has set aside, unless it was told otherwise.
+const defaultSetAside = 7 * 24 * time.Hour
 
 // KeepsEarly returns how long records stay set aside that the cluster has deleted early. An archive has already kept
-// them for Keep by then.
+// them for Keep by then. A mirror without SetAsideMs has such records only if an older release has dropped that field.
 func (m Mirror) KeepsEarly() time.Duration {
 	if m.SetAsideMs == nil {
-		return 0
+		return defaultSetAside
 	}
 	const most = math.MaxInt64 / int64(time.Millisecond)
 	return time.Duration(min(max(*m.SetAsideMs, 0), most)) * time.Millisecond
@@ -58,9 +58,6 @@ func (m Mirror) KeepsEarly() time.Duration {
 
 // KeepsAside returns how long a deleted topic stays set aside, and records that the cluster has lost.
 func (m Mirror) KeepsAside() time.Duration {
-	if m.SetAsideMs == nil {
-		return max(DefaultSetAside, time.Duration(m.Keep))
-	}
 	return max(m.KeepsEarly(), time.Duration(m.Keep))
 }
 

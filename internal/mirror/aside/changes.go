@@ -19,8 +19,8 @@ func (d *directory) refuses(del Deletion) bool {
 		return false
 	}
 	s := &d.Partitions[number]
-	if del.From < s.to() && epochAt(del.Log, min(del.To, s.to())-1) > s.Epoch {
-		return true // after an unclean election, other records have these offsets
+	if del.From < s.to() && checksumAt(del.Log, s.to()-1) != s.Sum {
+		return true // other records have these offsets, as after an unclean election
 	}
 	return del.To > s.to() && (s.Closed || !d.logOf(number, *s).isIntact() && !d.unsure)
 }

@@ -40,7 +40,7 @@ type Deletion struct {
 	layout.OffsetRange
 }
 
-// Open finds the directories of a mirror. It warns of those that it can't read, and leaves them alone.
+// Open finds the directories of a mirror. It leaves those alone that it can't read, unless the mirror keeps nothing.
 func Open(store *logstore.Mirror, log *slog.Logger) (*Keeper, error) {
 	k := &Keeper{store: store, log: log, dirs: map[string][]*directory{}}
 	entries, err := store.Disk().ListDirs(store.Dir())
@@ -55,7 +55,12 @@ func Open(store *logstore.Mirror, log *slog.Logger) (*Keeper, error) {
 		switch err := d.read(); {
 		case err == nil:
 			k.dirs[d.TopicID] = append(k.dirs[d.TopicID], d)
-		case !errors.Is(err, fs.ErrNotExist):
+		case errors.Is(err, fs.ErrNotExist):
+		case store.Choices().KeepsEarly() == 0:
+			if _, err := d.remove(); err != nil {
+				return nil, err
+			}
+		default:
 			log.Warn("can't read which records were set aside, so they never expire: remove the directory when you no longer need it", slog.Any("cause", err))
 		}
 	}
@@ -106,7 +111,7 @@ func (k *Keeper) unusedPath(topic string) string {
 	}
 }
 
-// Expire deletes the records that were set aside long enough ago. It also undoes what a crash has left unfinished.
+// Expire deletes the records that were set aside long enough ago. It also ends what a crash has left unfinished.
 func (k *Keeper) Expire() error {
 	var errs []error
 	for id, dirs := range k.dirs {

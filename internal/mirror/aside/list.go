@@ -79,7 +79,7 @@ func describe(d disk.FS, dir string, choices layout.Mirror) (e Entry, ok bool, e
 	if !ok {
 		return e, false, nil
 	}
-	m, err := readManifest(d, dir)
+	m, err := readManifest(d, manifestPath(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		e = Entry{Dir: dir, Since: since, Until: expiry(since, choices.KeepsAside())}
 		err = e.describeLogs(d)
@@ -162,4 +162,15 @@ func Parent(d disk.FS, dir string) (root string, ok bool) {
 	root = filepath.Dir(dir)
 	_, err = d.Stat(filepath.Join(root, layout.MirrorFile))
 	return root, err == nil
+}
+
+// Ends returns the offset at which the last deletion has ended in each partition of a directory with early deletions. The logs may
+// end later, with markers or the rest of a batch.
+func Ends(d disk.FS, dir string) ([]int64, error) {
+	m, err := readManifest(d, manifestPath(dir))
+	ends := make([]int64, len(m.Partitions))
+	for number, s := range m.Partitions {
+		ends[number] = s.to()
+	}
+	return ends, err
 }

@@ -62,7 +62,7 @@ func prepareSource(del Deletion) error {
 // addRecords adds the batches of a deletion and their span. It returns the deleted part of a batch in which the deletion ends.
 func (l *logCopy) addRecords(del Deletion, now time.Time) (cut batches, err error) {
 	l.Gaps = l.Gaps || del.Log.EverCleaned()
-	l.Epoch = epochAt(del.Log, del.To-1)
+	l.Sum = checksumAt(del.Log, del.To-1)
 	segs := del.Log.Segments()
 	for i, s := range segs {
 		if s.Next() <= del.From || s.Base >= del.To {
@@ -135,8 +135,11 @@ func (l *logCopy) copyPart(s *segment.Segment, offsets layout.OffsetRange) (cut 
 	return cut, l.append(io.NewSectionReader(s, pos, stop-pos), stop-pos, s.Base, next)
 }
 
-// epochAt returns the leader epoch of an offset, or −1 if it is unknown.
-func epochAt(log *partition.Log, offset int64) int32 {
-	epochs, _ := log.ReadEpochs() // without them, no history looks like another one
-	return partition.EpochAt(epochs, offset)
+// checksumAt returns the checksum of the batch with an offset, or 0 if it can't be read.
+func checksumAt(log *partition.Log, offset int64) (sum uint32) {
+	_ = walk(log, offset, offset+1, func(w *segment.Walker) (bool, error) { // in doubt, records get a new directory
+		sum = w.Header.CRC
+		return false, nil
+	})
+	return sum
 }

@@ -14,6 +14,8 @@ import (
 )
 
 // logCopy writes the files of a partition's log. It has only segments, and no indexes: readers build those in memory.
+//
+// No segment changes in place. A change writes drafts, which readers ignore, and publish gives them their names.
 type logCopy struct {
 	store        *logstore.Mirror
 	disk         disk.FS
@@ -21,10 +23,10 @@ type logCopy struct {
 	logState
 }
 
-// oldTailSuffix ends the name of a tail while it is being replaced.
-const oldTailSuffix = ".tail" + layout.SuffixTemp
+// draftSuffix ends the name of a file until it is published.
+const draftSuffix = ".next" + layout.SuffixTemp
 
-// largestSegment is the size at which a segment stops growing.
+// largestSegment is the size at which a draft stops growing.
 const largestSegment = 1 << 29
 
 // maxOffsets is the number of offsets that a segment can span.
@@ -34,12 +36,7 @@ func (l *logCopy) segmentPath(base int64) string {
 	return filepath.Join(l.dir, layout.SegmentFile(base, layout.SuffixLog))
 }
 
-// oldTailPath returns the name of the tail while it is being replaced. Each state has another one.
-func (l *logCopy) oldTailPath() string {
-	return filepath.Join(l.dir, fmt.Sprintf("%d-%d%s", l.to(), l.End, oldTailSuffix))
-}
-
-func (l *logCopy) hasTail() bool { return l.End > l.Whole }
+func (l *logCopy) draftPath(base int64) string { return l.segmentPath(base) + draftSuffix }
 
 // create creates an empty log.
 func (l *logCopy) create() error {
@@ -51,67 +48,85 @@ func (l *logCopy) create() error {
 
 // isIntact reports whether the files that the next deletion changes are as they were written.
 func (l *logCopy) isIntact() bool {
-	info, err := l.disk.Stat(l.segmentPath(l.Growing))
-	if l.Size > 0 && (err != nil || info.Size != l.Size) {
+	if _, _, err := l.readLast(); err != nil {
 		return false
 	}
-	if _, err := l.readTail(); err != nil {
-		return false
-	}
-	_, err = l.disk.Stat(l.dir)
+	_, err := l.disk.Stat(l.dir)
 	return err == nil
 }
 
-// tidy makes the files agree with the state: it undoes an unfinished change, and deletes what has expired.
+// publish renames the drafts in the order of their offsets, so that readers see a log that only grows.
+func (l *logCopy) publish() error {
+	files, err := l.disk.List(l.dir)
+	if err != nil {
+		return layout.IgnoreMissing(err) // somebody has taken the partition out
+	}
+	empty := onlyEmptySegment(files)
+	for _, f := range files {
+		name, isDraft := strings.CutSuffix(f.Name, draftSuffix)
+		if !isDraft {
+			continue
+		}
+		path := filepath.Join(l.dir, name)
+		if empty != "" && empty != name { // a gap after it would look like a loss
+			err = l.disk.Rename(filepath.Join(l.dir, empty), path)
+		}
+		empty = ""
+		if err == nil {
+			err = l.disk.Rename(path+draftSuffix, path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return l.disk.SyncDir(l.dir)
+}
+
+// onlyEmptySegment returns the name of the segment of an empty log, or "".
+func onlyEmptySegment(files []disk.Info) (name string) {
+	for _, f := range files {
+		if !strings.HasSuffix(f.Name, layout.SuffixLog) {
+			continue
+		}
+		if f.Size > 0 || name != "" {
+			return ""
+		}
+		name = f.Name
+	}
+	return name
+}
+
+// tidy deletes the drafts of a change that has failed, and the segments that have expired.
 func (l *logCopy) tidy() error {
 	files, err := l.disk.List(l.dir)
 	if err != nil {
 		return layout.IgnoreMissing(err) // somebody has taken the partition out
 	}
-	_, err = l.disk.Stat(l.oldTailPath())
-	undo := l.hasTail() && err == nil
 	for _, f := range files {
-		if err := l.tidyFile(f, undo); err != nil {
+		if !l.isLeftOver(f) {
+			continue
+		}
+		if err := l.disk.Remove(filepath.Join(l.dir, f.Name)); err != nil {
 			return err
 		}
 	}
-	switch {
-	case undo:
-		err = errors.Join(l.disk.SyncDir(l.dir), l.disk.Rename(l.oldTailPath(), l.segmentPath(l.Whole)))
-	case len(l.Spans) == 0:
+	if len(l.Spans) == 0 {
 		err = layout.WriteFile(l.disk, l.segmentPath(0), nil, false)
-	default:
-		err = nil
 	}
 	return errors.Join(err, l.disk.SyncDir(l.dir))
 }
 
-// tidyFile removes or shortens a file. undo is set if the tail has its other name.
-func (l *logCopy) tidyFile(f disk.Info, undo bool) error {
-	path := filepath.Join(l.dir, f.Name)
+func (l *logCopy) isLeftOver(f disk.Info) bool {
 	base, suffix, _ := layout.ParseSegmentFile(f.Name)
 	switch {
-	case strings.HasSuffix(f.Name, oldTailSuffix) && !(undo && path == l.oldTailPath()):
+	case strings.HasSuffix(f.Name, draftSuffix):
+		return true
 	case suffix != layout.SuffixLog:
-		return nil
-	case len(l.Spans) == 0 && (base > 0 || f.Size > 0):
-	case len(l.Spans) == 0, base == l.Whole && l.hasTail() && !undo:
-		return nil
-	case base < l.Spans[0].Segment, base >= l.Whole:
-	case base == l.Growing && l.Size > 0 && f.Size > l.Size:
-		return l.truncate(path, l.Size)
-	default:
-		return nil
+		return false
+	case len(l.Spans) == 0:
+		return base > 0 || f.Size > 0
 	}
-	return l.disk.Remove(path)
-}
-
-func (l *logCopy) truncate(path string, size int64) error {
-	f, err := l.disk.Edit(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Truncate(size), f.Sync(), f.Close())
+	return base < l.Spans[0].Segment
 }
 
 // prepareFor lets the log continue with the offsets from base up to next. A segment begins where the last one ends, because
@@ -126,25 +141,29 @@ func (l *logCopy) prepareFor(base, next int64) {
 	}
 }
 
-// append durably adds whole batches that have the offsets from base up to next.
+// append adds whole batches that have the offsets from base up to next.
 func (l *logCopy) append(batches io.Reader, size, base, next int64) error {
-	if err := l.store.CheckRoom(int(size)); err != nil {
-		return err
-	}
 	if l.Size+size > largestSegment {
 		l.Size = 0
 	}
 	l.prepareFor(base, next)
-	if l.Size == 0 {
-		l.Growing = l.Whole
+	l.Growing = l.lastBase()
+	err := l.write(batches, size)
+	l.Size += size
+	l.Whole = next
+	return err
+}
+
+// write durably writes bytes after the whole batches of the last segment's draft.
+func (l *logCopy) write(data io.Reader, size int64) error {
+	if err := l.store.CheckRoom(int(size)); err != nil {
+		return err
 	}
-	f, err := l.disk.Create(l.segmentPath(l.Growing))
+	f, err := l.disk.Create(l.draftPath(l.lastBase()))
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyN(io.NewOffsetWriter(f, l.Size), batches, size)
-	l.Size += size
-	l.Whole = next
+	_, err = io.CopyN(io.NewOffsetWriter(f, l.Size), data, size)
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
@@ -153,7 +172,10 @@ func (l *logCopy) link(s *segment.Segment) (ok bool, err error) {
 	before := l.logState
 	l.Size = 0
 	l.prepareFor(s.Base, s.Next())
-	path := l.segmentPath(l.Whole)
+	path := l.draftPath(l.Whole)
+	if err := layout.IgnoreMissing(l.disk.Remove(path)); err != nil { // takeTail may have begun it
+		return true, err
+	}
 	if l.disk.Link(s.Path(layout.SuffixLog), path) != nil {
 		l.logState = before
 		return false, nil //nolint:nilerr // the caller copies the segment

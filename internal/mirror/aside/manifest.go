@@ -13,7 +13,7 @@ import (
 // Version is the version of layout.DeletedRecordsFile that this code reads and writes.
 const Version = 1
 
-// manifest is the content of layout.DeletedRecordsFile. Replacing it commits a change of the directory.
+// manifest is the content of layout.DeletedRecordsFile.
 type manifest struct {
 	Version int    `json:"version"`
 	Topic   string `json:"topic"`
@@ -26,20 +26,21 @@ type manifest struct {
 
 // logState describes the log of a partition. The zero value is an empty one.
 //
-// The log has whole batches of the mirror up to the offset Whole. A last segment may follow, the tail. It has the deleted
+// The log has whole batches of the mirror up to the offset Whole. The tail may follow. It has the deleted
 // part of the batch in which the deletion ended, and the markers of the transactions that were open there. The next
 // deletion replaces it.
 type logState struct {
 	// Spans has what was deleted, in order.
 	Spans []Span `json:"spans,omitempty"`
-	// Whole is the base offset of the tail, and End the end of the log.
+	// Whole is the offset at which the tail begins, and End the end of the log.
 	Whole int64 `json:"whole,omitempty"`
 	End   int64 `json:"end,omitempty"`
-	// Growing is the base offset of the last segment before the tail, and Size its size. Size is 0 if it must not grow.
+	// Growing is the base offset of the last segment, and Size its size without the tail. If Size is 0, the next segment
+	// begins at Whole.
 	Growing int64 `json:"growing,omitempty"`
 	Size    int64 `json:"size,omitempty"`
-	// Epoch is the leader epoch of the last record that was deleted.
-	Epoch int32 `json:"epoch,omitempty"`
+	// Sum is the checksum of the batch with the last offset that was deleted.
+	Sum uint32 `json:"sum,omitempty"`
 	// Gaps is set if offsets may be missing between its segments, as after compaction.
 	Gaps bool `json:"gaps,omitempty"`
 	// Waiting has the producers of the transactions whose markers the mirror didn't have below the offset Searched.
@@ -70,20 +71,29 @@ func (s *logState) to() int64 {
 	return s.Spans[len(s.Spans)-1].To
 }
 
+// lastBase returns the base offset of the segment that gets the next batches.
+func (s *logState) lastBase() int64 {
+	if s.Size == 0 {
+		return s.Whole
+	}
+	return s.Growing
+}
+
 // spanLength returns for how long deletions join the same span. So a partition has few spans however often it is purged, and
 // no record stays much longer than it should.
 func spanLength(keeps time.Duration) time.Duration { return keeps / 10 }
 
-func (m *manifest) write(d disk.FS, dir string) error {
+func manifestPath(dir string) string { return filepath.Join(dir, layout.DeletedRecordsFile) }
+
+func (m *manifest) write(d disk.FS, path string) error {
 	file, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
-	return layout.ReplaceFile(d, filepath.Join(dir, layout.DeletedRecordsFile), append(file, '\n'))
+	return layout.ReplaceFile(d, path, append(file, '\n'))
 }
 
-func readManifest(d disk.FS, dir string) (m manifest, err error) {
-	path := filepath.Join(dir, layout.DeletedRecordsFile)
+func readManifest(d disk.FS, path string) (m manifest, err error) {
 	file, err := layout.ReadFile(d, path)
 	if err != nil {
 		return m, err

@@ -3,7 +3,6 @@ package aside
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -79,51 +78,53 @@ func parseBatches(data []byte) (bs batches, _ error) {
 	return bs, nil
 }
 
-func (l *logCopy) readTail() (batches, error) {
-	if !l.hasTail() {
-		return nil, nil
+// largestRewrite is the size up to which the last segment gets the next deletion, too. That copies the segment.
+const largestRewrite = 256 << 10
+
+// readLast reads the segment that the next change replaces. It returns its whole batches and its tail.
+func (l *logCopy) readLast() (whole []byte, tail batches, _ error) {
+	if l.Size == 0 && l.End == l.Whole {
+		return nil, nil, nil
 	}
-	data, err := layout.ReadFile(l.disk, l.segmentPath(l.Whole))
+	path := l.segmentPath(l.lastBase())
+	data, err := layout.ReadFile(l.disk, path)
 	if err != nil {
+		return nil, nil, err
+	}
+	size := min(l.Size, int64(len(data)))
+	tail, err = parseBatches(data[size:])
+	if err == nil && (size < l.Size || len(tail) == 0 && l.End > l.Whole) {
+		err = batch.ErrTruncated
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return data[:size], tail, nil
+}
+
+// takeTail begins a change with a draft of the last segment that lacks the tail. It returns the batches of the tail.
+func (l *logCopy) takeTail() (batches, error) {
+	whole, tail, err := l.readLast()
+	if err != nil || len(whole)+len(tail) == 0 {
 		return nil, err
 	}
-	bs, err := parseBatches(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", l.segmentPath(l.Whole), err)
+	if err := l.store.CheckRoom(len(whole)); err != nil {
+		return nil, err
 	}
-	return bs, nil
+	return tail, layout.WriteFile(l.disk, l.draftPath(l.lastBase()), whole, true)
 }
 
-// takeTail removes the tail from the log, and returns its batches. Its file stays under another name, for tidy.
-func (l *logCopy) takeTail() (batches, error) {
-	old, err := l.readTail()
-	switch {
-	case err != nil:
-	case len(l.Spans) == 0:
-		err = layout.IgnoreMissing(l.disk.Remove(l.segmentPath(0)))
-	case l.hasTail():
-		err = l.disk.Rename(l.segmentPath(l.Whole), l.oldTailPath())
-	default:
-		return nil, nil
-	}
-	return old, errors.Join(err, l.disk.SyncDir(l.dir))
-}
-
-// writeTail completes a change of the log, and makes it durable.
+// writeTail completes the drafts of a change, and makes their names durable.
 func (l *logCopy) writeTail(bs batches) error {
+	if l.Size > largestRewrite {
+		l.Size = 0
+	}
 	l.End = l.Whole
 	if len(bs) > 0 {
 		data, next := bs.join()
-		if next-l.Whole > maxOffsets {
-			l.Whole = bs[0].BaseOffset
-			l.Size = 0
-			l.Gaps = true
-		}
+		l.prepareFor(bs[0].BaseOffset, next)
 		l.End = next
-		if err := l.store.CheckRoom(len(data)); err != nil {
-			return err
-		}
-		if err := layout.WriteFile(l.disk, l.segmentPath(l.Whole), data, true); err != nil {
+		if err := l.write(bytes.NewReader(data), int64(len(data))); err != nil {
 			return err
 		}
 	}
