@@ -43,6 +43,8 @@ type round struct {
 	// begun is when the round began. mirror is the status of a mirror before its logs were taken, or nil.
 	begun  time.Time
 	mirror *status.Status
+	// early is for a backup with records that were deleted early.
+	early earlyRecords
 	// groupNotes has what is known of each partition of __consumer_offsets.
 	groupNotes map[int32]*groupNote
 	// pendingCommits counts the offsets for restored partitions in open transactions.
@@ -72,7 +74,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	}
 	r.schemas = r.newSchemaCheck(running.Options, journal)
 	steps := []func(context.Context) error{
-		r.cut, r.checkQuickly, r.checkSequels, r.schemas.prepare, r.selectRecords, r.schemas.finish, r.readNewGroups,
+		r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords, r.warnOfUnended, r.schemas.finish, r.readNewGroups,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -105,6 +107,9 @@ func (r *round) open(ctx context.Context) (err error) {
 	r.Backup = j.Backup
 	r.Until = j.Until
 	r.running = true
+	if err := r.readEarlyEnds(); err != nil {
+		return err
+	}
 	if r.opts.HoldBack {
 		return r.openNewest(ctx)
 	}
@@ -148,7 +153,7 @@ func (r *round) surveys() (parts []*part, _ map[*part]logcopy.Survey) {
 			case known:
 				s.After = sequels[number]
 			}
-			surveys[p] = s
+			surveys[p] = r.early.adapt(p, s)
 		}
 	}
 	for _, p := range r.parts {

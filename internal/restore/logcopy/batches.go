@@ -20,9 +20,9 @@ type Batch struct {
 
 // Each calls visit for the batches from an offset on, until visit returns false.
 func (c *Selection) Each(ctx context.Context, from int64, visit func(*Batch) (more bool, _ error)) error {
-	b := Batch{d: batch.NewDecoding(), from: max(from, c.first()), to: c.End}
+	b := Batch{d: batch.NewDecoding(), to: c.End}
 	defer b.d.Release()
-	err := c.walk(ctx, b.from, func(w *segment.Walker) (bool, error) {
+	err := c.walk(ctx, max(from, c.first()), func(w *segment.Walker) (bool, error) {
 		err := w.Err
 		if c.log.rewrite {
 			if err = c.log.verify(w, b.d); batch.IsCorruption(err) {
@@ -32,7 +32,9 @@ func (c *Selection) Each(ctx context.Context, from int64, visit func(*Batch) (mo
 		if h := &w.Header; err != nil || h.Attributes.Control() || h.Magic == batch.Magic && h.Count == 0 || c.isDropped(h) || c.isOld(h) {
 			return err == nil, err
 		}
-		b.Header, b.w = &w.Header, w
+		b.Header = &w.Header
+		b.w = w
+		b.from = max(from, c.firstIn(b.Header))
 		return visit(&b)
 	})
 	return cmp.Or(c.log.checkUnchanged(), err)

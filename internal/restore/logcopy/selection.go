@@ -77,10 +77,12 @@ type Survey struct {
 	Decided Decided
 	// Earlier, if not nil, is the extent that an earlier run has found. It replaces Since and the cut.
 	Earlier *Extent
-	// After, if not nil, replaces Since: the records are wanted that an earlier selection has left. It needs Stable.
+	// After, if not nil, replaces Since: the records are wanted that an earlier selection has left. It needs Stable or End.
 	After *Sequel
 	// Stable ends the selection before the first transaction that is open. The log must not be cut.
 	Stable bool
+	// End, if not nil, is the offset at which the records end. Later markers end their transactions. The log must not be cut.
+	End *int64
 	// Progress is called with the number of bytes that were just read.
 	Progress func(bytes int64)
 	// Observer may be nil.
@@ -124,6 +126,9 @@ func (l *Log) Select(ctx context.Context, s Survey) (_ *Selection, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.End != nil && s.Earlier == nil {
+		c.End = max(c.Start, min(c.End, *s.End))
+	}
 	open, err := c.scan(ctx, d, s.Progress)
 	if err != nil {
 		return nil, cmp.Or(l.checkUnchanged(), err)
@@ -146,7 +151,7 @@ func (c *Selection) endOpen(ctx context.Context, open map[int64]*transaction, s 
 	case s.Stable:
 		return c.holdBack(ctx, open)
 	default:
-		outcomes, torn, err := c.log.outcomes(ctx, slices.Collect(maps.Keys(open)), s.Decided)
+		outcomes, torn, err := c.outcomes(ctx, slices.Collect(maps.Keys(open)), s)
 		if err != nil {
 			return err
 		}
@@ -270,7 +275,7 @@ func (c *Selection) inspect(w *segment.Walker, d *batch.Decoding) (*txn.Marker, 
 		return marker, Totals{}, w.Err
 	}
 	totals := Totals{int64(h.Count), 1, int64(h.Size()), h.Size(), h.MaxTimestamp, h.MaxTimestamp}
-	if b := (Batch{h, w, d, c.first(), c.End}); !b.isWithin() {
+	if b := (Batch{h, w, d, c.firstIn(h), c.End}); !b.isWithin() {
 		var err error
 		totals.Records, err = b.count()
 		return nil, totals, err
