@@ -28,7 +28,7 @@ var declaredDocuments = map[string]struct {
 	"<partition>/schema/<id>":    {fields: "schemaType schema error"},
 	"mirror: status.json":        {fields: "caughtUp partitions"},
 	"mirror: cluster.json":       {fields: "outdated acls"},
-	"mirror: mirror.json":        {fields: "groupsTopicId keep"},
+	"mirror: mirror.json":        {fields: "groupsTopicId lastMissed"},
 	"serve: status.json":         {fields: "securityProtocol leaderless"},
 	"klogfs check --json":        {fields: "problem damage"},
 	"klogfs log-dirs --describe": {fields: "brokers version"},
