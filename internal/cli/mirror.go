@@ -172,7 +172,9 @@ func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluste
 
 // mirrorOptions parses the flags. keep is nil without --keep.
 func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err error) {
-	opts = mirror.Options{Once: c.Bool("once"), Timeout: c.Duration("timeout"), Quiet: c.Bool("quiet"), AllowMissingSettings: c.Bool("allow-missing-settings")}
+	opts = mirror.Options{
+		Once: c.Bool("once"), Timeout: c.Duration("timeout"), Quiet: c.Bool("quiet"), AllowMissingSettings: c.Bool("allow-missing-settings"),
+	}
 	opts.RestoreTarget = restoreTarget(c)
 	if opts.Topics, err = topicSelection(c); err != nil {
 		return opts, nil, err

@@ -187,9 +187,11 @@ func (m *Mirror) describePurge(p purge, last *Description) (map[string][]byte, e
 	summary := m.summaryOfDeleted(p.name)
 	summary.Updated = time.Now().Truncate(time.Millisecond)
 	contents := map[string]any{
-		layout.MirrorFile:       m.store.Choices(),
-		layout.MarkerFile:       layout.StoreMetadata{Version: layout.MarkerVersion, Topics: map[string]layout.Topic{p.name: record}},
-		layout.ClusterFile:      Description{ClusterID: m.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]TopicDescription{p.name: t}},
+		layout.MirrorFile: m.store.Choices(),
+		layout.MarkerFile: layout.StoreMetadata{Version: layout.MarkerVersion, Topics: map[string]layout.Topic{p.name: record}},
+		layout.ClusterFile: Description{
+			ClusterID: m.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]TopicDescription{p.name: t},
+		},
 		layout.MirrorStatusFile: status.Status{Summary: summary, Partitions: map[string]status.Partition{}},
 	}
 	files := map[string][]byte{}

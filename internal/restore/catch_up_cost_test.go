@@ -15,7 +15,7 @@ func bytesRead(t *testing.T) (n int64) {
 	t.Helper()
 	file, err := os.ReadFile("/proc/self/io")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	if _, err := fmt.Sscanf(string(file), "rchar: %d", &n); err != nil {
 		t.Fatal(err)

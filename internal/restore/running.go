@@ -212,7 +212,9 @@ func (r *round) toReplay() replay.Backup {
 			continue
 		}
 		if t := p.topic; p.Partition == 0 {
-			b.Topics = append(b.Topics, replay.Topic{Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: r.setAside, Unused: t.unused})
+			b.Topics = append(b.Topics, replay.Topic{
+				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: r.setAside, Unused: t.unused,
+			})
 		}
 		t := &b.Topics[len(b.Topics)-1]
 		t.Logs = append(t.Logs, p.selection)

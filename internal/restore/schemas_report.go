@@ -55,26 +55,30 @@ func (c *schemaCheck) report(all findings) error {
 		return !f.InBackup && (f.Outcome != schemas.Unseen || !c.bringsApicurio())
 	}
 	if unknown := all.where(isUnknown); unknown != nil {
-		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s", unknown.topics(), c.whyUnknown(unknown)))
+		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s",
+			unknown.topics(), c.whyUnknown(unknown)))
 	}
 	if unseen := all.where(func(f *schemas.Finding) bool { return f.InBackup && f.Err != nil }); unseen != nil {
 		c.warnOfUnseen(unseen)
 	}
 	if lacking := all.with(schemas.Lacking); lacking != nil {
-		c.r.Warn(fmt.Sprintf("consumers can't decode some records, because the cluster's registry lacks the schemas for %s: %s", lacking.ids(), c.adviseOfLacking(lacking)))
+		c.r.Warn(fmt.Sprintf("consumers can't decode some records, because the cluster's registry lacks the schemas for %s: %s",
+			lacking.ids(), c.adviseOfLacking(lacking)))
 	}
 	different := all.with(schemas.Different)
 	if different == nil {
 		return nil
 	}
-	return c.refuse("consumers would misread records, because the cluster's registry has another schema than the backup for "+different.ids(), c.adviseOfDifferent(all))
+	return c.refuse("consumers would misread records, because the cluster's registry has another schema than the backup for "+different.ids(),
+		c.adviseOfDifferent(all))
 }
 
 func (c *schemaCheck) whyUnknown(unknown findings) string {
 	if c.backup.HasSchemas() {
 		return fmt.Sprintf("the backup's %s has no usable schema for %s", c.r.schemasTopic, unknown.ids())
 	}
-	return fmt.Sprintf("the backup has no schemas in a topic %s: check that they mean the same there, or name the registry's topic with --schemas-topic", c.r.schemasTopic)
+	return fmt.Sprintf("the backup has no schemas in a topic %s: check that they mean the same there, "+
+		"or name the registry's topic with --schemas-topic", c.r.schemasTopic)
 }
 
 func (c *schemaCheck) warnOfUnseen(all findings) {

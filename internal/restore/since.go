@@ -43,7 +43,8 @@ func (c *schemaCheck) warnOfSince(ctx context.Context) error {
 	warnOf(c.r.Warn, whole, "restoring %s from the start in spite of --since, because newer records need older schemas")
 	warnOf(c.r.Warn, cut, "--since leaves out the older schemas in %s, because the cluster has records in that topic")
 	incomplete, err := c.r.findLostKeys(ctx, compacted)
-	warnOf(c.r.Warn, incomplete, "--since leaves out keys that have no newer record in the compacted %s: restore such a topic with a command of its own, without --since")
+	warnOf(c.r.Warn, incomplete, "--since leaves out keys that have no newer record in the compacted %s: "+
+		"restore such a topic with a command of its own, without --since")
 	return err
 }
 

@@ -106,7 +106,8 @@ func (m *matcher) matchBatch(h *batch.Header, raw []byte) (mismatch, error) {
 	case sameEnd && own.CRC == h.CRC && first >= m.log.LogStartOffset():
 		return mismatch{}, nil
 	case sameEnd && own.CRC != h.CRC && !cleaned.MayBeSame(own, h, m.mayBeCleaned()):
-		return mismatch{other: differencef("the record batch at offset %d has the checksum %d in the backup, but %d in the cluster", h.BaseOffset, own.CRC, h.CRC)}, nil
+		const text = "the record batch at offset %d has the checksum %d in the backup, but %d in the cluster"
+		return mismatch{other: differencef(text, h.BaseOffset, own.CRC, h.CRC)}, nil
 	}
 	// Each side cleans on its own, and that changes checksums.
 	err = m.decoding.Decoder.Decode(raw, &m.decoding.Records)

@@ -63,7 +63,8 @@ func (c *comparison) explainAbsent(ctx context.Context, p *pair) error {
 	if err != nil || len(lacking) == 0 {
 		return err
 	}
-	return differencef("the backup lacks the record at offset %d, which the cluster has: no later record has its key, so compaction doesn't explain that", lacking.offsets()[0])
+	return differencef("the backup lacks the record at offset %d, which the cluster has: "+
+		"no later record has its key, so compaction doesn't explain that", lacking.offsets()[0])
 }
 
 // findLaterInBackup removes the absent records that later ones in the backup have replaced. That is the usual case.
