@@ -171,9 +171,9 @@ func (term *shellTerminal) checkCompletion(keys, want string) {
 // checkList checks the list of several candidates. Bash has no descriptions.
 func (term *shellTerminal) checkList(isBash bool) {
 	term.t.Helper()
-	keys, want := "check --⇥", `--quiet .*print only damage`
+	keys, want := "check --⇥", `--quiet .*print only problems`
 	if isBash {
-		keys, want = "check --⇥⇥", `--json +--quiet`
+		keys, want = "check --⇥⇥", `--json +--max-age`
 	}
 	term.typeCommand(keys)
 	term.await(want)
