@@ -154,7 +154,8 @@ func (s *secureBroker) pollsGroups(t *testing.T) {
 func (s *secureBroker) pollsOlderVersions(t *testing.T) {
 	for _, offered := range []versions{oldest, eventHubs, redpanda} {
 		c := newKafkaClient(t, s.Addr())
-		m := c.newMirror("--topic", "orders", "--connect-to", s.Addr()+"="+kafkatest.Proxy{Versions: offered}.Start(t, s.Addr()))
+		proxy := kafkatest.Proxy{Versions: offered}.Start(t, s.Addr())
+		m := c.newMirror("--topic", "orders", "--allow-missing-settings", "--connect-to", s.Addr()+"="+proxy) // one lacks DescribeConfigs
 		c.commitOffset("stays", "orders", 1)
 		c.commitOffset("goes", "orders", 2)
 		m.once()
@@ -177,6 +178,7 @@ func (s *secureBroker) mirrorsDeniedGroups(t *testing.T) {
 	m.once()
 	secureCheckLine(t, m.stderr.String(), "may lack consumer groups", "User:"+user, "Describe --group '*'")
 	s.grant(t, groupACL(user, "lost"), groupACL(user, "kept"), secureACL(user, kadm.OpRead, "payments"))
+	s.grant(t, secureACL(user, kadm.OpDescribeConfigs, "payments"))
 	m.once()
 	s.revoke(t, groupACL(user, "lost"))
 	s.revoke(t, secureACL(user, kadm.OpRead, "payments"))
