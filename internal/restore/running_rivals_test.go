@@ -1,6 +1,7 @@
 package restore_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync"
@@ -8,6 +9,7 @@ import (
 
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore/replay"
+	"klogfs/internal/test/teststore"
 )
 
 // elsewhere returns the same cluster, as another machine sees it.
@@ -52,6 +54,70 @@ func TestRestoresCreateOneTopic(t *testing.T) {
 	s.refuses(backup, loser, "somebody else has just created topic a")
 	s.refuses(backup, loser, "another restore is writing to topic a")
 	s.has("a-0", "1")
+}
+
+// intruding lets somebody else act at a step of a restore. Its functions may be nil.
+type intruding struct {
+	replay.Cluster
+	// planned is called when the restore has seen the topics, and altered when it has changed their settings.
+	planned, altered func()
+}
+
+func (c intruding) CreateTopics(ctx context.Context, b cluster.Broker, topics []cluster.NewTopic, onlyCheck bool) (map[string]error, error) {
+	if c.planned != nil {
+		c.planned()
+	}
+	return c.Cluster.CreateTopics(ctx, b, topics, onlyCheck)
+}
+
+func (c intruding) AlterTopicConfigs(
+	ctx context.Context, b cluster.Broker, topics map[string]map[string]*string, onlyCheck bool,
+) (map[string]error, error) {
+	failed, err := c.Cluster.AlterTopicConfigs(ctx, b, topics, onlyCheck)
+	if onlyCheck && c.planned != nil {
+		c.planned()
+	}
+	if !onlyCheck && c.altered != nil {
+		c.altered()
+	}
+	return failed, err
+}
+
+func TestTopicAppearsDuringPlan(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	rival := sync.OnceFunc(func() { s.elsewhere().interrupt(backup) })
+	s.refuses(backup, via(intruding{Cluster: s, planned: rival}), "somebody else has just created topic a")
+	s.has("a-0", "1")
+}
+
+func TestTopicIsClaimedDuringPlan(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	teststore.NewTopic(t, s.store, "a", nil)
+	winner := s.elsewhere()
+	loser := via(intruding{Cluster: s, planned: sync.OnceFunc(func() { winner.interrupt(backup) })})
+	loser.running.Append = true
+	s.refuses(backup, loser, "another restore is writing to topic a")
+	s.refuses(backup, loser, "another restore is writing to topic a")
+	winner.restore(backup, attempt{})
+	s.has("a-0", "1 2 3")
+	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1]")
+}
+
+// Both restores have found the topic unused. The one that changes its settings last goes on.
+func TestRestoresClaimOneTopic(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	teststore.NewTopic(t, s.store, "a", nil)
+	claim := sync.OnceFunc(func() {
+		rival := map[string]*string{"message.timestamp.after.max.ms": new("8765432000000004711")}
+		failed, err := s.AlterTopicConfigs(t.Context(), s.Seeds()[0], map[string]map[string]*string{"a": rival}, false)
+		s.must(errors.Join(err, failed["a"]))
+	})
+	s.refuses(backup, via(intruding{Cluster: s, altered: claim}), "another restore is writing to topic a")
+	s.refuses(backup, attempt{}, "--delete-config message.timestamp.after.max.ms")
+	s.has("a-0", "")
 }
 
 func TestRestoreAfterAbandonedOne(t *testing.T) {

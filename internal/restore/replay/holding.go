@@ -16,7 +16,7 @@ import (
 // holds the cleaner back. But a compacted topic refuses records without keys.
 func (d *draft) holding(t *topic) config {
 	effective := d.effective()
-	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: anyTime}
+	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime}
 	if d.keyless != "" || d.startsCompaction(t) || t.Create && effective[policyKey] == "" {
 		held[policyKey] = "delete"
 	}
@@ -42,6 +42,7 @@ func (r *replay) holdSettings(ctx context.Context, topics []*topic, drafts map[*
 	held := map[*topic]config{}
 	for _, t := range topics {
 		held[t] = drafts[t].holding(t)
+		held[t][afterKey] = r.claim(t)
 	}
 	older := map[*topic]config{}
 	var retained, cleaned []string

@@ -74,6 +74,9 @@ func (r *replay) try(ctx context.Context, topics []*topic, configs map[*topic]co
 	return refused, r.inChunks(ctx, topics, func(chunk []*topic, _ cluster.Metadata, b cluster.Broker) error {
 		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return configs[t] }, true)
 		for t, reason := range failed {
+			if errors.Is(reason, cluster.ErrTopicExists) {
+				return refuseTaken(t.Name)
+			}
 			if !isRefusal(reason) {
 				return fmt.Errorf("topic %s: %w", t.Name, reason)
 			}

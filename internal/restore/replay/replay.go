@@ -3,7 +3,7 @@
 // Run
 //
 //  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go, holding.go, policy.go),
-//  2. creates the topics, with settings that keep all records as they are (topics.go),
+//  2. creates the topics, with settings that keep all records as they are (topics.go, claim.go),
 //  3. sends the records (send.go, window.go, pack.go), and notes their new offsets (offsets.go),
 //  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
 //  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
@@ -221,7 +221,7 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 
 func (r *replay) restore(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		r.createTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
+		r.claimTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
 		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.restoreGroups,
 	}
 	for _, step := range steps {

@@ -15,7 +15,7 @@ import (
 )
 
 // Two restores of one topic may run on different machines, so only the cluster can tell one about the other. A topic's
-// settings show a restore before anything is sent. But both may look at once, and some clusters refuse these settings. Then
+// settings show a restore before anything is sent (see also claim.go). But some clusters refuse these settings. Then
 // the log shows it: another producer has sent a record of the backup.
 
 // refuseHeld returns an error if one of some topics has the settings of an unfinished restore. They would also pass for
@@ -23,7 +23,7 @@ import (
 func refuseHeld(topics []*topic, current map[string]cluster.TopicConfig) error {
 	for _, t := range topics {
 		held := config(current[t.Name].Own).with(nil)
-		maps.DeleteFunc(held, func(key, value string) bool { return value != anyTime || t.source.Config[key] == anyTime })
+		maps.DeleteFunc(held, func(key, value string) bool { return !t.isSetByRestore(key, value) })
 		if len(held) == 0 {
 			continue
 		}
@@ -32,6 +32,11 @@ func refuseHeld(topics []*topic, current map[string]cluster.TopicConfig) error {
 			"if it was given up, delete the topic, or run klogfs topic alter with --topic %s %s", t.Name, usertext.ShellWord(t.Name), flags)
 	}
 	return nil
+}
+
+// isSetByRestore reports whether a setting is one that only an unfinished restore gives to a topic.
+func (t *topic) isSetByRestore(key, value string) bool {
+	return (value == anyTime || isClaim(value)) && value != t.source.Config[key]
 }
 
 // suspects has a record of each other producer that could be a restore. It is safe for concurrent use.

@@ -124,7 +124,7 @@ type topicState struct {
 	// FirstRow is the position in rowsFile before which rows are for a deleted topic with this name.
 	FirstRow   int64             `json:"firstRow"`
 	Partitions []*partitionState `json:"partitions"`
-	// Taken is set if somebody else has created the topic first.
+	// Taken is set if somebody else has created or claimed the topic first.
 	Taken bool `json:"taken,omitempty"`
 }
 

@@ -54,7 +54,7 @@ func (r *replay) createTopics(ctx context.Context) error {
 		return err
 	})
 	if len(taken) > 0 {
-		return r.refuseTaken(taken)
+		return r.giveUp(taken, refuseTaken(taken...))
 	}
 	if err != nil {
 		return err
@@ -68,16 +68,21 @@ func (r *replay) createTopics(ctx context.Context) error {
 	return err
 }
 
-// refuseTaken returns the error for topics that somebody else has created first. It marks their plans as outdated, or the next run
-// would take the settings of another restore for its own.
-func (r *replay) refuseTaken(names []string) error {
+// refuseTaken returns the error for topics that somebody else has created first.
+func refuseTaken(names ...string) error {
+	return Refuse("somebody else has just created topic %s: if that is another restore, let it finish; "+
+		"otherwise stop the topic's producers, and run this command again", usertext.Summary(names))
+}
+
+// giveUp marks the plans of some topics as outdated, or the next run would take the settings of another restore for its own.
+// It returns reason.
+func (r *replay) giveUp(names []string, reason error) error {
 	err := r.journal.update(func() {
 		for _, name := range names {
 			r.journal.Topics[name].Taken = true
 		}
 	})
-	return errors.Join(Refuse("somebody else has just created topic %s: if that is another restore, let it finish; "+
-		"otherwise stop the topic's producers, and run this command again", usertext.Summary(names)), err)
+	return errors.Join(reason, err)
 }
 
 // prepareLogs waits until the leaders have the first settings, and notes where their logs end.
