@@ -220,7 +220,7 @@ var usualStatus = exitStatus{0: "success", exitFailed: "the command failed", exi
 
 // exitStatuses has the commands that don't have usualStatus. "" stands for klogfs as a whole.
 var exitStatuses = map[string]exitStatus{
-	"":         append(withDamage("damaged data was found"), "check has found that a backup is not good"),
+	"":         append(withDamage("damaged data was found"), "a backup is old, incomplete or differs"),
 	"cat":      {0: "a record was found", exitNothingFound: "no record was found", exitTrouble: "an error occurred"},
 	"check":    append(withDamage("there is damage"), "with --max-age or --against: the backup is old, incomplete or differs"),
 	"dump-log": withDamage("there is damage"),
