@@ -163,6 +163,9 @@ func (s *olderServer) test(t *testing.T, topic string) {
 	}
 	s.hasGroups(m, topic)
 	s.manages(m, topic)
+	if s.has(kmsg.DeleteRecords) {
+		fixture.Eventually(t, func() bool { return len(mirror.strays(topic+"-0")) == 1 })
+	}
 
 	// The new topic has more records than the old one, and neither the mount nor the mirror sees it being deleted.
 	mirror.stop()
@@ -246,6 +249,7 @@ func (s *olderServer) mirrorKeepsTopicsApart(mirror *mirrorDir, topic string, ot
 	segment := filepath.Join(partition, fmt.Sprintf("%020d.log", 0))
 	old := readFile(t, filepath.Join(mirror.dir, segment))
 	aside := t.TempDir()
+	purged := mirror.strays(partition)
 	if !s.hasTopicIDs() {
 		mirror.start("--once")
 		if mirror.wait(1); mirror.stderr.Count("the topic was created again") == 0 {
@@ -256,7 +260,7 @@ func (s *olderServer) mirrorKeepsTopicsApart(mirror *mirrorDir, topic string, ot
 		}
 	}
 	if mirror.once(); s.hasTopicIDs() {
-		aside = mirror.strays(partition)[0]
+		aside = slices.DeleteFunc(mirror.strays(partition), func(dir string) bool { return slices.Contains(purged, dir) })[0]
 	}
 	checkEqual(t, "the old copy", readFile(t, filepath.Join(aside, segment)), old)
 	checkEqual(t, "the new copy", newMount(t, mirror.dir).read(partition, "values"), others)
