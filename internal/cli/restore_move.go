@@ -108,6 +108,10 @@ func checkMove(ctx context.Context, c *cli.Context, r *restore.RunningReport, jo
 	if !c.Bool("final") {
 		return nil
 	}
+	if len(r.Outdated) > 0 && !c.Bool("accept-loss") {
+		return fmt.Errorf("the move isn't exact, because the target has offsets of these groups that the backup no longer has: %s: "+
+			"delete them with klogfs groups --delete-offsets, or keep them with --accept-loss", usertext.Escape(summarizeGroups(r.Outdated)))
+	}
 	if err := checkFinal(ctx, progressLineOf(c), r); err != nil {
 		return err
 	}
@@ -125,7 +129,9 @@ func checkFinal(ctx context.Context, w io.Writer, r *restore.RunningReport) (err
 		reasons = append(reasons, "these groups were left alone: "+summarizeGroups(slices.Collect(maps.Keys(r.Left))))
 	}
 	if len(reasons) == 0 {
-		fmt.Fprintln(w, "klogfs: checking that the old cluster gets no more records or commits")
+		if r.Move.InUse() {
+			fmt.Fprintln(w, "klogfs: checking that the old cluster gets no more records or commits")
+		}
 		reasons, err = r.Move.Confirm(ctx)
 	}
 	if err != nil {
@@ -148,7 +154,11 @@ func finishRestore(ctx context.Context, c *cli.Context, r *restore.RunningReport
 	if c.Bool("accept-loss") {
 		except = ", except for the accepted losses"
 	}
-	fmt.Fprintf(progressLineOf(c), "klogfs: the move is exact up to %s%s: start the applications on the new cluster\n", r.Move.Time.Format(time.RFC3339), except)
+	next := "start the applications on the new cluster"
+	if !r.Move.InUse() {
+		next = "only a backup that is in use shows later records and commits, so make sure that the old cluster has none; then " + next
+	}
+	fmt.Fprintf(progressLineOf(c), "klogfs: the move is exact up to %s%s: %s\n", r.Move.Time.Format(time.RFC3339), except, next)
 	return nil
 }
 

@@ -56,6 +56,20 @@ func warnOfDeletedEarly(opts Options) {
 	}
 }
 
+// findDeletedEarly returns the directories with records that were deleted early, by their topics, as words of a shell.
+func findDeletedEarly(backup []string) map[string][]string {
+	dirs := map[string][]string{}
+	for _, root := range backup {
+		entries, _ := aside.List(disk.OS{}, root) // they are only for advice
+		for _, e := range entries {
+			if e.Reason == aside.DeletedEarly {
+				dirs[e.Topic] = append(dirs[e.Topic], usertext.ShellPath(e.Dir))
+			}
+		}
+	}
+	return dirs
+}
+
 // setAsideFrom returns what was set aside from a backup. If that was itself set aside, these are the other directories of its topic.
 func setAsideFrom(dir string) ([]aside.Entry, error) {
 	root, ok := aside.Parent(disk.OS{}, dir)

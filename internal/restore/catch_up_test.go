@@ -134,7 +134,9 @@ func TestCatchUpSendsWhatIsNew(t *testing.T) {
 	b.commit(1, noProducer, "g", "a-0", 2)
 	b.commit(1, noProducer, "new", "a-0", -1)
 	s.must(os.Remove(o.OffsetsFile))
-	s.restore(b.dir, catchingUp).says("deleted or have expired in the backup, but the target may keep those of an earlier run: new")
+	s.restore(b.dir, catchingUp).says("deleted or have expired in the backup, but the target keeps those of an earlier run: new")
+	s.must(s.DeleteGroup(t.Context(), "new"))
+	s.restore(b.dir, catchingUp).isQuiet()
 	s.hasOffset("g", 2)
 	fileHas(t, o.OffsetsFile, "a,a,0,0,0,3\n")
 }
@@ -248,14 +250,26 @@ func TestCatchUpRefusesChangedTarget(t *testing.T) {
 
 func TestCatchUpNoticesWriterMeanwhile(t *testing.T) {
 	t.Parallel()
-	b, s := moved(t, nil)
+	b, s := moved(t, compacted)
 	b.add("4")
 	a := via(&flaky{Cluster: s, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
-		defer teststore.Produce(t, teststore.Partition(t, s.store, "a-0"), "x")
+		defer teststore.Put(t, teststore.Partition(t, s.store, "a-0"), "x", "x")
 		return send(appends)
 	}})
 	a.running.CatchUp = true
 	s.refuses(b.dir, a, "somebody else has written to a-0")
+	s.hasConfig("a", "[cleanup.policy:compact]")
+}
+
+// An interrupted catch-up that can't go on doesn't keep the cleaner from the topics.
+func TestRefusedCatchUpReleasesTopics(t *testing.T) {
+	t.Parallel()
+	b, s := moved(t, compacted)
+	b.add("4")
+	s.interruptCatchUp(b.dir)
+	teststore.Put(t, teststore.Partition(t, s.store, "a-0"), "x", "x")
+	s.refuses(b.dir, catchingUp, "somebody else has written to a-0")
+	s.hasConfig("a", "[cleanup.policy:compact]")
 }
 
 func TestCatchUpRefusesChangedBackup(t *testing.T) {

@@ -37,6 +37,9 @@ type MoveReport struct {
 	taken taken
 }
 
+// InUse reports whether a mirror, a store or a broker writes to the backup. Otherwise it can't show what the old cluster gets now.
+func (m *MoveReport) InUse() bool { return m.taken.inUse }
+
 // justStopped is the age up to which a mirror that doesn't run is taken to have run just for this command.
 const justStopped = time.Minute
 

@@ -207,13 +207,15 @@ func (r *round) summarizeSelections(parts []*part) {
 // toReplay returns the selected records, and the groups that read them.
 func (r *round) toReplay() replay.Backup {
 	b := replay.Backup{Warn: r.Warn, Progress: r.Progress}
+	deletedEarly := findDeletedEarly(r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {
 			continue
 		}
 		if t := p.topic; p.Partition == 0 {
 			b.Topics = append(b.Topics, replay.Topic{
-				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, SetAside: r.setAside, Unused: t.unused,
+				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, Unused: t.unused,
+				SetAside: r.setAside, DeletedEarly: deletedEarly[t.oldName],
 			})
 		}
 		t := &b.Topics[len(b.Topics)-1]

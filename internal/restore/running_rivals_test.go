@@ -56,6 +56,9 @@ func TestRestoresCreateOneTopic(t *testing.T) {
 	s.has("a-0", "1")
 }
 
+// rivalClaim is the setting with which another restore holds a topic.
+const rivalClaim = "8765432000000004711"
+
 // intruding lets somebody else act at a step of a restore. Its functions may be nil.
 type intruding struct {
 	replay.Cluster
@@ -110,14 +113,56 @@ func TestRestoresClaimOneTopic(t *testing.T) {
 	t.Parallel()
 	s, backup := newServer(t), counted(t, 3, nil).closed()
 	teststore.NewTopic(t, s.store, "a", nil)
-	claim := sync.OnceFunc(func() {
-		rival := map[string]*string{"message.timestamp.after.max.ms": new("8765432000000004711")}
-		failed, err := s.AlterTopicConfigs(t.Context(), s.Seeds()[0], map[string]map[string]*string{"a": rival}, false)
-		s.must(errors.Join(err, failed["a"]))
-	})
+	claim := sync.OnceFunc(func() { s.alter("message.timestamp.after.max.ms", rivalClaim) })
 	s.refuses(backup, via(intruding{Cluster: s, altered: claim}), "another restore is writing to topic a")
 	s.refuses(backup, attempt{}, "--delete-config message.timestamp.after.max.ms")
 	s.has("a-0", "")
+}
+
+// Both restores go on after the topic was deleted.
+func TestResumedRestoresCreateOneTopic(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), counted(t, 3, nil).closed()
+	winner := s.elsewhere()
+	for _, each := range []*server{s, winner} {
+		each.interrupt(backup)
+		s.deleteTopic("a")
+	}
+	loser := via(racing{s, sync.OnceFunc(func() { winner.interrupt(backup) }), func() {}})
+	loser.running.Append = true
+	s.refuses(backup, loser, "somebody else has just created topic a")
+	winner.restore(backup, attempt{})
+	s.has("a-0", "1 2 3")
+}
+
+// A restore that has lost one topic keeps neither the others nor its journal.
+func TestLoserGivesWay(t *testing.T) {
+	t.Parallel()
+	s, b := newServer(t), counted(t, 3, nil)
+	for _, name := range []string{"created", "claimed"} {
+		teststore.NewTopic(t, b.Store, name, compacted)
+	}
+	teststore.NewTopic(t, s.store, "claimed", nil)
+	create := sync.OnceFunc(func() { teststore.NewTopic(t, s.store, "a", nil) })
+	s.refuses(b.dir, via(racing{s, create, func() {}}), "somebody else has just created topic a")
+	s.hasConfig("created", "[cleanup.policy:compact]")
+	s.hasConfig("claimed", "[cleanup.policy:compact]")
+	b.add("4")
+	s.restore(b.dir, attempt{})
+	s.has("a-0", "1 2 3 4")
+}
+
+// The loser of a topic that exists doesn't create the others, which the winner needs.
+func TestClaimsComeFirst(t *testing.T) {
+	t.Parallel()
+	s, b := newServer(t), counted(t, 3, nil)
+	teststore.NewTopic(t, b.Store, "new", nil)
+	teststore.NewTopic(t, s.store, "a", nil)
+	claim := sync.OnceFunc(func() { s.alter("message.timestamp.after.max.ms", rivalClaim) })
+	s.refuses(b.dir, via(intruding{Cluster: s, altered: claim}), "another restore is writing to topic a")
+	if topics := s.store.Topics(); len(topics) != 1 {
+		t.Errorf("the cluster has %v", topics)
+	}
 }
 
 func TestRestoreAfterAbandonedOne(t *testing.T) {

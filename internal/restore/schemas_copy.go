@@ -43,19 +43,24 @@ func (c *schemaCheck) createCommand(name string) string {
 // copyCommand returns a shell command that copies a topic, and encodes it with the latest schemas of its subjects.
 func (c *schemaCheck) copyCommand(all findings, name string) string {
 	t := c.r.topics[name]
-	var subjects []string
+	var flags []string
+	hasNewKeys := false
 	for _, f := range all {
 		switch {
 		case f.Name != name || !f.InBackup:
 		case f.Keys:
-			subjects = append(subjects, "--key-schema "+t.oldName+"-key")
+			flags = append(flags, "--key-schema "+t.oldName+"-key")
+			hasNewKeys = true
 		default:
-			subjects = append(subjects, "--value-schema "+t.oldName+"-value")
+			flags = append(flags, "--value-schema "+t.oldName+"-value")
 		}
 	}
-	slices.Sort(subjects)
+	if !hasNewKeys { // a key with another ID in it has another hash
+		flags = append(flags, "--keep-partition")
+	}
+	slices.Sort(flags)
 	return fmt.Sprintf("klogfs cat --isolation read_committed --format jsonl %s %s | ", c.catArguments(), t.oldName) +
-		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(subjects), " "), c.r.Schemas.Target, name)
+		fmt.Sprintf("klogfs produce --format jsonl %s %s %s", strings.Join(slices.Compact(flags), " "), c.r.Schemas.Target, name)
 }
 
 // catArguments returns the arguments with which klogfs cat reads what the restore has selected.

@@ -86,6 +86,10 @@ func TestRegistryStartsBeforeCatchUp(t *testing.T) {
 	if got := s.records("_schemas-0"); len(got) != 7 {
 		t.Error(got)
 	}
+	b.record("pay-0", 200, noProducer, nil, []byte("text"))
+	s.interruptCatchUp(b.dir)
+	appendRecord(t, target, 1, []byte(noopKey), nil)
+	s.restore(b.dir, catchingUp).warnsOnly()
 	key, value := registration{"own", 4, stockSchema}.record("")
 	appendRecord(t, target, 1, key, value)
 	appendRecord(t, target, 1, []byte(noopKey), nil)

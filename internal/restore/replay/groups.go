@@ -49,7 +49,9 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if err := r.warnOfLeftOut(ctx, groups); err != nil {
 		return err
 	}
-	r.warnOfVanished(groups)
+	if err := r.findOutdated(ctx, groups); err != nil {
+		return err
+	}
 	var skipping []string
 	err = r.eachGroup(ctx, func(ctx context.Context, group string) error {
 		skips, err := r.moveGroup(ctx, group, groups[group])
@@ -159,26 +161,6 @@ func (r *replay) warnOfLeftOut(ctx context.Context, groups map[string][]*transla
 	}
 	r.warnOf(names, "these groups haven't read all the records that --since leaves out, and skip them: %s")
 	return nil
-}
-
-// warnOfVanished names the groups that have got offsets which the backup no longer has.
-func (r *replay) warnOfVanished(groups map[string][]*translation) {
-	current := map[*groupState]bool{}
-	for group, commits := range groups {
-		for _, t := range commits {
-			current[t.p.Groups[group]] = true
-		}
-	}
-	vanished := map[string]bool{}
-	for _, p := range r.parts {
-		for group, s := range p.Groups {
-			if !current[s] {
-				vanished[usertext.ShellWord(group)] = true
-			}
-		}
-	}
-	r.warnOf(slices.Collect(maps.Keys(vanished)),
-		"offsets of these groups were deleted or have expired in the backup, but the target may keep those of an earlier run: %s")
 }
 
 // checkGroup returns the reason if a group must be left alone. skips is as for checkUnread.

@@ -14,9 +14,9 @@ import (
 //
 // Some clusters fix cleanup.policy when a topic is created. So a topic has its final policy from the start if it can, and a lag
 // holds the cleaner back. But a compacted topic refuses records without keys.
-func (d *draft) holding(t *topic) config {
+func (d *draft) holding(t *topic, claim string) config {
 	effective := d.effective()
-	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime}
+	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: claim}
 	if d.keyless != "" || d.startsCompaction(t) || t.Create && effective[policyKey] == "" {
 		held[policyKey] = "delete"
 	}
@@ -41,8 +41,7 @@ func (d *draft) holding(t *topic) config {
 func (r *replay) holdSettings(ctx context.Context, topics []*topic, drafts map[*topic]*draft) error {
 	held := map[*topic]config{}
 	for _, t := range topics {
-		held[t] = drafts[t].holding(t)
-		held[t][afterKey] = r.claim(t)
+		held[t] = drafts[t].holding(t, r.claim())
 	}
 	older := map[*topic]config{}
 	var retained, cleaned []string

@@ -237,6 +237,17 @@ func (j *Journal) Finish() error {
 	return cmp.Or(rows.Close(), disk.OS{}.SyncDir(j.Dir))
 }
 
+// discardIfUnused removes the journal unless a topic may have got records. Otherwise the same command would much later restore
+// what the backup has now.
+func (j *Journal) discardIfUnused() error {
+	for _, t := range j.Topics {
+		if t.Begun || j.Round > 0 {
+			return nil
+		}
+	}
+	return os.RemoveAll(j.Dir)
+}
+
 // Close lets other processes run the command.
 func (j *Journal) Close() (err error) {
 	if j.rows != nil {

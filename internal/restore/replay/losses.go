@@ -84,7 +84,7 @@ func (r *replay) checkHistories(topics []*topic) error {
 	var errs []error
 	if gone.total > 0 {
 		what := fmt.Sprintf("since the last run, the backup has lost or missed up to %s that the target lacks: %s",
-			records(gone.total), usertext.Summary(gone.places))
+			records(gone.total), gone.describe())
 		errs = append(errs, r.lose(what, ""))
 	}
 	if len(outdated) > 0 {
@@ -130,20 +130,33 @@ func (r *replay) checkComplete(context.Context) error {
 		return nil
 	}
 	return r.lose(fmt.Sprintf("the restore is incomplete: retention, compaction or a deletion has taken %s from the backup that it had yet to send: %s",
-		records(gone.total), usertext.Summary(gone.places)), repair)
+		records(gone.total), gone.describe()), repair)
 }
 
 // losses counts missing records.
 type losses struct {
 	total  int64
 	places []string
+	// setAside has the directories that may have the records.
+	setAside []string
 }
 
 func (l *losses) add(p *partition, n int64) {
 	if n > 0 {
 		l.total += n
 		l.places = append(l.places, fmt.Sprintf("%s (%d)", p.TopicPartition, n))
+		l.setAside = append(l.setAside, p.topic.source.DeletedEarly...)
 	}
+}
+
+// describe says where records are missing, and where they may be. Those directories may also have records that were sent.
+func (l *losses) describe() string {
+	text := usertext.Summary(l.places)
+	if len(l.setAside) > 0 {
+		dirs := slices.Compact(slices.Sorted(slices.Values(l.setAside)))
+		text += "; the mirror has set aside deleted records in " + usertext.Summary(dirs) + ", which you can restore with --rename"
+	}
+	return text
 }
 
 func records(n int64) string {

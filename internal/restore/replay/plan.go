@@ -131,8 +131,11 @@ func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
 	return err
 }
 
-// isIn reports whether a topic's configuration has got First. Nobody else sets anyTime.
+// isIn reports whether a topic's configuration has got First. Only restores set anyTime.
 func (p *Plan) isIn(c cluster.TopicConfig) bool {
+	if claim := c.Own[afterKey]; isClaim(claim) {
+		return claim == p.First[afterKey]
+	}
 	return c.Err != nil || c.Own[beforeKey] == anyTime || c.Own[differenceKey] == anyTime || maps.Equal(config(c.Own).with(p.First), config(c.Own))
 }
 
@@ -203,7 +206,8 @@ func (r *replay) checkOtherRestores(m cluster.Metadata, topics []*topic) error {
 	for dir, other := range others {
 		for _, t := range topics {
 			o := other.Topics[t.Name]
-			if o != nil && dir != r.journal.Dir && other.ClusterID == r.Cluster.ID() && !t.Create && (!o.Begun || o.ID == m.Topics[t.Name].ID) {
+			writes := o != nil && !o.Taken && (!o.Begun || o.ID == m.Topics[t.Name].ID)
+			if writes && dir != r.journal.Dir && other.ClusterID == r.Cluster.ID() && !t.Create {
 				return fmt.Errorf("an unfinished restore of %s writes to topic %s: run that command again, or delete the topic; to go on without it, remove %s",
 					other.Command, t.Name, usertext.ShellPath(dir))
 			}

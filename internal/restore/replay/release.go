@@ -7,45 +7,67 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 )
 
-// releaseTopics gives the topics their own settings, except for retention. The policy comes first: with the wrong one, the
-// other settings could delete records.
-func (r *replay) releaseTopics(ctx context.Context) error {
-	late := filter(r.topics, (*topic).needsPolicy)
-	if err := r.changePolicies(ctx, late, false); err != nil {
+// releaseTopics gives the topics their own settings, and writes the script for their retention.
+func (r *replay) releaseTopics(ctx context.Context) (err error) {
+	if err := r.release(ctx, r.topics); err != nil {
 		return err
 	}
-	if err := r.awaitPolicies(ctx, late); err != nil {
-		return err
-	}
-	final, err := r.finalChanges(ctx)
-	if err != nil {
-		return err
-	}
-	refused, err := r.alter(ctx, r.topics, func(t *topic) changes { return final[t] }, false)
-	if err != nil {
-		return err
-	}
-	if err := r.releaseByKey(ctx, filter(r.topics, func(t *topic) bool { return refused[t] != nil }), final); err != nil {
-		return err
-	}
+	r.warnOf(namesOf(filter(r.topics, (*topic).wouldLoseMore)),
+		"the cluster has a shorter retention.ms for %s than the backup, which would delete restored records: change it in enable-retention.sh")
 	const purpose = "Turns retention on again. The brokers then delete what is too old, for good. " +
 		"With --delete-config, a topic gets their default."
 	r.report.RetentionFile, err = r.writeScript("enable-retention.sh", purpose, r.retentionScript())
 	return err
 }
 
+// wouldLoseMore reports whether the script for retention would delete restored records that the backup's setting keeps.
+func (t *topic) wouldLoseMore() bool {
+	own := t.Retention[retentionTimeKey]
+	if own == nil || t.totals.Records == 0 || t.totals.Oldest < 0 {
+		return false
+	}
+	age := time.Now().UnixMilli() - t.totals.Oldest
+	deletes := func(c config) bool {
+		limit := c.number(retentionTimeKey, -1)
+		return limit >= 0 && limit < age
+	}
+	return deletes(config{retentionTimeKey: *own}) && !deletes(t.source.Config)
+}
+
+// release gives some topics their own settings, except for retention. The policy comes first: with the wrong one, the
+// other settings could delete records.
+func (r *replay) release(ctx context.Context, topics []*topic) error {
+	late := filter(topics, (*topic).needsPolicy)
+	if err := r.changePolicies(ctx, late, false); err != nil {
+		return err
+	}
+	if err := r.awaitPolicies(ctx, late); err != nil {
+		return err
+	}
+	final, err := r.finalChanges(ctx, topics)
+	if err != nil {
+		return err
+	}
+	refused, err := r.alter(ctx, topics, func(t *topic) changes { return final[t] }, false)
+	if err != nil {
+		return err
+	}
+	return r.releaseByKey(ctx, filter(topics, func(t *topic) bool { return refused[t] != nil }), final)
+}
+
 // finalChanges returns what is left of Final once the topics have their policies. A new topic without a policy of its own keeps
 // "delete", unless that is known to be the default of the brokers.
-func (r *replay) finalChanges(ctx context.Context) (map[*topic]changes, error) {
+func (r *replay) finalChanges(ctx context.Context, topics []*topic) (map[*topic]changes, error) {
 	var defaults map[string]string
-	if i := slices.IndexFunc(r.topics, func(t *topic) bool { return t.Create }); i >= 0 {
+	if i := slices.IndexFunc(topics, func(t *topic) bool { return t.Create }); i >= 0 {
 		err := r.withMetadata(ctx, func(_ cluster.Metadata, b cluster.Broker) error {
-			c, err := r.Cluster.TopicConfig(ctx, b, r.topics[i].Name)
+			c, err := r.Cluster.TopicConfig(ctx, b, topics[i].Name)
 			defaults = c.Broker
 			return err
 		})
@@ -54,7 +76,7 @@ func (r *replay) finalChanges(ctx context.Context) (map[*topic]changes, error) {
 		}
 	}
 	final := map[*topic]changes{}
-	for _, t := range r.topics {
+	for _, t := range topics {
 		final[t] = maps.Clone(t.Final)
 		if t.needsPolicy() || defaults["log."+policyKey] != "delete" {
 			delete(final[t], policyKey)

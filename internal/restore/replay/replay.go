@@ -17,6 +17,7 @@ package replay
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -91,6 +92,8 @@ type Topic struct {
 	Histories []History
 	// SetAside, if not empty, names the directories with deleted topics that had this name.
 	SetAside string
+	// DeletedEarly has the directories in which a mirror has set aside records of the topic.
+	DeletedEarly []string
 	// Unused is set if the records that the cluster's topic has mean nothing, so that it needs no Options.Append.
 	Unused bool
 }
@@ -111,6 +114,8 @@ type Report struct {
 	Left   map[string]error
 	// Ahead has the groups that have read records which the cluster lacks, and would read these again.
 	Ahead []string
+	// Outdated has the groups that keep offsets of an earlier run, which the backup no longer has.
+	Outdated []string
 	// Passed has the partitions in which a first round has records that follow an open transaction, if a catch-up can bring that.
 	Passed []string
 	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
@@ -144,6 +149,8 @@ type replay struct {
 	steps   atomic.Int64
 	failure atomic.Pointer[error]
 	report  Report
+	// gaveWay is set if the restore has left its unfilled topics to somebody else, and holds none of them.
+	gaveWay bool
 }
 
 // topic is a topic that is being restored.
@@ -152,6 +159,8 @@ type topic struct {
 	source Topic
 	totals logcopy.Totals
 	parts  []*partition
+	// prepared is set once this run has given the topic its first settings.
+	prepared bool
 	// unalterable is set if the cluster can't change any setting.
 	unalterable bool
 	// askedPartitions is how many partitions a request has that only validates the creation of the topic.
@@ -212,6 +221,9 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		return nil, err
 	}
 	err := journal.saveDuring(ctx, func(ctx context.Context) error { return r.watch(ctx, r.restore) })
+	if r.gaveWay {
+		return nil, errors.Join(err, journal.discardIfUnused())
+	}
 	r.describe()
 	if err != nil && r.report.OffsetsFile == "" {
 		return nil, err
@@ -221,7 +233,7 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 
 func (r *replay) restore(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		r.claimTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
+		r.takeTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
 		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.restoreGroups,
 	}
 	for _, step := range steps {

@@ -16,19 +16,17 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// createTopics gives the cluster the topics, with their partitions and their first settings.
-func (r *replay) createTopics(ctx context.Context) error {
-	topics := slices.DeleteFunc(slices.Clone(r.topics), func(t *topic) bool { return t.Begun && (!t.Again || t.Verified) })
-	created := map[*topic]bool{}
+// createTopics creates some topics, or changes them, so that they have their partitions and their first settings.
+func (r *replay) createTopics(ctx context.Context, topics []*topic) error {
 	asked := map[*topic]bool{}
-	var taken []string    // somebody else has created them
-	var doubtful []string // an earlier run or a lost request may have created them, or somebody else
+	var taken []*topic    // somebody else has created them
+	var doubtful []*topic // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
-		chunk = slices.DeleteFunc(slices.Clone(chunk), func(t *topic) bool { return created[t] })
+		chunk = filter(chunk, func(t *topic) bool { return !t.prepared })
 		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return t.First }, false)
 		for _, t := range chunk {
 			if errors.Is(failed[t], cluster.ErrTopicExists) && t.Create && !asked[t] && !r.journal.Resumes {
-				taken = append(taken, t.Name)
+				taken = append(taken, t)
 			}
 			asked[t] = true
 		}
@@ -38,14 +36,16 @@ func (r *replay) createTopics(ctx context.Context) error {
 		for _, t := range chunk {
 			reason := failed[t]
 			if t.Create && errors.Is(reason, cluster.ErrTopicExists) {
-				reason, doubtful = nil, append(doubtful, t.Name)
+				reason = nil
+				doubtful = append(doubtful, t)
 			}
 			if !t.Create && reason == nil && len(m.Topics[t.Name].Leaders) < len(t.parts) {
 				if reason = r.Cluster.GrowTopic(ctx, b, t.Name, int32(len(t.parts))); errors.Is(reason, cluster.ErrTopicExists) {
 					reason = nil
 				}
 			}
-			if created[t] = reason == nil; created[t] {
+			t.prepared = reason == nil
+			if t.prepared {
 				r.progress() // a quota may let only some through
 			} else if err == nil {
 				err = fmt.Errorf("prepare topic %s: %w", t.Name, reason)
@@ -53,36 +53,28 @@ func (r *replay) createTopics(ctx context.Context) error {
 		}
 		return err
 	})
+	if err == nil && len(taken) == 0 {
+		taken, err = r.findTaken(ctx, doubtful)
+	}
 	if len(taken) > 0 {
-		return r.giveUp(taken, refuseTaken(taken...))
-	}
-	if err != nil {
-		return err
-	}
-	configs, err := r.readConfigs(ctx, doubtful)
-	for name, c := range configs {
-		if err == nil && !r.journal.Topics[name].isIn(c) {
-			err = fmt.Errorf("somebody else has just created topic %s: stop its producers", name)
-		}
+		return errors.Join(refuseTaken(namesOf(taken)...), r.giveWay(ctx, taken))
 	}
 	return err
+}
+
+// findTaken returns those of some topics that this restore hasn't created.
+func (r *replay) findTaken(ctx context.Context, topics []*topic) ([]*topic, error) {
+	configs, err := r.readConfigs(ctx, namesOf(topics))
+	if err != nil {
+		return nil, err
+	}
+	return filter(topics, func(t *topic) bool { return !t.isIn(configs[t.Name]) }), nil
 }
 
 // refuseTaken returns the error for topics that somebody else has created first.
 func refuseTaken(names ...string) error {
 	return Refuse("somebody else has just created topic %s: if that is another restore, let it finish; "+
 		"otherwise stop the topic's producers, and run this command again", usertext.Summary(names))
-}
-
-// giveUp marks the plans of some topics as outdated, or the next run would take the settings of another restore for its own.
-// It returns reason.
-func (r *replay) giveUp(names []string, reason error) error {
-	err := r.journal.update(func() {
-		for _, name := range names {
-			r.journal.Topics[name].Taken = true
-		}
-	})
-	return errors.Join(reason, err)
 }
 
 // prepareLogs waits until the leaders have the first settings, and notes where their logs end.

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,14 +30,19 @@ func (r *replay) checkUntouched(ctx context.Context, m cluster.Metadata) error {
 	if err != nil || len(written) == 0 {
 		return err
 	}
-	return r.refuseWritten(slices.Collect(maps.Keys(written)))
+	refusal := r.refuseWritten(slices.Collect(maps.Keys(written)))
+	if r.DryRun || !r.journal.HasBegun() {
+		return refusal
+	}
+	// The round may never finish, and applications use the topics. A run that goes on holds them again.
+	return errors.Join(refusal, r.release(ctx, filter(r.topics, func(t *topic) bool { return t.Again })))
 }
 
-// PassOver lets a new round of a topic with one partition go on at the offset to, if the last one has ended at from or later. The
-// cluster's records between these offsets must mean nothing.
+// PassOver lets a topic with one partition go on at the offset to, if its verified records end at from or later. The cluster's
+// records between these offsets must mean nothing.
 func (j *Journal) PassOver(topic string, from, to int64) {
 	t := j.Topics[topic]
-	if t == nil || !j.Continues {
+	if t == nil || !t.Again || !t.Verified {
 		return
 	}
 	if p := t.Partitions[0]; from <= p.Mark.Offset && p.Mark.Offset < to {
