@@ -79,3 +79,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the cluster deleted records before {{ $labels.instance }} had copied them; its status.json has the offsets"
+      - alert: KlogfsMirrorSetRecordsAside
+        expr: klogfs_mirror_set_aside_offsets_total > 0 unless klogfs_mirror_set_aside_offsets_total == klogfs_mirror_set_aside_offsets_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster deleted records early, and {{ $labels.instance }} has set them aside; klogfs check says how to restore them"

@@ -184,6 +184,9 @@ func (m *Mirror) describePurge(p purge, last *Description) (map[string][]byte, e
 	if known := last.Topics[p.name]; known.ID == t.ID {
 		t.Config = known.Config
 	}
+	retentions := m.store.Retentions(p.name)
+	record.Config = withLongestRetention(record.Config, retentions)
+	t.Config = withLongestRetention(t.Config, retentions)
 	summary := m.summaryOfDeleted(p.name)
 	summary.Updated = time.Now().Truncate(time.Millisecond)
 	contents := map[string]any{

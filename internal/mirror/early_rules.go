@@ -1,7 +1,11 @@
 package mirror
 
 import (
+	"cmp"
 	"errors"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,6 +26,19 @@ func isPurgedRoutinely(topic string) bool {
 		return true
 	}
 	return strings.HasSuffix(topic, "-repartition")
+}
+
+// withLongestRetention returns the settings for records that were deleted early. If retention.ms was shortened, they have the
+// former one, or a restore would bring the mistake back, too. The first of the retentions is the present one.
+func withLongestRetention(settings map[string]string, retentions []layout.Retention) map[string]string {
+	// As an unsigned number, −1 is the longest.
+	longest := slices.MaxFunc(retentions, func(a, b layout.Retention) int { return cmp.Compare(uint64(a.Ms), uint64(b.Ms)) })
+	if settings == nil || longest.Ms == retentions[0].Ms {
+		return settings
+	}
+	settings = maps.Clone(settings)
+	settings["retention.ms"] = strconv.FormatInt(longest.Ms, 10)
+	return settings
 }
 
 // deletedEarly looks at the records that the mirror would delete for a log start offset of the leader. It returns the

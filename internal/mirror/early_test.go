@@ -516,6 +516,19 @@ func TestUnreadableManifest(t *testing.T) {
 	})
 }
 
+// TestKillBeforeManifest: the next run removes the directory, which would be in the way of a pattern such as *-stray.
+func TestKillBeforeManifest(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.produce(w.create("a"), "x y")
+		w.must(w.once())
+		begun := filepath.Join(dir, layout.AsideName(layout.TopicPartition{Topic: "a"}, time.Now()))
+		w.must(w.disk.Mkdir(begun))
+		w.must(layout.ReplaceFile(w.disk, filepath.Join(begun, layout.DeletedRecordsFile+layout.SuffixTemp), []byte("{")))
+		w.must(w.once())
+		w.aside(0)
+	})
+}
+
 // listed returns the directories that users are told of. A crash may leave an empty one besides.
 func (w *world) listed() (dirs []string) {
 	w.t.Helper()

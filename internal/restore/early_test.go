@@ -116,3 +116,19 @@ func TestEarlyDeletionsAreRestoredOnce(t *testing.T) {
 		}
 	})
 }
+
+// TestShortenedRetentionIsNotRestored: the script must not delete the records for the same reason again.
+func TestShortenedRetentionIsNotRestored(t *testing.T) {
+	t.Parallel()
+	p := newPurged(t)
+	p.alter("retention.ms", "-1")
+	p.source.count("a-0", 2)
+	p.mirror()
+	p.alter("retention.ms", "1000")
+	dir := p.purge(2)
+
+	elsewhere := newServer(t)
+	fileHas(t, elsewhere.restore(dir, attempt{}).RunningReport.RetentionFile, "--topic=a --delete-config retention.bytes ||")
+
+	p.restore(dir, attempt{}).says("the cluster has a shorter retention.ms for a than the backup, which would delete restored records")
+}

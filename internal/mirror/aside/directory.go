@@ -51,6 +51,14 @@ func (d *directory) create() error {
 	return nil
 }
 
+// undoCreate removes a directory without a manifest if a crash has interrupted create.
+func (d *directory) undoCreate() {
+	disk := d.store.Disk()
+	if disk.Remove(manifestPath(d.path)+layout.SuffixTemp) == nil {
+		_ = disk.Remove(d.path) // it fails if there are other files, which then stay
+	}
+}
+
 func (d *directory) read() error {
 	m, err := readManifest(d.store.Disk(), manifestPath(d.path))
 	if err == nil {

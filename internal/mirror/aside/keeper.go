@@ -56,6 +56,7 @@ func Open(store *logstore.Mirror, log *slog.Logger) (*Keeper, error) {
 		case err == nil:
 			k.dirs[d.TopicID] = append(k.dirs[d.TopicID], d)
 		case errors.Is(err, fs.ErrNotExist):
+			d.undoCreate()
 		case store.Choices().KeepsEarly() == 0:
 			if _, err := d.remove(); err != nil {
 				return nil, err

@@ -27,7 +27,7 @@ func (c *comparison) compareGroups(ctx context.Context, f *findings) {
 		return
 	}
 	if len(names) == 0 && c.backup.pollsGroups() {
-		f.note("the cluster lists no groups that this user may describe")
+		f.note("the cluster has no groups, or hides them from this user")
 	}
 	names = slices.AppendSeq(names, maps.Keys(c.backup.groups))
 	names = slices.DeleteFunc(names, func(name string) bool { return len(name) > coordinator.MaxGroupLength })
