@@ -35,7 +35,7 @@ func TestAvroJSON(t *testing.T) {
 func TestConnectJSON(t *testing.T) {
 	const payload = `{"prices":["12.50","-12345678901234567890.01"],"rates":{"a":"0.000000010"},"days":[[7,"1969-12-31"]],"time":"14:00:00.123",` +
 		`"at":"2026-12-17T14:00:00.123Z","local":"2026-12-17T14:00:00.000001","variable":"-0.001","real":"NaN","data":"Af8="}` + "\n"
-	java := kafkatest.Require(t)
+	java := kafkatest.Require(t).Plus(kafkatest.RequireJars(t, "org.apache.kafka", "connect-json", kafkatest.Version))
 	sh := clusterShell{t: t, dir: t.TempDir()}
 	fixture.WriteFile(t, filepath.Join(sh.dir, "envelopes"), java.Run(t, "testdata/schemas/Connect.java"))
 	sh.run(`mkdir data; klogfs topic create --log-dirs data --topic t; klogfs produce data t envelopes`)
