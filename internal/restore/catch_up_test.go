@@ -135,6 +135,9 @@ func TestCatchUpSendsWhatIsNew(t *testing.T) {
 	b.commit(1, noProducer, "new", "a-0", -1)
 	s.must(os.Remove(o.OffsetsFile))
 	s.restore(b.dir, catchingUp).says("deleted or have expired in the backup, but the target keeps those of an earlier run: new")
+	if outdated := s.restore(b.dir, dry).Outdated; len(outdated) != 1 {
+		t.Errorf("a dry run finds the outdated groups %q", outdated)
+	}
 	s.must(s.DeleteGroup(t.Context(), "new"))
 	s.restore(b.dir, catchingUp).isQuiet()
 	s.hasOffset("g", 2)
@@ -270,6 +273,25 @@ func TestRefusedCatchUpReleasesTopics(t *testing.T) {
 	teststore.Put(t, teststore.Partition(t, s.store, "a-0"), "x", "x")
 	s.refuses(b.dir, catchingUp, "somebody else has written to a-0")
 	s.hasConfig("a", "[cleanup.policy:compact]")
+	s.alter("min.compaction.lag.ms", "5000")
+	s.refuses(b.dir, catchingUp, "somebody else has written to a-0")
+	s.hasConfig("a", "[cleanup.policy:compact min.compaction.lag.ms:5000]")
+}
+
+// A catch-up that has lost a new topic releases the others. When it goes on, they keep what the user has set meanwhile.
+func TestCatchUpGivesWay(t *testing.T) {
+	t.Parallel()
+	b, s := moved(t, compacted)
+	b.add("4")
+	teststore.NewTopic(t, b.Store, "new", nil)
+	a := via(racing{s, func() { teststore.NewTopic(t, s.store, "new", nil) }, func() {}})
+	a.running.CatchUp = true
+	s.refuses(b.dir, a, "somebody else has just created topic new")
+	s.hasConfig("a", "[cleanup.policy:compact]")
+	s.alter("min.compaction.lag.ms", "5000")
+	s.restore(b.dir, catchingUp)
+	s.has("a-0", "1 2 3 4")
+	s.hasConfig("a", "[cleanup.policy:compact min.compaction.lag.ms:5000]")
 }
 
 func TestCatchUpRefusesChangedBackup(t *testing.T) {

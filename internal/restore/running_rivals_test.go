@@ -152,6 +152,18 @@ func TestLoserGivesWay(t *testing.T) {
 	s.has("a-0", "1 2 3 4")
 }
 
+// If the cluster takes no claim, the topics that exist stay held, and the journal has their own settings.
+func TestLoserWithoutClaimGoesOn(t *testing.T) {
+	t.Parallel()
+	s, b := newServer(t), counted(t, 3, nil)
+	teststore.NewTopic(t, b.Store, "old", nil)
+	teststore.NewTopic(t, s.store, "old", map[string]string{"retention.ms": "987654321"})
+	refusing := &flaky{Cluster: s, refuse: refuseMarks}
+	create := sync.OnceFunc(func() { teststore.NewTopic(t, s.store, "a", nil) })
+	s.refuses(b.dir, via(racing{refusing, create, func() {}}), "somebody else has just created topic a")
+	fileHas(t, s.restore(b.dir, via(refusing)).RunningReport.RetentionFile, "retention.ms=987654321")
+}
+
 // The loser of a topic that exists doesn't create the others, which the winner needs.
 func TestClaimsComeFirst(t *testing.T) {
 	t.Parallel()

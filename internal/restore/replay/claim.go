@@ -13,15 +13,15 @@ import (
 )
 
 // Each restore sets afterKey of its topics to a number of its own, its claim. Only one restore can create a topic. But two can
-// find a topic that exists unused, and both claim it. So each waits for a rival that has looked just before, and goes on if its
-// claim is still there. This is Fischer's mutual exclusion. A rival that is slower than the wait shows in the log (rivals.go).
+// find a topic that exists unused, and both claim it. So each waits for a rival that has looked just before, and goes on unless
+// that has replaced its claim. This is Fischer's mutual exclusion. A slower rival shows in the log (rivals.go).
 
 // claimPrefix begins a number of milliseconds that is as good as anyTime, and that nobody would choose.
 const claimPrefix = "8765432"
 
 // claim returns the value of afterKey with which this restore holds its topics.
 func (r *replay) claim() string {
-	if r.journal.Producer == nil { // in a dry run, and for the topics of earlier rounds
+	if r.journal.Producer == nil { // in a dry run, and at the start of a later round
 		return anyTime
 	}
 	return fmt.Sprintf("%s%012d", claimPrefix, uint64(*r.journal.Producer)%1e12)
@@ -95,8 +95,10 @@ func (r *replay) giveWay(ctx context.Context, lost []*topic) error {
 	}
 	refused, err := r.alter(ctx, won, (*topic).ownSettings, false)
 	stuck := filter(won, func(t *topic) bool { return refused[t] != nil })
-	r.gaveWay = err == nil && len(stuck) == 0
-	return err
+	// Without a claim, the settings may be those of a rival by now. The journal stays, because only it has the former ones.
+	unclaimed := filter(r.topics, func(t *topic) bool { return !t.Create && !t.Begun && !isClaim(t.First[afterKey]) })
+	r.gaveWay = err == nil && len(stuck)+len(unclaimed) == 0
+	return errors.Join(err, r.releaseEarlier(ctx))
 }
 
 // findWon returns the topics that this restore has created or claimed, and hasn't begun to fill.

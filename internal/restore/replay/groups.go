@@ -230,6 +230,9 @@ func (r *replay) planGroups(ctx context.Context) error {
 	if err := r.warnOfLeftOut(ctx, groups); err != nil {
 		return err
 	}
+	if err := r.findOutdated(ctx, groups); err != nil {
+		return err
+	}
 	var mu sync.Mutex
 	var skipping []string
 	err := r.eachGroup(ctx, func(ctx context.Context, group string) error {

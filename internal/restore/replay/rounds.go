@@ -145,8 +145,11 @@ func (r *replay) planRound(ctx context.Context, m cluster.Metadata) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	if err := r.checkUntouched(ctx, m); err != nil || !r.journal.Continues {
+	if err := r.checkUntouched(ctx, m); err != nil {
 		return err
+	}
+	if !r.journal.Continues {
+		return r.planReleased(ctx, topics)
 	}
 	current, err := r.readConfigs(ctx, namesOf(topics))
 	if err != nil {

@@ -86,3 +86,42 @@ func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
 	r.Warn(what + ": to follow, " + repair)
 	return nil
 }
+
+// releaseEarlier gives the topics of earlier rounds their own settings, if this round holds them. It is for a round that may never
+// finish, because applications use these topics.
+func (r *replay) releaseEarlier(ctx context.Context) error {
+	topics := filter(r.topics, func(t *topic) bool { return t.Again && len(t.First) > 0 })
+	current, err := r.readConfigs(ctx, namesOf(topics))
+	if err != nil {
+		return err
+	}
+	return r.release(ctx, filter(topics, func(t *topic) bool { return t.prepared || t.isHeld(current[t.Name]) }))
+}
+
+// planReleased plans the settings of those topics anew that a resumed round no longer holds. The user may have changed them since.
+func (r *replay) planReleased(ctx context.Context, topics []*topic) error {
+	topics = filter(topics, func(t *topic) bool { return len(t.First) > 0 })
+	current, err := r.readConfigs(ctx, namesOf(topics))
+	if err != nil {
+		return err
+	}
+	topics = filter(topics, func(t *topic) bool { return !t.isHeld(current[t.Name]) })
+	for _, t := range topics {
+		t.First = nil
+		t.Final = nil
+	}
+	return r.planSettingsAgain(ctx, topics, current)
+}
+
+// isHeld reports whether a topic's configuration still has First, or a part of it that no user would set.
+func (t *topic) isHeld(c cluster.TopicConfig) bool {
+	if claim := c.Own[afterKey]; isClaim(claim) {
+		return claim == t.First[afterKey]
+	}
+	for key, value := range t.First {
+		if value == anyTime && c.Own[key] == anyTime {
+			return true
+		}
+	}
+	return t.isIn(c)
+}

@@ -103,7 +103,8 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 	})
 	for _, p := range r.parts {
 		if err == nil && used[p.index] && !p.topic.Begun && !r.Append && !p.topic.source.Unused {
-			err = fmt.Errorf("topic %s has got records since the restore began: stop its producers, and then add --append, or delete the topic", p.Topic)
+			err = fmt.Errorf("topic %s has got records since the restore began: stop its producers, and then add --append, or delete the topic; "+
+				"if another restore has sent them, --append doubles them", p.Topic)
 		}
 	}
 	if err != nil {

@@ -34,8 +34,7 @@ func (r *replay) checkUntouched(ctx context.Context, m cluster.Metadata) error {
 	if r.DryRun || !r.journal.HasBegun() {
 		return refusal
 	}
-	// The round may never finish, and applications use the topics. A run that goes on holds them again.
-	return errors.Join(refusal, r.release(ctx, filter(r.topics, func(t *topic) bool { return t.Again })))
+	return errors.Join(refusal, r.releaseEarlier(ctx))
 }
 
 // PassOver lets a topic with one partition go on at the offset to, if its verified records end at from or later. The cluster's
