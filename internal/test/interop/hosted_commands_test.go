@@ -100,7 +100,8 @@ func (c *hostedCell) writeFiles(flags ...string) {
 func (c *hostedCell) finishWriter(p *process) bool {
 	c.t.Helper()
 	if c.mayFail && !c.succeeds(p) {
-		checkContains(c.t, "the output of klogfs", c.said(), "may have been stored")
+		// The log of a mount comes through a pipe, so it may be later than the writer's exit.
+		fixture.Eventually(c.t, func() bool { return strings.Contains(c.said(), "may have been stored") })
 		return false
 	}
 	c.finish(p)
