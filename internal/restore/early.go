@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror/aside"
@@ -46,10 +48,14 @@ func (e *earlyRecords) adapt(p *part, s logcopy.Survey) logcopy.Survey {
 	return s
 }
 
-// skipRestored leaves out the records that the same command has already sent to the topic.
+// skipRestored leaves out the records that an earlier restore of the directory has sent to the topic.
 func (r *round) skipRestored(ctx context.Context) error {
+	if r.early.ends == nil || r.journal.Resumes {
+		return nil
+	}
+	r.journal.FollowMove(slices.Collect(maps.Keys(r.topics)))
 	last := r.journal.Finished
-	if r.early.ends == nil || last == "" {
+	if last == "" {
 		return nil
 	}
 	r.early.sequels = map[*part]*logcopy.Sequel{}

@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"log/slog"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -80,6 +81,21 @@ func TestEarlyDeletionsAreRestoredOnce(t *testing.T) {
 		p.restore(p.purge(2), appending)
 		p.restore(p.purge(4), appending)
 		p.has("a-0", "1 2")
+	})
+	t.Run("after the directory was moved", func(t *testing.T) {
+		p := newPurged(t)
+		p.batch("1", "2", "3")
+		p.mirror()
+		p.restore(p.purge(1), appending)
+		dir := p.purge(2)
+		kept := filepath.Join(t.TempDir(), filepath.Base(dir))
+		p.must(os.Rename(dir, kept))
+		fromKept := appending
+		fromKept.command = kept
+		for range 2 {
+			p.restore(kept, fromKept).says("leaving out the records that were restored before")
+			p.has("a-0", "3 1 2")
+		}
 	})
 	t.Run("with transactions", func(t *testing.T) {
 		p := newPurged(t)

@@ -3,7 +3,11 @@ package replay
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 
 	"klogfs/internal/base/usertext"
@@ -20,6 +24,28 @@ type Restored struct {
 	Deleted bool
 	// IsOriginal is set if the cluster's topic is the one that the backup was taken of.
 	IsOriginal bool
+}
+
+// FollowMove sets Finished to a later restore of some topics into the cluster from a directory with the backup's name, if there
+// is one. It is for a backup whose name is unique, and which the user may have moved.
+func (j *Journal) FollowMove(topics []string) {
+	files, _ := fs.Glob(os.DirFS(j.stateDir), "*/"+finishedFile) // the pattern is valid
+	for _, file := range files {
+		dir := filepath.Join(j.stateDir, filepath.Dir(file))
+		if dir <= j.Finished {
+			continue
+		}
+		s, err := readState(dir, finishedFile)
+		if err != nil || len(s.Backup) != 1 { // it is of another command, which reports its damage
+			continue
+		}
+		isMoved := s.Backup[0] != j.Backup[0] && filepath.Base(s.Backup[0]) == filepath.Base(j.Backup[0])
+		isWhole := s.Since == nil && s.Until == nil
+		hasTopic := slices.ContainsFunc(topics, func(name string) bool { return s.Topics[name] != nil })
+		if s.ClusterID == j.ClusterID && isMoved && isWhole && hasTopic {
+			j.Finished = dir
+		}
+	}
 }
 
 // FindRestored returns what the last restore that has finished has sent to a topic, by partition. It returns nothing if that
