@@ -1,0 +1,35 @@
+// Package location handles the names of log directories, which are paths or addresses in a bucket.
+//
+// Package filepath turns s3://BUCKET/PREFIX into s3:/BUCKET/PREFIX, so both forms mean the same.
+package location
+
+import (
+	"path/filepath"
+	"strings"
+)
+
+// Scheme begins the address of a bucket.
+const Scheme = "s3://"
+
+const cleanScheme = "s3:/"
+
+// IsBucket reports whether a name is in a bucket.
+func IsBucket(name string) bool {
+	return len(name) >= len(cleanScheme) && strings.EqualFold(name[:len(cleanScheme)], cleanScheme)
+}
+
+// Abs is like filepath.Abs, but only cleans a name in a bucket.
+func Abs(name string) (string, error) {
+	if IsBucket(name) {
+		return filepath.Clean(cleanScheme + name[len(cleanScheme):]), nil
+	}
+	return filepath.Abs(name)
+}
+
+// Show returns a name as users write it.
+func Show(name string) string {
+	if IsBucket(name) {
+		return Scheme + strings.TrimLeft(name[len(cleanScheme):], "/")
+	}
+	return name
+}
