@@ -59,8 +59,8 @@ func (e *mountEndpoint) close() {
 func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.Logger) error {
 	store, closeStore, mounted := s.Source.(*local.Store), s.close, s.mounted
 	if e == nil {
-		if store.Writable() && transactions.IsUsed(store.Store) {
-			coordinator := transactions.Start(store.Store, log)
+		if store.Writable() && transactions.IsUsed(store.Disk, store.Store) {
+			coordinator := transactions.Start(store.Disk, store.Store, log)
 			s.close = func() error { coordinator.Close(); return closeStore() }
 		}
 		return nil
@@ -68,7 +68,7 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	if err := e.listen(); err != nil {
 		return err
 	}
-	stored, err := open.StoredOf(store.Store, log)
+	stored, err := open.StoredOf(store, log)
 	if err != nil {
 		return err
 	}

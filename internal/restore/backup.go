@@ -27,6 +27,7 @@ import (
 
 // backup is what is restored.
 type backup struct {
+	disk  disk.FS
 	store *logstore.Store
 	// alone has single log directories of store, if replicas that it doesn't show are needed.
 	alone map[string]*logstore.Store
@@ -158,7 +159,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
+	b := &backup{disk: disk.OS{}, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
 	if b.store, err = openReadOnly(opts.Backup); err != nil {
 		return nil, err
 	}

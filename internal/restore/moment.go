@@ -38,7 +38,7 @@ type moment struct {
 // chooseMoment decides where the logs end.
 func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	b.until, b.committing = opts.Until, sync.OnceValues(b.readCommitting)
-	if b.inUse && transactions.IsUsed(b.store) && len(b.transactionLogs()) > 0 {
+	if b.inUse && transactions.IsUsed(b.disk, b.store) && len(b.transactionLogs()) > 0 {
 		// The logs of a store aren't behind anything, but they are taken one after the other.
 		pause := time.Millisecond
 		return b.takeMoment(func() (bool, error) {

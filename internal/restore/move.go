@@ -170,6 +170,6 @@ func (r *round) mayBeOutdated(p *part) bool {
 	if r.store.IsMirror() {
 		return true
 	}
-	isCopiedStore := transactions.IsUsed(r.store) && transactions.IsCopy(p.source.LogDir())
+	isCopiedStore := transactions.IsUsed(r.disk, r.store) && transactions.IsCopy(r.disk, p.source.LogDir())
 	return !r.inUse && (!p.source.Dir.Marked() || isCopiedStore)
 }

@@ -19,6 +19,7 @@ import (
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/serve"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -39,7 +40,7 @@ func newServer(t *testing.T) *server { return newServerWith(t, nil) }
 func newServerWith(t *testing.T, properties config.Server) *server {
 	s := &server{t: t, store: teststore.Open(t, t.TempDir(), logstore.Options{Config: properties}), stateDir: t.TempDir()}
 	log := slog.New(slog.DiscardHandler)
-	stored, err := open.StoredOf(s.store, log)
+	stored, err := open.StoredOf(local.New(s.store), log)
 	s.must(err)
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	s.must(err)

@@ -15,10 +15,10 @@ import (
 // readTransactions reads what the coordinator of a store has left. If it was killed, a transaction may be committed in
 // __transaction_state, and still lack its marker in some partitions.
 func (b *backup) readTransactions() {
-	if !transactions.IsUsed(b.store) {
+	if !transactions.IsUsed(b.disk, b.store) {
 		return
 	}
-	next := transactions.NextProducerID(b.store.LogDirs(), slog.New(slog.DiscardHandler)) // verify reports a damaged file
+	next := transactions.NextProducerID(b.disk, b.store.LogDirs(), slog.New(slog.DiscardHandler)) // verify reports a damaged file
 	if b.cluster.NextProducerID = max(b.cluster.NextProducerID, next); b.inUse {
 		return // the states would be outdated at once
 	}
@@ -36,7 +36,7 @@ func (b *backup) readTransactions() {
 	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	// A copy of a store that was in use has each log from another moment.
 	_, err := b.store.RootFile(layout.CleanShutdownFile)
-	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), transactions.IsCopy)
+	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool { return transactions.IsCopy(b.disk, dir) })
 	for _, s := range b.transactions {
 		switch s.Status {
 		case coordinator.Ongoing, coordinator.PrepareAbort:

@@ -6,8 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sys/unix"
 
+	"klogfs/internal/base/location"
+	"klogfs/internal/base/space"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
@@ -131,10 +132,9 @@ func (c *conn) describeLogDirs(req *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	resp, paths := kmsg.NewPtrDescribeLogDirsResponse(), c.source.Info().LogDirs
 	for _, path := range paths {
 		dir := kmsg.NewDescribeLogDirsResponseDir()
-		dir.Dir = path
-		var st unix.Statfs_t
-		if unix.Statfs(path, &st) == nil { // otherwise they are unknown
-			dir.TotalBytes, dir.UsableBytes = int64(st.Blocks)*st.Bsize, int64(st.Bavail)*st.Bsize
+		dir.Dir = location.Show(path)
+		if size, err := space.Of(path); err == nil { // otherwise they are unknown
+			dir.TotalBytes, dir.UsableBytes = size.Total, size.Free
 		}
 		resp.Dirs = append(resp.Dirs, dir)
 	}

@@ -108,7 +108,9 @@ func (s *sender) sendfile(f source.FileRange) {
 		}
 		return failed
 	})
-	if failed != nil {
+	if errors.Is(failed, errors.ErrUnsupported) { // the file has no descriptor, or the kernel can't send from it
+		s.copy(f)
+	} else if failed != nil {
 		s.err = fmt.Errorf("%w: %w", errSegment, failed)
 	}
 }

@@ -172,6 +172,6 @@ type FileRange struct {
 // A SegmentFile is the log file of a segment. Its methods fail once the segment is deleted or replaced.
 type SegmentFile interface {
 	ReadFull(b []byte, pos int64) error
-	// WithFd calls a function with the descriptor of the open file.
+	// WithFd calls a function with the descriptor of the open file. It returns errors.ErrUnsupported if there is none.
 	WithFd(use func(fd int) error) error
 }

@@ -33,3 +33,12 @@ func Show(name string) string {
 	}
 	return name
 }
+
+// ShowAll is like Show for several names.
+func ShowAll(names []string) []string {
+	shown := make([]string, len(names))
+	for i, name := range names {
+		shown[i] = Show(name)
+	}
+	return shown
+}

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/status"
@@ -24,7 +25,7 @@ func (s *Store) describe(st *tree.Status) {
 			st.DiskFull = append(st.DiskFull, dir.Path)
 		}
 	}
-	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), s.LogDirs(), s.Ignored()
+	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), location.ShowAll(s.LogDirs()), s.Ignored()
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
 	var read partition.Progress
 	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {
@@ -61,7 +62,7 @@ func (s *Store) RunPass(ctx context.Context, name string) (err error) {
 func (s *Store) LogSizes(has func(topic string) bool) (all []partition.Status, _ error) {
 	for _, p := range s.Store.Partitions() {
 		if tp := p.TopicPartition(); has(tp.Topic) {
-			all = append(all, partition.Status{Topic: tp.Topic, Partition: tp.Partition, LogDir: p.LogDir(), Bytes: p.Bytes()})
+			all = append(all, partition.Status{Topic: tp.Topic, Partition: tp.Partition, LogDir: location.Show(p.LogDir()), Bytes: p.Bytes()})
 		}
 	}
 	return all, nil

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
-
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
+	"klogfs/internal/base/space"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -46,7 +46,7 @@ func (s *Store) collect(to metric.To) {
 }
 
 func (s *Store) collectDir(to metric.To, u logstore.DirUsage) {
-	dir := usertext.Escape(strings.ToValidUTF8(u.Path, "\uFFFD")) // labels must be UTF-8; status.json shows the same
+	dir := usertext.Escape(strings.ToValidUTF8(location.Show(u.Path), "\uFFFD")) // labels must be UTF-8; status.json shows the same
 	for state, n := range map[string]int{"online": u.Partitions - u.Recovering - u.Offline, "recovering": u.Recovering, "offline": u.Offline} {
 		to.Gauge("klogfs_partitions", "Partitions by log directory and state: online, recovering (after a start) or offline (can't be read or written).", int64(n), "log_dir", dir, "state", state)
 	}
@@ -59,10 +59,9 @@ func (s *Store) collectDir(to metric.To, u logstore.DirUsage) {
 		full = 1
 	}
 	to.Gauge("klogfs_log_dir_full", "1 if the disk of a writable log directory has no room for records, otherwise 0.", full, "log_dir", dir)
-	var st unix.Statfs_t
-	if err := unix.Statfs(u.Path, &st); err == nil { // otherwise its partitions are offline
-		to.Gauge("klogfs_log_dir_free_bytes", "Free space on the file system of a log directory.", int64(st.Bavail)*st.Bsize, "log_dir", dir)
-		to.Gauge("klogfs_log_dir_capacity_bytes", "Size of the file system of a log directory.", int64(st.Blocks)*st.Bsize, "log_dir", dir)
+	if size, err := space.Of(u.Path); err == nil { // otherwise its partitions are offline, or it is in a bucket
+		to.Gauge("klogfs_log_dir_free_bytes", "Free space on the file system of a log directory.", size.Free, "log_dir", dir)
+		to.Gauge("klogfs_log_dir_capacity_bytes", "Size of the file system of a log directory.", size.Total, "log_dir", dir)
 	}
 }
 

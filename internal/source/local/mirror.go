@@ -11,9 +11,6 @@ import (
 
 // mirrorStatus returns a function that reads the status of a mirror, and believes no more of it than the logs have.
 func mirrorStatus(store *logstore.Store, d disk.FS) func() *status.Status {
-	if d == nil {
-		d = disk.OS{}
-	}
 	dir := store.LogDirs()[0]
 	r := &status.Reader{Disk: d, Dir: dir}
 	r.Logs = func() status.FindLog {

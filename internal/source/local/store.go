@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/logstore"
@@ -24,6 +25,8 @@ type Store struct {
 	*logstore.Store
 	source.Mountable
 	*activity.Monitor
+	// Disk has the log directories.
+	Disk disk.FS
 	// Endpoint is set before the store is mounted, if Kafka's clients use it too.
 	Endpoint source.Endpoint
 	// justOpened is set until a watcher has looked at logs that Open has just read.
@@ -47,17 +50,21 @@ func Open(dirs []string, opts logstore.Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := newStore(store, opts.Disk)
+	s := NewOn(opts.Disk, store)
 	s.seen = seen
 	s.justOpened.Store(!opts.Background)
 	return s, nil
 }
 
 // New returns the source for a store that is open, and on the machine's file system.
-func New(store *logstore.Store) *Store { return newStore(store, nil) }
+func New(store *logstore.Store) *Store { return NewOn(nil, store) }
 
-func newStore(store *logstore.Store, d disk.FS) *Store {
-	s := &Store{Store: store, seen: new(sync.Map)}
+// NewOn returns the source for a store that is open on a disk. Nil means the machine's file system.
+func NewOn(d disk.FS, store *logstore.Store) *Store {
+	if d == nil {
+		d = disk.OS{}
+	}
+	s := &Store{Store: store, Disk: d, seen: new(sync.Map)}
 	s.origin = sync.OnceValue(s.readOrigin)
 	s.Monitor = &activity.Monitor{Started: time.Now(), Logs: s.sampleLogs, Commits: s.allCommits}
 	s.Can = source.Abilities{
@@ -97,7 +104,7 @@ func (s *Store) TopicNames(context.Context) (names []string, _ error) {
 	return slices.Compact(names), nil
 }
 
-func (s *Store) Name() string { return strings.Join(s.LogDirs(), ",") }
+func (s *Store) Name() string { return strings.Join(location.ShowAll(s.LogDirs()), ",") }
 
 func (s *Store) Partition(_ context.Context, tp logstore.TopicPartition) (source.Partition, error) {
 	p, err := s.FindPartition(tp)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"iter"
 	"path/filepath"
 	"runtime"
@@ -14,6 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
+	"klogfs/internal/base/space"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -86,7 +89,7 @@ func (w *watcher) addIgnored(all []source.State) []source.State {
 			return cmp.Or(cmp.Compare(p.Topic, tp.Topic), cmp.Compare(p.Partition, tp.Partition))
 		})
 		if err == nil && !shown && w.topics.Has(tp.Topic) {
-			err = fmt.Errorf("%s is not searched: %s", filepath.Join(entry.LogDir, entry.Name), entry.Reason)
+			err = fmt.Errorf("%s is not searched: %s", location.Show(filepath.Join(entry.LogDir, entry.Name)), entry.Reason)
 			all = slices.Insert(all, i, source.State{TopicPartition: tp, Err: err})
 		}
 	}
@@ -116,7 +119,14 @@ func (s *seenLog) update(log *partition.Log, end int64) {
 func (w *watcher) checkPresent() error {
 	for _, dir := range w.store.LogDirs() {
 		// The kernel answers stat(2) from its cache, even if the process of a mount has ended.
-		if err := syscall.Statfs(dir, new(syscall.Statfs_t)); err != nil {
+		_, err := space.Of(dir)
+		if errors.Is(err, fs.ErrNotExist) { // the disk may not be the machine's
+			_, err = w.store.Disk.Stat(dir)
+		}
+		if err != nil && location.IsBucket(dir) {
+			return err
+		}
+		if err != nil {
 			return fmt.Errorf("%s was unmounted or removed: %w", dir, err)
 		}
 	}

@@ -48,7 +48,7 @@ func Stored(dirs []string, stateDir string, opts logstore.Options) (source.Store
 }
 
 // StoredOf is like Stored, for a store that is already open. Closing the result leaves the store open.
-func StoredOf(store *logstore.Store, log *slog.Logger) (source.Stored, error) {
+func StoredOf(store *local.Store, log *slog.Logger) (source.Stored, error) {
 	s, err := replicas.Borrow(store, log)
 	if err != nil {
 		return nil, err

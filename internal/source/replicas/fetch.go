@@ -257,5 +257,8 @@ func (s segmentFile) WithFd(use func(fd int) error) error {
 		return err
 	}
 	defer s.File.Release()
+	if f.Fd() < 0 {
+		return errors.ErrUnsupported
+	}
 	return use(f.Fd())
 }

@@ -31,7 +31,7 @@ type own struct {
 }
 
 func newOwn(s *Set) *own {
-	o := &own{Store: s.stores[0], set: s, transactions: transactions.Start(s.stores[0], s.log), changed: map[string]bool{}}
+	o := &own{Store: s.stores[0], set: s, transactions: transactions.Start(s.disk, s.stores[0], s.log), changed: map[string]bool{}}
 	o.last = &source.Catalog{ByName: map[string]*source.StoredTopic{}, ByID: map[[16]byte]*source.StoredTopic{}}
 	o.OnTopicChange(o.noteChange)
 	for _, t := range o.Topics() {

@@ -22,11 +22,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
@@ -43,6 +43,7 @@ import (
 type Set struct {
 	// stores has one element for each disk of a broker and each mirror, or else a single own store.
 	stores     []*logstore.Store
+	disk       disk.FS
 	info       source.StoredInfo
 	log        *slog.Logger
 	conditions condition.Tracker
@@ -63,14 +64,17 @@ type Set struct {
 	borrowed bool
 }
 
-func newSet(log *slog.Logger, skipCorrupt bool) *Set {
-	return &Set{log: cmp.Or(log, slog.New(slog.DiscardHandler)), skipCorrupt: skipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
+func newSet(d disk.FS, log *slog.Logger, skipCorrupt bool) *Set {
+	if d == nil {
+		d = disk.OS{}
+	}
+	return &Set{disk: d, log: cmp.Or(log, slog.New(slog.DiscardHandler)), skipCorrupt: skipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
 }
 
 // Borrow returns the source for a store that is open, such as that of a mount. Close leaves the store open.
-func Borrow(store *logstore.Store, log *slog.Logger) (*Set, error) {
-	s := newSet(log, store.SkipsCorrupt())
-	s.stores, s.borrowed = []*logstore.Store{store}, true
+func Borrow(store *local.Store, log *slog.Logger) (*Set, error) {
+	s := newSet(store.Disk, log, store.SkipsCorrupt())
+	s.stores, s.borrowed = []*logstore.Store{store.Store}, true
 	if _, err := s.identify(store.LogDirs()); err != nil {
 		return nil, err
 	}
@@ -79,7 +83,7 @@ func Borrow(store *logstore.Store, log *slog.Logger) (*Set, error) {
 
 // Open opens log directories. If they are only read, new commits go to stateDir, or to memory if that is empty.
 func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err error) {
-	s := newSet(opts.Log, opts.SkipCorrupt)
+	s := newSet(opts.Disk, opts.Log, opts.SkipCorrupt)
 	opts.Log, opts.MustExist = s.log, true
 	stores, err := s.identify(dirs)
 	if err != nil {
@@ -108,18 +112,18 @@ func Open(dirs []string, stateDir string, opts logstore.Options) (_ *Set, err er
 func (s *Set) identify(dirs []string) (stores [][]string, _ error) {
 	var own, ids []string
 	for _, dir := range dirs {
-		dir, err := filepath.Abs(dir)
+		dir, err := location.Abs(dir)
 		if err != nil {
 			return nil, err
 		}
 		if slices.Contains(s.info.LogDirs, dir) {
 			return nil, config.Invalidf("log directory %s is given twice", dir)
 		}
-		kind, err := logdir.Identify(disk.OS{}, dir)
+		kind, err := logdir.Identify(s.disk, dir)
 		if err != nil {
 			return nil, err
 		}
-		id, err := local.ClusterID(dir, kind)
+		id, err := local.ClusterID(s.disk, dir, kind)
 		if err != nil {
 			return nil, err
 		}
@@ -162,13 +166,13 @@ func (s *Set) writable() bool { return s.stores[0].Writable() }
 func (s *Set) start(stateDir string) (err error) {
 	if s.writable() {
 		if s.info.Commits, s.own = s.info.LogDirs[0], newOwn(s); !s.borrowed {
-			s.metrics = local.New(s.stores[0]).Can.Metrics
+			s.metrics = local.NewOn(s.disk, s.stores[0]).Can.Metrics
 		}
 		return nil
 	}
 	s.Catalog(true)
 	if i := slices.IndexFunc(s.stores, (*logstore.Store).IsMirror); i >= 0 && !s.borrowed {
-		mirror := local.New(s.stores[i]).Can.Mirror
+		mirror := local.NewOn(s.disk, s.stores[i]).Can.Mirror
 		s.metrics = func(to metric.To) { mirror().Collect(to) }
 	}
 	if len(s.stores) > 1 {

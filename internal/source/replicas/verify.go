@@ -7,7 +7,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/source"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -94,7 +93,7 @@ func (g *getter) mayBeCompacted() bool {
 		return true
 	}
 	tp := g.log.TopicPartition()
-	file, err := layout.ReadFile(disk.OS{}, filepath.Join(g.log.LogDir(), layout.CleanerFile)) // a broker may have changed it
+	file, err := layout.ReadFile(g.set.disk, filepath.Join(g.log.LogDir(), layout.CleanerFile)) // a broker may have changed it
 	offsets, malformed := layout.ParseOffsets(file)
 	_, may := offsets[tp]
 	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || strings.Contains(g.set.TopicConfig(t)["cleanup.policy"].Value, "compact") {

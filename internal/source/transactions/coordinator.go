@@ -27,6 +27,7 @@ import (
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
 )
 
 // Coordinator is safe for concurrent use. Call Await before any method except Open and Close.
@@ -66,9 +67,10 @@ type Producer struct {
 }
 
 // Start returns the coordinator of a writable store. Once the logs are open, it finishes what the last process has left.
-func Start(store *logstore.Store, log *slog.Logger) *Coordinator {
+func Start(d disk.FS, store *logstore.Store, log *slog.Logger) *Coordinator {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Coordinator{store: store, config: store.TopicDefaults(), log: log, loaded: make(chan struct{}), byID: map[string]*transaction{}, stop: stop}
+	c.ids.disk = d
 	c.unreadable = map[int32]error{}
 	c.tasks.Go(func() {
 		if c.failed = store.AwaitGroups(ctx); c.failed == nil {

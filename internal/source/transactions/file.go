@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,8 +24,8 @@ type file struct {
 	Boot string `json:"boot"`
 }
 
-func readFile(dir string) (f file, _ error) {
-	text, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile))
+func readFile(d disk.FS, dir string) (f file, _ error) {
+	text, err := layout.ReadFile(d, filepath.Join(dir, layout.ProducersFile))
 	if err != nil {
 		return f, err
 	}
@@ -35,29 +34,29 @@ func readFile(dir string) (f file, _ error) {
 }
 
 // IsCopy reports whether a log directory may be another one than that in which transactions were last begun.
-func IsCopy(dir string) bool {
-	f, _ := readFile(dir) // then it is unknown
+func IsCopy(d disk.FS, dir string) bool {
+	f, _ := readFile(d, dir) // then it is unknown
 	then, _, _ := strings.Cut(f.Boot, " ")
 	now, _, _ := strings.Cut(boot.Of(dir), " ")
 	return then == "" || then != now
 }
 
 // IsUsed reports whether producers have used a store. It may then have transactions to finish.
-func IsUsed(store *logstore.Store) bool {
+func IsUsed(d disk.FS, store *logstore.Store) bool {
 	return slices.ContainsFunc(store.LogDirs(), func(dir string) bool {
-		_, err := os.Stat(filepath.Join(dir, layout.ProducersFile))
+		_, err := d.Stat(filepath.Join(dir, layout.ProducersFile))
 		return !errors.Is(err, fs.ErrNotExist) // reading it reports another error
 	})
 }
 
 // NextProducerID returns an ID above all that the store in some log directories has given out.
-func NextProducerID(dirs []string, log *slog.Logger) int64 {
-	var ids producerIDs
+func NextProducerID(d disk.FS, dirs []string, log *slog.Logger) int64 {
+	ids := producerIDs{disk: d}
 	ids.read(dirs, log)
 	return ids.next
 }
 
-func writeFiles(dirs []string, next int64, withBoot bool) error {
+func writeFiles(d disk.FS, dirs []string, next int64, withBoot bool) error {
 	var failed error
 	for _, dir := range dirs {
 		f := file{NextProducerID: next}
@@ -66,7 +65,7 @@ func writeFiles(dirs []string, next int64, withBoot bool) error {
 		}
 		text, err := json.Marshal(f)
 		if err == nil {
-			err = layout.ReplaceFile(disk.OS{}, filepath.Join(dir, layout.ProducersFile), append(text, '\n'))
+			err = layout.ReplaceFile(d, filepath.Join(dir, layout.ProducersFile), append(text, '\n'))
 		}
 		if err != nil && failed == nil { // another disk may still work
 			failed = fmt.Errorf("write %s: %w", layout.ProducersFile, err)

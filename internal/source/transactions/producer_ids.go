@@ -9,6 +9,7 @@ import (
 
 	"klogfs/internal/base/boot"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -16,6 +17,8 @@ import (
 // them as duplicates. So IDs are above those in the file and in the logs. They are also at least the time in microseconds,
 // in case the store is an older copy. A restore lets its broker go on above them.
 type producerIDs struct {
+	disk disk.FS
+
 	mu sync.Mutex
 	// The IDs from next up to reserved can be given out without a write.
 	next, reserved int64
@@ -31,7 +34,7 @@ const farID = 1 << 61
 func (ids *producerIDs) read(dirs []string, log *slog.Logger) {
 	ids.sameBoot = true
 	for _, dir := range dirs {
-		f, err := readFile(dir)
+		f, err := readFile(ids.disk, dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("can't read "+layout.ProducersFile+", so new producer IDs follow the clock and the logs", slog.String("log-dir", dir), slog.Any("cause", err))
 		}
@@ -56,7 +59,7 @@ func (ids *producerIDs) take(store *logstore.Store) (int64, error) {
 		for _, p := range store.Partitions() {
 			ids.passOver(p.Files().HighestProducerID(farID))
 		}
-		if err := writeFiles(store.LogDirs(), ids.next+block, ids.sameBoot); err != nil {
+		if err := writeFiles(ids.disk, store.LogDirs(), ids.next+block, ids.sameBoot); err != nil {
 			return -1, err
 		}
 		ids.reserved = ids.next + block
@@ -72,7 +75,7 @@ func (ids *producerIDs) recordBoot(dirs []string) error {
 	if ids.sameBoot || ids.distrusted {
 		return nil
 	}
-	err := writeFiles(dirs, max(ids.next, ids.reserved), true)
+	err := writeFiles(ids.disk, dirs, max(ids.next, ids.reserved), true)
 	ids.sameBoot = err == nil
 	return err
 }
@@ -85,5 +88,5 @@ func (ids *producerIDs) distrustBoot(dirs []string) error {
 	if ids.sameBoot, ids.distrusted = false, true; !recorded {
 		return nil
 	}
-	return writeFiles(dirs, max(ids.next, ids.reserved), false)
+	return writeFiles(ids.disk, dirs, max(ids.next, ids.reserved), false)
 }

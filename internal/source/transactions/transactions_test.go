@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -44,7 +45,7 @@ func open(t *testing.T, dir string, server config.Server) site {
 		teststore.NewTopic(t, store, "a", nil)
 		teststore.NewTopic(t, store, "b", nil)
 	}
-	s := site{Start(store, log.Logger()), t, dir, log, faulty}
+	s := site{Start(disk.OS{}, store, log.Logger()), t, dir, log, faulty}
 	t.Cleanup(s.Close)
 	s.must(s.Await(t.Context()))
 	return s
