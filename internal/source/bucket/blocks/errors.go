@@ -1,0 +1,27 @@
+package blocks
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/source/bucket/objects"
+)
+
+// ErrMissing is returned together with format.ErrDamaged when an object is gone. That is no damage if the state that needs
+// the object has expired.
+var ErrMissing = errors.New("is missing")
+
+// Opaque returns an error with the same text that matches only the errors of buckets. A broken connection or a missing file
+// with credentials would look like the end of a file, or like a deleted one.
+func Opaque(err error) error { return &opaqueError{err} }
+
+type opaqueError struct{ cause error }
+
+func (e *opaqueError) Error() string { return e.cause.Error() }
+
+func (e *opaqueError) Is(target error) bool {
+	visible := []error{objects.ErrUnavailable, objects.ErrDenied, format.ErrDamaged, format.ErrWrongKey, ErrMissing, context.Canceled}
+	return slices.Contains(visible, target) && errors.Is(e.cause, target)
+}
