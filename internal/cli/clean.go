@@ -52,10 +52,7 @@ func compactCommand() *cli.Command {
 
 Keeps only the newest record of each key, in topics with cleanup.policy=compact. A
 mounted store does this when more than min.cleanable.dirty.ratio of a log is new. To do
-it at once, give its mount point, or echo compact > MOUNTPOINT/control.
-
-Records can't be compacted yet if they are in the active segment, younger than
-min.compaction.lag.ms, or after the start of an open transaction.`)
+it at once, give its mount point, or echo compact > MOUNTPOINT/control.`)
 }
 
 // passCommand returns the command that runs one of tree.Passes.

@@ -25,10 +25,10 @@ func loginFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
 			Name:  "command-config",
-			Usage: "read the settings for TLS, SASL, isolation.level and the schema registry from `FILE`: Kafka's client.properties, or a file of kcat. The cluster @NAME has them in ~/.config/klogfs/NAME.properties",
+			Usage: "read the login and other settings from `FILE`: Kafka's client.properties, or a file of kcat",
 		},
-		&cli.StringFlag{Name: "proxy", Usage: "reach the cluster through the SOCKS proxy at `URL`, such as socks5h://localhost:1080 for ssh -D 1080"},
-		&cli.StringSliceFlag{Name: "connect-to", Usage: "connect to another address than a broker's own, given as `ADVERTISED=REAL`, such as broker1:9092=localhost:19092; may be repeated"},
+		&cli.StringFlag{Name: "proxy", Usage: "reach the cluster through the SOCKS proxy at `URL`, such as socks5h://localhost:1080"},
+		&cli.StringSliceFlag{Name: "connect-to", Usage: "connect to REAL in place of a broker's address: `ADVERTISED=REAL`; may be repeated"},
 	}
 }
 

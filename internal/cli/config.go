@@ -15,7 +15,7 @@ import (
 func configFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "c", Usage: "set a server property, for example log.segment.bytes=1048576; may be repeated", Aliases: []string{"property"}},
-		&cli.StringFlag{Name: "config", Usage: "read server properties from `FILE`, for example a broker's server.properties; klogfs ignores keys that it does not use, and -c overrides the others"},
+		&cli.StringFlag{Name: "config", Usage: "read server properties from `FILE`, for example a broker's server.properties; -c overrides them"},
 	}
 }
 

@@ -26,8 +26,7 @@ This offsets.json deletes the records of orders-0 below offset 100:
   {"version": 1,
    "partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}
 
-Offset -1 deletes all records of a partition. In a mounted store,
-echo 100 > MOUNTPOINT/orders-0/log-start-offset does the same.`,
+Offset -1 deletes all records of a partition.`,
 		OnUsageError: usageError,
 		Action:       deleteRecordsAction,
 		Flags: append(sourceFlags(),

@@ -29,29 +29,23 @@ func produceCommand() *cli.Command {
   echo hello | klogfs produce kafka://localhost:9092 greetings
   klogfs produce -z zstd /var/lib/klogfs logs monday.log tuesday.log
   klogfs produce -K '\t' -Z -H origin=import /mnt/log customers customers.txt
-  tail -F app.log | klogfs produce -p 0 /mnt/log logs
   klogfs cat --format jsonl @prod orders | klogfs produce --format jsonl --keep-partition @test orders
-  klogfs produce --format jsonl --value-schema payments-value @test payments from-prod.jsonl
   klogfs produce --dry-run --format jsonl /mnt/log orders orders.json
 
 Without FILE, or for -, the command reads standard input. The topic must exist. A record with
-a key goes to the partition that --partitioner chooses. If the topic's newest keys are elsewhere,
-the command warns, and refuses tombstones unless you give a partitioner or a partition. Records
-without a key fill one partition at a time.
+a key goes to the partition that --partitioner chooses.
 
 In the format values, a line is a value, byte for byte; with -K, it is a key and a value. A
 record of jsonl is an object with the fields value, key, headers and timestamp, as klogfs cat,
-kcat -J or rpk topic consume print it; its offset is ignored. A record of rpk without a value is
-a tombstone. A line of tsv has a key, a tab and a value, with the escapes of PostgreSQL's COPY.
+kcat -J or rpk topic consume print it; its offset is ignored. A line of tsv has a key, a tab and
+a value, with the escapes of PostgreSQL's COPY.
 
 A record of decoded is a value as JSON, which is encoded with the topic's schema. Only this
-format encodes a key before -K. A record of jsonl that lacks key or value gets decoded.key or
-decoded.value encoded. With --value-schema or --key-schema, each record of jsonl is encoded
-again. Use them for a copy to another registry, because its IDs differ.
+format encodes a key before -K. With --value-schema or --key-schema, each record of jsonl is
+encoded again.
 
 For jsonl and decoded, documents may also be indented, share a line, or be the elements of an
-array. With decoded, an array that the schema takes as a value is one record. Except in values,
-blank lines, byte order marks and the CR of CRLF are ignored.
+array. With decoded, an array that the schema takes as a value is one record.
 
 At the first bad line, or at Ctrl-C, the command stops and says up to which line the input is
 stored. --dry-run finds all bad lines first. With exit code 0, all records are synced to the log

@@ -29,10 +29,8 @@ func recoverCommand() *cli.Command {
 		Description: `  klogfs recover /var/lib/klogfs
 
 Give all log directories of the store. The command does the same as the next mount after a
-crash: if a log has incomplete or damaged records after the recovery point, it cuts off the
-log there and saves the removed bytes in a file next to the segment. It also rebuilds
-indexes. After a clean shutdown there is nothing to recover. Then the command checks all
-logs for damage.
+crash, and rebuilds indexes. After a clean shutdown there is nothing to recover. Then the
+command checks all logs for damage.
 
 If records that were already synced to disk are damaged or lost, klogfs check shows where.
 Reading damaged records fails with EIO until you discard them:

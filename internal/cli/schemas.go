@@ -33,9 +33,9 @@ const (
 // schemaFlags returns the flags that say where schemas are, and what else to decode.
 func schemaFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas for Avro, Protobuf and JSON Schema from the topic `NAME`, which is the registry's kafkastore.topic"},
-		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`, such as https://user:password@host:8081"},
-		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the settings for the schema registry from `FILE`, such as schema.registry.url, basic.auth.user.info and schema.registry.ssl.*"},
+		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas from the topic `NAME`, which is the registry's kafkastore.topic"},
+		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`"},
+		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the settings for the schema registry from `FILE`"},
 		&cli.StringSliceFlag{
 			Name:  "decode",
 			Usage: "also decode `[TOPIC=]KIND[,KIND...]`, in all topics or in those that match TOPIC; may be repeated. The kinds are " + strings.Join(serde.Names(), " "),

@@ -22,9 +22,7 @@ func topicCommand() *cli.Command {
 		Usage:     "create, list, describe, alter and delete topics",
 		UsageText: "klogfs topic create|list|describe|alter|delete [command options] " + sourceArgument,
 		Description: `  klogfs topic create /mnt/log --topic orders --partitions 3
-  klogfs topic create --log-dirs data --topic audit --config segment.bytes=1048576
   klogfs topic alter /mnt/log --topic orders --config retention.ms=3600000
-  klogfs topic alter /mnt/log --topic orders --partitions 6
   klogfs topic describe /mnt/log --topic orders --all
   klogfs topic create kafka://broker:9092 --topic orders --replication-factor 3`,
 		OnUsageError: usageError,

@@ -32,7 +32,6 @@ func warmCommand() *cli.Command {
   klogfs warm --recent 12h --rate 50MB /var/lib/kafka/data
   klogfs warm --sizes /mnt/kafka
 
-After a restart of the machine the page cache is empty, and the first reads are slow.
 This command reads the newest data of all partitions, so that it is in memory when
 somebody needs it.
 

@@ -14,7 +14,9 @@ import (
 const (
 	// lateRequest is how long a search waits for a leader to append a request whose connection has failed.
 	lateRequest = time.Second
-	// optionalSearch is how long a search may take that only a short producer.id.expiration.ms calls for.
+	// optionalSearch is how long a search may take that only a short producer.id.expiration.ms calls for. Such a broker
+	// may forget a producer whose records are new. So if the user may read, the log is checked after any repeated batch,
+	// and the write fails if a batch is there twice, or without the one before it.
 	optionalSearch = 3 * time.Second
 )
 

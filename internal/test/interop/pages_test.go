@@ -108,15 +108,16 @@ func testDeadBroker(t *testing.T, b *kafkatest.Broker) {
 }
 
 func testMirrorPage(t *testing.T, c *kafkaClient) {
-	fixture.Require(t, "rclone", "restic", "rsync")
+	fixture.Require(t, "restic", "rsync")
 	c.createOrders()
 	dir := t.TempDir()
 	shell := c.newPageShell(dir, "other:/backup/kafka/", "rsync/")
-	shell.MustRun(t, console.Example{Command: "export RESTIC_REPOSITORY=restic RESTIC_PASSWORD=x RCLONE_CONFIG_REMOTE_TYPE=local; restic init >&2"})
+	shell.MustRun(t, console.Example{Command: "export RESTIC_REPOSITORY=restic RESTIC_PASSWORD=x; restic init >&2"})
 	shell.MustRun(t, console.Load(t, "docs/mirror.md", "Mirror a cluster", "Take the copy off the machine")...)
 	shell.MustRun(t, console.Load(t, "docs/monitoring.md", "Mirrors")...)
+	shell.MustRun(t, console.Example{Command: "kill $! && wait $!"})
 	shell.MustRun(t, console.Example{Command: "restic restore latest --target restored >&2"})
-	for _, copied := range []string{"restored" + dir + "/mnt/kafka/raw", "rsync", "kafka"} {
+	for _, copied := range []string{"restored" + dir + "/mnt/kafka/raw", "rsync"} {
 		checkEqual(t, "values in "+copied, newMount(t, filepath.Join(dir, copied)).read("orders-0", "values"), c.kcat("orders", 0))
 	}
 
