@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -23,13 +24,13 @@ func (s *Store) findDirs(paths []string) error {
 		return config.Invalidf("no log directory is given")
 	}
 	for _, path := range paths {
-		path, err := filepath.Abs(path)
+		path, err := location.Abs(path)
 		if err != nil {
 			return err
 		}
 		for _, d := range s.dirs {
 			if d.Path == path {
-				return config.Invalidf("log directory %s is given twice", path)
+				return config.Invalidf("log directory %s is given twice", location.Show(path))
 			}
 		}
 		kind, err := logdir.Identify(s.opts.Disk, path)
@@ -37,7 +38,7 @@ func (s *Store) findDirs(paths []string) error {
 			return err
 		}
 		if kind == logdir.Empty && s.opts.MustExist {
-			return fmt.Errorf("%s is %w: it is missing or empty", path, ErrNotLogDir)
+			return fmt.Errorf("%s is %w: it is missing or empty", location.Show(path), ErrNotLogDir)
 		}
 		d := logdir.New(s.opts.Disk, s.log, path)
 		d.New, d.Foreign, d.Mirror = kind == logdir.Empty, kind == logdir.Foreign, kind == logdir.Mirror || s.mirror != nil
@@ -62,11 +63,11 @@ func (s *Store) findDirs(paths []string) error {
 func (s *Store) mayWrite(path string, kind logdir.Kind) (bool, error) {
 	switch {
 	case s.mirror != nil && kind == logdir.Own:
-		return false, fmt.Errorf("%s is %w, but a klogfs store", path, ErrNotMirror)
+		return false, fmt.Errorf("%s is %w, but a klogfs store", location.Show(path), ErrNotMirror)
 	case s.mirror != nil && kind == logdir.Foreign:
-		return false, fmt.Errorf("%s is %w, but the log directory of a broker", path, ErrNotMirror)
+		return false, fmt.Errorf("%s is %w, but the log directory of a broker", location.Show(path), ErrNotMirror)
 	case kind == logdir.Mirror && s.opts.Adopt:
-		return false, config.Invalidf("%s is a mirror of a cluster, and can't be adopted", path)
+		return false, config.Invalidf("%s is a mirror of a cluster, and can't be adopted", location.Show(path))
 	case kind == logdir.Mirror:
 		return s.mirror != nil, nil
 	}
@@ -106,7 +107,7 @@ func (s *Store) openDirs() error {
 			err = d.Claim(marker)
 		}
 		if err != nil {
-			return fmt.Errorf("open log directory %s: %w", d.Path, err)
+			return fmt.Errorf("open log directory %s: %w", location.Show(d.Path), err)
 		}
 	}
 	return nil
@@ -138,7 +139,7 @@ func (s *Store) lockDirs(isNew bool) error {
 			err = s.readDir(d)
 		}
 		if err != nil {
-			return fmt.Errorf("open log directory %s: %w", d.Path, err)
+			return fmt.Errorf("open log directory %s: %w", location.Show(d.Path), err)
 		}
 	}
 	return nil
@@ -150,7 +151,7 @@ func (s *Store) readDir(d *logdir.Dir) error {
 	if d.Own && err != nil {
 		return err
 	}
-	s.conditions.Report(s.log, slog.LevelWarn, "the topics' configuration in "+d.Path+" can't be read", err)
+	s.conditions.Report(s.log, slog.LevelWarn, "the topics' configuration in "+location.Show(d.Path)+" can't be read", err)
 	for name, record := range topics {
 		old, _ := s.catalog.record(name)
 		if d.Own && old.Deleting {
@@ -162,7 +163,7 @@ func (s *Store) readDir(d *logdir.Dir) error {
 		}
 	}
 	return d.ReadCheckpoints(func(path string, err error) {
-		s.conditions.Report(s.log, slog.LevelWarn, "ignoring the checkpoint "+path, err)
+		s.conditions.Report(s.log, slog.LevelWarn, "ignoring the checkpoint "+location.Show(path), err)
 	})
 }
 
@@ -213,11 +214,17 @@ func (s *Store) prepareCacheDir() error {
 	if s.opts.CacheDir == "" {
 		return nil
 	}
+	if location.IsBucket(s.opts.CacheDir) {
+		return config.Invalidf("cache directory %s must be on this machine", location.Show(s.opts.CacheDir))
+	}
 	cache, err := disk.Resolve(s.opts.CacheDir)
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrCacheDir, s.opts.CacheDir, err)
 	}
 	for _, d := range s.dirs {
+		if location.IsBucket(d.Path) {
+			continue
+		}
 		dir, err := disk.Resolve(d.Path)
 		if err != nil {
 			return err
@@ -312,7 +319,7 @@ func (s *Store) writeNewCheckpoints() {
 
 // reportCheckpoints logs when the checkpoints of a log directory begin to fail, and when that ends.
 func (s *Store) reportCheckpoints(d *logdir.Dir, err error) {
-	s.conditions.Report(s.log, slog.LevelWarn, "checkpoints of "+d.Path+" can't be written", err)
+	s.conditions.Report(s.log, slog.LevelWarn, "checkpoints of "+location.Show(d.Path)+" can't be written", err)
 }
 
 // collectOffsets adds the current recovery points and log start offsets of a directory's partitions.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -52,10 +53,10 @@ func Identify(d disk.FS, path string) (Kind, error) {
 		}
 	}
 	if parent := filepath.Dir(path); kind == Empty && HoldsLog(d, parent, disk.Info{Name: filepath.Base(path), Kind: disk.KindDir}) {
-		return Empty, fmt.Errorf("%s is %w, but the directory of a partition: give %s instead", path, ErrNotLogDir, parent)
+		return Empty, fmt.Errorf("%s is %w, but the directory of a partition: give %s instead", location.Show(path), ErrNotLogDir, location.Show(parent))
 	}
 	if kind == Empty && unknown != "" {
-		return Empty, fmt.Errorf("%s is %w: it contains %q, but no %s and no topic-partition with a segment", path, ErrNotLogDir, unknown, layout.MetaPropertiesFile)
+		return Empty, fmt.Errorf("%s is %w: it contains %q, but no %s and no topic-partition with a segment", location.Show(path), ErrNotLogDir, unknown, layout.MetaPropertiesFile)
 	}
 	return kind, nil
 }
@@ -92,7 +93,7 @@ func Around(path string) string {
 
 // IsLogDir reports whether a directory of the machine has a file that only log directories have.
 func IsLogDir(dir string) bool {
-	return slices.ContainsFunc([]string{
+	return !location.IsBucket(dir) && slices.ContainsFunc([]string{
 		layout.MetaPropertiesFile, layout.MarkerFile, layout.CleanShutdownFile, layout.RecoveryPointFile, layout.LogStartFile, layout.CleanerFile, layout.HighWatermarkFile,
 	}, func(name string) bool {
 		_, err := disk.OS{}.Stat(filepath.Join(dir, name))
