@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/cleaned"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/layout"
 )
 
@@ -20,7 +20,7 @@ func (p *Log) RemoveOverlap(f *Fetched) error {
 	if err != nil {
 		return err
 	}
-	if leaders.LastOffset() != last || own != nil && !cleaned.MayBeSame(own, leaders, p.Env.Config.Load().Compact) {
+	if leaders.LastOffset() != last || own != nil && !shifts.MayBeSame(own, leaders, p.Env.Config.Load().Compact) {
 		if err := layout.ReplaceFile(p.Env.Disk, p.Path(layout.OtherHistoryFile), nil); err != nil {
 			return err
 		}

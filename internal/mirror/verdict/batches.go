@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/cleaned"
+	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/layout"
 )
 
@@ -105,7 +105,7 @@ func (m *matcher) matchBatch(h *batch.Header, raw []byte) (mismatch, error) {
 	switch {
 	case sameEnd && own.CRC == h.CRC && first >= m.log.LogStartOffset():
 		return mismatch{}, nil
-	case sameEnd && own.CRC != h.CRC && !cleaned.MayBeSame(own, h, m.mayBeCleaned()):
+	case sameEnd && own.CRC != h.CRC && !shifts.MayBeSame(own, h, m.mayBeCleaned()):
 		const text = "the record batch at offset %d has the checksum %d in the backup, but %d in the cluster"
 		return mismatch{other: differencef(text, h.BaseOffset, own.CRC, h.CRC)}, nil
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/cleaned"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/shifts"
 )
 
 // Without topic IDs and leader epochs, nothing announces that a topic was created again or has lost records. Then the
@@ -59,7 +59,7 @@ func (p *Partition) checkNewest(ctx context.Context, r cluster.Replica) error {
 	}
 	c := p.topic.settings()
 	if h, err := batch.ParseHeader(f.Batches); err == nil && h.BaseOffset <= last &&
-		(h.LastOffset() != last || !cleaned.MayBeSame(&log.newestHeader, &h, !c.known || c.Compact)) {
+		(h.LastOffset() != last || !shifts.MayBeSame(&log.newestHeader, &h, !c.known || c.Compact)) {
 		return p.replaced()
 	}
 	p.update(r, func(l *logState) { l.compared = asked })

@@ -1,5 +1,4 @@
-// Package cleaned knows what a broker's cleaner may do to a record batch.
-package cleaned
+package shifts
 
 import "klogfs/batch"
 
