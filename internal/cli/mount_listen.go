@@ -11,9 +11,9 @@ import (
 
 	"klogfs/internal/base/metric"
 	"klogfs/internal/serve"
+	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
-	"klogfs/internal/source/transactions"
 )
 
 // mountEndpoint is what --listen asks for. It is nil without that flag.

@@ -14,8 +14,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source/status"
-	"klogfs/internal/source/transactions"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

@@ -12,7 +12,7 @@ import (
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/source/transactions"
+	"klogfs/internal/serve/transactions"
 	"klogfs/logstore/layout"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/source/transactions"
+	"klogfs/internal/serve/transactions"
 	"klogfs/logstore/layout"
 )
 

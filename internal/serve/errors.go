@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
-	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"

@@ -20,8 +20,8 @@ func (c *conn) listTransactions(req *kmsg.ListTransactionsRequest) kmsg.Response
 	for _, id := range req.ProducerIDFilters {
 		producers[id] = true
 	}
-	for _, id := range c.writer.Transactions().IDs() {
-		s, ok := c.writer.Transactions().State(id)
+	for _, id := range c.transactions.IDs() {
+		s, ok := c.transactions.State(id)
 		if ok && passes(req.StateFilters, s.StatusName()) && (len(producers) == 0 || producers[s.ProducerID]) && (req.DurationFilterMillis < 0 || now-s.Started > req.DurationFilterMillis) {
 			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: s.ProducerID, TransactionState: s.StatusName()})
 		}
@@ -50,5 +50,5 @@ func (c *conn) transactionState(id string) (s coordinator.TransactionState, ok b
 	if c.writer == nil {
 		return s, false
 	}
-	return c.writer.Transactions().State(id)
+	return c.transactions.State(id)
 }

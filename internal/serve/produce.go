@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
-	"klogfs/internal/source/transactions"
+	"klogfs/internal/serve/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -90,7 +90,7 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	case err != nil:
 	case h.Attributes.Transactional():
 		producer := transactions.Producer{TransactionalID: text(req.TransactionID), ID: h.ProducerID, Epoch: h.ProducerEpoch}
-		err = c.writer.Transactions().Within(producer, p.TopicPartition(), write)
+		err = c.transactions.Within(producer, p.TopicPartition(), write)
 	default:
 		err = write()
 	}

@@ -178,7 +178,7 @@ func (s *Server) Collect(to metric.To) {
 	to.Counter("klogfs_serve_refused_batches_total", "Batches of producers that got an error.", s.counted.refusedBatches.Load())
 	var open int64
 	if s.writer != nil {
-		open = s.writer.Transactions().Open()
+		open = s.transactions.Open()
 	}
 	to.Gauge("klogfs_serve_open_transactions", "Transactions that have begun, and aren't complete.", open)
 	for key := range apis {

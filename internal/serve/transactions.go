@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/internal/source/transactions"
+	"klogfs/internal/serve/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
@@ -22,7 +22,7 @@ var errNoTransactions = &refusal{kerr.TransactionalIDAuthorizationFailed, readOn
 func (c *conn) transactionCode(req kmsg.Request, withFenced int16, call func(*transactions.Coordinator) error) int16 {
 	var err error = errNoTransactions
 	if c.writer != nil {
-		err = call(c.writer.Transactions())
+		err = call(c.transactions)
 	}
 	switch code, _ := c.outcome(req, err); {
 	case isFailure(code), code == kerr.UnknownTopicOrPartition.Code: // these are about the coordinator's own log

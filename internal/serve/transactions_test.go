@@ -116,7 +116,7 @@ func TestTransactions(t *testing.T) {
 	s.checkCommitted("t", "")
 
 	listed, err := kadm.NewClient(s.client()).DescribeTransactions(t.Context())
-	if got := listed["p"]; err != nil || got.State != "Ongoing" || got.ProducerID != p.id || len(got.Topics) != 2 || s.writer.Transactions().Open() != 1 {
+	if got := listed["p"]; err != nil || got.State != "Ongoing" || got.ProducerID != p.id || len(got.Topics) != 2 || s.transactions.Open() != 1 {
 		t.Errorf("described: %+v, %v", listed, err)
 	}
 
@@ -131,7 +131,7 @@ func TestTransactions(t *testing.T) {
 	}
 	checkCode(t, "its commit", p.end(true), nil)
 	s.checkCommitted("t", "a c")
-	fixture.Eventually(t, func() bool { return s.writer.Transactions().Open() == 0 })
+	fixture.Eventually(t, func() bool { return s.transactions.Open() == 0 })
 }
 
 func TestFencing(t *testing.T) {

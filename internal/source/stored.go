@@ -6,10 +6,10 @@ import (
 
 	"klogfs/index"
 	"klogfs/internal/base/metric"
-	"klogfs/internal/source/transactions"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
 	"klogfs/logstore/partition"
 )
@@ -57,7 +57,9 @@ type StoredWriter interface {
 	DeleteOffsets(group string, partitions ...logstore.TopicPartition) error
 	Usage() []logstore.DirUsage
 	GroupCoordinator() *groups.Groups
-	Transactions() *transactions.Coordinator
+	// Opened returns the store itself, and its disk. BeforeClose adds a function that Close of the source calls first.
+	Opened() (*logstore.Store, disk.FS)
+	BeforeClose(func())
 }
 
 // An Endpoint serves a mounted store to Kafka's clients.

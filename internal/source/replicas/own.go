@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/source"
-	"klogfs/internal/source/transactions"
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -18,8 +18,9 @@ import (
 // that topic is listed again.
 type own struct {
 	*logstore.Store
-	set          *Set
-	transactions *transactions.Coordinator
+	set *Set
+	// closers has the functions of BeforeClose.
+	closers []func()
 
 	// current is nil after a change. last is the catalog before it.
 	current atomic.Pointer[source.Catalog]
@@ -31,7 +32,7 @@ type own struct {
 }
 
 func newOwn(s *Set) *own {
-	o := &own{Store: s.stores[0], set: s, transactions: transactions.Start(s.disk, s.stores[0], s.log), changed: map[string]bool{}}
+	o := &own{Store: s.stores[0], set: s, changed: map[string]bool{}}
 	o.last = &source.Catalog{ByName: map[string]*source.StoredTopic{}, ByID: map[[16]byte]*source.StoredTopic{}}
 	o.OnTopicChange(o.noteChange)
 	for _, t := range o.Topics() {
@@ -47,7 +48,9 @@ func (s *Set) Writer() source.StoredWriter {
 	return s.own
 }
 
-func (o *own) Transactions() *transactions.Coordinator { return o.transactions }
+func (o *own) Opened() (*logstore.Store, disk.FS) { return o.Store, o.set.disk }
+
+func (o *own) BeforeClose(f func()) { o.closers = append(o.closers, f) }
 
 func (o *own) noteChange(topic string) {
 	o.mu.Lock()

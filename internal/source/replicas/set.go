@@ -186,9 +186,6 @@ func (s *Set) start(stateDir string) (err error) {
 }
 
 func (s *Set) Ready(ctx context.Context) error {
-	if s.own != nil {
-		return s.own.transactions.Await(ctx)
-	}
 	return s.stores[0].AwaitGroups(ctx) // only a borrowed store is opened in the background
 }
 
@@ -204,7 +201,9 @@ func (s *Set) Close() error {
 		errs = append(errs, s.overlay.close())
 	}
 	if s.own != nil {
-		s.own.transactions.Close()
+		for _, f := range s.own.closers {
+			f()
+		}
 	}
 	for _, store := range s.stores {
 		if !s.borrowed {

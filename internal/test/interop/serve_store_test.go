@@ -16,7 +16,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/source/transactions"
+	"klogfs/internal/serve/transactions"
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
