@@ -14,7 +14,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
-	"klogfs/internal/source/mounted"
+	"klogfs/internal/search/follow"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 )
@@ -71,7 +71,7 @@ func followAction(c *cli.Context) error {
 	opts.Report = func(format string, a ...any) { fmt.Fprintf(c.App.ErrWriter, "klogfs: "+format+"\n", a...) }
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	err = timelimit.Abandon(ctx, time.Second, func() error { return mounted.Follow(ctx, filepath.Dir(dir), tp, opts) })
+	err = timelimit.Abandon(ctx, time.Second, func() error { return follow.Run(ctx, filepath.Dir(dir), tp, opts) })
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -79,14 +79,14 @@ func followAction(c *cli.Context) error {
 }
 
 // parseFrom parses --from.
-func parseFrom(from string, now time.Time) (opts mounted.FollowOptions, _ error) {
+func parseFrom(from string, now time.Time) (opts follow.Options, _ error) {
 	switch offset, err := strconv.ParseInt(from, 10, 64); {
 	case err == nil && offset >= 0:
-		return mounted.FollowOptions{From: offset}, nil
+		return follow.Options{From: offset}, nil
 	case from == "earliest":
-		return mounted.FollowOptions{From: mounted.Earliest}, nil
+		return follow.Options{From: follow.Earliest}, nil
 	case from == "latest":
-		return mounted.FollowOptions{From: mounted.Latest}, nil
+		return follow.Options{From: follow.Latest}, nil
 	}
 	ms, err := timestamp.Parse(from, now)
 	if err != nil {
@@ -95,5 +95,5 @@ func parseFrom(from string, now time.Time) (opts mounted.FollowOptions, _ error)
 	if ms > now.UnixMilli() {
 		return opts, usage("--from %q is in the future", from)
 	}
-	return mounted.FollowOptions{Since: &ms}, nil
+	return follow.Options{Since: &ms}, nil
 }

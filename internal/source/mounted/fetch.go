@@ -40,7 +40,7 @@ func (w *fetchWatcher) Logs(context.Context) (all []source.State, _ error) {
 	g.SetLimit(fetched.Readers()) // each topic may wait for a broker that hangs
 	for i, name := range names {
 		g.Go(func() error {
-			if err := readJSON(filepath.Join(dir, name, tree.EndsFile), &ends[i]); !isGone(err) {
+			if err := tree.ReadJSON(filepath.Join(dir, name, tree.EndsFile), &ends[i]); !isGone(err) {
 				return fetchError(err)
 			}
 			return nil
@@ -80,7 +80,7 @@ func (f fetcher) OffsetForTime(ctx context.Context, ms int64) (int64, error) {
 
 // Fetch implements fetched.Fetcher. The mount chooses the size.
 func (f fetcher) Fetch(_ context.Context, offset int64, _ int) (header tree.FetchHeader, batches fetched.Batches, _ error) {
-	file, err := openFile(f.dir.path(tree.FetchFile), os.O_RDONLY)
+	file, err := tree.OpenFile(f.dir.path(tree.FetchFile), os.O_RDONLY)
 	if err != nil {
 		return header, batches, fetchError(err)
 	}

@@ -2,14 +2,11 @@ package mounted
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -23,47 +20,6 @@ func (m *Mount) path(elem ...string) string {
 	return filepath.Join(append([]string{m.point}, elem...)...)
 }
 
-// openFile avoids os.Open, which asks the mount whether the file can be polled. If the mount hung at that moment, the next
-// garbage collection would stop all goroutines.
-func openFile(path string, flags int) (*os.File, error) {
-	fd, err := syscall.Open(path, flags|syscall.O_CLOEXEC, 0o644)
-	if errors.Is(err, syscall.EINTR) {
-		return openFile(path, flags)
-	}
-	if err != nil {
-		return nil, &os.PathError{Op: "open", Path: path, Err: err}
-	}
-	return os.NewFile(uintptr(fd), path), nil
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := openFile(path, os.O_RDONLY)
-	if err != nil {
-		return nil, err
-	}
-	b, err := io.ReadAll(f)
-	return b, cmp.Or(err, f.Close())
-}
-
-func readJSON(path string, v any) error {
-	b, err := readFile(path)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("parse %s: %w", path, err)
-	}
-	return nil
-}
-
-func readNumber(path string) (int64, error) {
-	text, err := readFile(path)
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-}
-
 func readNames(dir string) (names []string, _ error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -75,7 +31,7 @@ func readNames(dir string) (names []string, _ error) {
 // write writes a text to a file of the mount.
 func (m *Mount) write(text string, flags int, elem ...string) error {
 	return m.change(func(path string) error {
-		f, err := openFile(path, flags)
+		f, err := tree.OpenFile(path, flags)
 		if err != nil {
 			return err
 		}
@@ -133,7 +89,7 @@ func (m *Mount) writeWithReason(name, text string, flags int, file string, own m
 
 // withReason returns an error with the reason for the last refusal of a file, if the mount tells it.
 func (m *Mount) withReason(err error, file string) error {
-	refusals, _ := readFile(m.path(tree.ErrorsFile)) // without it, the errno must do
+	refusals, _ := tree.ReadFile(m.path(tree.ErrorsFile)) // without it, the errno must do
 	for _, line := range slices.Backward(strings.Split(string(refusals), "\n")) {
 		if _, reason, ok := strings.Cut(line, " "+file+": "); ok {
 			return &refusal{repeatCount().ReplaceAllString(reason, ""), err}

@@ -55,7 +55,7 @@ func (m *Mount) Group(_ context.Context, group string) (map[logstore.TopicPartit
 	}
 	all := map[logstore.TopicPartition]groups.Committed{}
 	for _, name := range names {
-		offset, err := readNumber(m.path(dir, name, offsetFile))
+		offset, err := tree.ReadNumber(m.path(dir, name, offsetFile))
 		if errors.Is(err, os.ErrNotExist) {
 			continue // deleted after it was listed
 		}

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strconv"
 	"syscall"
 
-	"klogfs/internal/base/timestamp"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -50,7 +47,7 @@ func (m *Mount) LogSizes(has func(topic string) bool) (all []partition.Status, _
 }
 
 func (m *Mount) partitionStatus(tp logstore.TopicPartition) (st tree.PartitionStatus, _ error) {
-	err := readJSON(m.path(tp.String(), tree.StatusFile), &st)
+	err := tree.ReadJSON(m.path(tp.String(), tree.StatusFile), &st)
 	return st, translate(err, tp.String(), nil)
 }
 
@@ -62,7 +59,7 @@ func (d partitionDir) path(elem ...string) string {
 func (d partitionDir) Bounds(context.Context) (start, end int64, err error) {
 	st, err := d.m.partitionStatus(d.tp)
 	if err == nil && st.Recovery != nil {
-		_, _ = readNumber(d.path(tree.LogStartFile)) // waits for the offsets; the status has the error
+		_, _ = tree.ReadNumber(d.path(tree.LogStartFile)) // waits for the offsets; the status has the error
 		st, err = d.m.partitionStatus(d.tp)
 	}
 	if err == nil && st.Offline != "" {
@@ -73,16 +70,7 @@ func (d partitionDir) Bounds(context.Context) (start, end int64, err error) {
 
 // OffsetForTime implements source.Log.
 func (d partitionDir) OffsetForTime(_ context.Context, ms int64) (int64, error) {
-	target, err := os.Readlink(d.path("time", timestamp.Format(ms)))
-	if errors.Is(err, os.ErrNotExist) {
-		if _, err = os.Stat(d.path("time")); err == nil { // else the partition is gone
-			return 0, logstore.ErrNoRecord
-		}
-	}
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(filepath.Base(target), 10, 64)
+	return tree.OffsetForTime(d.path(), ms)
 }
 
 // DeleteRecords implements source.Log.
@@ -93,5 +81,5 @@ func (d partitionDir) DeleteRecords(_ context.Context, before int64) (int64, err
 			syscall.EPERM:  logstore.ErrNotDeletable,
 		})
 	}
-	return readNumber(d.path(tree.LogStartFile))
+	return tree.ReadNumber(d.path(tree.LogStartFile))
 }

@@ -13,6 +13,7 @@
 package mounted
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -92,7 +93,7 @@ func Open(name string, opts source.Options) (*Mount, error) {
 
 // Status returns the state of the mount as it is now.
 func (m *Mount) Status() (st tree.Status, _ error) {
-	switch err := readJSON(m.path(tree.StatusFile), &st); {
+	switch err := tree.ReadJSON(m.path(tree.StatusFile), &st); {
 	case hasEnded(err):
 		return st, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", m.name)
 	case errors.Is(err, os.ErrPermission):
@@ -144,7 +145,7 @@ func (m *Mount) Close() (err error) {
 // Sample implements source.Sampler.
 func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 	var s activity.Sample
-	switch err := readJSON(m.path(tree.SampleFile), &s); {
+	switch err := tree.ReadJSON(m.path(tree.SampleFile), &s); {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("no store is mounted on %s", m.point)
 	case hasEnded(err):
@@ -158,7 +159,7 @@ func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 // Newest implements source.Sampler.
 func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records []activity.Record, err error) {
 	if err = logstore.ValidateTopic(tp.Topic); err == nil {
-		err = readJSON(m.path(tp.String(), tree.NewestFile), &records)
+		err = tree.ReadJSON(m.path(tp.String(), tree.NewestFile), &records)
 	}
 	return records, translate(err, tp.String(), nil)
 }
@@ -166,7 +167,7 @@ func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records [
 // FindSchema implements source.SchemaFinder.
 func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 	var file schema.File
-	if err := readJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
+	if err := tree.ReadJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
 		return nil, schema.Unavailable(err)
 	}
 	if file.Unavailable {
@@ -185,7 +186,7 @@ func (m *Mount) FindSubject(_ context.Context, subject string, tp logstore.Topic
 	if !ok {
 		return found, errors.New("its name is too long for a mount: give its ID")
 	}
-	if err = readJSON(m.path(tp.String(), schema.Dir, name), &found); err == nil && found.Error != "" {
+	if err = tree.ReadJSON(m.path(tp.String(), schema.Dir, name), &found); err == nil && found.Error != "" {
 		err = errors.New(found.Error)
 	}
 	return found, err
@@ -200,7 +201,7 @@ func (m *Mount) RunPass(_ context.Context, name string) error {
 func (m *Mount) MeasureSizes(ctx context.Context) (int64, error) {
 	var bytes atomic.Int64
 	err := timelimit.Abandon(ctx, 0, func() error {
-		n, err := readNumber(m.path(tree.SizesFile))
+		n, err := tree.ReadNumber(m.path(tree.SizesFile))
 		bytes.Store(n)
 		return err
 	})

@@ -75,7 +75,7 @@ func (f *partitionWriter) open(name string) (file *os.File, err error) {
 		flags |= syscall.O_DSYNC
 	}
 	err = m.change(func(path string) (err error) {
-		file, err = openFile(path, flags)
+		file, err = tree.OpenFile(path, flags)
 		return err
 	}, f.path(name))
 	if err != nil {

@@ -28,7 +28,7 @@ func (m *Mount) topicStatus(name string) (st tree.TopicStatus, _ error) {
 	if err := logstore.ValidateTopic(name); err != nil {
 		return st, err
 	}
-	err := readJSON(m.path(tree.TopicsDir, name, tree.StatusFile), &st)
+	err := tree.ReadJSON(m.path(tree.TopicsDir, name, tree.StatusFile), &st)
 	return st, translate(err, name, nil)
 }
 
@@ -101,7 +101,7 @@ func (m *Mount) GrowTopic(ctx context.Context, name string, partitions int32) er
 
 // takes reports whether the mount takes a kind of request. It may have been running since before an upgrade.
 func (m *Mount) takes(request string) bool {
-	text, err := readFile(m.path(tree.RequestFile))
+	text, err := tree.ReadFile(m.path(tree.RequestFile))
 	return !errors.Is(err, os.ErrNotExist) && slices.Contains(strings.Fields(cmp.Or(string(text), "create grow")), request)
 }
 

@@ -1,4 +1,5 @@
-package mounted
+// Package follow prints the records of a partition in a mount as they arrive, also across restarts of the mount.
+package follow
 
 import (
 	"cmp"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -17,14 +19,14 @@ import (
 	"klogfs/logstore"
 )
 
-// Values of FollowOptions.From, as in Kafka's protocol.
+// Values of Options.From, as in Kafka's protocol.
 const (
 	Latest   = -1
 	Earliest = -2
 )
 
-// FollowOptions say what Follow prints.
-type FollowOptions struct {
+// Options say what Run prints.
+type Options struct {
 	// From is the first offset, Earliest or Latest. Since is a time in milliseconds since 1970 to start at instead, or nil.
 	From   int64
 	Since  *int64
@@ -36,10 +38,10 @@ type FollowOptions struct {
 	IsUnread func() bool
 }
 
-// Follow prints the records of a partition once and in order, until ctx ends. While nothing is mounted on point, it waits.
+// Run prints the records of a partition once and in order, until ctx ends. While nothing is mounted on point, it waits.
 // A call that waits for the mount, which may be recovering, doesn't end with ctx.
-func Follow(ctx context.Context, point string, tp logstore.TopicPartition, opts FollowOptions) error {
-	f := &follower{partitionDir: partitionDir{&Mount{name: point, point: point}, tp}, FollowOptions: opts, span: followSpan}
+func Run(ctx context.Context, point string, tp logstore.TopicPartition, opts Options) error {
+	f := &follower{point: point, tp: tp, Options: opts, span: followSpan}
 	if err := f.begin(ctx); err != nil {
 		return err
 	}
@@ -47,13 +49,13 @@ func Follow(ctx context.Context, point string, tp logstore.TopicPartition, opts 
 }
 
 // seek finds the first offset to print.
-func (f *follower) seek(ctx context.Context) (err error) {
+func (f *follower) seek() (err error) {
 	if err := f.identify(); err != nil {
 		return fmt.Errorf("%s is not a partition in a klogfs mount: %w", f.path(), err)
 	}
 	switch {
 	case f.Since != nil:
-		return f.seekTime(ctx, *f.Since)
+		return f.seekTime(*f.Since)
 	case f.From == Latest:
 		return f.seekEnd()
 	case f.From == Earliest:
@@ -90,11 +92,11 @@ func (f *follower) seekEnd() error {
 }
 
 // seekTime starts at the first record at or after a time, or else at the log end offset.
-func (f *follower) seekTime(ctx context.Context, ms int64) error {
+func (f *follower) seekTime(ms int64) error {
 	if err := f.seekEnd(); err != nil {
 		return err
 	}
-	offset, err := f.OffsetForTime(ctx, ms)
+	offset, err := tree.OffsetForTime(f.path(), ms)
 	if errors.Is(err, logstore.ErrNoRecord) {
 		return nil
 	}
@@ -104,13 +106,13 @@ func (f *follower) seekTime(ctx context.Context, ms int64) error {
 
 // begin waits until the store is mounted and finds the first offset to print.
 func (f *follower) begin(ctx context.Context) error {
-	err := f.seek(ctx)
+	err := f.seek()
 	if f.unmounted(err) {
-		f.Report("no store is mounted on %s: waiting for it", f.m.point)
+		f.Report("no store is mounted on %s: waiting for it", f.point)
 	}
 	for f.unmounted(err) && ctx.Err() == nil && !f.IsUnread() {
 		_ = timelimit.Sleep(ctx, followPoll)
-		err = f.seek(ctx)
+		err = f.seek()
 	}
 	if f.unmounted(err) {
 		return nil // run returns at once
@@ -124,7 +126,7 @@ func (f *follower) unmounted(err error) bool {
 	if hasEnded(err) {
 		return true
 	}
-	_, mounted := os.Stat(f.m.path(tree.StatusFile))
+	_, mounted := os.Stat(filepath.Join(f.point, tree.StatusFile))
 	_, found := os.Stat(f.path())
 	return errors.Is(err, os.ErrNotExist) && mounted != nil && found != nil
 }
@@ -175,8 +177,9 @@ const (
 // prints a range only after it has read all of it. So it knows the next offset even if the
 // mount disappears while it reads.
 type follower struct {
-	partitionDir
-	FollowOptions
+	point string
+	tp    logstore.TopicPartition
+	Options
 
 	next    int64 // the first offset to print
 	printed int64 // the offset after the last one that was printed or skipped
@@ -271,7 +274,7 @@ func (f *follower) read(end int64) ([]byte, int64, error) {
 			end = f.next + (end-f.next)/2
 			continue
 		}
-		text, err := readFile(name)
+		text, err := tree.ReadFile(name)
 		return text, end, err
 	}
 }
@@ -279,7 +282,7 @@ func (f *follower) read(end int64) ([]byte, int64, error) {
 // record identifies the record at an offset. It returns the zero value if the
 // record was deleted, compacted away or damaged.
 func (f *follower) record(offset int64) (printedRecord, error) {
-	text, err := readFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
+	text, err := tree.ReadFile(f.path("offset", fmt.Sprintf("%d.json", offset)))
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
 		return printedRecord{}, nil
 	}
@@ -299,7 +302,7 @@ func (f *follower) isTemporary(err error) bool {
 		return true
 	case errors.Is(err, os.ErrNotExist):
 		f.dir = nil
-		_, mounted := os.Stat(f.m.path(tree.StatusFile))
+		_, mounted := os.Stat(filepath.Join(f.point, tree.StatusFile))
 		_, gone := os.Stat(f.path())
 		return mounted != nil || gone == nil // else the topic was deleted
 	case errors.Is(err, syscall.EIO):
@@ -318,7 +321,7 @@ func (f *follower) identify() error {
 		return err
 	}
 	var topic logstore.Topic
-	if err := readJSON(f.m.path(tree.TopicsDir, f.tp.Topic, tree.StatusFile), &topic); err != nil {
+	if err := tree.ReadJSON(filepath.Join(f.point, tree.TopicsDir, f.tp.Topic, tree.StatusFile), &topic); err != nil {
 		return err
 	}
 	end, err := f.logEnd()
@@ -338,7 +341,7 @@ func (f *follower) identify() error {
 func (f *follower) logEnd() (int64, error) {
 	var st tree.PartitionStatus
 	_, err := f.logStart() // this waits
-	err = cmp.Or(err, readJSON(f.path(tree.StatusFile), &st))
+	err = cmp.Or(err, tree.ReadJSON(f.path(tree.StatusFile), &st))
 	return st.LogEndOffset, err
 }
 
@@ -378,4 +381,9 @@ func (f *follower) latest() (int64, error) {
 	return strconv.ParseInt(target, 10, 64)
 }
 
-func (f *follower) logStart() (int64, error) { return readNumber(f.path(tree.LogStartFile)) }
+func (f *follower) logStart() (int64, error) { return tree.ReadNumber(f.path(tree.LogStartFile)) }
+
+// path returns the path of a file of the partition.
+func (f *follower) path(elem ...string) string {
+	return filepath.Join(f.point, f.tp.String(), filepath.Join(elem...))
+}
