@@ -44,6 +44,17 @@ linters:
           allow: ["klogfs/internal/base", "klogfs/internal/kafka"]
           deny:
             - {pkg: "klogfs/internal", desc: "the engine and Kafka's protocol know nothing of sources, features or commands"}
+        kafka:
+          list-mode: lax
+          # Packages inventory and shifts are parts of the engine that the sources and features need, too.
+          files: ["**/internal/kafka/**", "!**/internal/kafka/{inventory,shifts}/*.go", "!$test"]
+          deny:
+            - {pkg: "klogfs/logstore", desc: "Kafka's protocol stands below the engine; see the packages naming and lasting"}
+        schemas:
+          list-mode: lax
+          files: ["**/internal/schema/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/source", desc: "schemas stand below the sources, which give them a schema.Origin"}
         sources:
           list-mode: lax
           files: ["$all", "!**/internal/source/{local,remote,mounted,replicas,open}/*.go", "!**/internal/cli/*.go", "!**/fs/{store,deprecated}.go", "!**/internal/test/**", "!$test"]
@@ -59,6 +70,8 @@ linters:
           deny:
             - {pkg: "klogfs/internal/mirror", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/restore", desc: "features stand above the sources"}
+            - {pkg: "klogfs/internal/search", desc: "features stand above the sources"}
+            - {pkg: "klogfs/internal/serve", desc: "features stand above the sources"}
         commands:
           list-mode: lax
           files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/test/**", "!$test"]

@@ -59,11 +59,11 @@ func readSchemasFrom(c *cli.Context, schemas *registry.Registry, s source.Source
 		opts.Topics = func(name string) bool { return name == topic }
 		opts.Log = slog.New(slog.DiscardHandler)
 		if mirror, err := open.Source(c.Context, open.Address{LogDirs: []string{root}}, opts); err == nil { // else the schemas are missing
-			schemas.ReadFrom(mirror)
+			schemas.ReadFrom(source.Schemas(mirror))
 			return func() { closeSoon(mirror) }
 		}
 	}
-	schemas.ReadFrom(s)
+	schemas.ReadFrom(source.Schemas(s))
 	return func() {}
 }
 

@@ -116,7 +116,7 @@ func produceAction(c *cli.Context) error {
 		ctx, stop = daemon.UntilSignal(c.Context)
 		defer out.showProgress()()
 		defer context.AfterFunc(ctx, schemas.Close)()
-		schemas.ReadFrom(s)
+		schemas.ReadFrom(source.Schemas(s))
 		choice := func(side string) registry.Choice {
 			chosen := registry.ParseChoice(c.String(side+"-schema"), c.String(side+"-message"))
 			chosen.AvroJSON = c.Bool("avro-json")

@@ -50,7 +50,7 @@ func warmSizes(ctx context.Context, c *cli.Context, from open.Address) error {
 	if err != nil {
 		return err
 	}
-	schemas.ReadFrom(s)
+	schemas.ReadFrom(source.Schemas(s))
 	where, save := "the mount", func() error { return nil }
 	if dirs, ok := s.(*local.Store); ok {
 		where, save = "the next mount", dirs.SaveSizes

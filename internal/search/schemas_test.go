@@ -24,7 +24,7 @@ func schemaStore(t *testing.T) (*logstore.Store, search.Options) {
 	teststore.NewTopic(t, store, "t", nil)
 	teststore.NewTopic(t, store, registry.DefaultTopic, nil)
 	schemas := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: registry.DefaultTopic})
-	schemas.ReadFrom(local.New(store))
+	schemas.ReadFrom(source.Schemas(local.New(store)))
 	t.Cleanup(schemas.Close)
 	opts.Topics, opts.Schemas, opts.Format = source.Topics{"t"}, schemas, format.Decoded
 	return store, opts

@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/serve/group"
 	"klogfs/internal/serve/sasl"
+	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
 )
 
@@ -56,12 +57,13 @@ const nodeID = 1
 type Server struct {
 	Options
 	source source.Stored
-	// writer is nil if clients can only read.
-	writer  source.StoredWriter
-	groups  *group.Coordinator
-	memory  memory
-	counted counters
-	started time.Time
+	// writer and transactions are nil if clients can only read.
+	writer       source.StoredWriter
+	transactions *transactions.Coordinator
+	groups       *group.Coordinator
+	memory       memory
+	counted      counters
+	started      time.Time
 	// listing has an element for each request whose response grows with the number of partitions.
 	listing chan struct{}
 	// syncing has an element for each append that has a goroutine of its own.
@@ -71,12 +73,26 @@ type Server struct {
 	conns map[*conn]struct{}
 }
 
-// New returns a server for a source.
+// New returns a server for a source. For a store, it starts the transaction coordinator, which runs until the source is closed.
 func New(from source.Stored, opts Options) *Server {
-	return &Server{
+	s := &Server{
 		Options: opts, source: from, writer: from.Writer(), groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
 		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), syncing: make(chan struct{}, 256), conns: map[*conn]struct{}{},
 	}
+	if s.writer != nil {
+		store, d := s.writer.Opened()
+		s.transactions = transactions.Start(d, store, opts.Log)
+		s.writer.BeforeClose(s.transactions.Close)
+	}
+	return s
+}
+
+// ready waits until the logs are open, and the transactions of an earlier process are known.
+func (s *Server) ready(ctx context.Context) error {
+	if s.transactions != nil {
+		return s.transactions.Await(ctx)
+	}
+	return s.source.Ready(ctx)
 }
 
 // Serve accepts connections from when the source is ready until the context ends. Then it closes them and the listener, and waits for their requests.
@@ -86,7 +102,7 @@ func (s *Server) Serve(ctx context.Context, l *net.TCPListener) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
-	if err := s.source.Ready(ctx); err != nil {
+	if err := s.ready(ctx); err != nil {
 		s.Log.Debug("stopped before the logs were open", slog.Any("cause", err))
 		return
 	}

@@ -19,7 +19,6 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/schema"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -166,13 +165,6 @@ type Keeper interface {
 	MeasureSizes(ctx context.Context) (int64, error)
 	// LogSizes returns the log directory and the size of each partition of some topics.
 	LogSizes(has func(topic string) bool) ([]partition.Status, error)
-}
-
-// A SchemaFinder is a Source that finds the schemas of its records itself, as a mount does.
-type SchemaFinder interface {
-	FindSchema(ctx context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error)
-	// FindSubject looks for the latest version of a subject.
-	FindSubject(ctx context.Context, subject string, tp logstore.TopicPartition) (schema.Lookup, error)
 }
 
 // Errors that only a cluster causes.

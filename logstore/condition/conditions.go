@@ -3,43 +3,19 @@
 package condition
 
 import (
-	"context"
 	"log/slog"
 
-	"klogfs/logstore/locks"
+	"klogfs/internal/base/lasting"
 )
 
 // Tracker remembers the current problems. A task that runs repeatedly can report a problem each
 // time, and the Tracker logs only the changes. The zero value is ready to use.
 type Tracker struct {
-	mu     locks.Mutex[locks.ConditionsMu]
-	causes map[string]string // by message
+	problems lasting.Tracker
 }
 
 // Report reports whether a problem exists. message describes it, and cause is nil if it doesn't
 // exist.
 func (c *Tracker) Report(log *slog.Logger, level slog.Level, message string, cause error) {
-	switch began, ended := c.change(message, cause); {
-	case ended:
-		log.Info("resolved: " + message)
-	case began:
-		log.Log(context.Background(), level, message, slog.Any("cause", cause))
-	}
-}
-
-// change stores the cause of a problem. began is true if the problem or its cause is new, and
-// ended if it no longer exists.
-func (c *Tracker) change(message string, cause error) (began, ended bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	old, present := c.causes[message]
-	if cause == nil {
-		delete(c.causes, message)
-		return false, present
-	}
-	if c.causes == nil {
-		c.causes = map[string]string{}
-	}
-	c.causes[message] = cause.Error()
-	return !present || old != cause.Error(), false
+	c.problems.Report(log, level, message, cause)
 }

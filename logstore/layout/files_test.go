@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
 )
@@ -92,7 +93,7 @@ func TestRemoveAll(t *testing.T) {
 }
 
 func TestDeletedName(t *testing.T) {
-	for _, name := range []string{"orders-0", strings.Repeat("x", maxTopicLength) + "-12345"} {
+	for _, name := range []string{"orders-0", strings.Repeat("x", naming.MaxTopicLength) + "-12345"} {
 		got := DeletedName(name)
 		if !IsDeletedName(got) || len(got) > 255 || !strings.HasPrefix(got, name[:min(len(name), 200)]) {
 			t.Errorf("%s becomes %s", name, got)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 )
@@ -120,7 +121,7 @@ func NewUUID() string {
 }
 
 // FormatUUID returns a UUID in Kafka's text form.
-func FormatUUID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+func FormatUUID(id [16]byte) string { return naming.FormatUUID(id) }
 
 // ParseUUID parses a UUID in Kafka's text form. It returns the zero UUID for any other text.
 func ParseUUID(s string) (id [16]byte) {

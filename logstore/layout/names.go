@@ -5,22 +5,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"klogfs/internal/kafka/naming"
 )
 
-// maxTopicLength is the maximum length of a topic's name (Topic.MAX_NAME_LENGTH). With a dash and
-// a partition number it still fits in a file name.
-const maxTopicLength = 249
-
-// TopicPartition identifies a partition by its topic and number.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
-
-// String returns the name of the partition's directory, such as orders-0.
-func (tp TopicPartition) String() string {
-	return tp.Topic + "-" + strconv.Itoa(int(tp.Partition))
-}
+// TopicPartition identifies a partition by its fields Topic and Partition. Its method String returns the name of the
+// partition's directory, such as orders-0, and CanExist reports whether a log directory can have the partition.
+type TopicPartition = naming.TopicPartition
 
 // ParseTopicPartition parses the name of a partition's directory, as returned by String. It
 // returns ErrInvalidTopic or ErrNameTooLong for any other name.
@@ -41,17 +32,13 @@ func ParseTopicPartition(name string) (TopicPartition, error) {
 // name (Topic.validate). A name has 1 to 249 of the characters a–z, A–Z, 0–9, dot, underscore
 // and dash, and is neither "." nor "..".
 func ValidateTopic(name string) error {
-	if name == "" || name == "." || name == ".." {
+	if naming.IsReserved(name) {
 		return fmt.Errorf("%q: %w", name, ErrInvalidTopic)
 	}
-	for i := range len(name) {
-		c := name[i]
-		ok := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
-		if !ok {
-			return fmt.Errorf("%q holds a character other than letters, digits, '.', '_' and '-': %w", name, ErrInvalidTopic)
-		}
+	if !naming.HasLegalCharacters(name) {
+		return fmt.Errorf("%q holds a character other than letters, digits, '.', '_' and '-': %w", name, ErrInvalidTopic)
 	}
-	if len(name) > maxTopicLength {
+	if len(name) > naming.MaxTopicLength {
 		return fmt.Errorf("%q: %w", name, ErrNameTooLong)
 	}
 	return nil
@@ -133,9 +120,9 @@ const (
 	// MetadataTopic is the cluster's metadata log.
 	MetadataTopic = "__cluster_metadata"
 	// GroupsTopic has the offsets that consumer groups committed.
-	GroupsTopic = "__consumer_offsets"
+	GroupsTopic = naming.GroupsTopic
 	// TransactionsTopic has the state of transactions.
-	TransactionsTopic = "__transaction_state"
+	TransactionsTopic = naming.TransactionsTopic
 	// SharesTopic has the state of share groups.
-	SharesTopic = "__share_group_state"
+	SharesTopic = naming.SharesTopic
 )

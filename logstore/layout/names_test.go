@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"klogfs/internal/kafka/naming"
 )
 
 func TestParseTopicPartition(t *testing.T) {
-	long := strings.Repeat("x", maxTopicLength)
+	long := strings.Repeat("x", naming.MaxTopicLength)
 	for name, want := range map[string]TopicPartition{
 		"orders-0":              {"orders", 0},
 		"a-b-12":                {"a-b", 12},

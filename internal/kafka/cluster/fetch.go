@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/wire"
-	"klogfs/logstore/layout"
 )
 
 // Fetched is a part of a log.
@@ -190,7 +190,7 @@ func newFetchRequest() *kmsg.FetchRequest {
 func (rules fetchRules) fill(empty kmsg.Request, parts []*part[wanted]) (taken []*part[wanted]) {
 	req := empty.(*kmsg.FetchRequest)
 	room := rules.room
-	seen := map[layout.TopicPartition]bool{}
+	seen := map[naming.TopicPartition]bool{}
 	topics := topicIndexes{}
 	for _, p := range parts {
 		w := &p.value

@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // GroupCommits is what a coordinator has said about the offsets of a group. It lacks the topics that the user may not
 // describe, without an error.
 type GroupCommits struct {
-	Commits map[layout.TopicPartition]Commit
+	Commits map[naming.TopicPartition]Commit
 	// Partial is set if the group may have more offsets, as for a topic that is being deleted.
 	Partial bool
 	// Err is the reason if some or all offsets can't be read.
@@ -126,10 +126,10 @@ func (c *Client) groupCommits(operation string, g *kmsg.OffsetFetchResponseGroup
 	if err := c.groupError(g.ErrorCode, operation, g.Group); err != nil && !errors.Is(err, ErrUnknownGroup) {
 		return GroupCommits{Err: err}
 	}
-	answer := GroupCommits{Commits: map[layout.TopicPartition]Commit{}}
+	answer := GroupCommits{Commits: map[naming.TopicPartition]Commit{}}
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
-			tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			tp := naming.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 			switch err := codeError(p.ErrorCode); {
 			case t.Topic == "", errors.Is(err, kerr.UnknownTopicID), errors.Is(err, ErrUnknownTopic):
 				answer.Partial = true

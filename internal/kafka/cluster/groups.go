@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Commit is the offset that a consumer group has committed for a partition.
@@ -65,9 +65,9 @@ func (c *Client) groupsOf(ctx context.Context, b Broker) (names []string, _ erro
 
 // Commits returns what each of some groups has committed. Groups without commits are left out, and so are
 // commits for partitions that can't exist.
-func (c *Client) Commits(ctx context.Context, groups ...string) (map[string]map[layout.TopicPartition]Commit, error) {
+func (c *Client) Commits(ctx context.Context, groups ...string) (map[string]map[naming.TopicPartition]Commit, error) {
 	each := c.commitsOfEach(ctx, "Read", groups)
-	all := map[string]map[layout.TopicPartition]Commit{}
+	all := map[string]map[naming.TopicPartition]Commit{}
 	for _, name := range groups {
 		if err := each[name].Err; err != nil {
 			return nil, err
@@ -146,8 +146,8 @@ func (c *Client) offsetError(code int16, operation, group, topic string) error {
 
 // DeleteOffsets deletes the offsets that a group has committed for some partitions. It returns ErrActiveGroup if
 // members of the group read their topics.
-func (c *Client) DeleteOffsets(ctx context.Context, group string, partitions []layout.TopicPartition) error {
-	for some := range splitAt(c.commitRoom(), partitions, func(tp layout.TopicPartition) int { return commitSize(group, tp.Topic) }) {
+func (c *Client) DeleteOffsets(ctx context.Context, group string, partitions []naming.TopicPartition) error {
+	for some := range splitAt(c.commitRoom(), partitions, func(tp naming.TopicPartition) int { return commitSize(group, tp.Topic) }) {
 		if err := c.deleteOffsets(ctx, group, some); err != nil {
 			return err
 		}
@@ -155,7 +155,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, partitions []l
 	return nil
 }
 
-func (c *Client) deleteOffsets(ctx context.Context, group string, partitions []layout.TopicPartition) error {
+func (c *Client) deleteOffsets(ctx context.Context, group string, partitions []naming.TopicPartition) error {
 	req := kmsg.NewPtrOffsetDeleteRequest()
 	req.Group = group
 	for _, tp := range partitions {

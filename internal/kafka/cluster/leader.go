@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Replica is the leader of a partition, according to the metadata. Requests fail if another broker leads it now.
@@ -93,7 +93,7 @@ func (c *Client) EpochEnd(ctx context.Context, r Replica, epoch int32) (EpochEnd
 // aren't allowed to ask.
 func (c *Client) LogSize(ctx context.Context, r Replica) (int64, error) {
 	sizes, err := c.logSizes(ctx, r.Broker, []kmsg.DescribeLogDirsRequestTopic{{Topic: r.Topic, Partitions: []int32{r.Number}}})
-	size, ok := sizes[layout.TopicPartition{Topic: r.Topic, Partition: r.Number}]
+	size, ok := sizes[naming.TopicPartition{Topic: r.Topic, Partition: r.Number}]
 	if err == nil && !ok {
 		err = r.incomplete()
 	}

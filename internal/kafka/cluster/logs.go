@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // End is a leader's answer about one end of a log.
@@ -16,13 +16,13 @@ type End struct {
 
 // Ends asks a broker for the Earliest or the Latest offsets of partitions that it leads, together. The replicas of
 // a topic must be next to each other, and all must have the same value of Committed.
-func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[layout.TopicPartition]End, error) {
+func (c *Client) Ends(ctx context.Context, b Broker, replicas []Replica, at int64) (map[naming.TopicPartition]End, error) {
 	return c.ends(ctx, b, replicas, at, "Describe")
 }
 
 // ends is like Ends. operation is what the advice for a missing ACL names.
-func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int64, operation string) (map[layout.TopicPartition]End, error) {
-	ends := make(map[layout.TopicPartition]End, len(replicas))
+func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int64, operation string) (map[naming.TopicPartition]End, error) {
+	ends := make(map[naming.TopicPartition]End, len(replicas))
 	for some := range split(c, replicas, func(r Replica) int { return partitionSize(r.Topic) }) {
 		resp, err := ask[*kmsg.ListOffsetsResponse](ctx, c, b, endsRequest(some, at))
 		if err != nil {
@@ -30,7 +30,7 @@ func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int6
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				tp := layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				tp := naming.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 				ends[tp] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
 			}
 		}
@@ -54,12 +54,12 @@ func endsRequest(replicas []Replica, at int64) *kmsg.ListOffsetsRequest {
 }
 
 // LogSizes is like LogSize, for all logs on a broker.
-func (c *Client) LogSizes(ctx context.Context, b Broker) (map[layout.TopicPartition]int64, error) {
+func (c *Client) LogSizes(ctx context.Context, b Broker) (map[naming.TopicPartition]int64, error) {
 	return c.logSizes(ctx, b, nil)
 }
 
 // logSizes returns the sizes of some logs on a broker, or of all if topics is nil.
-func (c *Client) logSizes(ctx context.Context, b Broker, topics []kmsg.DescribeLogDirsRequestTopic) (map[layout.TopicPartition]int64, error) {
+func (c *Client) logSizes(ctx context.Context, b Broker, topics []kmsg.DescribeLogDirsRequestTopic) (map[naming.TopicPartition]int64, error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	req.Topics = topics
 	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, c, b, req)
@@ -69,12 +69,12 @@ func (c *Client) logSizes(ctx context.Context, b Broker, topics []kmsg.DescribeL
 	if len(resp.Dirs) == 0 { // older brokers send no error code
 		return nil, c.denied("Describe", "cluster")
 	}
-	sizes := map[layout.TopicPartition]int64{}
+	sizes := map[naming.TopicPartition]int64{}
 	for _, dir := range resp.Dirs {
 		for _, t := range dir.Topics {
 			for _, p := range t.Partitions {
 				if !p.IsFuture {
-					sizes[layout.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Size
+					sizes[naming.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Size
 				}
 			}
 		}

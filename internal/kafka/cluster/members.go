@@ -7,14 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Member is a running consumer of a group.
 type Member struct{ ID, Host, ClientID string }
 
 // Members returns which member of a group reads each partition.
-func (c *Client) Members(ctx context.Context, group string) (map[layout.TopicPartition]Member, error) {
+func (c *Client) Members(ctx context.Context, group string) (map[naming.TopicPartition]Member, error) {
 	g, err := c.describeClassic(ctx, group)
 	if errors.Is(err, ErrUnknownGroup) {
 		return c.newMembers(ctx, group)
@@ -22,7 +22,7 @@ func (c *Client) Members(ctx context.Context, group string) (map[layout.TopicPar
 	if err != nil {
 		return nil, err
 	}
-	members := map[layout.TopicPartition]Member{}
+	members := map[naming.TopicPartition]Member{}
 	for _, m := range g.Members {
 		var assigned kmsg.ConsumerMemberAssignment
 		if g.ProtocolType != ConsumerProtocol || assigned.ReadFrom(m.MemberAssignment) != nil {
@@ -55,7 +55,7 @@ func (c *Client) HasMembers(ctx context.Context, group string) (bool, error) {
 }
 
 // newMembers is like Members, for a group with the protocol of KIP-848.
-func (c *Client) newMembers(ctx context.Context, group string) (map[layout.TopicPartition]Member, error) {
+func (c *Client) newMembers(ctx context.Context, group string) (map[naming.TopicPartition]Member, error) {
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = []string{group}
 	resp, err := askCoordinator[*kmsg.ConsumerGroupDescribeResponse](ctx, c, "Read", group, req)
@@ -65,7 +65,7 @@ func (c *Client) newMembers(ctx context.Context, group string) (map[layout.Topic
 	if err != nil {
 		return nil, err
 	}
-	members := map[layout.TopicPartition]Member{}
+	members := map[naming.TopicPartition]Member{}
 	for _, g := range resp.Groups {
 		if err := c.groupError(g.ErrorCode, "Read", group); errors.Is(err, ErrUnknownGroup) {
 			return c.streamsMembers(ctx, group)
@@ -82,8 +82,8 @@ func (c *Client) newMembers(ctx context.Context, group string) (map[layout.Topic
 }
 
 // streamsMembers is like Members, for a streams group. Other groups have none.
-func (c *Client) streamsMembers(ctx context.Context, group string) (map[layout.TopicPartition]Member, error) {
-	members := map[layout.TopicPartition]Member{}
+func (c *Client) streamsMembers(ctx context.Context, group string) (map[naming.TopicPartition]Member, error) {
+	members := map[naming.TopicPartition]Member{}
 	protocol, coordinator, err := c.newProtocol(ctx, group)
 	if err != nil || protocol != StreamsProtocol {
 		return members, err
@@ -127,9 +127,9 @@ func sourceTopics(topology *kmsg.StreamsGroupDescribeResponseGroupTopology, id s
 }
 
 // assign notes that a member reads some partitions. No broker checks the assignments of a classic group.
-func assign(members map[layout.TopicPartition]Member, m Member, topic string, partitions []int32) {
+func assign(members map[naming.TopicPartition]Member, m Member, topic string, partitions []int32) {
 	for _, number := range partitions {
-		if tp := (layout.TopicPartition{Topic: topic, Partition: number}); tp.CanExist() {
+		if tp := (naming.TopicPartition{Topic: topic, Partition: number}); tp.CanExist() {
 			members[tp] = m
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/timelimit"
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Metadata is what one broker knows about the cluster. It may be a little out of date.
@@ -141,7 +141,7 @@ func (c *Client) newTopic(t *kmsg.MetadataResponseTopic) Topic {
 	}
 	topic := Topic{Leaders: make([]Leader, len(t.Partitions))}
 	if t.TopicID != [16]byte{} {
-		topic.ID = layout.FormatUUID(t.TopicID)
+		topic.ID = naming.FormatUUID(t.TopicID)
 	}
 	topic.Replicas, topic.InSync = make([][]int32, len(t.Partitions)), make([][]int32, len(t.Partitions))
 	for _, p := range t.Partitions {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/wire"
-	"klogfs/logstore/layout"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 func (c *Client) Poll(ctx context.Context, r Replica, offset int64, maxBytes int, wait time.Duration) (Fetched, error) {
 	key := queueKey{r.Broker.Address, wire.Poll, int(r.isolation()), r.TopicID == [16]byte{}}
 	p := queueFor(c, key, func(b *wire.Broker) *poller {
-		return &poller{broker: b, byName: key.byName, room: c.requestRoom(), watches: map[layout.TopicPartition]*watch{}}
+		return &poller{broker: b, byName: key.byName, room: c.requestRoom(), watches: map[naming.TopicPartition]*watch{}}
 	})
 	if resp := p.await(ctx, wanted{replica: &r, offset: offset, maxBytes: maxBytes, wait: wait}); resp != nil {
 		f, err := c.fetched(ctx, resp, &r, offset)
@@ -50,7 +50,7 @@ type poller struct {
 	room   int
 
 	mu      sync.Mutex
-	watches map[layout.TopicPartition]*watch
+	watches map[naming.TopicPartition]*watch
 	// inFlight is set from the start of a poll to its answer.
 	inFlight bool
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/wire"
-	"klogfs/logstore/layout"
 )
 
 const (
@@ -49,7 +49,7 @@ func (rules produceRules) fill(empty kmsg.Request, parts []*part[outgoing]) (tak
 	req := empty.(*kmsg.ProduceRequest)
 	req.Acks = parts[0].value.acks
 	room := rules.room
-	seen := map[layout.TopicPartition]bool{}
+	seen := map[naming.TopicPartition]bool{}
 	topics := topicIndexes{}
 	for _, p := range parts {
 		r := p.value.replica
@@ -71,8 +71,8 @@ func (rules produceRules) fill(empty kmsg.Request, parts []*part[outgoing]) (tak
 	return taken
 }
 
-func (r *Replica) name() layout.TopicPartition {
-	return layout.TopicPartition{Topic: r.Topic, Partition: r.Number}
+func (r *Replica) name() naming.TopicPartition {
+	return naming.TopicPartition{Topic: r.Topic, Partition: r.Number}
 }
 
 // topicIndexes has the places of the topics in a request.

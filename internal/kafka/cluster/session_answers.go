@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // answers returns the answers for the partitions that the session still has.
@@ -79,7 +79,7 @@ func (s *session) findLogStarts(ctx context.Context, answers []Answer, all bool)
 	}
 	starts, _ := s.c.ends(ctx, s.broker, replicas, Earliest, "Read") // without an answer, all get an error
 	for _, a := range waiting {
-		switch start, ok := starts[layout.TopicPartition{Topic: a.Asked.Topic, Partition: a.Number}]; {
+		switch start, ok := starts[naming.TopicPartition{Topic: a.Asked.Topic, Partition: a.Number}]; {
 		case !ok:
 			a.Err = fmt.Errorf("ask %s for the log start offset: %w", s.broker, kerr.NetworkException)
 		case start.Err != nil:

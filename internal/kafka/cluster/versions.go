@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/wire"
-	"klogfs/logstore/layout"
 )
 
 // ErrUnsupported is returned for a request that the cluster doesn't have. Not each server of the protocol is Kafka.
@@ -118,7 +118,7 @@ func (c *Client) otherTopics(ctx context.Context, b Broker, ids map[string][16]b
 	m, err := c.MetadataOf(ctx, b, slices.Collect(maps.Keys(ids)))
 	failed := map[string]error{}
 	for name, id := range ids {
-		if t := m.Topics[name]; t.ID != layout.FormatUUID(id) {
+		if t := m.Topics[name]; t.ID != naming.FormatUUID(id) {
 			failed[name] = cmp.Or(err, t.Err, error(kerr.UnknownTopicID))
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"klogfs/logstore/layout"
+	"klogfs/internal/kafka/naming"
 )
 
 // Names of the internal topics in schemas.txt.
@@ -99,5 +99,5 @@ func decode(k recordKind, label string, number int16, b []byte) (string, bool) {
 
 // IsStateTopic reports whether a topic has the state of one of Kafka's coordinators.
 func IsStateTopic(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.TransactionsTopic || topic == layout.SharesTopic
+	return topic == naming.GroupsTopic || topic == naming.TransactionsTopic || topic == naming.SharesTopic
 }

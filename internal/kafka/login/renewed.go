@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"klogfs/logstore/condition"
+	"klogfs/internal/base/lasting"
 )
 
 // Renewed is a value that is built from a File, and again when that has changed or a file that it names. It is safe for
@@ -23,7 +23,7 @@ type Renewed[T any] struct {
 	mu         sync.Mutex
 	value      T
 	seen       stamps
-	conditions condition.Tracker
+	conditions lasting.Tracker
 }
 
 // NewRenewed builds a value from the keys that it uses. log may be nil.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/fingerprint"
-	"klogfs/logstore/condition"
+	"klogfs/internal/base/lasting"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -58,7 +58,7 @@ type File struct {
 	kept bool
 	// edition is that of the newest schemas that were compared with the history.
 	edition  uint64
-	problems condition.Tracker
+	problems lasting.Tracker
 }
 
 // Open reads a history, or begins one. If the file is damaged, anything may have happened, so all offsets count as lost.

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -29,7 +30,7 @@ func example(b *testing.B, topic string) (records []logstore.ProducerRecord) {
 func BenchmarkDecoded(b *testing.B) {
 	r, schemas := registry.New(registry.Options{Log: new(fixture.Buffer).Logger(), Topic: registry.DefaultTopic}), example(b, "_schemas")
 	defer r.Close()
-	r.ReadFrom(sourceOf(b, func(context.Context) ([]logstore.ProducerRecord, error) { return schemas, nil }))
+	r.ReadFrom(source.Schemas(sourceOf(b, func(context.Context) ([]logstore.ProducerRecord, error) { return schemas, nil })))
 	const order = `{"order_id":1234567,"customer":"c42445","sku":"SKU-2471","qty":7,"price":325.47,"ts":1750045678979}`
 	for _, test := range []struct {
 		topic   string

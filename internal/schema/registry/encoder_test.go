@@ -12,6 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -222,7 +223,7 @@ func openWith(t *testing.T, opts registry.Options) *site {
 	opts.Log, opts.Topic = s.log.Logger(), registry.DefaultTopic
 	s.registry = registry.New(opts)
 	s.Store = teststore.Open(t, t.TempDir(), logstore.Options{Schemas: s.registry})
-	s.registry.ReadFrom(local.New(s.Store))
+	s.registry.ReadFrom(source.Schemas(local.New(s.Store)))
 	t.Cleanup(s.registry.Close)
 	return s
 }

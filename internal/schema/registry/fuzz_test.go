@@ -13,6 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
@@ -38,9 +39,9 @@ func FuzzRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, registered, key, value, header []byte) {
 		r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})
 		defer r.Close()
-		r.ReadFrom(sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
+		r.ReadFrom(source.Schemas(sourceOf(t, func(context.Context) ([]logstore.ProducerRecord, error) {
 			return []logstore.ProducerRecord{registration(2, withField("b")), {Key: registration(1, "").Key, Value: registered}}, nil
-		}))
+		})))
 		var recs batch.Records
 		must(t, new(batch.Decoder).Decode(testbatch.New(t, batch.BuilderOptions{}, func(b *batch.Builder) {
 			b.Append(0, key, value, []batch.RecordHeader{{Key: []byte(schema.ValueHeader), Value: header}})

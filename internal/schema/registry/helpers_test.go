@@ -71,7 +71,7 @@ func open(t *testing.T, dir string, opts logstore.Options, finders ...registry.F
 	s.registry = registry.New(registry.Options{Log: s.log.Logger(), Topic: registry.DefaultTopic, Finders: finders})
 	opts.Schemas = s.registry
 	s.Store = teststore.Open(t, dir, opts)
-	s.registry.ReadFrom(local.New(s.Store))
+	s.registry.ReadFrom(source.Schemas(local.New(s.Store)))
 	t.Cleanup(s.registry.Close)
 	return s
 }

@@ -28,7 +28,7 @@ func TestSchemasOfMount(t *testing.T) {
 	m, err := mounted.Open(point, source.Options{})
 	must(t, err)
 	r := registry.New(registry.Options{Log: slog.New(slog.DiscardHandler)})
-	r.ReadFrom(m)
+	r.ReadFrom(source.Schemas(m))
 	defer r.Close()
 	for i, want := range []string{"the text", "the reason", "cannot unmarshal", "no such file"} {
 		checkFind(t, r, int32(i+1), "t", want)

@@ -17,7 +17,6 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/serde"
-	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -77,18 +76,16 @@ func New(opts Options) *Registry {
 
 // ReadFrom sets the source that has the topic, or finds schemas itself. Call it before any record is formatted. A store is
 // opened with its registry, so this can't be an option.
-func (r *Registry) ReadFrom(s source.Source) {
-	if finder, ok := s.(source.SchemaFinder); ok {
+func (r *Registry) ReadFrom(s schema.Origin) {
+	if finder := s.Finder; finder != nil {
 		r.asked.finders = append(r.asked.finders, finder.FindSchema)
 		if r.opts.Latest == nil {
 			r.opts.Latest = finder.FindSubject
 		}
 		return
 	}
-	info := s.Info()
-	r.topic.logs = s.Watch(source.Topics{r.opts.Topic})
-	r.topic.timeout = info.Timeout
-	r.topic.cluster = info.ClusterID
+	r.topic.logs = s.Watch(r.opts.Topic)
+	r.topic.cluster = s.ClusterID
 }
 
 // ClusterID returns that of the source, or "".

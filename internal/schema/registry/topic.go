@@ -13,9 +13,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
-	"klogfs/internal/source"
 	"klogfs/logstore"
-	"klogfs/logstore/partition"
 )
 
 // maxAge is how long an answer is used without asking again.
@@ -25,9 +23,8 @@ const maxAge = time.Second
 type topic struct {
 	name    string
 	log     *slog.Logger
-	logs    source.Watcher // nil if there is no source to read it from
-	timeout time.Duration
-	cluster string // the ID of the source's, or ""
+	logs    func(context.Context) ([]schema.Log, error) // nil if there is no source to read it from
+	cluster string                                      // the ID of the source's, or ""
 
 	reading timelimit.Task
 	known   atomic.Pointer[contents]
@@ -41,14 +38,8 @@ type topic struct {
 
 // position is how far a partition was read.
 type position struct {
-	history history
+	history any // as in schema.Log
 	next    int64
-}
-
-// history changes if a log is truncated, or deleted and created again.
-type history struct {
-	log        source.Reader
-	truncation *partition.Truncation
 }
 
 // contents are the schemas of the topic at one time.
@@ -125,18 +116,18 @@ func (t *topic) update(ctx context.Context) {
 // read adds the new records of all partitions to the catalog, and returns the number of these. It begins a new catalog if
 // the logs have other records than before, because a registry that starts again assigns the same IDs to other schemas.
 func (t *topic) read(ctx context.Context) (partitions int, _ error) {
-	logs, err := source.AwaitLogs(ctx, t.logs, t.timeout)
+	logs, err := t.logs(ctx)
 	if err != nil {
 		return 0, err
 	}
 	for i, log := range logs[:min(len(logs), len(t.positions))] {
-		if t.positions[i].history != (history{log.Reader, log.Truncation}) {
+		if t.positions[i].history != log.History {
 			t.catalog, t.positions, t.isDamaged = catalog.New(), nil, false
 			break
 		}
 	}
 	for _, log := range logs[min(len(t.positions), len(logs)):] {
-		t.positions = append(t.positions, position{history: history{log.Reader, log.Truncation}})
+		t.positions = append(t.positions, position{history: log.History})
 	}
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
@@ -149,12 +140,11 @@ func (t *topic) read(ctx context.Context) (partitions int, _ error) {
 	return len(logs), nil
 }
 
-func (t *topic) readLog(ctx context.Context, d *batch.Decoding, log source.State, at *position) error {
+func (t *topic) readLog(ctx context.Context, d *batch.Decoding, log schema.Log, at *position) error {
 	const partSize = 1 << 20
-	only := logstore.Everything()
-	for only.From, only.To = at.next, log.End; only.From < only.To; only.From = at.next {
-		part, err := log.Read(ctx, only, partSize)
-		if err != nil || part.Next <= only.From {
+	for at.next < log.End {
+		part, err := log.Read(ctx, at.next, partSize)
+		if err != nil || part.Next <= at.next {
 			return err
 		}
 		at.next = max(at.next, part.LogStart)

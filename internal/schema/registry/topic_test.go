@@ -14,6 +14,7 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/registry"
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -94,7 +95,7 @@ func TestDamagedTopic(t *testing.T) {
 func bubbleRegistry(t *testing.T, opts registry.Options, read func(context.Context) ([]logstore.ProducerRecord, error)) *registry.Registry {
 	opts.Log, opts.Topic = slog.New(slog.DiscardHandler), registry.DefaultTopic
 	r := registry.New(opts)
-	r.ReadFrom(sourceOf(t, read))
+	r.ReadFrom(source.Schemas(sourceOf(t, read)))
 	t.Cleanup(r.Close)
 	return r
 }
@@ -217,7 +218,7 @@ func TestFailureWithinTopic(t *testing.T) {
 			return nil
 		}
 		r := bubbleRegistry(t, registry.Options{}, nil)
-		r.ReadFrom(topic)
+		r.ReadFrom(source.Schemas(topic))
 		checkFind(t, r, 2, "t", "can't read the topic _schemas: no leader")
 		pass(time.Millisecond)
 		checkFind(t, r, 2, "t", "found")

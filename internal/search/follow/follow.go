@@ -123,7 +123,7 @@ func (f *follower) begin(ctx context.Context) error {
 // unmounted reports whether err was returned because the store is not mounted. If there is
 // a directory for the partition outside a mount, the path is wrong, and the result is false.
 func (f *follower) unmounted(err error) bool {
-	if hasEnded(err) {
+	if tree.HasEnded(err) {
 		return true
 	}
 	_, mounted := os.Stat(filepath.Join(f.point, tree.StatusFile))
@@ -295,7 +295,7 @@ func (f *follower) isTemporary(err error) bool {
 	switch {
 	case errors.Is(err, errOutput), errors.Is(err, errLogReplaced):
 		return false
-	case hasEnded(err):
+	case tree.HasEnded(err):
 		f.dir = nil
 		return true
 	case errors.Is(err, syscall.ETIMEDOUT): // a cluster is away

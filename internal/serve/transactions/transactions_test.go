@@ -200,7 +200,7 @@ func TestProducerIDsAreNew(t *testing.T) {
 			t.Fatalf("got %d, want more than %d: %v", id, least, err)
 		}
 	}
-	if IsUsed(s.store) {
+	if IsUsed(disk.OS{}, s.store) {
 		t.Error("a new store counts as used")
 	}
 	checkAbove(time.Now().UnixMicro() - 1)
@@ -213,7 +213,7 @@ func TestProducerIDsAreNew(t *testing.T) {
 	checkAbove(inLog)
 	s.must(s.store.DeleteTopic("a"))
 	s = s.kill()
-	if checkAbove(last); !IsUsed(s.store) || NextProducerID(s.store.LogDirs(), s.log.Logger()) <= last {
+	if checkAbove(last); !IsUsed(disk.OS{}, s.store) || NextProducerID(s.store.LogDirs(), s.log.Logger()) <= last {
 		t.Error("the file doesn't cover the last ID")
 	}
 	// Later releases must read this text, too.

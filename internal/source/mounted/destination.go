@@ -109,7 +109,7 @@ func (*destination) Sync() error { return nil }
 func (m *Mount) closeWritten() (err error) {
 	for _, f := range m.written {
 		// They have only whole batches, unless a write has failed. That error was returned.
-		if cause := f.Close(); !hasEnded(cause) && !errors.Is(cause, errIncomplete) {
+		if cause := f.Close(); !tree.HasEnded(cause) && !errors.Is(cause, errIncomplete) {
 			err = errors.Join(err, cause)
 		}
 	}

@@ -48,11 +48,6 @@ func (m *Mount) change(change func(path string) error, elem ...string) error {
 	return change(m.path(elem...))
 }
 
-// hasEnded reports whether an error means that the process of the mount has ended.
-func hasEnded(err error) bool {
-	return errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ECONNABORTED)
-}
-
 func isGone(err error) bool { return errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESTALE) }
 
 // meanings has the error of a source for each of some errnos.

@@ -13,7 +13,6 @@
 package mounted
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -55,7 +54,7 @@ type Mount struct {
 
 var (
 	_ source.Keeper       = (*Mount)(nil)
-	_ source.SchemaFinder = (*Mount)(nil)
+	_ schema.OriginFinder = (*Mount)(nil)
 )
 
 // Open opens the mount with a path.
@@ -94,7 +93,7 @@ func Open(name string, opts source.Options) (*Mount, error) {
 // Status returns the state of the mount as it is now.
 func (m *Mount) Status() (st tree.Status, _ error) {
 	switch err := tree.ReadJSON(m.path(tree.StatusFile), &st); {
-	case hasEnded(err):
+	case tree.HasEnded(err):
 		return st, fmt.Errorf("the process of the mount %s has ended: mount it again, or give its log directory", m.name)
 	case errors.Is(err, os.ErrPermission):
 		return st, fmt.Errorf("%w: only the user who mounted %s can access it, unless it was mounted with --allow-other", err, m.name)
@@ -148,7 +147,7 @@ func (m *Mount) Sample(context.Context) (*activity.Sample, error) {
 	switch err := tree.ReadJSON(m.path(tree.SampleFile), &s); {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("no store is mounted on %s", m.point)
-	case hasEnded(err):
+	case tree.HasEnded(err):
 		return nil, fmt.Errorf("the process of the mount on %s has ended", m.point)
 	case err != nil:
 		return nil, err
@@ -164,7 +163,7 @@ func (m *Mount) Newest(_ context.Context, tp logstore.TopicPartition) (records [
 	return records, translate(err, tp.String(), nil)
 }
 
-// FindSchema implements source.SchemaFinder.
+// FindSchema implements schema.OriginFinder.
 func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPartition) (*schema.Schema, error) {
 	var file schema.File
 	if err := tree.ReadJSON(m.path(tp.String(), schema.Dir, id.String()), &file); err != nil {
@@ -180,7 +179,7 @@ func (m *Mount) FindSchema(_ context.Context, id schema.ID, tp logstore.TopicPar
 	return file.Schema, nil
 }
 
-// FindSubject implements source.SchemaFinder.
+// FindSubject implements schema.OriginFinder.
 func (m *Mount) FindSubject(_ context.Context, subject string, tp logstore.TopicPartition) (found schema.Lookup, err error) {
 	name, ok := tree.Escape(subject + schema.LatestSuffix)
 	if !ok {
@@ -226,7 +225,7 @@ func IsFUSE(dir string) bool {
 // MayBeMount is like IsMount, but also true for a mount whose process has ended, or that this user can't access.
 func MayBeMount(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, tree.StatusFile))
-	return hasEnded(err) || errors.Is(err, os.ErrPermission) && IsFUSE(dir) || IsMount(dir)
+	return tree.HasEnded(err) || errors.Is(err, os.ErrPermission) && IsFUSE(dir) || IsMount(dir)
 }
 
 // Root returns the mount point that a path is in, and the topic that the path belongs to, if any. It returns neither for

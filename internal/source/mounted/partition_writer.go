@@ -138,7 +138,7 @@ func (f *partitionWriter) explain(cause error, file *os.File) error {
 	failure, err := askFailure(file)
 	errno, _ := errors.AsType[syscall.Errno](cause)
 	switch {
-	case hasEnded(cause):
+	case tree.HasEnded(cause):
 		return fmt.Errorf("the process of the mount %s has ended; %w", f.to.m.name, produce.ErrUnconfirmed)
 	case err == nil && failure.InDoubt:
 		return &refusal{failure.Reason, errors.Join(cause, produce.ErrUnconfirmed)}

@@ -30,7 +30,7 @@ func newSite(t *testing.T, opts source.Options) *site {
 	s := &site{FakeCluster: remote.NewFakeCluster(t), t: t, registry: registry.New(registry.Options{Log: slog.New(slog.DiscardHandler), Topic: "t"})}
 	opts.Schemas = s.registry
 	store := s.Open(opts)
-	s.registry.ReadFrom(store)
+	s.registry.ReadFrom(source.Schemas(store))
 	t.Cleanup(s.registry.Close)
 	var err error
 	s.p, err = store.Partition(t.Context(), logstore.TopicPartition{Topic: "t"})

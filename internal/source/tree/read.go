@@ -73,3 +73,8 @@ func OffsetForTime(dir string, ms int64) (int64, error) {
 	}
 	return strconv.ParseInt(filepath.Base(target), 10, 64)
 }
+
+// HasEnded reports whether an error means that the process of the mount has ended.
+func HasEnded(err error) bool {
+	return errors.Is(err, syscall.ENOTCONN) || errors.Is(err, syscall.ECONNABORTED)
+}

@@ -27,8 +27,8 @@ import (
 	"github.com/aws/smithy-go/logging"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/lazy"
-	"klogfs/logstore/condition"
 )
 
 const (
@@ -61,7 +61,7 @@ type Mechanism struct {
 	loaded      time.Time
 	// rejected is set if a broker has refused the credentials.
 	rejected   bool
-	conditions condition.Tracker
+	conditions lasting.Tracker
 }
 
 // Name implements sasl.Mechanism.

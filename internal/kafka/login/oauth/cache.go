@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/logstore/condition"
+	"klogfs/internal/base/lasting"
 )
 
 const (
@@ -53,7 +53,7 @@ type Cache struct {
 	turn         chan struct{}
 	asked, renew time.Time
 	err          error
-	conditions   condition.Tracker
+	conditions   lasting.Tracker
 }
 
 // NewCache returns an empty cache.

@@ -1,0 +1,55 @@
+// Package naming has the names that Kafka's protocol and its log directories share. Package layout exports them.
+package naming
+
+import (
+	"encoding/base64"
+	"strconv"
+)
+
+// TopicPartition identifies a partition by its topic and number.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
+}
+
+// String returns the name of the partition's directory, such as orders-0.
+func (tp TopicPartition) String() string {
+	return tp.Topic + "-" + strconv.Itoa(int(tp.Partition))
+}
+
+// CanExist reports whether a log directory can have the partition: the name of its topic is valid, its number isn't
+// negative, and both fit into the name of a directory. Committed offsets can name any other partition, too.
+func (tp TopicPartition) CanExist() bool {
+	const longestFileName = 255
+	isTopic := !IsReserved(tp.Topic) && HasLegalCharacters(tp.Topic) && len(tp.Topic) <= MaxTopicLength
+	return isTopic && tp.Partition >= 0 && len(tp.String()) <= longestFileName
+}
+
+// MaxTopicLength is the maximum length of a topic's name (Topic.MAX_NAME_LENGTH). With a dash and
+// a partition number it still fits in a file name.
+const MaxTopicLength = 249
+
+// IsReserved reports whether a name is one that no directory can have.
+func IsReserved(name string) bool { return name == "" || name == "." || name == ".." }
+
+// HasLegalCharacters reports whether a name has only the characters that a topic may have.
+func HasLegalCharacters(name string) bool {
+	for i := range len(name) {
+		c := name[i]
+		ok := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
+		if !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// The topics of Kafka's coordinators.
+const (
+	GroupsTopic       = "__consumer_offsets"
+	TransactionsTopic = "__transaction_state"
+	SharesTopic       = "__share_group_state"
+)
+
+// FormatUUID returns a UUID in Kafka's text form.
+func FormatUUID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
