@@ -43,7 +43,7 @@ func appendBlock(dst []byte, kind string, b *Block) []byte {
 
 // nanoseconds returns a time as it is stored. Times before 1970 become 0, like the zero time.
 func nanoseconds(t time.Time) int64 {
-	if t.Unix() <= 0 {
+	if t.Unix() < 0 {
 		return 0
 	}
 	return max(t.UnixNano(), 0)

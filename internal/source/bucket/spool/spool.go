@@ -107,22 +107,29 @@ func Open(ctx context.Context, opts Options) (*Spool, error) {
 		root:   &node{inode: 1, children: map[string]*node{}}, changed: map[string]bool{},
 		grown: map[*node]bool{}, unmerged: map[*node]bool{}, failures: map[*time.Duration]error{},
 	}
-	if err := s.prepareRoom(); err != nil {
-		return nil, err
+	if err := s.open(ctx); err != nil {
+		return nil, errors.Join(err, s.reader.Close())
 	}
-	newest, locks, err := history.Prepare(ctx, opts.Store, opts.Codec)
+	s.alive, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	s.background.Go(s.uploadBatches)
+	return s, nil
+}
+
+func (s *Spool) open(ctx context.Context) error {
+	if err := s.prepareRoom(); err != nil {
+		return err
+	}
+	newest, locks, err := history.Prepare(ctx, s.opts.Store, s.opts.Codec)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	s.isNew = newest == nil
 	s.locks = locks
 	s.resume(newest)
 	if err := s.load(ctx, newest); err != nil {
-		return nil, fmt.Errorf("open %s: %w", opts.Store.Name(), err)
+		return fmt.Errorf("open %s: %w", s.opts.Store.Name(), err)
 	}
-	s.alive, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
-	s.background.Go(s.uploadBatches)
-	return s, nil
+	return nil
 }
 
 // resume describes the state after newest, which may be nil.
@@ -194,11 +201,11 @@ func (s *Spool) Status() Status {
 func (s *Spool) Close() error {
 	s.end(errClosed)
 	s.background.Wait()
+	err := s.reader.Close()
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var err error
 	for _, b := range append(s.sealed, s.open) {
 		if b != nil {
 			err = errors.Join(err, b.file.Close())
