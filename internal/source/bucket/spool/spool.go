@@ -107,7 +107,7 @@ func Open(ctx context.Context, opts Options) (*Spool, error) {
 		root:   &node{inode: 1, children: map[string]*node{}}, changed: map[string]bool{},
 		grown: map[*node]bool{}, unmerged: map[*node]bool{}, failures: map[*time.Duration]error{},
 	}
-	if err := s.open(ctx); err != nil {
+	if err := s.start(ctx); err != nil {
 		return nil, errors.Join(err, s.reader.Close())
 	}
 	s.alive, s.end = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -115,7 +115,7 @@ func Open(ctx context.Context, opts Options) (*Spool, error) {
 	return s, nil
 }
 
-func (s *Spool) open(ctx context.Context) error {
+func (s *Spool) start(ctx context.Context) error {
 	if err := s.prepareRoom(); err != nil {
 		return err
 	}
