@@ -67,7 +67,7 @@ func TestManyQuietFilesNeedFewRequestsAndPieces(t *testing.T) {
 	want := contents{}
 	for i := range commits {
 		for p := range files {
-			name := fmt.Sprintf("t-%d/0.log", p)
+			name := fmt.Sprintf("t-%03d/0.log", p)
 			line := fmt.Appendf(nil, "record %3d of partition %3d\n", i, p)
 			want[name] = append(want[name], line...)
 			must(t, appendTo(s, name, line))
@@ -78,7 +78,7 @@ func TestManyQuietFilesNeedFewRequestsAndPieces(t *testing.T) {
 	if c := store.Counts(); c.Requests > 5*commits {
 		t.Errorf("%+v for %d commits", c, commits)
 	}
-	if n := len(s.piecesOf(s.root.find("t-7/0.log"))); n > 2*mergeCount {
+	if n := len(s.piecesOf(s.root.find("t-007/0.log"))); n > 2*mergeCount {
 		t.Errorf("a file has %d pieces", n)
 	}
 	checkContents(t, "the state", readState(t, store, commit(t, s)), want)
@@ -86,13 +86,13 @@ func TestManyQuietFilesNeedFewRequestsAndPieces(t *testing.T) {
 	before, err := history.Newest(t.Context(), store, format.Codec{})
 	must(t, err)
 	for p := range files / 2 {
-		must(t, layout.RemoveAll(s, fmt.Sprintf("%s/t-%d", s.Dir(), p)))
-		delete(want, fmt.Sprintf("t-%d/0.log", p))
+		must(t, layout.RemoveAll(s, fmt.Sprintf("%s/t-%03d", s.Dir(), p)))
+		delete(want, fmt.Sprintf("t-%03d/0.log", p))
 	}
 	checkContents(t, "the state with fewer files", readState(t, store, commit(t, s)), want)
 	after, err := history.Newest(t.Context(), store, format.Codec{})
 	must(t, err)
-	if len(before.Shards) != 5 || len(after.Shards) >= 5 || !slices.Equal(before.Shards[2].Layers, after.Shards[1].Layers) {
+	if len(before.Shards) != 5 || len(after.Shards) != 3 || !slices.Equal(before.Shards[4].Layers, after.Shards[2].Layers) {
 		t.Errorf("%d shards have become %d, or an unchanged one was written again", len(before.Shards), len(after.Shards))
 	}
 }
