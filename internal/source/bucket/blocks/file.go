@@ -70,8 +70,8 @@ func (r *Reader) ReadAt(ctx context.Context, f *format.File, p []byte, off int64
 	tailStart := size - int64(len(f.Tail))
 	n := int(min(max(tailStart-off, 0), int64(len(p))))
 	if n > 0 {
-		if err := r.readPieces(ctx, f, p[:n], off); err != nil {
-			return 0, err
+		if n, err := r.readPieces(ctx, f, p[:n], off); err != nil {
+			return n, err
 		}
 	}
 	if n < len(p) {
@@ -84,45 +84,57 @@ func (r *Reader) ReadAt(ctx context.Context, f *format.File, p []byte, off int64
 }
 
 // readPieces fills p from the pieces of a file. It fetches many of them at once, but not more than the memory allows.
-func (r *Reader) readPieces(ctx context.Context, f *format.File, p []byte, off int64) error {
-	const mostAtOnce = 4 << 20
-	var pieces []placed
-	var weight int64
-	for piece, err := range r.piecesOf(ctx, f, off, off+int64(len(p))) {
+func (r *Reader) readPieces(ctx context.Context, f *format.File, p []byte, off int64) (n int, _ error) {
+	for n < len(p) {
+		from := off + int64(n)
+		pieces, err := r.firstPieces(ctx, f, from, off+int64(len(p)))
 		if err != nil {
-			return err
+			return n, err
 		}
-		if weight >= mostAtOnce {
-			if err := r.copyPieces(ctx, f, pieces, p, off); err != nil {
-				return err
-			}
-			pieces = pieces[:0]
-			weight = 0
+		copied, err := r.copyPieces(ctx, f, pieces, p[n:], from)
+		n += copied
+		if err != nil {
+			return n, err
 		}
-		pieces = append(pieces, piece)
-		weight += piece.weight()
 	}
-	return r.copyPieces(ctx, f, pieces, p, off)
+	return n, nil
 }
 
-// copyPieces copies what some pieces have of p, which begins at off in their file.
-func (r *Reader) copyPieces(ctx context.Context, f *format.File, pieces []placed, p []byte, off int64) error {
+// firstPieces returns as many pieces of a range as one caller may fetch at once. The range must not be empty.
+func (r *Reader) firstPieces(ctx context.Context, f *format.File, from, to int64) (pieces []placed, _ error) {
+	room := int64(4 << 20)
+	for piece, err := range r.piecesOf(ctx, f, from, to) {
+		if err != nil && len(pieces) == 0 {
+			return nil, err
+		}
+		if err != nil || room <= 0 { // the next call begins there
+			break
+		}
+		pieces = append(pieces, piece)
+		room -= piece.weight()
+	}
+	return pieces, nil
+}
+
+// copyPieces copies some pieces to p, from the position off of their file on.
+func (r *Reader) copyPieces(ctx context.Context, f *format.File, pieces []placed, p []byte, off int64) (n int, _ error) {
 	downloads := r.start(blocksOf(pieces), false)
 	last := pieces[len(pieces)-1]
-	r.workAhead(f, max(off, pieces[0].start), min(off+int64(len(p)), last.end()), last)
+	r.workAhead(f, off, min(off+int64(len(p)), last.end()), last)
 	for i, piece := range pieces {
 		c, err := r.use(ctx, piece.Block, downloads[i])
 		if err != nil {
-			return err
+			return n, err
 		}
-		from := max(off, piece.start)
-		served := copy(p[from-off:], c.bytes[piece.Skip+from-piece.start:piece.Skip+piece.Size])
+		within := c.bytes[piece.Skip : piece.Skip+piece.Size]
+		served := copy(p[n:], within[off+int64(n)-piece.start:])
+		n += served
 		if piece.Size < piece.Block.Plain {
 			served = 0
 		}
 		r.release(piece.Block, c, served)
 	}
-	return nil
+	return n, nil
 }
 
 func blocksOf(pieces []placed) []format.Block {
