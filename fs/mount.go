@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/internal/source/recent"
 )
@@ -75,6 +76,8 @@ type Mount struct {
 	nodes   versions
 	reads   readFlags
 	appends requestSet
+	// isBucket is set if the log directory is in a bucket.
+	isBucket bool
 	// measuring and inodeNumbers are for the attributes of views.
 	measuring    measuring
 	inodeNumbers inodeNumbers
@@ -109,10 +112,11 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	m := &Mount{store: store, opts: opts, log: opts.Log, point: point, started: time.Now(), noPassthrough: map[string]bool{}, removed: removals{log: opts.Log}}
 	m.can = source.AbilitiesOf(store)
 	m.info = m.can.Info()
+	m.isBucket = slices.ContainsFunc(store.LogDirs(), location.IsBucket)
 	m.recent = recent.NewReader(m.can.Source)
 	m.recentOfPartitions = recent.NewReader(m.can.Source)
 	for _, dir := range store.LogDirs() {
-		m.noPassthrough[dir] = isStacked(dir)
+		m.noPassthrough[dir] = m.isBucket || isStacked(dir)
 	}
 	m.root = &rootNode{dirNode{node{m: m}, true}}
 	raw := gofs.NewNodeFS(m.root, &gofs.Options{
@@ -122,6 +126,9 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	raw, m.measuring.limits = renumbering{m.known, &m.inodeNumbers}, diskLimits
 	if m.info.Slow() {
 		raw, m.measuring.limits = interrupts{raw}, networkLimits
+	}
+	if m.isBucket {
+		raw, m.measuring.limits = newBucketRequests(raw, m.panicked), networkLimits
 	}
 	counted := newRequests(requestFlags{raw, &m.reads, &m.appends})
 	m.registry = newRegistry(m.can.Metrics, counted)

@@ -12,6 +12,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -183,6 +184,9 @@ func isDead(point string) bool {
 // wait for itself.
 func checkNesting(point string, logDirs []string) error {
 	for _, dir := range logDirs {
+		if location.IsBucket(dir) {
+			continue
+		}
 		real, err := canonical(dir)
 		if err != nil {
 			return err

@@ -42,7 +42,7 @@ func (n *node) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) sysca
 // Statfs describes the file system of the first log directory.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	var st unix.Statfs_t
-	if dirs := n.m.store.LogDirs(); len(dirs) > 0 {
+	if dirs := n.m.store.LogDirs(); len(dirs) > 0 && !n.m.isBucket {
 		if err := unix.Statfs(dirs[0], &st); err != nil {
 			return toErrno(err)
 		}

@@ -78,9 +78,9 @@ func (h *followHandle) Read(ctx context.Context, dest []byte, _ int64) (fuse.Rea
 	return reply{text, buf}, 0
 }
 
-// read is like Follower.ReadText, but also ends with the context while it waits for a schema.
+// read is like Follower.ReadText, but also ends with the context while it waits for a schema or a bucket.
 func (h *followHandle) read(ctx context.Context, size int) ([]byte, Buffer, error) {
-	if !h.n.m.waitsForSchemas(h.n.format) {
+	if !h.n.m.waitsForSchemas(h.n.format) && !h.n.m.isBucket {
 		return h.f.ReadText(ctx, size)
 	}
 	for {

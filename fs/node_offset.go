@@ -345,7 +345,7 @@ func (h *spanHandle) Read(_ context.Context, dest []byte, off int64) (fuse.ReadR
 	if size <= 0 {
 		return reply{}, 0
 	}
-	if size >= spliceFrom && size <= spliceTo {
+	if h.v.Fd() >= 0 && size >= spliceFrom && size <= spliceTo {
 		return fuse.ReadResultFd(uintptr(h.v.Fd()), h.v.Position+off, int(size)), 0
 	}
 	n, err := h.v.ReadAt(dest[:size], off)

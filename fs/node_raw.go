@@ -2,6 +2,8 @@ package fs
 
 import (
 	"context"
+	"errors"
+	"io"
 	"slices"
 	"strconv"
 	"syscall"
@@ -211,7 +213,7 @@ func (h *rawHandle) Read(_ context.Context, dest []byte, off int64) (fuse.ReadRe
 		return fuse.ReadResultFd(uintptr(fd), off, int(size)), 0
 	}
 	n, err := h.r.ReadAt(dest[:size], off)
-	if err != nil && n == 0 {
+	if err != nil && (n == 0 || !errors.Is(err, io.EOF)) { // the kernel would take a short read for the end
 		return nil, h.n.m.errno("read", h.n.p.Name()+"/"+h.n.name, err)
 	}
 	return reply{b: dest[:n]}, 0

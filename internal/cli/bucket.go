@@ -61,6 +61,13 @@ func codecOf(c *cli.Context, recipients []string) (format.Codec, error) {
 		return format.Codec{}, usage("--key-file is empty")
 	case path == "" && len(recipients) > 0:
 		return format.Codec{}, usage("--recipient needs --key-file, because the mirror must read its own objects")
+	}
+	return readCodec(path, recipients)
+}
+
+// readCodec returns the codec for a key file. Without one, it doesn't encrypt.
+func readCodec(path string, recipients []string) (format.Codec, error) {
+	switch {
 	case path == "":
 		return format.Codec{}, nil
 	case looksLikeKey(path):
@@ -78,7 +85,9 @@ func codecOf(c *cli.Context, recipients []string) (format.Codec, error) {
 }
 
 // looksLikeKey reports whether a text is a secret that messages must not show.
-func looksLikeKey(text string) bool { return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-") }
+func looksLikeKey(text string) bool {
+	return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-")
+}
 
 func readKeyFile(path string) ([]byte, error) {
 	const longest = 1 << 20

@@ -22,7 +22,7 @@ func catCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "cat",
 		Usage:     "print or search whole topics, in the order of time",
-		ArgsUsage: sourceForms + " TOPIC|GLOB...",
+		ArgsUsage: readForms + " TOPIC|GLOB...",
 		Description: `Examples:
   klogfs cat kafka://localhost:9092 orders
   klogfs cat --since 14:00 --until 14:05 --key '^c42$' /mnt/log 'order*'
@@ -92,7 +92,7 @@ and %T the timestamp. It may have %%, \n, \r, \t and \xNN.` + exitHelp("cat"),
 			&cli.StringFlag{Name: "prefix", Value: "auto", Usage: "when to begin lines with time, partition and offset: auto, always or never"},
 			&cli.StringFlag{Name: "buffer-size", Value: humanize.IBytes(search.DefaultMemory), Usage: "keep at most `BYTES` of lines that wait for their turn, or of keys for --latest, in memory, and others in a temporary file; more is faster for hundreds of partitions"},
 			isolationFlag(), onCorruptFlag(), decodeMemoryFlag(),
-		}, sourceFlags(), schemaFlags()),
+		}, sourceFlags(), bucketFlags(), schemaFlags()),
 	}
 }
 
@@ -173,7 +173,7 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 		return 0, nil
 	}
 	defer readSchemasFrom(c, schemas, in)()
-	pointToSetAside(c, in.Info().LogDirs, &opts)
+	pointToSetAside(c, in, &opts)
 	opts.Report, opts.Schemas, opts.SkipCorrupt, opts.Timeout = out.report, schemas, in.Info().SkipCorrupt, in.Info().Timeout
 	if !opts.Format.Decodes() && opts.Filter.Where == nil && slices.ContainsFunc(schemaFlagNames(), c.IsSet) {
 		out.report(fmt.Errorf("--format %s shows the bytes of records: to use schemas, add --format decoded", opts.Format))

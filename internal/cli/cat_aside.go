@@ -2,7 +2,6 @@ package cli
 
 import (
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -12,21 +11,30 @@ import (
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
 // pointToSetAside warns if a search of a mirror would have found records that the cluster has deleted early.
-func pointToSetAside(c *cli.Context, dirs []string, opts *search.Options) {
+func pointToSetAside(c *cli.Context, s source.Source, opts *search.Options) {
 	var entries []aside.Entry
-	for _, dir := range dirs {
-		all, _ := aside.List(disk.OS{}, dir) // the user of a mount may have no access, and klogfs check reports the rest
+	for _, dir := range s.Info().LogDirs {
+		all, _ := aside.List(diskOf(s), dir) // the user of a mount may have no access, and klogfs check reports the rest
 		entries = append(entries, slices.DeleteFunc(all, func(e aside.Entry) bool { return !concerns(opts, e) })...)
 	}
 	for _, line := range aside.Advise(entries) {
 		warn(c, "%s", line)
 	}
+}
+
+// diskOf returns the disk with the log directories of a source.
+func diskOf(s source.Source) disk.FS {
+	if store, ok := s.(*local.Store); ok {
+		return store.Disk
+	}
+	return disk.OS{}
 }
 
 // concerns reports whether a search may select records that were deleted early.
@@ -52,8 +60,9 @@ func concerns(opts *search.Options, e aside.Entry) bool {
 // around it. The caller must call the result when it no longer needs them.
 func readSchemasFrom(c *cli.Context, schemas *registry.Registry, s source.Source) (done func()) {
 	topic := c.String("schemas-topic")
-	if root, ok := mirrorWithSchemas(s.Info().LogDirs, topic); ok {
+	if root, ok := mirrorWithSchemas(diskOf(s), s.Info().LogDirs, topic); ok {
 		var opts source.Options
+		opts.Disk = diskOf(s)
 		opts.MustExist = true
 		opts.ReadOnly = true
 		opts.Topics = func(name string) bool { return name == topic }
@@ -68,13 +77,13 @@ func readSchemasFrom(c *cli.Context, schemas *registry.Registry, s source.Source
 }
 
 // mirrorWithSchemas returns the mirror that has set some log directories aside, unless they have the topic with the schemas.
-func mirrorWithSchemas(dirs []string, topic string) (root string, ok bool) {
+func mirrorWithSchemas(d disk.FS, dirs []string, topic string) (root string, ok bool) {
 	if len(dirs) != 1 {
 		return "", false
 	}
-	if root, ok = aside.Parent(disk.OS{}, dirs[0]); !ok {
+	if root, ok = aside.Parent(d, dirs[0]); !ok {
 		return "", false
 	}
-	_, err := os.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))
+	_, err := d.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))
 	return root, err != nil
 }

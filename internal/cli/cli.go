@@ -5,6 +5,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -77,7 +78,9 @@ func run(app *cli.App, args []string) int {
 	if err == nil {
 		line.command.HideHelpCommand = true // or the library would take a directory named help for a command
 		app.Metadata = map[string]any{lineKey: line, progressKey: newProgressLine(app.ErrWriter)}
-		err = app.Run(append(args[:1:1], ordered...))
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel() // closes buckets
+		err = app.RunContext(ctx, append(args[:1:1], ordered...))
 	}
 	return exitCode(err, strings.Join(append([]string{app.Name}, line.path...), " "), app.ErrWriter)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/source"
+	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
@@ -67,12 +69,29 @@ func (l completion) ask(topics func(string) bool, find func(source.Source) []str
 		}
 		all[0].Cluster, opts.Login = client.address(), client.login
 	}
+	if all[0].Bucket != "" {
+		d, err := l.openBucket(all[0].Bucket)
+		if err != nil {
+			return nil
+		}
+		defer d.Close() //nolint:errcheck // it was only read
+		opts.Disk = d
+	}
 	s, err := open.Source(l.ctx, all[0], opts)
 	if err != nil {
 		return nil
 	}
 	defer closeSoon(s)
 	return words("", find(s)...)
+}
+
+// openBucket opens the newest state of a backup, with the key that the line names.
+func (l completion) openBucket(address string) (*bucket.Disk, error) {
+	codec, err := readCodec(cmp.Or(l.value("key-file"), os.Getenv(keyFileVariable)), nil)
+	if err != nil {
+		return nil, err
+	}
+	return bucket.Open(l.ctx, address, bucket.Options{Codec: codec})
 }
 
 func topicNames(l completion, _ string) []complete.Candidate {

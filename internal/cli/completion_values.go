@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/kafka/cluster"
@@ -25,7 +26,7 @@ type completer func(l completion, word string) []complete.Candidate
 var completers = map[string]completer{
 	"FILE": files, "FILES": list(files),
 	"DIR": dirs, "DIRS": list(dirs), "LOGDIR": list(dirs), "ID=DIR": afterID(dirs), "[ID=]TARGET": afterID(dirs),
-	"MOUNTPOINT": mountPoints, "MOUNTPOINT/TOPIC-PARTITION": partitionDirs, "kafka://HOST:PORT": scheme,
+	"MOUNTPOINT": mountPoints, "MOUNTPOINT/TOPIC-PARTITION": partitionDirs, "kafka://HOST:PORT": scheme, bucketForm: bucketScheme,
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
 	"PARTITIONS": list(partitionNumbers),
 	"KEY":        topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
@@ -162,6 +163,14 @@ func dirs(_ completion, word string) []complete.Candidate { return complete.Dirs
 
 func scheme(l completion, word string) []complete.Candidate {
 	return append(words("", cluster.Scheme), clusterNames(l, word)...)
+}
+
+// bucketScheme is offered only once a word begins like it.
+func bucketScheme(_ completion, word string) []complete.Candidate {
+	if !strings.HasPrefix(word, "s3") {
+		return nil
+	}
+	return words("", location.Scheme)
 }
 
 // clusterNames completes @NAME and @PATH.

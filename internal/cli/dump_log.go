@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/dump"
 	"klogfs/internal/kafka/coordinator"
 )
@@ -60,6 +61,9 @@ batch. Its headers are pairs of name and value, and bytes that aren't UTF-8 are
 func dumpLog(c *cli.Context) error {
 	if c.NArg() > 0 {
 		return usage("unexpected argument %q: give files with --files", c.Args().First())
+	}
+	if location.IsBucket(c.String("files")) {
+		return usage("dump-log reads files: mount the bucket, and give those in its directory raw")
 	}
 	names := fileList(c.String("files"))
 	if len(names) == 0 {

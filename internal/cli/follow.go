@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/search/follow"
@@ -47,6 +48,9 @@ func followAction(c *cli.Context) error {
 	}
 	if open.IsCluster(c.Args().First()) {
 		return usage("follow reads a mount: run klogfs mount kafka://HOST:PORT MOUNTPOINT first")
+	}
+	if location.IsBucket(c.Args().First()) {
+		return usage("follow reads a mount: run klogfs mount %s MOUNTPOINT first, or use klogfs cat --follow", bucketForm)
 	}
 	format, err := parseFormat(c)
 	if err != nil {

@@ -17,7 +17,7 @@ func groupsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "groups",
 		Usage:     "list, describe, reset and delete consumer groups, like kafka-consumer-groups.sh",
-		ArgsUsage: sourceArgument,
+		ArgsUsage: readArgument,
 		Description: `Choose one of --list, --describe, --reset-offsets, --delete and --delete-offsets.
 
   klogfs groups /mnt/log --list
@@ -27,7 +27,7 @@ func groupsCommand() *cli.Command {
   klogfs groups /var/lib/kafka/data --reset-offsets --group billing --all-topics --to-current --export > offsets.csv`,
 		OnUsageError: usageError,
 		Action:       groupsAction,
-		Flags: append(sourceFlags(),
+		Flags: append(slices.Concat(sourceFlags(), bucketFlags()),
 			boolFlag("list", "print the names of all groups"),
 			boolFlag("describe", "print the committed offsets and the lag of groups"),
 			boolFlag("reset-offsets", "print new offsets for groups; with --execute, also commit them"),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 )
@@ -19,10 +20,10 @@ func logDirsCommand() *cli.Command {
 		Usage: "print the sizes of partitions, like kafka-log-dirs.sh",
 		Description: `  klogfs log-dirs --describe /var/lib/kafka/data
   klogfs log-dirs --describe /mnt/log --topic-list orders,audit | jq .`,
-		ArgsUsage:    storeArgument,
+		ArgsUsage:    "[" + storeForms + "|" + bucketForm + "]",
 		OnUsageError: usageError,
 		Action:       logDirsAction,
-		Flags: append(storeFlags(),
+		Flags: append(slices.Concat(storeFlags(), bucketFlags()),
 			boolFlag("describe", "print the sizes as JSON (required)"),
 			&cli.StringFlag{Name: "topic-list", Usage: "print only `TOPICS`, separated by commas"},
 		),
@@ -83,7 +84,7 @@ func logDirsAction(c *cli.Context) error {
 	for _, dir := range st.LogDirs {
 		d := logDirReport{LogDir: strings.TrimSuffix(dir, "/"), Partitions: []partitionReport{}}
 		for _, log := range logs {
-			if log.LogDir == d.LogDir {
+			if location.Show(log.LogDir) == d.LogDir {
 				d.Partitions = append(d.Partitions, partitionReport{Partition: fmt.Sprint(log.Topic, "-", log.Partition), Size: log.Bytes})
 			}
 		}

@@ -29,7 +29,7 @@ func mountCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "mount",
 		Usage:     "mount log directories or a Kafka cluster as files",
-		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT[,HOST:PORT...] MOUNTPOINT",
+		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT[,HOST:PORT...]|" + bucketForm + " MOUNTPOINT",
 		Description: `Create a store and use it:
 
   klogfs mount --daemon --log-file klogfs.log /srv/klogfs /mnt/log
@@ -74,7 +74,7 @@ background, and logs to syslog unless it has the option log_file:
 A line for /etc/fstab:
 
   kafka://broker:9092 /mnt/kafka fuse.klogfs ro,_netdev,nofail 0 0`,
-		Flags:        slices.Concat(configFlags(), clientFlags(), schemaFlags(), mountFlags(), listenFlags()),
+		Flags:        slices.Concat(configFlags(), clientFlags(), bucketFlags(), schemaFlags(), mountFlags(), listenFlags()),
 		OnUsageError: usageError,
 		Action:       mountAction,
 	}
@@ -82,7 +82,7 @@ A line for /etc/fstab:
 
 func mountFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "cache-size", Value: "1GB", Usage: "keep at most `BYTES` of a cluster's records on disk while it is mounted, or none with 0"},
+		&cli.StringFlag{Name: "cache-size", Value: defaultCacheSize, Usage: "keep at most `BYTES` of a cluster's or bucket's records on disk while it is mounted, or none with 0"},
 		&cli.BoolFlag{Name: "write-behind", Usage: "let a write of lines return before the cluster has them; close and fsync wait, and report errors"},
 		boolFlag("read-only", "never write to the log directories or the cluster"),
 		boolFlag("adopt", "convert a stopped broker's log directory to a klogfs store, which can be written; this is permanent; give the broker's server.properties with --config"),
@@ -184,15 +184,15 @@ func mount(c *cli.Context, from open.Address, kernelOptions []string, endpoint *
 	daemon.LimitMemory(storeOpts.DecodeBudget)
 	daemon.AddProcessors()
 	var opened *mountSource
-	if from.Cluster != "" { // before signals are handled, so that they end the wait for the cluster
-		if opened, err = openClusterToMount(c, from, storeOpts); err != nil {
+	if from.LogDirs == nil { // before signals are handled, so that they end the wait for the network
+		if opened, err = openRemoteToMount(c, from, storeOpts, endpoint); err != nil {
 			return err
 		}
 	}
 	// Signals that arrive while log directories are being opened are handled once they are mounted.
 	signals := daemon.HandleSignals(log, out)
 	defer signals.Stop()
-	if from.Cluster == "" {
+	if from.LogDirs != nil {
 		if opened, err = openLogDirsToMount(c, from, storeOpts, endpoint); err != nil {
 			return err
 		}

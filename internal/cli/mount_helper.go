@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"klogfs/fs"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/open"
 )
@@ -93,7 +94,7 @@ func helpMount(line helperLine, stderr io.Writer) error {
 	// In the caller's working directory, the daemon would keep that file system busy.
 	source := line.arguments[0]
 	point, err := absolute(line.arguments[1])
-	if err == nil && !open.IsCluster(source) && open.CheckNotBroker(source) == nil {
+	if err == nil && !open.IsCluster(source) && !location.IsBucket(source) && open.CheckNotBroker(source) == nil {
 		source, err = absolute(usertext.SplitList(source)...)
 	}
 	if err := cmp.Or(err, os.Chdir("/")); err != nil {

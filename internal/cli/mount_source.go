@@ -5,30 +5,41 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
+	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/internal/source/status"
 	"klogfs/logstore"
 )
 
-// parseMountSource returns the log directories or the cluster of the first argument.
+// parseMountSource returns the log directories, the cluster or the bucket of the first argument.
 func parseMountSource(c *cli.Context) (open.Address, error) {
 	name := c.Args().First()
 	if open.IsCluster(c.Args().Get(1)) {
 		return open.Address{}, usage("the cluster must come first: klogfs mount kafka://HOST:PORT MOUNTPOINT")
+	}
+	if location.IsBucket(c.Args().Get(1)) {
+		return open.Address{}, usage("the bucket must come first: klogfs mount %s MOUNTPOINT", bucketForm)
+	}
+	if location.IsBucket(name) {
+		return open.Address{Bucket: location.Show(name)}, cmp.Or(
+			refuseFlags(c, "is for log directories, not for a bucket", "adopt", "warm", "warm-recent", "warm-rate"),
+			refuseFlags(c, "is for a cluster, not for a bucket", append(loginFlagNames(), "timeout", "write-behind")...))
+	}
+	if err := refuseBucketFlags(c); err != nil {
+		return open.Address{}, err
 	}
 	if open.IsCluster(name) {
 		return open.Address{Cluster: name}, refuseFlags(c, "is for log directories, not for a cluster", "adopt", "config", "property", "warm", "warm-recent", "warm-rate", "listen")
@@ -40,7 +51,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	if err := open.CheckNotBroker(name); err != nil {
 		return from, usage("%v", err)
 	}
-	return from, cmp.Or(checkNotMounts(from.LogDirs), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", append(loginFlagNames(), "timeout", "cache-size", "write-behind")...))
+	return from, cmp.Or(checkNotMounts(from.LogDirs), checkBucket(c, from), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", append(loginFlagNames(), "timeout", "cache-size", "write-behind")...))
 }
 
 // mountSource is an open store that is about to be mounted.
@@ -102,16 +113,48 @@ func announceStopped(c *cli.Context, read func() *status.Status) {
 	}
 }
 
+// openRemoteToMount opens a cluster or a bucket.
+func openRemoteToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
+	if from.Bucket != "" {
+		return openBucketToMount(c, from, opts, endpoint)
+	}
+	return openClusterToMount(c, from, opts)
+}
+
+// openBucketToMount opens a backup in a bucket. Without --as-of, the mount follows it.
+func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options, endpoint *mountEndpoint) (*mountSource, error) {
+	opts.Background = true
+	opened, err := openSource(c, from, source.Options{Options: opts, Follow: true}, hint)
+	if err != nil {
+		return nil, err
+	}
+	store := opened.(*local.Store)
+	d := store.Disk.(*bucket.Disk)
+	if c.IsSet("as-of") {
+		fmt.Fprintf(c.App.ErrWriter, "klogfs: showing the state of %s\n", d.State().Time.Format(time.RFC3339))
+	} else {
+		announceStopped(c, store.Can.Mirror)
+	}
+	s := &mountSource{opened, store.Close, []any{slog.String("bucket", store.Name())}, func() {}}
+	err = s.serveClients(c, endpoint, opts.Log)
+	closeStore := s.close
+	s.close = func() error { return errors.Join(d.Close(), closeStore()) } // the store waits for reads, which the disk ends
+	if err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
 // openClusterToMount opens a cluster, with those options of a store that apply to it.
 func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options) (*mountSource, error) {
-	cacheBytes, err := humanize.ParseBytes(c.String("cache-size"))
+	cacheBytes, err := cacheSize(c)
 	if err != nil {
-		return nil, usage("--cache-size %q is not a size such as 1GB, or 0", c.String("cache-size"))
+		return nil, err
 	}
 	given := opts.CacheDir
 	opts.CacheDir = cacheDir(given)
 	s, err := openSource(c, from, source.Options{
-		Options: opts, HistoryDir: given, CacheBytes: int64(min(cacheBytes, math.MaxInt64/2)), OnQuota: quota.LogTo(opts.Log),
+		Options: opts, HistoryDir: given, CacheBytes: cacheBytes, OnQuota: quota.LogTo(opts.Log),
 	}, hint)
 	if err != nil {
 		return nil, err
@@ -119,7 +162,7 @@ func openClusterToMount(c *cli.Context, from open.Address, opts logstore.Options
 	return &mountSource{s, s.Close, []any{slog.String("cluster", s.Info().Name)}, func() {}}, nil
 }
 
-// cacheDir returns the directory for the cache of a cluster. /tmp is the last choice, because it is often in memory.
+// cacheDir returns the directory for the cache of a cluster or a bucket. /tmp is the last choice, because it is often in memory.
 func cacheDir(given string) string {
 	const onDisk = "/var/tmp"
 	switch {

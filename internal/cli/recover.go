@@ -9,12 +9,14 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/logstore"
 	"klogfs/logstore/check"
@@ -49,6 +51,9 @@ The records before and after them stay in the log.` + exitHelp("recover"),
 }
 
 func recoverAction(c *cli.Context) error {
+	if err := refuseBuckets(c, usertext.SplitList(strings.Join(c.Args().Slice(), ","))...); err != nil {
+		return err
+	}
 	dirs, err := logDirArgs(c)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
@@ -28,6 +29,9 @@ import (
 const (
 	storeForms, storeArgument   = "MOUNTPOINT|LOGDIR[,LOGDIR...]", "[" + storeForms + "]"
 	sourceForms, sourceArgument = storeForms + "|kafka://HOST:PORT", "[" + sourceForms + "]"
+	// Commands with bucketFlags also take a bucket.
+	readForms    = sourceForms + "|" + bucketForm
+	readArgument = "[" + readForms + "]"
 )
 
 func storeFlags() []cli.Flag {
@@ -52,6 +56,8 @@ func flaggedSources(value func(flag string) string) (all []open.Address) {
 	for _, from := range []open.Address{{Cluster: server}, {Mount: value("mount")}, {LogDirs: usertext.SplitList(value("log-dirs"))}} {
 		if name := from.String(); open.IsCluster(name) {
 			all = append(all, open.Address{Cluster: name})
+		} else if location.IsBucket(name) {
+			all = append(all, open.Address{Bucket: location.Show(name)})
 		} else if name != "" {
 			all = append(all, from)
 		}
@@ -69,21 +75,34 @@ func parseSource(c *cli.Context) (from open.Address, rest []string, err error) {
 		if i := slices.IndexFunc(from.LogDirs, mounted.IsMount); i >= 0 {
 			return from, nil, usage("%s is a klogfs mount: use --mount %s", from.LogDirs[i], usertext.ShellPath(from.LogDirs[i]))
 		}
-		return from, rest, cmp.Or(checkNotMounts(from.LogDirs), checkClientFlags(c, from))
+		return from, rest, cmp.Or(checkNotMounts(from.LogDirs), checkBucket(c, from), checkClientFlags(c, from))
 	case len(usertext.SplitList(c.Args().First())) == 0:
 		return from, nil, usage("give %s", formsOf(c))
 	}
 	if from, err = open.Parse(c.Args().First()); err != nil {
 		return from, nil, fmt.Errorf("%w: %w", errUsage, err)
 	}
-	return from, c.Args().Tail(), checkClientFlags(c, from)
+	return from, c.Args().Tail(), cmp.Or(checkBucket(c, from), checkClientFlags(c, from))
 }
 
 func formsOf(c *cli.Context) string {
-	if c.Command.ArgsUsage == storeArgument {
+	if strings.HasPrefix(c.Command.ArgsUsage, "["+storeForms) && !strings.Contains(c.Command.ArgsUsage, sourceForms) {
 		return "a log directory or a mount point"
 	}
 	return "a log directory, a mount point or kafka://HOST:PORT"
+}
+
+// checkBucket returns an error if a command can't read a bucket but has got one, or has the flags for one without it.
+func checkBucket(c *cli.Context, from open.Address) error {
+	switch {
+	case slices.ContainsFunc(from.LogDirs, location.IsBucket):
+		return usage("%v", open.ErrJoinedBucket)
+	case from.Bucket == "":
+		return refuseBucketFlags(c)
+	case findFlag(c.Command.Flags, "as-of") == nil:
+		return refuseBuckets(c, from.Bucket)
+	}
+	return nil
 }
 
 func checkClientFlags(c *cli.Context, from open.Address) error {
@@ -146,6 +165,13 @@ func openSource(c *cli.Context, from open.Address, opts source.Options, advise f
 		}
 		from.Cluster, opts.Login = client.address(), client.login
 	}
+	if from.Bucket != "" {
+		d, err := openBucket(c, from.Bucket, opts.Follow, opts.Log)
+		if err != nil {
+			return nil, err
+		}
+		opts.Disk = d
+	}
 	s, err := open.Source(c.Context, from, opts)
 	if err != nil && from.Mount == "" { // a mount has its own
 		err = advise(err)
@@ -168,6 +194,9 @@ func closeSoon(s source.Source) { disk.WaitAtMost(200*time.Millisecond, func() {
 
 // withSource opens a source, runs the action of a command, and closes the source.
 func withSource(c *cli.Context, from open.Address, opts source.Options, action func(source.Source) error) (err error) {
+	if from.Bucket != "" && !opts.ReadOnly {
+		return usage("only klogfs mirror changes a bucket: klogfs restore makes a directory of it")
+	}
 	level := "warn"
 	if from.Cluster != "" {
 		level = "error" // its warnings are about what the command returns anyway

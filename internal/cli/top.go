@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +21,7 @@ func topCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "top",
 		Usage:     "show what goes into and out of each topic now",
-		ArgsUsage: sourceForms,
+		ArgsUsage: readForms,
 		Description: `Examples:
   klogfs top /mnt/log
   klogfs top --sort lag /var/lib/kafka/data
@@ -49,7 +50,7 @@ If the first sample fails, the command exits with 1. Later it keeps trying, so y
 a mount under it.`,
 		OnUsageError: usageError,
 		Action:       topAction,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, Usage: "refresh every `DURATION`"},
 			&cli.StringFlag{Name: "sort", Value: top.OrderNames()[0], Usage: "sort by `COLUMN`: " + strings.Join(top.OrderNames(), ", ")},
 			boolFlag("reverse", "reverse the order"),
@@ -57,7 +58,7 @@ a mount under it.`,
 			boolFlag("partitions", "list partitions instead of topics"),
 			boolFlag("plain", "print plain lines, even on a terminal"),
 			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, DefaultText: "never", Usage: "print plain lines, and exit after `N` intervals"},
-		}, sourceFlags()...),
+		}, sourceFlags(), bucketFlags()),
 	}
 }
 
@@ -81,7 +82,7 @@ func topAction(c *cli.Context) error {
 	if store.Isolation, err = clientIsolation(c); err != nil {
 		return err
 	}
-	s, err := openToRead(c, from, source.Options{Options: store})
+	s, err := openToRead(c, from, source.Options{Options: store, Follow: from.Bucket != ""})
 	if err != nil {
 		return err
 	}

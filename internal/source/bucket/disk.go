@@ -94,6 +94,9 @@ func pathError(operation, name string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if errors.Is(err, objects.ErrUnavailable) {
+		err = outageError{err}
+	}
 	return &fs.PathError{Op: operation, Path: location.Show(name), Err: err}
 }
 

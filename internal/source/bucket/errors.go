@@ -4,6 +4,7 @@ import (
 	"errors"
 	"syscall"
 
+	"klogfs/internal/source"
 	"klogfs/internal/source/bucket/blocks"
 	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/bucket/history"
@@ -26,6 +27,11 @@ type staleError string
 func (e staleError) Error() string { return string(e) }
 
 func (staleError) Unwrap() error { return syscall.ESTALE }
+
+// outageError also matches source.ErrUnavailable. So a search ends, or waits, instead of trying each partition.
+type outageError struct{ error }
+
+func (e outageError) Unwrap() []error { return []error{e.error, source.ErrUnavailable} }
 
 // inCurrentState calls a function that reads from a tree, and returns the number of the state whose objects it has needed.
 // If one is missing, a follower tries a newer state, in which the pieces may have moved.

@@ -40,6 +40,8 @@ type Options struct {
 	// CacheDir, unless it is "", gets a temporary file of up to CacheBytes, with blocks that will be needed again.
 	CacheDir   string
 	CacheBytes int64
+	// CacheAll keeps all blocks there. It is for callers that read files several times.
+	CacheAll bool
 	// Log may be nil.
 	Log *slog.Logger
 }
@@ -95,8 +97,9 @@ func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, e
 	}
 	d := &Disk{store: store, codec: opts.Codec, root: root, dir: root, shards: newShardCache()}
 	d.log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
-	d.blocks = blocks.NewReader(store, opts.Codec, blocks.Options{SpillDir: opts.CacheDir, SpillBytes: cacheBytes(opts), Log: d.log})
+	d.blocks = blocks.NewReader(store, opts.Codec, blocks.Options{SpillDir: opts.CacheDir, SpillBytes: cacheBytes(opts), SpillAll: opts.CacheAll, Log: d.log})
 	d.ctx, d.cancel = context.WithCancel(ctx)
+	context.AfterFunc(d.ctx, func() { _ = d.blocks.Close() }) // a temporary file loses nothing
 	d.tree.Store(newTree(state))
 	if opts.Follow && opts.AsOf.IsZero() {
 		d.follows = true
@@ -114,7 +117,8 @@ func findState(ctx context.Context, store objects.Store, opts Options) (*format.
 
 // cacheBytes leaves most of a small file system to others, such as a restore.
 func cacheBytes(opts Options) int64 {
-	size, err := space.Of(opts.CacheDir)
+	dir, _ := filepath.Abs(opts.CacheDir)
+	size, err := space.Of(dir)
 	if err != nil { // the first write will report it
 		return opts.CacheBytes
 	}

@@ -13,11 +13,13 @@ import (
 	"strings"
 
 	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/login"
 	"klogfs/internal/source"
+	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
@@ -25,11 +27,13 @@ import (
 	"klogfs/logstore"
 )
 
-// Source opens a source. Unless it is a mount, it is a source.Store, too.
+// Source opens a source. Unless it is a mount, it is a source.Store, too. For a bucket, opts.Disk must be its bucket.Disk.
 func Source(ctx context.Context, from Address, opts source.Options) (source.Source, error) {
 	switch {
 	case from.Cluster != "":
 		return orNil(openCluster(ctx, from.Cluster, opts))
+	case from.Bucket != "":
+		return orNil(openBucket(from.Bucket, opts.Options))
 	case from.Mount != "":
 		return orNil(mounted.Open(from.Mount, opts))
 	case opts.Follow && slices.ContainsFunc(from.LogDirs, mounted.IsFUSE):
@@ -64,6 +68,16 @@ func orNil(s source.Source, err error) (source.Source, error) {
 	return s, nil
 }
 
+func openBucket(address string, opts logstore.Options) (*local.Store, error) {
+	d, ok := opts.Disk.(*bucket.Disk)
+	if !ok {
+		return nil, fmt.Errorf("%s is not open", address)
+	}
+	opts.ReadOnly = true
+	opts.MustExist = true
+	return local.Open([]string{d.Dir()}, opts)
+}
+
 func openCluster(ctx context.Context, address string, opts source.Options) (*remote.Store, error) {
 	brokers, err := cluster.ParseAddress(address)
 	if err != nil {
@@ -85,16 +99,23 @@ type Address struct {
 	Mount   string
 	// Cluster begins with kafka:// or a security protocol. Until its file was read, it can also be @NAME.
 	Cluster string
+	// Bucket begins with s3://.
+	Bucket string
 }
 
 // String returns the address as users write it.
-func (a Address) String() string { return cmp.Or(a.Cluster, a.Mount, strings.Join(a.LogDirs, ",")) }
+func (a Address) String() string {
+	return cmp.Or(a.Cluster, a.Bucket, a.Mount, strings.Join(a.LogDirs, ","))
+}
 
-// Parse finds out what a name stands for: kafka://HOST:PORT, a mount point, or else log directories with commas between
-// them. An error means that no source can have this name.
+// Parse finds out what a name stands for: kafka://HOST:PORT, s3://BUCKET/PREFIX, a mount point, or else log directories with
+// commas between them. An error means that no source can have this name.
 func Parse(name string) (Address, error) {
 	if IsCluster(name) {
 		return Address{Cluster: name}, nil
+	}
+	if location.IsBucket(name) {
+		return Address{Bucket: location.Show(name)}, nil
 	}
 	if point, topic := mounted.Root(name); point != "" {
 		if path, _ := filepath.Abs(name); path != point { // Root has succeeded with it
@@ -108,8 +129,14 @@ func Parse(name string) (Address, error) {
 	if slices.ContainsFunc(dirs, IsCluster) || slices.ContainsFunc(dirs, mounted.MayBeMount) {
 		return Address{}, errors.New("only log directories can be joined with commas, not mounts or clusters")
 	}
+	if slices.ContainsFunc(dirs, location.IsBucket) {
+		return Address{}, ErrJoinedBucket
+	}
 	return Address{LogDirs: dirs}, CheckNotBroker(name)
 }
+
+// ErrJoinedBucket is returned for a bucket in a list of log directories.
+var ErrJoinedBucket = errors.New("only log directories can be joined with commas, not buckets")
 
 // A NotRootError is returned for a path within a mount. Topic is empty unless the path belongs to one.
 type NotRootError struct{ Name, Point, Topic string }
@@ -147,7 +174,7 @@ var brokerAddress = lazy.Regexp(`^(?:[A-Za-z_]+://)?((?:[\w.-]+|\[[\d:a-fA-F]+\]
 // CheckNotBroker returns an error if a word looks like the address of a broker, and no such file exists.
 func CheckNotBroker(word string) error {
 	match := brokerAddress().FindStringSubmatch(word)
-	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || IsCluster(word) {
+	if _, err := os.Lstat(strings.Split(word, ",")[0]); match == nil || err == nil || IsCluster(word) || location.IsBucket(word) {
 		return nil
 	}
 	return fmt.Errorf("%s looks like the address of a cluster: write it as %s%s, or as ./%s for a directory", word, cluster.Scheme, match[1], word)

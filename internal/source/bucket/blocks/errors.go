@@ -13,6 +13,25 @@ import (
 // the object has expired.
 var ErrMissing = errors.New("is missing")
 
+// damageError is the error of ReadAt at a damaged piece or table.
+type damageError struct {
+	error
+	bytes int64
+}
+
+// DamagedBytes returns how many bytes of the file are lost, from where the read has stopped.
+func (e *damageError) DamagedBytes() int64 { return e.bytes }
+
+func (e *damageError) Unwrap() error { return e.error }
+
+// withExtent adds the number of lost bytes to an error, if it is about damage.
+func withExtent(err error, bytes int64) error {
+	if errors.Is(err, format.ErrDamaged) {
+		return &damageError{err, bytes}
+	}
+	return err
+}
+
 // Opaque returns an error with the same text that matches only the errors of buckets. A broken connection or a missing file
 // with credentials would look like the end of a file, or like a deleted one.
 func Opaque(err error) error { return &opaqueError{err} }

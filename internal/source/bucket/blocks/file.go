@@ -32,7 +32,7 @@ func (r *Reader) piecesOf(ctx context.Context, f *format.File, from, to int64) i
 			}
 			pieces, err := r.table(ctx, *outer.Piece)
 			if err != nil {
-				yield(placed{}, err)
+				yield(placed{}, withExtent(err, outer.end()-max(from, outer.start)))
 				return
 			}
 			for inner := range overlapping(pieces, outer.start, from, to) {
@@ -124,7 +124,7 @@ func (r *Reader) copyPieces(ctx context.Context, f *format.File, pieces []placed
 	for i, piece := range pieces {
 		c, err := r.use(ctx, piece.Block, downloads[i])
 		if err != nil {
-			return n, err
+			return n, withExtent(err, piece.end()-off-int64(n))
 		}
 		within := c.bytes[piece.Skip : piece.Skip+piece.Size]
 		served := copy(p[n:], within[off+int64(n)-piece.start:])

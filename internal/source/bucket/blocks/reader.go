@@ -34,6 +34,8 @@ type Options struct {
 	// that many files share may be downloaded for each of them.
 	SpillDir   string
 	SpillBytes int64
+	// SpillAll also keeps the blocks that were read to their end, for callers that read files again.
+	SpillAll bool
 	// Log gets warnings. It may be nil.
 	Log *slog.Logger
 }
@@ -50,6 +52,7 @@ type Reader struct {
 	// inFlight limits all requests, and aheadInFlight those that no caller waits for yet.
 	inFlight, aheadInFlight *semaphore.Weighted
 	streams                 *streams
+	spillAll                bool
 	warning                 sync.Once
 
 	mu        sync.Mutex
@@ -94,6 +97,7 @@ func NewReader(store objects.Store, codec format.Codec, opts Options) *Reader {
 	r.tables = lru.New[format.Piece, []format.Piece](sixteenth, nil)
 	r.versions = lru.New[string, string](versionsKept, nil)
 	r.spill = newSpill(opts.SpillDir, opts.SpillBytes, r.log)
+	r.spillAll = opts.SpillAll
 	return r
 }
 
@@ -119,7 +123,7 @@ func (r *Reader) keep(b format.Block, stored []byte) {
 }
 
 func (r *Reader) spillUnlessUsedUp(b format.Block, s *storedBlock) {
-	if s.served < b.Plain {
+	if s.served < b.Plain || r.spillAll {
 		r.spill.add(b, s.bytes)
 	}
 }

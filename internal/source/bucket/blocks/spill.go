@@ -9,7 +9,7 @@ import (
 )
 
 // mostSpilled limits the number of blocks in a spill, and so the memory for finding them.
-const mostSpilled = 1 << 16
+const mostSpilled = 1 << 17
 
 // A spill is a ring of stored blocks in a temporary file without a name.
 //
