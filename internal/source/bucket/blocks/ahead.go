@@ -128,7 +128,7 @@ func (r *Reader) workAhead(f *format.File, from, to int64, last placed) {
 	decodeTo := min(s.pieceEnd+min(decodedAhead, all.decodeBytes/active-last.Block.Plain), s.fetched)
 	if decodeTo-decodeFrom >= last.Size && last.Size == last.Block.Plain { // a shared block may be much larger than its piece
 		s.decoded = decodeTo
-		go r.decodeAhead(f, decodeFrom, decodeTo)
+		go r.decodeAhead(f, s, decodeFrom, decodeTo)
 	}
 }
 
@@ -146,9 +146,10 @@ func (r *Reader) fetchAhead(f *format.File, s *stream, from, window int64) {
 		}
 		pieces = append(pieces, p)
 	}
-	r.Prefetch(blocksOf(pieces))
 	r.streams.mu.Lock()
 	defer r.streams.mu.Unlock()
+	pieces = slices.DeleteFunc(pieces, func(p placed) bool { return p.start < s.end }) // the reader was faster
+	r.Prefetch(blocksOf(pieces))
 	s.refill = from + 1
 	if len(pieces) > 0 {
 		s.refill = pieces[len(pieces)/4].start + 1
@@ -157,10 +158,16 @@ func (r *Reader) fetchAhead(f *format.File, s *stream, from, window int64) {
 }
 
 // decodeAhead decodes the blocks of a range that was requested, up to the first one that the file shares with others.
-func (r *Reader) decodeAhead(f *format.File, from, to int64) {
+func (r *Reader) decodeAhead(f *format.File, s *stream, from, to int64) {
 	for p, err := range r.piecesOf(r.ctx, f, from, to) {
 		if err != nil || p.Size < p.Block.Plain {
 			return
+		}
+		r.streams.mu.Lock()
+		isRead := p.start < s.end
+		r.streams.mu.Unlock()
+		if isRead {
+			continue
 		}
 		c, err := r.use(r.ctx, p.Block, nil)
 		if err != nil { // the reader will get the error itself

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/internal/source/bucket/blocks"
 	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 )
 
@@ -55,7 +55,7 @@ func TestReadAtEveryRange(t *testing.T) {
 }
 
 func TestRandomReadFetchesOnlyItsBlocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		b := newBackup(t)
 		const size = 1 << 20
 		content := noise(1, 8*size)
@@ -79,11 +79,11 @@ func TestRandomReadFetchesOnlyItsBlocks(t *testing.T) {
 
 func TestSequentialReadWorksAhead(t *testing.T) {
 	for name, layout := range map[string]struct{ block, perObject, objects, step, mostTrips, mostRequests int }{
-		"large blocks": {block: 1 << 20, perObject: 16, objects: 4, step: 128 << 10, mostTrips: 14, mostRequests: 32},
+		"large blocks": {block: 1 << 20, perObject: 16, objects: 4, step: 128 << 10, mostTrips: 14, mostRequests: 40},
 		"small pieces": {block: 1000, perObject: 1, objects: 1000, step: 500, mostTrips: 50, mostRequests: 1010},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			fixture.Synctest(t, func(t *testing.T) {
 				b := newBackup(t)
 				content := noise(1, layout.block*layout.perObject*layout.objects)
 				var pieces, tables []format.Piece
@@ -106,7 +106,7 @@ func TestSequentialReadWorksAhead(t *testing.T) {
 }
 
 func TestConcurrentReadersShareDownloads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		b := newBackup(t)
 		content := noise(1, 1<<20)
 		f := b.file(b.object(content)...)

@@ -62,7 +62,8 @@ func (s *spill) add(b format.Block, stored []byte) {
 		s.order = s.order[1:]
 	}
 	if err := s.write(stored, position%s.limit); err != nil {
-		s.log.Warn("can't cache blocks in a temporary file, so some may be downloaded again: set TMPDIR", "error", errors.Join(err, s.close()))
+		err = errors.Join(err, s.close())
+		s.log.Warn("can't cache blocks in a temporary file, so some may be downloaded again: set TMPDIR", "cause", err)
 		return
 	}
 	s.positions[b] = position
@@ -86,7 +87,7 @@ func (s *spill) write(stored []byte, position int64) error {
 
 func (s *spill) close() error {
 	file := s.file
-	*s = spill{}
+	*s = spill{log: s.log}
 	if file == nil {
 		return nil
 	}

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"klogfs/internal/source/bucket/blocks"
 	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/bucket/objects"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 )
 
@@ -88,7 +88,7 @@ func TestOriginalVersionIsRead(t *testing.T) {
 
 // The reads that wait in a queue fail with the first ones, and don't each wait for the time limit.
 func TestOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
 		const timeLimit = time.Minute
 		b := newBackup(t)
 		var all []format.Block
