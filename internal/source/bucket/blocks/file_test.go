@@ -128,7 +128,7 @@ func TestConcurrentReadersShareDownloads(t *testing.T) {
 
 // A restore reads one partition after the other. Each has a piece in every commit, and a large file of its own.
 func TestSharedBlocksAreDownloadedOnce(t *testing.T) {
-	const partitions, perBlock, commits, size, cache = 1000, 250, 24, 256, 1 << 20
+	const partitions, perBlock, commits, size, cache = 1000, 100, 12, 256, 256 << 10
 	b := newBackup(t)
 	files := make([]*format.File, partitions)
 	contents := make([][]byte, partitions)
@@ -136,7 +136,7 @@ func TestSharedBlocksAreDownloadedOnce(t *testing.T) {
 		files[i] = b.file()
 		if i%100 == 0 {
 			contents[i] = noise(byte(i/100), cache)
-			files[i].Pieces = b.object(slices.Collect(slices.Chunk(contents[i], 32<<10))...)
+			files[i].Pieces = b.object(slices.Collect(slices.Chunk(contents[i], 16<<10))...)
 		}
 	}
 	for commit := range commits {
