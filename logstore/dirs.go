@@ -313,7 +313,9 @@ func (s *Store) writeCheckpoints(d *logdir.Dir) error {
 // writeNewCheckpoints writes the checkpoint files that have changed (LogManager.checkpointLogRecoveryOffsets).
 func (s *Store) writeNewCheckpoints() {
 	for _, d := range s.dirs {
+		d.Changes.RLock()
 		s.reportCheckpoints(d, errors.Join(s.writeCheckpoints(d), d.WriteCleaned()))
+		d.Changes.RUnlock()
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -181,7 +182,8 @@ func (s *Store) Close() error {
 		err = errors.Join(err, s.writeMarkers(s.catalog.records())) // an earlier error may have left them outdated
 		for _, d := range s.dirs {
 			err = errors.Join(err, s.writeCheckpoints(d), d.WriteCleaned())
-			if err == nil && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.CheckUsable() != nil }) {
+			// Logs in a bucket have summaries instead of the snapshots that a clean shutdown promises.
+			if err == nil && !remote.Is(s.opts.Disk, d.Path) && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.CheckUsable() != nil }) {
 				err = d.WriteCleanShutdown()
 			}
 		}
@@ -237,6 +239,7 @@ func (s *Store) FindPartition(tp layout.TopicPartition) (*Partition, error) {
 func (s *Store) Partitions() []*Partition {
 	s.refresh()
 	all := s.catalog.all()
+	s.openDeferred(all)
 	slices.SortFunc(all, func(a, b *Partition) int {
 		if c := strings.Compare(a.TopicPartition().Topic, b.log.Env.TopicPartition.Topic); c != 0 {
 			return c
@@ -244,6 +247,24 @@ func (s *Store) Partitions() []*Partition {
 		return int(a.TopicPartition().Partition) - int(b.log.Env.TopicPartition.Partition)
 	})
 	return all
+}
+
+// openDeferred opens logs in a bucket several at a time. Otherwise, each would wait for a request when it is first used.
+func (s *Store) openDeferred(parts []*Partition) {
+	if s.Writable() || len(parts) == 0 || parts[0].log.Env.Remote == nil {
+		return
+	}
+	const atOnce = 32
+	var g errgroup.Group
+	for first := range min(atOnce, len(parts)) {
+		g.Go(func() error {
+			for i := first; i < len(parts); i += atOnce {
+				parts[i].log.Segments()
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // each partition remembers its error
 }
 
 // awaitPartitions returns all partitions once their logs are open.

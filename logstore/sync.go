@@ -61,7 +61,9 @@ func (s *Store) syncRolled() {
 				outdated[p.Dir] = true
 			}
 			for d := range outdated {
+				d.Changes.RLock()
 				s.reportCheckpoints(d, s.writeCheckpoints(d))
+				d.Changes.RUnlock()
 			}
 		}
 	}

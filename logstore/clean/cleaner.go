@@ -151,6 +151,11 @@ func (c *Cleaner) prepareAll(ctx context.Context, logs []*Compactor) {
 // missing offsets above the recovery point for lost records, unless it is on record that the log was
 // cleaned. That must not be on record for a log that isn't durable, because its records may still get lost.
 func (c *Cleaner) prepare(ctx context.Context, logs ...dirtyLog) error {
+	if len(logs) > 0 { // a mirror has only one directory
+		changes := &logs[0].log.Dir.Changes
+		changes.RLock()
+		defer changes.RUnlock()
+	}
 	until := map[*partition.Log]int64{}
 	for _, d := range logs {
 		until[d.log] = d.until

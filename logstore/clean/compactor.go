@@ -30,6 +30,7 @@ type Compactor struct {
 type failure struct {
 	cause error
 	until int64
+	pause time.Duration
 }
 
 // retryAfter is how long a log is skipped after an error, so that it doesn't keep the cleaner from
@@ -98,6 +99,9 @@ func (l *Compactor) due() (ratio float64, due bool) {
 	if err != nil && !l.changed(err) {
 		l.skip(err)
 	}
+	if err == nil && !d.due() && l.Env.Remote != nil && l.failure.Swap(nil) != nil { // an outage has ended
+		l.reportUncleanable(nil)
+	}
 	return d.ratio(), err == nil && d.due()
 }
 
@@ -109,7 +113,7 @@ func (l *Compactor) finish(r *Result, err error) {
 		return
 	}
 	l.failure.Store(nil)
-	l.Report(slog.LevelError, uncleanable, nil)
+	l.reportUncleanable(nil)
 	if r.ReadBytes > 0 {
 		r.log(l.Env.Log)
 	}
@@ -117,8 +121,21 @@ func (l *Compactor) finish(r *Result, err error) {
 
 // skip makes the cleaner skip the log for a while.
 func (l *Compactor) skip(cause error) {
-	l.failure.Store(&failure{cause, config.AddMs(l.Shared.Now(), retryAfter.Milliseconds())})
-	l.Report(slog.LevelError, uncleanable, cause)
+	pause := retryAfter
+	if last := l.failure.Load(); last != nil && l.Env.Remote != nil { // each attempt may download the log
+		pause = min(2*last.pause, remotePause)
+	}
+	l.failure.Store(&failure{cause, config.AddMs(l.Shared.Now(), pause.Milliseconds()), pause})
+	l.reportUncleanable(cause)
+}
+
+// reportUncleanable logs when the log begins to be skipped and, with a cause of nil, when that ends.
+func (l *Compactor) reportUncleanable(cause error) {
+	what := uncleanable
+	if l.Env.Remote != nil {
+		what = "log can't be cleaned, retrying in 10 minutes and then less often"
+	}
+	l.Report(slog.LevelError, what, cause)
 }
 
 // changed reports whether an error only means that segments were deleted or replaced during a

@@ -33,6 +33,9 @@ func (d *dirtyLog) ratio() float64 {
 
 // due reports whether the cleaner should clean the log without being asked.
 func (d *dirtyLog) due() bool {
+	if d.log.Env.Remote != nil {
+		return d.dirtyBytes > 0 && d.dueRemote()
+	}
 	return d.dirtyBytes > 0 && (d.overdue || d.ratio() > d.log.Config().MinCleanableRatio)
 }
 
@@ -62,7 +65,7 @@ func findDirty(log *partition.Log, now int64) (dirtyLog, error) {
 				return d, err
 			}
 			if !d.overdue {
-				if d.overdue, err = overdue(s, now, c.MaxCompactionLagMs); err != nil {
+				if d.overdue, err = overdue(s, d.dirtyBytes == 0, now, c.MaxCompactionLagMs); err != nil {
 					return d, err
 				}
 			}
@@ -84,8 +87,11 @@ func tooYoung(s *segment.Segment, now, lag int64) (bool, error) {
 }
 
 // overdue reports whether the first batch of a segment is older than the lag in milliseconds
-// (LogCleanerManager.maxCompactionDelay).
-func overdue(s *segment.Segment, now, lag int64) (bool, error) {
+// (LogCleanerManager.maxCompactionDelay). first is set for the first dirty segment.
+func overdue(s *segment.Segment, first bool, now, lag int64) (bool, error) {
+	if s.Env.Remote != nil {
+		return overdueRemote(s, first, now, lag)
+	}
 	if lag == math.MaxInt64 || s.Size() == 0 {
 		return false, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -35,6 +36,10 @@ type Dir struct {
 	// Entries has what the last listing has found, and Files the files at the root that were read then. Only
 	// the goroutine that lists the directories uses them and Listing.
 	Entries, Files []disk.Info
+
+	// Changes is locked for reading while work in the background changes files, and for writing while a mirror takes
+	// a snapshot. It comes before all locks of partitions but PartitionCleaning, and is never held during a download.
+	Changes sync.RWMutex
 
 	disk disk.FS
 	log  *slog.Logger

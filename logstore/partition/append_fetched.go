@@ -128,6 +128,7 @@ func (p *Log) writeFetched(data []byte, headers []batch.Header) error {
 			for i := range headers[:n] {
 				p.addProduced(&headers[i], markers[headers[i].BaseOffset])
 			}
+			p.noteFetched(headers[:n])
 		})
 		data, headers, batches = data[size:], headers[n:], batches[n:]
 	}

@@ -46,6 +46,9 @@ func (p *Log) newBookmark() (bookmark []byte, txnIndex string) {
 	const perProducer = 1 << 10 // so that bookmarks are a small part of what is written
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.Env.Remote != nil {
+		return nil, "" // Summarize writes it
+	}
 	if p.unmarked < bookmarkInterval+perProducer*int64(len(p.producers.ByID)) || p.lastFetched.NextOffset() != p.EndOffset() {
 		return nil, ""
 	}
@@ -56,6 +59,11 @@ func (p *Log) newBookmark() (bookmark []byte, txnIndex string) {
 // ReadBookmark returns the state of the producers at an offset, up to which the log and its transaction indexes are
 // durable. It returns an error if the log has no valid bookmark.
 func (p *Log) ReadBookmark() (entries []index.ProducerEntry, offset int64, err error) {
+	if summary := p.followedSummary(); summary != nil {
+		if entries, ok, err := p.summarizedProducers(summary); ok || err != nil {
+			return entries, summary.Active.Next, err
+		}
+	}
 	file, err := layout.ReadFile(p.Env.Disk, p.Path(layout.BookmarkFile))
 	if err != nil {
 		return nil, 0, err

@@ -85,11 +85,16 @@ func (p *Log) RemoveCleaned() error {
 
 // EndCleaning sets the cleaner's checkpoint unless outdated returns true.
 func (p *Log) EndCleaning(to int64, outdated func() bool) error {
+	p.Dir.Changes.RLock()
+	defer p.Dir.Changes.RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if outdated() {
 		return ErrReplaced
 	}
 	p.RecordCleaned(to)
+	if r := p.Env.Remote; r != nil {
+		r.CleanedAt.Store(p.Shared.Now())
+	}
 	return nil
 }

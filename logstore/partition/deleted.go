@@ -56,6 +56,9 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 		return layout.IgnoreMissing(err)
 	})
 	delay := config.Milliseconds(p.Env.Config.Load().FileDeleteDelayMs)
+	if p.Env.Remote != nil {
+		delay = 0 // earlier states keep the files
+	}
 	if err != nil || delay == 0 || p.Dir.RecentlyFull() {
 		return errors.Join(err, p.removeFiles(deleted))
 	}

@@ -25,7 +25,7 @@ func (p *Log) OffsetForLeaderEpoch(epoch int32) EpochEnd {
 		return UnknownEpochEnd
 	}
 	if !p.Env.Own {
-		end := p.end.Load()
+		end := p.EndOffset()
 		epochs, err := Retry(p, func() ([]layout.Epoch, error) { return p.brokerEpochs(end) })
 		if err != nil {
 			p.Env.Log.Warn("can't read the leader epochs", slog.Any("cause", err))

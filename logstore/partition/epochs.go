@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -79,7 +80,7 @@ func epochsBelow(epochs []layout.Epoch, end int64) []layout.Epoch {
 
 // ReadEpochs reads the leader epoch checkpoint.
 func (p *Log) ReadEpochs() ([]layout.Epoch, error) {
-	file, err := layout.ReadFile(p.Env.Disk, p.Path(layout.EpochFile))
+	file, err := p.readFile(layout.EpochFile)
 	if err != nil {
 		return nil, err
 	}
@@ -95,6 +96,9 @@ func (p *Log) brokerEpochs(end int64) ([]layout.Epoch, error) {
 		return nil, err
 	}
 	epochs, err := p.ReadEpochs()
+	if remote.Failed(err) {
+		return nil, err
+	}
 	epochs = epochsFrom(epochsBelow(epochs, end+1), p.LogStartOffset())
 	if newest < 0 || err == nil && len(epochs) > 0 && newestEpoch(epochs) >= newest {
 		return epochs, nil
@@ -112,6 +116,9 @@ func (p *Log) brokerLeaderEpoch() (int32, error) {
 
 // lastBatchEpoch returns the leader epoch of the last batch, or −1 if there is none.
 func (p *Log) lastBatchEpoch() (int32, error) {
+	if last := p.knownLastBatch(); last != nil {
+		return last.PartitionLeaderEpoch, nil
+	}
 	for _, s := range slices.Backward(p.Segments()) {
 		pos, err := s.SeekOffset(s.Next())
 		if err != nil {
@@ -147,6 +154,9 @@ func (p *Log) repairEpochs(err error) (int32, error) {
 	p.epochs = epochsFrom(read, p.LogStartOffset())
 	if err == nil {
 		err = p.verifyEpochs()
+	}
+	if remote.Failed(err) {
+		return lost, err
 	}
 	if err == nil {
 		if len(read) > 0 && read[0] != p.epochs[0] {

@@ -35,7 +35,11 @@ func (p *Log) restoreIndexes(files []disk.Info) {
 // saveIndexes writes the index files of a sealed segment whose indexes had to be rebuilt from the
 // log. If the log is being changed, it does nothing: the next reader will rebuild them again.
 func (p *Log) saveIndexes(s *segment.Segment, offsets, times []byte) {
-	if !p.Env.Own || s.HasSwapSuffix() || !s.Sealed() || !p.mu.TryLock() {
+	if !p.Env.Own || s.HasSwapSuffix() || !s.Sealed() || !p.Dir.Changes.TryRLock() {
+		return
+	}
+	defer p.Dir.Changes.RUnlock()
+	if !p.mu.TryLock() {
 		return
 	}
 	defer p.mu.Unlock()

@@ -8,6 +8,8 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/shifts"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -28,6 +30,9 @@ func (p *Log) load() error {
 	if p.Env.Own {
 		p.epochs, epochErr = p.ReadEpochs()
 	}
+	if remote.Failed(epochErr) {
+		return epochErr
+	}
 	if len(infos) == 0 && p.Env.Own {
 		if err := p.create(p.recordedID()); err != nil {
 			return err
@@ -38,10 +43,13 @@ func (p *Log) load() error {
 	}
 	segs := p.openSegments(infos)
 	p.segs.Store(&segs)
-	unverified := int64(math.MaxInt64)
+	unverified, resumed := int64(math.MaxInt64), false
 	if p.Env.Own {
 		err = p.removeLeftovers(files, infos)
 		if err == nil {
+			resumed, err = p.resume(files)
+		}
+		if err == nil && !resumed {
 			unverified, err = p.recover()
 		}
 	} else if n := len(segs); n > 0 {
@@ -57,10 +65,8 @@ func (p *Log) load() error {
 	}
 	p.RecordLoss()
 	if p.Env.Own && p.offlineCause.Load() == nil {
-		p.correctCleaned()
-		p.restoreIndexes(files)
-		if err := p.loadProducers(files, unverified); err != nil {
-			return fmt.Errorf("restore the producer state: %w", err)
+		if err := p.restoreState(files, unverified, resumed); err != nil {
+			return err
 		}
 	}
 	if !p.Env.Own {
@@ -68,6 +74,22 @@ func (p *Log) load() error {
 	}
 	p.restoreMetadata()
 	return p.startEpoch(epochErr)
+}
+
+// restoreState repairs what belongs to our own log once its end is known. unverified is the result of recover, unless
+// the log was resumed.
+func (p *Log) restoreState(files []disk.Info, unverified int64, resumed bool) error {
+	p.correctCleaned()
+	if resumed {
+		p.verifyTimeIndexes()
+		return p.resumeSnapshots(files)
+	}
+	p.restoreIndexes(files)
+	if err := p.loadProducers(files, unverified); err != nil {
+		return fmt.Errorf("restore the producer state: %w", err)
+	}
+	p.verifyTimeIndexes()
+	return p.findLastBatch()
 }
 
 // RecordLoss remembers and logs which offsets are missing at the end of the log when it is opened.
@@ -137,7 +159,7 @@ func (p *Log) openSegments(infos []segment.File) []*segment.Segment {
 // updateOffsets sets the log start offset and the end offset from the segments. start is the log
 // start offset in the checkpoint.
 func (p *Log) updateOffsets(start int64) {
-	segs := p.Segments()
+	segs := *p.segs.Load()
 	if len(segs) == 0 {
 		return
 	}

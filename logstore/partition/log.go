@@ -13,6 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -40,6 +41,8 @@ type Log struct {
 	writer
 	opening
 	syncing
+	summarizing
+	deferred
 	source source // how far a broker's log has been read
 	Txns   txn.Transactions
 	// reading lets all callers of AwaitTransactions wait for the same reader.
@@ -91,7 +94,7 @@ type writer struct {
 	// lastFetched is the last batch that a mirror has appended, and unmarked the number of bytes since its bookmark.
 	lastFetched batch.Header
 	unmarked    int64
-	// untouched reports whether the files are unchanged since the last clean shutdown.
+	// untouched reports whether the files are unchanged since the last clean shutdown or, in a bucket, the summary.
 	untouched      bool
 	flushScheduled bool // whether a flush after flush.ms is scheduled
 	// tornSize is the size of the active segment's file if a torn tail must still be cut off,
@@ -132,6 +135,9 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	}
 	p.Env.Rebuilt, p.Env.Retired = p.saveIndexes, o.Retired
 	p.Env.HasGaps = p.hasGaps
+	if remote.Is(p.Env.Disk, d.Path) {
+		p.Env.Remote = &remote.Log{}
+	}
 	p.Txns.Log, p.producers = p, txn.NewProducers(nil, 0)
 	p.Txns.Track(p.producers)
 	p.truncated.Store(&Truncation{})
@@ -158,6 +164,7 @@ func (p *Log) Deleted() bool { return p.deleted.Load() }
 // Offline returns the reason if the partition can't be written or a broker's can't be read, else
 // nil.
 func (p *Log) Offline() error {
+	p.openIfDeferred()
 	if cause := p.offlineCause.Load(); cause != nil {
 		return *cause
 	}
@@ -182,13 +189,22 @@ func (p *Log) ModTime() time.Time {
 func (p *Log) Config() config.Topic { return *p.Env.Config.Load() }
 
 // LogStartOffset returns the first offset that can be read.
-func (p *Log) LogStartOffset() int64 { return p.logStart.Load() }
+func (p *Log) LogStartOffset() int64 {
+	p.openIfDeferred()
+	return p.logStart.Load()
+}
 
 // EndOffset returns the log end offset, which the next record will have.
-func (p *Log) EndOffset() int64 { return p.end.Load() }
+func (p *Log) EndOffset() int64 {
+	p.openIfDeferred()
+	return p.end.Load()
+}
 
 // Segments returns the segments in order. The caller must not change the slice.
-func (p *Log) Segments() []*segment.Segment { return *p.segs.Load() }
+func (p *Log) Segments() []*segment.Segment {
+	p.openIfDeferred()
+	return *p.segs.Load()
+}
 
 // active returns the last segment, which grows.
 func (p *Log) active() *segment.Segment {
@@ -238,6 +254,9 @@ func (p *Log) checkNames() error {
 func (p *Log) finish() error {
 	if err := p.CheckUsable(); err != nil {
 		return err // the next start must check the log
+	}
+	if p.Env.Remote != nil {
+		return errors.Join(p.summarize(), p.syncLocked())
 	}
 	if p.untouched {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -83,6 +84,14 @@ func (p *Log) TopicID() string {
 		return ""
 	}
 	return layout.Property(file, "topic_id: ")
+}
+
+// readFile reads a file in the partition's directory. In a bucket, remote.Failed tells whether an error may pass.
+func (p *Log) readFile(name string) ([]byte, error) {
+	if p.Env.Remote != nil {
+		return remote.ReadFile(p.Env.Disk, p.Path(name))
+	}
+	return layout.ReadFile(p.Env.Disk, p.Path(name))
 }
 
 // Path returns the path of a file in the partition's directory.

@@ -44,6 +44,9 @@ func (p *Log) otherHistory() error {
 
 // headerAt returns the header of the batch that ends at an offset. It is nil if that was cleaned away or is damaged.
 func (p *Log) headerAt(last int64) (found *batch.Header, err error) {
+	if known := p.knownLastBatch(); known != nil && known.LastOffset() == last {
+		return known, nil
+	}
 	segs := p.Segments()
 	s := segs[segmentsBelow(segs, last)]
 	pos, err := s.SeekOffset(last)

@@ -10,6 +10,7 @@ import (
 	"klogfs/index"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
@@ -60,7 +61,10 @@ func (p *Log) loadProducers(files []disk.Info, from int64) error {
 		return p.assumeNoProducers()
 	}
 	p.active().ResumeTxnIndex(files)
-	entries, at := p.newestValid(snapshots, from == math.MaxInt64)
+	entries, at, err := p.newestValid(snapshots, from == math.MaxInt64)
+	if err != nil {
+		return err
+	}
 	p.producers = txn.NewProducers(entries, at)
 	for _, s := range p.LiveSegments() {
 		if s.Base >= from {
@@ -151,7 +155,7 @@ func (p *Log) NewestSnapshot(segs []*segment.Segment) ([]index.ProducerEntry, in
 
 // ReadSnapshot reads the snapshot of the producers at an offset.
 func (p *Log) ReadSnapshot(at int64) ([]index.ProducerEntry, error) {
-	file, err := layout.ReadFile(p.Env.Disk, p.Path(layout.SegmentFile(at, layout.SuffixProducers)))
+	file, err := p.readFile(layout.SegmentFile(at, layout.SuffixProducers))
 	if err != nil {
 		return nil, err
 	}
@@ -160,14 +164,14 @@ func (p *Log) ReadSnapshot(at int64) ([]index.ProducerEntry, error) {
 
 // newestValid returns the newest valid snapshot and its offset, or the offset of the first segment
 // if there is none. After a clean shutdown, it recognizes a snapshot without producers by its size.
-func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.ProducerEntry, int64) {
+func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.ProducerEntry, int64, error) {
 	for _, s := range slices.Backward(snapshots) {
 		if clean && s.size == index.EmptySnapshotSize {
-			return nil, s.offset
+			return nil, s.offset, nil
 		}
 		entries, err := p.ReadSnapshot(s.offset)
-		if err == nil {
-			return entries, s.offset
+		if err == nil || remote.Failed(err) {
+			return entries, s.offset, err
 		}
 		name := layout.SegmentFile(s.offset, layout.SuffixProducers)
 		p.Env.Log.Warn("removing invalid producer snapshot, state will be rebuilt from the log", slog.String("file", name), slog.Any("cause", err))
@@ -175,7 +179,7 @@ func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.Pro
 			p.Env.Log.Warn("can't remove an invalid producer snapshot", slog.String("file", name), slog.Any("cause", err))
 		}
 	}
-	return nil, p.LiveSegments()[0].Base
+	return nil, p.LiveSegments()[0].Base, nil
 }
 
 // replayProducers updates the state of the producers with the batches of a segment from an offset

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -26,6 +27,9 @@ type source struct {
 	tailEnd int64
 	// polled is the last call of Poll that has refreshed the log.
 	polled logdir.Listing
+	// summary is that of a log in a bucket, or nil if none matches its files. summaryFile is its encoding.
+	summary     *remote.Summary
+	summaryFile []byte
 }
 
 // Refresh reads what a broker has appended, rolled and deleted since the last call. It returns the
@@ -37,6 +41,7 @@ func (p *Log) Refresh() error {
 	if p.deleted.Load() || p.Shared.Closed.Load() {
 		return nil
 	}
+	p.openIfDeferred()
 	p.source.mu.Lock()
 	defer p.source.mu.Unlock()
 	defer p.countGrowth(p.lastSegment())
@@ -100,7 +105,12 @@ func (p *Log) relist() error {
 // refreshLocked is like Refresh, but the caller must hold source.mu. It retries to open a log that
 // could not be opened.
 func (p *Log) refreshLocked() error {
-	if p.offlineCause.Load() != nil {
+	if p.Env.Remote != nil {
+		if err := p.refreshSummary(); err != nil {
+			return err
+		}
+	}
+	if p.mustReopen() {
 		if err := p.reopen(); err != nil {
 			return err
 		}
@@ -119,6 +129,18 @@ func (p *Log) refreshLocked() error {
 	return nil
 }
 
+// mustReopen reports whether the segments that are known may no longer be the start of the log.
+func (p *Log) mustReopen() bool {
+	if p.Env.Remote == nil {
+		return p.offlineCause.Load() != nil
+	}
+	if p.changedGeneration() {
+		_, err := p.Env.Disk.Stat(p.Env.Dir)
+		return !errors.Is(err, fs.ErrNotExist) // the store will notice when it lists the partitions
+	}
+	return p.offlineCause.Load() != nil && p.source.summary == nil // a summary shows that an outage has changed nothing
+}
+
 // refreshTail reads new batches in the segment that grows.
 func (p *Log) refreshTail(s *segment.Segment) error {
 	info, err := p.Env.Disk.Stat(s.Path(layout.SuffixLog))
@@ -127,6 +149,9 @@ func (p *Log) refreshTail(s *segment.Segment) error {
 	}
 	if s.WasReplaced(info) || s.WasTruncated(info) {
 		return p.reopen()
+	}
+	if p.source.summary != nil {
+		return p.followSummary(s)
 	}
 	var head [batch.LeastSize]byte
 	if info.Size-s.Size() < int64(len(head)) {
@@ -203,7 +228,7 @@ func (p *Log) refreshList() error {
 		delete(known, s.Base)
 		segs[i] = s
 		if fresh.Sealed() && !s.Sealed() {
-			if _, err := s.Extend(infos[i].Info.Size, p.tailRules(s, p.Durable())); err != nil {
+			if err := p.readRest(s, infos[i].Info.Size); err != nil {
 				return err
 			}
 			// Bytes that could not be read are now damage, and no longer a tail.
@@ -215,6 +240,15 @@ func (p *Log) refreshList() error {
 	}
 	p.source.dir.Done(info.ModTime, begun)
 	return nil
+}
+
+// readRest reads the last batches of a segment that was rolled, unless summaries tell what they would.
+func (p *Log) readRest(s *segment.Segment, size int64) error {
+	if s.Summary() != nil {
+		return nil
+	}
+	_, err := s.Extend(size, p.tailRules(s, p.Durable()))
+	return err
 }
 
 // lastRemoved reports whether the last segment was removed, but not those before it. Then the broker has
@@ -242,11 +276,18 @@ func (p *Log) setSegments(segs []*segment.Segment, old map[int64]*segment.Segmen
 
 // openLast reads the last of some segments, unless that was done.
 func (p *Log) openLast(segs []*segment.Segment) error {
-	if n := len(segs); n > 0 && !segs[n-1].Growing() {
-		_, err := p.openTail(segs[n-1], true, p.Durable())
-		return err
+	n := len(segs)
+	if n == 0 || segs[n-1].Growing() {
+		return nil
 	}
-	return nil
+	if p.source.summary != nil {
+		return p.followSummary(segs[n-1])
+	}
+	if p.Env.Remote != nil {
+		p.Env.Remote.Verified.Store(false)
+	}
+	_, err := p.openTail(segs[n-1], true, p.Durable())
+	return err
 }
 
 // reopen reads a log again after the broker has truncated it or replaced its end.

@@ -41,6 +41,9 @@ func (p *Log) rollTo(base int64) error {
 	// The sync of a sealed segment includes this snapshot, so it must exist before.
 	p.trySnapshot(next.Base)
 	if err := old.FinishIndexes(); err != nil {
+		if r := p.Env.Remote; r != nil {
+			r.Verified.Store(false)
+		}
 		p.Env.Log.Warn("can't complete the index of a rolled segment, will rebuild it on next use",
 			slog.Int64("segment", old.Base), slog.Any("cause", err))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -20,12 +21,17 @@ type Progress struct {
 // Open opens the log. If that fails, the partition is offline: Offline returns the reason. If
 // the store is closed meanwhile, the log never becomes ready.
 func (p *Log) Open() {
+	if p.Env.Remote != nil && !p.Env.Own && p.Env.Mirror {
+		p.unopened.Store(true)
+		close(p.ready)
+		return
+	}
 	err := p.load()
 	switch {
 	case errors.Is(err, layout.ErrClosed):
 		return
 	case err != nil:
-		p.setOffline(fmt.Errorf("open %s: %w", p.Env.Dir, err))
+		p.setOffline(fmt.Errorf("open %s: %w", location.Show(p.Env.Dir), err))
 		if p.Env.Own {
 			p.segs.Store(&[]*segment.Segment{}) // so that reads fail, too
 		}
@@ -65,7 +71,9 @@ func (p *Log) CheckOpen() error {
 	if !p.IsReady() {
 		return fmt.Errorf("%s: %w", p.Name(), ErrRecovering)
 	}
-	if cause := p.offlineCause.Load(); p.Env.Own && cause != nil && len(p.Segments()) == 0 {
+	p.openIfDeferred()
+	mustOpen := p.Env.Own || p.Env.Remote != nil // a failed request must not look like an empty log
+	if cause := p.offlineCause.Load(); mustOpen && cause != nil && len(p.Segments()) == 0 {
 		return fmt.Errorf("%s: %w: %w", p.Name(), ErrOffline, *cause)
 	}
 	return nil
@@ -90,7 +98,10 @@ func (p *Log) admit() error {
 func (p *Log) Progress() Progress { return Progress{p.bytesRead.Load(), p.bytesToRead.Load()} }
 
 // OpenedEnd returns the end offset that the log had when it was opened.
-func (p *Log) OpenedEnd() int64 { return p.openedEnd }
+func (p *Log) OpenedEnd() int64 {
+	p.openIfDeferred()
+	return p.openedEnd
+}
 
 // RestoreOffsets sets the log start offset and the recovery point to those of the checkpoints.
 func (p *Log) RestoreOffsets() {
@@ -137,6 +148,9 @@ func (p *Log) create(topicID string) error {
 	s, err := segment.CreateDurable(p.Env, base)
 	if err != nil {
 		return err
+	}
+	if r := p.Env.Remote; r != nil {
+		r.Verified.Store(true)
 	}
 	p.end.Store(base)
 	p.segs.Store(&[]*segment.Segment{s})

@@ -22,6 +22,9 @@ func (p *Log) tornTail() *Tail {
 		return nil
 	}
 	s := segs[len(segs)-1]
+	if s.Summary() != nil {
+		return nil // a bucket has only whole batches
+	}
 	at := s.Size()
 	info, err := p.Env.Disk.Stat(s.Path(layout.SuffixLog))
 	if err != nil || info.Size <= at {

@@ -170,6 +170,7 @@ func (p *Log) shorten(kept, old []*segment.Segment) {
 	}
 	end := kept[len(kept)-1].Next()
 	p.untouched, p.tornSize = false, 0
+	p.forgetSummary()
 	p.addTruncation(end)
 	p.end.Store(end)
 	p.logStart.Store(min(p.LogStartOffset(), end))
@@ -206,7 +207,10 @@ func (p *Log) resetState(last *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	return p.loadProducers(files, last.Base)
+	if err := p.loadProducers(files, last.Base); err != nil {
+		return err
+	}
+	return p.findLastBatch()
 }
 
 // restartAt empties the log and lets it start at an offset below all its records

@@ -66,7 +66,7 @@ func (p *Log) witnesses(s *segment.Segment, h *batch.Header, before, durable int
 
 // baseAfter returns the base offset of the segment after s, if s is one of the log's segments and not the last.
 func (p *Log) baseAfter(s *segment.Segment) (int64, bool) {
-	segs := p.Segments()
+	segs := *p.segs.Load() // the log may be being opened
 	if i := slices.Index(segs, s); i >= 0 && i+1 < len(segs) {
 		return segs[i+1].Base, true
 	}

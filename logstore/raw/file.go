@@ -163,6 +163,8 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 	case suffix == layout.SuffixLog:
 		f.Size = f.seg.Size()
 		return f, nil
+	case f.seg.Summary() != nil: // a bucket has no preallocated indexes
+		return f, nil
 	}
 	content, err := f.content()
 	f.Size = int64(len(content))

@@ -71,10 +71,10 @@ func endsAt(f disk.File, pos int64) bool {
 // their total size in bytes. It follows LogSegment.shouldRoll.
 func (s *Segment) Fit(batches []Batch, now int64) (n, size int) {
 	c, used, next := s.Env.Config.Load(), s.Size(), s.Next()
-	if s.endsInDamage || used > 0 && s.builder.Full(int(c.SegmentIndexBytes)) {
+	if s.endsInDamage || used > 0 && s.indexesFull(int(c.SegmentIndexBytes)) {
 		return 0, 0
 	}
-	room := int(c.SegmentIndexBytes)/index.TimeEntrySize - 1 - s.builder.OffsetEntries()
+	room := int(c.SegmentIndexBytes)/index.TimeEntrySize - 1 - s.offsetEntries()
 	first := s.firstTimestamp()
 	for _, b := range batches {
 		newest := b.MaxTimestamp

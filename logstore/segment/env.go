@@ -12,6 +12,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -76,6 +77,8 @@ type Env struct {
 	Own bool
 	// Mirror is true if the log is a copy of a partition of a cluster.
 	Mirror bool
+	// Remote is nil unless the log is in a bucket.
+	Remote *remote.Log
 	Config atomic.Pointer[config.Topic]
 	// Renumbered reports whether the file system changes inode numbers.
 	Renumbered func() bool

@@ -8,6 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/logstore/internal/remote"
 )
 
 // TailRules contains what the log knows while a segment searches for its last valid batch.
@@ -35,6 +36,9 @@ type TailRules struct {
 func (s *Segment) OpenTail(end int64, trust bool, rules *TailRules) (batch.StopReason, error) {
 	if !s.Env.Own {
 		defer func() { s.indexesOnDisk = nil }() // ReplaceIndexes is never called
+	}
+	if s.Env.Own && s.Env.Remote != nil {
+		defer s.firstTimestamp() // Summarize must not read
 	}
 	for entries := end; trust; {
 		b, pos, err := s.resumeBuilder(end, entries)
@@ -232,6 +236,9 @@ func (s *Segment) resumeBuilder(end, below int64) (*index.Builder, int64, error)
 	s.next.Store(math.MaxInt64)
 	offsets, times, err := s.readIndexes()
 	s.indexesInvalid = end > 0 // until an entry matches
+	if remote.Failed(err) {
+		return nil, 0, err
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, nil
 	}
@@ -248,10 +255,13 @@ func (s *Segment) resumeBuilder(end, below int64) (*index.Builder, int64, error)
 		n--
 	}
 	offsets = offsets[:n*index.OffsetEntrySize]
-	if n == 0 || !s.matchesLog(offsets.At(n-1)) {
+	if n == 0 {
 		return nil, 0, nil
 	}
 	last := offsets.At(n - 1)
+	if matches, err := s.checkEntry(last); !matches {
+		return nil, 0, err
+	}
 	// Keep the time entries up to the last offset entry. The segment is read from there on, which
 	// adds the later ones again.
 	t := times.Len()

@@ -3,6 +3,7 @@ package segment
 import (
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/logstore/internal/remote"
 )
 
 // hints finds the index entries for the batches of a walk. The entries aren't validated: that would replace the very
@@ -46,15 +47,18 @@ func (w *Walker) loadHints() {
 		return
 	}
 	s := w.Segment
-	if !w.pastPublished() { // otherwise only the files can have entries for these batches
+	if s.Env.Remote != nil && !w.pastPublished() {
+		w.hints.ix = s.remoteHints()
+	}
+	if w.hints.ix == nil && !w.pastPublished() { // otherwise only the files can have entries for these batches
 		w.hints.ix = s.indexesInMemory()
 	}
 	if w.hints.ix != nil {
 		return
 	}
-	offsets, times, _ := s.readIndexes()
+	offsets, times, err := s.readIndexes()
 	w.hints.ix = &indexes{offsets: offsets, times: times, unverified: true}
-	if s.Sealed() {
+	if s.Sealed() && !remote.Failed(err) {
 		s.Env.Shared.indexes.Add(s, w.hints.ix, w.hints.ix.bytes())
 	}
 }

@@ -85,7 +85,7 @@ func (s *Segment) rewriteIndexes() error {
 func (s *Segment) writeIndexes() error {
 	s.mu.RLock()
 	offsets, times := s.builder.Offsets(), s.builder.Times()
-	offsetsAt, timesAt := s.builder.Forgotten()
+	offsetsAt, timesAt := s.omitted()
 	s.mu.RUnlock()
 	err := errors.Join(
 		s.appendEntries(layout.SuffixOffset, offsets[s.offsetsWritten-offsetsAt:], &s.offsetsWritten),

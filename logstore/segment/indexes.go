@@ -12,6 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -24,6 +25,8 @@ type indexes struct {
 	maxTimestamp, maxOffset int64
 	// unverified is true if the entries weren't compared with the log. Then they are only hints for a walk.
 	unverified bool
+	// wholeOffsets is true if offsets is the index of a sealed segment that a summary vouches for.
+	wholeOffsets bool
 }
 
 func (ix *indexes) bytes() int64 { return int64(cap(ix.offsets) + cap(ix.times)) }
@@ -42,6 +45,14 @@ func (s *Segment) CacheIndexes(b *index.Builder) {
 // indexes returns the segment's indexes. If the segment is sealed, they come from the cache or
 // from the index files. If the index files don't match the log, they are rebuilt.
 func (s *Segment) indexes() (*indexes, error) {
+	if ix, err := s.remoteIndexes(true); ix != nil || err != nil {
+		return ix, err
+	}
+	return s.checkedIndexes()
+}
+
+// checkedIndexes is like indexes, but trusts no file.
+func (s *Segment) checkedIndexes() (*indexes, error) {
 	if ix := s.indexesInMemory(); ix != nil && !ix.unverified {
 		return ix, nil
 	}
@@ -77,6 +88,9 @@ const fewBytes = 64 << 10
 // incomplete or don't match the log.
 func (s *Segment) readSealedIndexes() (*indexes, error) {
 	offsets, times, err := s.readIndexes()
+	if remote.Failed(err) {
+		return nil, err
+	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.Env.Log.Warn("index is unreadable, rebuilding it", slog.Int64("segment", s.Base), slog.Any("cause", err))
@@ -86,8 +100,10 @@ func (s *Segment) readSealedIndexes() (*indexes, error) {
 	if offsets.Len() == 0 && s.Size() > fewBytes {
 		return nil, nil
 	}
-	if n := offsets.Len(); n > 0 && !s.matchesLog(offsets.At(n-1)) {
-		return nil, nil
+	if n := offsets.Len(); n > 0 {
+		if matches, err := s.checkEntry(offsets.At(n - 1)); !matches {
+			return nil, err
+		}
 	}
 	if times.Len() == 0 {
 		return nil, nil // a sealed segment with timestamps has a closing entry
@@ -131,6 +147,9 @@ func (s *Segment) ReadIndex(suffix string) ([]byte, error) {
 	if suffix == layout.SuffixTime {
 		parse = func(b []byte) int { return len(index.ParseTimes(b)) }
 	}
+	if s.Env.Remote != nil {
+		return s.readRemoteIndex(suffix, parse)
+	}
 	return readEntries(s.Env.Disk, s.Path(suffix), parse)
 }
 
@@ -164,8 +183,17 @@ func readEntries(d disk.FS, name string, parse func([]byte) int) ([]byte, error)
 
 // matchesLog reports whether the log has the batch that an index entry points to.
 func (s *Segment) matchesLog(e index.OffsetEntry) bool {
+	matches, _ := s.checkEntry(e)
+	return matches
+}
+
+// checkEntry is like matchesLog, but returns the error if a bucket can't tell now.
+func (s *Segment) checkEntry(e index.OffsetEntry) (bool, error) {
 	h, err := s.Header(int64(e.Position))
-	return err == nil && h.LastOffset() == s.Base+int64(e.RelativeOffset)
+	if remote.Failed(err) {
+		return false, err
+	}
+	return err == nil && h.LastOffset() == s.Base+int64(e.RelativeOffset), nil
 }
 
 // endsWithClosingEntry reports whether the last time entry is the one that was added when the
@@ -251,8 +279,11 @@ func (s *Segment) buildIndexes(end int64) (*index.Builder, error) {
 // SeekOffset returns the position of a batch at or shortly before the one with the given offset. A
 // walk from there finds the offset.
 func (s *Segment) SeekOffset(offset int64) (int64, error) {
+	if s.Env.Remote != nil && offset <= s.Base {
+		return 0, nil
+	}
 	for range 2 {
-		ix, err := s.indexes()
+		ix, err := s.offsetIndex()
 		if err != nil {
 			return 0, err
 		}
@@ -263,8 +294,9 @@ func (s *Segment) SeekOffset(offset int64) (int64, error) {
 		if i < 0 {
 			return 0, nil
 		}
-		if e := ix.offsets.At(i); s.matchesLog(e) {
-			return int64(e.Position), nil
+		e := ix.offsets.At(i)
+		if matches, err := s.checkEntry(e); matches || err != nil {
+			return int64(e.Position), err
 		}
 		if !s.Sealed() {
 			break // the index is in memory, so the log is damaged
@@ -281,7 +313,7 @@ func (s *Segment) SeekOffset(offset int64) (int64, error) {
 // IndexedBatch returns the position and the header of the batch with an offset if the offset index has an entry
 // for it. That is usual for batches larger than the distance between two entries.
 func (s *Segment) IndexedBatch(offset int64) (pos int64, h batch.Header, ok bool) {
-	ix, err := s.indexes()
+	ix, err := s.offsetIndex()
 	if err != nil {
 		return 0, h, false
 	}
@@ -297,13 +329,16 @@ func (s *Segment) IndexedBatch(offset int64) (pos int64, h batch.Header, ok bool
 // SeekPosition returns the position of the last batch at or before a position that has an entry in the
 // offset index. Without one, it returns 0.
 func (s *Segment) SeekPosition(pos int64) (int64, error) {
-	ix, err := s.indexes()
+	ix, err := s.offsetIndex()
 	if err != nil {
 		return 0, err
 	}
 	i := ix.offsets.SearchPosition(pos)
-	if i < 0 || !s.matchesLog(ix.offsets.At(i)) {
+	if i < 0 {
 		return 0, nil
+	}
+	if matches, err := s.checkEntry(ix.offsets.At(i)); !matches {
+		return 0, err
 	}
 	return int64(ix.offsets.At(i).Position), nil
 }
@@ -311,7 +346,10 @@ func (s *Segment) SeekPosition(pos int64) (int64, error) {
 // PositionAfter returns about where the batch with an offset ends. It only looks at the offset index.
 func (s *Segment) PositionAfter(offset int64) int64 {
 	size := s.Size()
-	if ix, err := s.indexes(); err == nil { // else reading fails, too
+	if s.Env.Remote != nil && offset >= s.Next()-1 {
+		return size
+	}
+	if ix, err := s.offsetIndex(); err == nil { // else reading fails, too
 		if i := ix.offsets.Search(offset-1-s.Base) + 2; i < ix.offsets.Len() { // entries have the last offset of their batch
 			return min(int64(ix.offsets.At(i).Position), size)
 		}
@@ -323,7 +361,7 @@ func (s *Segment) PositionAfter(offset int64) int64 {
 // It only looks at the offset index, so both are estimates. next is above from if that is below Next.
 func (s *Segment) Span(from, size int64) (next, bytes int64, err error) {
 	next = s.Next()
-	ix, err := s.indexes()
+	ix, err := s.offsetIndex()
 	if err != nil {
 		return 0, 0, err
 	}
@@ -361,7 +399,7 @@ func (s *Segment) MaxTimestamp() (int64, error) {
 			return newest, nil
 		}
 	}
-	ix, err := s.indexes()
+	ix, err := s.checkedIndexes() // those of an active segment are in memory
 	if err != nil {
 		return math.MaxInt64, err
 	}

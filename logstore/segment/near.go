@@ -71,6 +71,9 @@ func (s *Segment) KnowsTimestamp() bool { return !s.Sealed() || s.maxTimestamp.L
 // sealed, which is the largest one. It reads little. It returns false if the log doesn't confirm that at
 // once.
 func (s *Segment) closingTimestamp() (int64, bool) {
+	if r := s.Env.Remote; r != nil && r.Verified.Load() {
+		return s.trustedTimestamp()
+	}
 	last, err := s.readEntry(layout.SuffixTime, index.TimeEntrySize, 1)
 	if err != nil {
 		return 0, false
@@ -97,7 +100,7 @@ func (s *Segment) closingTimestamp() (int64, bool) {
 func (s *Segment) entryNear(pos int64) (index.OffsetEntry, error) {
 	share := min(float64(pos)/float64(max(s.Size(), 1)), 1)
 	s.mu.RLock()
-	if s.builder != nil {
+	if s.builder != nil && s.unreadOffsets == 0 {
 		defer s.mu.RUnlock()
 		offsets := s.builder.Offsets()
 		if offsets.Len() == 0 {

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -32,6 +33,9 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	}
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
+	if s.Env.Remote != nil {
+		err = remote.MarkFailed(err)
+	}
 	if s.Gone() && s.File.IsRetired() {
 		return 0, layout.ErrDeleted // after a truncation, the file may already have other batches
 	}

@@ -10,6 +10,7 @@ import (
 	"klogfs/index"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 )
@@ -51,6 +52,10 @@ type Segment struct {
 	// guards builder, searches and misplaced.
 	mu      locks.RWMutex[locks.SegmentMu]
 	builder *index.Builder
+	// unreadOffsets and unreadTimes are the sizes of the entries before those that the builder began with.
+	unreadOffsets, unreadTimes int
+	// summary is what Summary returns.
+	summary atomic.Pointer[remote.Summary]
 	// searches remembers where damage ends. The key is the position where a search began.
 	searches map[int64]searchResult
 	// misplaced has the batches with a wrong base offset that were found, by position.
@@ -156,7 +161,7 @@ func (s *Segment) WasTruncated(now disk.Info) bool {
 // endsAsBefore reports whether the log still contains the last batch that was published.
 func (s *Segment) endsAsBefore() bool {
 	last := s.last.header
-	if last.Length == 0 {
+	if last.Length == 0 || s.Summary() != nil { // whose generation shows truncations
 		return true
 	}
 	if last.Magic < batch.Magic {

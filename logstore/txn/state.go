@@ -29,6 +29,9 @@ type State struct {
 	seg  atomic.Pointer[segment.Segment]
 	pos  atomic.Int64
 	next int64
+
+	// If Open comes from a summary, summarized is its end, and ended lacks the transactions from indexed on.
+	summarized, indexed atomic.Int64
 }
 
 // endedTxn is a transaction that was aborted or, if doubt is set, one whose end is damaged.
@@ -134,6 +137,9 @@ func (st *State) AbortedIn(from, to int64) map[int64]index.AbortedTxn {
 // the log from its first segment on.
 func (st *State) readEarlier(log Log) error {
 	segs, since := log.LiveSegments(), st.since.Load()
+	if hasIndexes(segs) {
+		return st.readIndexes(segs)
+	}
 	if len(segs) == 0 || since <= segs[0].Base {
 		return nil
 	}

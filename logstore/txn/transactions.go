@@ -92,6 +92,9 @@ func (t *Transactions) IsStableBehind(bytes int64) bool {
 		return false
 	}
 	segs := t.Log.LiveSegments()
+	if summaryOf(segs) != nil {
+		return false
+	}
 	unread, begun := t.following.Load().unread(segs)
 	if begun || unread <= bytes {
 		return unread > bytes
@@ -108,6 +111,9 @@ func (t *Transactions) IsStableBehind(bytes int64) bool {
 // doesn't wait for another goroutine that reads them.
 func (t *Transactions) IsBehind(bytes int64) bool {
 	segs, st := t.Log.LiveSegments(), t.following.Load()
+	if hasIndexes(segs) {
+		return false
+	}
 	unread := int64(0)
 	if !t.Log.Writable() {
 		var begun bool
@@ -174,6 +180,10 @@ func (t *Transactions) refresh() (*State, error) {
 func (t *Transactions) follow() error {
 	st, end := t.following.Load(), t.Log.EndOffset() // before the segments, so that they have all below it
 	segs := t.Log.LiveSegments()
+	if summary := summaryOf(segs); summary != nil {
+		t.followSummary(segs, summary)
+		return nil
+	}
 	i := slices.Index(segs, st.seg.Load())
 	if i < 0 && len(segs) > 0 {
 		var entries []index.ProducerEntry
@@ -198,7 +208,7 @@ func (t *Transactions) Hides(h *batch.Header) (bool, error) {
 		return false, nil
 	}
 	st := t.state.Load()
-	if st.since.Load() > h.BaseOffset { // the log was truncated or replaced since Refresh
+	if st.since.Load() > h.BaseOffset || st.lacksAborted() { // the log has changed since Refresh
 		var err error
 		if st, err = t.refresh(); err != nil {
 			return true, err
