@@ -124,6 +124,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/restore_running.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/catch_up.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/check.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/bucket.sh
 	internal/test/bench/restore.sh
 
 # Mounts a store in a temporary directory to try things out, until Ctrl-C.

@@ -5,7 +5,7 @@ set -euo pipefail
 
 packages=(
 	# Programs that use a mount.
-	attr bash-completion busybox curl fish fuse3 jq kcat less logtail nodejs openssl rclone restic ripgrep rsync rust-coreutils tmux vim zsh zstd
+	age attr bash-completion busybox curl fish fuse3 jq kcat less logtail nodejs openssl rclone restic ripgrep rsync rust-coreutils tmux vim zsh zstd
 	# Kafka, other referees, and file systems.
 	default-jdk-headless e2fsprogs gcc git libc6-dev man-db mandoc maven procps prometheus python3 python3-pip xfsprogs
 	# Servers that logins need.
@@ -24,6 +24,12 @@ duckdb_hashes=(
 	--hash=sha256:44131cf22c717febcb9bb9f1ae117690f1e2ff6947a3154150ddf2ad40d8b31b # amd64
 	--hash=sha256:0086b3175b3bb7867fcc26558729c1764b61eb86f968fb14a7a4eac66105e028 # arm64
 )
+
+# Debian has no package of MinIO either, but conda-forge has.
+minio_version=2025.01.20.14.49.07
+
+download=$(mktemp -d)
+trap 'rm -rf "$download"' EXIT
 
 root=()
 [ "$(id -u)" = 0 ] || root=(sudo)
@@ -59,18 +65,31 @@ install_duckdb() {
 		return
 	fi
 	echo "Installing DuckDB $duckdb_version in /usr/local/bin"
-	download=$(mktemp -d)
-	trap 'rm -r "$download"' EXIT
 	echo "duckdb-cli==$duckdb_version ${duckdb_hashes[*]}" >"$download/requirements.txt"
 	/usr/bin/python3 -m pip download --quiet --no-deps --only-binary :all: --dest "$download" -r "$download/requirements.txt"
 	/usr/bin/python3 -m zipfile --extract "$download"/*.whl "$download"
 	"${root[@]}" install -m 755 "$download/duckdb_cli/duckdb" /usr/local/bin/duckdb
 }
 
+install_minio() {
+	if command -v minio >/dev/null; then
+		echo "MinIO is already installed. The tests are written for $minio_version."
+		return
+	fi
+	if ! command -v micromamba >/dev/null; then
+		echo "MinIO is NOT installed, so its tests are skipped. Put minio in the PATH, or install micromamba and run this again."
+		return
+	fi
+	echo "Installing MinIO $minio_version in /usr/local/bin"
+	micromamba create --quiet --yes --prefix "$download/minio" --override-channels --channel conda-forge "minio-server=$minio_version"
+	"${root[@]}" install -m 755 "$download/minio/bin/minio" /usr/local/bin/minio
+}
+
 if ! command -v apt-get >/dev/null; then
-	echo "apt-get not found. Install DuckDB $duckdb_version and the equivalents of these Debian packages:"
+	echo "apt-get not found. Install DuckDB $duckdb_version, MinIO, and the equivalents of these Debian packages:"
 	echo "  ${packages[*]}"
 	exit 1
 fi
 install_packages
 install_duckdb
+install_minio
