@@ -19,23 +19,17 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
-	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
-	"github.com/aws/smithy-go"
-	"github.com/aws/smithy-go/logging"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"klogfs/internal/base/awslogin"
 	"klogfs/internal/base/lasting"
 	"klogfs/internal/base/lazy"
 )
 
 const (
 	service = "kafka-cluster"
-	// defaultSession names a role's session. The SDK's default has the time in it, and a broker closes a connection
-	// whose principal changes.
-	defaultSession = "klogfs"
 	// renewEarly is how long before their end credentials are renewed. A broker refuses a session that would be short.
 	renewEarly = 5 * time.Minute
 	// reloadAge is how long credentials without an end are used. Then their files are read again.
@@ -151,45 +145,25 @@ func (m *Mechanism) current(ctx context.Context, brokerRegion string) (aws.Crede
 
 // load finds credentials as the SDK does: in the environment, a profile, a container or the instance.
 func (m *Mechanism) load(ctx context.Context, brokerRegion string) (aws.Credentials, string, error) {
-	options := []func(*config.LoadOptions) error{
-		config.WithSharedConfigProfile(m.Profile), config.WithDefaultRegion(cmp.Or(m.RoleRegion, brokerRegion)), config.WithLogger(logging.Nop{}),
-		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { o.RoleSessionName = cmp.Or(o.RoleSessionName, defaultSession) }),
-		config.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) {
-			o.RoleSessionName = cmp.Or(o.RoleSessionName, defaultSession)
-		}),
-	}
+	options := append(awslogin.Options(), config.WithSharedConfigProfile(m.Profile), config.WithDefaultRegion(cmp.Or(m.RoleRegion, brokerRegion)))
 	if m.RoleKeyID != "" {
 		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(m.RoleKeyID, m.RoleSecretKey, m.SessionToken)))
 	}
 	c, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return aws.Credentials{}, "", explain(err)
+		return aws.Credentials{}, "", awslogin.Explain(err)
 	}
 	if m.Role != "" {
 		client := sts.NewFromConfig(c, func(o *sts.Options) { o.Region = cmp.Or(m.RoleRegion, o.Region, "aws-global") })
 		c.Credentials = stscreds.NewAssumeRoleProvider(client, m.Role, func(o *stscreds.AssumeRoleOptions) {
-			if o.RoleSessionName = cmp.Or(m.Session, defaultSession); m.ExternalID != "" {
+			if o.RoleSessionName = cmp.Or(m.Session, awslogin.Session); m.ExternalID != "" {
 				o.ExternalID = &m.ExternalID
 			}
 		})
 	}
 	keys, err := c.Credentials.Retrieve(ctx)
 	if err != nil {
-		return keys, "", explain(err)
+		return keys, "", awslogin.Explain(err)
 	}
 	return keys, c.Region, nil
-}
-
-// explain describes why there are no credentials.
-func explain(err error) error {
-	if errors.As(err, new(*processcreds.ProviderError)) { // its text has the program's output
-		return errors.New("the credential_process of the AWS profile gave no credentials: run it yourself to see why")
-	}
-	if api, ok := errors.AsType[smithy.APIError](err); ok {
-		return fmt.Errorf("AWS refused to give credentials: %s: %s", api.ErrorCode(), api.ErrorMessage())
-	}
-	if op, ok := errors.AsType[*smithy.OperationError](err); ok && op.ServiceID == imds.ServiceID { // the SDK asks it last
-		return errors.New("found no AWS credentials: set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the instance a role")
-	}
-	return fmt.Errorf("can't get AWS credentials: %w", err)
 }
