@@ -31,7 +31,9 @@ type fileID struct {
 	pieces format.Hash
 }
 
-func newWalker(reader *blocks.Reader) *walker { return &walker{reader: reader, seen: map[fileID]bool{}} }
+func newWalker(reader *blocks.Reader) *walker {
+	return &walker{reader: reader, seen: map[fileID]bool{}}
+}
 
 func (w *walker) walk(ctx context.Context, state *format.State, visit visitor) error {
 	if err := w.files(ctx, state.Files, visit); err != nil {

@@ -74,7 +74,7 @@ func (c *Client) explain(r request, err error) *failure {
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		a.code = api.ErrorCode()
 		a.message = api.ErrorMessage()
-	} else if a.status < http.StatusMultipleChoices && isXML(a.header) {
+	} else if isXML(a.header) {
 		return c.explainNetwork(err) // the body was cut off
 	}
 	return c.explainAnswer(r, a)
