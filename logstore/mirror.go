@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
 	"klogfs/logstore/clean"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
@@ -79,10 +80,10 @@ func (m *Mirror) claim() error {
 		err = nil
 	}
 	if err != nil {
-		return fmt.Errorf("open mirror %s: %w", m.Dir(), err)
+		return fmt.Errorf("open mirror %s: %w", location.Show(m.Dir()), err)
 	}
 	if m.meta.ClusterID != m.opts.ClusterID {
-		return fmt.Errorf("%s is %w (ID %s), but of the cluster with ID %s", m.Dir(), ErrNotMirror, m.opts.ClusterID, m.meta.ClusterID)
+		return fmt.Errorf("%s is %w (ID %s), but of the cluster with ID %s", location.Show(m.Dir()), ErrNotMirror, m.opts.ClusterID, m.meta.ClusterID)
 	}
 	if m.opts.Keep != nil {
 		if *m.opts.Keep < m.meta.Keep {
@@ -108,6 +109,11 @@ func (m *Mirror) adjust(c *config.Topic) {
 	c.Preallocate = false
 	c.MinCompactionLagMs = max(c.MinCompactionLagMs, time.Duration(m.Keep()).Milliseconds())
 	c.Compact = c.Compact && m.Keep() != layout.KeepForever
+	if len(m.s.dirs) > 0 && location.IsBucket(m.Dir()) {
+		// Each pass downloads and uploads the whole log, and the earlier states keep what it replaces.
+		c.MinCleanableRatio = max(c.MinCleanableRatio, 0.5)
+		c.MaxCompactionLagMs = max(c.MaxCompactionLagMs, (24 * time.Hour).Milliseconds())
+	}
 }
 
 // Close syncs all records and releases the lock.

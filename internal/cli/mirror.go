@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
@@ -33,7 +35,7 @@ func mirrorCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "mirror",
 		Usage:     "copy the logs of a Kafka cluster, byte for byte",
-		ArgsUsage: "kafka://HOST:PORT[,HOST:PORT...] DIR",
+		ArgsUsage: "kafka://HOST:PORT[,HOST:PORT...] DIR|s3://BUCKET/PREFIX",
 		Description: `Follow a cluster, and read the copy meanwhile:
 
   klogfs mirror kafka://broker:9092 /backup/kafka &
@@ -42,6 +44,11 @@ func mirrorCommand() *cli.Command {
 Add what is new to an archive of some topics, and stop:
 
   klogfs mirror --once --keep forever --topic 'orders*' kafka://broker:9092 /backup/orders
+
+Upload a stopped mirror to a bucket, and continue it there:
+
+  klogfs mirror /backup/kafka s3://backups/prod
+  klogfs mirror kafka://broker:9092 s3://backups/prod
 
 The copy has the cluster's offsets, timestamps, headers, transactions and consumer
 groups. DIR must be missing, empty, or a copy of the same cluster. The command
@@ -61,8 +68,8 @@ directory as a backup.
 
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
 With --once, the exit code is 0 only if it has synced every record that the leaders had at
-the start. No group is then ahead of the copied records, as it can be while a mirror runs.`,
-		Flags: append([]cli.Flag{
+the start. No group is then ahead of the copied records, as it can be in DIR while a mirror runs.`,
+		Flags: slices.Concat([]cli.Flag{
 			&cli.StringSliceFlag{Name: "topic", Usage: "copy the topics that match `GLOB`; may be repeated; add _schemas to decode Avro and Protobuf (default: all)"},
 			&cli.StringSliceFlag{Name: "exclude", Usage: "don't copy the topics that match `GLOB`; may be repeated"},
 			&cli.StringFlag{
@@ -78,7 +85,7 @@ the start. No group is then ahead of the copied records, as it can be while a mi
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics over HTTP on `ADDRESS`, for example localhost:9309"},
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
-		}, loginFlags()...),
+		}, bucketWriterFlags(), loginFlags()),
 		OnUsageError: usageError,
 		Action:       mirrorAction,
 	}
@@ -89,12 +96,15 @@ func mirrorAction(c *cli.Context) error {
 	if c.NArg() != 2 || dir == "" || open.IsCluster(dir) {
 		return usage("mirror needs kafka://HOST:PORT and DIR")
 	}
+	if location.IsBucket(dir) && !open.IsCluster(c.Args().First()) {
+		return uploadAction(c)
+	}
 	opts, keep, err := mirrorOptions(c)
-	if err := cmp.Or(err, checkNotMounts([]string{dir}), checkParents([]string{dir})); err != nil {
+	if err := cmp.Or(err, checkMirrorTarget(c, dir)); err != nil {
 		return err
 	}
-	setAside, err := setAsideTime(c)
-	if err != nil {
+	storeOpts := logstore.MirrorOptions{Keep: keep}
+	if storeOpts.SetAside, err = setAsideTime(c); err != nil {
 		return err
 	}
 	out := progressLineOf(c)
@@ -110,9 +120,9 @@ func mirrorAction(c *cli.Context) error {
 	ctx, stop := daemon.UntilSignal(c.Context)
 	defer stop()
 
-	client, err := dialCluster(ctx, c, opts.Log)
+	client, bucket, err := connectMirror(ctx, c, opts.Log)
 	if err != nil {
-		return mirrorError(err, opts.Once)
+		return mirrorError(c, err)
 	}
 	defer client.Close()
 	logQuota := quota.LogTo(opts.Log)
@@ -128,27 +138,50 @@ func mirrorAction(c *cli.Context) error {
 			m.Status().Collect(to)
 		}
 	}), opts.Log)
-	return mirrorError(retryIfFull(ctx, opts.Log, func() error {
-		store, err := logstore.OpenMirror(dir, logstore.MirrorOptions{ClusterID: client.ID(), Keep: keep, SetAside: setAside, Log: opts.Log})
-		if err != nil {
-			return err
-		}
+	storeOpts.ClusterID = client.ID()
+	storeOpts.Log = opts.Log
+	follow := func(store *logstore.Mirror, closeStore func() error) error {
 		daemon.NotifyReady(opts.Log)
 		m := mirror.New(client, store, opts)
 		running.Store(m)
 		defer running.Store(nil)
-		run := func() error {
-			err, closing := m.Run(ctx), store.Close()
-			if errors.Is(err, context.Canceled) {
-				return cmp.Or(closing, err)
-			}
-			return cmp.Or(err, closing)
+		return runMirror(ctx, out, m, opts, closeStore)
+	}
+	if bucket != nil {
+		opts.Bucket = bucket
+		return mirrorError(c, withBucketStore(ctx, bucket, storeOpts, follow))
+	}
+	return mirrorError(c, retryIfFull(ctx, opts.Log, func() error {
+		store, err := logstore.OpenMirror(dir, storeOpts)
+		if err != nil {
+			return err
 		}
-		if opts.Quiet {
-			return run()
+		return follow(store, store.Close)
+	}))
+}
+
+// runMirror runs a mirror, shows its progress, and closes its store.
+func runMirror(ctx context.Context, out *progressLine, m *mirror.Mirror, opts mirror.Options, closeStore func() error) error {
+	run := func() error {
+		err := m.Run(ctx)
+		closing := closeStore()
+		if errors.Is(err, context.Canceled) {
+			return cmp.Or(closing, err)
 		}
-		return showMirror(out, m, opts.Once, run)
-	}), opts.Once)
+		return cmp.Or(err, closing)
+	}
+	if opts.Quiet {
+		return run()
+	}
+	return showMirror(out, m, opts.Once, run)
+}
+
+// checkMirrorTarget returns an error if the flags don't fit the target, or a directory can't be one.
+func checkMirrorTarget(c *cli.Context, target string) error {
+	if location.IsBucket(target) {
+		return nil
+	}
+	return cmp.Or(refuseBucketWriterFlags(c), checkNotMounts([]string{target}), checkParents([]string{target}))
 }
 
 func mirrorLogLevel(c *cli.Context) string {
@@ -159,6 +192,15 @@ func mirrorLogLevel(c *cli.Context) string {
 }
 
 func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, error) {
+	dial, err := clusterDialer(c, log)
+	if err != nil {
+		return nil, err
+	}
+	return dial(ctx)
+}
+
+// clusterDialer checks the address and the flags for logging in, and returns a function that connects.
+func clusterDialer(c *cli.Context, log *slog.Logger) (func(context.Context) (*cluster.Client, error), error) {
 	client, err := loggedInClient(c, log)
 	if err != nil {
 		return nil, err
@@ -167,7 +209,9 @@ func dialCluster(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluste
 		_, err := cluster.ParseAddress(c.Args().First())
 		return nil, usage("%v", err)
 	}
-	return cluster.Dial(ctx, client.brokers, client.login)
+	return func(ctx context.Context) (*cluster.Client, error) {
+		return cluster.Dial(ctx, client.brokers, client.login)
+	}, nil
 }
 
 // mirrorOptions parses the flags. keep is nil without --keep.
@@ -233,20 +277,24 @@ func retryIfFull(ctx context.Context, log *slog.Logger, run func() error) error 
 }
 
 // mirrorError adds advice to an error. It returns nil if a signal has stopped a mirror that has no other end.
-func mirrorError(err error, once bool) error {
+func mirrorError(c *cli.Context, err error) error {
+	target := "directory"
+	if location.IsBucket(c.Args().Get(1)) {
+		target = "prefix"
+	}
 	switch {
-	case errors.Is(err, context.Canceled) && once:
+	case errors.Is(err, context.Canceled) && c.Bool("once"):
 		return errors.New("stopped before the mirror had caught up: the same command continues")
 	case errors.Is(err, context.Canceled):
 		return nil
 	case errors.Is(err, logstore.ErrNotMirror), errors.Is(err, logstore.ErrNotLogDir), errors.Is(err, syscall.ENOTDIR):
-		return fmt.Errorf("%w: give a new or empty directory", err)
+		return fmt.Errorf("%w: give a new or empty %s", err, target)
 	case errors.Is(err, cluster.ErrOtherCluster), errors.Is(err, mirror.ErrRebuilt):
-		return fmt.Errorf("%w: the copy is kept; to follow this cluster, give a new directory", err)
+		return fmt.Errorf("%w: the copy is kept; to follow this cluster, give a new %s", err, target)
 	case errors.Is(err, logstore.ErrLocked):
 		return fmt.Errorf("%w: only one mirror can write to a directory", err)
 	case errors.Is(err, partition.ErrOffline):
 		return fmt.Errorf("%w: check the disk, and start the mirror again", err)
 	}
-	return err
+	return bucketWriterError(c, err)
 }

@@ -46,5 +46,8 @@ func restoreTarget(c *cli.Context) string {
 	for _, route := range c.StringSlice("connect-to") {
 		words = append(words, "--connect-to", usertext.ShellWord(route))
 	}
+	if file := c.String("key-file"); file != "" {
+		words = append(words, "--key-file", usertext.ShellPath(file))
+	}
 	return strings.Join(words, " ")
 }

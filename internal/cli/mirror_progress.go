@@ -17,7 +17,11 @@ func showMirror(out *progressLine, m *mirror.Mirror, once bool, run func() error
 	var speed speedometer
 	stop := out.redraw(func() {
 		s := m.Summary()
-		out.show(progressText(s, speed.rate(time.Now(), s.CopiedBytes)))
+		rate := speed.rate(time.Now(), s.CopiedBytes)
+		if s.Bucket != nil {
+			rate = committedRate(s, started)
+		}
+		out.show(progressText(s, rate))
 	})
 	ended := make(chan error, 1)
 	go func() { ended <- run() }()
@@ -37,6 +41,15 @@ func showMirror(out *progressLine, m *mirror.Mirror, once bool, run func() error
 		}
 		return err
 	}
+}
+
+// committedRate returns the average speed of a mirror into a bucket, whose bytes count only with each commit. It returns 0
+// if a problem has stopped these.
+func committedRate(s status.Summary, started time.Time) float64 {
+	if s.CopiedBytes == 0 || len(s.Problems) > 0 && time.Since(s.Bucket.LastCommit) > 10*time.Second {
+		return 0
+	}
+	return float64(s.CopiedBytes) / max(s.Bucket.LastCommit.Sub(started), time.Millisecond).Seconds()
 }
 
 // progressText describes the progress. rate is in bytes per second.

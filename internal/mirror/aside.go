@@ -18,10 +18,12 @@ func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, 
 	f.failures.set(deleteTask, f.followLogStarts()) // otherwise a restore would bring back the records that were deleted last
 	f.stopCopying(name, cluster.ErrUnknownTopic)
 	if name == layout.GroupsTopic {
-		return f.store.SetTopicAside(name)
+		return f.setGroupsAside()
 	}
 	f.poller.writing.Lock()
 	defer f.poller.writing.Unlock()
+	f.gate.Lock()
+	defer f.gate.Unlock()
 	history := offsetHistory{topic: name, id: f.store.TopicIDs()[name], existed: f.lastExisted(name).Add(-clockSkew)}
 	dir, err = f.store.SetBackupAside(name, func(backup *logstore.Mirror) error {
 		err := cmp.Or(history.copy(ctx, f.store, backup), f.describeBackup(name, last, backup))
@@ -38,6 +40,13 @@ func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, 
 		f.next.byName[name] = last
 	}
 	return dir, err
+}
+
+// setGroupsAside removes __consumer_offsets from the mirror, and returns the directory that then has it.
+func (m *Mirror) setGroupsAside() (dir string, err error) {
+	m.gate.Lock()
+	defer m.gate.Unlock()
+	return m.store.SetTopicAside(layout.GroupsTopic)
 }
 
 // deletedAtOnce ends a message about records that a mirror would otherwise have set aside.

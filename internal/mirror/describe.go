@@ -106,21 +106,26 @@ func (d *describer) update(ctx context.Context) error {
 		failed[topicsField] = unsaved[slices.Min(slices.Collect(maps.Keys(unsaved)))]
 	}
 	for name, settings := range settings {
-		unsaved[name] = d.store.Configure(name, next.Topics[name].ID, settings)
+		unsaved[name] = d.configure(name, next.Topics[name].ID, settings)
 		err = cmp.Or(err, unsaved[name])
 	}
 	for name, cause := range failed {
 		next.Outdated[name] = cause.Error()
 	}
 	saving := d.save(next, unsaved) // before the compaction, which can take long
-	if err == nil {
+	if err == nil && !d.bucket.isFirstCopy() {
 		confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
 		d.failures.set("compact", d.store.Clean(ctx, confirmed))
 	}
 	d.warn(failed)
 	d.warnOfUnsaved(&next.Settings)
 	d.last = next
-	return cmp.Or(err, d.store.DeleteExpired(), saving)
+	return cmp.Or(err, d.gate.pass(d.store.DeleteExpired), saving)
+}
+
+// configure replaces the configuration of a topic's copy.
+func (m *Mirror) configure(name, id string, settings map[string]string) error {
+	return m.gate.pass(func() error { return m.store.Configure(name, id, settings) })
 }
 
 // save writes a description, and records whose settings are saved now. unsaved has the result so far for each topic.
@@ -147,7 +152,7 @@ func (d *describer) write(next Description) error {
 	if len(file) >= layout.MaxFileSize {
 		return fmt.Errorf("%s would have %d bytes, more than a restore reads: spread the topics over several mirrors", layout.ClusterFile, len(file))
 	}
-	return d.store.ReplaceFile(layout.ClusterFile, append(file, '\n'))
+	return d.gate.pass(func() error { return d.store.ReplaceFile(layout.ClusterFile, append(file, '\n')) })
 }
 
 // readSettings updates settings, and returns the errors of those that can't be read.

@@ -52,7 +52,7 @@ type purge struct {
 func (m *Mirror) deleteBelow(starts map[*partition.Log]int64) (err error) {
 	e := &m.early
 	if e.keeper == nil {
-		e.keeper, err = aside.Open(m.store, m.opts.Log)
+		e.keeper, err = aside.Open(m.store, m.gate, m.opts.Log)
 		if err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (m *Mirror) deleteBelow(starts map[*partition.Log]int64) (err error) {
 		purges = nil
 	}
 	maps.DeleteFunc(starts, func(log *partition.Log, _ int64) bool { return failed[log.TopicPartition().Topic] != nil })
-	err = m.store.FollowLogStarts(starts)
+	err = m.gate.pass(func() error { return m.store.FollowLogStarts(starts) })
 	m.countDropped(purges)
 	m.logNotices(m.opts.Once)
 	if names := slices.Sorted(maps.Keys(failed)); len(names) > 0 {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/mirror/aside"
 )
 
@@ -84,7 +85,7 @@ func (m *Mirror) logNotice(topic string, n *notice) {
 	switch {
 	case n.entry.Dir != "":
 		message += ", their copy was set aside"
-		attrs = append(attrs, slog.String("directory", n.entry.Dir), slog.String("until", n.entry.Until.UTC().Format(time.RFC3339)),
+		attrs = append(attrs, slog.String("directory", location.Show(n.entry.Dir)), slog.String("until", n.entry.Until.UTC().Format(time.RFC3339)),
 			slog.String("restore", n.entry.RestoreCommand(cmp.Or(m.opts.RestoreTarget, aside.AnyCluster))))
 	case m.store.Choices().SetAsideMs == nil:
 		message += ", and so has the mirror: to keep such records for a while, give --set-aside 7d"

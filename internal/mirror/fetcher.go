@@ -23,9 +23,11 @@ type fetcher struct {
 	m      *Mirror
 	broker cluster.Broker
 	wake   signal
-	// Only run uses session and replicas, which has its partitions.
+	// Only run uses these. The session has the partitions of the replicas that aren't held. begun is when the last fetch began.
 	session  cluster.Session
 	replicas map[cluster.Partition]*replica
+	held     map[*replica]*hold
+	begun    time.Time
 
 	// mu guards the fields below. Its holder takes no other lock.
 	mu sync.Mutex
@@ -33,15 +35,17 @@ type fetcher struct {
 	moved map[*replica]bool
 	// unasked has the replicas that need the log end offset of their leader, with its epoch.
 	unasked map[*replica]int32
-	// answered is when the broker sent the last answers that were applied. err is the error of the last fetch.
-	answered time.Time
-	err      error
+	// answered is when the broker sent the last answers that were applied, and asked when their fetch began. err is the
+	// error of the last fetch.
+	asked, answered time.Time
+	err             error
 }
 
 func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
 	return &fetcher{
 		m: m, broker: b, wake: newSignal(), session: m.cluster.NewSession(b),
 		replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}, unasked: map[*replica]int32{},
+		held: map[*replica]*hold{},
 	}
 }
 
@@ -66,16 +70,34 @@ func (f *fetcher) setState(answered time.Time, err error) {
 	}
 }
 
+func (f *fetcher) lastAsked() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.asked
+}
+
+// setApplied records that the answers to the last fetch, which came at a time, were applied.
+func (f *fetcher) setApplied(answered time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.asked = f.begun
+	f.answered = answered
+	f.err = nil
+}
+
 func (f *fetcher) run(ctx context.Context) {
 	defer f.session.Close()
 	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
 	for ctx.Err() == nil {
 		f.readLeaderEnds(ctx)
-		if f.updateSession(); len(f.replicas) == 0 {
+		f.updateSession()
+		f.releaseHeld()
+		if len(f.replicas) == len(f.held) {
 			f.setState(time.Time{}, nil)
-			sleep(ctx, time.Hour, f.wake)
+			sleep(ctx, f.idlePause(), f.wake)
 			continue
 		}
+		f.begun = time.Now()
 		switch answers, err := f.session.Fetch(ctx, f.m.fetchBytes()); {
 		case err == nil:
 			pauses.Reset()
@@ -110,7 +132,14 @@ func (f *fetcher) updateSession() {
 
 // update passes the position of a replica to the session.
 func (f *fetcher) update(r *replica) {
-	if at, confirmed, ok := r.positionFor(f); ok {
+	at, confirmed, ok := r.positionFor(f)
+	if !ok && f.held[r] != nil {
+		delete(f.held, r)
+		r.setHeld(nil)
+	}
+	if f.held[r] != nil {
+		f.session.Remove(r.id)
+	} else if ok {
 		f.replicas[r.id] = r
 		f.session.Set(r.id, at)
 		if !confirmed {
@@ -125,13 +154,27 @@ func (f *fetcher) update(r *replica) {
 // apply passes answers to their replicas, and waits until more may be fetched.
 func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 	now, bytes := time.Now(), 0
+	for i := range answers {
+		bytes += len(answers[i].Batches)
+	}
+	release, err := f.m.bucket.reserve(ctx, bytes)
+	if err != nil {
+		if ctx.Err() == nil {
+			f.setState(time.Time{}, err)
+		}
+		f.session.Reset() // the answers are lost
+		sleep(ctx, time.Second, nil)
+		return
+	}
+	if f.m.bucket != nil {
+		f.holdBack(answers, now)
+	}
 	f.recordMissed(answers)
 	var full atomic.Bool
 	var g errgroup.Group
 	g.SetLimit(16) // some answers need a sync
 	for i := range answers {
 		a, r := &answers[i], f.replicas[answers[i].Partition]
-		bytes += len(a.Batches)
 		g.Go(func() error {
 			if partition.IsFull(r.apply(f, a, now)) {
 				full.Store(true)
@@ -140,11 +183,12 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 		})
 	}
 	_ = g.Wait() // the replicas have the errors
+	release()
 	f.emptyOvertaken(ctx, answers)
 	for i := range answers {
 		f.update(f.replicas[answers[i].Partition])
 	}
-	f.setState(now, nil)
+	f.setApplied(now)
 	f.m.limit.Wait(ctx, bytes, func() { f.m.pacing.Store(true) })
 	if full.Load() {
 		// Fetching goes on, because its answers tell which records can be deleted.
@@ -167,7 +211,7 @@ func (f *fetcher) recordMissed(answers []cluster.Answer) {
 	if len(missed) == 0 {
 		return
 	}
-	if err := f.m.store.RecordMissed(missed); err != nil {
+	if err := f.m.gate.pass(func() error { return f.m.store.RecordMissed(missed) }); err != nil {
 		for _, a := range skipping {
 			a.Err = err
 		}
@@ -187,5 +231,10 @@ func (m *Mirror) fetchBytes() int {
 	if set := m.topics.Load(); set != nil {
 		brokers = max(set.brokers, 1)
 	}
-	return min(max(shared/brokers, least), most, m.limit.Burst())
+	bytes := min(max(shared/brokers, least), most, m.limit.Burst())
+	if m.bucket != nil { // so that a small spool takes the next answers while it uploads the last
+		share := m.bucket.spool.Status().Limit / int64(4*brokers)
+		return int(min(int64(bytes), max(share, 1)))
+	}
+	return bytes
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -151,6 +152,7 @@ func (r *replica) startOver(a *cluster.Answer, reason string) error {
 	r.log.Env.Log.Warn("copying the partition again, the old copy "+fate, slog.String("cause", reason), dir)
 	r.caughtUp = false
 	r.m.upToDate.forget()
+	r.beginRefill()
 	if err := r.startAt(a.LogStart); err != nil {
 		return err
 	}
@@ -187,8 +189,16 @@ func (r *replica) cutAt(offset int64) error {
 	}
 	r.log.Env.Log.Warn("the cluster has lost records, as in an unclean election: their copy "+fate,
 		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), dir)
+	r.beginRefill()
 	_, err = r.log.TruncateTo(offset)
 	return err
+}
+
+// beginRefill is called before the log loses its last records.
+func (r *replica) beginRefill() {
+	r.completeAsked = time.Time{}
+	r.sighted = sighting{}
+	r.m.awaitRefill(r, r.log.EndOffset())
 }
 
 // copyAside sets the records from an offset on aside, unless the mirror keeps nothing. fate and dir are for the message.
@@ -197,7 +207,7 @@ func (r *replica) copyAside(offset int64) (fate string, dir slog.Attr, _ error) 
 		return deletedAtOnce, dir, nil
 	}
 	path, err := r.m.store.CopyAside(r.log, offset)
-	return "was set aside", slog.String("directory", path), err
+	return "was set aside", slog.String("directory", location.Show(path)), err
 }
 
 // missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange. It

@@ -24,6 +24,7 @@ type poll struct {
 	// ids has the IDs of the topics that are copied, by name.
 	ids    map[string]string
 	denied map[string]error
+	mark   pollMark
 
 	changes []coordinator.OffsetCommit
 	// groups and offsets count what the coordinators were asked for, and have sent.

@@ -23,6 +23,7 @@ type poller struct {
 	conditions  condition.Tracker
 	denied      map[string]error
 	deniedUntil time.Time
+	held        map[groupPartition]heldOffset
 
 	// writing guards log. It is also held while a topic is set aside, so that no offsets for it follow.
 	writing sync.Mutex
@@ -45,6 +46,9 @@ type pollState struct {
 	polled time.Time
 	// err is the error of the last poll.
 	err error
+	// holds is set if offsets of the last poll wait for their records. held is the reason if these can't be copied.
+	holds bool
+	held  error
 }
 
 // isWaiting reports whether the mirror can't catch up without another poll.
@@ -71,7 +75,13 @@ func (p *poller) setOn(on bool) {
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	p.log.logs = nil
-	p.change(func(s *pollState) { s.on, s.wanted, s.err = on, s.wanted+1, nil })
+	p.change(func(s *pollState) {
+		s.on = on
+		s.wanted++
+		s.err = nil
+		s.holds = false
+		s.held = nil
+	})
 }
 
 // askAgain is called when the mirror has new topics, whose offsets the last poll has left out.
@@ -89,19 +99,22 @@ func (p *poller) run(ctx context.Context) error {
 		if pause = p.m.interval(); !before.on || p.m.opts.Once && !before.isWaiting() || p.m.topics.Load() == nil {
 			continue
 		}
-		begun := time.Now()
-		poll := p.poll(ctx, before.expectsGroups)
+		poll := p.poll(ctx, before)
 		if ctx.Err() != nil {
 			break
 		}
-		p.report(before, begun, poll)
+		p.report(before, poll)
 		pause = max(pause, poll.pause())
+		if len(p.held) > 0 && p.current().isWaiting() {
+			p.awaitHeld(ctx, pause)
+			pause = 0
+		}
 	}
 	return ctx.Err()
 }
 
-// report publishes the result of a poll that has begun in a state, and at a time.
-func (p *poller) report(before pollState, begun time.Time, poll *poll) {
+// report publishes the result of a poll that has begun in a state.
+func (p *poller) report(before pollState, poll *poll) {
 	log := p.m.opts.notices()
 	if cluster.LacksACL(poll.refused) { // groups are known to be missing, and somebody can change that
 		log = p.m.opts.Log
@@ -109,16 +122,21 @@ func (p *poller) report(before pollState, begun time.Time, poll *poll) {
 	if poll.refused != nil || poll.failed == nil {
 		p.conditions.Report(log, slog.LevelWarn, "the mirror may lack consumer groups", poll.refused)
 	}
-	if p.m.opts.Once && poll.failed == nil && poll.offsets > 0 {
+	if p.m.opts.Once && p.m.bucket == nil && poll.failed == nil && poll.offsets > 0 {
 		p.m.committed.Store(int64(time.Since(p.m.started)))
 	}
+	stored := p.storedPoll(poll.mark)
+	held := p.heldProblem()
 	p.change(func(s *pollState) {
-		if s.err = poll.failed; s.err == nil {
-			s.answered = before.wanted
-			s.polled = begun
+		s.holds = len(p.held) > 0
+		s.held = held
+		s.err = poll.failed
+		if s.err == nil {
+			s.answered = stored.wanted
+			s.polled = stored.begun
 		}
 	})
-	if before.isWaiting() && poll.failed == nil {
+	if before.isWaiting() && poll.failed == nil && stored.wanted == before.wanted {
 		p.m.steps.Add(1)
 		p.m.advanced.send()
 		p.m.outdated.send() // in a single run, the topics wait for the groups
@@ -126,21 +144,28 @@ func (p *poller) report(before pollState, begun time.Time, poll *poll) {
 }
 
 // poll asks for all groups once, and appends what has changed.
-func (p *poller) poll(ctx context.Context, expectsGroups bool) *poll {
+func (p *poller) poll(ctx context.Context, before pollState) *poll {
 	if now := time.Now(); now.After(p.deniedUntil) {
 		p.denied, p.deniedUntil = map[string]error{}, now.Add(retryDenied)
 	}
 	poll := newPoll(p.m, p.denied)
-	if listed := poll.askAll(ctx); listed == 0 && expectsGroups && poll.failed == nil {
+	poll.mark = pollMark{before.wanted, time.Now()}
+	if listed := poll.askAll(ctx); listed == 0 && before.expectsGroups && poll.failed == nil {
 		poll.refused = cmp.Or(poll.refused, fmt.Errorf("%w: if it has any, %s", errNoGroups, p.m.cluster.AllGroupsACL()))
 	}
 	if len(poll.changes) == 0 {
+		p.held = nil
 		return poll
 	}
 	answered := time.Now() // not earlier, so that a restore to a time never gets a later offset
 	poll.confirm(ctx)
+	if p.m.bucket != nil {
+		p.holdBack(poll, answered)
+	}
 	p.writing.Lock()
 	defer p.writing.Unlock()
+	p.m.gate.Lock()
+	defer p.m.gate.Unlock()
 	if p.current().on {
 		poll.dropSetAside()
 		poll.failed = cmp.Or(p.log.appendAt(answered, poll.changes, true), poll.failed)

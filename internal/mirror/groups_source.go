@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
@@ -162,9 +163,9 @@ func (f *topicFollower) resumeCopyingGroups() error {
 	if polledID(f.store) == "" {
 		return nil
 	}
-	dir, err := f.store.SetTopicAside(layout.GroupsTopic)
+	dir, err := f.setGroupsAside()
 	if err == nil {
-		f.opts.Log.Info("copying "+layout.GroupsTopic+" from now on, the earlier offsets of groups were set aside", slog.String("directory", dir))
+		f.opts.Log.Info("copying "+layout.GroupsTopic+" from now on, the earlier offsets of groups were set aside", slog.String("directory", location.Show(dir)))
 	}
 	return err
 }

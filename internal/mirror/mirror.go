@@ -8,6 +8,7 @@
 //	describe.go   saves the configuration of the cluster (settings.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
+//	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
 //
 // If a replica fails, it leaves its fetcher, and is assigned again with later metadata. The logs themselves tell
 // where to continue, so a start after a crash is like any other.
@@ -62,7 +63,9 @@ type Options struct {
 	RestoreTarget string
 	// Quiet leaves out the warnings that a good run has each time on some clusters.
 	Quiet bool
-	Log   *slog.Logger
+	// Bucket is set if the store is on its Disk. Run aborts it in the end.
+	Bucket *Bucket
+	Log    *slog.Logger
 }
 
 // Mirror follows a cluster.
@@ -73,6 +76,12 @@ type Mirror struct {
 	limit   byterate.Limit
 	started time.Time
 	poller  *poller
+	// bucket and gate are nil for a mirror in a directory.
+	bucket  *committer
+	gate    *gate
+	refills refills
+	// unknownSince has the time of the first commit for each committedTo that had no replica.
+	unknownSince sync.Map
 
 	// topics is nil until the metadata was read. It is replaced, never changed.
 	topics   atomic.Pointer[topicSet]
@@ -94,7 +103,7 @@ type Mirror struct {
 
 	copiedBytes, copiedOffsets, missed, truncated atomic.Int64
 	// committed is when a single run fetched its last commits, as the time since started. It needs all records up to
-	// then, so that no group is ahead of them.
+	// then, so that no group is ahead of them. It stays 0 with a bucket, where commits wait for their records.
 	committed atomic.Int64
 	// steps grows with all progress, and pacing is set whenever Options.Rate or a quota holds it up.
 	steps  atomic.Int64
@@ -108,17 +117,36 @@ func New(c Cluster, store *logstore.Mirror, opts Options) *Mirror {
 		outdated: newSignal(), advanced: newSignal(), caughtUp: make(chan struct{}),
 	}
 	m.poller = newPoller(m)
-	m.upToDate.resume(m.lastStatus())
+	last := m.lastStatus()
+	m.upToDate.resume(last)
+	if opts.Bucket != nil {
+		m.gate = newGate()
+		m.bucket = newCommitter(m, opts.Bucket, last)
+		m.bucket.observe()
+	}
 	return m
 }
 
 // CaughtUp returns a channel that is closed when all records were copied that the cluster had at the start.
-func (m *Mirror) CaughtUp() <-chan struct{} { return m.caughtUp }
+func (m *Mirror) CaughtUp() <-chan struct{} {
+	if m.bucket != nil {
+		return m.bucket.caughtUp
+	}
+	return m.caughtUp
+}
 
 // Run copies the cluster until the context ends, and returns its error. With Options.Once, it returns nil when the
 // mirror has caught up. It waits while the disk is full, and returns ENOSPC only if the store must be opened again.
 // Other errors mean that waiting won't help. Run can be called only once.
 func (m *Mirror) Run(ctx context.Context) error {
+	if m.bucket != nil {
+		return m.bucket.run(ctx)
+	}
+	return cmp.Or(m.copyCluster(ctx), m.writeStatus(false))
+}
+
+// copyCluster is like Run, but leaves the last status to the caller.
+func (m *Mirror) copyCluster(ctx context.Context) error {
 	ctx = timelimit.WithClock(ctx, &m.clock)
 	g, running := errgroup.WithContext(ctx)
 	topics, describer := newTopicFollower(m), newDescriber(m)
@@ -127,17 +155,22 @@ func (m *Mirror) Run(ctx context.Context) error {
 	g.Go(func() error { return m.poller.run(running) })
 	g.Go(func() error { return m.maintain(running) })
 	g.Go(func() error { return m.report(running) })
+	if m.bucket != nil {
+		g.Go(func() error { return m.bucket.keepUp(running) })
+		context.AfterFunc(running, func() { m.bucket.noteEnd(context.Cause(running)) })
+	}
 	err := g.Wait()
 	m.logNotices(true)
 	if end := (*finished)(nil); errors.As(err, &end) {
 		err = m.finish(ctx, describer, end)
 	}
-	return cmp.Or(err, m.writeStatus(false))
+	return err
 }
 
 // finish completes a single run that can copy nothing more.
 func (m *Mirror) finish(ctx context.Context, d *describer, end *finished) error {
-	err := cmp.Or(end.failure, m.followLogStarts(), d.finish(ctx), m.store.Sync())
+	err := cmp.Or(end.failure, m.followLogStarts(), d.finish(ctx), m.sync())
+	upkeep := m.bucket.finishUpkeep(ctx)
 	if err != nil {
 		if unsaved := m.settingsProblem(); end.failure != nil && unsaved != nil {
 			m.opts.Log.Warn(incomplete, slog.Any("cause", unsaved))
@@ -146,7 +179,7 @@ func (m *Mirror) finish(ctx context.Context, d *describer, end *finished) error 
 	}
 	m.upToDate.advance(end.last)
 	close(m.caughtUp)
-	return nil
+	return upkeep
 }
 
 // maintain syncs the logs and deletes what the leaders have deleted.

@@ -46,6 +46,11 @@ type replica struct {
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
 	refilled time.Time
 	progress
+	// awaitedOffset is the highest offset that commits or states have waited for.
+	awaitedOffset int64
+	// sighted and held are for __consumer_offsets. held is set while its commits wait for records that can't be copied.
+	sighted sighting
+	held    error
 
 	// err is the last of some failures in a row. The same leader is tried again at retry.
 	err    error
@@ -65,6 +70,8 @@ type progress struct {
 	caughtUp bool
 	// complete is a time before which all records are in the log.
 	complete time.Time
+	// goalAsked and completeAsked are like goalTime and complete, but from when the fetch began, so they are never too late.
+	goalAsked, completeAsked time.Time
 }
 
 // newReplica returns the replica with a log. complete is from the last run, or zero if it is unknown.
@@ -115,7 +122,9 @@ func (r *replica) moveTo(f *fetcher) {
 }
 
 // isFinished reports whether this run fetches no more records. The caller must hold mu.
-func (r *replica) isFinished() bool { return r.stopped || r.m.opts.Once && r.hasCaughtUp() }
+func (r *replica) isFinished() bool {
+	return r.stopped || r.m.opts.Once && r.hasCaughtUp() && r.next() >= r.awaitedOffset
+}
 
 // hasCaughtUp is like caughtUp, but also asks for the records of copied commits. The caller must hold mu.
 func (r *replica) hasCaughtUp() bool {
@@ -175,6 +184,8 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 		r.m.truncating.RLock()
 		defer r.m.truncating.RUnlock()
 	}
+	r.m.gate.Lock()
+	defer r.m.gate.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.fetcher != f || a.Asked != r.position() {
@@ -221,11 +232,14 @@ func (r *replica) advance(now time.Time) {
 	next, end := r.next(), r.end()
 	if next >= end || r.goalTime.IsZero() {
 		r.goal, r.goalTime = end, now
+		r.goalAsked = r.fetcher.begun
 	}
 	if next < r.goal {
 		return
 	}
 	r.complete, r.goal, r.goalTime, r.refilled = r.goalTime, end, now, time.Time{}
+	r.completeAsked = r.goalAsked
+	r.goalAsked = r.fetcher.begun
 	if !r.caughtUp {
 		r.caughtUp = true
 		r.m.steps.Add(1)
@@ -233,7 +247,7 @@ func (r *replica) advance(now time.Time) {
 	}
 	if r.isFinished() {
 		r.moveTo(nil)
-		if r.hasCommits() {
+		if r.hasCommits() && r.m.bucket == nil {
 			r.m.committed.Store(int64(time.Since(r.m.started)))
 			r.m.outdated.send() // the other topics wait for this one
 		}
@@ -256,7 +270,7 @@ func (r *replica) problem() error {
 		return r.err
 	}
 	_, err := r.fetcher.state()
-	return cmp.Or(err, r.err, r.leaderEndProblem())
+	return cmp.Or(err, r.err, r.held, r.leaderEndProblem())
 }
 
 // status describes the replica, except for Missed and Error.

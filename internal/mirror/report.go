@@ -59,9 +59,13 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		s.complete = status.Earlier(s.complete, polls.polled)
 	}
 	if polls.isWaiting() {
-		s.count(groupsTask, false, polls.err)
-	} else if polls.err != nil {
-		s.problems.add(groupsTask, polls.err)
+		s.count(groupsTask, false, cmp.Or(polls.err, polls.held))
+	} else if err := cmp.Or(polls.err, polls.held); err != nil {
+		s.problems.add(groupsTask, err)
+	}
+	if m.opts.Once {
+		soon, _ := m.refilling()
+		s.waiting += len(soon)
 	}
 	committed := m.committed.Load()
 	for r := range set.replicas {
@@ -71,7 +75,7 @@ func (m *Mirror) survey(partitions map[string]status.Partition) *survey {
 		if !caughtUp && err == nil && p.Records > 0 || errors.Is(err, errWithheld) {
 			name = fmt.Sprintf("%s from offset %d", name, p.LogEndOffset)
 		}
-		if r.hasCommits() && cluster.LacksACL(err) { // the poller is about to take over
+		if r.hasCommits() && cluster.LacksACL(err) && !isHeld(err) { // the poller is about to take over
 			caughtUp, err = false, nil
 		}
 		s.count(name, caughtUp, err)
@@ -139,9 +143,12 @@ func (m *Mirror) report(ctx context.Context) error {
 	progressed := m.clock.Now()
 	for sleep(ctx, m.interval()/100, nil) && sleep(ctx, m.interval()-time.Since(written), m.advanced) {
 		s, now := m.survey(nil), time.Now()
-		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[ErrFull.Error()] != nil {
+		if n := m.steps.Load(); n != steps || m.pacing.Swap(false) && len(s.problems) == 0 || s.problems[ErrFull.Error()] != nil || m.bucket.holdsUp() {
 			progressed = m.clock.Now()
 			steps = n
+		}
+		if m.bucket != nil && !m.opts.Once && s.waiting == 0 {
+			m.bucket.pastFirstCopy.Store(true)
 		}
 		if err := m.reasonToEnd(s, m.clock.Now().Sub(progressed)); err != nil {
 			return err
@@ -174,6 +181,11 @@ func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
 
 // announceCaughtUp closes the channel of CaughtUp. Whoever learns of it finds the time in the status file.
 func (m *Mirror) announceCaughtUp() {
+	if m.bucket != nil {
+		close(m.caughtUp)
+		m.bucket.now.send() // which tells the others
+		return
+	}
 	m.failures.set("sync", m.sync())
 	m.failures.set(statusTask, m.writeStatus(true))
 	close(m.caughtUp)
@@ -197,8 +209,16 @@ func (m *Mirror) hasCaughtUp() bool {
 	}
 }
 
-// Status describes the mirror and its partitions.
+// Status describes the mirror and its partitions. With a bucket, it describes what is committed.
 func (m *Mirror) Status() *status.Status {
+	if m.bucket != nil {
+		return m.bucket.status()
+	}
+	return m.logsStatus()
+}
+
+// logsStatus is like Status, but always describes the logs as they are now.
+func (m *Mirror) logsStatus() *status.Status {
 	partitions := make(map[string]status.Partition, m.Partitions())
 	s := &status.Status{Summary: m.summary(partitions), Partitions: partitions, UnsavedSettings: map[string]string{}}
 	for name, reason := range m.unsavedTopics() {
@@ -208,7 +228,12 @@ func (m *Mirror) Status() *status.Status {
 }
 
 // Summary is like Status, without the partitions.
-func (m *Mirror) Summary() status.Summary { return m.summary(nil) }
+func (m *Mirror) Summary() status.Summary {
+	if m.bucket != nil {
+		return m.bucket.status().Summary
+	}
+	return m.summary(nil)
+}
 
 // Partitions returns the number of partitions that are being copied.
 func (m *Mirror) Partitions() int {
@@ -240,8 +265,13 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 	return sum
 }
 
-// writeStatus writes the status file. Until the partitions are known, the file of the last run says more.
+// writeStatus writes the status file. Until the partitions are known, the file of the last run says more. With a
+// bucket, only a commit writes the file.
 func (m *Mirror) writeStatus(running bool) error {
+	if m.bucket != nil {
+		m.bucket.observe()
+		return nil
+	}
 	if m.topics.Load() == nil {
 		return nil
 	}

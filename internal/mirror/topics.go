@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
@@ -141,7 +142,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	f.assign(ctx, meta.Brokers)
 	f.topics.Store(f.next)
 	f.advanced.send()
-	if s := f.poller.current(); s.isWaiting() && s.err == nil {
+	if s := f.poller.current(); s.isWaiting() && s.err == nil && !s.holds {
 		f.poller.wake.send()
 	}
 	return nil
@@ -156,6 +157,7 @@ func (f *topicFollower) copies(name string) bool {
 func (f *topicFollower) stopCopying(name string, reason error) {
 	for _, r := range f.next.byName[name].replicas {
 		r.suspend(reason)
+		f.refills.forget(r)
 	}
 	delete(f.next.byName, name)
 }
@@ -169,7 +171,7 @@ func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metada
 	case id == current:
 		return nil
 	case id == "" || slices.Contains(f.opts.Topics.Exclude, name):
-		return f.store.SetGroupsTopicID(current)
+		return f.gate.pass(func() error { return f.store.SetGroupsTopicID(current) })
 	}
 	failed := map[string]error{}
 	if len(f.confirmDeleted(ctx, meta.Brokers, map[string]string{name: id}, failed)) > 0 {
@@ -199,10 +201,10 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 		case err != nil:
 			f.next.failed[name] = err
 		case f.store.Choices().KeepsAside() == 0:
-			f.failures.set(deleteTask, f.store.DeleteExpired())
+			f.failures.set(deleteTask, f.gate.pass(f.store.DeleteExpired))
 			f.opts.Log.Warn("the cluster has deleted a topic, its copy "+deletedAtOnce, slog.String("topic", name))
 		default:
-			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", dir))
+			f.opts.Log.Warn("the cluster has deleted a topic, its copy was set aside", slog.String("topic", name), slog.String("directory", location.Show(dir)))
 		}
 	}
 }
@@ -271,7 +273,7 @@ func (f *topicFollower) addConfigured(name string, t cluster.Topic, c cluster.To
 	}
 	settings := settingsFor(name, c)
 	if c.Err == nil && f.isOwnConfig(name, topic{Topic: t}, settings) {
-		if err := f.store.Configure(name, t.ID, settings); err != nil {
+		if err := f.configure(name, t.ID, settings); err != nil {
 			return err
 		}
 	}
@@ -296,6 +298,10 @@ func (f *topicFollower) addFailed() {
 func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]string) {
 	replicas := f.next.byName[name].replicas
 	if replicas == nil || len(replicas) < len(t.Leaders) {
+		f.gate.Lock()
+		defer f.gate.Unlock()
+		stored := len(f.store.Logs(name))
+		mayHaveCommits := f.bucket != nil && f.hasCommits()
 		logs, err := f.store.AddTopic(name, t.ID, int32(len(t.Leaders)), settings)
 		if err != nil {
 			f.next.failed[name] = err
@@ -307,6 +313,9 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 			}
 			r := newReplica(f.Mirror, log, t.ID, f.complete[log.Name()])
 			r.initial.Store(f.initial[log.TopicPartition()])
+			if mayHaveCommits && len(replicas) >= stored {
+				f.awaitRefill(r, unknownOffset)
+			}
 			replicas = append(replicas, r)
 			delete(f.initial, log.TopicPartition())
 			delete(f.complete, log.Name())
@@ -333,8 +342,8 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 			f.fetching.Go(func() { fetcher.run(ctx) })
 		}
 	}
-	// A single run needs the records of all commits, so it copies the commits first.
-	onlyCommits := f.opts.Once && (f.poller.isWorthWaitingFor() || slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor))
+	// A single run needs the records of all commits, so it copies the commits first. With a bucket, they wait for the records.
+	onlyCommits := f.opts.Once && f.bucket == nil && (f.poller.isWorthWaitingFor() || slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor))
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
 		for i, r := range t.replicas {

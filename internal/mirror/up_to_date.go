@@ -92,7 +92,11 @@ func (r *replica) upToDateAt() time.Time {
 }
 
 // sync makes the records durable, and then counts them as up to date. A single run does that only if it succeeds.
+// With a bucket, only a commit makes anything durable.
 func (m *Mirror) sync() error {
+	if m.bucket != nil {
+		return nil
+	}
 	if m.opts.Once {
 		return m.store.Sync()
 	}

@@ -35,14 +35,21 @@ func (d *directory) add(t Topic, deletions []Deletion) error {
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	return d.change(func(next *manifest) ([]int, error) {
 		next.Compacted = next.Compacted || t.Compacted
-		if err := d.addPartitions(next, max(len(d.store.Logs(t.Name)), changed[len(changed)-1]+1)); err != nil {
-			return nil, err
-		}
-		if err := d.describe(t); err != nil {
+		if err := d.prepare(next, t, max(len(d.store.Logs(t.Name)), changed[len(changed)-1]+1)); err != nil {
 			return nil, err
 		}
 		return changed, d.eachLog(next, changed, func(number int, l *logCopy) error { return l.add(byNumber[number], now) })
 	})
+}
+
+// prepare makes the directory a mirror of a topic with a number of partitions.
+func (d *directory) prepare(next *manifest, t Topic, partitions int) error {
+	d.gate.Lock()
+	defer d.gate.Unlock()
+	if err := d.addPartitions(next, partitions); err != nil {
+		return err
+	}
+	return d.describe(t)
 }
 
 // addPartitions adds empty logs, so that a manifest has at least a number of them.
@@ -144,6 +151,8 @@ func (m *manifest) dropSpans(expired func(Span) bool) (changed []int) {
 // remove renames the directory first, so that a crash leaves nothing that looks like a backup. The next start of the mirror
 // then deletes the rest.
 func (d *directory) remove() (gone bool, err error) {
+	d.gate.Lock()
+	defer d.gate.Unlock()
 	disk := d.store.Disk()
 	renamed := filepath.Join(d.store.Dir(), layout.DeletedName(filepath.Base(d.path)))
 	if err := disk.Rename(d.path, renamed); err != nil {

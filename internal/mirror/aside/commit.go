@@ -14,6 +14,8 @@ func (d *directory) repair() error {
 	if !d.unsure {
 		return nil
 	}
+	d.gate.Lock()
+	defer d.gate.Unlock()
 	// A process may have been killed before it synced the name of a manifest.
 	if err := d.store.Disk().SyncDir(d.path); err != nil {
 		return err
@@ -40,17 +42,27 @@ func (d *directory) change(f func(next *manifest) (changed []int, _ error)) erro
 	next.Partitions = slices.Clone(d.Partitions)
 	d.unsure = true
 	changed, err := f(&next)
+	committed := false
 	if err == nil {
-		err = next.write(d.store.Disk(), manifestPath(d.path)+draftSuffix)
+		committed, err = d.commit(next, changed)
 	}
-	if err != nil {
+	if !committed {
 		_ = d.repair() // to free the room; the next call tries again
-		return err
+	}
+	return err
+}
+
+// commit writes the draft of a manifest, and then completes the change.
+func (d *directory) commit(next manifest, changed []int) (committed bool, _ error) {
+	d.gate.Lock()
+	defer d.gate.Unlock()
+	if err := next.write(d.store.Disk(), manifestPath(d.path)+draftSuffix); err != nil {
+		return false, err
 	}
 	if err := d.publish(next, changed); err != nil {
-		return err
+		return true, err
 	}
-	return d.tidy(changed)
+	return true, d.tidy(changed)
 }
 
 // publish publishes the drafts of some partitions, and then that of the manifest.

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +20,7 @@ import (
 // published last, so readers always find all the records that it names.
 type directory struct {
 	store *logstore.Mirror
+	gate  sync.Locker
 	path  string
 	manifest
 	// unsure is set if an error or a crash may have interrupted a change.
@@ -38,6 +40,8 @@ func (d *directory) exists() bool {
 
 // create writes the manifest first, so that nobody takes the directory for that of a deleted topic.
 func (d *directory) create() error {
+	d.gate.Lock()
+	defer d.gate.Unlock()
 	disk := d.store.Disk()
 	if err := d.store.CheckRoom(0); err != nil {
 		return err
@@ -80,7 +84,7 @@ func (d *directory) partition(number int) layout.TopicPartition {
 // logOf returns the log of a partition in some state.
 func (d *directory) logOf(number int, s logState) *logCopy {
 	dir := filepath.Join(d.path, d.partition(number).String())
-	return &logCopy{store: d.store, disk: d.store.Disk(), dir: dir, topicID: d.TopicID, logState: s}
+	return &logCopy{store: d.store, gate: d.gate, disk: d.store.Disk(), dir: dir, topicID: d.TopicID, logState: s}
 }
 
 // eachLog calls a function for the logs of some partitions, with their states in a manifest, and stores their new states there.

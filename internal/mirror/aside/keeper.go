@@ -17,6 +17,7 @@ import (
 // Keeper writes the directories of a mirror that have records which the cluster has deleted early. Add may be called
 // for several topics at once. Nothing else may run at the same time as a call, nor may a log be truncated.
 type Keeper struct {
+	gate  sync.Locker
 	store *logstore.Mirror
 	log   *slog.Logger
 
@@ -41,8 +42,9 @@ type Deletion struct {
 }
 
 // Open finds the directories of a mirror. It leaves those alone that it can't read, unless the mirror keeps nothing.
-func Open(store *logstore.Mirror, log *slog.Logger) (*Keeper, error) {
-	k := &Keeper{store: store, log: log, dirs: map[string][]*directory{}}
+// Each change of the files that readers use is between Lock and Unlock of gate. Drafts, which can take long, aren't.
+func Open(store *logstore.Mirror, gate sync.Locker, log *slog.Logger) (*Keeper, error) {
+	k := &Keeper{store: store, gate: gate, log: log, dirs: map[string][]*directory{}}
 	entries, err := store.Disk().ListDirs(store.Dir())
 	if err != nil {
 		return nil, err
@@ -51,7 +53,7 @@ func Open(store *logstore.Mirror, log *slog.Logger) (*Keeper, error) {
 		if _, ok := layout.ParseAsideName(e.Name); !ok {
 			continue
 		}
-		d := &directory{store: store, path: filepath.Join(store.Dir(), e.Name), unsure: true}
+		d := &directory{store: store, gate: gate, path: filepath.Join(store.Dir(), e.Name), unsure: true}
 		switch err := d.read(); {
 		case err == nil:
 			k.dirs[d.TopicID] = append(k.dirs[d.TopicID], d)
@@ -94,7 +96,7 @@ func (k *Keeper) directoryFor(t Topic, deletions []Deletion) (*directory, error)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	d := &directory{store: k.store, path: k.unusedPath(t.Name)}
+	d := &directory{store: k.store, gate: k.gate, path: k.unusedPath(t.Name)}
 	d.manifest = manifest{Version: Version, Topic: t.Name, TopicID: t.ID}
 	if err := d.create(); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -30,8 +31,9 @@ const (
 
 // Entry describes a directory that was set aside.
 type Entry struct {
-	// Dir is its path.
+	// Dir is its path. Flags has what a command needs to open it, with a space before each. The caller sets that.
 	Dir    string
+	Flags  string
 	Topic  string
 	Reason Reason
 	// Since is when its oldest records were set aside, and Until when the mirror deletes these. Until is zero for never.
@@ -155,7 +157,7 @@ func checkpointedOffsets(d disk.FS, dir, topic string) (sum int64) {
 // Parent returns the mirror that has set a directory aside. It has the schemas, and may have set aside more of the
 // topic. ok is false for any other directory, and for one that was moved out of its mirror.
 func Parent(d disk.FS, dir string) (root string, ok bool) {
-	dir, err := filepath.Abs(dir)
+	dir, err := location.Abs(dir)
 	if _, aside := layout.ParseAsideName(filepath.Base(dir)); err != nil || !aside {
 		return "", false
 	}

@@ -20,7 +20,7 @@ func (l *logCopy) add(del Deletion, now time.Time) error {
 	if del.From >= del.To {
 		return nil
 	}
-	if err := prepareSource(del); err != nil {
+	if err := l.prepareSource(del); err != nil {
 		return err
 	}
 	old, err := l.takeTail()
@@ -49,7 +49,9 @@ func (l *logCopy) add(del Deletion, now time.Time) error {
 }
 
 // prepareSource makes the records durable. If all are deleted, it ends the last segment, so that it can get a link.
-func prepareSource(del Deletion) error {
+func (l *logCopy) prepareSource(del Deletion) error {
+	l.gate.Lock()
+	defer l.gate.Unlock()
 	segs := del.Log.Segments()
 	if del.To == del.Log.EndOffset() && segs[len(segs)-1].Size() >= smallestLink {
 		if err := del.Log.Roll(); err != nil {

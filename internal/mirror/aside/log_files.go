@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -18,6 +19,7 @@ import (
 // No segment changes in place. A change writes drafts, which readers ignore, and publish gives them their names.
 type logCopy struct {
 	store        *logstore.Mirror
+	gate         sync.Locker
 	disk         disk.FS
 	dir, topicID string
 	logState

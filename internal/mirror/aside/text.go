@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 )
 
@@ -23,13 +24,13 @@ func (e Entry) String() string {
 	if !e.Until.IsZero() {
 		until = "until " + e.Until.UTC().Format(time.RFC3339)
 	}
-	return fmt.Sprintf("%s (%s), kept %s in %s", what, e.Reason, until, usertext.ShellPath(e.Dir))
+	return fmt.Sprintf("%s (%s), kept %s in %s", what, e.Reason, until, usertext.ShellPath(location.Show(e.Dir)))
 }
 
 // RestoreCommand returns the command that sends records that were deleted early to a cluster. target has its address and
 // the flags for logging in, quoted for a shell.
 func (e Entry) RestoreCommand(target string) string {
-	command := "klogfs restore " + usertext.ShellPath(e.Dir) + " " + target
+	command := "klogfs restore " + usertext.ShellPath(location.Show(e.Dir)) + " " + target + e.Flags
 	if !e.Compacted {
 		return command + " --append"
 	}

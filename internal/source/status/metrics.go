@@ -28,6 +28,9 @@ func (s *Status) Collect(to metric.To) {
 	to.Counter("klogfs_mirror_truncated_offsets_total", "Copied offsets that the cluster has lost.", s.TruncatedOffsets)
 	to.Counter("klogfs_mirror_set_aside_offsets_total", "Offsets that the cluster deleted early, and that were set aside.", s.SetAsideOffsets)
 	quota.Collect(to, "klogfs_mirror_quota_wait_seconds_total", s.Quotas)
+	if s.Bucket != nil {
+		s.Bucket.collect(to)
+	}
 	for name, p := range s.Partitions {
 		tp, err := layout.ParseTopicPartition(name)
 		if err != nil {
@@ -39,4 +42,14 @@ func (s *Status) Collect(to metric.To) {
 		to.Gauge("klogfs_mirror_lag_bytes", "Estimated size of the records that aren't copied yet.", p.Bytes, labels...)
 		to.Send(prometheus.GaugeValue, "klogfs_mirror_lag_seconds", "Age from which on all records of a partition are copied.", p.Seconds, labels)
 	}
+}
+
+func (b *Bucket) collect(to metric.To) {
+	committed := int64(0)
+	if !b.LastCommit.IsZero() {
+		committed = b.LastCommit.Unix()
+	}
+	to.Gauge("klogfs_mirror_last_commit_timestamp_seconds", "Time of the newest state in the bucket, or 0 if there is none.", committed)
+	to.Gauge("klogfs_mirror_spool_bytes", "Bytes that wait on the local disk to be uploaded.", b.SpoolBytes)
+	to.Gauge("klogfs_mirror_spool_limit_bytes", "Size of the spool at which the mirror waits.", b.SpoolLimitBytes)
 }

@@ -57,6 +57,17 @@ type Summary struct {
 	Problems []string `json:"problems"`
 	// Quotas has those that brokers have enforced since the start. They slow the mirror down, but are no problems.
 	Quotas quota.List `json:"quotas,omitempty"`
+	// Bucket is set if the mirror writes to a bucket. The other fields then describe what is committed.
+	Bucket *Bucket `json:"bucket,omitempty"`
+}
+
+// Bucket describes how a mirror writes to a bucket.
+type Bucket struct {
+	// LastCommit is when the newest state was taken. It is zero if there is none.
+	LastCommit time.Time `json:"lastCommit,omitzero"`
+	// SpoolBytes is the size of what waits on the local disk to be uploaded.
+	SpoolBytes      int64 `json:"spoolBytes"`
+	SpoolLimitBytes int64 `json:"spoolLimitBytes"`
 }
 
 // Lag tells how far a copy is behind.

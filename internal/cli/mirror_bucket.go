@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/location"
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/daemon"
+	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/mirror"
+	"klogfs/internal/source/bucket/s3"
+	"klogfs/internal/source/bucket/spool"
+	"klogfs/logstore"
+)
+
+// bucketWriterFlags returns the flags of a mirror into a bucket.
+func bucketWriterFlags() []cli.Flag {
+	return []cli.Flag{
+		keyFileFlag(),
+		&cli.StringSliceFlag{Name: "recipient", Usage: "also encrypt to the public `KEY`; may be repeated"},
+		&cli.StringFlag{Name: "history", DefaultText: "as in the last run, at first 7d", Usage: "keep a bucket's earlier states for `DURATION`"},
+		&cli.StringFlag{Name: "spool-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "let records wait in `DIR` for their upload"},
+		&cli.StringFlag{Name: "spool-size", Value: "1GB", Usage: "use at most `BYTES` there"},
+	}
+}
+
+func refuseBucketWriterFlags(c *cli.Context) error {
+	return refuseFlags(c, "works only with "+bucketForm, "key-file", "recipient", "history", "spool-dir", "spool-size")
+}
+
+// spoolOptions parses bucketWriterFlags. It leaves Store nil.
+func spoolOptions(c *cli.Context, log *slog.Logger) (opts spool.Options, err error) {
+	const leastSpool, leastHistory = 1e6, time.Second
+	opts = spool.Options{Dir: cmp.Or(c.String("spool-dir"), defaultSpoolDir()), Log: log}
+	size, err := humanize.ParseBytes(c.String("spool-size"))
+	if err != nil || size < leastSpool {
+		return opts, usage("--spool-size %q is not a size of at least 1MB", c.String("spool-size"))
+	}
+	opts.Limit = int64(min(size, math.MaxInt64/2))
+	if c.IsSet("history") {
+		const longest = 100 * 365 * 24 * time.Hour // locks last twice as long, which must fit into a time.Duration
+		history, err := timestamp.ParseDuration(c.String("history"))
+		if err != nil || history < leastHistory || history > longest {
+			return opts, usage("--history %q is not a duration such as 7d, from a second to 100 years", c.String("history"))
+		}
+		opts.History = &history
+	}
+	opts.Codec, err = codecOf(c, c.StringSlice("recipient"))
+	return opts, err
+}
+
+// defaultSpoolDir avoids /tmp, which is often in memory.
+func defaultSpoolDir() string {
+	const onDisk = "/var/tmp"
+	if info, err := os.Stat(onDisk); os.Getenv("TMPDIR") == "" && err == nil && info.IsDir() {
+		return onDisk
+	}
+	return os.TempDir()
+}
+
+// openBucketWriter opens the target of the command.
+func openBucketWriter(ctx context.Context, c *cli.Context, opts spool.Options) (*mirror.Bucket, error) {
+	client, err := s3.Open(ctx, c.Args().Get(1), opts.Log)
+	if err != nil {
+		return nil, err
+	}
+	opts.Store = client
+	daemon.LimitMemory(0)
+	return mirror.OpenBucket(ctx, opts)
+}
+
+// connectMirror connects to the cluster. If the target is a bucket, it opens that meanwhile.
+func connectMirror(ctx context.Context, c *cli.Context, log *slog.Logger) (*cluster.Client, *mirror.Bucket, error) {
+	if !location.IsBucket(c.Args().Get(1)) {
+		client, err := dialCluster(ctx, c, log)
+		return client, nil, err
+	}
+	opts, err := spoolOptions(c, log)
+	if err != nil {
+		return nil, nil, err
+	}
+	dial, err := clusterDialer(c, log)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	dialed := make(chan *cluster.Client)
+	go func() {
+		client, err := dial(ctx)
+		if err != nil {
+			fail(err)
+		}
+		dialed <- client
+	}()
+	bucket, err := openBucketWriter(ctx, c, opts)
+	if err == nil {
+		err = bucket.CheckFinished()
+	}
+	if err != nil {
+		fail(err)
+	}
+	client := <-dialed
+	if ctx.Err() == nil {
+		return client, bucket, nil
+	}
+	if client != nil {
+		client.Close()
+	}
+	if bucket != nil {
+		_ = bucket.Close() // nothing was written
+	}
+	return nil, nil, context.Cause(ctx)
+}
+
+// withBucketStore opens the store in a bucket, calls follow, and closes both.
+func withBucketStore(ctx context.Context, bucket *mirror.Bucket, opts logstore.MirrorOptions, follow func(*logstore.Mirror, func() error) error) error {
+	defer bucket.Close() //nolint:errcheck // it has only temporary files
+	opts.Disk = bucket.Disk()
+	detach := bucket.AbortWith(ctx)
+	store, err := logstore.OpenMirror(bucket.Dir(), opts)
+	detach()
+	if err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return follow(store, func() error {
+		_ = store.Close() // only a commit counts, and the last one is done
+		return nil
+	})
+}
+
+// bucketWriterError adds advice to an error about the bucket.
+func bucketWriterError(c *cli.Context, err error) error {
+	switch {
+	case errors.Is(err, spool.ErrOtherWriter):
+		return fmt.Errorf("%w: this one has stopped, and the backup is intact; only one mirror can write to a prefix", err)
+	case errors.Is(err, mirror.ErrUnfinishedUpload):
+		return fmt.Errorf("%w: finish it with klogfs mirror DIR %s, or give a new prefix", err, c.Args().Get(1))
+	}
+	return hintKey(c, err)
+}

@@ -1,0 +1,68 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"klogfs/internal/base/location"
+	"klogfs/internal/source/bucket/spool"
+	"klogfs/logstore/disk"
+)
+
+// ErrUnfinishedUpload is returned for a bucket that has only a part of a directory.
+var ErrUnfinishedUpload = errors.New("has an unfinished upload")
+
+// Bucket is a backup in a bucket that is open for writing.
+type Bucket struct {
+	spool  *spool.Spool
+	dir    string
+	opened time.Time
+	// alive bounds all waiting for the bucket. A signal doesn't end it, because a last commit follows.
+	alive context.Context
+	abort context.CancelCauseFunc
+}
+
+// OpenBucket checks the settings of a bucket, and reads its newest state. ctx bounds only that.
+func OpenBucket(ctx context.Context, opts spool.Options) (*Bucket, error) {
+	dir, err := location.Abs(opts.Store.Name())
+	if err != nil {
+		return nil, err
+	}
+	b := &Bucket{dir: dir, opened: time.Now()}
+	b.alive, b.abort = context.WithCancelCause(context.WithoutCancel(ctx))
+	detach := b.AbortWith(ctx)
+	defer detach()
+	b.spool, err = spool.Open(b.alive, opts)
+	if err != nil {
+		b.abort(err)
+		return nil, err
+	}
+	return b, nil
+}
+
+// AbortWith ends all waiting for the bucket, for good, if a context ends before detach is called.
+func (b *Bucket) AbortWith(ctx context.Context) (detach func() bool) {
+	return context.AfterFunc(ctx, func() { b.abort(context.Cause(ctx)) })
+}
+
+// Disk returns the file system for logstore.OpenMirror.
+func (b *Bucket) Disk() disk.FS { return b.spool }
+
+// Dir returns the path of the log directory on Disk.
+func (b *Bucket) Dir() string { return b.dir }
+
+// CheckFinished returns ErrUnfinishedUpload if a mirror can't continue the backup.
+func (b *Bucket) CheckFinished() error {
+	if b.spool.Unfinished() {
+		return fmt.Errorf("%s %w", location.Show(b.dir), ErrUnfinishedUpload)
+	}
+	return nil
+}
+
+// Close drops what wasn't committed.
+func (b *Bucket) Close() error {
+	b.abort(context.Canceled)
+	return b.spool.Close()
+}
