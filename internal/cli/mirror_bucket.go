@@ -48,10 +48,10 @@ func spoolOptions(c *cli.Context, log *slog.Logger) (opts spool.Options, err err
 	}
 	opts.Limit = int64(min(size, math.MaxInt64/2))
 	if c.IsSet("history") {
-		const longest = 100 * 365 * 24 * time.Hour // locks last twice as long, which must fit into a time.Duration
+		const longest = 3660 * 24 * time.Hour
 		history, err := timestamp.ParseDuration(c.String("history"))
 		if err != nil || history < leastHistory || history > longest {
-			return opts, usage("--history %q is not a duration such as 7d, from a second to 100 years", c.String("history"))
+			return opts, usage("--history %q is not a duration such as 7d, from a second to 10 years", c.String("history"))
 		}
 		opts.History = &history
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/source/bucket/spool"
@@ -16,9 +15,8 @@ var ErrUnfinishedUpload = errors.New("has an unfinished upload")
 
 // Bucket is a backup in a bucket that is open for writing.
 type Bucket struct {
-	spool  *spool.Spool
-	dir    string
-	opened time.Time
+	spool *spool.Spool
+	dir   string
 	// alive bounds all waiting for the bucket. A signal doesn't end it, because a last commit follows.
 	alive context.Context
 	abort context.CancelCauseFunc
@@ -30,7 +28,7 @@ func OpenBucket(ctx context.Context, opts spool.Options) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Bucket{dir: dir, opened: time.Now()}
+	b := &Bucket{dir: dir}
 	b.alive, b.abort = context.WithCancelCause(context.WithoutCancel(ctx))
 	detach := b.AbortWith(ctx)
 	defer detach()

@@ -43,6 +43,11 @@ type requestHook func(ctx context.Context, r s3test.Request, do func() error) er
 
 func simulateBucket(t *testing.T, test func(*bucketWorld)) {
 	spoolDir := t.TempDir()
+	// All tests share the channels of zstd, so these must not be made within one that simulates time.
+	object, _ := format.Codec{}.SealState(&format.State{Backup: "x", Number: 1})
+	if _, err := (format.Codec{}).OpenState(1, object); err != nil {
+		t.Fatal(err)
+	}
 	simulate(t, func(w *world) {
 		test(&bucketWorld{world: w, objects: s3test.NewBucket(), spool: spool.Options{Dir: spoolDir, Limit: 1 << 20, Log: w.opts.Log}})
 	})

@@ -2,13 +2,15 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"klogfs/internal/source/status"
 )
 
-// A first copy uploads each byte once: it neither compacts logs, nor merges or moves pieces.
+// A first copy uploads each byte once: it neither compacts logs, nor merges pieces. Spool.Maintain has nothing due on the first day of a
+// backup. After that, even a first copy needs it, because locks end.
 
 // hasPassedFirstCopy reports whether an earlier run has copied all that it could.
 func hasPassedFirstCopy(last *status.Status) bool {
@@ -23,12 +25,12 @@ func hasPassedFirstCopy(last *status.Status) bool {
 	return len(last.Partitions) > 0
 }
 
-// longestFirstCopy is the time after which a first copy needs upkeep all the same: locks end, and states expire.
-const longestFirstCopy = 12 * time.Hour
+// longestFirstCopy ends a first copy that may never catch up, for example because a partition has no leader.
+const longestFirstCopy = 7 * 24 * time.Hour
 
 // isFirstCopy returns false for a nil committer.
 func (c *committer) isFirstCopy() bool {
-	return c != nil && !c.pastFirstCopy.Load() && time.Since(c.opened) < longestFirstCopy
+	return c != nil && !c.pastFirstCopy.Load() && time.Since(c.m.started) < longestFirstCopy
 }
 
 // keepUp does the upkeep after each commit, until the context ends.
@@ -44,18 +46,12 @@ func (c *committer) keepUp(ctx context.Context) error {
 
 // upkeep keeps the states small, deletes what has expired, and renews locks, as far as any of that is due.
 func (c *committer) upkeep(ctx context.Context) error {
-	if c.isFirstCopy() {
-		return c.spool.Tidy(ctx, false)
-	}
-	if err := c.spool.Maintain(ctx); err != nil {
-		return err
-	}
-	return c.spool.Tidy(ctx, true)
+	return errors.Join(c.spool.Maintain(ctx), c.spool.Tidy(ctx, !c.isFirstCopy()))
 }
 
 // finishUpkeep does the share of a single run, because some users have no others. c may be nil.
 func (c *committer) finishUpkeep(ctx context.Context) error {
-	if c == nil || c.isFirstCopy() {
+	if c == nil {
 		return nil
 	}
 	if err := c.upkeep(ctx); err != nil {

@@ -105,7 +105,9 @@ func TestGroupsOfBlockedPartition(t *testing.T) {
 		w.do(step)
 		w.do(func() { blocked.err = cluster.ErrDenied })
 		w.do(step)
-		namesGroup := func(problem string) bool { return strings.Contains(problem, `group "g" would be ahead of the copy of blocked-0`) }
+		namesGroup := func(problem string) bool {
+			return strings.Contains(problem, `group "g" would be ahead of the copy of blocked-0`)
+		}
 		if s := w.m.Summary(); !slices.ContainsFunc(s.Problems, namesGroup) || time.Since(s.UpToDate) < 50*time.Second {
 			w.t.Errorf("the status is %+v", s)
 		}

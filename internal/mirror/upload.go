@@ -162,11 +162,8 @@ func (u *Upload) commitUnfinished() {
 			b.abort(err)
 			return
 		}
-		err := b.spool.Tidy(b.alive, false)
-		if err == nil && time.Since(b.opened) > longestFirstCopy {
-			err = b.spool.Maintain(b.alive)
-		}
-		if err != nil && !errors.Is(err, context.Canceled) {
+		err := errors.Join(b.spool.Maintain(b.alive), b.spool.Tidy(b.alive, false))
+		if err != nil && b.alive.Err() == nil {
 			u.opts.Log.Warn("can't maintain the bucket, will try again", slog.Any("cause", err))
 		}
 	})
