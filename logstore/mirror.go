@@ -109,11 +109,6 @@ func (m *Mirror) adjust(c *config.Topic) {
 	c.Preallocate = false
 	c.MinCompactionLagMs = max(c.MinCompactionLagMs, time.Duration(m.Keep()).Milliseconds())
 	c.Compact = c.Compact && m.Keep() != layout.KeepForever
-	if len(m.s.dirs) > 0 && location.IsBucket(m.Dir()) {
-		// Each pass downloads and uploads the whole log, and the earlier states keep what it replaces.
-		c.MinCleanableRatio = max(c.MinCleanableRatio, 0.5)
-		c.MaxCompactionLagMs = max(c.MaxCompactionLagMs, (24 * time.Hour).Milliseconds())
-	}
 }
 
 // Close syncs all records and releases the lock.

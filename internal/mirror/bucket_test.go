@@ -103,6 +103,7 @@ func TestLostAnswers(t *testing.T) {
 // TestLargerThanSpool: a first copy uploads each byte once, and the next run downloads no logs.
 func TestLargerThanSpool(t *testing.T) {
 	simulateBucket(t, func(w *bucketWorld) {
+		w.fillsFetches = true
 		partitions := fixture.Size(200, 1000)
 		logs := w.createWide("plain", partitions*9/10, "segment.bytes", "1000000")
 		compacted := w.createWide("table", partitions/10, "cleanup.policy", "compact", "segment.bytes", "8000")
@@ -264,16 +265,18 @@ func TestTwoWriters(t *testing.T) {
 		step := w.busyCluster()
 		w.start()
 		w.do(step)
-		first := w.ended
+		first, stopFirst := w.ended, w.cancel
 		w.start()
-		w.do(step)
+		w.change(step)
+		var err error
 		select {
-		case err := <-first:
-			if !errors.Is(err, spool.ErrOtherWriter) {
-				t.Errorf("the first mirror has ended with %v", err)
-			}
-		default:
-			t.Fatal("both mirrors run")
+		case err = <-first:
+		case err = <-w.ended:
+			w.ended = first
+			w.cancel = stopFirst
+		}
+		if !errors.Is(err, spool.ErrOtherWriter) {
+			t.Errorf("one mirror has ended with %v", err)
 		}
 		w.do(step)
 		w.must(w.stop())

@@ -27,6 +27,8 @@ type fakeCluster struct {
 	quotas   quota.List
 	// throttled leaves all fetches empty.
 	throttled bool
+	// fillsFetches makes a fetch take all that fits of one partition before the next. Otherwise each gets a little.
+	fillsFetches bool
 	fakeGroups
 }
 
@@ -250,7 +252,7 @@ func (s *fakeSession) Close()                                       {}
 
 func (s *fakeSession) Fetch(ctx context.Context, maxBytes int) ([]cluster.Answer, error) {
 	for timeout := time.After(500 * time.Millisecond); ; {
-		answers, changed, err := s.read(min(maxBytes, 1000))
+		answers, changed, err := s.read(maxBytes)
 		if len(answers) > 0 || err != nil {
 			sleep(ctx, time.Millisecond, nil) // the cluster can change meanwhile
 			return answers, err
@@ -275,10 +277,16 @@ func (s *fakeSession) read(maxBytes int) (answers []cluster.Answer, changed <-ch
 		s.Reset()
 		return nil, nil, err
 	}
+	if !s.c.fillsFetches {
+		maxBytes = min(maxBytes, 1000)
+	}
 	for p, at := range s.positions {
 		a := cluster.Answer{Asked: at, Err: cluster.ErrUnknownTopic}
 		if t := s.c.topics[at.Topic]; t != nil && (at.ByName || layout.ParseUUID(t.id) == p.TopicID) {
 			a = t.logs[p.Number].read(s.broker, at, maxBytes)
+		}
+		if s.c.fillsFetches {
+			maxBytes -= len(a.Batches)
 		}
 		a.Partition = p
 		offsets := [2]int64{a.LogStart, a.HighWatermark}

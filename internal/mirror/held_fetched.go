@@ -145,6 +145,7 @@ func (f *fetcher) releaseHeld() {
 		}
 		if h.unwatched {
 			r.compareAgain()
+			f.session.Reset() // the comparison needs an answer, even without records
 		}
 		delete(f.held, r)
 		f.update(r)

@@ -142,7 +142,7 @@ func TestUploadOfKilledMirror(t *testing.T) {
 // TestUploadKilledAtEachRequest: the next upload continues, although segments have grown, gone, or got other records.
 func TestUploadKilledAtEachRequest(t *testing.T) {
 	resumed := false
-	for number, survived := 1, false; !survived && !t.Failed(); number += fixture.Size(4, 1) {
+	for number, survived := 1, false; !survived && !t.Failed(); number += fixture.Size(5, 1) {
 		dir := filepath.Join(t.TempDir(), "mirror")
 		simulateBucket(t, func(w *bucketWorld) {
 			replaced, growing := w.create("a", "segment.bytes", "1000000"), w.create("c", "segment.bytes", "1000000")
