@@ -2,18 +2,16 @@ package restore
 
 import (
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
 	"klogfs/internal/mirror/aside"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -24,16 +22,20 @@ func findSetAside(opts Options) (dirs []string, others string, _ error) {
 	if len(opts.Backup) != 1 || len(opts.Topics.Include) != 1 {
 		return opts.Backup, "", nil
 	}
+	m := opts.newMedium()
 	root, name := opts.Backup[0], opts.Topics.Include[0]
-	copies, sizes := copiesOf(root, name)
+	copies, sizes := m.copiesOf(root, name)
+	if err := m.failure(); err != nil {
+		return nil, "", err
+	}
 	described := make([]string, len(copies))
 	for i, dir := range copies {
-		described[i] = fmt.Sprintf("%s (%s)", usertext.ShellPath(dir), humanize.Bytes(sizes[i]))
+		described[i] = fmt.Sprintf("%s (%s)", shellDirs(dir), humanize.Bytes(sizes[i]))
 	}
 	switch others = strings.Join(described, " or "); {
 	case len(copies) == 0:
 		return opts.Backup, "", nil
-	case exists(filepath.Join(root, layout.TopicPartition{Topic: name}.String())):
+	case m.has(filepath.Join(root, layout.TopicPartition{Topic: name}.String())):
 		opts.Warn(fmt.Sprintf("an earlier topic %s was deleted: to restore that one instead, give %s as the backup", name, others))
 		return opts.Backup, others, nil
 	case len(copies) > 1:
@@ -46,7 +48,7 @@ func findSetAside(opts Options) (dirs []string, others string, _ error) {
 // warnOfDeletedEarly names the records of the selected topics that the restore leaves out, because the mirror has set them aside.
 func warnOfDeletedEarly(opts Options) {
 	for _, dir := range opts.Backup {
-		entries, err := setAsideFrom(dir)
+		entries, err := opts.newMedium().setAsideFrom(dir)
 		if err != nil {
 			opts.Warn(fmt.Sprintf("can't tell what the mirror has set aside: %v", err))
 		}
@@ -57,13 +59,13 @@ func warnOfDeletedEarly(opts Options) {
 }
 
 // findDeletedEarly returns the directories with records that were deleted early, by their topics, as words of a shell.
-func findDeletedEarly(backup []string) map[string][]string {
+func (m medium) findDeletedEarly(backup []string) map[string][]string {
 	dirs := map[string][]string{}
 	for _, root := range backup {
-		entries, _ := aside.List(disk.OS{}, root) // they are only for advice
+		entries, _ := aside.List(m.disk, root) // they are only for advice
 		for _, e := range entries {
 			if e.Reason == aside.DeletedEarly {
-				dirs[e.Topic] = append(dirs[e.Topic], usertext.ShellPath(e.Dir))
+				dirs[e.Topic] = append(dirs[e.Topic], shellDirs(e.Dir)+m.flags)
 			}
 		}
 	}
@@ -71,44 +73,35 @@ func findDeletedEarly(backup []string) map[string][]string {
 }
 
 // setAsideFrom returns what was set aside from a backup. If that was itself set aside, these are the other directories of its topic.
-func setAsideFrom(dir string) ([]aside.Entry, error) {
-	root, ok := aside.Parent(disk.OS{}, dir)
+func (m medium) setAsideFrom(dir string) ([]aside.Entry, error) {
+	root, ok := aside.Parent(m.disk, dir)
 	if !ok {
-		return aside.List(disk.OS{}, dir)
+		return aside.List(m.disk, dir)
 	}
-	own, err := filepath.Abs(dir)
+	own, err := location.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := aside.List(disk.OS{}, root)
+	entries, err := aside.List(m.disk, root)
 	return slices.DeleteFunc(entries, func(e aside.Entry) bool {
-		return e.Dir == own || !exists(filepath.Join(own, layout.TopicPartition{Topic: e.Topic}.String()))
+		return e.Dir == own || !m.has(filepath.Join(own, layout.TopicPartition{Topic: e.Topic}.String()))
 	}), err
 }
 
 // isDeletedTopic reports whether a directory that was set aside has a whole topic.
-func isDeletedTopic(dir string) bool {
-	return exists(filepath.Join(dir, layout.ClusterFile)) && !hasDeletedEarly(dir)
+func (m medium) isDeletedTopic(dir string) bool {
+	return m.has(filepath.Join(dir, layout.ClusterFile)) && !m.hasDeletedEarly(dir)
 }
 
 // copiesOf returns the directories in which a mirror has set a whole topic aside, the oldest first, and the sizes of their logs.
 // Empty ones count only if there are no others: a client may have created the topic again.
-func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
+func (m medium) copiesOf(root, topic string) (dirs []string, sizes []uint64) {
 	var empty string
-	entries, _ := os.ReadDir(root) // opening the backup reports the errors of all these files
-	for _, e := range entries {
-		dir := filepath.Join(root, e.Name())
-		if _, ok := layout.ParseAsideName(e.Name()); !ok ||
-			!exists(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) || !isDeletedTopic(dir) {
+	for _, dir := range m.deletedTopics(root) {
+		if !m.has(filepath.Join(dir, layout.TopicPartition{Topic: topic}.String())) {
 			continue
 		}
-		var size uint64
-		logs, _ := fs.Glob(os.DirFS(dir), topic+"-*/*"+layout.SuffixLog)
-		for _, log := range logs {
-			if info, err := os.Stat(filepath.Join(dir, log)); err == nil {
-				size += uint64(info.Size())
-			}
-		}
+		size := m.sizeOf(dir, topic)
 		if size == 0 {
 			empty = dir
 		} else {
@@ -121,15 +114,58 @@ func copiesOf(root, topic string) (dirs []string, sizes []uint64) {
 	return dirs, sizes
 }
 
+// deletedTopics returns the directories in which a mirror has set whole topics aside, the oldest of each topic first.
+func (m medium) deletedTopics(root string) (dirs []string) {
+	entries, _ := m.disk.ListDirs(root) // opening the backup reports the errors of all these files
+	for _, e := range entries {
+		dir := filepath.Join(root, e.Name)
+		if _, isAside := layout.ParseAsideName(e.Name); isAside && m.isDeletedTopic(dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// partitionsIn returns the partitions in a log directory.
+func (m medium) partitionsIn(dir string) (all []layout.TopicPartition) {
+	entries, _ := m.disk.ListDirs(dir) // as in deletedTopics
+	for _, e := range entries {
+		if tp, err := layout.ParseTopicPartition(e.Name); err == nil {
+			all = append(all, tp)
+		}
+	}
+	return all
+}
+
+// sizeOf returns the size of a topic's logs in a log directory.
+func (m medium) sizeOf(dir, topic string) (size uint64) {
+	for _, tp := range m.partitionsIn(dir) {
+		if tp.Topic != topic {
+			continue
+		}
+		files, _ := m.disk.List(filepath.Join(dir, tp.String())) // as in deletedTopics
+		for _, f := range files {
+			if strings.HasSuffix(f.Name, layout.SuffixLog) {
+				size += uint64(f.Size)
+			}
+		}
+	}
+	return size
+}
+
+func (m medium) has(path string) bool {
+	_, err := m.disk.Stat(path)
+	return err == nil
+}
+
 // adviseOfDeleted returns the end of a message that names the deleted topics that match some patterns, or "".
-func adviseOfDeleted(root string, patterns []string) string {
+func (m medium) adviseOfDeleted(root string, patterns []string) string {
 	var names []string
-	logs, _ := fs.Glob(os.DirFS(root), "*/*-0") // the pattern is valid
-	for _, log := range logs {
-		dir, name := filepath.Dir(log), strings.TrimSuffix(filepath.Base(log), "-0")
-		_, setAside := layout.ParseAsideName(dir)
-		if setAside && isDeletedTopic(filepath.Join(root, dir)) && !isInternal(name) && (mirror.Selection{Include: patterns}).Has(name) {
-			names = append(names, name)
+	for _, dir := range m.deletedTopics(root) {
+		for _, tp := range m.partitionsIn(dir) {
+			if tp.Partition == 0 && !isInternal(tp.Topic) && (mirror.Selection{Include: patterns}).Has(tp.Topic) {
+				names = append(names, tp.Topic)
+			}
 		}
 	}
 	if names == nil {
@@ -140,11 +176,13 @@ func adviseOfDeleted(root string, patterns []string) string {
 
 // hasDeletedEarly reports whether a log directory has records that a mirror has set aside, because the cluster had deleted them
 // early. The next such deletion adds records below the end of its logs.
-func hasDeletedEarly(dir string) bool { return exists(filepath.Join(dir, layout.DeletedRecordsFile)) }
+func (m medium) hasDeletedEarly(dir string) bool {
+	return m.has(filepath.Join(dir, layout.DeletedRecordsFile))
+}
 
 // lockedDir returns the directory whose lock the writer of a log directory holds.
-func lockedDir(dir string) string {
-	if root, ok := aside.Parent(disk.OS{}, dir); ok && hasDeletedEarly(dir) {
+func (m medium) lockedDir(dir string) string {
+	if root, ok := aside.Parent(m.disk, dir); ok && m.hasDeletedEarly(dir) {
 		return root
 	}
 	return dir

@@ -11,14 +11,13 @@ import (
 	"strings"
 	"syscall"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/inventory"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"
@@ -27,7 +26,7 @@ import (
 
 // backup is what is restored.
 type backup struct {
-	disk  disk.FS
+	medium
 	store *logstore.Store
 	// alone has single log directories of store, if replicas that it doesn't show are needed.
 	alone map[string]*logstore.Store
@@ -146,7 +145,7 @@ func (b *backup) freezeLogs(ctx context.Context) error {
 	// The groups come first, so that they aren't ahead of the records.
 	for _, internal := range []bool{true, false} {
 		parts := slices.DeleteFunc(slices.Clone(b.parts), func(p *part) bool { return isInternal(p.Topic) != internal })
-		if err := each(ctx, parts, b.freeze); err != nil {
+		if err := b.each(ctx, parts, b.freeze); err != nil {
 			return err
 		}
 	}
@@ -159,26 +158,36 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{disk: disk.OS{}, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
-	if b.store, err = openReadOnly(opts.Backup); err != nil {
+	b := &backup{medium: opts.newMedium(), warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
+	if b.store, err = b.openReadOnly(opts.Backup); err != nil {
 		return nil, err
 	}
-	for _, dir := range b.store.LogDirs() {
-		locked, err := disk.OS{}.Locked(filepath.Join(lockedDir(dir), logdir.LockFile))
-		b.inUse = b.inUse || locked || err != nil
-	}
+	b.inUse = slices.ContainsFunc(b.store.LogDirs(), b.hasWriter)
 	if wait {
 		err = b.chooseMoment(ctx, opts)
 	}
 	if err == nil {
 		err = b.findTopics(opts.Topics, opts.Rename)
 	}
-	if err != nil {
+	if err := cmp.Or(b.failure(), err); err != nil {
 		b.close()
 		return nil, err
 	}
 	return b, nil
 }
+
+// hasWriter reports whether another process may write to a log directory.
+func (m medium) hasWriter(dir string) bool {
+	if m.bucket != nil {
+		s, err := status.Read(m.disk, m.lockedDir(dir))
+		return err == nil && s.Running
+	}
+	locked, err := m.disk.Locked(filepath.Join(m.lockedDir(dir), logdir.LockFile))
+	return locked || err != nil
+}
+
+// changes reports whether the files may change while they are read. Those of a bucket's state never do.
+func (b *backup) changes() bool { return b.inUse && b.bucket == nil }
 
 func (b *backup) close() {
 	for _, p := range b.parts {
@@ -196,10 +205,10 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 	switch {
 	case p.Topic == layout.TransactionsTopic:
 		p.log = logcopy.Empty(0)
-	case p.source == nil || p.source.Offline() != nil && !b.inUse: // verify reports both
+	case p.source == nil || p.source.Offline() != nil && !b.changes(): // verify reports both
 		p.log = logcopy.Empty(b.recoveryPoints[p.origin()])
 	default:
-		if p.log, err = logcopy.Freeze(p.source, b.inUse); err == nil {
+		if p.log, err = logcopy.Freeze(p.source, b.changes()); err == nil {
 			p.log.Unmarked = b.unmarked
 		}
 	}
@@ -219,8 +228,8 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 		return err
 	}
 	if unmatched := selection.Unmatched(slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
-		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s lists its topics%s",
-			strings.Join(unmatched, ", "), usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")), adviseOfDeleted(b.store.LogDirs()[0], unmatched))
+		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s%s lists its topics%s",
+			strings.Join(unmatched, ", "), shellDirs(b.store.LogDirs()...), b.flags, b.adviseOfDeleted(b.store.LogDirs()[0], unmatched))
 	}
 	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
 	b.unselected = map[string]bool{}
@@ -234,7 +243,7 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 	b.leaveOutRemoteMetadata()
 	b.warnOfDefaultSettings()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
-		return fmt.Errorf("%s has no topics to restore", usertext.ShellPath(strings.Join(b.store.LogDirs(), ",")))
+		return fmt.Errorf("%s has no topics to restore", shellDirs(b.store.LogDirs()...))
 	}
 	if err := b.rename(names); err != nil {
 		return err

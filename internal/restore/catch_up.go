@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/base/timelimit"
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/source/status"
@@ -33,9 +31,9 @@ func catchUp(ctx context.Context, opts Options, running RunningOptions, journal 
 	if err := journal.Continue(); err != nil {
 		return nil, err
 	}
-	if hasDeletedEarly(journal.Backup[0]) { // the next deletion may add records before its end
+	if opts.newMedium().hasDeletedEarly(journal.Backup[0]) { // the next deletion may add records before its end
 		return nil, replay.Refuse("--catch-up needs a mirror, but %s has records that were set aside: restore it without that flag",
-			usertext.ShellPath(journal.Backup[0]))
+			shellDirs(journal.Backup[0]))
 	}
 	report, err := runRound(ctx, opts, running, journal)
 	if report != nil && interim != nil {
@@ -50,7 +48,10 @@ func finishRound(ctx context.Context, opts Options, running RunningOptions, jour
 	if err != nil {
 		return nil, err
 	}
-	return report, journal.Finish()
+	if err := journal.Finish(); err != nil {
+		return nil, err
+	}
+	return report, opts.newMedium().renew(ctx)
 }
 
 // add adds the records of an earlier round.
@@ -88,11 +89,12 @@ func (r *round) openNewest(ctx context.Context) (err error) {
 func (r *round) awaitNewMirror(ctx context.Context) error {
 	// A large mirror writes its status every 15 seconds.
 	const mostLag, timeout, pause = 30 * time.Second, time.Minute, 100 * time.Millisecond
+	m := r.newMedium()
 	isWorthWaiting := func() bool {
-		r.mirror, _ = status.Read(nil, r.Backup[0]) // without one, the age is unknown
+		r.mirror, _ = status.Read(m.disk, r.Backup[0]) // without one, the age is unknown
 		s := r.mirror
 		isBehind := s != nil && s.Running && s.UpToDate.Before(r.begun)
-		return isBehind && !r.opts.Interim && len(s.Problems) == 0 && s.Duration() <= mostLag && time.Since(r.begun) < timeout
+		return isBehind && !r.opts.Interim && len(s.Problems) == 0 && s.Duration() <= mostLag && time.Since(r.begun) < timeout+m.commitDelay()
 	}
 	if !isWorthWaiting() {
 		return nil
@@ -100,7 +102,7 @@ func (r *round) awaitNewMirror(ctx context.Context) error {
 	_, end := r.Progress(StepWait)
 	defer end()
 	for isWorthWaiting() {
-		if err := timelimit.Sleep(ctx, pause); err != nil {
+		if err := m.pause(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -128,7 +130,7 @@ func (r *round) checkSequels(ctx context.Context) error {
 			}
 		}
 	}
-	return each(ctx, parts, func(ctx context.Context, p *part) error { return r.checkSequel(ctx, p, sequels[p]) })
+	return r.each(ctx, parts, func(ctx context.Context, p *part) error { return r.checkSequel(ctx, p, sequels[p]) })
 }
 
 // stillHas reports whether the backup has a topic of the journal, and not a new one with its name.

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"klogfs/logstore/check"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -27,7 +26,13 @@ const alwaysVerified = 1 << 30
 // verify checks the backup. It reads all batches, unless that would take much longer than restoring them.
 func (r *restore) verify(ctx context.Context) error {
 	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || r.report.Bytes <= alwaysVerified
-	return r.check(ctx, r.report.Verified)
+	return r.check(ctx, r.report.Verified && !r.verifiesCopies())
+}
+
+// verifiesCopies reports whether the batches are verified in the copies instead, so that they are downloaded only once.
+// A small backup stays in the bucket's cache, and gets the full check.
+func (r *restore) verifiesCopies() bool {
+	return r.bucket != nil && !r.Verify && !r.SkipDamage && r.report.Bytes > min(alwaysVerified, r.CacheBytes/2)
 }
 
 // check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.
@@ -44,13 +49,16 @@ func (r *restore) checkTopics(ctx context.Context, all bool, wanted func(*topic)
 	progress, end := r.Progress(stepCheck)
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
-		Quick: !all, Gaps: true, Progress: progress,
+		Disk: r.disk, Quick: !all, Gaps: true, Progress: progress,
 		Topics: func(name string) bool { return checked[name] },
 		Found:  func(f check.Finding) { findings = append(findings, f) },
 	})
-	if end(); err != nil {
+	end()
+	if err := cmp.Or(r.failure(), err); err != nil {
 		return err
 	}
+	r.checked = true
+	findings = append(findings, r.damagedObjects()...)
 	var rebuilt []string
 	for _, f := range r.addOwnFindings(findings) {
 		if p := r.partOf(&f); f.Derived() && f.Damage && p != nil {
@@ -68,7 +76,7 @@ func (r *restore) checkTopics(ctx context.Context, all bool, wanted func(*topic)
 // checkMarkers returns ErrDamaged if the file with the topics of a store can't be parsed. No store opens then.
 func checkMarkers(opts Options) error {
 	for _, dir := range opts.Backup {
-		file, err := layout.ReadFile(disk.OS{}, filepath.Join(dir, layout.MarkerFile))
+		file, err := layout.ReadFile(opts.newMedium().disk, filepath.Join(dir, layout.MarkerFile))
 		if err != nil {
 			continue // there needn't be one, and the store reports other errors
 		}
@@ -137,6 +145,9 @@ func (r *restore) handle(f *check.Finding) {
 		r.Warn(fmt.Sprintf("damage after the cut, which isn't restored: %s at position %d: %s", f.Path(), f.Position, f.Problem))
 	default:
 		r.report.Damage++
+		if r.SkipDamage {
+			r.skipped[f.Path()] = true
+		}
 		r.Damaged(*f)
 		if p != nil {
 			p.log.SkipDamage()

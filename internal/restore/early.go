@@ -11,7 +11,6 @@ import (
 	"klogfs/internal/mirror/aside"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/logstore/disk"
 )
 
 // earlyRecords says which records are restored from a directory in which a mirror has set aside early deletions. Later deletions
@@ -25,8 +24,9 @@ type earlyRecords struct {
 
 // readEarlyEnds must be called before the logs are opened, so that these have all records below the ends.
 func (r *round) readEarlyEnds() (err error) {
-	if len(r.Backup) == 1 && r.Until == nil && hasDeletedEarly(r.Backup[0]) {
-		r.early.ends, err = aside.Ends(disk.OS{}, r.Backup[0])
+	m := r.newMedium()
+	if len(r.Backup) == 1 && r.Until == nil && m.hasDeletedEarly(r.Backup[0]) {
+		r.early.ends, err = aside.Ends(m.disk, r.Backup[0])
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -277,5 +278,8 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 			script.WriteByte('\n')
 		}
 	}
-	return script.String(), nil
+	for _, f := range b.damagedObjects() {
+		b.warn(fmt.Sprintf("the commands may be incomplete: %s: %s", location.Show(f.Path()), f.Problem))
+	}
+	return script.String(), b.failure()
 }

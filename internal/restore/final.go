@@ -1,12 +1,14 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
@@ -43,7 +45,12 @@ func (r *round) describeTaken() taken {
 
 // Confirm finds out whether the applications had stopped before the round. For that, it watches a backup that is in use for some
 // seconds. It returns the reasons to doubt it. Without any, Time is when the move is known to have been exact.
-func (m *MoveReport) Confirm(ctx context.Context) (doubts []string, _ error) {
+func (m *MoveReport) Confirm(ctx context.Context) ([]string, error) {
+	doubts, err := m.findDoubts(ctx)
+	return doubts, cmp.Or(m.taken.opts.newMedium().failure(), err)
+}
+
+func (m *MoveReport) findDoubts(ctx context.Context) (doubts []string, _ error) {
 	if !m.IsMirror && !m.taken.inUse {
 		return nil, nil
 	}
@@ -66,6 +73,9 @@ func (m *MoveReport) Confirm(ctx context.Context) (doubts []string, _ error) {
 		}
 	}
 	changes, err := m.taken.changesIn(ctx, b)
+	for _, f := range b.damagedObjects() {
+		changes = append(changes, fmt.Sprintf("can't read %s: %s", location.Show(f.Path()), f.Problem))
+	}
 	return append(doubts, changes...), err
 }
 
@@ -73,6 +83,10 @@ func (m *MoveReport) Confirm(ctx context.Context) (doubts []string, _ error) {
 // mirror doesn't get there.
 func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 	const timeout, pause = time.Minute, 100 * time.Millisecond
+	from := m.taken.opts.newMedium()
+	if err := from.renew(ctx); err != nil { // the round may have taken long
+		return false, err
+	}
 	if !m.taken.inUse {
 		return true, nil
 	}
@@ -81,8 +95,8 @@ func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 		m.Time = goal
 		return true, timelimit.Sleep(ctx, time.Until(goal))
 	}
-	for time.Since(goal) < timeout {
-		s, _ := status.Read(nil, m.taken.opts.Backup[0]) // without one, nothing is known
+	for time.Since(goal) < timeout+from.commitDelay() {
+		s, _ := status.Read(from.disk, m.taken.opts.Backup[0]) // without one, nothing is known
 		if s == nil || !s.Running {
 			break
 		}
@@ -90,7 +104,7 @@ func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 			m.Time = s.UpToDate
 			return true, nil
 		}
-		if err := timelimit.Sleep(ctx, pause); err != nil {
+		if err := from.pause(ctx, pause); err != nil {
 			return false, err
 		}
 	}

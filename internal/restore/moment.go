@@ -52,7 +52,7 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	}
 	s := b.mirrorStatus()
 	if _, copied := s.Partitions[layout.TransactionsTopic+"-0"]; copied && s.Running {
-		err = b.takeMoment(func() (bool, error) { return b.awaitMirror(ctx, opts) })
+		err = b.takeMoment(func() (bool, error) { return b.awaitNewerLogs(ctx, opts) })
 		s = b.mirrorStatus()
 	}
 	b.warnOfLag(s)
@@ -106,7 +106,7 @@ func (b *backup) takeMoment(await func() (complete bool, _ error)) error {
 }
 
 func (b *backup) mirrorStatus() *status.Status {
-	return (&status.Reader{Dir: b.store.LogDirs()[0]}).Read()
+	return (&status.Reader{Disk: b.disk, Dir: b.store.LogDirs()[0]}).Read()
 }
 
 // upToDateAt returns the last time at which a mirror is known to have had everything of its cluster.
@@ -118,6 +118,24 @@ func upToDateAt(s *status.Status) time.Time {
 	return s.Updated.Add(-max(lag, time.Second)) // a lag of less is shown as 0
 }
 
+// awaitNewerLogs is like awaitMirror. In a bucket, it also opens the store again, in the newest state.
+func (b *backup) awaitNewerLogs(ctx context.Context, opts Options) (bool, error) {
+	if b.bucket == nil {
+		return b.awaitMirror(ctx, opts)
+	}
+	_ = b.store.Close() // it was only read
+	complete, err := b.awaitMirror(ctx, opts)
+	if err != nil {
+		return false, err
+	}
+	store, err := b.openReadOnly(opts.Backup)
+	if err != nil {
+		return false, err
+	}
+	b.store = store
+	return complete, nil
+}
+
 // awaitMirror waits until a mirror has copied what the cluster has now. It returns false if the mirror doesn't run, or is
 // too far behind.
 func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
@@ -125,7 +143,7 @@ func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 	const mostLag, timeout, pause = 10 * time.Second, 45 * time.Second, 200 * time.Millisecond
 	_, end := opts.Progress(StepWait)
 	defer end()
-	for begun := time.Now(); time.Since(begun) < timeout; {
+	for begun := time.Now(); time.Since(begun) < timeout+b.commitDelay(); {
 		s := b.mirrorStatus()
 		if !s.Running || s.Duration() > mostLag {
 			break
@@ -133,7 +151,7 @@ func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
 		if upToDateAt(s).After(begun) {
 			return true, nil
 		}
-		if err := timelimit.Sleep(ctx, pause); err != nil {
+		if err := b.pause(ctx, pause); err != nil {
 			return false, err
 		}
 	}
@@ -261,7 +279,7 @@ func (r *restore) cut(ctx context.Context) error {
 	}
 	var mu sync.Mutex
 	cutAt := map[*part]*batch.Header{}
-	err := each(ctx, r.parts, func(ctx context.Context, p *part) (err error) {
+	err := r.each(ctx, r.parts, func(ctx context.Context, p *part) (err error) {
 		var h *batch.Header
 		end := p.log.End
 		if r.Until != nil {

@@ -40,13 +40,13 @@ func (b *backup) openAlone(dir string) (*logstore.Store, error) {
 	if store := b.alone[dir]; store != nil {
 		return store, nil
 	}
-	store, err := openReadOnly([]string{dir})
+	store, err := b.openReadOnly([]string{dir})
 	if err == nil {
 		b.alone[dir] = store
 	}
 	return store, err
 }
 
-func openReadOnly(dirs []string) (*logstore.Store, error) {
-	return logstore.Open(dirs, logstore.Options{ReadOnly: true, MustExist: true, ByHand: true})
+func (m medium) openReadOnly(dirs []string) (*logstore.Store, error) {
+	return logstore.Open(dirs, logstore.Options{Disk: m.disk, ReadOnly: true, MustExist: true, ByHand: true})
 }

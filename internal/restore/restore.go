@@ -3,7 +3,7 @@
 // A backup is any log directory: a mirror, a store of klogfs, or a broker's. Run
 //
 //  1. takes its logs as they are at one moment, and cuts them (backup.go, moment.go),
-//  2. checks them for damage (damage.go),
+//  2. checks them for damage (damage.go, bucket.go),
 //  3. copies them to a staging directory in each target, and ends open transactions (package logcopy),
 //  4. writes the state of the groups anew (groups.go, shares.go),
 //  5. writes the metadata from which the new cluster begins (metadata.go), and moves everything into place (target.go).
@@ -18,7 +18,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,6 +29,7 @@ import (
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/check"
+	"klogfs/logstore/disk"
 )
 
 // Node is a node of the new cluster, and its log directory.
@@ -42,6 +42,12 @@ type Node struct {
 type Options struct {
 	// Backup has the log directories to restore.
 	Backup []string
+	// Disk has the backup. Nil means the machine's file system. For a bucket, it is a *strict.Disk.
+	Disk disk.FS
+	// CacheBytes is how much of a bucket can be read again without a download.
+	CacheBytes int64
+	// SourceFlags is what printed commands need to open the same backup. Unless it is empty, it begins with a space.
+	SourceFlags string
 	// Brokers get the partitions. Without Controllers, each of them is also a controller.
 	Brokers, Controllers []Node
 	// Existing means that the directories of Brokers belong to stopped brokers that have the topics, without records.
@@ -112,7 +118,12 @@ type restore struct {
 	readsOthers map[string]bool
 	// schemas is set for a running cluster.
 	schemas *schemaCheck
+	// checked is set once the backup was checked. skipped has the paths of the damaged files that it has found.
+	checked bool
+	skipped map[string]bool
 }
+
+func newRestore(opts Options) *restore { return &restore{Options: opts, skipped: map[string]bool{}} }
 
 // UnfinishedError is returned if a restore has failed, and the targets are no longer as they were. It hides its
 // cause from errors.Is, so that no advice for that cause says otherwise.
@@ -120,11 +131,14 @@ type UnfinishedError struct{ error }
 
 // Run restores a backup. If it returns another error than an *UnfinishedError, the targets are as they were.
 func Run(ctx context.Context, opts Options) (_ *Report, err error) {
-	r := &restore{Options: opts}
+	r := newRestore(opts)
 	if r.targets, err = newTargets(opts); err != nil {
 		return nil, err
 	}
 	defer func() {
+		if err != nil {
+			err = cmp.Or(opts.newMedium().failure(), err)
+		}
 		var closing error
 		for _, t := range slices.Backward(r.targets) {
 			closing = cmp.Or(closing, t.close(err == nil))
@@ -144,10 +158,8 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	if opts.Existing {
 		steps = []func(context.Context) error{r.planExisting, r.cut, r.prepare, r.verify, r.warnOfMissingSchemas, r.copyLogs, r.readGroups, r.finishExisting}
 	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
+	if err := r.runSteps(ctx, steps); err != nil {
+		return nil, err
 	}
 	return &r.report, nil
 }
@@ -180,7 +192,7 @@ func (r *restore) prepare(context.Context) error {
 		bytes, _ := p.log.Size()
 		topics[p.topic], r.report.Partitions, r.report.Bytes = true, r.report.Partitions+1, r.report.Bytes+bytes
 		for _, t := range p.targets {
-			shared, err := t.reserve(p, !r.Existing)
+			shared, err := t.reserve(p, !r.Existing && r.bucket == nil)
 			if err != nil {
 				return err
 			}
@@ -201,8 +213,8 @@ func (r *restore) copyLogs(ctx context.Context) error {
 	defer end()
 	var done atomic.Int64
 	parts := r.copied()
-	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
-		opts := logcopy.Options{Destination: p.destination(), Decided: r.decided, Existing: r.Existing}
+	err := r.each(ctx, parts, func(ctx context.Context, p *part) (err error) {
+		opts := logcopy.Options{Destination: p.destination(), Decided: r.decided, Existing: r.Existing, Verify: r.verifiesCopies()}
 		if progress != nil {
 			opts.Progress = func(bytes int64) { progress(done.Add(bytes), r.report.Bytes) }
 		}
@@ -241,9 +253,9 @@ func (r *restore) summarize(parts []*part) {
 }
 
 // each calls a function for some partitions, several at a time.
-func each(ctx context.Context, parts []*part, f func(context.Context, *part) error) error {
+func (b *backup) each(ctx context.Context, parts []*part, f func(context.Context, *part) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(4 * runtime.GOMAXPROCS(0)) // they wait for the disk
+	g.SetLimit(b.atOnce())
 	for _, p := range parts {
 		g.Go(func() error {
 			if err := ctx.Err(); err != nil {

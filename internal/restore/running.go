@@ -54,17 +54,18 @@ type round struct {
 // IntoCluster restores a backup into a running cluster, or goes on with the restore in the journal. It can return both a report
 // and an error. The caller must finish the journal.
 func IntoCluster(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
+	run := runRound
 	if running.CatchUp {
-		return catchUp(ctx, opts, running, journal)
-	}
-	if journal.Round > 0 {
+		run = catchUp
+	} else if journal.Round > 0 {
 		return nil, replay.Refuse("a catch-up of this restore is unfinished: add --catch-up")
 	}
-	return runRound(ctx, opts, running, journal)
+	report, err := run(ctx, opts, running, journal)
+	return report, cmp.Or(opts.newMedium().failure(), err)
 }
 
 func runRound(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
-	r := &round{restore: &restore{Options: opts}, opts: running, journal: journal, begun: time.Now()}
+	r := &round{restore: newRestore(opts), opts: running, journal: journal, begun: time.Now()}
 	if err := r.open(ctx); err != nil {
 		return nil, err
 	}
@@ -76,12 +77,11 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	steps := []func(context.Context) error{
 		r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords, r.warnOfUnended, r.schemas.finish, r.readNewGroups,
 	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
+	if err := r.runSteps(ctx, steps); err != nil {
+		return nil, err
 	}
 	report, err := replay.Run(ctx, running.Options, r.toReplay(), journal)
+	err = r.vouch(err)
 	if report == nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (r *round) open(ctx context.Context) (err error) {
 	if r.opts.HoldBack {
 		return r.openNewest(ctx)
 	}
-	r.mirror, _ = status.Read(nil, r.Backup[0]) // only a mirror has one, and chooseMoment warns if it lacks it
+	r.mirror, _ = status.Read(r.newMedium().disk, r.Backup[0]) // only a mirror has one, and chooseMoment warns if it lacks it
 	r.backup, err = openBackup(ctx, r.Options)
 	return err
 }
@@ -173,7 +173,7 @@ func (r *round) selectRecords(ctx context.Context) error {
 	}
 	progress, end := r.Progress(stepCheck)
 	var done atomic.Int64
-	err := each(ctx, parts, func(ctx context.Context, p *part) (err error) {
+	err := r.each(ctx, parts, func(ctx context.Context, p *part) (err error) {
 		s := surveys[p]
 		s.Progress = func(bytes int64) {
 			if progress != nil {
@@ -206,8 +206,8 @@ func (r *round) summarizeSelections(parts []*part) {
 
 // toReplay returns the selected records, and the groups that read them.
 func (r *round) toReplay() replay.Backup {
-	b := replay.Backup{Warn: r.Warn, Progress: r.Progress}
-	deletedEarly := findDeletedEarly(r.Backup)
+	b := replay.Backup{SourceFlags: r.flags, Warn: r.Warn, Progress: r.Progress}
+	deletedEarly := r.findDeletedEarly(r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {
 			continue

@@ -13,7 +13,6 @@ import (
 	"klogfs/internal/restore/schemas"
 	"klogfs/internal/schema/registry"
 	"klogfs/logstore"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -89,11 +88,11 @@ func (c *schemaCheck) readLog(ctx context.Context, log *logcopy.Log) error {
 
 // readUnselected reads the schemas of the backup, or else of the mirror that has set the backup aside.
 func (c *schemaCheck) readUnselected(ctx context.Context) error {
-	root, isAside := aside.Parent(disk.OS{}, c.r.store.LogDirs()[0])
+	root, isAside := aside.Parent(c.r.disk, c.r.store.LogDirs()[0])
 	if !isAside || c.r.unselected[c.r.schemasTopic] {
 		return c.readStore(ctx, c.r.store, c.r.schemasTopic)
 	}
-	mirror, err := openReadOnly([]string{root})
+	mirror, err := c.r.openReadOnly([]string{root})
 	if err != nil {
 		return err
 	}

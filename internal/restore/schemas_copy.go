@@ -65,7 +65,7 @@ func (c *schemaCheck) copyCommand(all findings, name string) string {
 
 // catArguments returns the arguments with which klogfs cat reads what the restore has selected.
 func (c *schemaCheck) catArguments() string {
-	from := usertext.ShellPath(strings.Join(c.r.store.LogDirs(), ","))
+	from := shellDirs(c.r.store.LogDirs()...) + c.r.flags
 	if c.r.schemasTopic != registry.DefaultTopic {
 		from = "--schemas-topic " + c.r.schemasTopic + " " + from
 	}

@@ -16,7 +16,7 @@ func (r *restore) warnOfMissingSchemas(ctx context.Context) error {
 	}
 	var mu sync.Mutex
 	var topics []string
-	err := each(ctx, r.copied(), func(ctx context.Context, p *part) error {
+	err := r.each(ctx, r.copied(), func(ctx context.Context, p *part) error {
 		if r.endsWithIDs(ctx, p) {
 			mu.Lock()
 			defer mu.Unlock()

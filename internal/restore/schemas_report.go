@@ -118,7 +118,7 @@ func (c *schemaCheck) adviseOfUnselected() string {
 	}
 	switch {
 	case c.mirror != "":
-		return fmt.Sprintf("restore them from %s with %s", usertext.ShellPath(c.mirror), flags)
+		return fmt.Sprintf("restore them from %s with %s", shellDirs(c.mirror)+c.r.flags, flags)
 	case !(mirror.Selection{Exclude: c.r.Topics.Exclude}).Has(c.r.schemasTopic):
 		return "restore them with " + flags
 	}

@@ -51,7 +51,7 @@ func (c *schemaCheck) warnOfSince(ctx context.Context) error {
 // findLostKeys returns the topics of those partitions whose selection lacks a key.
 func (r *restore) findLostKeys(ctx context.Context, parts []*part) (topics []string, _ error) {
 	var mu sync.Mutex
-	err := each(ctx, parts, func(ctx context.Context, p *part) error {
+	err := r.each(ctx, parts, func(ctx context.Context, p *part) error {
 		mu.Lock()
 		isKnown := slices.Contains(topics, p.Topic)
 		mu.Unlock()

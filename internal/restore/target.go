@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -43,7 +44,7 @@ type target struct {
 
 // newTargets checks that the directories can be written, but doesn't change them.
 func newTargets(opts Options) (targets []*target, err error) {
-	others := slices.Clone(opts.Backup)
+	others := slices.DeleteFunc(slices.Clone(opts.Backup), location.IsBucket)
 	for _, node := range slices.Concat(opts.Brokers, opts.Controllers) {
 		for _, other := range others {
 			if err := checkApart(node.Dir, other); err != nil {

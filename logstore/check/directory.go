@@ -10,8 +10,10 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -32,12 +34,12 @@ type directory struct {
 func newDirectories(d disk.FS, paths []string) ([]*directory, error) {
 	var dirs []*directory
 	for _, path := range paths {
-		path, err := filepath.Abs(path)
+		path, err := location.Abs(path)
 		if err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(dirs, func(d *directory) bool { return d.Path == path }) {
-			return nil, config.Invalidf("log directory %s is given twice", path)
+			return nil, config.Invalidf("log directory %s is given twice", location.Show(path))
 		}
 		dirs = append(dirs, &directory{Dir: &logdir.Dir{Path: path}, disk: d})
 	}
@@ -101,9 +103,10 @@ func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
 	return err == nil && log.Size == 0 || !logdir.HoldsLog(d.disk, d.Path, disk.Info{Name: tp.String(), Kind: disk.KindDir})
 }
 
-// inUse reports whether another process has locked the directory since the check began.
+// inUse reports whether another process has locked the directory since the check began. The state of a bucket
+// doesn't change while it is read.
 func (d *directory) inUse() bool {
-	if !d.used.Load() {
+	if !d.used.Load() && !remote.Is(d.disk, d.Path) {
 		locked, err := d.disk.Locked(filepath.Join(d.Path, logdir.LockFile))
 		if locked || err != nil {
 			d.used.Store(true)

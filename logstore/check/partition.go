@@ -13,6 +13,7 @@ import (
 	"klogfs/index"
 	"klogfs/internal/kafka/shifts"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -81,7 +82,7 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.checkQuorumState()
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
-	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName: // readers validate them
+	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == remote.SummaryFile: // readers validate them
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):

@@ -13,6 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -93,7 +94,7 @@ func (p *pass) open(env *partition.Env) error {
 		}
 	}
 	var g errgroup.Group
-	g.SetLimit(4 * runtime.GOMAXPROCS(0))
+	g.SetLimit(p.atOnce(4 * runtime.GOMAXPROCS(0)))
 	for _, l := range p.logs {
 		if p.selected(l, -1) {
 			g.Go(func() error {
@@ -103,6 +104,18 @@ func (p *pass) open(env *partition.Env) error {
 		}
 	}
 	return g.Wait()
+}
+
+// inBucket reports whether each read may cost a request.
+func (p *pass) inBucket() bool { return len(p.dirs) > 0 && remote.Is(p.disk, p.dirs[0].Path) }
+
+// atOnce returns how many files are read at a time. In a bucket, most readers wait for an answer.
+func (p *pass) atOnce(onDisk int) int {
+	const inBucket = 16
+	if p.inBucket() {
+		return max(onDisk, inBucket)
+	}
+	return onDisk
 }
 
 // selected reports whether to check a place.
@@ -126,7 +139,7 @@ func (p *pass) check(ctx context.Context) error {
 	}
 	p.checkTopics(exists)
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(runtime.GOMAXPROCS(0))
+	g.SetLimit(p.atOnce(runtime.GOMAXPROCS(0)))
 	run := func(check func(context.Context) error) {
 		g.Go(func() error { return ignoreGone(check(ctx)) })
 	}

@@ -42,3 +42,6 @@ func ShowAll(names []string) []string {
 	}
 	return shown
 }
+
+// Join returns some names as users write them, with commas between them.
+func Join(names []string) string { return strings.Join(ShowAll(names), ",") }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/inventory"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -19,6 +20,8 @@ type backup struct {
 	disk  disk.FS
 	store *logstore.Store
 	kind  Kind
+	// flags is Options.SourceFlags.
+	flags string
 	// clusterIDs has the IDs of the directories, sorted. Each directory of a store has its own.
 	clusterIDs []string
 	// nodes is the number of brokers whose disks the directories are.
@@ -38,7 +41,7 @@ func openBackup(dirs []string, opts Options) (*backup, error) {
 	if err := RequireOneBackup(opts.Disk, dirs); err != nil {
 		return nil, err
 	}
-	b := &backup{disk: opts.Disk}
+	b := &backup{disk: opts.Disk, flags: opts.SourceFlags}
 	if err := b.identify(dirs); err != nil { // first, so that the logs have all that a mirror's status promises
 		return nil, err
 	}
@@ -91,7 +94,7 @@ func (b *backup) identify(dirs []string) error {
 }
 
 func wasSetAside(d disk.FS, dir string) bool {
-	path, _ := filepath.Abs(dir) // the store reports the error
+	path, _ := location.Abs(dir) // the store reports the error
 	_, hasName := layout.ParseAsideName(filepath.Base(path))
 	return hasName || hasDeletedRecords(d, dir)
 }
@@ -195,6 +198,9 @@ func (b *backup) readMarker() (map[string]layout.Topic, error) {
 
 func (b *backup) isInUse() bool {
 	return slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool {
+		if location.IsBucket(dir) { // it has no lock
+			return b.mirror != nil && b.mirror.status != nil && b.mirror.status.Running
+		}
 		locked, _ := b.disk.Locked(filepath.Join(dir, logdir.LockFile)) // a copy may not have the file
 		return locked
 	})

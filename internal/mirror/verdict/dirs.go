@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
@@ -15,7 +16,7 @@ import (
 // point of a disk that isn't mounted. A store or a mirror without topics is.
 func RequireLogDirs(d disk.FS, dirs []string) error {
 	for _, dir := range dirs {
-		path, err := filepath.Abs(dir)
+		path, err := location.Abs(dir)
 		if err != nil {
 			return err
 		}
@@ -42,7 +43,7 @@ func adviseOfChildren(d disk.FS, parent string, cause error) error {
 		child := filepath.Join(parent, e.Name)
 		kind, err := logdir.Identify(d, child)
 		if err == nil && kind != logdir.Empty {
-			children = append(children, usertext.ShellPath(child))
+			children = append(children, usertext.ShellPath(location.Show(child)))
 		}
 		if len(children) == most {
 			break

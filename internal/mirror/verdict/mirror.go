@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
 	"klogfs/internal/mirror/aside"
@@ -127,6 +128,7 @@ func (b *backup) findSetAside(v *Verdict) {
 		v.note("can't tell all that was set aside: %v", err)
 	}
 	for _, e := range entries {
+		e.Dir = location.Show(e.Dir)
 		v.SetAside = append(v.SetAside, Aside{Dir: e.Dir, Topic: e.Topic, Reason: string(e.Reason), Offsets: e.Offsets, Until: e.Until, entry: e})
 	}
 }

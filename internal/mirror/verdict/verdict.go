@@ -21,6 +21,10 @@ import (
 type Options struct {
 	// Disk is the file system, nil for the machine's.
 	Disk disk.FS
+	// Renew is set for a bucket, whose Disk shows one state. It goes on to the newest one.
+	Renew func(context.Context) error
+	// SourceFlags is what printed commands need to open the same backup. Unless it is empty, it begins with a space.
+	SourceFlags string
 	// MaxAge, unless it is 0, is the age above which the backup is old.
 	MaxAge time.Duration
 	// Cluster, unless it is nil, is compared with the backup. A request may fail for Timeout.
@@ -111,6 +115,9 @@ func Reach(ctx context.Context, dirs []string, opts Options) (*Verdict, error) {
 		return v, err
 	}
 	most := v.timeToFollow()
+	if opts.Renew != nil {
+		most += timeToCommit
+	}
 	deadline := time.Now().Add(most)
 	if slices.ContainsFunc(v.Problems, Problem.canPass) && opts.Waiting != nil {
 		opts.Waiting(most)
@@ -120,7 +127,7 @@ func Reach(ctx context.Context, dirs []string, opts Options) (*Verdict, error) {
 		if err := pauses.Wait(ctx); err != nil {
 			return v, err
 		}
-		later, err := look(ctx, dirs, opts, v.doubtfulSubjects())
+		later, err := lookAgain(ctx, dirs, opts, v.doubtfulSubjects())
 		if err != nil {
 			return v, fmt.Errorf("look again: %w", err)
 		}
@@ -137,6 +144,19 @@ func (v *Verdict) timeToFollow() time.Duration {
 
 // leastToFollow is a variable for tests.
 var leastToFollow = 25 * time.Second
+
+// timeToCommit is how long a mirror may take to show a change in its bucket.
+const timeToCommit = 30 * time.Second
+
+// lookAgain is like look, for the backup as it is now.
+func lookAgain(ctx context.Context, dirs []string, opts Options, only map[string]bool) (*Verdict, error) {
+	if opts.Renew != nil {
+		if err := opts.Renew(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return look(ctx, dirs, opts, only)
+}
 
 // look reads the backup once, and compares it. only has the partitions whose records to compare, or is nil for all.
 func look(ctx context.Context, dirs []string, opts Options, only map[string]bool) (*Verdict, error) {

@@ -20,6 +20,8 @@ type Options struct {
 	// Existing makes the copy fit for a new topic of a cluster that exists. That cluster has its own leader epochs and
 	// producer IDs, so each batch gets epoch 0, and its producer an ID that the cluster will never assign.
 	Existing bool
+	// Verify makes Copy verify the checksums of all batches, without reading the source twice.
+	Verify bool
 }
 
 // Unassigned is the lowest producer ID that no cluster will ever assign. Options.Existing sets this bit.
@@ -152,6 +154,11 @@ func (c *copier) shareSegment(ctx context.Context, i int) (err error) {
 	s := c.segs[i]
 	if err := c.share(ctx, s.Segment, c.keptSize(i)); err != nil {
 		return err
+	}
+	if c.opts.Verify {
+		if err := c.verifyCopy(ctx, s.Segment, c.keptSize(i)); err != nil {
+			return err
+		}
 	}
 	if s.Base >= c.from {
 		return c.eachBatch(ctx, i, 0, c.trackShared)

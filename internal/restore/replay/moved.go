@@ -3,6 +3,7 @@ package replay
 import (
 	"fmt"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 )
 
@@ -27,7 +28,7 @@ func (r *replay) refuseWritten(partitions []string) error {
 		if p.topic.Again && p.source.Records > 0 {
 			return Refuse("%s: %s, for example: klogfs cat --isolation read_committed --format jsonl -p %d --offset %d %s %s | "+
 				"klogfs produce --format jsonl -p %[3]d kafka://HOST:PORT %[7]s", what, r.journal.StartOver(),
-				p.Partition, max(p.Mark.Next, p.source.Fresh), usertext.ShellPath(r.journal.Backup[0]), p.topic.OldName, p.Topic)
+				p.Partition, max(p.Mark.Next, p.source.Fresh), usertext.ShellPath(location.Show(r.journal.Backup[0]))+r.SourceFlags, p.topic.OldName, p.Topic)
 		}
 	}
 	return Refuse("%s: the move has ended with --final, and the backup has no later records", what)

@@ -76,6 +76,8 @@ type Backup struct {
 	// Topics must be sorted by name.
 	Topics  []Topic
 	Commits []Commit
+	// SourceFlags is as in restore.Options.
+	SourceFlags string
 	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.
 	Warn     func(string)
 	Progress func(step string) (func(done, total int64), func())

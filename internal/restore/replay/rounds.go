@@ -24,6 +24,20 @@ type RefusalError struct{ error }
 // Refuse returns a *RefusalError.
 func Refuse(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
 
+// UseState notes the argument that chooses the state of a bucket. It refuses to finish a first round from another state,
+// because that would send the records of the first one.
+func (j *Journal) UseState(asOf string) error {
+	if !j.Resumes || j.Round > 0 || asOf == j.AsOf {
+		j.AsOf = asOf
+		return nil
+	}
+	begun := "without --as-of"
+	if j.AsOf != "" {
+		begun = "with --as-of " + usertext.ShellWord(j.AsOf)
+	}
+	return Refuse("the unfinished restore in %s has begun %s: run it so again, or, "+giveUp, usertext.ShellPath(j.Dir), begun)
+}
+
 // Continue makes the next Run a new round of the last restore that has finished.
 func (j *Journal) Continue() error {
 	if j.Finished == "" {

@@ -84,6 +84,8 @@ type state struct {
 	Backup []string `json:"backup"`
 	Since  *int64   `json:"since,omitempty"`
 	Until  *int64   `json:"until,omitempty"`
+	// AsOf is the argument that has chosen the state of a bucket.
+	AsOf string `json:"asOf,omitempty"`
 
 	// Moved is set once a last catch-up has succeeded. From then on, the cluster may have records that nobody else has.
 	Moved bool `json:"moved,omitempty"`

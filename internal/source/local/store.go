@@ -7,7 +7,6 @@ package local
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,7 +103,7 @@ func (s *Store) TopicNames(context.Context) (names []string, _ error) {
 	return slices.Compact(names), nil
 }
 
-func (s *Store) Name() string { return strings.Join(location.ShowAll(s.LogDirs()), ",") }
+func (s *Store) Name() string { return location.Join(s.LogDirs()) }
 
 func (s *Store) Partition(_ context.Context, tp logstore.TopicPartition) (source.Partition, error) {
 	p, err := s.FindPartition(tp)
