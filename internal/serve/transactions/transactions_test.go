@@ -213,7 +213,7 @@ func TestProducerIDsAreNew(t *testing.T) {
 	checkAbove(inLog)
 	s.must(s.store.DeleteTopic("a"))
 	s = s.kill()
-	if checkAbove(last); !IsUsed(disk.OS{}, s.store) || NextProducerID(s.store.LogDirs(), s.log.Logger()) <= last {
+	if checkAbove(last); !IsUsed(disk.OS{}, s.store) || NextProducerID(disk.OS{}, s.store.LogDirs(), s.log.Logger()) <= last {
 		t.Error("the file doesn't cover the last ID")
 	}
 	// Later releases must read this text, too.
