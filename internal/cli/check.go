@@ -9,14 +9,16 @@ import (
 	"io"
 	"os/signal"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/mirror/verdict"
 	"klogfs/logstore/check"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/partition"
 )
 
@@ -27,7 +29,7 @@ func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "check",
 		Usage:     "verify log directories, and tell whether a backup is good",
-		ArgsUsage: "LOGDIR...",
+		ArgsUsage: "LOGDIR...|" + bucketForm,
 		Description: `  klogfs check /var/lib/klogfs
   klogfs check --json /var/lib/kafka/data | jq 'select(.damage)'
   klogfs check --max-age 26h --against kafka://broker:9092 /backup/kafka
@@ -47,10 +49,11 @@ problem, recovery and damage. An unknown segment or position is -1. --max-age an
 --against add a last object with the field verdict.` + exitHelp("check"),
 		OnUsageError: usageError,
 		Action:       checkAction,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			boolFlag("json", "print each problem as a JSON object, one per line"),
 			boolFlag("quiet", "print only problems, no notes and no summary"),
-		}, verdictFlags()...),
+			boolFlag("quick", "look for missing files and objects, without reading all records"),
+		}, verdictFlags(), bucketFlags()),
 	}
 }
 
@@ -63,50 +66,77 @@ func checkAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := verdict.RequireLogDirs(disk.OS{}, dirs); err != nil {
-		return hint(err)
-	}
-	if asksForVerdict(c) {
-		if err := verdict.RequireOneBackup(disk.OS{}, dirs); err != nil {
-			return usage("%v", err)
-		}
+	from, err := newBackupSource(c, dirs, checkCacheBytes)
+	if err != nil {
+		return err
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	pending := startVerdict(ctx, c, dirs, opts)
-	damaged, err := checkFiles(ctx, c, dirs, pending.lend)
+	printer := &findingPrinter{c: c, out: progressLineOf(c).above(c.App.Writer)}
+	err = checkBackup(ctx, c, from, opts, printer)
+	err = from.reportIfDamage(err, printer.print)
+	if err == nil && printer.Damage > 0 {
+		err = cmp.Or(printer.err, errDamaged)
+	}
+	return showBuckets(err)
+}
+
+// checkBackup prints the findings and the verdict. It returns no error for damage that it has printed.
+func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, opts verdict.Options, printer *findingPrinter) error {
+	from, err := unopened.open(ctx, c)
 	if err != nil {
-		stop()
-	}
-	result := pending.wait()
-	if err := cmp.Or(err, ctx.Err()); err != nil {
-		return hint(err)
-	}
-	if err := printVerdict(c, result, damaged); err != nil {
 		return err
 	}
-	if damaged {
-		return errDamaged
+	defer from.close()
+	if err := verdict.RequireLogDirs(from.disk(), from.dirs); err != nil {
+		return hint(cmp.Or(from.failure(), err))
 	}
 	if asksForVerdict(c) {
+		if err := verdict.RequireOneBackup(from.disk(), from.dirs); err != nil {
+			return usage("%v", err)
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pending := startVerdict(ctx, c, from, opts)
+	err = checkFiles(ctx, c, from, printer, pending.lend)
+	if err != nil {
+		cancel()
+	}
+	result := pending.wait()
+	if err := cmp.Or(err, ctx.Err(), from.failure()); err != nil {
+		return hint(err)
+	}
+	if printer.Damage == 0 { // otherwise the check has met it, too
+		from.reportDamagedFiles(printer.print)
+		for _, f := range result.damage {
+			printer.print(f)
+		}
+	}
+	if err := printVerdict(c, result, printer.Damage > 0); err != nil {
+		return err
+	}
+	if asksForVerdict(c) && printer.Damage == 0 {
 		return verdictError(result)
 	}
 	return nil
 }
 
 // checkFiles prints the findings in the files, and their summary. checked is as in check.Options.
-func checkFiles(ctx context.Context, c *cli.Context, dirs []string, checked func([]*partition.Log)) (damaged bool, _ error) {
-	summary, err := runCheck(ctx, c, dirs, progressLineOf(c).above(c.App.Writer), checked)
-	if err != nil {
-		return false, err
+func checkFiles(ctx context.Context, c *cli.Context, from *backupSource, printer *findingPrinter, checked func([]*partition.Log)) error {
+	summary, err := runCheck(ctx, c, from, printer.print, checked)
+	if err := cmp.Or(from.failure(), err, printer.err); err != nil || c.Bool("quiet") {
+		return err
 	}
-	if !c.Bool("quiet") {
-		fmt.Fprintf(c.App.ErrWriter, "klogfs: checked %s, %s, %s, %s, %s: %s\n",
-			plural(summary.Partitions, "partition", "partitions"), plural(summary.Segments, "segment", "segments"),
-			plural(int(summary.Batches), "batch", "batches"), plural(int(summary.Records), "record", "records"),
-			humanize.IBytes(uint64(summary.Bytes)), found(summary))
+	what := []string{plural(summary.Partitions, "partition", "partitions"), plural(summary.Segments, "segment", "segments")}
+	size := humanize.IBytes(uint64(summary.Bytes))
+	if c.Bool("quick") {
+		what = append(what, "but not the records in their "+size)
+	} else {
+		what = append(what, plural(int(summary.Batches), "batch", "batches"), plural(int(summary.Records), "record", "records"), size)
 	}
-	return summary.Damage > 0, nil
+	fmt.Fprintf(c.App.ErrWriter, "klogfs: checked %s: %s\n", strings.Join(what, ", "), found(printer.Summary))
+	return nil
 }
 
 // found describes the findings in a few words, such as "no damage, 2 notes".
@@ -121,27 +151,49 @@ func found(s check.Summary) string {
 	return damage
 }
 
-func runCheck(ctx context.Context, c *cli.Context, dirs []string, out io.Writer, checked func([]*partition.Log)) (check.Summary, error) {
+func runCheck(ctx context.Context, c *cli.Context, from *backupSource, report func(check.Finding), checked func([]*partition.Log)) (check.Summary, error) {
 	progress, done := progressLineOf(c).showStep("check")
 	defer done()
-	var failed error
-	summary, err := check.Run(ctx, dirs, check.Options{
+	if err := from.verifyObjects(ctx, report); err != nil {
+		return check.Summary{}, err
+	}
+	summary, err := check.Run(ctx, from.dirs, check.Options{
+		Disk:     from.disk(),
+		Quick:    c.Bool("quick"),
 		Progress: progress,
 		Checked:  checked,
 		Found: func(f check.Finding) {
-			if c.Bool("quiet") && !f.Damage {
-				return
-			}
-			if err := printFinding(out, f, c.Bool("json")); err != nil {
-				failed = err
+			if from.failure() == nil { // an outage makes intact files look damaged
+				report(f)
 			}
 		},
 	})
-	return summary, errors.Join(err, failed)
+	from.reportDamagedFiles(report)
+	return summary, err
+}
+
+// findingPrinter prints findings, and counts them in its summary.
+type findingPrinter struct {
+	check.Summary
+	c   *cli.Context
+	out io.Writer
+	err error
+}
+
+func (p *findingPrinter) print(f check.Finding) {
+	p.Findings++
+	if f.Damage {
+		p.Damage++
+	}
+	if f.Damage || !p.c.Bool("quiet") {
+		p.err = cmp.Or(p.err, printFinding(p.out, f, p.c.Bool("json")))
+	}
 }
 
 func printFinding(w io.Writer, f check.Finding, asJSON bool) error {
+	f.Problem = location.ShowIn(f.Problem)
 	if asJSON {
+		f.LogDir = location.Show(f.LogDir)
 		return json.NewEncoder(w).Encode(f)
 	}
 	kind := "note"
@@ -154,7 +206,7 @@ func printFinding(w io.Writer, f check.Finding, asJSON bool) error {
 
 // placeOf returns the file of a finding, and the place in it.
 func placeOf(f check.Finding) string {
-	place := f.Path()
+	place := location.Show(f.Path())
 	if f.Position >= 0 {
 		place += fmt.Sprintf(" at position %d", f.Position)
 	}

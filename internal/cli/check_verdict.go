@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror/verdict"
 	"klogfs/internal/source/open"
+	"klogfs/logstore/check"
 	"klogfs/logstore/partition"
 )
 
@@ -59,6 +60,8 @@ func verdictOptions(c *cli.Context) (opts verdict.Options, err error) {
 type reached struct {
 	*verdict.Verdict
 	err error
+	// damage has the damaged objects in a newer state of a bucket than the one that is checked.
+	damage []check.Finding
 }
 
 // pendingVerdict is a verdict that is reached while the files are checked.
@@ -71,7 +74,7 @@ type pendingVerdict struct {
 }
 
 // startVerdict begins to reach the verdict. A mere description borrows the logs from the check of the files.
-func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) *pendingVerdict {
+func startVerdict(ctx context.Context, c *cli.Context, from *backupSource, opts verdict.Options) *pendingVerdict {
 	p := &pendingVerdict{done: make(chan struct{})}
 	switch {
 	case asksForVerdict(c):
@@ -90,7 +93,11 @@ func startVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdi
 	}
 	go func() {
 		defer close(p.done)
-		p.result = reachVerdict(ctx, c, dirs, opts)
+		if asksForVerdict(c) && from.isBucket() {
+			p.result = followBucket(ctx, c, from, opts)
+		} else {
+			p.result = reachVerdict(ctx, c, from, opts)
+		}
 	}()
 	return p
 }
@@ -112,7 +119,20 @@ func (p *pendingVerdict) wait() reached {
 	return p.result
 }
 
-func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdict.Options) reached {
+// followBucket opens a bucket again, so that the verdict can go on to newer states while the files of the first are checked.
+func followBucket(ctx context.Context, c *cli.Context, checked *backupSource, opts verdict.Options) reached {
+	from, err := checked.open(ctx, c)
+	if err != nil {
+		return reached{err: err}
+	}
+	defer from.close()
+	opts.Renew = from.bucket.Renew
+	r := reachVerdict(ctx, c, from, opts)
+	r.damage = from.bucket.TakeDamage(from.dirs[0])
+	return r
+}
+
+func reachVerdict(ctx context.Context, c *cli.Context, from *backupSource, opts verdict.Options) reached {
 	var unreachable error
 	if c.IsSet("against") {
 		client, err := dialAgainst(ctx, c)
@@ -122,9 +142,11 @@ func reachVerdict(ctx context.Context, c *cli.Context, dirs []string, opts verdi
 			opts.Cluster = client
 		}
 	}
-	v, err := verdict.Reach(ctx, dirs, opts)
-	if v == nil {
-		return reached{err: fmt.Errorf("can't tell what the backup is: %w", err)}
+	opts.Disk = from.disk()
+	opts.SourceFlags = from.flags
+	v, err := verdict.Reach(ctx, from.dirs, opts)
+	if v == nil || from.failure() != nil {
+		return reached{err: fmt.Errorf("can't tell what the backup is: %w", cmp.Or(from.failure(), err))}
 	}
 	if err := cmp.Or(unreachable, err); err != nil {
 		v.Problems = append(v.Problems, verdict.Problem{Kind: verdict.NotCompared, Text: err.Error()})

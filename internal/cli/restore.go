@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/signal"
 	"slices"
@@ -19,10 +20,12 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/lazy"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
@@ -33,7 +36,7 @@ func restoreCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "restore",
 		Usage:     "restore a backup into a running cluster, or into log directories for new brokers",
-		ArgsUsage: "DIR kafka://HOST:PORT|[ID=]TARGET...",
+		ArgsUsage: "DIR|" + bucketForm + " kafka://HOST:PORT|[ID=]TARGET...",
 		Description: `  klogfs restore /backup/kafka kafka://broker:9092 --topic orders
   klogfs restore /backup/kafka /var/lib/kafka/data
   klogfs restore --until 2026-12-17T14:00 --topic 'orders*' /backup/kafka node1 node2 node3
@@ -93,7 +96,9 @@ docs/restore.md has the details.` + exitHelp("restore"),
 			&cli.StringFlag{Name: "on-corrupt", Value: "stop", Usage: "what to do if the backup is damaged: stop and restore nothing, or skip the damage"},
 			boolFlag("into-existing", "fill new topics of an existing cluster: each TARGET is a log directory of a stopped broker"),
 			boolFlag("print-create", "only print a script that creates the topics for --into-existing; takes no TARGET"),
-		}, restoreClusterFlags()),
+			&cli.StringFlag{Name: "cache-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "keep a bucket's blocks in `DIR` meanwhile"},
+			&cli.StringFlag{Name: "cache-size", Usage: "use at most `BYTES` there"},
+		}, bucketFlags(), restoreClusterFlags()),
 		OnUsageError: usageError,
 		Action:       restoreAction,
 	}
@@ -104,16 +109,46 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	from, err := restoreSource(c, opts.Backup)
+	if err != nil {
+		return err
+	}
 	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // by nohup
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
+	if from, err = from.open(ctx, c); err != nil {
+		return restoreError(err)
+	}
+	defer from.close()
+	opts.Backup = from.dirs
+	opts.Disk = from.disk()
+	opts.SourceFlags = from.flags
+	opts.CacheBytes = from.cacheBytes()
+	return showBuckets(runRestore(ctx, c, opts))
+}
+
+// restoreSource returns the backup. Its cache has room for all that is read twice: a small backup, or any whose records are
+// read before they are written.
+func restoreSource(c *cli.Context, dirs []string) (*backupSource, error) {
+	cacheBytes := int64(2 << 30)
+	if isClusterRestore(c) || c.Bool("verify") || c.String("on-corrupt") == "skip" {
+		cacheBytes = math.MaxInt64 / 2
+	}
+	from, err := newBackupSource(c, dirs, cacheBytes)
+	if err == nil && !from.isBucket() {
+		err = refuseFlags(c, "works only with "+bucketForm, "cache-dir", "cache-size")
+	}
+	return from, err
+}
+
+func runRestore(ctx context.Context, c *cli.Context, opts restore.Options) error {
 	stderr, begun := progressLineOf(c), time.Now()
 	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror,", reasonToWait(c)) })
-	opts.Warn = func(message string) { warn(c, "%s", message) }
-	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), f.Problem) }
+	opts.Warn = func(message string) { warn(c, "%s", location.ShowIn(message)) }
+	opts.Damaged = func(f check.Finding) { fmt.Fprintf(stderr, "damage: %s: %s\n", placeOf(f), location.ShowIn(f.Problem)) }
 	opts.Progress = func(step string) (func(done, total int64), func()) {
 		if step == restore.StepWait {
 			waiting()
@@ -233,6 +268,8 @@ func parseNodes(brokerWords, controllerWords []string) (brokers, controllers []r
 			return nil, nil, usage("--controller %q is not ID=DIR", word)
 		case node.Dir == "":
 			return nil, nil, usage("a TARGET is empty")
+		case location.IsBucket(node.Dir):
+			return nil, nil, usage("a TARGET can't be a bucket: klogfs mirror DIR %s uploads a mirror", bucketForm)
 		case open.IsCluster(node.Dir):
 			return nil, nil, usage("%s is a cluster, and must be the only target", node.Dir)
 		case looksLikeAddress().MatchString(node.Dir):
@@ -278,6 +315,8 @@ func restoreError(err error) error {
 		return errors.New("interrupted: nothing was restored")
 	case errors.Is(err, restore.ErrDamaged):
 		return fmt.Errorf("%w: nothing was restored; use another backup, or --on-corrupt skip to restore what is intact", errDamaged)
+	case errors.Is(err, format.ErrDamaged):
+		return fmt.Errorf("%w: %w: nothing was restored; --as-of restores an earlier state", errDamaged, err)
 	case batch.IsCorruption(err):
 		return fmt.Errorf("%w: %w: nothing was restored; --verify names all damage, and --on-corrupt skip restores what is intact", errDamaged, err)
 	case errors.Is(err, logcopy.ErrTruncated):

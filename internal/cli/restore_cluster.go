@@ -17,9 +17,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
+	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/disk"
 )
@@ -80,6 +82,9 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return err
 	}
 	for i, dir := range opts.Backup {
+		if location.IsBucket(dir) {
+			continue // its address names it
+		}
 		if opts.Backup[i], err = disk.Resolve(dir); err != nil {
 			return err
 		}
@@ -109,6 +114,9 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return err
 	}
 	defer func() { err = cmp.Or(err, journal.Close()) }()
+	if err := journal.UseState(c.String("as-of")); err != nil {
+		return err
+	}
 	if journal.Resumes {
 		fmt.Fprintf(out, "klogfs: going on with the restore in %s\n", usertext.ShellPath(journal.Dir))
 	}
@@ -119,7 +127,9 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		}
 		return out.showOrLogStep(step)
 	}
-	opts.Warn = func(message string) { fmt.Fprintf(out, "klogfs: warning: %s\n", usertext.Escape(message)) }
+	opts.Warn = func(message string) {
+		fmt.Fprintf(out, "klogfs: warning: %s\n", usertext.Escape(location.ShowIn(message)))
+	}
 	report, err := restore.IntoCluster(ctx, opts, running, journal)
 	switch {
 	case report != nil && running.DryRun:
@@ -174,6 +184,9 @@ func restoreStateDir(c *cli.Context, backup []string) (string, error) {
 		}
 		dir = filepath.Join(home, ".local", "state", "klogfs", "restore")
 	}
+	if location.IsBucket(dir) {
+		return "", usage("--state-dir takes a directory, not a bucket")
+	}
 	real, err := disk.Resolve(dir)
 	if err != nil {
 		return "", fmt.Errorf("%w: give another --state-dir", err)
@@ -203,7 +216,7 @@ func restoreSelection(c *cli.Context, opts *restore.Options) string {
 		}
 	}
 	slices.Sort(flags)
-	return usertext.ShellPath(strings.Join(opts.Backup, ",")) + strings.Join(flags, "")
+	return usertext.ShellPath(location.Join(opts.Backup)) + strings.Join(flags, "")
 }
 
 // clusterArguments returns the arguments with which another command reaches the same cluster.
@@ -232,7 +245,7 @@ func clusterRestoreError(err error, begun bool) error {
 		return errors.New("interrupted: the same command goes on")
 	case errors.Is(err, restore.ErrDamaged):
 		return fmt.Errorf("%w: the restore is unfinished, and goes on with --on-corrupt skip", errDamaged)
-	case batch.IsCorruption(err):
+	case batch.IsCorruption(err), errors.Is(err, format.ErrDamaged):
 		return fmt.Errorf("%w: %w; the restore is unfinished, and goes on with --on-corrupt skip", errDamaged, err)
 	}
 	return fmt.Errorf("%w; the restore is unfinished, and the same command goes on", err)

@@ -36,6 +36,8 @@ func setMoveOptions(c *cli.Context, opts *restore.RunningOptions) error {
 	switch {
 	case c.Bool("final") && !opts.CatchUp:
 		return usage("--final needs --catch-up")
+	case c.Bool("final") && c.IsSet("as-of"):
+		return usage("--final needs the newest state, so it excludes --as-of")
 	case c.IsSet("until") && (opts.CatchUp || opts.HoldBack):
 		return usage("--until fixes the end of a restore, so it excludes --catch-up and --hold-back")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/daemon"
 	"klogfs/internal/serve"
 	"klogfs/internal/source"
@@ -26,7 +27,7 @@ func serveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "serve",
 		Usage:     "let Kafka's clients use a store, or read a broker's disk or a mirror",
-		ArgsUsage: "LOGDIR...",
+		ArgsUsage: "LOGDIR...|" + bucketForm,
 		Description: `Give an application a store in place of a broker:
 
   klogfs serve --create /srv/klogfs &
@@ -65,7 +66,7 @@ The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits wit
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics and status.json over HTTP on `ADDRESS`, for example localhost:9310"},
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
-		}, configFlags()),
+		}, configFlags(), bucketFlags()),
 		OnUsageError: usageError,
 		Action:       serveAction,
 	}
@@ -73,6 +74,10 @@ The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits wit
 
 func serveAction(c *cli.Context) error {
 	dirs, err := logDirArgs(c)
+	if err != nil {
+		return err
+	}
+	isBucket, err := isBucketArg(c, dirs)
 	if err != nil {
 		return err
 	}
@@ -108,18 +113,44 @@ func serveAction(c *cli.Context) error {
 		return err
 	}
 	defer metrics.Close()
-	if err := createStore(c, dirs, log); err != nil {
-		return serveHint(err)
+	openStored := openStoredDirs
+	if isBucket {
+		openStored = openStoredBucket
 	}
-	stored, err := open.Stored(dirs, c.String("state-dir"), store)
-	if err != nil {
-		return serveHint(hintCreate(err, dirs))
+	c.Context = ctx // a signal ends each wait for a bucket
+	stored, err := openStored(c, dirs, store)
+	if errors.Is(err, context.Canceled) {
+		return nil
+	} else if err != nil {
+		return showBuckets(serveHint(err))
 	}
 	opts.Log = log
 	server := serve.New(stored, opts)
 	metrics.HandleJSON("/"+serve.StatusFile, server.StatusJSON)
 	metrics.Serve(daemon.Registry(server.Collect), log)
 	return errors.Join(runServer(ctx, c, server, listener), stored.Close())
+}
+
+func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
+	if err := createStore(c, dirs, opts.Log); err != nil {
+		return nil, err
+	}
+	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
+	return stored, hintCreate(err, dirs)
+}
+
+// openStoredBucket opens a backup in a bucket, and follows its mirror.
+func openStoredBucket(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
+	if c.Bool("create") {
+		return nil, usage("--create needs a directory: only klogfs mirror writes to a bucket")
+	}
+	d, err := openBucket(c, dirs[0], true, opts.Log)
+	if err != nil {
+		return nil, err
+	}
+	opts.Disk = d
+	opts.ReadOnly = true
+	return open.Stored([]string{d.Dir()}, c.String("state-dir"), opts)
 }
 
 // createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't
@@ -179,6 +210,9 @@ func runServer(ctx context.Context, c *cli.Context, server *serve.Server, listen
 func checkStateDir(stateDir string, dirs []string) error {
 	if stateDir == "" {
 		return nil
+	}
+	if location.IsBucket(stateDir) {
+		return usage("--state-dir takes a directory, not a bucket")
 	}
 	path, err := disk.Resolve(stateDir)
 	if err != nil {

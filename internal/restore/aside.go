@@ -52,6 +52,9 @@ func warnOfDeletedEarly(opts Options) {
 		if err != nil {
 			opts.Warn(fmt.Sprintf("can't tell what the mirror has set aside: %v", err))
 		}
+		for i := range entries {
+			entries[i].Flags = opts.SourceFlags
+		}
 		for _, line := range aside.Advise(slices.DeleteFunc(entries, func(e aside.Entry) bool { return !opts.Topics.Has(e.Topic) })) {
 			opts.Warn("this restore lacks records: " + line)
 		}

@@ -3,8 +3,11 @@ package restore
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"runtime"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
@@ -121,4 +124,29 @@ func (r *restore) needs(f *check.Finding) bool {
 		return f.TopicPartition == ""
 	}
 	return f.Segment < 0 || p.log.Includes(f.Segment, f.Position)
+}
+
+// inReadingOrder puts the small partitions of a bucket first. They share blocks, which large ones would push out of the cache.
+func (m medium) inReadingOrder(parts []*part) []*part {
+	if m.bucket == nil {
+		return parts
+	}
+	const small = 4 << 20
+	var first, last []*part
+	for _, p := range parts {
+		if size, _ := p.log.Size(); size < small {
+			first = append(first, p)
+		} else {
+			last = append(last, p)
+		}
+	}
+	return append(first, last...)
+}
+
+// warnOfSmallCache warns if bytes that are read twice may not fit into the cache of a bucket.
+func (r *restore) warnOfSmallCache(bytes int64) {
+	if r.bucket != nil && bytes > r.CacheBytes {
+		r.Warn(fmt.Sprintf("%s are read twice, and may be downloaded twice, because the cache takes only %s, at most a quarter of the free space: "+
+			"see --cache-dir and --cache-size", humanize.Bytes(uint64(bytes)), humanize.Bytes(uint64(r.CacheBytes))))
+	}
 }

@@ -26,6 +26,9 @@ const alwaysVerified = 1 << 30
 // verify checks the backup. It reads all batches, unless that would take much longer than restoring them.
 func (r *restore) verify(ctx context.Context) error {
 	r.report.Verified = r.Verify || r.SkipDamage || !r.report.Shared || r.report.Bytes <= alwaysVerified
+	if r.Verify || r.SkipDamage {
+		r.warnOfSmallCache(r.report.Bytes)
+	}
 	return r.check(ctx, r.report.Verified && !r.verifiesCopies())
 }
 

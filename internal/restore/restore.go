@@ -213,7 +213,7 @@ func (r *restore) copyLogs(ctx context.Context) error {
 	defer end()
 	var done atomic.Int64
 	parts := r.copied()
-	err := r.each(ctx, parts, func(ctx context.Context, p *part) (err error) {
+	err := r.each(ctx, r.inReadingOrder(parts), func(ctx context.Context, p *part) (err error) {
 		opts := logcopy.Options{Destination: p.destination(), Decided: r.decided, Existing: r.Existing, Verify: r.verifiesCopies()}
 		if progress != nil {
 			opts.Progress = func(bytes int64) { progress(done.Add(bytes), r.report.Bytes) }

@@ -171,6 +171,7 @@ func (r *round) selectRecords(ctx context.Context) error {
 	for p, s := range surveys {
 		total += p.log.SizeFrom(s.From())
 	}
+	r.warnOfSmallCache(total)
 	progress, end := r.Progress(stepCheck)
 	var done atomic.Int64
 	err := r.each(ctx, parts, func(ctx context.Context, p *part) (err error) {

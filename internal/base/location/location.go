@@ -45,3 +45,8 @@ func ShowAll(names []string) []string {
 
 // Join returns some names as users write them, with commas between them.
 func Join(names []string) string { return strings.Join(ShowAll(names), ",") }
+
+// ShowIn is like Show for all names in a message.
+func ShowIn(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, Scheme, cleanScheme), cleanScheme, Scheme)
+}

@@ -128,8 +128,8 @@ func (b *backup) findSetAside(v *Verdict) {
 		v.note("can't tell all that was set aside: %v", err)
 	}
 	for _, e := range entries {
-		e.Dir = location.Show(e.Dir)
-		v.SetAside = append(v.SetAside, Aside{Dir: e.Dir, Topic: e.Topic, Reason: string(e.Reason), Offsets: e.Offsets, Until: e.Until, entry: e})
+		e.Flags = b.flags
+		v.SetAside = append(v.SetAside, Aside{Dir: location.Show(e.Dir), Topic: e.Topic, Reason: string(e.Reason), Offsets: e.Offsets, Until: e.Until, entry: e})
 	}
 }
 

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/location"
+	"klogfs/internal/base/space"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/source/bucket"
+	"klogfs/internal/source/bucket/strict"
+	"klogfs/internal/source/open"
+	"klogfs/logstore/disk"
+)
+
+// isBucketArg reports whether the log directories of a command are a bucket. It refuses the flags that don't fit.
+func isBucketArg(c *cli.Context, dirs []string) (bool, error) {
+	switch {
+	case !slices.ContainsFunc(dirs, location.IsBucket):
+		return false, refuseBucketFlags(c)
+	case len(dirs) > 1:
+		return false, usage("%v", open.ErrJoinedBucket)
+	}
+	return true, nil
+}
+
+// backupSource is the backup that check or restore reads.
+type backupSource struct {
+	dirs []string
+	// The other fields are set for a bucket. flags is what another command needs to open the same state.
+	bucket  *strict.Disk
+	options bucket.Options
+	flags   string
+}
+
+// newBackupSource parses bucketFlags. cacheBytes is the default of --cache-size.
+func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSource, error) {
+	s := &backupSource{dirs: dirs}
+	isBucket, err := isBucketArg(c, dirs)
+	if err != nil || !isBucket {
+		return s, err
+	}
+	dir, err := location.Abs(dirs[0])
+	if err != nil {
+		return nil, err
+	}
+	s.dirs = []string{dir}
+	log := slog.New(slog.NewTextHandler(progressLineOf(c), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if s.options, err = bucketOptions(c, log); err != nil {
+		return nil, err
+	}
+	s.options.CacheAll = true
+	if !c.IsSet("cache-size") {
+		s.options.CacheBytes = cacheBytes
+	}
+	if c.IsSet("as-of") {
+		s.flags += " --as-of " + s.options.AsOf.UTC().Format(time.RFC3339Nano)
+	}
+	if c.IsSet("key-file") {
+		s.flags += " --key-file " + usertext.ShellPath(c.String("key-file"))
+	}
+	return s, nil
+}
+
+func (s *backupSource) isBucket() bool { return location.IsBucket(s.dirs[0]) }
+
+// open returns a copy whose bucket is open. Each wait for the bucket ends with ctx.
+func (s *backupSource) open(ctx context.Context, c *cli.Context) (*backupSource, error) {
+	opened := *s
+	if !s.isBucket() {
+		return &opened, nil
+	}
+	var err error
+	opened.bucket, err = strict.Open(ctx, func(context.Context) (strict.State, error) {
+		d, err := bucket.Open(ctx, s.dirs[0], s.options)
+		if err != nil {
+			return nil, hintKey(c, err)
+		}
+		return bucketState{Disk: d, isPast: !s.options.AsOf.IsZero()}, nil
+	})
+	return &opened, err
+}
+
+func (s *backupSource) close() {
+	if s.bucket != nil {
+		_ = s.bucket.Close() // it was only read
+	}
+}
+
+func (s *backupSource) disk() disk.FS {
+	if s.bucket == nil {
+		return disk.OS{}
+	}
+	return s.bucket
+}
+
+// failure returns the reason if the bucket couldn't be read.
+func (s *backupSource) failure() error {
+	if s.bucket == nil {
+		return nil
+	}
+	return s.bucket.Err()
+}
+
+// cacheBytes returns how large the cache of a bucket can get.
+func (s *backupSource) cacheBytes() int64 {
+	dir, err := filepath.Abs(s.options.CacheDir)
+	size, missing := space.Of(dir)
+	if errors.Join(err, missing) != nil {
+		return 0 // the cache warns of that
+	}
+	return min(s.options.CacheBytes, size.Free/4)
+}
+
+// bucketState is a strict.State.
+type bucketState struct {
+	*bucket.Disk
+	isPast bool
+}
+
+// Locked implements disk.FS. Nobody writes to a past state, even if its status says that the mirror runs.
+func (s bucketState) Locked(name string) (bool, error) {
+	if s.isPast {
+		return false, nil
+	}
+	return s.Disk.Locked(name)
+}
+
+// showBuckets returns an error whose text has the paths in buckets as users write them.
+func showBuckets(err error) error {
+	if err == nil || location.ShowIn(err.Error()) == err.Error() {
+		return err
+	}
+	return shownError{err}
+}
+
+type shownError struct{ cause error }
+
+func (e shownError) Error() string { return location.ShowIn(e.cause.Error()) }
+
+func (e shownError) Unwrap() error { return e.cause }

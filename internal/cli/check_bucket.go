@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/source/bucket/strict"
+	"klogfs/logstore/check"
+)
+
+// checkCacheBytes limits the cache of check, which reads each partition of a bucket up to three times.
+const checkCacheBytes = 8 << 30
+
+// verifyObjects reports what the listings of a bucket show to be wrong.
+func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Finding)) error {
+	if s.bucket == nil {
+		return nil
+	}
+	problems, err := s.bucket.State().(bucketState).Verify(ctx)
+	for _, p := range problems {
+		f := s.damageOf(p.Text)
+		if !p.Lost {
+			f.Recovery = "no repair: this state can still be restored, but somebody else has changed the bucket"
+		}
+		report(f)
+	}
+	return s.reportIfDamage(err, report)
+}
+
+// reportDamagedFiles reports the files that couldn't be read because of their objects.
+func (s *backupSource) reportDamagedFiles(report func(check.Finding)) {
+	if s.bucket == nil {
+		return
+	}
+	for _, f := range s.bucket.TakeDamage(s.dirs[0]) {
+		report(f)
+	}
+}
+
+// reportIfDamage returns an error, unless it is about a damaged object. Then it reports that.
+func (s *backupSource) reportIfDamage(err error, report func(check.Finding)) error {
+	if !errors.Is(err, format.ErrDamaged) {
+		return err
+	}
+	report(s.damageOf(err.Error()))
+	return nil
+}
+
+// damageOf returns a finding about the bucket as a whole.
+func (s *backupSource) damageOf(problem string) check.Finding {
+	return check.Finding{LogDir: s.dirs[0], Segment: -1, Position: -1, Problem: problem, Recovery: strict.NoRepair, Damage: true}
+}
