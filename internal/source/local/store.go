@@ -79,7 +79,7 @@ func NewOn(d disk.FS, store *logstore.Store) *Store {
 
 func (s *Store) Info() source.Info {
 	return source.Info{
-		Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: Readers(),
+		Name: s.Name(), What: "a Kafka log directory", LogDirs: s.LogDirs(), SkipCorrupt: s.SkipsCorrupt(), Readers: s.readers(),
 		Partitioner: s.Partitioner(), ClusterID: s.origin(),
 	}
 }

@@ -30,6 +30,15 @@ func (s *Store) Watch(topics source.Topics) source.Watcher {
 // Readers returns how many parts of logs are read at a time: one more than there are cores, in case one waits for the disk.
 func Readers() int { return runtime.GOMAXPROCS(0) + 1 }
 
+// readers is like Readers. In a bucket, most readers wait for the network.
+func (s *Store) readers() int {
+	const inBucket = 16
+	if slices.ContainsFunc(s.LogDirs(), location.IsBucket) {
+		return max(inBucket, Readers())
+	}
+	return Readers()
+}
+
 type watcher struct {
 	store  *Store
 	topics source.Topics
@@ -47,7 +56,7 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	all := make([]source.State, len(parts))
 	var g errgroup.Group
-	g.SetLimit(Readers()) // finding the last stable offset reads a log
+	g.SetLimit(w.store.readers()) // finding the last stable offset reads a log
 	logs := make(map[uint32]*seenLog, len(parts))
 	for i, p := range parts {
 		log, seen := p.Files(), cmp.Or(w.logs[p.ID()], new(seenLog))
