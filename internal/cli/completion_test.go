@@ -77,7 +77,7 @@ func TestCompleteFromDefinitions(t *testing.T) {
 		"frob ^":                                 "",
 		"check --quiet -^":                       "--against --all --command-config --connect-to --help --json --max-age --proxy --timeout",
 		"check -- -^":                            "",
-		"log-dirs --mount m ^":                   "--describe --help --log-dirs --topic-list",
+		"log-dirs --mount m ^":                   "--as-of --describe --help --key-file --log-dirs --topic-list",
 		"groups --group a --gr^":                 "--group",
 		"completion ^":                           "bash fish zsh",
 		"mount --log-level ^":                    "debug error info warn",
