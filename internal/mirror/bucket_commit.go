@@ -87,6 +87,8 @@ func (c *committer) run(ctx context.Context) error {
 	switch {
 	case last == nil:
 		return err
+	case errors.Is(last, spool.ErrOtherWriter): // what it has copied no longer matters
+		return last
 	case err == nil || stopped:
 		return c.lackError(last)
 	case c.alive.Err() != nil && errors.Is(err, context.Cause(c.alive)):
@@ -104,9 +106,6 @@ func (c *committer) noteEnd(reason error) {
 
 // lackError says what the bucket lacks if the last commit has failed.
 func (c *committer) lackError(cause error) error {
-	if errors.Is(cause, spool.ErrOtherWriter) {
-		return cause
-	}
 	committed := c.view.lastCommitted()
 	lacking := humanize.Bytes(uint64(c.m.copiedBytes.Load() - committed.CopiedBytes))
 	if committed.Updated.IsZero() {

@@ -11,10 +11,11 @@ import (
 	"klogfs/internal/source/bucket/spool"
 )
 
-// The limits for the last commit. The first one keeps within the 90 seconds after which systemd kills a service.
+// The limits for the last commit: while requests fail, and otherwise. They keep within the 90 seconds after which systemd
+// kills a service.
 const (
-	longestAfterSignal = time.Minute
-	longestStallAtEnd  = 15 * time.Second
+	longestOutageAtEnd = 15 * time.Second
+	longestWaitAtEnd   = time.Minute
 )
 
 // guardPause is the time between two looks at the spool.
@@ -35,6 +36,7 @@ func (s *stall) update(now spool.Status, busy bool) time.Duration {
 	waits := busy || now.Full || now.Err != nil
 	if !waits || now.State != s.state || now.UploadedBytes != s.uploaded || s.since.IsZero() {
 		*s = stall{time.Now(), now.State, now.UploadedBytes}
+		return 0
 	}
 	return time.Since(s.since)
 }
@@ -55,16 +57,20 @@ func (c *committer) guard(ctx context.Context) {
 		}
 		now := c.spool.Status()
 		stalled := stall.update(now, c.busy.Load() || !ending.IsZero())
+		var stalledAtEnd time.Duration
+		if !ending.IsZero() {
+			stalledAtEnd = min(stalled, time.Since(ending))
+		}
 		cause := cmp.Or(now.Err, errNoAnswer)
 		switch {
 		case errors.Is(cause, spool.ErrOtherWriter):
 			c.abort(cause)
 		case c.m.opts.Once && stalled > c.m.opts.Timeout:
 			c.abort(fmt.Errorf("no progress for %v: %w", c.m.opts.Timeout, cause))
-		case !ending.IsZero() && stalled > longestStallAtEnd:
+		case now.Err != nil && stalledAtEnd > longestOutageAtEnd, stalledAtEnd > longestWaitAtEnd:
 			c.abort(cause)
-		case !signaled.IsZero() && time.Since(signaled) > longestAfterSignal:
-			c.abort(cmp.Or(now.Err, fmt.Errorf("the upload takes longer than %v", longestAfterSignal)))
+		case !signaled.IsZero() && time.Since(signaled) > longestWaitAtEnd:
+			c.abort(cmp.Or(now.Err, fmt.Errorf("the upload takes longer than %v", longestWaitAtEnd)))
 		case now.Err != nil && stalled > grace, stalled > silence:
 			outage.begin(cause, now.Full)
 			if now.Full {

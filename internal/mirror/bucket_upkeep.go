@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"klogfs/internal/source/bucket/spool"
 	"klogfs/internal/source/status"
 )
 
@@ -37,6 +38,9 @@ func (c *committer) isFirstCopy() bool {
 func (c *committer) keepUp(ctx context.Context) error {
 	for sleep(ctx, time.Hour, c.committed) {
 		err := c.upkeep(ctx)
+		if errors.Is(err, spool.ErrOtherWriter) {
+			c.abort(err)
+		}
 		if ctx.Err() == nil && c.spool.Status().Err == nil { // an outage has its own message
 			c.m.failures.set("maintain the bucket", err)
 		}

@@ -36,6 +36,7 @@ func TestMirrorOfCluster(t *testing.T) {
 		{"KeepForever", testMirrorKeepForever},
 		{"Lag", testMirrorLag},
 		{"Verdict", testMirrorVerdict},
+		{"Bucket", testMirrorIntoBucket},
 		{"FullDisk", testMirrorFullDisk},
 		{"WrongDirectory", testMirrorWrongDirectory},
 		{"ManyPartitions", testMirrorManyPartitions}, // last, because it slows the cluster down
