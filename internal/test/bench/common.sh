@@ -9,7 +9,7 @@ kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kaf
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
 mnt=$work/mnt data=$work/data cluster=$work/cluster floor=$work/floor input=$work/lines results=$work/results
-daemon='' floor_pid='' broker='' delay_pid='' holder=''
+daemon='' floor_pid='' broker='' delay_pid='' holder='' bucket_pid=''
 # The host of the broker's second listener, and the network namespace of the clients, if that isn't the script's.
 near_host=127.0.0.1 namespace=''
 mkdir "$mnt" "$cluster" "$floor" "$results" "$work/bin"
@@ -21,8 +21,8 @@ cleanup() {
 	local status=$?
 	trap - EXIT INT TERM
 	# The servers unmount their file systems. Detach those that are still mounted.
-	for pid in $daemon $floor_pid $broker $delay_pid $holder; do kill "$pid" 2>/dev/null || true; done
-	for pid in $daemon $floor_pid $broker $delay_pid $holder; do wait "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder; do kill "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder; do wait "$pid" 2>/dev/null || true; done
 	for dir in "$mnt" "$cluster" "$floor"; do
 		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
 	done
@@ -179,7 +179,7 @@ both() {
 prepare() {
 	cd "$repo"
 	klogfs=${KLOGFS:-$work/bin/klogfs}
-	[ -n "${KLOGFS:-}" ] || CGO_ENABLED=0 go build -o "$klogfs" .
+	[ -n "${KLOGFS:-}" ] || CGO_ENABLED=0 go build -tags urfave_cli_no_docs -o "$klogfs" .
 	go build -o "$work/bin/" ./internal/test/bench/client
 	fetch_kafka
 	say "$lines lines, $rounds rounds"
