@@ -3,12 +3,16 @@ package dist
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"filippo.io/age"
 
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
+	"klogfs/internal/test/s3test"
 )
 
 // startBroker starts a broker whose topic orders has the record "first".
@@ -27,7 +31,21 @@ func testClusterServices(t *testing.T, dist string, broker *kafkatest.Broker) {
 	s.follow(t, console.Load(t, "docs/service.md", "Mount a cluster as a service", "Run a mirror as a service", "Back up on a timer",
 		"Serve clients as a service", "A cluster in fstab"), addresses...)
 	s.steps(t, "timer.sh", addresses...)
+	testBucketService(t, s, addresses)
 	s.steps(t, "cluster.sh", addresses...)
+}
+
+// testBucketService runs the section of docs/service.md on buckets.
+func testBucketService(t *testing.T, s *system, addresses []string) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.run(t, "echo "+key.String()+" | install -m 600 /dev/stdin /etc/klogfs/backup.key")
+	server := s3test.Start(t)
+	oldnew := slices.Concat(addresses, []string{"s3://backups/", server.Address(""), "AWS_REGION=eu-central-1", strings.Join(server.Env(), "\n")})
+	s.follow(t, console.Load(t, "docs/service.md", "Mirror into a bucket"), oldnew...)
+	s.steps(t, "bucket.sh", oldnew...)
 }
 
 // testContainers runs the section on containers of docs/service.md and the example of a pod, with a Podman that shares nothing with the user's.

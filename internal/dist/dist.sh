@@ -52,6 +52,7 @@ stage() {
 	for file in internal/dist/systemd/*.{service,timer}; do put "lib/systemd/system/${file##*/}" < "$file"; done
 	for file in internal/dist/etc/*; do put "share/klogfs/etc/${file##*/}" < "$file"; done
 	put share/klogfs/shared.conf < internal/dist/systemd/shared.conf
+	put share/klogfs/key.conf < internal/dist/systemd/key.conf
 	put share/doc/klogfs/copyright < internal/dist/copyright
 	put share/doc/klogfs/LICENSE.gz < LICENSE
 	put share/doc/klogfs/NEWS.gz < CHANGELOG.md

@@ -33,6 +33,7 @@ contents:
   - {src: root/share/man/man5/*, dst: /usr/share/man/man5/}
   - {src: root/share/man/man8/*, dst: /usr/share/man/man8/}
   - {src: root/share/klogfs/shared.conf, dst: /usr/share/klogfs/shared.conf}
+  - {src: root/share/klogfs/key.conf, dst: /usr/share/klogfs/key.conf}
   - {src: root/share/bash-completion/completions/klogfs, dst: /usr/share/bash-completion/completions/klogfs}
   - {src: root/share/fish/vendor_completions.d/klogfs.fish, dst: /usr/share/fish/vendor_completions.d/klogfs.fish}
   - {src: root/share/doc/klogfs/*.gz, dst: /usr/share/doc/klogfs/}
