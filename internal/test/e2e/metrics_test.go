@@ -41,7 +41,7 @@ func scrape(t *testing.T) []byte {
 		t.Fatal(err)
 	}
 	mirror := t.TempDir()
-	mustRun(t, mirror, `echo '{"version": 1}' > mirror.json && echo '{"partitions": {"a-0": {}}}' > status.json`)
+	mustRun(t, mirror, `echo '{"version": 1}' > mirror.json && echo '{"partitions": {"a-0": {}}, "bucket": {}}' > status.json`)
 	return append(text, mustRun(t, mount(t, mirror), "grep klogfs_mirror_ metrics")+"\n"...)
 }
 
