@@ -33,6 +33,7 @@ func newBucketShell(t *testing.T, server *s3test.Server, oldnew ...string) (shel
 // TestBucketPage runs the commands in docs/bucket.md. Those that only read have the reader's credentials.
 func TestBucketPage(t *testing.T) {
 	t.Parallel()
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "jq", "age-keygen")
 	server := s3test.Start(t)
 	shell, _ := newBucketShell(t, server, "/backup/kafka", "mirror", "/var/lib/kafka/data", "restored", "2026-12-17T14:00", `"$before"`)
@@ -66,6 +67,7 @@ func exportOf(env []string) console.Example {
 // runs of the mirror, so it has large and small pieces, in shared blocks and in blocks of its own. It must equal the cluster's.
 func TestBucketRecipe(t *testing.T) {
 	t.Parallel()
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "awk", "age", "age-keygen", "zstd")
 	server := s3test.Start(t)
 	shell, dir := newBucketShell(t, server)
