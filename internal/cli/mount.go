@@ -15,11 +15,13 @@ import (
 
 	"klogfs/batch"
 	"klogfs/fs"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/daemon"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
@@ -296,6 +298,20 @@ func programNames(c *cli.Context) (names []string, err error) {
 	return names, nil
 }
 
+// countPartitions opens no log. In a bucket, that would take requests.
+func countPartitions(c *cli.Context, store source.Store) (n int) {
+	dirs, ok := store.(*local.Store)
+	if !ok || !slices.ContainsFunc(dirs.LogDirs(), location.IsBucket) {
+		return len(store.Partitions(c.Context))
+	}
+	for _, topic := range dirs.Topics() {
+		if log, err := dirs.Store.TopicLog(topic.Name); err == nil { // else it was just deleted
+			n += len(log.Partitions())
+		}
+	}
+	return n
+}
+
 // announce reports that the store is mounted: to the log, to stderr and to systemd.
 func announce(c *cli.Context, m *fs.Mount, store source.Store, log *slog.Logger, about []any) {
 	mode := "read-only"
@@ -305,6 +321,6 @@ func announce(c *cli.Context, m *fs.Mount, store source.Store, log *slog.Logger,
 	// Log first: a program that reads the line below may unmount at once.
 	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, about...)...)
 	fmt.Fprintf(c.App.ErrWriter, daemon.MountedPrefix+"%s (%s, %s); try cat %s\n",
-		m.Point(), mode, plural(len(store.Partitions(c.Context)), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
+		m.Point(), mode, plural(countPartitions(c, store), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
 	daemon.NotifyReady(log)
 }

@@ -132,8 +132,8 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 	d := store.Disk.(*bucket.Disk)
 	if c.IsSet("as-of") {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: showing the state of %s\n", d.State().Time.Format(time.RFC3339))
-	} else {
-		announceStopped(c, store.Can.Mirror)
+	} else if store.IsMirror() {
+		announceStopped(c, (&status.Reader{Disk: d, Dir: d.Dir()}).Read) // the store's own reader would open all logs
 	}
 	s := &mountSource{opened, store.Close, []any{slog.String("bucket", store.Name())}, func() {}}
 	err = s.serveClients(c, endpoint, opts.Log)

@@ -67,6 +67,13 @@ type partitionWatcher struct {
 	all []source.State
 }
 
+func newPartitionWatcher(all source.Watcher, selected Partitions) *partitionWatcher {
+	if lazy, ok := all.(interface{ Select(func(int32) bool) }); ok {
+		lazy.Select(selected.has)
+	}
+	return &partitionWatcher{Watcher: all, selected: selected}
+}
+
 // Logs implements source.Watcher.
 func (w *partitionWatcher) Logs(ctx context.Context) (_ []source.State, err error) {
 	if w.all, err = w.Watcher.Logs(ctx); len(w.selected) == 0 {

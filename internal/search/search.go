@@ -100,7 +100,7 @@ type Search struct {
 func New(from source.Source, opts Options, out io.Writer) *Search {
 	opts.Memory = cmp.Or(opts.Memory, DefaultMemory)
 	s := &Search{
-		watcher: &partitionWatcher{Watcher: from.Watch(opts.Topics), selected: opts.Partitions},
+		watcher: newPartitionWatcher(from.Watch(opts.Topics), opts.Partitions),
 		info:    from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
 		skipped: map[string]bool{},

@@ -44,7 +44,12 @@ type watcher struct {
 	topics source.Topics
 	// logs has the logs of the last call of Logs, by the ID of their partition.
 	logs map[uint32]*seenLog
+	// isWanted is nil if all partitions are.
+	isWanted func(partition int32) bool
 }
+
+// Select makes Logs return only the names of the other partitions. In a bucket, opening them would take requests.
+func (w *watcher) Select(isWanted func(partition int32) bool) { w.isWanted = isWanted }
 
 // Logs implements source.Watcher.
 func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
@@ -59,6 +64,10 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	g.SetLimit(w.store.readers()) // finding the last stable offset reads a log
 	logs := make(map[uint32]*seenLog, len(parts))
 	for i, p := range parts {
+		if w.isWanted != nil && !w.isWanted(p.TopicPartition().Partition) {
+			all[i].TopicPartition = p.TopicPartition()
+			continue
+		}
 		log, seen := p.Files(), cmp.Or(w.logs[p.ID()], new(seenLog))
 		logs[p.ID()] = seen
 		g.Go(func() error {

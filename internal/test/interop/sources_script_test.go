@@ -18,11 +18,11 @@ import (
 
 // sourcePrompts has the sources on which a command runs, for each word before its dollar sign.
 var sourcePrompts = map[string][]string{
-	"":         {"store", "cluster", "disk", "mirror"},
+	"":         {"store", "cluster", "disk", "mirror", "bucket"},
 	"write":    {"store", "cluster"},
-	"readonly": {"disk", "mirror"},
-	"broker":   {"cluster", "disk", "mirror"},
-	"local":    {"store", "disk", "mirror"},
+	"readonly": {"disk", "mirror", "bucket"},
+	"broker":   {"cluster", "disk", "mirror", "bucket"},
+	"local":    {"store", "disk", "mirror", "bucket"},
 	"cluster":  {"cluster"},
 }
 

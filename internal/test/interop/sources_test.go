@@ -2,6 +2,7 @@ package interop
 
 import (
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
+	"klogfs/internal/test/s3test"
 )
 
 // source is something that klogfs can mount, and its mounts.
@@ -27,7 +29,7 @@ type source struct {
 	lags bool
 }
 
-// sourceSet has a klogfs store, and a broker in three ways: its disk, a mirror, and the cluster itself.
+// sourceSet has a klogfs store, and a broker in four ways: its disk, a mirror in a directory and in a bucket, and the cluster itself.
 type sourceSet struct {
 	server, logDir string
 	sources        []*source
@@ -37,7 +39,7 @@ type sourceSet struct {
 var shortScripts = []string{"values", "groups", "follow"}
 
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
-// of a running broker, on a mirror of that broker, and on a mount of kafka://. The scripts are in
+// of a running broker, on mirrors of that broker in a directory and a bucket, and on a mount of kafka://. The scripts are in
 // testdata/sources, and its README explains their format. Each script has its own topics.
 //
 // klogfs cat prints the same bytes for a cluster, its broker's disk, its mirror and their mounts, with the records that kcat
@@ -100,6 +102,11 @@ func startSources(t *testing.T) *sourceSet {
 	b.Start()
 	mirror := newKafkaClient(t, b.Addr()).newMirror()
 	mirror.follow()
+	s3 := s3test.Start(t)
+	s3test.Setenv(t, s3.Env()...)
+	bucket := newKafkaClient(t, b.Addr()).newMirrorAt(s3.Address("prod"))
+	bucket.follow()
+	fixture.Eventually(t, func() bool { return exec.Command(klogfsBinary(t), "topic", "list", bucket.dir).Run() == nil })
 
 	url, store := "kafka://"+b.Addr(), filepath.Join(t.TempDir(), "store")
 	committed := func(from string, flags ...string) *mount {
@@ -111,6 +118,7 @@ func startSources(t *testing.T) *sourceSet {
 		{name: "cluster", from: url, mount: newMount(t, url, "--allow-delete"), other: committed(url, "--compression", "lz4")},
 		{name: "disk", from: b.LogDir(), mount: newMount(t, b.LogDir()), other: committed(b.LogDir()), lags: true},
 		{name: "mirror", from: mirror.dir, mount: newMount(t, mirror.dir), other: committed(mirror.dir), lags: true},
+		{name: "bucket", from: bucket.dir, mount: newMount(t, bucket.dir), other: committed(bucket.dir), lags: true},
 	}}
 }
 
