@@ -106,8 +106,9 @@ func TestReadBucketOutage(t *testing.T) {
 	})
 	h.run(`interrupt() { "$@" > /dev/null & await 'test -e waiting'; sleep 0.3; kill $!; exits 143 wait $!; }
 		interrupt cat m/a-0/values
-		interrupt ls m/raw/a-0
+		interrupt cat m/raw/a-0/00000000000000000000.log
 		interrupt cat m/a-0/offset/5
+		exits 1 grep ERROR log # no request has waited for its time limit
 		rm waiting; interrupt klogfs cat $B a
 		klogfs umount m`)
 	h.SetHook(nil)
