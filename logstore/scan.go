@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -169,7 +170,7 @@ func (s *Store) refresh() {
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
 	for _, d := range s.dirs {
-		s.conditions.Report(s.log, slog.LevelError, "log directory "+d.Path+" can't be listed", s.refreshDir(d))
+		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" can't be listed", s.refreshDir(d))
 	}
 }
 
@@ -293,7 +294,7 @@ func (s *Store) ignore(d *logdir.Dir, name string, level slog.Level, reason stri
 	s.catalog.ignored[d][name] = reason
 	s.catalog.mu.Unlock()
 	if old != reason {
-		s.log.Log(context.Background(), level, "not shown: "+reason, slog.String("log-dir", d.Path), slog.String("name", name))
+		s.log.Log(context.Background(), level, "not shown: "+reason, slog.String("log-dir", location.Show(d.Path)), slog.String("name", name))
 	}
 }
 

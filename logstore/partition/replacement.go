@@ -9,6 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -205,10 +206,24 @@ func (s *cleanedSegment) finish() error {
 	if err := s.write(layout.SuffixTime, s.builder.Times()); err != nil {
 		return err
 	}
+	if s.p.Env.Remote != nil {
+		if err := s.inlineLastTime(); err != nil {
+			return err
+		}
+	}
 	if len(s.txns) == 0 {
 		return nil
 	}
 	return s.write(layout.SuffixTxn, s.txns)
+}
+
+func (s *cleanedSegment) inlineLastTime() error {
+	s.p.replaceMu.Lock()
+	defer s.p.replaceMu.Unlock()
+	if err := s.p.checkNames(); err != nil {
+		return err
+	}
+	return remote.InlineLastTime(s.p.Env.Disk, s.path(layout.SuffixTime)+layout.SuffixCleaned, s.builder.Times())
 }
 
 // close closes the log, unless that was done.

@@ -68,7 +68,7 @@ func (p *Log) summarize() error {
 		err = p.describeEnd(next)
 	}
 	if err == nil {
-		err = layout.WriteFile(p.Env.Disk, p.Path(remote.SummaryFile), next.Append(nil), false)
+		err = remote.WriteFile(p.Env.Disk, p.Path(remote.SummaryFile), next.Append(nil))
 	}
 	if err != nil {
 		p.summary = nil // the bookmark may no longer be its own
@@ -130,7 +130,7 @@ func (p *Log) describeProducers(next *remote.Summary) error {
 	next.BookmarkCRC = remote.Checksum(bookmark)
 	p.newerProducers = map[int64]bool{}
 	p.repeated = 0
-	return layout.WriteFile(p.Env.Disk, p.Path(layout.BookmarkFile), bookmark, false)
+	return remote.WriteFile(p.Env.Disk, p.Path(layout.BookmarkFile), bookmark)
 }
 
 // noteFetched records batches that were appended, for the next summary. The caller must hold mu.

@@ -188,5 +188,5 @@ func verifyTimeIndex(s *segment.Segment) error {
 	if stated != newest || info.Size%index.TimeEntrySize != 0 {
 		return errors.New("it doesn't end with the largest timestamp")
 	}
-	return nil
+	return remote.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), last)
 }

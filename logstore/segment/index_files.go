@@ -146,5 +146,8 @@ func (s *Segment) FinishIndexes() error {
 		}
 	}
 	s.offsetFile, s.timeFile = nil, nil
+	if err == nil && s.Env.Remote != nil {
+		err = s.inlineLastTime()
+	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"klogfs/batch"
+	"klogfs/internal/base/location"
 	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
@@ -66,7 +67,7 @@ func (s *Segment) ReadFull(b []byte, off int64) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("read %s at %d: %w", s.Path(layout.SuffixLog), off, err)
+	return fmt.Errorf("read %s at %d: %w", location.Show(s.Path(layout.SuffixLog)), off, err)
 }
 
 // Header reads the header of the batch at a published position.

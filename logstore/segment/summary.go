@@ -46,6 +46,14 @@ func (s *Segment) trimIndexes() error {
 	return errors.Join(files.Trim(h, int64(s.timesWritten)), h.Retire(layout.ErrClosed))
 }
 
+// inlineLastTime is called when the time index of a segment in a bucket is complete.
+func (s *Segment) inlineLastTime() error {
+	if err := s.trimIndexes(); err != nil {
+		return err
+	}
+	return remote.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), s.builder.Times())
+}
+
 // Resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
 // that another process writes, it also takes the place of Extend.
 func (s *Segment) Resume(summary *remote.Summary) {

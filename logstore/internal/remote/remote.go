@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"sync/atomic"
 
+	"klogfs/index"
 	"klogfs/logstore/disk"
 )
 
@@ -88,6 +89,37 @@ func ReadRange(d disk.FS, name string, from, to int64) ([]byte, error) {
 func ReadFile(d disk.FS, name string) ([]byte, error) {
 	const most = 64 << 20
 	return ReadRange(d, name, 0, most)
+}
+
+// WriteFile replaces the content of a file. It empties the file first, because overwriting only a part would download
+// the rest.
+func WriteFile(d disk.FS, name string, content []byte) error {
+	f, err := d.Create(name)
+	if err != nil {
+		return err
+	}
+	err = f.Truncate(0)
+	if err == nil {
+		_, err = f.WriteAt(content, 0)
+	}
+	return errors.Join(err, f.Close())
+}
+
+// InlineLastTime writes the last entry of a complete time index again. A bucket keeps a short write at the end of a file
+// in its listings, so the largest timestamp of the segment then costs no request. times is the end of the index.
+func InlineLastTime(d disk.FS, name string, times []byte) error {
+	if len(times) < index.TimeEntrySize {
+		return nil
+	}
+	f, err := d.Edit(name)
+	if err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil {
+		_, err = f.WriteAt(times[len(times)-index.TimeEntrySize:], info.Size-index.TimeEntrySize)
+	}
+	return errors.Join(err, f.Close())
 }
 
 func markUnlessMissing(err error) error {
