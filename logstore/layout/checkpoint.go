@@ -81,7 +81,7 @@ func ParseOffsets(file []byte) (map[TopicPartition]int64, error) {
 		if err := errors.Join(err1, err2); err != nil {
 			return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
 		}
-		offsets[TopicPartition{e[0], int32(partition)}] = offset
+		offsets[TopicPartition{Topic: e[0], Partition: int32(partition)}] = offset
 	}
 	return offsets, nil
 }

@@ -10,8 +10,8 @@ import (
 func TestOffsetsCheckpoint(t *testing.T) {
 	for file, want := range map[string]map[TopicPartition]int64{
 		"0\n0\n":                       {},
-		"0\n1\norders 0 42\n":          {{"orders", 0}: 42},
-		"0\n3\na 0 1\na 10 3\nb 0 2\n": {{"a", 0}: 1, {"a", 10}: 3, {"b", 0}: 2},
+		"0\n1\norders 0 42\n":          {{Topic: "orders", Partition: 0}: 42},
+		"0\n3\na 0 1\na 10 3\nb 0 2\n": {{Topic: "a", Partition: 0}: 1, {Topic: "a", Partition: 10}: 3, {Topic: "b", Partition: 0}: 2},
 	} {
 		got, err := ParseOffsets([]byte(file))
 		if err != nil || !maps.Equal(got, want) {
