@@ -118,6 +118,8 @@ linters:
           msg: it waits for a directory's lock in the kernel, and a process that is killed then may never end
         - pattern: ^(rand\.(Int|IntN|Int32|Int32N|Int64|Int64N|Uint32|Uint32N|Uint64|Uint64N|N|Float32|Float64|Perm|Shuffle|Text)|rapid\.Check)$
           msg: each run of a test must get the same input; use fixture.Rand, SharedRand or Check
+        - pattern: ^(os\.(Open|OpenFile|OpenRoot|ReadFile|ReadDir|Stat|Lstat|Readlink|DirFS)|(syscall|unix)\.(Open|Stat|Lstat|Statfs|Access)|filepath\.(Abs|EvalSymlinks|Glob|Walk|WalkDir)|disk\.OS)$
+          msg: a log directory may be in a bucket; read it through its disk.FS, and name it with package location
     funlen:
       lines: 80
       statements: -1
@@ -166,6 +168,15 @@ linters:
         linters: [errcheck, funlen]
       - path-except: _test\.go
         text: each run of a test must get the same input
+      # The rule for log directories holds in the packages that read backups, except in files that write targets and state directories.
+      - path-except: (internal/(restore|serve|mirror/verdict|source/(local|replicas|status))|logstore/check)/
+        text: a log directory may be in a bucket
+      - path: _test\.go
+        text: a log directory may be in a bucket
+      - path: internal/restore/(target|existing|logcopy/(writer|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
+        text: a log directory may be in a bucket
+      - path: internal/(serve/status_file|source/replicas/overlay)\.go
+        text: a log directory may be in a bucket
 
 issues:
   max-issues-per-linter: 0

@@ -28,7 +28,7 @@ type medium struct {
 
 func (o *Options) newMedium() medium {
 	if o.Disk == nil {
-		return medium{disk: disk.OS{}}
+		return medium{disk: disk.OS{}} //nolint:forbidigo // the default
 	}
 	bucket, _ := o.Disk.(*strict.Disk)
 	return medium{disk: o.Disk, bucket: bucket, flags: o.SourceFlags}

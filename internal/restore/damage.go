@@ -52,7 +52,7 @@ func (r *restore) checkTopics(ctx context.Context, all bool, wanted func(*topic)
 	progress, end := r.Progress(stepCheck)
 	var findings []check.Finding
 	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
-		Disk: r.disk, Quick: !all, Gaps: true, Progress: progress,
+		Disk: r.disk, Quick: !all, Gaps: all || r.running || !r.verifiesCopies(), Progress: progress,
 		Topics: func(name string) bool { return checked[name] },
 		Found:  func(f check.Finding) { findings = append(findings, f) },
 	})

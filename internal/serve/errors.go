@@ -14,6 +14,8 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
+	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/source/bucket/objects"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/groups"
@@ -125,10 +127,18 @@ func (c *conn) code(err error) int16 {
 		return kerr.CorruptMessage.Code
 	}
 	c.Log.Error("request failed", slog.String("client", c.client.Host), slog.Any("cause", err))
-	if _, ofDisk := errors.AsType[syscall.Errno](err); ofDisk { // clients try again, for example until the disk has room
+	if errors.Is(err, format.ErrDamaged) {
+		return kerr.CorruptMessage.Code
+	}
+	if _, ofDisk := errors.AsType[syscall.Errno](err); ofDisk || isOutage(err) { // clients try again, for example until the disk has room
 		return kerr.KafkaStorageError.Code
 	}
 	return kerr.UnknownServerError.Code
+}
+
+// isOutage reports whether a bucket can't be read now. Credentials can be renewed, too.
+func isOutage(err error) bool {
+	return errors.Is(err, objects.ErrUnavailable) || errors.Is(err, objects.ErrDenied)
 }
 
 // isFailure reports whether a code says that the server has failed, and not the client.
@@ -148,6 +158,8 @@ func (c *conn) groupCode(err error) int16 {
 		return kerr.GroupIDNotFound.Code
 	case errors.Is(err, logstore.ErrTooLarge):
 		code = kerr.InvalidCommitOffsetSize
+	case isOutage(err):
+		code = kerr.CoordinatorLoadInProgress // clients try again
 	}
 	c.Log.Error("offsets of groups can't be read or stored", slog.String("client", c.client.Host), slog.Any("cause", err))
 	return code.Code

@@ -88,7 +88,7 @@ type Summary struct {
 // reports it. Run returns an error if a directory can't be read or ctx ends.
 func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 	if opts.Disk == nil {
-		opts.Disk = disk.OS{}
+		opts.Disk = disk.OS{} //nolint:forbidigo // the default
 	}
 	var sum Summary
 	report := func(f Finding) {

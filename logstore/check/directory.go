@@ -18,6 +18,9 @@ import (
 	"klogfs/logstore/logdir"
 )
 
+// uploadFile is where a mirror in a bucket notes the directory that it was uploaded from.
+const uploadFile = "klogfs-upload.txt"
+
 // directory is a log directory.
 type directory struct {
 	*logdir.Dir
@@ -144,6 +147,8 @@ func (d *directory) problem(info disk.Info) (problem, recovery string, damage bo
 	_, aside := layout.ParseAsideName(info.Name)
 	switch {
 	case d.mirror && (aside || info.Name == layout.MirrorStatusFile || info.Name == layout.DeletedRecordsFile):
+		return "", "", false
+	case d.mirror && info.Name == uploadFile:
 		return "", "", false
 	case info.Kind == disk.KindDir && err == nil && d.isUnfinished(tp):
 		return "the creation of the partition has not ended", recoverRemove, false

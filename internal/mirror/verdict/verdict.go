@@ -108,7 +108,7 @@ type Comparison struct {
 // backup itself tells.
 func Reach(ctx context.Context, dirs []string, opts Options) (*Verdict, error) {
 	if opts.Disk == nil {
-		opts.Disk = disk.OS{}
+		opts.Disk = disk.OS{} //nolint:forbidigo // the default
 	}
 	v, err := look(ctx, dirs, opts, nil)
 	if err != nil || !opts.LookAgain || !v.InUse {

@@ -156,7 +156,7 @@ func (c *copier) shareSegment(ctx context.Context, i int) (err error) {
 		return err
 	}
 	if c.opts.Verify {
-		if err := c.verifyCopy(ctx, s.Segment, c.keptSize(i)); err != nil {
+		if err := c.verifyCopy(ctx, i); err != nil {
 			return err
 		}
 	}

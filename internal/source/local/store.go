@@ -61,7 +61,7 @@ func New(store *logstore.Store) *Store { return NewOn(nil, store) }
 // NewOn returns the source for a store that is open on a disk. Nil means the machine's file system.
 func NewOn(d disk.FS, store *logstore.Store) *Store {
 	if d == nil {
-		d = disk.OS{}
+		d = disk.OS{} //nolint:forbidigo // the default
 	}
 	s := &Store{Store: store, Disk: d, seen: new(sync.Map)}
 	s.origin = sync.OnceValue(s.readOrigin)

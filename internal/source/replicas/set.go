@@ -66,7 +66,7 @@ type Set struct {
 
 func newSet(d disk.FS, log *slog.Logger, skipCorrupt bool) *Set {
 	if d == nil {
-		d = disk.OS{}
+		d = disk.OS{} //nolint:forbidigo // the default
 	}
 	return &Set{disk: d, log: cmp.Or(log, slog.New(slog.DiscardHandler)), skipCorrupt: skipCorrupt, verifying: make(chan struct{}, 4*runtime.GOMAXPROCS(0))}
 }

@@ -21,7 +21,7 @@ const hanging = time.Minute
 // the lag. d may be nil for the machine's file system. The error is fs.ErrNotExist if no run has got far enough.
 func Read(d disk.FS, dir string) (*Status, error) {
 	if d == nil {
-		d = disk.OS{}
+		d = disk.OS{} //nolint:forbidigo // the default
 	}
 	path := filepath.Join(dir, layout.MirrorStatusFile)
 	file, err := layout.ReadFile(d, path)

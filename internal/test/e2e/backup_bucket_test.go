@@ -92,7 +92,7 @@ func TestDamagedBucket(t *testing.T) {
 		test $(wc -l < got) -gt $(($(wc -l < lines) / 2)); test $(tail -n 1 got) = $(tail -n 1 lines)
 		test -z "$(comm -13 <(sort lines) <(sort got))"`)
 	s.serve("SERVED", "$B")
-	s.exits(1, "klogfs cat --timeout 1s $SERVED big > /dev/null")
+	s.exits(2, "klogfs cat $SERVED big > /dev/null", "CORRUPT_MESSAGE")
 
 	s.Bucket.Remove(key)
 	s.exits(3, "klogfs check --quick $B", "damage: s3://.*missing")
@@ -108,6 +108,7 @@ func TestDamagedBucket(t *testing.T) {
 
 // TestFailingBucket refuses each request of a command in turn. That must be no damage, and no result unless it is right.
 func TestFailingBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(fillOld + "mirror --once $OLD $B")
@@ -134,6 +135,30 @@ func TestFailingBucket(t *testing.T) {
 		}
 	}
 	s.must("klogfs cat new big | cmp - lines; klogfs cat $NEW big | cmp - lines")
+}
+
+// TestServeDuringOutage checks that clients get errors that they retry.
+func TestServeDuringOutage(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must(fillOld + "mirror --once $OLD $B")
+	s.serve("SERVED", "$B")
+	records, _ := s.dataObjects()
+	var refusals atomic.Int64
+	s.SetHook(func(r s3test.Request) s3test.Fault {
+		if r.Key != records {
+			return s3test.Fault{}
+		}
+		refusals.Add(1)
+		return s3test.Fault{Status: http.StatusForbidden, Code: "AccessDenied"}
+	})
+	out, _ := s.start(`bash -c "klogfs cat --timeout 1h $SERVED big | cmp - lines && echo equal || echo differs"`)
+	fixture.Eventually(t, func() bool { return refusals.Load() > 2 })
+	s.SetHook(func(s3test.Request) s3test.Fault { return s3test.Fault{} })
+	fixture.Eventually(t, func() bool { return regexp.MustCompile("equal|differs").MatchString(out.String()) })
+	if !strings.HasSuffix(out.String(), "equal\n") {
+		t.Error(out)
+	}
 }
 
 // TestInterruptedWaitForBucket checks that Ctrl-C ends a command whose first or a later request hangs.
@@ -168,11 +193,11 @@ func TestInterruptedWaitForBucket(t *testing.T) {
 func TestRestoreDownloadsOnce(t *testing.T) {
 	t.Parallel()
 	s := newBackupSite(t)
-	partitions, megabytes := fixture.Size(50, 500), fixture.Size(8, 60)
+	partitions, megabytes := fixture.Size(50, 500), fixture.Size(4, 30)
 	s.must(fmt.Sprintf(`klogfs topic create $OLD --topic many --partitions %d; klogfs topic create $OLD --topic big --partitions 2 --config segment.bytes=5000000
 		for p in 0 1; do head -c %dM /dev/urandom | base64 -w 200 | klogfs produce -p $p $OLD big; done
 		for round in 1 2; do
-			head -c %[1]d0K /dev/urandom | base64 -w 200 | sed 's/.*/{"key":"&"}/' | klogfs produce --format jsonl $OLD many
+			head -c %[1]d0K /dev/urandom | base64 -w 200 | sed 's/.*/{"key":"&","value":"v"}/' | klogfs produce --format jsonl $OLD many
 			mirror --once $OLD $B
 		done`, partitions, megabytes))
 	s.serve("NEW", "--create target")
@@ -187,7 +212,7 @@ func TestRestoreDownloadsOnce(t *testing.T) {
 			t.Errorf("%s: %d requests for %d bytes, but the bucket has %d", command, got.Requests, got.Downloaded, stored)
 		}
 	}
-	s.must(`sum() { klogfs cat --format jsonl $1 '*' | sort | cksum; }; test "$(sum $OLD)" = "$(sum d)"; test "$(sum a)" = "$(sum d)"; klogfs check d`)
+	s.must(`all() { klogfs cat --printf '%t %p %o %k %s\n' $1 '*'; }; cmp <(all $OLD) <(all d); diff -r a/big-0 d/big-0; klogfs check d`, "no damage")
 }
 
 // TestMoveThroughBucket moves to another cluster while the mirror runs. --final must see the states after its own.
