@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,27 @@ func TestUsage(t *testing.T) {
 		got, err := history.UsageOf(t.Context(), b.reader(), state)
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Error(diff, err)
+		}
+	})
+}
+
+// Tables that are neighbors in an object share a request.
+func TestUsageRequests(t *testing.T) {
+	withBackup(t, "tables", func(t *testing.T, b *backup) {
+		const files = 500
+		var texts []string
+		for range files {
+			piece := whole(format.Block{Object: format.NewDataKey(1), Length: 1, Plain: 1})
+			texts = append(texts, string(format.AppendPieces(nil, []format.Piece{piece})))
+		}
+		for i, block := range b.upload(texts...) {
+			b.files[fmt.Sprint("t-0/", i)] = &format.File{Inode: uint64(i), Pieces: []format.Piece{{Block: block, Size: 1, Table: true}}}
+		}
+		state := b.commit(0)
+		b.ResetCounts()
+		usage, err := history.UsageOf(t.Context(), b.reader(), state)
+		if len(usage) != files+2 || err != nil || b.Counts().Requests > 5 {
+			t.Errorf("got %d objects, %v after %+v", len(usage), err, b.Counts())
 		}
 	})
 }

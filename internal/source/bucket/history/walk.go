@@ -1,15 +1,21 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"klogfs/internal/source/bucket/blocks"
 	"klogfs/internal/source/bucket/format"
 )
 
-// batchBytes is how many stored bytes of layers, or of tables, are fetched together. The reader's cache must hold both.
-const batchBytes = 2 << 20
+const (
+	// batchBytes is how many stored bytes of layers, or of tables, are fetched together. The reader's cache must hold both.
+	batchBytes = 2 << 20
+	// queuedTables is how many tables are sorted together, so that neighbors share a request.
+	queuedTables = 32 << 10
+)
 
 // visitor gets a block, and how many bytes of its content a piece, a table or a layer needs.
 type visitor func(b *format.Block, needed int64, isLayer bool)
@@ -23,7 +29,6 @@ type walker struct {
 	seen   map[fileID]bool
 	text   []byte
 	tables []format.Piece
-	queued int64
 }
 
 type fileID struct {
@@ -99,9 +104,8 @@ func (w *walker) files(ctx context.Context, listing format.Listing, visit visito
 			}
 			visit(&p.Block, p.Block.Plain, false)
 			w.tables = append(w.tables, *p)
-			w.queued += p.Block.Length
 		}
-		if w.queued >= batchBytes {
+		if len(w.tables) >= queuedTables {
 			if err := w.flush(ctx, visit); err != nil {
 				return err
 			}
@@ -120,9 +124,23 @@ func (w *walker) wasSeen(f *format.File) bool {
 
 // flush visits the pieces of the tables in the queue.
 func (w *walker) flush(ctx context.Context, visit visitor) error {
-	tables := w.tables
-	w.tables = nil
-	w.queued = 0
+	slices.SortFunc(w.tables, func(a, b format.Piece) int {
+		return cmp.Or(cmp.Compare(a.Block.Object, b.Block.Object), cmp.Compare(a.Block.Position, b.Block.Position))
+	})
+	for len(w.tables) > 0 {
+		n := 0
+		for size := int64(0); n < len(w.tables) && size < batchBytes; n++ {
+			size += w.tables[n].Block.Length
+		}
+		if err := w.readTables(ctx, w.tables[:n], visit); err != nil {
+			return err
+		}
+		w.tables = w.tables[n:]
+	}
+	return nil
+}
+
+func (w *walker) readTables(ctx context.Context, tables []format.Piece, visit visitor) error {
 	batch := make([]format.Block, len(tables))
 	for i := range tables {
 		batch[i] = tables[i].Block
