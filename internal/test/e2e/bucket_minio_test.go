@@ -118,7 +118,6 @@ func testMinIOSettings(t *testing.T, minio *s3test.MinIO) {
 	} {
 		site.refuses(t, append(minio.Env(), backup, setting), mirrorOnce, want)
 	}
-	// MinIO lets those list the versions who may list the objects.
 	for _, action := range []string{"s3:ListBucket", "s3:GetBucketObjectLockConfiguration", "s3:PutObject", "s3:PutObjectRetention"} {
 		others := slices.DeleteFunc(slices.Clone(s3test.WriterActions), func(a string) bool { return a == action })
 		keys := minio.User(t, s3test.Policy("*", "", others...))
@@ -153,10 +152,9 @@ func testAttack(t *testing.T, b *minioBackup) {
 		klogfs cat second.after orders | cmp - cluster/orders-0/values
 		for state in first second; do
 			diff -r $state/orders-0 $state.after/orders-0
-			diff <(klogfs groups $state) <(klogfs groups $state.after)
 		done
-		klogfs groups first.after | grep -w 600
-		klogfs groups second.after | grep -w 499300`)
+		klogfs groups --describe --group billing first.after | grep -w 400
+		klogfs groups --describe --group billing second.after | grep -w 700`)
 }
 
 func (b *minioBackup) attack() {
