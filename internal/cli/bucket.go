@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/daemon"
 	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/bucket/format"
 )
@@ -101,6 +102,7 @@ func readKeyFile(path string) ([]byte, error) {
 
 // bucketOptions returns the options for bucketFlags, and for the cache flags of a mount.
 func bucketOptions(c *cli.Context, log *slog.Logger) (opts bucket.Options, err error) {
+	daemon.CollectEarly() // each reader of a bucket needs these options, and will fill its cache
 	opts.Log = log
 	if opts.AsOf, err = parseAsOf(c); err != nil {
 		return opts, err

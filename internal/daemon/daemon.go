@@ -71,6 +71,15 @@ func NotifyReady(log *slog.Logger) {
 // Start would be named exe.
 func NameProcess() error { return os.WriteFile("/proc/self/comm", []byte("klogfs"), 0) }
 
+// CollectEarly makes the garbage collector run before the heap has doubled. That costs little if most of the heap is a cache
+// of bytes. The variable GOGC overrides it.
+func CollectEarly() {
+	const percent = 25
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(percent)
+	}
+}
+
 // LimitMemory sets the garbage collector's memory limit, so that old decompressed data is
 // freed before new data needs more memory. The variable GOMEMLIMIT overrides it.
 func LimitMemory(decode int64) {
