@@ -185,6 +185,9 @@ func (h *viewHandle) readNew(ctx context.Context, text, dest []byte, off int64) 
 		return nil, err
 	}
 	rest, buf, err := h.read(ctx, off+int64(len(text)), len(dest)-len(text))
+	if err != nil && len(text) == 0 { // no text would mean the end
+		return nil, err
+	}
 	if err == nil { // otherwise the next read returns the error
 		text = append(text, rest...)
 		release(buf)

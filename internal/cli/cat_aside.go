@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror/aside"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
@@ -23,6 +24,13 @@ func pointToSetAside(c *cli.Context, s source.Source, opts *search.Options) {
 	for _, dir := range s.Info().LogDirs {
 		all, _ := aside.List(diskOf(s), dir) // the user of a mount may have no access, and klogfs check reports the rest
 		entries = append(entries, slices.DeleteFunc(all, func(e aside.Entry) bool { return !concerns(opts, e) })...)
+	}
+	for i := range entries {
+		for _, flag := range []string{"as-of", "key-file"} {
+			if c.IsSet(flag) {
+				entries[i].Flags += " --" + flag + "=" + usertext.ShellWord(c.String(flag))
+			}
+		}
 	}
 	for _, line := range aside.Advise(entries) {
 		warn(c, "%s", line)

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -89,6 +90,11 @@ func TestReadBucketDamage(t *testing.T) {
 	h.run(script, `the backup is damaged: object data/\S+ is missing`, "Input/output error")
 }
 
+// refuseAll fails each request at once, whereas those in an outage are repeated.
+func refuseAll(s3test.Request) s3test.Fault {
+	return s3test.Fault{Status: http.StatusForbidden, Code: "AccessDenied"}
+}
+
 func TestReadBucketOutage(t *testing.T) {
 	t.Parallel()
 	h := newHandMirror(t)
@@ -114,9 +120,12 @@ func TestReadBucketOutage(t *testing.T) {
 	h.SetHook(nil)
 
 	h.run(`klogfs mount --daemon --log-file log $B m`)
-	h.SetDown(true)
-	h.run(`exits 1 cat m/a-0/values`, "Input/output error")
-	h.SetDown(false)
+	h.SetHook(refuseAll)
+	h.run(`for command in 'cat m/a-0/values' 'cat m/a-0/offset/5' 'cat m/a-0/offset/latest' 'ls m/a-0/offset' 'ls m/raw/a-0' 'tail -n 1 m/a-0/values' \
+			'wc -c m/a-0/values' 'klogfs cat m a'; do
+			if $command > out 2>&1 || ! grep -qi 'input/output error' out; then echo "$command: $(cat out)"; exit 1; fi
+		done`)
+	h.SetHook(nil)
 	h.run(`test $(cat m/a-0/offset/0) = $(head -1 want)`)
 	h.SetDown(true)
 	h.run(`exits 1 cat m/a-0/values > /dev/null`, "Input/output error")
