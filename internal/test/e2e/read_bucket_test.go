@@ -121,7 +121,7 @@ func TestReadBucketOutage(t *testing.T) {
 
 	h.run(`klogfs mount --daemon --log-file log $B m`)
 	h.SetHook(refuseAll)
-	h.run(`for command in 'cat m/a-0/values' 'cat m/a-0/offset/5' 'cat m/a-0/offset/latest' 'ls m/a-0/offset' 'ls m/raw/a-0' 'tail -n 1 m/a-0/values' \
+	h.run(`for command in 'cat m/a-0/values' 'cat m/a-0/offset/5' 'cat m/a-0/offset/latest' 'ls m/a-0/offset' 'cat m/raw/a-0/00000000000000000000.log' 'tail -n 1 m/a-0/values' \
 			'wc -c m/a-0/values' 'klogfs cat m a'; do
 			if $command > out 2>&1 || ! grep -qi 'input/output error' out; then echo "$command: $(cat out)"; exit 1; fi
 		done`)
