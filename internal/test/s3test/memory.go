@@ -29,7 +29,9 @@ type Memory struct {
 var _ objects.Store = (*Memory)(nil)
 
 // NewMemory returns an empty store without versions.
-func NewMemory() *Memory { return &Memory{Bucket: NewBucket(), Address: "s3://" + BucketName + "/backup"} }
+func NewMemory() *Memory {
+	return &Memory{Bucket: NewBucket(), Address: "s3://" + BucketName + "/backup"}
+}
 
 func (m *Memory) request(ctx context.Context, kind Kind, key string, do func() error) error {
 	if err := ctx.Err(); err != nil {

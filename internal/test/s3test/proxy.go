@@ -182,6 +182,7 @@ func (w *countingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 // bufferPool has large buffers, so that the proxy takes little from a benchmark.
 type bufferPool struct{ pool sync.Pool }
 
+// Get implements httputil.BufferPool.
 func (b *bufferPool) Get() []byte {
 	if buffer, ok := b.pool.Get().(*[]byte); ok {
 		return *buffer
@@ -189,4 +190,5 @@ func (b *bufferPool) Get() []byte {
 	return make([]byte, 256<<10)
 }
 
+// Put implements httputil.BufferPool.
 func (b *bufferPool) Put(buffer []byte) { b.pool.Put(&buffer) }

@@ -40,7 +40,7 @@ func TestPrepareRefuses(t *testing.T) {
 		"clock ahead":      {func(b *backup) { b.Advance(-time.Hour) }, nil, "is 1h0m0s ahead of"},
 		"no key":           {encrypted(format.Codec{}), format.ErrNoKey, "s3://backups/backup"},
 		"wrong key":        {encrypted(newCodec(t, newKey(t))), format.ErrWrongKey, ""},
-		"other recipients": {encrypted(newCodec(t, key, newKey(t).Recipient().String())), nil, "is encrypted to " + key.Recipient().String() + ", not to"},
+		"other recipients": {encrypted(newCodec(t, key, newKey(t).Recipient().String())), nil, "is encrypted to " + key.Recipient().String()[:62] + "..., not to"},
 		"needless key":     {func(b *backup) { b.live(1); b.codec = newCodec(b.t, key) }, format.ErrNotEncrypted, ""},
 		"states deleted": {func(b *backup) {
 			b.live(3)

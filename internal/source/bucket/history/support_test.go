@@ -155,13 +155,13 @@ func (b *backup) wantReadable(from int64) {
 	}
 }
 
-func newKey(t *testing.T) *age.X25519Identity {
-	key, err := age.GenerateX25519Identity()
+func newKey(t *testing.T) *age.HybridIdentity {
+	key, err := age.GenerateHybridIdentity()
 	must(t, err)
 	return key
 }
 
-func newCodec(t *testing.T, key *age.X25519Identity, more ...string) format.Codec {
+func newCodec(t *testing.T, key *age.HybridIdentity, more ...string) format.Codec {
 	codec, err := format.NewCodec([]byte(key.String()), more)
 	must(t, err)
 	return codec

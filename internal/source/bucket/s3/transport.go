@@ -83,6 +83,7 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Close implements io.Closer.
 func (b *watchedBody) Close() error {
 	defer b.end()
 	return b.ReadCloser.Close()
