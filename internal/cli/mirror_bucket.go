@@ -8,14 +8,16 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"runtime/debug"
+	"runtime/metrics"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
-	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror"
 	"klogfs/internal/source/bucket/s3"
@@ -75,8 +77,24 @@ func openBucketWriter(ctx context.Context, c *cli.Context, opts spool.Options) (
 		return nil, err
 	}
 	opts.Store = client
-	daemon.LimitMemory(0)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		go limitMemory(c.Context)
+	}
 	return mirror.OpenBucket(ctx, opts)
+}
+
+// limitMemory keeps the garbage collector's memory limit low, until the context ends. With a fixed limit, a mirror of very many
+// partitions would spend half of its time collecting.
+func limitMemory(ctx context.Context) {
+	const least = 192 << 20
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	for {
+		metrics.Read(live)
+		debug.SetMemoryLimit(max(least, int64(live[0].Value.Uint64())*3/2))
+		if timelimit.Sleep(ctx, time.Second) != nil {
+			return
+		}
+	}
 }
 
 // connectMirror connects to the cluster. If the target is a bucket, it opens that meanwhile.
