@@ -101,6 +101,8 @@ func (v *Verdict) judgeAge(most time.Duration, whyAgeless string) {
 	}
 }
 
-func (v *Verdict) age() time.Duration { return time.Duration(*v.AgeSeconds * float64(time.Second)) }
+func (v *Verdict) age() time.Duration {
+	return time.Duration(*v.AgeSeconds * float64(time.Second)).Round(time.Millisecond)
+}
 
 func dateText(t time.Time) string { return timestamp.Date(t.UnixMilli()) }
