@@ -1,12 +1,15 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
@@ -227,4 +230,32 @@ func TestMoveThroughBucket(t *testing.T) {
 	s.must("klogfs restore $B new; klogfs check --against $OLD $B; klogfs restore --topic t $B $NEW; klogfs restore --topic other $B $NEW")
 	s.must("seq 11 20 | klogfs produce $OLD t; klogfs restore --catch-up --final --topic t $B $NEW; klogfs cat $NEW t | cmp - <(seq 20)", "the move is exact")
 	s.exits(1, "klogfs restore --catch-up --final --topic other $B $NEW", "still gets records in other-0")
+}
+
+// TestWholeTransactionsFromBucket checks that a restore waits for newer states of a running mirror, and then reads the newest.
+func TestWholeTransactionsFromBucket(t *testing.T) {
+	fixture.Long(t) // an idle mirror commits seldom
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must("klogfs topic create $OLD --topic t; klogfs topic create $OLD --topic other")
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.must("echo ${OLD#kafka://}")), kgo.TransactionalID("writer"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	commit := func(value string) {
+		err := client.BeginTransaction()
+		err = errors.Join(err, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr())
+		if err := errors.Join(err, client.EndTransaction(t.Context(), kgo.TryCommit)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	commit("1")
+	s.startMirror()
+	s.start(`bash -c 'trap exit INT; while echo x | klogfs produce $0 other; do sleep 0.3; done' $OLD`)
+	commit("2")
+	out := s.must("klogfs restore $B new; klogfs cat --isolation read_committed new t | cmp - <(seq 2)", "so that transactions are whole")
+	if strings.Contains(out, "doesn't catch up") {
+		t.Error(out)
+	}
 }
