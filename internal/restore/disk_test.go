@@ -14,7 +14,7 @@ import (
 	"klogfs/internal/restore"
 	"klogfs/internal/search"
 	"klogfs/internal/serve"
-	"klogfs/internal/source"
+	sources "klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -33,17 +33,17 @@ func TestOnAnotherDisk(t *testing.T) {
 	teststore.Commit(t, store, "g", "t-0", 1)
 	teststore.Close(t, store)
 	reading := logstore.Options{Disk: d, ReadOnly: true, MustExist: true}
-	cat := func(what string, from open.Address, opts source.Options) {
+	cat := func(what string, from open.Address, opts sources.Options) {
 		s, err := open.Source(t.Context(), from, opts)
 		target.must(err)
 		defer s.Close()
 		var out strings.Builder
-		all := search.Options{Topics: source.Topics{"t"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{}}
+		all := search.Options{Topics: sources.Topics{"t"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{}}
 		if _, err := search.New(s, all, &out).Run(t.Context()); err != nil || out.String() != line+"\n" {
 			t.Errorf("%s: got %d bytes, %v", what, out.Len(), err)
 		}
 	}
-	cat("cat", open.Address{LogDirs: dirs}, source.Options{Options: reading})
+	cat("cat", open.Address{LogDirs: dirs}, sources.Options{Options: reading})
 
 	stored, err := open.Stored(dirs, "", reading)
 	target.must(err)
@@ -57,7 +57,7 @@ func TestOnAnotherDisk(t *testing.T) {
 		serving.Wait()
 		target.must(stored.Close())
 	})
-	cat("serve", open.Address{Cluster: "kafka://" + l.Addr().String()}, source.Options{Options: logstore.Options{Log: log}, Timeout: time.Minute})
+	cat("serve", open.Address{Cluster: "kafka://" + l.Addr().String()}, sources.Options{Options: logstore.Options{Log: log}, Timeout: time.Minute})
 
 	if sum, err := check.Run(t.Context(), dirs, check.Options{Disk: d}); err != nil || sum.Findings > 0 || sum.Records != 2 {
 		t.Errorf("check: %+v, %v", sum, err)
@@ -76,7 +76,7 @@ func TestOnAnotherDisk(t *testing.T) {
 	if err != nil || report.Groups != 1 {
 		t.Fatalf("restore: %+v, %v", report, err)
 	}
-	cat("restore", open.Address{LogDirs: []string{restored}}, source.Options{Options: logstore.Options{ReadOnly: true}})
+	cat("restore", open.Address{LogDirs: []string{restored}}, sources.Options{Options: logstore.Options{ReadOnly: true}})
 	target.restore(dirs[0], attempt{Options: restore.Options{Disk: d}})
 	if got := teststore.Text(t, teststore.Partition(t, target.store, "t-0"), format.Values); got != line+"\n" {
 		t.Errorf("restore into a cluster: got %d bytes", len(got))
