@@ -238,7 +238,8 @@ measure_start() {
 }
 
 row_start() {
-	"$BEFORE" topic create --log-dirs "$data" --topic t >/dev/null
+	mkdir "$data"
+	run "$BEFORE" topic create --log-dirs "$data" --topic t >/dev/null
 	echo x | run "$BEFORE" produce "$data" t
 	measure_start --version
 	measure_start cat "$data" t
