@@ -12,6 +12,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -313,9 +314,9 @@ func (s *Store) writeCheckpoints(d *logdir.Dir) error {
 // writeNewCheckpoints writes the checkpoint files that have changed (LogManager.checkpointLogRecoveryOffsets).
 func (s *Store) writeNewCheckpoints() {
 	for _, d := range s.dirs {
-		d.Changes.RLock()
+		remote.Changes(d).RLock()
 		s.reportCheckpoints(d, errors.Join(s.writeCheckpoints(d), d.WriteCleaned()))
-		d.Changes.RUnlock()
+		remote.Changes(d).RUnlock()
 	}
 }
 

@@ -1,5 +1,7 @@
 package logstore
 
+import "klogfs/logstore/internal/remote"
+
 // Freeze makes the directory consistent, and keeps it so while snapshot runs. The caller must not append, truncate,
 // delete records or change topics meanwhile. The cleaner may run: Freeze waits only while it renames files. After an
 // error, snapshot wasn't called.
@@ -7,13 +9,13 @@ package logstore
 // In a bucket, such a state can be opened without reading any records.
 func (m *Mirror) Freeze(snapshot func()) error {
 	s, d := m.s, m.s.dirs[0]
-	d.Changes.Lock()
-	defer d.Changes.Unlock()
+	remote.Changes(d).Lock()
+	defer remote.Changes(d).Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
 	for _, p := range s.catalog.all() {
-		if err := p.log.Summarize(); err != nil {
+		if err := remote.SummarizeLog(p.log); err != nil {
 			return err
 		}
 	}

@@ -251,7 +251,7 @@ func (s *Store) Partitions() []*Partition {
 
 // openDeferred opens logs in a bucket several at a time. Otherwise, each would wait for a request when it is first used.
 func (s *Store) openDeferred(parts []*Partition) {
-	if s.Writable() || len(parts) == 0 || parts[0].log.Env.Remote == nil {
+	if s.Writable() || len(parts) == 0 || remote.Of(parts[0].log.Env) == nil {
 		return
 	}
 	const atOnce = 32

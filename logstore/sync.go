@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -61,9 +62,9 @@ func (s *Store) syncRolled() {
 				outdated[p.Dir] = true
 			}
 			for d := range outdated {
-				d.Changes.RLock()
+				remote.Changes(d).RLock()
 				s.reportCheckpoints(d, s.writeCheckpoints(d))
-				d.Changes.RUnlock()
+				remote.Changes(d).RUnlock()
 			}
 		}
 	}

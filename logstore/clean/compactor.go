@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/logstore/config"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/partition"
 )
@@ -99,7 +100,7 @@ func (l *Compactor) due() (ratio float64, due bool) {
 	if err != nil && !l.changed(err) {
 		l.skip(err)
 	}
-	if err == nil && !d.due() && l.Env.Remote != nil && l.failure.Swap(nil) != nil { // an outage has ended
+	if err == nil && !d.due() && remote.Of(l.Env) != nil && l.failure.Swap(nil) != nil { // an outage has ended
 		l.reportUncleanable(nil)
 	}
 	return d.ratio(), err == nil && d.due()
@@ -122,7 +123,7 @@ func (l *Compactor) finish(r *Result, err error) {
 // skip makes the cleaner skip the log for a while.
 func (l *Compactor) skip(cause error) {
 	pause := retryAfter
-	if last := l.failure.Load(); last != nil && l.Env.Remote != nil { // each attempt may download the log
+	if last := l.failure.Load(); last != nil && remote.Of(l.Env) != nil { // each attempt may download the log
 		pause = min(2*last.pause, remotePause)
 	}
 	l.failure.Store(&failure{cause, config.AddMs(l.Shared.Now(), pause.Milliseconds()), pause})
@@ -132,7 +133,7 @@ func (l *Compactor) skip(cause error) {
 // reportUncleanable logs when the log begins to be skipped and, with a cause of nil, when that ends.
 func (l *Compactor) reportUncleanable(cause error) {
 	what := uncleanable
-	if l.Env.Remote != nil {
+	if remote.Of(l.Env) != nil {
 		what = "log can't be cleaned, retrying in 10 minutes and then less often"
 	}
 	l.Report(slog.LevelError, what, cause)

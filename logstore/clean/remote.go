@@ -23,7 +23,7 @@ func (d *dirtyLog) dueRemote() bool {
 	if d.ratio() > max(d.log.Config().MinCleanableRatio, remoteRatio) {
 		return true
 	}
-	since := config.SubMs(d.log.Shared.Now(), d.log.Env.Remote.CleanedAt.Load())
+	since := config.SubMs(d.log.Shared.Now(), remote.Of(d.log.Env).CleanedAt.Load())
 	// A clock that was set back far must not stop the cleaner.
 	return d.overdue && (since >= remotePause.Milliseconds() || since < -remotePause.Milliseconds())
 }
@@ -39,14 +39,14 @@ func overdueRemote(s *segment.Segment, first bool, now, lag int64) (bool, error)
 	if old := newest > 0 && newest < limit; err != nil || old || !first {
 		return old, err
 	}
-	known := s.Env.Remote.FirstDirty.Load()
+	known := remote.Of(s.Env).FirstDirty.Load()
 	if known == nil || known.Base != s.Base || known.Size != s.Size() {
 		h, err := s.Header(0)
 		if err != nil {
 			return false, err
 		}
 		known = &remote.FirstBatch{Base: s.Base, Size: s.Size(), Timestamp: h.MaxTimestamp}
-		s.Env.Remote.FirstDirty.Store(known)
+		remote.Of(s.Env).FirstDirty.Store(known)
 	}
 	return known.Timestamp > 0 && known.Timestamp < limit, nil
 }

@@ -7,14 +7,16 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/locks"
 )
+
+type remoteDir = remote.InDir
 
 // Dir is a log directory.
 type Dir struct {
@@ -37,10 +39,7 @@ type Dir struct {
 	// the goroutine that lists the directories uses them and Listing.
 	Entries, Files []disk.Info
 
-	// Changes is locked for reading while work in the background changes files, and for writing while a mirror takes
-	// a snapshot. It comes before all locks of partitions but PartitionCleaning, and is never held during a download.
-	Changes sync.RWMutex
-
+	remoteDir
 	disk disk.FS
 	log  *slog.Logger
 	lock io.Closer // nil if the directory isn't locked

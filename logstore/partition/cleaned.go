@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -85,15 +86,15 @@ func (p *Log) RemoveCleaned() error {
 
 // EndCleaning sets the cleaner's checkpoint unless outdated returns true.
 func (p *Log) EndCleaning(to int64, outdated func() bool) error {
-	p.Dir.Changes.RLock()
-	defer p.Dir.Changes.RUnlock()
+	remote.Changes(p.Dir).RLock()
+	defer remote.Changes(p.Dir).RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if outdated() {
 		return ErrReplaced
 	}
 	p.RecordCleaned(to)
-	if r := p.Env.Remote; r != nil {
+	if r := remote.Of(p.Env); r != nil {
 		r.CleanedAt.Store(p.Shared.Now())
 	}
 	return nil

@@ -136,7 +136,7 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	p.Env.Rebuilt, p.Env.Retired = p.saveIndexes, o.Retired
 	p.Env.HasGaps = p.hasGaps
 	if remote.Is(p.Env.Disk, d.Path) {
-		p.Env.Remote = &remote.Log{}
+		remote.Attach(p.Env)
 	}
 	p.Txns.Log, p.producers = p, txn.NewProducers(nil, 0)
 	p.Txns.Track(p.producers)
@@ -255,7 +255,7 @@ func (p *Log) finish() error {
 	if err := p.CheckUsable(); err != nil {
 		return err // the next start must check the log
 	}
-	if p.Env.Remote != nil {
+	if remote.Of(p.Env) != nil {
 		return errors.Join(p.summarize(), p.syncLocked())
 	}
 	if p.untouched {

@@ -88,7 +88,7 @@ func (p *Log) TopicID() string {
 
 // readFile reads a file in the partition's directory. In a bucket, remote.Failed tells whether an error may pass.
 func (p *Log) readFile(name string) ([]byte, error) {
-	if p.Env.Remote != nil {
+	if remote.Of(p.Env) != nil {
 		return remote.ReadFile(p.Env.Disk, p.Path(name))
 	}
 	return layout.ReadFile(p.Env.Disk, p.Path(name))

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -20,8 +21,8 @@ var ErrReplaced = errors.New("the segments were replaced or deleted meanwhile")
 // returns ErrReplaced if the old segments are no longer neighbors in the log, or if outdated
 // returns true.
 func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func() bool) error {
-	p.Dir.Changes.RLock()
-	defer p.Dir.Changes.RUnlock()
+	remote.Changes(p.Dir).RLock()
+	defer remote.Changes(p.Dir).RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if _, ok := findNeighbors(p.Segments(), old); !ok || outdated() {

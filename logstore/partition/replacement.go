@@ -206,7 +206,7 @@ func (s *cleanedSegment) finish() error {
 	if err := s.write(layout.SuffixTime, s.builder.Times()); err != nil {
 		return err
 	}
-	if s.p.Env.Remote != nil {
+	if remote.Of(s.p.Env) != nil {
 		if err := s.inlineLastTime(); err != nil {
 			return err
 		}

@@ -32,9 +32,13 @@ type summarizing struct {
 // fewProducers is the number of producers that need no bookmark.
 const fewProducers = 8
 
-// Summarize completes the indexes of our own log and, if it is in a bucket, writes its summary. It reads nothing, and
+func init() {
+	remote.SummarizeLog = func(log any) error { return log.(*Log).writeSummary() }
+}
+
+// writeSummary completes the indexes of our own log and, if it is in a bucket, writes its summary. It reads nothing, and
 // writes nothing if the log is unchanged.
-func (p *Log) Summarize() error {
+func (p *Log) writeSummary() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.CheckUsable(); err != nil {
@@ -46,11 +50,11 @@ func (p *Log) Summarize() error {
 	return nil
 }
 
-// summarize is like Summarize, but the caller must hold mu.
+// summarize is like writeSummary, but the caller must hold mu.
 func (p *Log) summarize() error {
-	r := p.Env.Remote
+	r := remote.Of(p.Env)
 	if r == nil {
-		_, err := p.active().Summarize()
+		_, err := remote.SummarizeSegment(p.active())
 		return err
 	}
 	next := &remote.Summary{Verified: r.Verified.Load(), CleanedAt: r.CleanedAt.Load()}
@@ -62,7 +66,7 @@ func (p *Log) summarize() error {
 	}
 	err := p.cutTornTail()
 	if err == nil {
-		next.Active, err = p.active().Summarize()
+		next.Active, err = remote.SummarizeSegment(p.active())
 	}
 	if err == nil {
 		err = p.describeEnd(next)
@@ -135,7 +139,7 @@ func (p *Log) describeProducers(next *remote.Summary) error {
 
 // noteFetched records batches that were appended, for the next summary. The caller must hold mu.
 func (p *Log) noteFetched(headers []batch.Header) {
-	if p.Env.Remote == nil {
+	if remote.Of(p.Env) == nil {
 		return
 	}
 	p.lastBatch.Store(new(headers[len(headers)-1]))
@@ -154,7 +158,7 @@ func (p *Log) forgetSummary() {
 	p.summary = nil
 	p.newerProducers = nil
 	p.lastBatch.Store(nil)
-	if r := p.Env.Remote; r != nil {
+	if r := remote.Of(p.Env); r != nil {
 		r.FirstDirty.Store(nil)
 	}
 }

@@ -93,7 +93,7 @@ func (p *Log) refreshSummary() error {
 // followedSummary returns the summary that the end of the log is from, if another process writes it. Else it returns nil.
 func (p *Log) followedSummary() *remote.Summary {
 	if segs := p.Segments(); len(segs) > 0 {
-		return segs[len(segs)-1].Summary()
+		return remote.SummaryOf(segs[len(segs)-1])
 	}
 	return nil
 }
@@ -118,9 +118,9 @@ func (p *Log) followSummary(s *segment.Segment) error {
 		p.source.summary = nil
 		return layout.ErrDeleted
 	}
-	if s.Summary() != summary {
-		p.Env.Remote.Verified.Store(summary.Verified)
-		s.Resume(summary)
+	if remote.SummaryOf(s) != summary {
+		remote.Of(p.Env).Verified.Store(summary.Verified)
+		remote.ResumeSegment(s, summary)
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (p *Log) summarizedProducers(summary *remote.Summary) (entries []index.Prod
 
 // resume takes the place of recover and loadProducers if our own log has a matching summary. It reads no segment.
 func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
-	if p.Env.Remote == nil {
+	if remote.Of(p.Env) == nil {
 		return false, p.removeSummary(files)
 	}
 	file, err := p.readSummaryFile()
@@ -93,7 +93,7 @@ func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
 	if !ok {
 		return false, err
 	}
-	p.active().Resume(summary)
+	remote.ResumeSegment(p.active(), summary)
 	p.recoveryPoint.Store(min(p.Durable(), summary.Active.Next))
 	p.producers = txn.NewProducers(entries, summary.Active.Next)
 	p.Txns.Track(p.producers)
@@ -112,7 +112,7 @@ func (p *Log) adoptSummary(summary *remote.Summary) {
 			p.newerProducers[e.ProducerID] = true
 		}
 	}
-	r := p.Env.Remote
+	r := remote.Of(p.Env)
 	r.Verified.Store(summary.Verified)
 	r.CleanedAt.Store(summary.CleanedAt)
 	r.FirstDirty.Store(&summary.FirstDirty)
@@ -137,10 +137,10 @@ func (p *Log) removeSummary(files []disk.Info) error {
 	return layout.IgnoreMissing(p.Env.Disk.Remove(p.Path(remote.SummaryFile)))
 }
 
-// findLastBatch reads the header of the last batch of our own log in a bucket, so that Summarize needn't.
+// findLastBatch reads the header of the last batch of our own log in a bucket, so that summarize needn't.
 func (p *Log) findLastBatch() error {
 	end := p.EndOffset()
-	if p.Env.Remote == nil || end <= p.Segments()[0].Base {
+	if remote.Of(p.Env) == nil || end <= p.Segments()[0].Base {
 		return nil
 	}
 	last, err := p.headerAt(end - 1)
@@ -154,7 +154,7 @@ func (p *Log) findLastBatch() error {
 // verifyTimeIndexes compares the time indexes of our own log in a bucket with its sealed segments, unless that was
 // done. It is for logs that were written on another disk.
 func (p *Log) verifyTimeIndexes() {
-	r := p.Env.Remote
+	r := remote.Of(p.Env)
 	if r == nil || r.Verified.Load() {
 		return
 	}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 )
 
@@ -22,7 +23,7 @@ func (p *Log) tornTail() *Tail {
 		return nil
 	}
 	s := segs[len(segs)-1]
-	if s.Summary() != nil {
+	if remote.SummaryOf(s) != nil {
 		return nil // a bucket has only whole batches
 	}
 	at := s.Size()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/logstore/disk"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -163,7 +164,7 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 	case suffix == layout.SuffixLog:
 		f.Size = f.seg.Size()
 		return f, nil
-	case f.seg.Summary() != nil: // a bucket has no preallocated indexes
+	case remote.SummaryOf(f.seg) != nil: // a bucket has no preallocated indexes
 		return f, nil
 	}
 	content, err := f.content()

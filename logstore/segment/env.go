@@ -65,8 +65,11 @@ func NewShared(d disk.FS, clock func() time.Time, l Limits) *Shared {
 // Now returns the time in milliseconds since 1970.
 func (s *Shared) Now() int64 { return s.clock().UnixMilli() }
 
+type remoteEnv = remote.InEnv
+
 // Env holds what the segments of one log share.
 type Env struct {
+	remoteEnv
 	Shared         *Shared
 	Disk           disk.FS
 	Log            *slog.Logger
@@ -77,8 +80,6 @@ type Env struct {
 	Own bool
 	// Mirror is true if the log is a copy of a partition of a cluster.
 	Mirror bool
-	// Remote is nil unless the log is in a bucket.
-	Remote *remote.Log
 	Config atomic.Pointer[config.Topic]
 	// Renumbered reports whether the file system changes inode numbers.
 	Renumbered func() bool

@@ -37,8 +37,8 @@ func (s *Segment) OpenTail(end int64, trust bool, rules *TailRules) (batch.StopR
 	if !s.Env.Own {
 		defer func() { s.indexesOnDisk = nil }() // ReplaceIndexes is never called
 	}
-	if s.Env.Own && s.Env.Remote != nil {
-		defer s.firstTimestamp() // Summarize must not read
+	if s.Env.Own && remote.Of(s.Env) != nil {
+		defer s.firstTimestamp() // summarize must not read
 	}
 	for entries := end; trust; {
 		b, pos, err := s.resumeBuilder(end, entries)

@@ -47,7 +47,7 @@ func (w *Walker) loadHints() {
 		return
 	}
 	s := w.Segment
-	if s.Env.Remote != nil && !w.pastPublished() {
+	if remote.Of(s.Env) != nil && !w.pastPublished() {
 		w.hints.ix = s.remoteHints()
 	}
 	if w.hints.ix == nil && !w.pastPublished() { // otherwise only the files can have entries for these batches

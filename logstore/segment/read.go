@@ -34,7 +34,7 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	}
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
-	if s.Env.Remote != nil {
+	if remote.Of(s.Env) != nil {
 		err = remote.MarkFailed(err)
 	}
 	if s.Gone() && s.File.IsRetired() {

@@ -24,7 +24,7 @@ func (s *Segment) offsetIndex() (*indexes, error) {
 
 // remoteIndexes returns the indexes of a segment in a bucket, or nil if checkedIndexes must find them.
 func (s *Segment) remoteIndexes(withTimes bool) (*indexes, error) {
-	if s.Env.Remote == nil {
+	if remote.Of(s.Env) == nil {
 		return nil, nil
 	}
 	s.mu.RLock()
@@ -38,7 +38,7 @@ func (s *Segment) remoteIndexes(withTimes bool) (*indexes, error) {
 	switch {
 	case end != nil && offsets+times > 0:
 		return s.completeIndexes(end, offsets, times, withTimes)
-	case end == nil && s.Env.Remote.Verified.Load():
+	case end == nil && remote.Of(s.Env).Verified.Load():
 		return s.trustedIndexes(withTimes)
 	}
 	return nil, nil

@@ -18,6 +18,7 @@ import (
 // Segment is a log file with its indexes. It contains the record batches from its base offset up
 // to the base offset of the next segment. A sealed segment no longer changes.
 type Segment struct {
+	remoteSegment
 	Env *Env
 	// id identifies the segment in caches. With a pointer instead, they would keep deleted
 	// segments in memory.
@@ -54,8 +55,6 @@ type Segment struct {
 	builder *index.Builder
 	// unreadOffsets and unreadTimes are the sizes of the entries before those that the builder began with.
 	unreadOffsets, unreadTimes int
-	// summary is what Summary returns.
-	summary atomic.Pointer[remote.Summary]
 	// searches remembers where damage ends. The key is the position where a search began.
 	searches map[int64]searchResult
 	// misplaced has the batches with a wrong base offset that were found, by position.
@@ -161,7 +160,7 @@ func (s *Segment) WasTruncated(now disk.Info) bool {
 // endsAsBefore reports whether the log still contains the last batch that was published.
 func (s *Segment) endsAsBefore() bool {
 	last := s.last.header
-	if last.Length == 0 || s.Summary() != nil { // whose generation shows truncations
+	if last.Length == 0 || remote.SummaryOf(s) != nil { // whose generation shows truncations
 		return true
 	}
 	if last.Magic < batch.Magic {

@@ -9,9 +9,16 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// Summarize writes the index entries that the files of our own active segment lack, and describes the segment for
-// Resume. It reads nothing. Only the goroutine that appends may call it.
-func (s *Segment) Summarize() (remote.Segment, error) {
+type remoteSegment = remote.InSegment
+
+func init() {
+	remote.SummarizeSegment = func(s any) (remote.Segment, error) { return s.(*Segment).summarize() }
+	remote.ResumeSegment = func(s any, summary *remote.Summary) { s.(*Segment).resume(summary) }
+}
+
+// summarize writes the index entries that the files of our own active segment lack, and describes the segment for
+// resume. It reads nothing. Only the goroutine that appends may call it.
+func (s *Segment) summarize() (remote.Segment, error) {
 	if err := errors.Join(s.writeIndexes(), s.WriteAborted(), s.Trim(), s.trimIndexes()); err != nil {
 		return remote.Segment{}, err
 	}
@@ -54,9 +61,9 @@ func (s *Segment) inlineLastTime() error {
 	return remote.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), s.builder.Times())
 }
 
-// Resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
+// resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
 // that another process writes, it also takes the place of Extend.
-func (s *Segment) Resume(summary *remote.Summary) {
+func (s *Segment) resume(summary *remote.Summary) {
 	a := &summary.Active
 	b := builderOf(a, s.Env.IndexInterval())
 	s.mu.Lock()
@@ -73,7 +80,7 @@ func (s *Segment) Resume(summary *remote.Summary) {
 		s.rollJitter = s.Env.Config.Load().Jitter()
 		s.firstTime = a.FirstTimestamp
 	} else {
-		s.summary.Store(summary)
+		remote.SetSummary(s, summary)
 	}
 	if a.Size > 0 {
 		s.last.header = summary.Last
@@ -81,9 +88,6 @@ func (s *Segment) Resume(summary *remote.Summary) {
 	s.next.Store(a.Next)
 	s.size.Store(a.Size)
 }
-
-// Summary returns the argument of the last call of Resume in a log that another process writes, or nil.
-func (s *Segment) Summary() *remote.Summary { return s.summary.Load() }
 
 // builderOf returns a builder that has only the last entry of each index, and continues as if it had seen all batches.
 func builderOf(a *remote.Segment, interval int) *index.Builder {
@@ -108,12 +112,12 @@ func (s *Segment) omitted() (offsets, times int) {
 	return offsets + s.unreadOffsets, times + s.unreadTimes
 }
 
-// offsetEntries is like Builder.OffsetEntries, but also counts the entries that Resume hasn't read.
+// offsetEntries is like Builder.OffsetEntries, but also counts the entries that resume hasn't read.
 func (s *Segment) offsetEntries() int {
 	return s.unreadOffsets/index.OffsetEntrySize + s.builder.OffsetEntries()
 }
 
-// indexesFull is like Builder.Full, but also counts the entries that Resume hasn't read.
+// indexesFull is like Builder.Full, but also counts the entries that resume hasn't read.
 func (s *Segment) indexesFull(maxBytes int) bool {
 	_, omitted := s.omitted()
 	timeEntries := omitted/index.TimeEntrySize + s.builder.Times().Len()

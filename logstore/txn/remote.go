@@ -20,12 +20,12 @@ func summaryOf(segs []*segment.Segment) *remote.Summary {
 	if len(segs) == 0 {
 		return nil
 	}
-	return segs[len(segs)-1].Summary()
+	return remote.SummaryOf(segs[len(segs)-1])
 }
 
 // hasIndexes reports whether the aborted transactions of a log come from its transaction indexes.
 func hasIndexes(segs []*segment.Segment) bool {
-	return summaryOf(segs) != nil || len(segs) > 0 && segs[0].Env.Own && segs[0].Env.Remote != nil
+	return summaryOf(segs) != nil || len(segs) > 0 && segs[0].Env.Own && remote.Of(segs[0].Env) != nil
 }
 
 // followSummary is like follow, but reads nothing. The caller must hold reading.
@@ -113,7 +113,7 @@ func abortedIn(segs []*segment.Segment, from, to int64) (map[int64][]endedTxn, e
 // readIndex returns the transaction index of a segment. It returns layout.ErrDeleted if the file may be that of
 // another segment by now.
 func readIndex(s *segment.Segment) ([]byte, error) {
-	summary := s.Summary()
+	summary := remote.SummaryOf(s)
 	file, err := remote.ReadFile(s.Env.Disk, s.Path(layout.SuffixTxn))
 	if err = layout.IgnoreMissing(err); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.Path(layout.SuffixTxn), err)
