@@ -22,7 +22,8 @@ import (
 // Two mirrors get the same changes, and one of them is restarted from its states. A reader follows the other one. What
 // it shows is compared with a reader that knows nothing of buckets.
 func TestBucketStates(t *testing.T) {
-	for seed := range uint64(12) {
+	const beginIsDeleted = 80 // of a transaction that stays open
+	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, beginIsDeleted} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runBucketModel(t, seed) })
 	}
 }
@@ -50,7 +51,7 @@ func runBucketModel(t *testing.T, seed uint64) {
 		}
 		state := steady.state()
 		wantNoDamage(t, state.clone())
-		wantSameReads(t, follower, steady.bucket, state)
+		wantSameReads(t, follower, steady, state)
 		restarted = restartMirror(t, restarted, l.rng.IntN(2) == 0)
 		wantSameFiles(t, state.Disk, restarted.bucket.Disk)
 		if !maps.Equal(steady.log().LastRecords(), restarted.log().LastRecords()) || !maps.Equal(steady.log().Txns.Open(), restarted.log().Txns.Open()) {
@@ -149,9 +150,13 @@ func wantSameFiles(t *testing.T, a, b disk.FS) {
 func describeLog(t *testing.T, p *logstore.Partition) string {
 	t.Helper()
 	orFail(t, p.Refresh())
-	log := p.Files()
-	stable, err := log.LastStableOffset()
+	stable, err := p.Files().LastStableOffset()
 	orFail(t, err)
+	return describeLogWith(t, p.Files(), stable)
+}
+
+func describeLogWith(t *testing.T, log *partition.Log, stable int64) string {
+	t.Helper()
 	newest := int64(-1)
 	for _, s := range log.Segments() {
 		timestamp, err := s.MaxTimestamp()
@@ -178,10 +183,18 @@ func listRecords(t *testing.T, p *logstore.Partition) (all []string) {
 	return all
 }
 
-func wantSameReads(t *testing.T, follower *logstore.Store, followed, state *fakeBucket) {
+func wantSameReads(t *testing.T, follower *logstore.Store, writer *bucketMirror, state *fakeBucket) {
 	t.Helper()
 	plain := firstPartition(t, openBucketReader(t, state.Disk))
 	want, wantRecords := describeLog(t, plain), listRecords(t, plain)
+	// Like a broker, a summary knows an open transaction whose first segment was deleted. The files may not tell of it.
+	first, err := writer.log().Txns.FirstOpen()
+	orFail(t, err)
+	if first < writer.log().LiveSegments()[0].Base {
+		want = describeLogWith(t, plain.Files(), plain.LogStartOffset())
+		wantRecords = nil
+	}
+	followed := writer.bucket
 	followed.take()
 	for b, s := range map[*fakeBucket]*logstore.Store{followed: follower, state: openBucketReader(t, state)} {
 		p := firstPartition(t, s)

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"klogfs/batch"
+	"klogfs/logstore/internal/remote"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
 )
@@ -15,7 +16,14 @@ func (p *Log) ReadsCommitted() bool { return p.Shared.Isolation == txn.ReadCommi
 
 // StableOffset returns the last stable offset. For our own log, it reads nothing. For a broker's,
 // it reads the newest snapshot of the producers and the batches after it.
-func (p *Log) StableOffset() (int64, error) { return p.Txns.StableOffset() }
+func (p *Log) StableOffset() (int64, error) {
+	if remote.Of(p.Env) != nil && !p.Env.Own { // a log that couldn't be opened must not look empty
+		if err := p.CheckOpen(); err != nil {
+			return 0, err
+		}
+	}
+	return p.Txns.StableOffset()
+}
 
 // LastStableOffset is like StableOffset, but for readers of committed records: when it returns,
 // Txns.Hides knows all batches below the offset.

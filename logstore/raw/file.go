@@ -1,6 +1,7 @@
 package raw
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -54,6 +55,9 @@ func (f *File) Number() int64 {
 
 // List returns the files of a partition, sorted by name.
 func List(p *partition.Log) ([]File, error) {
+	if err := checkOpen(p); err != nil {
+		return nil, err
+	}
 	for {
 		before := shownSegments(p)
 		files, err := list(p)
@@ -102,6 +106,9 @@ func list(p *partition.Log) ([]File, error) {
 // Stat describes one of the files that List returns. For any other name the error is
 // fs.ErrNotExist.
 func Stat(p *partition.Log, name string) (File, error) {
+	if err := checkOpen(p); err != nil {
+		return File{}, err
+	}
 	f, err := stat(p, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = stat(p, name+layout.SuffixSwap)
@@ -118,6 +125,14 @@ func stat(p *partition.Log, name string) (File, error) {
 		_, err := p.Env.Disk.Stat(p.Path(name))
 		return err == nil
 	})
+}
+
+// checkOpen returns an error if a log in a bucket can't be opened. Its segments would seem not to exist.
+func checkOpen(p *partition.Log) error {
+	if remote.Of(p.Env) == nil || p.CheckOpen() == nil {
+		return nil
+	}
+	return cmp.Or(p.Refresh(), p.CheckOpen())
 }
 
 // orDeleted returns ErrDeleted instead of an error if the partition was deleted.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 
 	"klogfs/index"
@@ -114,7 +115,7 @@ func abortedIn(segs []*segment.Segment, from, to int64) (map[int64][]endedTxn, e
 // another segment by now.
 func readIndex(s *segment.Segment) ([]byte, error) {
 	summary := remote.SummaryOf(s)
-	file, err := remote.ReadFile(s.Env.Disk, s.Path(layout.SuffixTxn))
+	file, err := remote.ReadRange(s.Env.Disk, s.Path(layout.SuffixTxn), 0, math.MaxInt64)
 	if err = layout.IgnoreMissing(err); err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.Path(layout.SuffixTxn), err)
 	}
