@@ -117,6 +117,10 @@ func (u *Upload) checkTarget() (wasDone bool, _ error) {
 
 func (u *Upload) upload() error {
 	b := u.bucket
+	repairs, err := u.source.check(b.alive)
+	if err != nil {
+		return err
+	}
 	u.taken = time.Now()
 	if err := u.writeUploadFile(u.source.identity); err != nil {
 		return err
@@ -125,6 +129,9 @@ func (u *Upload) upload() error {
 		return err
 	}
 	u.commits.Wait()
+	if err := u.repair(repairs); err != nil {
+		return err
+	}
 	if err := u.finish(); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"klogfs/internal/base/usertext"
@@ -19,7 +18,7 @@ import (
 // finish turns the uploaded files into a state that can be opened without reading the logs.
 func (u *Upload) finish() error {
 	files := newUploadedDisk(u)
-	_, err := machine.Stat(filepath.Join(u.source.dir, layout.CleanShutdownFile))
+	_, err := files.Stat(u.target(layout.CleanShutdownFile))
 	if err != nil { // the engine trusts a bucket to be consistent, so the recovery must not know that it is one
 		if err := u.withStore(files, func(*logstore.Mirror) error { return nil }); err != nil {
 			return err
