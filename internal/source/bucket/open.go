@@ -112,7 +112,7 @@ func findState(ctx context.Context, store objects.Store, opts Options) (*format.
 	if opts.AsOf.IsZero() {
 		return history.Newest(ctx, store, opts.Codec)
 	}
-	return history.AsOf(ctx, store, opts.Codec, opts.AsOf)
+	return history.AsOf(ctx, store, opts.Codec, opts.AsOf, cmp.Or(opts.Log, slog.New(slog.DiscardHandler)))
 }
 
 // cacheBytes leaves most of a small file system to others, such as a restore.

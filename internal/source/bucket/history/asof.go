@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -19,8 +20,8 @@ import (
 // A state counts if the service has stored its original by then. So nothing that was written, overwritten or deleted later has
 // an effect, if the bucket keeps versions. In a copy of a backup, the service's times are those of the copying. So in a bucket
 // without versions, which can withstand nobody anyway, the states' own times count if the service's don't fit them.
-func AsOf(ctx context.Context, store objects.Store, codec format.Codec, at time.Time) (*format.State, error) {
-	next, stop := iter.Pull2(states(store.Versions(ctx, format.StatePrefix)))
+func AsOf(ctx context.Context, store objects.Store, codec format.Codec, at time.Time, log *slog.Logger) (*format.State, error) {
+	next, stop := iter.Pull2(states(withoutBackdated(store.Versions(ctx, format.StatePrefix))))
 	defer stop()
 	s := &search{store: store, codec: codec, at: at, next: next}
 	i, state, err := s.byStoredTime(ctx)
@@ -32,18 +33,39 @@ func AsOf(ctx context.Context, store objects.Store, codec format.Codec, at time.
 	}
 	isCopy, err := s.isCopy(i, state)
 	if err == nil && isCopy {
-		return s.byOwnTime(ctx)
+		state, err = s.byOwnTime(ctx)
 	}
 	if err == nil && state == nil {
 		err = s.tooEarly("")
 	}
-	if err == nil {
+	if err == nil && !isCopy {
 		err = s.checkNotExpired(ctx, i, state)
 	}
 	if err != nil {
 		return nil, err
 	}
+	if s.isBeforeGap(state) { // no error, or a forged state with a high number would block a restore
+		log.Warn("the next states were deleted, or later ones are forged: the backup may have had more at that time", slog.String("opened", show(state.Time)))
+	}
 	return state, nil
+}
+
+// withoutBackdated leaves out the versions whose time proves nothing. A mirror stores each state with one request.
+func withoutBackdated(listing iter.Seq2[objects.Info, error]) iter.Seq2[objects.Info, error] {
+	return func(yield func(objects.Info, error) bool) {
+		for info, err := range listing {
+			mayBeBackdated := info.InParts && listed{version: info.Version}.hasVersions()
+			if !mayBeBackdated && !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+// isBeforeGap reports whether later states exist, but not the next one.
+func (s *search) isBeforeGap(state *format.State) bool {
+	i := slices.IndexFunc(s.seen, func(l listed) bool { return l.number == state.Number })
+	return i > 0 && s.seen[i-1].number != state.Number+1
 }
 
 // search looks for the state at a time. It lists only as far as it must.
@@ -145,7 +167,7 @@ func (s *search) checkNotExpired(ctx context.Context, i int, state *format.State
 		return nil
 	}
 	reader := blocks.NewReader(s.store, s.codec, blocks.Options{})
-	problems, err := verifyObjects(ctx, s.store, reader, state)
+	problems, _, err := verifyObjects(ctx, s.store, reader, state)
 	if err := errors.Join(err, reader.Close()); err != nil {
 		return err
 	}

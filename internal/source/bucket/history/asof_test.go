@@ -1,19 +1,26 @@
 package history_test
 
 import (
+	"context"
 	"fmt"
+	"iter"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/bucket/history"
+	"klogfs/internal/source/bucket/objects"
 	"klogfs/internal/test/s3test"
 )
+
+var discard = slog.New(slog.DiscardHandler)
 
 // wantAsOf checks the state at a time.
 func (b *backup) wantAsOf(at time.Time, number int) {
 	b.t.Helper()
-	state, err := history.AsOf(b.t.Context(), b, b.codec, at)
+	state, err := history.AsOf(b.t.Context(), b, b.codec, at, discard)
 	if err != nil || state.Number != int64(number) || len(state.Shards) == 0 {
 		b.t.Errorf("got %+v, %v, want state %d", state, err, number)
 	}
@@ -21,7 +28,7 @@ func (b *backup) wantAsOf(at time.Time, number int) {
 
 func (b *backup) wantNoneAsOf(at time.Time, text string) {
 	b.t.Helper()
-	_, err := history.AsOf(b.t.Context(), b, b.codec, at)
+	_, err := history.AsOf(b.t.Context(), b, b.codec, at, discard)
 	wantError(b.t, err, history.ErrTooEarly, text)
 }
 
@@ -32,7 +39,7 @@ func (b *backup) rangeOf(first, last int) string {
 func TestAsOf(t *testing.T) {
 	for _, versions := range []bool{false, true} {
 		withBackup(t, fmt.Sprint("versions=", versions), func(t *testing.T, b *backup) {
-			_, err := history.AsOf(t.Context(), b, b.codec, time.Now())
+			_, err := history.AsOf(t.Context(), b, b.codec, time.Now(), discard)
 			wantError(t, err, history.ErrNoBackup, "empty")
 			if versions {
 				b.KeepVersions(true)
@@ -49,7 +56,7 @@ func TestAsOf(t *testing.T) {
 				b.wantAsOf(b.noon(number), number)
 			}
 			b.Overwrite(format.StateKey(1001), []byte("garbage"))
-			_, err = history.AsOf(t.Context(), b, b.codec, time.Now())
+			_, err = history.AsOf(t.Context(), b, b.codec, time.Now(), discard)
 			wantError(t, err, format.ErrDamaged, "choose a time before")
 		})
 	}
@@ -121,5 +128,52 @@ func TestAsOfInCopy(t *testing.T) {
 			copied.wantAsOf(b.noon(number), number)
 		}
 		copied.wantNoneAsOf(b.noon(1).Add(-day), b.rangeOf(1, 20))
+	})
+}
+
+func TestAsOfWarnsOfAGap(t *testing.T) {
+	withBackup(t, "without versions", func(t *testing.T, b *backup) {
+		b.live(6)
+		b.Remove(format.StateKey(3), format.StateKey(4))
+		for number, warns := range map[int]bool{1: false, 4: true, 5: false} {
+			var log strings.Builder
+			_, err := history.AsOf(t.Context(), b, b.codec, b.noon(number), slog.New(slog.NewTextHandler(&log, nil)))
+			if err != nil || strings.Contains(log.String(), "next states were deleted") != warns {
+				t.Errorf("state %d: %v, and the log %q", number, err, &log)
+			}
+		}
+	})
+}
+
+// backdated has a forged state, whose multipart upload was begun at a time.
+type backdated struct {
+	objects.Store
+	number int64
+	begun  time.Time
+}
+
+func (b backdated) Versions(ctx context.Context, prefix string) iter.Seq2[objects.Info, error] {
+	return func(yield func(objects.Info, error) bool) {
+		for info, err := range b.Store.Versions(ctx, prefix) {
+			if info.Key == format.StateKey(b.number) {
+				info.Stored = b.begun
+				info.InParts = true
+			}
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+func TestAsOfIgnoresMultipartUploads(t *testing.T) {
+	withBackup(t, "with locks", func(t *testing.T, b *backup) {
+		b.KeepVersions(true)
+		b.live(3)
+		b.forge(4)
+		state, err := history.AsOf(t.Context(), backdated{b, 4, b.noon(1)}, b.codec, b.noon(2), discard)
+		if err != nil || state.Number != 2 {
+			t.Errorf("got %+v, %v", state, err)
+		}
 	})
 }

@@ -17,9 +17,9 @@ import (
 const (
 	// maxSkew is how far the writer's clock may be off. It sets the times of states and locks.
 	maxSkew = 5 * time.Minute
-	// firstRun is the highest number of an object that a writer stores before its first state. It goes on uploading
+	// mostAhead is how far the number of an object can be above that of the newest state. A writer goes on uploading
 	// while it commits.
-	firstRun = 2
+	mostAhead = 2
 )
 
 // Prepare checks that a writer can begin or continue a backup, and only then writes the marker. It returns the newest state,
@@ -65,7 +65,7 @@ func checkUnused(ctx context.Context, store objects.Store) (int64, error) {
 			return number, nil
 		}
 		number, isData := format.ParseDataKey(info.Key)
-		if isData && number > firstRun {
+		if isData && number > mostAhead {
 			number, err := NewestNumber(ctx, store)
 			if err == nil && number == 0 {
 				err = fmt.Errorf("%s: %w: it has data, but no states: put back the objects in %s, or begin a new backup with another prefix",

@@ -64,18 +64,29 @@ func TestRenewLocks(t *testing.T) {
 	withBackup(t, "originals", func(t *testing.T, b *backup) {
 		b.KeepVersions(true)
 		hidden := b.write("hidden")
+		missing := format.Block{Object: format.NewDataKey(1), Length: 1, Plain: 1}
+		b.files["t-0/missing"] = &format.File{Inode: 1000, Pieces: []format.Piece{whole(missing)}}
 		b.live(2)
 		b.Overwrite(hidden, []byte("garbage"))
 		state := b.all[1]
 		usage, err := history.UsageOf(t.Context(), b.reader(), state)
 		must(t, err)
-		usage[format.NewDataKey(1)] = &history.Use{}
 		until := time.Now().Add(3 * week)
-		wantError(t, history.RenewLocks(t.Context(), b, state, usage, until), format.ErrDamaged, "1 of its objects")
+		wantError(t, history.RenewLocks(t.Context(), b, b.reader(), state, until), format.ErrDamaged, "1 of its objects")
 		for _, key := range b.Keys() {
 			if needed := usage[key] != nil || key == format.StateKey(2); b.LockedUntil(key).Equal(until) != needed {
 				t.Errorf("%s is locked until %v, and needed: %v", key, b.LockedUntil(key), needed)
 			}
+		}
+	})
+}
+
+func TestVerifyFindsDeletedNewestStates(t *testing.T) {
+	withBackup(t, "without versions", func(t *testing.T, b *backup) {
+		b.live(6)
+		b.Remove(format.StateKey(6), format.StateKey(5), format.StateKey(4), format.StateKey(3))
+		if problems := b.verify(b.all[1]); len(problems) != 1 || !strings.Contains(problems[0].Text, "the states 3 to 4") {
+			t.Errorf("got %v", problems)
 		}
 	})
 }

@@ -24,11 +24,11 @@ func (p Problem) String() string { return p.Text }
 // Verify compares a state with the listings of the bucket, and looks for gaps in the history. It reads all layers and tables, but
 // no content of files. So it finds an object whose bytes were changed only if that is shorter, or has versions.
 func Verify(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
-	problems, err := verifyObjects(ctx, store, reader, state)
+	problems, highest, err := verifyObjects(ctx, store, reader, state)
 	if err != nil {
 		return nil, err
 	}
-	gaps, err := verifyStates(ctx, store, state)
+	gaps, err := verifyStates(ctx, store, state, highest)
 	return append(problems, gaps...), err
 }
 
@@ -55,18 +55,22 @@ func (r *report) all() []Problem {
 	return append(r.problems, Problem{Text: fmt.Sprintf("there are %d more such problems", r.more), Lost: r.lost})
 }
 
-func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
+// verifyObjects also returns the highest number in the key of an object.
+func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) (_ []Problem, highest int64, _ error) {
 	lost := report{lost: true}
 	var hidden report
 	w := newWalker(reader)
 	w.damaged = func(err error) { lost.add("a list of files or pieces can't be read: %v", err) }
 	usage, err := usageOf(ctx, w, state)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	for info, err := range originals(store.Versions(ctx, format.DataPrefix)) {
 		if err != nil {
-			return nil, err
+			return nil, 0, err
+		}
+		if number, isData := format.ParseDataKey(info.Key); isData {
+			highest = number
 		}
 		use := usage[info.Key]
 		delete(usage, info.Key)
@@ -77,18 +81,15 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 		case info.Hidden:
 			hidden.add("object %s was deleted or overwritten, but the bucket still has its original version", info.Key)
 		}
-		if len(usage) == 0 {
-			break
-		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(usage)) {
 		lost.add("object %s is missing", key)
 	}
-	return slices.Concat(lost.all(), hidden.all()), nil
+	return slices.Concat(lost.all(), hidden.all()), highest, nil
 }
 
-// verifyStates finds states that are gone although they haven't expired.
-func verifyStates(ctx context.Context, store objects.Store, state *format.State) ([]Problem, error) {
+// verifyStates finds states that are gone although they haven't expired. highest is the number of an object that was listed before.
+func verifyStates(ctx context.Context, store objects.Store, state *format.State, highest int64) ([]Problem, error) {
 	var gaps report
 	var top, above listed // above is the last state that wasn't hidden
 	gone := func(from, to int64) {
@@ -119,6 +120,9 @@ func verifyStates(ctx context.Context, store objects.Store, state *format.State)
 	}
 	if above.number == 0 && top.hidden {
 		gone(lowest, top.number)
+	}
+	if written := highest - mostAhead; written > top.number {
+		gone(top.number+1, written)
 	}
 	return gaps.all(), nil
 }

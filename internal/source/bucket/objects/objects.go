@@ -46,6 +46,8 @@ type Info struct {
 	// Version is set only by Versions. Hidden is set if the version isn't the current object.
 	Version string
 	Hidden  bool
+	// InParts is set by Versions for a multipart upload. Stored is then when that began, which can be long before its end.
+	InParts bool
 }
 
 // Errors of requests.

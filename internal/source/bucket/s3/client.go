@@ -37,6 +37,8 @@ type Client struct {
 	region, endpoint string
 	// lockMode is set once the service has told it. It is empty without Object Lock.
 	lockMode atomic.Pointer[types.ObjectLockRetentionMode]
+	// leastLock is the duration of the bucket's default retention. It is set before lockMode.
+	leastLock atomic.Int64
 }
 
 var _ objects.Store = (*Client)(nil)

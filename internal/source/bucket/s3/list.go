@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"klogfs/internal/base/lazy"
 	"klogfs/internal/source/bucket/objects"
 )
 
@@ -81,6 +82,8 @@ func (c *Client) Versions(ctx context.Context, prefix string) iter.Seq2[objects.
 	}
 }
 
+var multipartETag = lazy.Regexp(`^"?[0-9a-f]{32}-\d+"?$`)
+
 // newestFirst returns the versions in the order of S3, without delete markers.
 func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objects.Info, error] {
 	r := request{verb: "list the versions in", key: prefix, action: "s3:ListBucketVersions"}
@@ -109,6 +112,7 @@ func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objec
 				info := objects.Info{Key: order.last[len(c.prefix):], Size: aws.ToInt64(v.Size), Stored: aws.ToTime(v.LastModified)}
 				info.Version = aws.ToString(v.VersionId)
 				info.Hidden = !aws.ToBool(v.IsLatest)
+				info.InParts = multipartETag().MatchString(aws.ToString(v.ETag))
 				if !yield(info, nil) {
 					return
 				}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -28,6 +29,7 @@ func (c *Client) Locks(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	mode := modeOf(config)
+	c.leastLock.Store(int64(defaultRetention(config)))
 	c.lockMode.Store(&mode)
 	return mode != "", nil
 }
@@ -40,6 +42,16 @@ func modeOf(config *types.ObjectLockConfiguration) types.ObjectLockRetentionMode
 		return types.ObjectLockRetentionModeCompliance
 	}
 	return cmp.Or(config.Rule.DefaultRetention.Mode, types.ObjectLockRetentionModeCompliance)
+}
+
+// defaultRetention returns how long the bucket's own rule locks an object, or 0.
+func defaultRetention(config *types.ObjectLockConfiguration) time.Duration {
+	if config == nil || config.Rule == nil || config.Rule.DefaultRetention == nil {
+		return 0
+	}
+	rule := config.Rule.DefaultRetention
+	days := aws.ToInt32(rule.Days) + 365*aws.ToInt32(rule.Years)
+	return time.Duration(days) * 24 * time.Hour
 }
 
 // mode returns the mode of new locks, or "" without Object Lock.

@@ -41,6 +41,9 @@ func (c *Client) Create(ctx context.Context, key string, content []byte, lockUnt
 		if mode != "" {
 			r.action += " and s3:PutObjectRetention"
 			input.ObjectLockMode = types.ObjectLockMode(mode)
+			if byRule := c.Now().Add(time.Duration(c.leastLock.Load())); byRule.After(lockUntil) { // a lock replaces the rule
+				lockUntil = byRule
+			}
 			input.ObjectLockRetainUntilDate = new(wholeSecond(lockUntil))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"klogfs/internal/source/bucket/format"
@@ -158,10 +159,12 @@ func (s *Spool) checkNewest(ctx context.Context, state *format.State) error {
 		return err
 	case newest[0] > state.Number:
 		return s.otherWriter()
-	case state.Number > 1 && len(newest) == 1 && state.History >= leastSafeHistory:
-		return fmt.Errorf("%s: %w: its earlier states were deleted while the mirror ran: begin a new backup with another prefix", s.opts.Store.Name(), format.ErrDamaged)
+	case state.Number == 1, slices.Contains(newest, state.Number-1), state.History < leastSafeHistory:
+		return nil
 	}
-	return nil
+	err = fmt.Errorf("%s: %w: its states were deleted while the mirror ran: begin a new backup with another prefix", s.opts.Store.Name(), format.ErrDamaged)
+	// The state may name deleted objects, and hide a new backup.
+	return errors.Join(err, s.opts.Store.Delete(ctx, []string{format.StateKey(state.Number)}))
 }
 
 // newestNumbers returns the numbers of the newest two states.

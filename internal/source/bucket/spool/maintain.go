@@ -23,9 +23,17 @@ func (s *Spool) lockedUntil(stored time.Time) time.Time {
 	return stored.Add(s.next.History).Add(s.next.History).Add(2 * day)
 }
 
+// failedTry is a call of Maintain that has failed.
+type failedTry struct {
+	at  time.Time
+	err error
+}
+
 // Maintain does what is due about once a day. It deletes the states that have expired, and the objects that only those
 // need. It moves files out of objects with deleted bytes, so that these can go, too. It renews the locks. Only one
 // goroutine may call it at a time. The next commit records what it has done.
+//
+// That takes many requests, so after a failure it returns the same error for a while.
 func (s *Spool) Maintain(ctx context.Context) error {
 	ctx, stop := s.whileAlive(ctx)
 	defer stop()
@@ -33,26 +41,26 @@ func (s *Spool) Maintain(ctx context.Context) error {
 	s.mu.Lock()
 	last, next := s.last, s.next
 	s.mu.Unlock()
-	sweep := now.Sub(next.Swept).Abs() >= min(next.History/7, day)
-	renew := s.locks && next.Locked.Before(now.Add(next.History).Add(day))
-	if last == nil || !sweep && !renew {
-		return nil
+	interval := min(next.History/7, day)
+	if last == nil || now.Sub(s.failed.at) < interval/24 {
+		return s.failed.err
 	}
-	usage, err := history.UsageOf(ctx, s.reader, &last.state)
-	if err != nil {
-		return err
+	var err error
+	if s.locks && next.Locked.Before(now.Add(next.History).Add(day)) {
+		err = s.renewLocks(ctx, last)
 	}
-	if renew {
-		err = s.renewLocks(ctx, last, usage)
+	if now.Sub(next.Swept).Abs() >= interval {
+		err = errors.Join(err, s.sweep(ctx, last, now))
 	}
-	if sweep {
-		err = errors.Join(err, s.sweep(ctx, usage, now))
+	s.failed = failedTry{}
+	if err != nil && ctx.Err() == nil {
+		s.failed = failedTry{time.Now(), err}
 	}
 	return err
 }
 
-func (s *Spool) renewLocks(ctx context.Context, last *Snapshot, usage history.Usage) error {
-	if err := history.RenewLocks(ctx, s.opts.Store, &last.state, usage, s.lockedUntil(time.Now())); err != nil {
+func (s *Spool) renewLocks(ctx context.Context, last *Snapshot) error {
+	if err := history.RenewLocks(ctx, s.opts.Store, s.reader, &last.state, s.lockedUntil(time.Now())); err != nil {
 		return fmt.Errorf("renew the locks of the objects: %w", err)
 	}
 	s.mu.Lock()
@@ -62,8 +70,8 @@ func (s *Spool) renewLocks(ctx context.Context, last *Snapshot, usage history.Us
 }
 
 // sweep deletes nothing from a damaged backup, whose earlier states may be the only good ones.
-func (s *Spool) sweep(ctx context.Context, usage history.Usage, now time.Time) error {
-	wasteful, err := s.findWasteful(ctx, usage)
+func (s *Spool) sweep(ctx context.Context, last *Snapshot, now time.Time) error {
+	wasteful, err := s.findWasteful(ctx, &last.state)
 	if err != nil {
 		return err
 	}
@@ -97,8 +105,12 @@ func (s *Spool) checkOnlyWriter(ctx context.Context) error {
 
 // findWasteful returns the objects that files should leave: those that are half unused, and those with any unused
 // bytes that are older than the history. So the records that a mirror deletes leave the bucket in a bounded time.
-func (s *Spool) findWasteful(ctx context.Context, usage history.Usage) (map[string]bool, error) {
+func (s *Spool) findWasteful(ctx context.Context, state *format.State) (map[string]bool, error) {
 	const page = 1000
+	usage, err := history.UsageOf(ctx, s.reader, state)
+	if err != nil {
+		return nil, err
+	}
 	wasteful := map[string]bool{}
 	found := 0
 	for info, err := range s.opts.Store.List(ctx, format.DataPrefix, page) {

@@ -56,12 +56,17 @@ func (s *Spool) rewriteAll(ctx context.Context, nodes []*node, plan planner) err
 
 // rewriteSome rewrites the first few files, and returns their number.
 func (s *Spool) rewriteSome(ctx context.Context, nodes []*node, plan planner) (done int, err error) {
-	const mostFiles = 8192
+	// The first two bound the memory, and the last how long other rewrites wait.
+	const mostFiles, mostPieces, longest = 8192, 100_000, time.Second
 	s.rewriting.Lock()
 	defer s.rewriting.Unlock()
 	var rewrites []*rewrite
 	needed := blockSet{blocks: map[format.Block]bool{}}
-	for ; done < len(nodes) && needed.bytes < fetchAtOnce && len(rewrites) < mostFiles; done++ {
+	begun := time.Now()
+	isFull := func() bool {
+		return needed.bytes >= fetchAtOnce || len(rewrites) >= mostFiles || needed.pieces >= mostPieces || time.Since(begun) > longest
+	}
+	for ; done == 0 || done < len(nodes) && !isFull(); done++ {
 		r, err := plan(nodes[done], s.piecesOf(nodes[done]))
 		if err != nil {
 			return 0, err
@@ -91,10 +96,13 @@ func (s *Spool) piecesOf(n *node) []format.Piece {
 type blockSet struct {
 	blocks map[format.Block]bool
 	bytes  int64
+	// pieces counts those of all rewrites, moved or not.
+	pieces int
 }
 
 func (set *blockSet) addMoved(r *rewrite) {
 	for _, st := range r.stretches {
+		set.pieces += len(st.pieces)
 		for _, p := range st.pieces {
 			if st.move && !set.blocks[p.Block] && set.bytes < 2*fetchAtOnce {
 				set.blocks[p.Block] = true

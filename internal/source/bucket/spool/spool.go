@@ -64,6 +64,8 @@ type Spool struct {
 	// uploads has a value for each object that is being sent.
 	uploads  chan struct{}
 	uploaded atomic.Int64
+	// Only Maintain uses failed.
+	failed failedTry
 
 	// committing is held during Commit, and rewriting while pieces are moved.
 	committing, rewriting sync.Mutex

@@ -172,10 +172,18 @@ func TestWriterNoticesDeletedObjects(t *testing.T) {
 	if err := maintainNow(t, s); !errors.Is(err, format.ErrDamaged) {
 		t.Errorf("without an object, Maintain returns %v", err)
 	}
-	store.Remove(store.Keys()...)
-	if err := s.Commit(t.Context(), s.Snapshot(false)); !errors.Is(err, format.ErrDamaged) {
-		t.Errorf("without any, Commit returns %v", err)
+	store.ResetCounts()
+	if err := s.Maintain(t.Context()); !errors.Is(err, format.ErrDamaged) || store.Counts().Requests > 0 {
+		t.Errorf("at once again, Maintain returns %v after %+v", err, store.Counts())
 	}
+	commit(t, s)
+	store.Remove(store.Keys()...)
+	next := openSpool(t, store, 1<<20, DefaultHistory)
+	commit(t, next)
+	if err := s.Commit(t.Context(), s.Snapshot(false)); !errors.Is(err, format.ErrDamaged) {
+		t.Errorf("in a new backup, the old writer's Commit returns %v", err)
+	}
+	commit(t, next)
 }
 
 // zstd stores noise as it is, so it can be found in the objects.

@@ -143,5 +143,6 @@ func maintainNow(t *testing.T, s *Spool) error {
 	s.mu.Lock()
 	s.next.Swept = time.Time{}
 	s.mu.Unlock()
+	s.failed = failedTry{}
 	return s.Maintain(t.Context())
 }
