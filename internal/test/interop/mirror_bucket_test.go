@@ -59,7 +59,9 @@ func testMirrorIntoBucket(t *testing.T, c *testCluster) {
 	}
 	m.server.SetDown(true)
 	m.step()
-	fixture.Eventually(t, func() bool { return m.stderr.Count("can't write to the bucket")+m.stderr.Count("the spool is full") > 0 })
+	fixture.Eventually(t, func() bool {
+		return m.stderr.Count("can't write to the bucket")+m.stderr.Count("the spool is full") > 0
+	})
 	m.server.SetDown(false)
 	fixture.Eventually(t, func() bool { return m.stderr.Count("resolved: the bucket") > 0 })
 	m.stop()
