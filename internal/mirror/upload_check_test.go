@@ -37,7 +37,11 @@ func TestUploadRebuildsIndexes(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "mirror")
 			simulateBucket(t, func(w *bucketWorld) {
 				l := w.create("txn")
-				for producer, kind := range []batch.ControlType{batch.ControlAbort, batch.ControlCommit, batch.ControlAbort} {
+				kinds := []batch.ControlType{batch.ControlAbort, batch.ControlCommit, batch.ControlAbort}
+				if test.suffix == layout.SuffixProducers { // so that no other file tells of transactions
+					kinds = []batch.ControlType{batch.ControlCommit}
+				}
+				for producer, kind := range kinds {
 					w.begin(l, int64(producer))
 					w.end(l, int64(producer), kind)
 				}

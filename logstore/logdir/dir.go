@@ -16,7 +16,7 @@ import (
 	"klogfs/logstore/locks"
 )
 
-type remoteDir = remote.InDir
+type remoteDir = remote.InDir //nolint:unused // package remote uses it
 
 // Dir is a log directory.
 type Dir struct {
@@ -39,10 +39,10 @@ type Dir struct {
 	// the goroutine that lists the directories uses them and Listing.
 	Entries, Files []disk.Info
 
-	remoteDir
-	disk disk.FS
-	log  *slog.Logger
-	lock io.Closer // nil if the directory isn't locked
+	remoteDir //nolint:unused // package remote uses it
+	disk      disk.FS
+	log       *slog.Logger
+	lock      io.Closer // nil if the directory isn't locked
 	// marked is true if the directory has a marker file.
 	marked atomic.Bool
 	marker markerFile

@@ -65,11 +65,11 @@ func NewShared(d disk.FS, clock func() time.Time, l Limits) *Shared {
 // Now returns the time in milliseconds since 1970.
 func (s *Shared) Now() int64 { return s.clock().UnixMilli() }
 
-type remoteEnv = remote.InEnv
+type remoteEnv = remote.InEnv //nolint:unused // package remote uses it
 
 // Env holds what the segments of one log share.
 type Env struct {
-	remoteEnv
+	remoteEnv      //nolint:unused // package remote uses it
 	Shared         *Shared
 	Disk           disk.FS
 	Log            *slog.Logger

@@ -18,8 +18,8 @@ import (
 // Segment is a log file with its indexes. It contains the record batches from its base offset up
 // to the base offset of the next segment. A sealed segment no longer changes.
 type Segment struct {
-	remoteSegment
-	Env *Env
+	remoteSegment //nolint:unused // package remote uses it
+	Env           *Env
 	// id identifies the segment in caches. With a pointer instead, they would keep deleted
 	// segments in memory.
 	id   uint64

@@ -9,7 +9,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-type remoteSegment = remote.InSegment
+type remoteSegment = remote.InSegment //nolint:unused // package remote uses it
 
 func init() {
 	remote.SummarizeSegment = func(s any) (remote.Segment, error) { return s.(*Segment).summarize() }
