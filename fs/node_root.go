@@ -51,6 +51,10 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return n.enterFile(ctx, idMetrics, n.m.metrics.content, out)
 	case tree.SampleFile:
 		return n.enterReport(ctx, idSample, n.m.sample, out)
+	case tree.SetAsideFile:
+		if n.m.can.SetAside != nil {
+			return n.enterFile(ctx, idRawRoot(name), n.m.setAside, out)
+		}
 	case tree.RawDir:
 		if store := n.m.can.Raw; store != nil {
 			return n.enterDir(ctx, &rawNode{dirNode{node{m: n.m}, false}, store}, idRaw, out), 0
@@ -75,6 +79,11 @@ func (n *rootNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) 
 		return nil, errno
 	}
 	return n.enterDir(ctx, newPartitionNode(n.m, p), idPartition(p), out), 0
+}
+
+func (m *Mount) setAside(context.Context) (content, error) {
+	list, err := m.can.SetAside()
+	return content{list, m.started}, err
 }
 
 // partition returns the partition for a directory name, or ENOENT.

@@ -1,29 +1,50 @@
 package cli
 
 import (
+	"encoding/json"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror/aside"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
+	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
+	"klogfs/internal/source/tree"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
 // pointToSetAside warns if a search of a mirror would have found records that the cluster has deleted early.
 func pointToSetAside(c *cli.Context, s source.Source, opts *search.Options) {
-	var entries []aside.Entry
-	for _, dir := range s.Info().LogDirs {
-		all, _ := aside.List(diskOf(s), dir) // the user of a mount may have no access, and klogfs check reports the rest
-		entries = append(entries, slices.DeleteFunc(all, func(e aside.Entry) bool { return !concerns(opts, e) })...)
+	entries := slices.DeleteFunc(listSetAside(c, s), func(e aside.Entry) bool { return !concerns(opts, e) })
+	for _, line := range aside.Advise(entries) {
+		warn(c, "%s", line)
+	}
+}
+
+// listSetAside returns what the mirror behind a source has set aside. It ignores errors: the user of a mount may have no
+// access, and klogfs check reports the rest.
+func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
+	info := s.Info()
+	if _, isMount := s.(*mounted.Mount); isMount && slices.ContainsFunc(info.LogDirs, location.IsBucket) {
+		list, err := os.ReadFile(filepath.Join(info.Name, tree.SetAsideFile))
+		if err != nil || json.Unmarshal(list, &entries) != nil {
+			return nil
+		}
+		return entries
+	}
+	for _, dir := range info.LogDirs {
+		all, _ := aside.List(diskOf(s), dir)
+		entries = append(entries, all...)
 	}
 	for i := range entries {
 		for _, flag := range []string{"as-of", "key-file"} {
@@ -32,9 +53,7 @@ func pointToSetAside(c *cli.Context, s source.Source, opts *search.Options) {
 			}
 		}
 	}
-	for _, line := range aside.Advise(entries) {
-		warn(c, "%s", line)
-	}
+	return entries
 }
 
 // diskOf returns the disk with the log directories of a source.

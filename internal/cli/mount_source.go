@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -130,6 +131,7 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 	}
 	store := opened.(*local.Store)
 	d := store.Disk.(*bucket.Disk)
+	store.Can.SetAside = func() ([]byte, error) { return json.Marshal(listSetAside(c, store)) }
 	if c.IsSet("as-of") {
 		fmt.Fprintf(c.App.ErrWriter, "klogfs: showing the state of %s\n", d.State().Time.Format(time.RFC3339))
 	} else if store.IsMirror() {

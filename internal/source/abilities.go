@@ -25,6 +25,8 @@ type Abilities struct {
 	Metrics metric.Collector
 	// Mirror tells how far a mirror is behind its cluster.
 	Mirror func() *status.Status
+	// SetAside returns the content of tree.SetAsideFile.
+	SetAside func() ([]byte, error)
 	// TopicDefaults returns the values that apply to a topic without its own. log.retention.ms is empty if it is unknown.
 	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.

@@ -63,3 +63,7 @@ const TopicRequests = "create grow check\n"
 
 // Passes describes what a store does from time to time, and at once if its name is written to ControlFile.
 const Passes = "clean\tapply retention now\ncompact\tclean the logs of compacted topics\n"
+
+// SetAsideFile is a hidden file at the root of a bucket's mount. It tells klogfs cat what the mirror has set aside, because the
+// user of a mount may have no access to the bucket.
+const SetAsideFile = ".set-aside"
