@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"cmp"
-	"context"
 	"time"
 
 	"klogfs/internal/kafka/cluster"
@@ -13,7 +12,7 @@ import (
 
 // setAside removes a deleted topic from the mirror. It returns a directory that is a backup of the topic, with its settings
 // and the offsets of its groups.
-func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, err error) {
+func (f *topicFollower) setAside(name string, copyOffsets offsetCopier) (dir string, err error) {
 	last := f.next.byName[name]
 	f.failures.set(deleteTask, f.followLogStarts()) // otherwise a restore would bring back the records that were deleted last
 	f.stopCopying(name, cluster.ErrUnknownTopic)
@@ -24,9 +23,8 @@ func (f *topicFollower) setAside(ctx context.Context, name string) (dir string, 
 	defer f.poller.writing.Unlock()
 	f.gate.Lock()
 	defer f.gate.Unlock()
-	history := offsetHistory{topic: name, id: f.store.TopicIDs()[name], existed: f.lastExisted(name).Add(-clockSkew)}
 	dir, err = f.store.SetBackupAside(name, func(backup *logstore.Mirror) error {
-		err := cmp.Or(history.copy(ctx, f.store, backup), f.describeBackup(name, last, backup))
+		err := cmp.Or(copyOffsets(name, backup), f.describeBackup(name, last, backup))
 		if err != nil || !f.poller.current().on { // Kafka writes the tombstones of a topic that is copied
 			return err
 		}

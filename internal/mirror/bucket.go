@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/source/bucket/objects"
 	"klogfs/internal/source/bucket/spool"
 	"klogfs/logstore/disk"
 )
@@ -17,9 +19,29 @@ var ErrUnfinishedUpload = errors.New("has an unfinished upload")
 type Bucket struct {
 	spool *spool.Spool
 	dir   string
+	// tempDir is the local directory of the spool.
+	tempDir   string
+	downloads *countedStore
 	// alive bounds all waiting for the bucket. A signal doesn't end it, because a last commit follows.
 	alive context.Context
 	abort context.CancelCauseFunc
+}
+
+// countedStore counts downloads.
+type countedStore struct {
+	objects.Store
+	pending, answered atomic.Int64
+}
+
+// Read implements objects.Store.
+func (s *countedStore) Read(ctx context.Context, key, version string, position, n int64) ([]byte, error) {
+	s.pending.Add(1)
+	defer s.pending.Add(-1)
+	content, err := s.Store.Read(ctx, key, version, position, n)
+	if err == nil {
+		s.answered.Add(1)
+	}
+	return content, err
 }
 
 // OpenBucket checks the settings of a bucket, and reads its newest state. ctx bounds only that.
@@ -28,7 +50,8 @@ func OpenBucket(ctx context.Context, opts spool.Options) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Bucket{dir: dir}
+	b := &Bucket{dir: dir, tempDir: opts.Dir, downloads: &countedStore{Store: opts.Store}}
+	opts.Store = b.downloads
 	b.alive, b.abort = context.WithCancelCause(context.WithoutCancel(ctx))
 	detach := b.AbortWith(ctx)
 	defer detach()

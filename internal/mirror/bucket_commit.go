@@ -37,14 +37,14 @@ var errRefilling = errors.New("groups would be ahead of the records")
 type committer struct {
 	*Bucket
 	m *Mirror
-	// now asks for a commit at once. committed is sent after each.
-	now, committed signal
+	// now asks for a commit at once. tidy and maintain are sent after each.
+	now, tidy, maintain signal
 	// caughtUp is closed when a state has caught up.
 	caughtUp chan struct{}
 	announce func()
 	view     committedView
-	// busy is set from when a commit is due until it is done.
-	busy atomic.Bool
+	// taking is set while a state is taken, which includes the wait for the gate, and sending while it is committed.
+	taking, sending atomic.Bool
 	// pastFirstCopy is set once the backup has, or has had, all that can be copied.
 	pastFirstCopy atomic.Bool
 	// failed is set when the mirror ends because of an error or a signal.
@@ -56,7 +56,7 @@ type committer struct {
 }
 
 func newCommitter(m *Mirror, b *Bucket, last *status.Status) *committer {
-	c := &committer{Bucket: b, m: m, now: newSignal(), committed: newSignal(), caughtUp: make(chan struct{})}
+	c := &committer{Bucket: b, m: m, now: newSignal(), tidy: newSignal(), maintain: newSignal(), caughtUp: make(chan struct{})}
 	c.announce = sync.OnceFunc(func() { close(c.caughtUp) })
 	c.view.resume(last)
 	c.pastFirstCopy.Store(hasPassedFirstCopy(last))
@@ -156,6 +156,9 @@ func (c *committer) report(task, message string, err error) {
 func (c *committer) commitWhenRefilled(ctx context.Context) (time.Time, error) {
 	const task, waiting = "wait for records", "the bucket gets no new state until some partitions have been copied"
 	defer c.report(task, waiting, nil)
+	if _, overdue := c.m.refilling(); len(overdue) > 0 {
+		c.narrow() // no state waits for these, but it shouldn't name them without a reason
+	}
 	for begun := time.Now(); ; {
 		at, err := c.commit(true, true)
 		if !errors.Is(err, errRefilling) || !sleep(ctx, c.m.interval()/5, nil) {
@@ -189,12 +192,14 @@ func (c *committer) commitLast(stopped bool) error {
 
 // commit takes a state and commits it. If strict is set, it returns errRefilling while logs are about to be refilled.
 func (c *committer) commit(running, strict bool) (time.Time, error) {
-	c.busy.Store(true)
-	defer c.busy.Store(false)
+	c.taking.Store(true)
 	snapshot, s, err := c.snapshot(running, strict)
+	c.taking.Store(false)
 	if err != nil {
 		return time.Time{}, err
 	}
+	c.sending.Store(true)
+	defer c.sending.Store(false)
 	if err := c.spool.Commit(c.alive, snapshot); err != nil {
 		c.abort(err) // it has tried for as long as that could help
 		return time.Time{}, context.Cause(c.alive)
@@ -203,7 +208,8 @@ func (c *committer) commit(running, strict bool) (time.Time, error) {
 	if s.CaughtUp && (!running || !c.m.opts.Once) {
 		c.announce()
 	}
-	c.committed.send()
+	c.tidy.send()
+	c.maintain.send()
 	return s.Updated, nil
 }
 
@@ -242,7 +248,7 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 // noteAhead returns the problem of a state that hasn't waited for some logs, or nil if there are none.
 func (c *committer) noteAhead(logs []string) (err error) {
 	if len(logs) > 0 {
-		err = fmt.Errorf("%s: groups may be ahead of the records until these have been copied", usertext.Summary(logs))
+		err = fmt.Errorf("%s: %s", usertext.Summary(logs), mayBeAhead)
 	}
 	c.report("groups", "the bucket's states can't wait for some partitions", err)
 	return err

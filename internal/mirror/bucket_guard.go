@@ -47,6 +47,7 @@ func (c *committer) guard(ctx context.Context) {
 	const silence = 30 * time.Second
 	var stall stall
 	var signaled, ending time.Time
+	var downloaded int64
 	outage := outageLog{log: c.m.opts.Log}
 	for sleep(c.alive, guardPause, nil) {
 		if ctx.Err() != nil && signaled.IsZero() {
@@ -56,7 +57,15 @@ func (c *committer) guard(ctx context.Context) {
 			ending = time.Now()
 		}
 		now := c.spool.Status()
-		stalled := stall.update(now, c.busy.Load() || !ending.IsZero())
+		sending := c.sending.Load()
+		if n := c.downloads.answered.Load(); n != downloaded {
+			downloaded = n
+			if !sending && !now.Full && now.Err == nil { // a download is progress, unless an upload is awaited
+				stall.since = time.Time{}
+			}
+		}
+		// The wait for the gate is the bucket's fault only while a download is under way.
+		stalled := stall.update(now, sending || c.taking.Load() && c.downloads.pending.Load() > 0 || !ending.IsZero())
 		var stalledAtEnd time.Duration
 		if !ending.IsZero() {
 			stalledAtEnd = min(stalled, time.Since(ending))

@@ -34,31 +34,38 @@ func (c *committer) isFirstCopy() bool {
 	return c != nil && !c.pastFirstCopy.Load() && time.Since(c.m.started) < longestFirstCopy
 }
 
-// keepUp does the upkeep after each commit, until the context ends.
+// keepTidy keeps the states small, until the context ends.
+func (c *committer) keepTidy(ctx context.Context) error {
+	return c.afterCommits(ctx, "tidy the bucket", c.tidy, c.tidySpool)
+}
+
+// keepUp deletes what has expired, and renews locks, until the context ends. That can take an hour, so keepTidy runs beside it.
 func (c *committer) keepUp(ctx context.Context) error {
-	for sleep(ctx, time.Hour, c.committed) {
-		err := c.upkeep(ctx)
+	return c.afterCommits(ctx, "maintain the bucket", c.maintain, c.spool.Maintain)
+}
+
+// afterCommits runs a task after each signal.
+func (c *committer) afterCommits(ctx context.Context, task string, committed signal, run func(context.Context) error) error {
+	for sleep(ctx, time.Hour, committed) {
+		err := run(ctx)
 		if errors.Is(err, spool.ErrOtherWriter) {
 			c.abort(err)
 		}
 		if ctx.Err() == nil && c.spool.Status().Err == nil { // an outage has its own message
-			c.m.failures.set("maintain the bucket", err)
+			c.m.failures.set(task, err)
 		}
 	}
 	return ctx.Err()
 }
 
-// upkeep keeps the states small, deletes what has expired, and renews locks, as far as any of that is due.
-func (c *committer) upkeep(ctx context.Context) error {
-	return errors.Join(c.spool.Maintain(ctx), c.spool.Tidy(ctx, !c.isFirstCopy()))
-}
+func (c *committer) tidySpool(ctx context.Context) error { return c.spool.Tidy(ctx, !c.isFirstCopy()) }
 
 // finishUpkeep does the share of a single run, because some users have no others. c may be nil.
 func (c *committer) finishUpkeep(ctx context.Context) error {
 	if c == nil {
 		return nil
 	}
-	if err := c.upkeep(ctx); err != nil {
+	if err := errors.Join(c.spool.Maintain(ctx), c.tidySpool(ctx)); err != nil {
 		return fmt.Errorf("maintain the bucket: %w", err)
 	}
 	return nil

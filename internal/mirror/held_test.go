@@ -186,5 +186,57 @@ func TestStatesWaitForRefill(t *testing.T) {
 				t.Errorf("the groups %q are ahead, and the problems are %q", w.ahead(s), s.status.Problems)
 			}
 		})
+
+		w.must(w.stop())
+		before := len(w.states())
+		w.start()
+		w.pass(longestRefill + time.Minute)
+		if len(w.states()) == before {
+			t.Error("after a restart, states wait for ever")
+		}
+		for _, number := range w.states()[before-1:] {
+			w.readState(number, func(s *state) {
+				if !strings.Contains(strings.Join(s.status.Problems, "\n"), "a-0: groups may be ahead") {
+					t.Errorf("after a restart, state %d has the problems %q", number, s.status.Problems)
+				}
+			})
+		}
+		w.do(func() { l.mute = false })
+		w.pass(2 * time.Minute)
+		w.readNewest(func(s *state) {
+			if w.checkState(s); len(s.status.Problems) > 0 {
+				t.Errorf("in the end, the problems are %q", s.status.Problems)
+			}
+		})
+	})
+}
+
+// TestGroupsOfUnselectedTopic: commits don't wait for a topic that is no longer selected, but the mirror warns. When it is
+// selected again, states wait for it.
+func TestGroupsOfUnselectedTopic(t *testing.T) {
+	simulateBucket(t, func(w *bucketWorld) {
+		w.createGroupsTopic()
+		l := w.create("a", "segment.bytes", "100000")
+		w.produce(w.create("b"), "x")
+		w.fill(l, 5, 900, 0)
+		w.must(w.once())
+		w.opts.Topics.Exclude = []string{"a"}
+		w.opts.Quiet = true
+		w.fill(l, 100, 900, 0)
+		w.commit("g", "a", l.end)
+		w.must(w.once())
+		w.must(w.once())
+		w.checkLogged("groups can get ahead of them", 1)
+		if got := w.offsetOf("g", "a"); got != l.end {
+			t.Errorf("the group is at %d", got)
+		}
+
+		w.checked = slices.Max(w.states())
+		w.opts.Topics.Exclude = nil
+		w.opts.Rate = 3000
+		w.start()
+		w.pass(time.Minute)
+		w.checkStates()
+		w.checkComplete()
 	})
 }

@@ -157,6 +157,7 @@ func (m *Mirror) copyCluster(ctx context.Context) error {
 	g.Go(func() error { return m.report(running) })
 	if m.bucket != nil {
 		g.Go(func() error { return m.bucket.keepUp(running) })
+		g.Go(func() error { return m.bucket.keepTidy(running) })
 		context.AfterFunc(running, func() { m.bucket.noteEnd(context.Cause(running)) })
 	}
 	err := g.Wait()

@@ -22,6 +22,26 @@ func (o Options) notices() *slog.Logger {
 	return o.Log
 }
 
+// logUnselected logs the topics of the store that are no longer copied. Their commits can't wait for records that never come.
+func (f *topicFollower) logUnselected() {
+	const message = "topics of the copy aren't selected, and stay as they are"
+	followed := func(name string) bool { return f.opts.Topics.Has(name) || name == layout.GroupsTopic }
+	left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), followed)
+	if len(left) == 0 {
+		return
+	}
+	which := []any{slog.Int("topics", len(left)), slog.String("first", left[0])}
+	if f.bucket == nil {
+		f.opts.Log.Info(message, which...)
+		return
+	}
+	log := f.opts.notices()
+	if slices.ContainsFunc(left, f.upToDate.lastRun().Follows) { // this is news
+		log = f.opts.Log
+	}
+	log.Warn(message+": groups can get ahead of them, and a restore moves those back to the end of the copy", which...)
+}
+
 // warn logs lasting reasons why fields of the description can't be read. The records are worth copying without them.
 func (d *describer) warn(failed map[string]error) {
 	if !d.opts.Once { // whose result has the problem

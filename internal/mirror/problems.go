@@ -62,14 +62,17 @@ func needsPerson(err error) bool {
 }
 
 // advise adds what to do to the error of a replica.
-func advise(err error, byName bool) error {
-	if errors.Is(err, partition.ErrOtherHistory) && byName {
-		return fmt.Errorf("%w: the topic was created again, or has lost records: stop the mirror, and move the partition's directory out to copy it again", err)
-	}
-	if errors.Is(err, partition.ErrOtherHistory) {
+func (m *Mirror) advise(err error, byName bool) error {
+	const replaced = "the topic was created again, or has lost records"
+	switch {
+	case !errors.Is(err, partition.ErrOtherHistory):
+		return err
+	case !byName:
 		return fmt.Errorf("%w: if the cluster was restored from a backup, keep this copy and begin a new one", err)
+	case m.bucket != nil:
+		return fmt.Errorf("%w: %s: --exclude the topic here, and mirror it to a new prefix", err, replaced)
 	}
-	return err
+	return fmt.Errorf("%w: %s: stop the mirror, and move the partition's directory out to copy it again", err, replaced)
 }
 
 // failures has the last errors of periodic tasks. The zero value is ready to use.

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -15,8 +17,8 @@ import (
 // longestRefill is how long states wait for a log. After that, what the other partitions would lose counts more.
 const longestRefill = 5 * time.Minute
 
-// refills has the logs that may end before commits that the store already has: they were truncated, are copied again, or are
-// new. A state waits for them. The zero value is ready to use, also by several goroutines.
+// refills has the logs that may end before commits that the store already has: they were truncated, are copied again, are
+// new, or the last run hasn't kept them up. A state waits for them. The zero value is ready to use, also by several goroutines.
 type refills struct {
 	// mu guards logs. Its holder takes no other lock.
 	mu   sync.Mutex
@@ -29,8 +31,25 @@ type refill struct {
 	since  time.Time
 }
 
-// unknownOffset is the offset for a new log, until narrowRefills has read the groups.
+// unknownOffset is the offset for a log without a history in this run, until narrowRefills has read the groups.
 const unknownOffset = math.MaxInt64
+
+// mayBeAhead ends the problem of a state that hasn't waited for some logs. The next run looks for it.
+const mayBeAhead = "groups may be ahead of the records until these have been copied"
+
+// logsWithAllRecords returns the names of the logs that a status vouches for: no group is ahead of them. That of an
+// uploaded directory vouches for none. Nor does one with the problem mayBeAhead, because that names only some.
+func logsWithAllRecords(last *status.Status) map[string]bool {
+	flagged := slices.ContainsFunc(last.Problems, func(problem string) bool { return strings.HasSuffix(problem, mayBeAhead) })
+	if last.Bucket == nil || flagged {
+		return nil
+	}
+	names := make(map[string]bool, len(last.Partitions))
+	for name := range last.Partitions {
+		names[name] = true
+	}
+	return names
+}
 
 // awaitRefill makes states wait until a log has an offset. The caller must be within the gate.
 func (m *Mirror) awaitRefill(r *replica, offset int64) {

@@ -84,7 +84,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 		pauses:   cluster.Backoff{First: firstPause, Most: 30 * time.Second},
 	}
-	r.err = advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
+	r.err = m.advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
 	r.stopped = r.err != nil
 	return r
 }
@@ -209,7 +209,7 @@ func (r *replica) apply(f *fetcher, a *cluster.Answer, now time.Time) error {
 		r.confirmed = true
 		return nil // the next answer tells whether an earlier error has ended
 	}
-	switch r.err = advise(err, r.isByName()); {
+	switch r.err = r.m.advise(err, r.isByName()); {
 	case partition.IsFull(r.err):
 	case r.err != nil:
 		r.retry = now.Add(r.pauses.Next())

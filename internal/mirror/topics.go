@@ -61,10 +61,14 @@ type topicFollower struct {
 	fetching sync.WaitGroup
 	// complete has replica.complete of the last run, by the name of the partition.
 	complete map[string]time.Time
+	// vouched has the logs that no group of the last run's state is ahead of, until they have a replica.
+	vouched map[string]bool
 	// initial has replica.initial for the partitions that have no replica yet. It is nil until the metadata was read.
 	initial map[layout.TopicPartition]bool
 	// existed has the last time at which the metadata of this run had a topic of the store, by its name.
 	existed map[string]time.Time
+	// historyRead has the offsets up to which readHistories has ever got, by the number of the partition.
+	historyRead map[int]int64
 	// asked is when the metadata was asked for that is being applied.
 	asked  time.Time
 	source groupsSource
@@ -73,7 +77,8 @@ type topicFollower struct {
 func newTopicFollower(m *Mirror) *topicFollower {
 	return &topicFollower{
 		Mirror: m, next: &topicSet{byName: map[string]topic{}}, fetchers: map[cluster.Broker]*fetcher{},
-		complete: m.lastComplete(), existed: map[string]time.Time{},
+		complete: m.lastComplete(), vouched: logsWithAllRecords(m.upToDate.lastRun()), existed: map[string]time.Time{},
+		historyRead: map[int]int64{},
 	}
 }
 
@@ -81,10 +86,7 @@ func (f *topicFollower) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer f.fetching.Wait()
 	defer cancel()
-	followed := func(name string) bool { return f.opts.Topics.Has(name) || name == layout.GroupsTopic }
-	if left := slices.DeleteFunc(slices.Sorted(maps.Keys(f.store.TopicIDs())), followed); len(left) > 0 {
-		f.opts.Log.Info("topics of the copy aren't selected, and stay as they are", slog.Int("topics", len(left)), slog.String("first", left[0]))
-	}
+	f.logUnselected()
 	for {
 		err := f.update(ctx)
 		if errors.Is(err, cluster.ErrOtherCluster) || errors.Is(err, ErrRebuilt) {
@@ -196,8 +198,11 @@ func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata
 			missing[name] = id
 		}
 	}
-	for _, name := range f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed) {
-		switch dir, err := f.setAside(ctx, name); {
+	deleted := f.confirmDeleted(ctx, meta.Brokers, missing, f.next.failed)
+	copyOffsets, release := f.offsetsOf(ctx, deleted)
+	defer release()
+	for _, name := range deleted {
+		switch dir, err := f.setAside(name, copyOffsets); {
 		case err != nil:
 			f.next.failed[name] = err
 		case f.store.Choices().KeepsAside() == 0:
@@ -300,7 +305,6 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 	if replicas == nil || len(replicas) < len(t.Leaders) {
 		f.gate.Lock()
 		defer f.gate.Unlock()
-		stored := len(f.store.Logs(name))
 		mayHaveCommits := f.bucket != nil && f.hasCommits()
 		logs, err := f.store.AddTopic(name, t.ID, int32(len(t.Leaders)), settings)
 		if err != nil {
@@ -313,12 +317,13 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 			}
 			r := newReplica(f.Mirror, log, t.ID, f.complete[log.Name()])
 			r.initial.Store(f.initial[log.TopicPartition()])
-			if mayHaveCommits && len(replicas) >= stored {
+			if mayHaveCommits && !f.vouched[log.Name()] {
 				f.awaitRefill(r, unknownOffset)
 			}
 			replicas = append(replicas, r)
 			delete(f.initial, log.TopicPartition())
 			delete(f.complete, log.Name())
+			delete(f.vouched, log.Name())
 			f.steps.Add(1)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/location"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -64,7 +65,11 @@ func Open(store *logstore.Mirror, gate sync.Locker, log *slog.Logger) (*Keeper, 
 				return nil, err
 			}
 		default:
-			log.Warn("can't read which records were set aside, so they never expire: remove the directory when you no longer need it", slog.Any("cause", err))
+			advice := "remove the directory when you no longer need it"
+			if location.IsBucket(store.Dir()) {
+				advice = "a run with --set-aside 0 deletes them, and all else that was set aside"
+			}
+			log.Warn("can't read which records were set aside, so they never expire: "+advice, slog.Any("cause", err))
 		}
 	}
 	return k, nil

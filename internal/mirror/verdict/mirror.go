@@ -117,9 +117,30 @@ func (b *backup) reportStatus(v *Verdict) {
 		}
 	}
 	v.noteNames("these topics are no longer selected, and may be older: %s", unfollowed)
+	v.noteNames("these groups are ahead of topics that are no longer selected, and a restore moves them back: %s", b.groupsAheadOf(unfollowed))
 	if s.Selection == nil && unset != nil { // later releases have that among their problems
 		v.incomplete("", "settings", "the mirror has never read the settings of %s: allow DescribeConfigs on them", usertext.Summary(unset))
 	}
+}
+
+// groupsAheadOf returns the groups with an offset beyond the end of a log of some topics, whose names must be sorted.
+func (b *backup) groupsAheadOf(topics []string) (groups []string) {
+	ends := map[layout.TopicPartition]int64{}
+	for _, log := range b.logs {
+		if _, ok := slices.BinarySearch(topics, log.TopicPartition().Topic); ok {
+			ends[log.TopicPartition()] = log.EndOffset()
+		}
+	}
+	for group, offsets := range b.groups {
+		for tp, offset := range offsets {
+			if end, ok := ends[tp]; ok && offset > end {
+				groups = append(groups, group)
+				break
+			}
+		}
+	}
+	slices.Sort(groups)
+	return groups
 }
 
 func (b *backup) findSetAside(v *Verdict) {

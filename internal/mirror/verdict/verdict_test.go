@@ -239,3 +239,13 @@ func TestDurationText(t *testing.T) {
 		}
 	}
 }
+
+// Commits don't wait for the records of a topic that is no longer selected.
+func TestGroupsAheadOfUnselectedTopic(t *testing.T) {
+	exclude := func(s *status.Status) { s.Selection.Exclude = []string{"t"} }
+	dir := testMirror{topics: onlyT(topicOf()), groups: map[string]int64{"ahead": 5, "level": 0}, change: exclude}.write(t)
+	lines := expect(t, dir, Options{}).Lines()
+	if !slices.ContainsFunc(lines, func(line string) bool { return strings.HasSuffix(line, "a restore moves them back: ahead") }) {
+		t.Errorf("got %q", lines)
+	}
+}
