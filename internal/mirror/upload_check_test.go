@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"klogfs/batch"
@@ -97,6 +98,20 @@ func TestUploadRefusesDamagedRecords(t *testing.T) {
 			b[100]++
 			return b
 		})
+		w.checkRefuses(dir, "is damaged, so it was not uploaded")
+	})
+}
+
+func TestUploadRefusesMissingSegment(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "mirror")
+	simulateBucket(t, func(w *bucketWorld) {
+		w.fill(w.create("a", "segment.bytes", "10000"), 50, 900, 0)
+		w.mirrorTo(dir)
+		logs, _ := filepath.Glob(filepath.Join(dir, "a-0", "*"+layout.SuffixLog))
+		files, _ := filepath.Glob(strings.TrimSuffix(logs[1], layout.SuffixLog) + ".*")
+		for _, file := range files {
+			w.must(os.Remove(file))
+		}
 		w.checkRefuses(dir, "is damaged, so it was not uploaded")
 	})
 }
