@@ -34,7 +34,8 @@ func newCommitStash(dir string) (*commitStash, error) {
 	return &commitStash{file: file}, nil
 }
 
-func (s *commitStash) close() { s.file.Close() }
+// close drops the commits, so an error loses nothing.
+func (s *commitStash) close() { _ = s.file.Close() }
 
 // add is a commitSink.
 func (s *commitStash) add(number int, records []commitRecord) (err error) {
