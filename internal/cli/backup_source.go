@@ -60,12 +60,20 @@ func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSo
 		s.options.CacheBytes = cacheBytes
 	}
 	if c.IsSet("as-of") {
-		s.flags += " --as-of " + s.options.AsOf.UTC().Format(time.RFC3339Nano)
+		s.flags += " --as-of " + s.asOf()
 	}
 	if c.IsSet("key-file") {
 		s.flags += " --key-file " + usertext.ShellPath(c.String("key-file"))
 	}
 	return s, nil
+}
+
+// asOf returns --as-of in a form that doesn't depend on the clock, or "".
+func (s *backupSource) asOf() string {
+	if s.options.AsOf.IsZero() {
+		return ""
+	}
+	return s.options.AsOf.UTC().Format(time.RFC3339Nano)
 }
 
 func (s *backupSource) isBucket() bool { return location.IsBucket(s.dirs[0]) }

@@ -52,7 +52,7 @@ problem, recovery and damage. An unknown segment or position is -1. --max-age an
 		Flags: slices.Concat([]cli.Flag{
 			boolFlag("json", "print each problem as a JSON object, one per line"),
 			boolFlag("quiet", "print only problems, no notes and no summary"),
-			boolFlag("quick", "look for missing files and objects, without reading all records"),
+			boolFlag("quick", "look only for missing files, or in a bucket for missing objects"),
 		}, verdictFlags(), bucketFlags()),
 	}
 }

@@ -113,6 +113,10 @@ func restoreAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if opts.Existing && dependsOnClock(c, "as-of") {
+		return usage("all brokers must get the same records, but --as-of %s depends on the clock or the time zone: give --as-of %s",
+			c.String("as-of"), from.asOf())
+	}
 	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // by nohup
 		signals = append(signals, syscall.SIGHUP)
@@ -127,7 +131,14 @@ func restoreAction(c *cli.Context) error {
 	opts.Disk = from.disk()
 	opts.SourceFlags = from.flags
 	opts.CacheBytes = from.cacheBytes()
-	return showBuckets(runRestore(ctx, c, opts))
+	return showBuckets(runRestore(ctx, c, opts, from.asOf()))
+}
+
+// dependsOnClock reports whether a flag has a time that means another one later, or in another time zone.
+func dependsOnClock(c *cli.Context, flag string) bool {
+	here, err := timestamp.Parse(c.String(flag), time.Now())
+	elsewhere, _ := timestamp.Parse(c.String(flag), time.Now().Add(-24*time.Hour).In(time.FixedZone("", 1)))
+	return c.IsSet(flag) && err == nil && elsewhere != here
 }
 
 // restoreSource returns the backup. Its cache has room for all that is read twice: a small backup, or any whose records are
@@ -144,7 +155,7 @@ func restoreSource(c *cli.Context, dirs []string) (*backupSource, error) {
 	return from, err
 }
 
-func runRestore(ctx context.Context, c *cli.Context, opts restore.Options) error {
+func runRestore(ctx context.Context, c *cli.Context, opts restore.Options, asOf string) error {
 	stderr, begun := progressLineOf(c), time.Now()
 	waiting := sync.OnceFunc(func() { fmt.Fprintln(stderr, "klogfs: waiting for the mirror,", reasonToWait(c)) })
 	opts.Warn = func(message string) { warn(c, "%s", location.ShowIn(message)) }
@@ -157,7 +168,7 @@ func runRestore(ctx context.Context, c *cli.Context, opts restore.Options) error
 		return stderr.showStep(step)
 	}
 	if isClusterRestore(c) {
-		return restoreIntoCluster(ctx, c, opts)
+		return restoreIntoCluster(ctx, c, opts, asOf)
 	}
 	if c.Bool("print-create") {
 		script, err := restore.CreateScript(ctx, opts)
@@ -211,8 +222,7 @@ func restoreOptions(c *cli.Context) (opts restore.Options, err error) {
 		if opts.Until = &until; err != nil {
 			return opts, err
 		}
-		elsewhere, _ := timestamp.Parse(c.String("until"), time.Now().Add(-24*time.Hour).In(time.FixedZone("", 1)))
-		if opts.Existing && elsewhere != until {
+		if opts.Existing && dependsOnClock(c, "until") {
 			return opts, usage("all brokers must get the same records, but --until %s depends on the clock or the time zone: give --until %s",
 				c.String("until"), time.UnixMilli(until).Format(time.RFC3339Nano))
 		}

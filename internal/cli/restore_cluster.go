@@ -75,7 +75,7 @@ func checkRestoreTarget(c *cli.Context) error {
 	return nil
 }
 
-func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Options) (err error) {
+func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Options, asOf string) (err error) {
 	begun, out := time.Now(), progressLineOf(c)
 	running, err := runningOptions(c, opts.Until)
 	if err != nil {
@@ -114,7 +114,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return err
 	}
 	defer func() { err = cmp.Or(err, journal.Close()) }()
-	if err := journal.UseState(c.String("as-of")); err != nil {
+	if err := journal.UseState(asOf); err != nil {
 		return err
 	}
 	if journal.Resumes {
@@ -141,7 +141,11 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
 	}
 	if err != nil {
-		return clusterRestoreError(err, journal.HasBegun() && !running.DryRun)
+		isUnfinished := journal.HasBegun() && !running.DryRun
+		if isUnfinished && dependsOnClock(c, "as-of") {
+			warn(c, "to go on with the same state, give --as-of %s", asOf)
+		}
+		return clusterRestoreError(err, isUnfinished)
 	}
 	return finishRestore(ctx, c, report, journal)
 }

@@ -3,7 +3,9 @@ package restore
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -13,8 +15,10 @@ import (
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source/bucket/strict"
+	"klogfs/internal/source/status"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 )
 
 // medium is the disk of a backup. A directory may change at any time. A bucket shows one state, until it is renewed.
@@ -68,6 +72,20 @@ func (m medium) commitDelay() time.Duration {
 		return 0
 	}
 	return time.Minute
+}
+
+// mayBeStalled reports whether the mirror of a bucket hasn't said that it has stopped, however long ago that was. No lock
+// tells whether it is dead, or has records that it can't commit.
+func (m medium) mayBeStalled(dir string) bool {
+	if m.bucket == nil {
+		return false
+	}
+	var written status.Status
+	file, err := layout.ReadFile(m.disk, filepath.Join(m.lockedDir(dir), layout.MirrorStatusFile))
+	if err == nil {
+		err = json.Unmarshal(file, &written)
+	}
+	return err != nil || written.Running
 }
 
 // atOnce returns how many partitions are read at a time. They wait for the disk, or much longer for a bucket.

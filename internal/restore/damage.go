@@ -29,7 +29,19 @@ func (r *restore) verify(ctx context.Context) error {
 	if r.Verify || r.SkipDamage {
 		r.warnOfSmallCache(r.report.Bytes)
 	}
-	return r.check(ctx, r.report.Verified && !r.verifiesCopies())
+	if r.verifiesCopies() {
+		return r.checkBesideCopies(ctx)
+	}
+	return r.check(ctx, r.report.Verified)
+}
+
+// checkBesideCopies reads no records of the topics that are copied, and all of the internal ones.
+func (r *restore) checkBesideCopies(ctx context.Context) error {
+	isRead := func(name string) bool {
+		return name == layout.MetadataTopic || isInternal(name) && r.byOldName[name] != nil
+	}
+	isCopied := func(name string) bool { return r.byOldName[name] != nil && !isRead(name) }
+	return r.runChecks(ctx, check.Options{Quick: true, Topics: isCopied}, check.Options{Gaps: true, Topics: isRead})
 }
 
 // verifiesCopies reports whether the batches are verified in the copies instead, so that they are downloaded only once.
@@ -49,14 +61,33 @@ func (r *restore) checkTopics(ctx context.Context, all bool, wanted func(*topic)
 	for name, t := range r.byOldName {
 		checked[name] = wanted(t)
 	}
+	return r.runChecks(ctx, check.Options{Quick: !all, Gaps: true, Topics: func(name string) bool { return checked[name] }})
+}
+
+// find returns the findings of some checks. Each of them looks at the files of the log directory itself.
+func (r *restore) find(ctx context.Context, checks []check.Options) (findings []check.Finding, _ error) {
 	progress, end := r.Progress(stepCheck)
-	var findings []check.Finding
-	_, err := check.Run(ctx, r.store.LogDirs(), check.Options{
-		Disk: r.disk, Quick: !all, Gaps: all || r.running || !r.verifiesCopies(), Progress: progress,
-		Topics: func(name string) bool { return checked[name] },
-		Found:  func(f check.Finding) { findings = append(findings, f) },
-	})
-	end()
+	defer end()
+	seen := map[check.Finding]bool{}
+	for _, opts := range checks {
+		opts.Disk = r.disk
+		opts.Progress = progress
+		opts.Found = func(f check.Finding) {
+			if !seen[f] {
+				findings = append(findings, f)
+			}
+			seen[f] = true
+		}
+		if _, err := check.Run(ctx, r.store.LogDirs(), opts); err != nil {
+			return nil, err
+		}
+	}
+	return findings, nil
+}
+
+// runChecks reports the damage that some checks find.
+func (r *restore) runChecks(ctx context.Context, checks ...check.Options) error {
+	findings, err := r.find(ctx, checks)
 	if err := cmp.Or(r.failure(), err); err != nil {
 		return err
 	}

@@ -87,6 +87,7 @@ func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 	if err := from.renew(ctx); err != nil { // the round may have taken long
 		return false, err
 	}
+	m.taken.inUse = m.taken.inUse || from.mayBeStalled(m.taken.opts.Backup[0])
 	if !m.taken.inUse {
 		return true, nil
 	}

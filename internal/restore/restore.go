@@ -229,7 +229,7 @@ func (r *restore) copyLogs(ctx context.Context) error {
 
 // summarize adds to the report what was copied.
 func (r *restore) summarize(parts []*part) {
-	var lost, deleted []string
+	var lost, doubtful, deleted []string
 	for _, p := range parts {
 		ended := p.written.Ended
 		r.report.Aborts += ended[logcopy.Aborted] + ended[logcopy.Torn] + ended[logcopy.Unknown]
@@ -241,12 +241,16 @@ func (r *restore) summarize(parts []*part) {
 		for _, offsets := range p.written.Lost {
 			lost = append(lost, fmt.Sprintf("%d to %d of %s", offsets.From, offsets.To-1, p))
 		}
+		for _, offsets := range p.written.Doubtful {
+			doubtful = append(doubtful, fmt.Sprintf("%d to %d of %s", offsets.From, offsets.To-1, p))
+		}
 		if p.written.Deleted > 0 {
 			deleted = append(deleted, fmt.Sprintf("%s before offset %d", p, p.written.Deleted))
 		}
 	}
 	r.report.Complete = r.complete
 	warnOf(r.Warn, lost, "these offsets are lost: %s")
+	warnOf(r.Warn, doubtful, "can't tell whether the logs are complete: a segment is missing, unless the cleaner has removed the offsets %s")
 	warnOf(r.Warn, deleted, "restoring records that the leader epochs don't cover: %s: either they were deleted just before the backup, or the epochs were once lost")
 	r.warnOf(parts, func(p *part) bool { return p.written.Torn },
 		"a transaction that was committed before --until is missing in %s: a batch with a later timestamp precedes some of its records")

@@ -55,7 +55,8 @@ type Options struct {
 	// Topics selects the topics whose logs are read. Nil means all.
 	Topics func(topic string) bool
 	// Quick reads only the end of each segment, unless something is wrong there. That finds files that are missing or
-	// too short, but not damage within them. A bucket knows the sizes of its files, so there it reads the ends only for Gaps.
+	// too short, but not damage within them. A bucket knows the sizes of its files, so there it reads the ends only for Gaps,
+	// and otherwise misses a segment that was lost before it got there.
 	Quick bool
 	// Gaps also reports gaps between the segments of a compacted log that are beyond the cleaner's checkpoint. These are no
 	// damage: a segment may be missing there, but a cleaner can leave them, too.

@@ -41,11 +41,8 @@ func (c *segmentCheck) report(suffix string, position int64, problem, recovery s
 // run checks the segment and its offset and time indexes.
 func (c *segmentCheck) run(ctx context.Context) error {
 	c.end = c.seg.Size()
-	if c.pass.quick && !c.pass.gaps && c.pass.inBucket() {
-		c.pass.addProgress(c.end)
-		return nil
-	}
-	if c.pass.quick && c.endsWell() {
+	readsNothing := !c.pass.gaps && c.pass.inBucket()
+	if c.pass.quick && (readsNothing || c.endsWell()) {
 		c.pass.addProgress(c.end)
 	} else {
 		c.offsets.entries = readIndex(c, layout.SuffixOffset, index.OffsetEntrySize, index.ParseOffsets)

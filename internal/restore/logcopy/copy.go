@@ -20,7 +20,8 @@ type Options struct {
 	// Existing makes the copy fit for a new topic of a cluster that exists. That cluster has its own leader epochs and
 	// producer IDs, so each batch gets epoch 0, and its producer an ID that the cluster will never assign.
 	Existing bool
-	// Verify makes Copy verify the checksums of all batches, without reading the source twice.
+	// Verify is for a source that wasn't checked. Copy verifies all batches, and that no segment is missing, without reading
+	// the source twice. It trusts no index.
 	Verify bool
 }
 
@@ -68,7 +69,7 @@ func newCopier(l *Log, opts Options) *copier {
 	var entries []index.ProducerEntry
 	if len(l.kept()) > 0 {
 		trusted := min(l.trusted, l.End)
-		if c.rewrites() {
+		if c.rewrites() || opts.Verify {
 			trusted = 0
 		}
 		entries, c.from = l.newestSnapshot(trusted)
@@ -156,9 +157,7 @@ func (c *copier) shareSegment(ctx context.Context, i int) (err error) {
 		return err
 	}
 	if c.opts.Verify {
-		if err := c.verifyCopy(ctx, i); err != nil {
-			return err
-		}
+		return c.verifyCopy(ctx, i)
 	}
 	if s.Base >= c.from {
 		return c.eachBatch(ctx, i, 0, c.trackShared)

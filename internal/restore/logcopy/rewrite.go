@@ -16,6 +16,7 @@ import (
 // rewriteSegment copies the intact batches of a segment.
 func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 	s, d, damaged := &c.segs[i], c.decoding, false
+	offsets := sequence{next: s.Base}
 	err := c.eachBatch(ctx, i, 0, func(w *segment.Walker) error {
 		c.progress(w.Stop - w.Pos)
 		err := w.Err
@@ -24,6 +25,9 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 		}
 		if err == nil {
 			err = d.Records.Validate()
+		}
+		if err == nil && c.opts.Verify {
+			err = offsets.addWalked(w)
 		}
 		if c.rewrite && batch.IsCorruption(err) {
 			damaged = true
@@ -36,6 +40,9 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 		damaged = false
 		return cmp.Or(c.replaceAborts(s, w.Header.LeastOffset()), c.rewriteBatch(w))
 	})
+	if err == nil && c.opts.Verify {
+		err = c.verifyEnd(i, offsets)
+	}
 	if err != nil {
 		return err
 	}

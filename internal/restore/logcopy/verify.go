@@ -7,10 +7,40 @@ import (
 	"os"
 
 	"klogfs/batch"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/segment"
+	"klogfs/logstore/txn"
 )
 
-// verifyCopy verifies the checksums in the copy of a kept segment, and that no segment is missing after it. It doesn't read
-// the source again.
+// sequence follows the offsets of a segment's batches.
+type sequence struct {
+	next    int64 // the offset after the last batch
+	hasGaps bool  // whether offsets are missing between the batches
+}
+
+// add returns an error if a batch overlaps the previous one. No checksum covers the base offset.
+func (q *sequence) add(h *batch.Header) error {
+	if h.BaseOffset < q.next {
+		return batch.ErrOffsetOrder
+	}
+	q.hasGaps = q.hasGaps || h.LeastOffset() > q.next || h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
+	q.next = h.NextOffset()
+	return nil
+}
+
+// addWalked is like add, for the batch of a walk. It also refuses one whose frame the walker has corrected.
+func (q *sequence) addWalked(w *segment.Walker) error {
+	if w.Restored {
+		return w.Segment.Corruption(w.Pos, batch.ErrLength)
+	}
+	if err := q.add(&w.Header); err != nil {
+		return w.Segment.Corruption(w.Pos, err)
+	}
+	return nil
+}
+
+// verifyCopy decodes the batches in the copy of a kept segment, and builds the indexes from them. It doesn't read the
+// source again.
 func (c *copier) verifyCopy(ctx context.Context, i int) (err error) {
 	from, size := c.segs[i].Segment, c.keptSize(i)
 	f, err := os.Open(c.files[0].Name())
@@ -19,21 +49,15 @@ func (c *copier) verifyCopy(ctx context.Context, i int) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	batches := batch.NewScanner(f, 0, size)
-	next, hasGaps := from.Base, c.source.EverCleaned()
+	offsets := sequence{next: from.Base}
 	for batches.Next() {
 		bytes, err := batches.Batch()
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		h := batches.Header()
-		if !batch.VerifyCRC(bytes, h) {
-			return from.Corruption(batches.Pos(), batch.ErrCRC)
+		if err := c.trackCopied(bytes, &offsets); err != nil {
+			return from.Corruption(batches.Pos(), causeOf(err))
 		}
-		if h.NextOffset() <= next { // no checksum covers the base offset
-			return from.Corruption(batches.Pos(), batch.ErrOffsetOrder)
-		}
-		hasGaps = hasGaps || h.LeastOffset() > next || h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
-		next = h.NextOffset()
 	}
 	if batches.Stop() == batch.Unreadable {
 		return batches.Err()
@@ -41,8 +65,63 @@ func (c *copier) verifyCopy(ctx context.Context, i int) (err error) {
 	if batches.End() < size {
 		return from.Corruption(batches.End(), batch.ErrLength)
 	}
-	if i < len(c.kept())-1 && !hasGaps && max(next, c.Start) < from.Next() {
-		return from.Corruption(size, fmt.Errorf("offsets %d to %d are missing after it", next, from.Next()-1))
+	return c.verifyEnd(i, offsets)
+}
+
+// trackCopied verifies the next batch of the copy, and tracks it.
+func (c *copier) trackCopied(bytes []byte, offsets *sequence) error {
+	d := c.decoding
+	defer d.Trim()
+	h, err := batch.ParseHeader(bytes)
+	if err != nil {
+		return err
+	}
+	if !batch.VerifyCRC(bytes, &h) {
+		return batch.ErrCRC
+	}
+	if err := d.Decoder.Decode(bytes, &d.Records); err != nil {
+		return err
+	}
+	if err := d.Records.Validate(); err != nil {
+		return err
+	}
+	if err := offsets.add(&h); err != nil {
+		return err
+	}
+	var marker *txn.Marker
+	if h.Attributes.Control() {
+		if marker, err = txn.DecodeMarker(bytes); err != nil {
+			return err
+		}
+	}
+	c.track(&h, marker)
+	return nil
+}
+
+// causeOf returns an error without its position in a batch.
+func causeOf(err error) error {
+	var corruption *batch.CorruptionError
+	if errors.As(err, &corruption) {
+		return corruption.Cause
+	}
+	return err
+}
+
+// verifyEnd returns an error if a segment is missing after a kept one, and before the batch that has caused the cut.
+func (c *copier) verifyEnd(i int, offsets sequence) error {
+	s, size := c.segs[i].Segment, c.keptSize(i)
+	if offsets.next > s.Next() {
+		return s.Corruption(size, batch.ErrOffsetOrder)
+	}
+	if i == len(c.segs)-1 || !c.Includes(s.Base, size) || offsets.hasGaps || max(offsets.next, c.Start) >= s.Next() {
+		return nil
+	}
+	cleaned, ever := c.source.Dir.Cleaned(c.source.TopicPartition())
+	if !ever {
+		return s.Corruption(size, fmt.Errorf("offsets %d to %d are missing after it", offsets.next, s.Next()-1))
+	}
+	if offsets.next >= cleaned {
+		c.result.Doubtful = append(c.result.Doubtful, layout.OffsetRange{From: offsets.next, To: s.Next()})
 	}
 	return nil
 }

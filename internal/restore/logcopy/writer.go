@@ -37,6 +37,8 @@ type Result struct {
 	Timestamp int64
 	// Lost has the offsets of the batches that damage has destroyed.
 	Lost []layout.OffsetRange
+	// Doubtful has the gaps between segments that Options.Verify has found beyond the cleaner's checkpoint.
+	Doubtful []layout.OffsetRange
 	// Deleted is the offset before which the source seems to have deleted records that the copy has, or 0.
 	Deleted int64
 	// Ended counts the transactions that were open, by their Outcome.

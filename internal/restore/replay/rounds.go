@@ -24,10 +24,10 @@ type RefusalError struct{ error }
 // Refuse returns a *RefusalError.
 func Refuse(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
 
-// UseState notes the argument that chooses the state of a bucket. It refuses to finish a first round from another state,
-// because that would send the records of the first one.
+// UseState notes the time that chooses the state of a bucket, in a form that doesn't depend on the clock. It refuses to finish a
+// round from another state, because that would send the records of the first one. A catch-up may go on with the newest.
 func (j *Journal) UseState(asOf string) error {
-	if !j.Resumes || j.Round > 0 || asOf == j.AsOf {
+	if !j.Resumes || j.Round > 0 && asOf == "" || asOf == j.AsOf {
 		j.AsOf = asOf
 		return nil
 	}
@@ -53,6 +53,7 @@ func (j *Journal) Continue() error {
 	if err != nil {
 		return Refuse("read the journal in %s: %w: delete its topics, and restore them again", usertext.ShellPath(j.Finished), err)
 	}
+	s.AsOf = j.AsOf
 	j.state = *s
 	j.Dir = j.Finished
 	j.Finished = ""

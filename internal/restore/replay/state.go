@@ -84,7 +84,7 @@ type state struct {
 	Backup []string `json:"backup"`
 	Since  *int64   `json:"since,omitempty"`
 	Until  *int64   `json:"until,omitempty"`
-	// AsOf is the argument that has chosen the state of a bucket.
+	// AsOf is the time that has chosen the state of a bucket for this round, as an argument.
 	AsOf string `json:"asOf,omitempty"`
 
 	// Moved is set once a last catch-up has succeeded. From then on, the cluster may have records that nobody else has.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -55,6 +56,49 @@ func TestBackupInBucket(t *testing.T) {
 	s.serve("THEN", "--as-of $(cat then) $B")
 	s.must("klogfs cat $NOW big | cmp - lines; klogfs cat $THEN small | cmp - <(seq 10); seq 21 30 | klogfs produce $OLD small; mirror --once $OLD $B")
 	s.eventually("klogfs cat $NOW small | cmp - <(seq 30)")
+}
+
+// TestResumeAsOf checks that a relative time doesn't take an unfinished restore to a later state.
+func TestResumeAsOf(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must("klogfs topic create $OLD --topic t; seq 3000 | klogfs produce $OLD t; mirror --once $OLD $B; sleep 1.1")
+	s.serve("NEW", "--create target")
+	s.exits(2, "klogfs restore --into-existing --as-of -1ms $B broker", `depends on the clock .* give --as-of \S+Z`)
+	out, stop := s.start("klogfs restore --as-of -1ms --rate 100 $B $NEW")
+	s.eventually("test -d target/t-0")
+	stop()
+	exact := regexp.MustCompile(`--as-of \S+Z`).FindString(out.String())
+	if exact == "" {
+		t.Fatal(out)
+	}
+	s.must("echo later | klogfs produce $OLD t; mirror --once $OLD $B")
+	s.exits(1, "klogfs restore --as-of -1ms $B $NEW", "has begun with "+exact)
+	s.must("klogfs restore "+exact+" $B $NEW; klogfs cat $NEW t | cmp - <(seq 3000)", "going on with")
+}
+
+// TestSchemasFromBucket checks that the schemas of a backup are compared with the cluster's, and restored.
+func TestSchemasFromBucket(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must(`klogfs topic create $OLD --topic _schemas --config cleanup.policy=compact; klogfs topic create $OLD --topic payments
+		for t in _schemas payments; do klogfs produce --format jsonl $OLD $t < ` + shellWords([]string{examplesOfSchemas(t)}) + `/$t.jsonl; done
+		mirror --once $OLD $B`)
+	s.serve("NEW", "--create target")
+	s.must("klogfs restore --topic payments $B without", "_schemas")
+	s.must("klogfs topic create $NEW --topic _schemas --config cleanup.policy=compact")
+	s.must("klogfs restore --dry-run --topic payments $B $NEW", "lacks the schemas for")
+	s.must(`klogfs restore $B $NEW; klogfs restore $B new
+		for t in _schemas payments; do for from in $NEW new; do cmp <(klogfs cat $OLD $t) <(klogfs cat $from $t); done; done
+		klogfs cat $NEW payments`, "card expired")
+}
+
+func examplesOfSchemas(t *testing.T) string {
+	dir, err := filepath.Abs("../../../examples/schemas")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 // TestSetAsideInBucket checks that the printed command brings back what the cluster has deleted early.
