@@ -58,6 +58,19 @@ func TestBackupInBucket(t *testing.T) {
 	s.eventually("klogfs cat $NOW small | cmp - <(seq 30)")
 }
 
+// TestIntoExistingFromBucket fills an empty topic, with a check before the copy and with one during it.
+func TestIntoExistingFromBucket(t *testing.T) {
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must(`klogfs topic create $OLD --topic t --config segment.bytes=1048576; mirror --once $OLD empty
+		head -c 2M /dev/urandom | base64 -w 200 > lines; klogfs produce $OLD t < lines; mirror --once $OLD $B
+		for cache in 1GB 1MB; do
+			mkdir $cache; cp -r empty/t-0 $cache
+			klogfs restore --into-existing --cache-size $cache $B $cache
+			klogfs check $cache; klogfs cat $cache t | cmp - lines
+		done`)
+}
+
 // TestResumeAsOf checks that a relative time doesn't take an unfinished restore to a later state.
 func TestResumeAsOf(t *testing.T) {
 	t.Parallel()
