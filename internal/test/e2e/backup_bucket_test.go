@@ -65,7 +65,7 @@ func TestIntoExistingFromBucket(t *testing.T) {
 	s.must(`klogfs topic create $OLD --topic t --config segment.bytes=1048576; mirror --once $OLD empty
 		head -c 2M /dev/urandom | base64 -w 200 > lines; klogfs produce $OLD t < lines; mirror --once $OLD $B
 		for cache in 1GB 1MB; do
-			mkdir $cache; cp -r empty/t-0 $cache
+			mkdir $cache; cp -r empty/t-0 $cache; printf "version=1\nnode.id=1\ncluster.id=AAAAAAAAAAAAAAAAAAAAAg\n" > $cache/meta.properties
 			klogfs restore --into-existing --cache-size $cache $B $cache
 			klogfs check $cache; klogfs cat $cache t | cmp - lines
 		done`)
