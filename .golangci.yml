@@ -163,6 +163,9 @@ linters:
     presets: []
     warn-unused: true
     rules:
+      # Most users' keys are X25519, and the deprecated functions take both kinds.
+      - linters: [staticcheck]
+        text: 'SA1019: filippo.io/age\.'
       # A test's Close after what it tests adds nothing, and its tables are long.
       - path: _test\.go
         linters: [errcheck, funlen]

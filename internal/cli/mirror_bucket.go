@@ -57,6 +57,9 @@ func spoolOptions(c *cli.Context, log *slog.Logger) (opts spool.Options, err err
 		}
 		opts.History = &history
 	}
+	if name, isSet := os.LookupEnv(keyFileVariable); isSet && name == "" && !c.IsSet("key-file") { // a backup can't be encrypted later
+		return opts, usage("%s is empty: name a key file, or unset it for a backup without encryption", keyFileVariable)
+	}
 	opts.Codec, err = codecOf(c, c.StringSlice("recipient"))
 	return opts, err
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -182,6 +183,9 @@ func checkParents(dirs []string) error {
 	for _, dir := range dirs {
 		parent := filepath.Dir(filepath.Clean(dir))
 		if _, err := os.Stat(parent); errors.Is(err, os.ErrNotExist) {
+			if strings.Contains(dir, "://") {
+				return usage("%s is neither a directory nor s3://BUCKET/PREFIX: for a service like S3, use that form and set AWS_ENDPOINT_URL", dir)
+			}
 			return fmt.Errorf("can't create log directory %s: %s does not exist: correct the path, or create it with mkdir -p", dir, parent)
 		}
 	}

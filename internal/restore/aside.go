@@ -55,8 +55,20 @@ func warnOfDeletedEarly(opts Options) {
 		for i := range entries {
 			entries[i].Flags = opts.SourceFlags
 		}
-		for _, line := range aside.Advise(slices.DeleteFunc(entries, func(e aside.Entry) bool { return !opts.Topics.Has(e.Topic) })) {
+		entries = slices.DeleteFunc(entries, func(e aside.Entry) bool { return !opts.Topics.Has(e.Topic) })
+		for _, line := range aside.Advise(entries) {
 			opts.Warn("this restore lacks records: " + line)
+		}
+		warnOfDeletedLater(opts, entries)
+	}
+}
+
+// warnOfDeletedLater names the topics that the cluster still had at the time of a restore. findSetAside finds one that is named alone.
+func warnOfDeletedLater(opts Options, entries []aside.Entry) {
+	for _, e := range entries {
+		wasLater := opts.Until != nil && e.Since.Unix() >= *opts.Until/1000
+		if e.Reason == aside.DeletedTopic && wasLater && !slices.Equal(opts.Topics.Include, []string{e.Topic}) {
+			opts.Warn(fmt.Sprintf("this restore lacks the topic %s that was deleted after that time: its backup is %s", e.Topic, shellDirs(e.Dir)))
 		}
 	}
 }

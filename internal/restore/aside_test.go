@@ -32,6 +32,8 @@ func TestDeletedTopic(t *testing.T) {
 	if r.says("topic a was deleted: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
 		t.Error("another copy was restored")
 	}
+	noon := time.Date(2025, 12, 31, 12, 0, 0, 0, time.UTC).UnixMilli()
+	run(t, root, restore.Options{Until: &noon}).says("lacks the topic a that was deleted after that time")
 
 	if r := try(t, root, restore.Options{Topics: mirror.Selection{Include: []string{"a*"}}}); r.err == nil || !strings.Contains(r.err.Error(), "has set aside a: ") {
 		t.Errorf("got %v", r.err)

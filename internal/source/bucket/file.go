@@ -118,6 +118,7 @@ func (t *tree) shardWith(name string, inode uint64) (index int, found bool) {
 	return 0, false
 }
 
+// ReadAt implements disk.File.
 func (f *file) ReadAt(p []byte, off int64) (n int, _ error) {
 	err := f.use("read", func(current *format.File) (err error) {
 		n, err = f.d.blocks.ReadAt(f.d.ctx, current, p, off)
@@ -126,6 +127,7 @@ func (f *file) ReadAt(p []byte, off int64) (n int, _ error) {
 	return n, err
 }
 
+// Stat implements disk.File.
 func (f *file) Stat() (info disk.Info, _ error) {
 	err := f.use("stat", func(current *format.File) error {
 		info = describeFile(filepath.Base(f.name), current)
@@ -137,8 +139,10 @@ func (f *file) Stat() (info disk.Info, _ error) {
 // NextData returns off, because a backup has no holes.
 func (f *file) NextData(off int64) (int64, error) { return off, nil }
 
+// Fd implements disk.File.
 func (f *file) Fd() int { return -1 }
 
+// Close implements disk.File.
 func (f *file) Close() error {
 	if f.isClosed.Swap(true) {
 		return pathError("close", f.name, fs.ErrClosed)
@@ -146,10 +150,12 @@ func (f *file) Close() error {
 	return nil
 }
 
+// WriteAt implements disk.File.
 func (f *file) WriteAt([]byte, int64) (int, error) {
 	return 0, pathError("write", f.name, syscall.EROFS)
 }
 
+// Truncate implements disk.File.
 func (f *file) Truncate(int64) error { return pathError("truncate", f.name, syscall.EROFS) }
 
 // Sync has nothing to do.

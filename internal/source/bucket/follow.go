@@ -3,6 +3,7 @@ package bucket
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"klogfs/internal/base/timelimit"
@@ -55,9 +56,9 @@ func (d *Disk) logChange(before, now error) {
 	switch {
 	case d.ctx.Err() != nil:
 	case before == nil && now != nil:
-		d.log.Warn("can't look for new records in the bucket: trying again", "bucket", d.store.Name(), "cause", now)
+		d.log.Warn("can't look for new records in the bucket: trying again", slog.String("bucket", d.store.Name()), slog.Any("cause", now))
 	case before != nil && now == nil:
-		d.log.Info("following the bucket again", "bucket", d.store.Name())
+		d.log.Info("following the bucket again", slog.String("bucket", d.store.Name()))
 	}
 }
 
@@ -90,7 +91,7 @@ func (d *Disk) moveToNewest() error {
 		return err
 	case newest.Backup != shown.Backup:
 		if !d.isReplaced.Swap(true) {
-			d.log.Error("can't follow the bucket any longer", "bucket", d.store.Name(), "cause", ErrReplaced)
+			d.log.Error("can't follow the bucket any longer", slog.String("bucket", d.store.Name()), slog.Any("cause", ErrReplaced))
 		}
 	case newest.Number < shown.Number:
 		return fmt.Errorf("%w: its newest states were deleted, among them %s", format.ErrDamaged, format.StateKey(shown.Number))

@@ -26,6 +26,9 @@ func (s *Store) describe(st *tree.Status) {
 		}
 	}
 	st.NodeID, st.LogDirs, st.Ignored = s.NodeID(), location.ShowAll(s.LogDirs()), s.Ignored()
+	for i := range st.Ignored {
+		st.Ignored[i].LogDir = location.Show(st.Ignored[i].LogDir)
+	}
 	st.Warming, st.Sizing, st.Retention, st.Compaction = s.Warming(), s.Sizing(), s.LastRetention(), s.LastCompaction()
 	var read partition.Progress
 	if st.Recovering, read = s.Recovery(); st.Recovering > 0 {

@@ -23,7 +23,7 @@ echo 1 > cluster/groups/billing/orders-0/offset`
 func newBucketShell(t *testing.T, server *s3test.Server, oldnew ...string) (shell *console.Shell, dir string) {
 	dir = t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
-	env := slices.Concat(os.Environ(), server.Env(), []string{"HOME=" + dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "KLOGFS_KEY_FILE="})
+	env := slices.Concat(os.Environ(), server.Env(), []string{"HOME=" + dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME="})
 	oldnew = append(oldnew, "s3://backups/", server.Address(""), "broker:9092", kafkatest.ReserveAddr(t))
 	shell = console.NewShell(t, dir, env, oldnew...)
 	shell.MustRun(t, console.Example{Command: pageCluster})

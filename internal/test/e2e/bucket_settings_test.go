@@ -38,7 +38,7 @@ func newBucketSite(t *testing.T, server *s3test.Server) *bucketSite {
 func (s *bucketSite) run(env []string, script string) (string, error) {
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = s.dir
-	cmd.Env = slices.Concat(os.Environ(), []string{"HOME=" + s.dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "KLOGFS_KEY_FILE=", "CLUSTER=" + s.cluster}, env)
+	cmd.Env = slices.Concat(os.Environ(), []string{"HOME=" + s.dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "CLUSTER=" + s.cluster}, env)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -82,6 +82,8 @@ func TestBucketBadSettings(t *testing.T) {
 		mirror, reader string
 	}{
 		"address":        {address: "s3://key:" + s3test.Secret + "@backups/prod", mirror: "write s3://BUCKET/PREFIX", reader: "write s3://BUCKET/PREFIX"},
+		"scheme":         {address: "s3a://backups/prod", mirror: "neither a directory nor s3://BUCKET/PREFIX"},
+		"empty key":      {env: "KLOGFS_KEY_FILE=", mirror: "KLOGFS_KEY_FILE is empty"},
 		"bucket":         {address: "s3://other/prod", mirror: "has no bucket other", reader: "has no bucket other"},
 		"no credentials": {env: "AWS_ACCESS_KEY_ID=", mirror: "set AWS_PROFILE", reader: "set AWS_PROFILE"},
 		"read-only":      {env: "AWS_ACCESS_KEY_ID=reader", mirror: "allow s3:GetBucketObjectLockConfiguration", reader: "it is empty"},

@@ -40,6 +40,7 @@ type opaqueError struct{ cause error }
 
 func (e *opaqueError) Error() string { return e.cause.Error() }
 
+// Is matches only the causes that callers may act on.
 func (e *opaqueError) Is(target error) bool {
 	visible := []error{objects.ErrUnavailable, objects.ErrDenied, format.ErrDamaged, format.ErrWrongKey, ErrMissing, context.Canceled}
 	return slices.Contains(visible, target) && errors.Is(e.cause, target)

@@ -63,7 +63,7 @@ func (s *spill) add(b format.Block, stored []byte) {
 	}
 	if err := s.write(stored, position%s.limit); err != nil {
 		err = errors.Join(err, s.close())
-		s.log.Warn("can't cache blocks in a temporary file, so some may be downloaded again: set TMPDIR", "cause", err)
+		s.log.Warn("can't cache blocks in a temporary file, so some may be downloaded again: set TMPDIR", slog.Any("cause", err))
 		return
 	}
 	s.positions[b] = position

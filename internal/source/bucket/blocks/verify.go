@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/bucket/objects"
@@ -99,7 +100,7 @@ func (q request) addToDamage(cause error) {
 func (r *Reader) useVersion(key, version string) {
 	r.warning.Do(func() {
 		r.log.Warn("an object was deleted or overwritten: reading its original version, as for any other such object",
-			"bucket", r.store.Name(), "object", key)
+			slog.String("bucket", r.store.Name()), slog.String("object", key))
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()

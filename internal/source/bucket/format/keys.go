@@ -12,6 +12,8 @@ import (
 const (
 	// MarkerKey is an object that says what the prefix is. Writers try their conditional writes on it.
 	MarkerKey = "klogfs-backup.txt"
+	// BegunKey is an empty object that follows the first state. It tells deleted states from a first run that was killed.
+	BegunKey = "klogfs-backup-begun"
 	// StatePrefix begins the keys of states, and DataPrefix those of the objects with blocks.
 	StatePrefix = "states/"
 	DataPrefix  = "data/"
@@ -27,7 +29,9 @@ const (
 )
 
 // StateKey returns the key of a state. The keys count down, so that a listing begins with the newest state.
-func StateKey(number int64) string { return fmt.Sprintf("%s%0*d", StatePrefix, digits, LastNumber-number) }
+func StateKey(number int64) string {
+	return fmt.Sprintf("%s%0*d", StatePrefix, digits, LastNumber-number)
+}
 
 // ParseStateKey returns the number of the state with a key.
 func ParseStateKey(key string) (number int64, ok bool) {
@@ -39,7 +43,9 @@ func ParseStateKey(key string) (number int64, ok bool) {
 const randomBytes = 8
 
 // NewDataKey returns a key that was never used. number is that of the next state.
-func NewDataKey(number int64) string { return fmt.Sprintf("%s%0*d-%s", DataPrefix, digits, number, NewID()) }
+func NewDataKey(number int64) string {
+	return fmt.Sprintf("%s%0*d-%s", DataPrefix, digits, number, NewID())
+}
 
 // ParseDataKey returns the number in the key of an object with blocks.
 func ParseDataKey(key string) (number int64, ok bool) {

@@ -155,7 +155,7 @@ func whyNoBackup(ctx context.Context, store objects.Store) error {
 		switch {
 		case err != nil:
 			return err
-		case isData, isState, info.Key == format.MarkerKey:
+		case isData, isState, info.Key == format.MarkerKey, info.Key == format.BegunKey:
 			return noBackup("its mirror has not committed a state yet, or the objects in " + format.StatePrefix + " were deleted")
 		case !isFolder(info):
 			return noBackup(fmt.Sprintf("it has other files, such as %q: check the prefix", info.Key))

@@ -65,7 +65,7 @@ func checkUnused(ctx context.Context, store objects.Store) (int64, error) {
 			return number, nil
 		}
 		number, isData := format.ParseDataKey(info.Key)
-		if isData && number > mostAhead {
+		if isData && number > mostAhead || info.Key == format.BegunKey {
 			number, err := NewestNumber(ctx, store)
 			if err == nil && number == 0 {
 				err = fmt.Errorf("%s: %w: it has data, but no states: put back the objects in %s, or begin a new backup with another prefix",

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"klogfs/internal/source/bucket/format"
 	"klogfs/internal/source/bucket/objects"
 )
@@ -42,7 +44,9 @@ func (s *Spool) commit(ctx context.Context, snap *Snapshot) error {
 	if err := s.createState(ctx, snap); err != nil {
 		return err
 	}
-	if err := s.checkNewest(ctx, &snap.state); err != nil {
+	var requests errgroup.Group
+	requests.Go(func() error { return s.markBegun(ctx, &snap.state) })
+	if err := errors.Join(s.checkNewest(ctx, &snap.state), requests.Wait()); err != nil {
 		return err
 	}
 	snap.object = nil
@@ -136,6 +140,17 @@ func (s *Spool) createState(ctx context.Context, snap *Snapshot) error {
 		return err
 	case !bytes.Equal(found, snap.object): // otherwise the answer to an earlier attempt was lost
 		return s.otherWriter()
+	}
+	return nil
+}
+
+// markBegun creates format.BegunKey after the first state. The second one does that too, in case its writer was killed in between.
+func (s *Spool) markBegun(ctx context.Context, state *format.State) error {
+	if state.Number > 2 {
+		return nil
+	}
+	if err := s.create(ctx, format.BegunKey, nil); !errors.Is(err, objects.ErrExists) {
+		return err
 	}
 	return nil
 }

@@ -122,11 +122,17 @@ func (m *model) change() {
 	case kind < 82:
 		do = edit(file, func(f disk.File, size int64) error { return f.Truncate(int64(share * float64(size))) })
 	case kind < 84:
-		do = func(d disk.FS, root string) error { return d.Rename(filepath.Join(root, file), filepath.Join(root, other)) }
+		do = func(d disk.FS, root string) error {
+			return d.Rename(filepath.Join(root, file), filepath.Join(root, other))
+		}
 	case kind < 86:
-		do = func(d disk.FS, root string) error { return d.Rename(filepath.Join(root, dir), filepath.Join(root, otherDir+"x")) }
+		do = func(d disk.FS, root string) error {
+			return d.Rename(filepath.Join(root, dir), filepath.Join(root, otherDir+"x"))
+		}
 	case kind < 88:
-		do = func(d disk.FS, root string) error { return d.Link(filepath.Join(root, file), filepath.Join(root, other)) }
+		do = func(d disk.FS, root string) error {
+			return d.Link(filepath.Join(root, file), filepath.Join(root, other))
+		}
 	case kind < 91:
 		do = func(d disk.FS, root string) error { return d.Remove(filepath.Join(root, file)) }
 	case kind < 93:

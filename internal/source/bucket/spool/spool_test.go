@@ -186,6 +186,16 @@ func TestWriterNoticesDeletedObjects(t *testing.T) {
 	commit(t, next)
 }
 
+func TestBackupWithoutStatesIsNotBegunAgain(t *testing.T) {
+	store := s3test.NewMemory()
+	s := openSpool(t, store, 1<<20, DefaultHistory)
+	must(t, appendTo(s, "t-0/0.log", []byte("record")))
+	store.Remove(format.StateKey(commit(t, s)))
+	if _, err := Open(t.Context(), Options{Store: store, Dir: t.TempDir(), Limit: 1 << 20}); !errors.Is(err, format.ErrDamaged) {
+		t.Errorf("Open returns %v", err)
+	}
+}
+
 // zstd stores noise as it is, so it can be found in the objects.
 func TestDeletedBytesLeaveSharedObjects(t *testing.T) {
 	store := s3test.NewMemory()

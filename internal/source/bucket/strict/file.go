@@ -54,13 +54,32 @@ type readOnly struct{}
 
 func refuse(name string) error { return &fs.PathError{Op: "write", Path: name, Err: syscall.EROFS} }
 
-func (readOnly) Edit(name string) (disk.File, error)   { return nil, refuse(name) }
+// Edit implements disk.FS.
+func (readOnly) Edit(name string) (disk.File, error) { return nil, refuse(name) }
+
+// Create implements disk.FS.
 func (readOnly) Create(name string) (disk.File, error) { return nil, refuse(name) }
-func (readOnly) Lock(name string) (io.Closer, error)   { return nil, refuse(name) }
-func (readOnly) Mkdir(name string) error               { return refuse(name) }
-func (readOnly) Restrict(name string) error            { return refuse(name) }
-func (readOnly) Rename(name, _ string) error           { return refuse(name) }
-func (readOnly) Link(name, _ string) error             { return refuse(name) }
-func (readOnly) Remove(name string) error              { return refuse(name) }
-func (readOnly) SyncDir(name string) error             { return refuse(name) }
-func (readOnly) Free(string) int64                     { return 0 }
+
+// Lock implements disk.FS.
+func (readOnly) Lock(name string) (io.Closer, error) { return nil, refuse(name) }
+
+// Mkdir implements disk.FS.
+func (readOnly) Mkdir(name string) error { return refuse(name) }
+
+// Restrict implements disk.FS.
+func (readOnly) Restrict(name string) error { return refuse(name) }
+
+// Rename implements disk.FS.
+func (readOnly) Rename(name, _ string) error { return refuse(name) }
+
+// Link implements disk.FS.
+func (readOnly) Link(name, _ string) error { return refuse(name) }
+
+// Remove implements disk.FS.
+func (readOnly) Remove(name string) error { return refuse(name) }
+
+// SyncDir implements disk.FS.
+func (readOnly) SyncDir(name string) error { return refuse(name) }
+
+// Free implements disk.FS.
+func (readOnly) Free(string) int64 { return 0 }
