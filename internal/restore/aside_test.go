@@ -16,6 +16,21 @@ import (
 	"klogfs/logstore/layout"
 )
 
+func TestUntilNamesATopicThatWasDeletedLater(t *testing.T) {
+	t.Parallel()
+	root, s := newSource(t, "other-0").closed(), newSource(t, "a-0")
+	deleted := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
+	s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(layout.TopicPartition{Topic: "a"}, deleted))))
+	fixture.WriteFile(t, filepath.Join(root, layout.MirrorFile), []byte(`{"version":1,"clusterId":"PQosm9YERRCKZBcUN54Gyg","keep":"cluster"}`))
+	for until, warns := range map[int64]bool{deleted.UnixMilli() - 1: true, deleted.UnixMilli() + 1000: false} {
+		r := try(t, root, restore.Options{Until: &until})
+		if strings.Contains(r.messages, "lacks the topic a that was deleted after that time") != warns {
+			t.Errorf("until %d: %v, and the messages:\n%s", until, r.err, r.messages)
+		}
+	}
+}
+
 func TestDeletedTopic(t *testing.T) {
 	t.Parallel()
 	root := newSource(t, "other-0").closed()
@@ -32,8 +47,6 @@ func TestDeletedTopic(t *testing.T) {
 	if r.says("topic a was deleted: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
 		t.Error("another copy was restored")
 	}
-	noon := time.Date(2025, 12, 31, 12, 0, 0, 0, time.UTC).UnixMilli()
-	run(t, root, restore.Options{Until: &noon}).says("lacks the topic a that was deleted after that time")
 
 	if r := try(t, root, restore.Options{Topics: mirror.Selection{Include: []string{"a*"}}}); r.err == nil || !strings.Contains(r.err.Error(), "has set aside a: ") {
 		t.Errorf("got %v", r.err)
