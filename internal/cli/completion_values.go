@@ -69,16 +69,19 @@ func choices(flag cli.Flag) (values []string) {
 	return values
 }
 
+// repeated matches the dots after an alternative that may be given several times.
+var repeated = lazy.Regexp(`\.\.\.(\||$)`)
+
 // argumentCompleter returns the completer for argument i of a command, and reports whether its placeholder is known.
 func argumentCompleter(command *cli.Command, i int) (_ completer, known bool) {
 	arguments := strings.Fields(command.ArgsUsage)
 	if n := len(arguments); i >= n {
-		if n == 0 || !strings.HasSuffix(arguments[n-1], "...") {
+		if n == 0 || !repeated().MatchString(arguments[n-1]) {
 			return nothing, true
 		}
 		i = n - 1
 	}
-	argument := strings.TrimSuffix(arguments[i], "...")
+	argument := repeated().ReplaceAllString(arguments[i], "$1")
 	if strings.HasPrefix(argument, "[") && strings.HasSuffix(argument, "]") {
 		argument = argument[1 : len(argument)-1]
 	}

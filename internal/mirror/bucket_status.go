@@ -29,7 +29,7 @@ type storedLog struct {
 
 // observation is the status of the logs themselves.
 type observation struct {
-	status.Status
+	logs           status.Status
 	starts         map[string]int64
 	bytesPerOffset float64
 }
@@ -62,14 +62,14 @@ func (v *committedView) lastCommitted() status.Summary {
 func (v *committedView) observe(o observation) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if o.Updated.Before(v.latest.Updated) {
+	if o.logs.Updated.Before(v.latest.logs.Updated) {
 		return
 	}
 	v.latest = o
-	for name, p := range o.Partitions {
+	for name, p := range o.logs.Partitions {
 		log, known := v.stored[name]
 		if !known || log.end == p.LogEndOffset {
-			v.stored[name] = storedLog{log.end, o.Updated.Add(-p.Duration())}
+			v.stored[name] = storedLog{log.end, o.logs.Updated.Add(-p.Duration())}
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (v *committedView) status(outdated time.Duration) *status.Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	now := time.Now().Truncate(time.Millisecond)
-	s := v.latest.Status
+	s := v.latest.logs
 	s.Partitions = maps.Clone(s.Partitions)
 	s.Lag = status.Lag{}
 	for name, p := range s.Partitions {
@@ -107,7 +107,7 @@ func (v *committedView) status(outdated time.Duration) *status.Status {
 func (c *committer) observe() *status.Status {
 	m := c.m
 	s := m.logsStatus()
-	o := observation{Status: *s, starts: make(map[string]int64, len(s.Partitions))}
+	o := observation{logs: *s, starts: make(map[string]int64, len(s.Partitions))}
 	for r := range m.topics.Load().replicas {
 		o.starts[r.name] = r.log.LogStartOffset()
 	}
