@@ -5,12 +5,13 @@ set -euo pipefail
 case $#:${1:-} in
 2:store) test=TestStoresOpen ;;
 2:mirror) test=TestMirrorsOpen ;;
+2:bucket) test=TestBucketsOpen ;;
 2:aside) test=TestSetAsideGoesOn ;;
 2:transactions) test=TestTransactionsGoOn ;;
 2:serve) test=TestServedGroupsGoOn ;;
 2:restore) test=TestRestoresGoOn ;;
 *)
-	echo "usage: $0 store|mirror|aside|transactions|serve|restore COMMIT" >&2
+	echo "usage: $0 store|mirror|bucket|aside|transactions|serve|restore COMMIT" >&2
 	exit 2
 	;;
 esac

@@ -19,6 +19,7 @@ import (
 
 	"klogfs/internal/mirror/aside"
 	"klogfs/internal/restore/replay"
+	bucketformat "klogfs/internal/source/bucket/format"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
@@ -41,6 +42,8 @@ type format struct {
 var (
 	storeFormat  = format{"store", "d1/klogfs.json", layout.MarkerVersion}
 	mirrorFormat = format{"mirror", "mirror/mirror.json", layout.MirrorVersion}
+	// bucketFormat is the objects of two backups in a bucket.
+	bucketFormat = format{"bucket", "bucket/version.json", bucketformat.Version}
 	// asideFormat is a mirror with records that the cluster has deleted early.
 	asideFormat = format{"aside", "mirror/*-stray/deleted-records.json", aside.Version}
 	// transactionsFormat is a store that Kafka's producers have used.
@@ -63,7 +66,7 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	for _, f := range []format{storeFormat, mirrorFormat, asideFormat, transactionsFormat, serveFormat, restoreFormat} {
+	for _, f := range []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, serveFormat, restoreFormat} {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
 				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {

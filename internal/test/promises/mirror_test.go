@@ -25,7 +25,7 @@ func TestMirrorsOpen(t *testing.T) {
 		current.run(t, dir, "klogfs check mirror")
 		compare("read-only", uncommitted)
 		compare("read-only", committed)
-		checkRestore(t, dir)
+		checkRestore(t, dir, "mirror")
 		startMirror(t, filepath.Join(dir, "mirror"))
 		compare("first start", uncommitted)
 		startMirror(t, filepath.Join(dir, "mirror"))
@@ -45,9 +45,9 @@ func startMirror(t *testing.T, dir string) {
 }
 
 // checkRestore checks that a new broker would get the records, configurations and groups of a mirror.
-func checkRestore(t *testing.T, dir string) {
+func checkRestore(t *testing.T, dir, backup string) {
 	t.Helper()
-	current.run(t, dir, "klogfs restore mirror restored")
+	current.run(t, dir, "klogfs restore "+backup+" restored")
 	current.run(t, dir, "klogfs check restored")
 	want, configs := contents{}, restoredConfigs(t, dir)
 	for name, content := range wanted(t, dir, uncommitted) {

@@ -19,16 +19,10 @@ import (
 // shows of it.
 func writeMirrors(t *testing.T, old program) {
 	t.Helper()
-	broker := kafkatest.Require(t).NewBroker(t, t.TempDir(), map[string]string{"log.cleaner.backoff.ms": "100"})
-	broker.Start()
-	c := &cluster{t: t, Broker: broker}
-	c.fillRecords()
-	c.fillCompacted()
-	c.fillTransactions()
-	c.fillGroups()
+	c := startFilledCluster(t)
 	for ending, signal := range endings {
 		dir := t.TempDir()
-		mirror := old.start(t, dir, "klogfs mirror kafka://"+broker.Addr()+" mirror")
+		mirror := old.start(t, dir, "klogfs mirror kafka://"+c.Addr()+" mirror")
 		mirror.until(func() error {
 			var status struct{ CaughtUp bool }
 			if err := readJSON(filepath.Join(dir, "mirror", "status.json"), &status); err != nil {
@@ -60,6 +54,18 @@ type cluster struct {
 	topics []string
 	// sent is the number of records that were produced.
 	sent int
+}
+
+func startFilledCluster(t *testing.T) *cluster {
+	t.Helper()
+	broker := kafkatest.Require(t).NewBroker(t, t.TempDir(), map[string]string{"log.cleaner.backoff.ms": "100"})
+	broker.Start()
+	c := &cluster{t: t, Broker: broker}
+	c.fillRecords()
+	c.fillCompacted()
+	c.fillTransactions()
+	c.fillGroups()
+	return c
 }
 
 func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
