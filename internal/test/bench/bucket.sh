@@ -8,13 +8,13 @@
 #   cat      klogfs cat of that backup, beside rclone cat of its data objects piped to zstd -d
 #   lookup   the requests for single records among PARTITIONS=5000
 #   idle     the requests of a mirror of those partitions in IDLE=60 seconds without a record
-#   busy     the same in BUSY=30 seconds, while each partition gets a record every second
+#   busy     the same in BUSY=100 seconds, while each partition gets a record every second
 #   memory   the peaks of the mirror, of cat and of the busy mirror, beside those with a directory
 #   start    100 starts of commands without a bucket, beside the binary BEFORE. It is left out without that variable
 set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
-delay=${DELAY:-30ms} partitions=${PARTITIONS:-5000} idle_seconds=${IDLE:-60} busy_seconds=${BUSY:-30}
+delay=${DELAY:-30ms} partitions=${PARTITIONS:-5000} idle_seconds=${IDLE:-60} busy_seconds=${BUSY:-100}
 rows=${ROWS:-mirror cat lookup idle busy memory ${BEFORE:+start}}
 
 for tool in minio rclone zstd curl jq; do

@@ -71,7 +71,12 @@ fetch_kafka() {
 
 java_main() { java -XX:TieredStopAtLevel=1 -Xmx256m -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" "$@"; }
 
-free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
+# free_port never prints a port twice, because the first one may not be in use yet.
+free_port() {
+	local port
+	port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+	if mkdir "$work/port-$port" 2>/dev/null; then echo "$port"; else free_port; fi
+}
 
 # Starts a broker with the heap size of kafka-server-start.sh. Its properties are the defaults,
 # except that it deletes files sooner. Clients that come through its listener at $near are sent to $far.
