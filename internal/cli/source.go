@@ -31,7 +31,7 @@ const (
 	sourceForms, sourceArgument = storeForms + "|kafka://HOST:PORT", "[" + sourceForms + "]"
 	// Commands with bucketFlags also take a bucket.
 	readForms    = sourceForms + "|" + bucketForm
-	readArgument = "[" + readForms + "]"
+	readArgument = "[MOUNTPOINT|LOGDIR|kafka://HOST:PORT|" + bucketForm + "]" // short enough for a man page
 )
 
 func storeFlags() []cli.Flag {

@@ -46,10 +46,8 @@ func topicCommand() *cli.Command {
 
 func topicSub(name, help string, action func(*cli.Context, source.Source) error, flags ...cli.Flag) *cli.Command {
 	flags = append(flags, sourceFlags()...)
-	argument := sourceArgument
 	if name == "list" || name == "describe" {
 		flags = append(flags, bucketFlags()...)
-		argument = readArgument
 	}
 	topicUsage := name + " this `TOPIC`"
 	if name == "create" {
@@ -62,7 +60,7 @@ func topicSub(name, help string, action func(*cli.Context, source.Source) error,
 		flags = append(flags, boolFlag("if-exists", "do nothing if the topic does not exist"))
 	}
 	return &cli.Command{
-		Name: name, Usage: help, ArgsUsage: argument, Flags: flags, OnUsageError: usageError,
+		Name: name, Usage: help, ArgsUsage: sourceArgument, Flags: flags, OnUsageError: usageError,
 		Action: func(c *cli.Context) error {
 			if c.String("topic") == "" && (name == "create" || name == "alter" || name == "delete") {
 				return usage("topic %s needs --topic", name)
