@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/source/bucket/history"
 	"klogfs/internal/source/bucket/objects"
 )
 
@@ -177,9 +178,20 @@ func (s *Spool) checkNewest(ctx context.Context, state *format.State) error {
 	case state.Number == 1, slices.Contains(newest, state.Number-1), state.History < leastSafeHistory:
 		return nil
 	}
-	err = fmt.Errorf("%s: %w: its states were deleted while the mirror ran: begin a new backup with another prefix", s.opts.Store.Name(), format.ErrDamaged)
-	// The state may name deleted objects, and hide a new backup.
-	return errors.Join(err, s.opts.Store.Delete(ctx, []string{format.StateKey(state.Number)}))
+	err = fmt.Errorf("%s: %w: states were deleted while the mirror ran: klogfs check tells whether the newest one is intact", s.opts.Store.Name(), format.ErrDamaged)
+	if len(newest) > 1 {
+		err = errors.Join(err, s.withdrawIfForeign(ctx, state, newest[1]))
+	}
+	return err
+}
+
+// withdrawIfForeign deletes a state that hides another backup. Any other state stays: it may be the only one that names the records.
+func (s *Spool) withdrawIfForeign(ctx context.Context, state *format.State, below int64) error {
+	other, err := history.Read(ctx, s.opts.Store, s.opts.Codec, below)
+	if err != nil || other.Backup == state.Backup {
+		return err
+	}
+	return s.opts.Store.Delete(ctx, []string{format.StateKey(state.Number)})
 }
 
 // newestNumbers returns the numbers of the newest two states.

@@ -186,6 +186,17 @@ func TestWriterNoticesDeletedObjects(t *testing.T) {
 	commit(t, next)
 }
 
+func TestLastStateStaysIfOthersWereDeleted(t *testing.T) {
+	store := s3test.NewMemory()
+	s := openSpool(t, store, 1<<20, DefaultHistory)
+	must(t, appendTo(s, "t-0/0.log", []byte("record")))
+	store.Remove(format.StateKey(commit(t, s)))
+	if err := s.Commit(t.Context(), s.Snapshot(false)); !errors.Is(err, format.ErrDamaged) {
+		t.Errorf("Commit returns %v", err)
+	}
+	checkContents(t, "the last state", readState(t, store, 2), contents{"t-0/0.log": []byte("record")})
+}
+
 func TestBackupWithoutStatesIsNotBegunAgain(t *testing.T) {
 	store := s3test.NewMemory()
 	s := openSpool(t, store, 1<<20, DefaultHistory)
