@@ -115,6 +115,9 @@ func (c *committer) lackError(cause error) error {
 		lacking, committed.Updated.UTC().Format(time.RFC3339), cause)
 }
 
+// canTakeState reports whether the mirror knows the topics, and has the files for a restore.
+func (c *committer) canTakeState() bool { return c.m.topics.Load() != nil && c.m.described.Load() }
+
 // commitRegularly commits until the context ends. It completes a commit that has begun.
 func (c *committer) commitRegularly(ctx context.Context) {
 	taken := time.Now()
@@ -128,7 +131,7 @@ func (c *committer) commitRegularly(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		pause = time.Second
-		if c.m.topics.Load() == nil || !asked && !c.spool.Changed() && time.Since(taken) < heartbeatInterval {
+		if !c.canTakeState() || !asked && !c.spool.Changed() && time.Since(taken) < heartbeatInterval {
 			continue
 		}
 		at, err := c.commitWhenRefilled(ctx)
@@ -180,7 +183,7 @@ func (c *committer) narrow() {
 // commitLast commits the state of a mirror that has ended. After a signal, it gives up rather than leave groups ahead,
 // because the cluster still has the records. After a failure, the cluster may be gone.
 func (c *committer) commitLast(stopped bool) error {
-	if c.m.topics.Load() == nil {
+	if !c.canTakeState() {
 		return nil // the last state says more
 	}
 	if soon, overdue := c.m.refilling(); len(soon)+len(overdue) > 0 {

@@ -54,6 +54,7 @@ func newDescriber(m *Mirror) *describer {
 	d := &describer{Mirror: m}
 	m.readJSON(layout.ClusterFile, &d.last)
 	d.written = d.last.Topics
+	m.described.Store(d.last.ClusterID != "")
 	return d
 }
 
@@ -94,7 +95,15 @@ func (d *describer) finish(ctx context.Context) error {
 	}
 }
 
+// noteTried lets a new backup in a bucket get its first state.
+func (d *describer) noteTried(ctx context.Context) {
+	if ctx.Err() == nil && !d.described.Swap(true) && d.bucket != nil {
+		d.advanced.send()
+	}
+}
+
 func (d *describer) update(ctx context.Context) error {
+	defer d.noteTried(ctx)
 	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
 	failed := d.readSettings(ctx, &next.Settings)
 	unsaved := map[string]error{}

@@ -165,7 +165,8 @@ func (m *Mirror) report(ctx context.Context) error {
 // reasonToEnd notices when the mirror has caught up, and returns nil if it should go on. idle is the time since the
 // last progress.
 func (m *Mirror) reasonToEnd(s *survey, idle time.Duration) error {
-	if s.waiting+s.blocked == 0 && s.unsaved == nil && !m.opts.Once && !m.hasCaughtUp() {
+	isComplete := s.waiting+s.blocked == 0 && s.unsaved == nil && (m.bucket == nil || m.described.Load())
+	if isComplete && !m.opts.Once && !m.hasCaughtUp() {
 		m.announceCaughtUp()
 	}
 	switch blocking := s.cause(true); {

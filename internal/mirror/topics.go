@@ -306,6 +306,7 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 		f.gate.Lock()
 		defer f.gate.Unlock()
 		mayHaveCommits := f.bucket != nil && f.hasCommits()
+		stored := len(f.store.Logs(name))
 		logs, err := f.store.AddTopic(name, t.ID, int32(len(t.Leaders)), settings)
 		if err != nil {
 			f.next.failed[name] = err
@@ -317,7 +318,8 @@ func (f *topicFollower) add(name string, t cluster.Topic, settings map[string]st
 			}
 			r := newReplica(f.Mirror, log, t.ID, f.complete[log.Name()])
 			r.initial.Store(f.initial[log.TopicPartition()])
-			if mayHaveCommits && !f.vouched[log.Name()] {
+			isNew := len(replicas) >= stored // the last state may vouch for a deleted topic with this name
+			if mayHaveCommits && (isNew || !f.vouched[log.Name()]) {
 				f.awaitRefill(r, unknownOffset)
 			}
 			replicas = append(replicas, r)
