@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,21 @@ func delayReads(delay *atomic.Int64) requestHook {
 		}
 		return do()
 	}
+}
+
+// empties reports whether all changes within a gate end while the caller waits. A fetcher may be within it by chance, but
+// a change that waits for the caller stays. The simulated clock would stand still, so it counts attempts instead.
+func empties(g *gate) bool {
+	for range 20_000_000 {
+		g.mu.Lock()
+		inside := g.inside
+		g.mu.Unlock()
+		if inside == 0 {
+			return true
+		}
+		runtime.Gosched()
+	}
+	return false
 }
 
 // TestDeletedTopicsInBucket: the offsets of deleted topics are read outside the gate, and each backup gets its own.
@@ -46,9 +62,9 @@ func TestDeletedTopicsInBucket(t *testing.T) {
 		w.hook = func(_ context.Context, r s3test.Request, do func() error) error {
 			if m := running.Load(); m != nil && r.Kind == s3test.Get {
 				downloads.Add(1)
-				m.gate.mu.Lock()
-				gated.Add(int64(m.gate.inside))
-				m.gate.mu.Unlock()
+				if !empties(m.gate) {
+					gated.Add(1)
+				}
 			}
 			return do()
 		}
