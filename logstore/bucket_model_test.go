@@ -187,7 +187,7 @@ func wantSameReads(t *testing.T, follower *logstore.Store, writer *bucketMirror,
 	t.Helper()
 	plain := firstPartition(t, openBucketReader(t, state.Disk))
 	want, wantRecords := describeLog(t, plain), listRecords(t, plain)
-	// Like a broker, a summary knows an open transaction whose first segment was deleted. The files may not tell of it.
+	// Like a broker, a summary knows an open transaction whose first segment was deleted. The remaining files may not show that transaction.
 	first, err := writer.log().Txns.FirstOpen()
 	orFail(t, err)
 	if first < writer.log().LiveSegments()[0].Base {

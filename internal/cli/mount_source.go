@@ -53,7 +53,9 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	if err := open.CheckNotBroker(name); err != nil {
 		return from, usage("%v", err)
 	}
-	return from, cmp.Or(checkNotMounts(from.LogDirs), checkBucket(c, from), refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", append(loginFlagNames(), "timeout", "cache-size", "write-behind")...))
+	clusterOnly := append(loginFlagNames(), "timeout", "cache-size", "write-behind")
+	misplaced := refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", clusterOnly...)
+	return from, cmp.Or(checkNotMounts(from.LogDirs), checkBucket(c, from), misplaced)
 }
 
 // mountSource is an open store that is about to be mounted.

@@ -350,7 +350,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 		}
 	}
 	// A single run needs the records of all commits, so it copies the commits first. With a bucket, they wait for the records.
-	onlyCommits := f.opts.Once && f.bucket == nil && (f.poller.isWorthWaitingFor() || slices.ContainsFunc(f.next.byName[layout.GroupsTopic].replicas, (*replica).isWorthWaitingFor))
+	onlyCommits := f.opts.Once && f.bucket == nil && f.expectsCommitsSoon()
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
 		for i, r := range t.replicas {
@@ -373,4 +373,10 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 	for _, fetcher := range f.fetchers {
 		fetcher.wake.send()
 	}
+}
+
+// expectsCommitsSoon reports whether the offsets of groups are missing, but will probably arrive soon.
+func (f *topicFollower) expectsCommitsSoon() bool {
+	replicas := f.next.byName[layout.GroupsTopic].replicas
+	return f.poller.isWorthWaitingFor() || slices.ContainsFunc(replicas, (*replica).isWorthWaitingFor)
 }

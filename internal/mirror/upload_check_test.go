@@ -39,7 +39,7 @@ func TestUploadRebuildsIndexes(t *testing.T) {
 			simulateBucket(t, func(w *bucketWorld) {
 				l := w.create("txn")
 				kinds := []batch.ControlType{batch.ControlAbort, batch.ControlCommit, batch.ControlAbort}
-				if test.suffix == layout.SuffixProducers { // so that no other file tells of transactions
+				if test.suffix == layout.SuffixProducers { // so that no other file records the transactions
 					kinds = []batch.ControlType{batch.ControlCommit}
 				}
 				for producer, kind := range kinds {

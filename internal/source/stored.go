@@ -174,6 +174,6 @@ type FileRange struct {
 // A SegmentFile is the log file of a segment. Its methods fail once the segment is deleted or replaced.
 type SegmentFile interface {
 	ReadFull(b []byte, pos int64) error
-	// WithFd calls a function with the descriptor of the open file. It returns errors.ErrUnsupported if there is none.
+	// WithFd calls a function with the descriptor of the open file. It returns errors.ErrUnsupported for a file without a descriptor.
 	WithFd(use func(fd int) error) error
 }

@@ -16,7 +16,7 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// readSummaryFile returns the content of the summary's file, which is empty if there is none.
+// readSummaryFile returns the content of the summary's file, or nothing if the file is missing.
 func (p *Log) readSummaryFile() ([]byte, error) {
 	file, err := remote.ReadFile(p.Env.Disk, p.Path(remote.SummaryFile))
 	return file, layout.IgnoreMissing(err)

@@ -72,7 +72,7 @@ func openAddress(ctx context.Context, address string, opts Options) (*Disk, erro
 	return OpenStore(ctx, store, opts)
 }
 
-// enter makes a directory at the root the result of Dir. It closes the disk if there is none.
+// enter makes a directory at the root the result of Dir. It closes the disk if that directory is missing.
 func (d *Disk) enter(name string) (*Disk, error) {
 	if _, _, found := d.tree.Load().findDir(name); !found {
 		err := fmt.Errorf("%s has no directory %s: klogfs check lists those that are set aside, and --as-of opens an earlier state", d.store.Name(), name)

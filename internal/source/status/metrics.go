@@ -49,7 +49,7 @@ func (b *Bucket) collect(to metric.To) {
 	if !b.LastCommit.IsZero() {
 		committed = b.LastCommit.Unix()
 	}
-	to.Gauge("klogfs_mirror_last_commit_timestamp_seconds", "Time of the newest state in the bucket, or 0 if there is none.", committed)
+	to.Gauge("klogfs_mirror_last_commit_timestamp_seconds", "Time of the newest state in the bucket, or 0 before the first commit.", committed)
 	to.Gauge("klogfs_mirror_spool_bytes", "Bytes that wait on the local disk to be uploaded.", b.SpoolBytes)
 	to.Gauge("klogfs_mirror_spool_limit_bytes", "Size of the spool at which the mirror waits.", b.SpoolLimitBytes)
 }

@@ -63,7 +63,7 @@ type Summary struct {
 
 // Bucket describes how a mirror writes to a bucket.
 type Bucket struct {
-	// LastCommit is when the newest state was taken. It is zero if there is none.
+	// LastCommit is when the newest state was taken. It is zero before the first commit.
 	LastCommit time.Time `json:"lastCommit,omitzero"`
 	// SpoolBytes is the size of what waits on the local disk to be uploaded.
 	SpoolBytes      int64 `json:"spoolBytes"`

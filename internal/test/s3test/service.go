@@ -38,7 +38,7 @@ func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case Get:
 		err = s.serveObject(w, r, key)
 	case Put:
-		until, _ := time.Parse(time.RFC3339, r.Header.Get("X-Amz-Object-Lock-Retain-Until-Date")) // zero if there is none
+		until, _ := time.Parse(time.RFC3339, r.Header.Get("X-Amz-Object-Lock-Retain-Until-Date")) // zero without the header
 		err = s.put(key, body, r.Header.Get("If-None-Match") == "*", until)
 	case List, Versions:
 		s.serveListing(w, r, kind == Versions)

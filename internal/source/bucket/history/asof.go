@@ -93,7 +93,7 @@ func (s *search) has(i int) (bool, error) {
 // fits reports whether a state is a backup that was taken by the time.
 func (s *search) fits(state *format.State) bool { return !state.Unfinished && !state.Time.After(s.at) }
 
-// byStoredTime returns the first state that was stored by the time and fits, with its index. The state is nil if there is none.
+// byStoredTime returns the first state that was stored by the time and fits, with its index. It returns nil if no state fits.
 func (s *search) byStoredTime(ctx context.Context) (int, *format.State, error) {
 	for i := 0; ; i++ {
 		if found, err := s.has(i); !found {

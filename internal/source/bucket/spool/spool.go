@@ -180,7 +180,7 @@ type Status struct {
 	Full        bool
 	// Err is the reason while requests fail.
 	Err error
-	// State is the number of the newest state, and Committed when it was stored. Both are zero if there is none.
+	// State is the number of the newest state, and Committed when it was stored. Both are zero before the first commit.
 	State     int64
 	Committed time.Time
 	// UploadedBytes counts since Open.
