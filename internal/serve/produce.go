@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/batch"
-	"klogfs/internal/serve/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/produce"
@@ -27,14 +27,18 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 	c.listedRecords.Store(0)
 	var syncing sync.WaitGroup
 	awaited := false
+	topics := c.source.Catalog(false)
 	for i := range req.Topics {
 		t, answered := &req.Topics[i], &resp.Topics[i]
-		answered.Topic, answered.Partitions = t.Topic, make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
+		topic := findTopic(topics, t.Topic, t.TopicID, req.Version >= produceWithTopicIDs)
+		answered.Topic = t.Topic
+		answered.TopicID = t.TopicID
+		answered.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
 		for j := range t.Partitions {
 			sent, answer := &t.Partitions[j], &answered.Partitions[j]
 			answer.Default()
 			answer.Partition, answer.BaseOffset = sent.Partition, -1
-			p, err := c.producedTo(req, logstore.TopicPartition{Topic: t.Topic, Partition: sent.Partition})
+			p, err := c.producedTo(req, topic, sent.Partition)
 			switch {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
@@ -68,14 +72,18 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 }
 
 // producedTo returns the partition for a batch of a request.
-func (c *conn) producedTo(req *kmsg.ProduceRequest, tp logstore.TopicPartition) (*logstore.Partition, error) {
-	if err := c.mayChange(tp.Topic); err != nil {
+func (c *conn) producedTo(req *kmsg.ProduceRequest, topic namedTopic, number int32) (*logstore.Partition, error) {
+	if err := cmp.Or(c.mayChange(topic.name), topic.checkID()); err != nil {
 		return nil, err
 	}
 	if req.Acks < -1 || req.Acks > 1 {
 		return nil, refuse(kerr.InvalidRequiredAcks, "acks is %d, but must be all, 1 or 0", req.Acks)
 	}
-	return c.writer.FindPartition(tp)
+	p, err := c.writer.FindPartition(logstore.TopicPartition{Topic: topic.name, Partition: number})
+	if err == nil && topic.byID && c.source.Catalog(false).ByID[topic.stored.ID] == nil {
+		return nil, kerr.UnknownTopicID // the partition is of a new topic with the same name
+	}
+	return p, err
 }
 
 // appendBatch appends the batch of a client, and fills in the answer.
@@ -89,8 +97,7 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	switch {
 	case err != nil:
 	case h.Attributes.Transactional():
-		producer := transactions.Producer{TransactionalID: text(req.TransactionID), ID: h.ProducerID, Epoch: h.ProducerEpoch}
-		err = c.transactions.Within(producer, p.TopicPartition(), write)
+		err = c.produceInTransaction(req, h, p.TopicPartition(), write)
 	default:
 		err = write()
 	}

@@ -203,6 +203,9 @@ func (c *conn) reserve(h header, body []byte) error {
 	return c.memory.take(c, bytes)
 }
 
+// produceWithTopicIDs is the first version of Produce that has the IDs of topics instead of their names.
+const produceWithTopicIDs = 13
+
 // produceElements counts the topics, partitions and tags that the body of a Produce announces.
 func produceElements(version int16, body []byte) (count int64) {
 	const withTransaction, flexible = 3, 9
@@ -229,7 +232,11 @@ func produceElements(version int16, body []byte) (count int64) {
 	}
 	r.Span(2 + 4) // acks and timeout
 	each(func() {
-		text()
+		if version >= produceWithTopicIDs {
+			r.Uuid()
+		} else {
+			text()
+		}
 		each(func() { r.Int32(); bytes() })
 	})
 	tags()

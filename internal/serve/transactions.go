@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/batch"
 	"klogfs/internal/serve/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -88,6 +89,12 @@ func (c *conn) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	return resp
 }
 
+// produceInTransaction calls write if a batch may be appended to a partition in its producer's transaction.
+func (c *conn) produceInTransaction(req *kmsg.ProduceRequest, h batch.Header, tp logstore.TopicPartition, write func() error) error {
+	producer := transactions.Producer{TransactionalID: text(req.TransactionID), ID: h.ProducerID, Epoch: h.ProducerEpoch}
+	return c.transactions.Within(producer, tp, write)
+}
+
 func (c *conn) addOffsetsToTxn(req *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: c.transactionCode(req, 2, func(all *transactions.Coordinator) error {
 		tp, err := c.writer.GroupCoordinator().PartitionOf(req.Group)
@@ -103,7 +110,7 @@ func (c *conn) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
 	for _, t := range req.Topics {
 		answered := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
 		for _, want := range t.Partitions {
-			code := commits.add(t.Topic, want.Partition, groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)})
+			code := commits.add(findTopic(commits.topics, t.Topic, t.TopicID, false), want.Partition, groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)})
 			answered.Partitions = append(answered.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: want.Partition, ErrorCode: code})
 		}
 		resp.Topics = append(resp.Topics, answered)

@@ -1,0 +1,147 @@
+package serve
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/source"
+	"klogfs/logstore"
+	"klogfs/logstore/groups"
+)
+
+func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
+	const withGroups = 8
+	if req.Version < withGroups {
+		return c.offsetFetchOfOneGroup(req)
+	}
+	resp := kmsg.NewPtrOffsetFetchResponse()
+	for _, want := range distinct(req.Groups, func(g kmsg.OffsetFetchRequestGroup) string { return g.Group }) {
+		answered := c.fetchCommits(req, &want)
+		if answered.ErrorCode != 0 {
+			answered.Topics = nil
+		}
+		resp.Groups = append(resp.Groups, answered)
+	}
+	return resp
+}
+
+// offsetFetchOfOneGroup translates the versions that have no list of groups.
+func (c *conn) offsetFetchOfOneGroup(req *kmsg.OffsetFetchRequest) kmsg.Response {
+	want := kmsg.NewOffsetFetchRequestGroup()
+	want.Group = req.Group
+	if req.Topics != nil {
+		want.Topics = make([]kmsg.OffsetFetchRequestGroupTopic, len(req.Topics))
+	}
+	for i, t := range req.Topics {
+		want.Topics[i] = kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions}
+	}
+	answered := c.fetchCommits(req, &want)
+	resp := &kmsg.OffsetFetchResponse{ErrorCode: answered.ErrorCode}
+	for _, t := range answered.Topics {
+		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			p.ErrorCode = cmp.Or(answered.ErrorCode, p.ErrorCode) // version 1 has no code for the group
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return resp
+}
+
+// fetchCommits returns the answer for one group.
+func (c *conn) fetchCommits(req *kmsg.OffsetFetchRequest, want *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+	const withTopicIDs = 10
+	byID := req.Version >= withTopicIDs
+	commits, err := c.readCommits(want.Group, req.RequireStable)
+	answered := kmsg.OffsetFetchResponseGroup{Group: want.Group, ErrorCode: c.groupCode(err)}
+	topics := c.source.Catalog(false)
+	wanted := want.Topics
+	if wanted == nil {
+		wanted = commits.topics(topics, byID)
+	}
+	for _, t := range mergeTopics(wanted) {
+		topic := findTopic(topics, t.Topic, t.TopicID, byID)
+		answeredTopic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, partition := range distinct(t.Partitions, itself) {
+			answeredTopic.Partitions = append(answeredTopic.Partitions, commits.answer(topic, partition))
+		}
+		answered.Topics = append(answered.Topics, answeredTopic)
+	}
+	return answered
+}
+
+// mergeTopics returns one element for each topic, with the partitions of all elements that name it.
+func mergeTopics(all []kmsg.OffsetFetchRequestGroupTopic) (merged []kmsg.OffsetFetchRequestGroupTopic) {
+	type key struct {
+		name string
+		id   [16]byte
+	}
+	index := map[key]int{}
+	for _, t := range all {
+		i, seen := index[key{t.Topic, t.TopicID}]
+		if !seen {
+			i = len(merged)
+			index[key{t.Topic, t.TopicID}] = i
+			merged = append(merged, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, TopicID: t.TopicID})
+		}
+		merged[i].Partitions = append(merged[i].Partitions, t.Partitions...)
+	}
+	return merged
+}
+
+// groupCommits has the commits of a group.
+type groupCommits struct {
+	stored map[logstore.TopicPartition]groups.Committed
+	// pending has the partitions for which the client must wait until a transaction has ended.
+	pending map[logstore.TopicPartition]bool
+}
+
+func (c *conn) readCommits(group string, stable bool) (commits groupCommits, err error) {
+	if stable { // before the commits, because a transaction may end in between
+		commits.pending, err = c.source.Pending(group)
+		if err != nil {
+			return commits, err
+		}
+	}
+	commits.stored, err = c.source.Group(group)
+	return commits, err
+}
+
+// topics returns an element for each partition with a commit. A response with IDs can't name a topic that the source lacks.
+func (g groupCommits) topics(topics *source.Catalog, byID bool) (all []kmsg.OffsetFetchRequestGroupTopic) {
+	for _, tp := range source.SortedPartitions(g.stored) {
+		want := kmsg.OffsetFetchRequestGroupTopic{Topic: tp.Topic, Partitions: []int32{tp.Partition}}
+		if t := topics.ByName[tp.Topic]; t != nil {
+			want.TopicID = t.ID
+		} else if byID {
+			continue
+		}
+		all = append(all, want)
+	}
+	return all
+}
+
+func (g groupCommits) answer(topic namedTopic, partition int32) kmsg.OffsetFetchResponseGroupTopicPartition {
+	p := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: partition, Offset: -1, LeaderEpoch: -1, Metadata: new("")}
+	tp := logstore.TopicPartition{Topic: topic.name, Partition: partition}
+	commit, committed := g.stored[tp]
+	switch {
+	case topic.checkID() != nil:
+		p.ErrorCode = kerr.UnknownTopicID.Code
+	case g.pending[tp]:
+		p.ErrorCode = kerr.UnstableOffsetCommit.Code
+	case committed:
+		p.Offset = commit.Offset
+		p.Metadata = &commit.Metadata
+		// The disk may have an older replica than the group has read. With a later epoch than the log's, Java's consumer
+		// would take all metadata for outdated, and wait forever.
+		log, _ := topic.findLog(partition)
+		state, err := stateOf(log, -1, false)
+		if err == nil && commit.LeaderEpoch <= state.Epoch {
+			p.LeaderEpoch = commit.LeaderEpoch
+		}
+	}
+	return p
+}
