@@ -80,7 +80,7 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	s.mounted = func() {
 		mounted()
 		announceServer(c, server, e.listener.Addr().(*net.TCPAddr))
-		serving.Go(func() { server.Serve(ctx, e.listener) })
+		serving.Go(func() { server.Serve(ctx) })
 	}
 	s.close = func() error {
 		stop()

@@ -201,7 +201,7 @@ func runServer(ctx context.Context, c *cli.Context, server *serve.Server, listen
 	}
 	announceServer(c, server, listener.Addr().(*net.TCPAddr))
 	daemon.NotifyReady(server.Log)
-	server.Serve(ctx, listener)
+	server.Serve(ctx)
 	server.Log.Info("stopped")
 	return nil
 }

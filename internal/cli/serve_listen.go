@@ -40,7 +40,9 @@ func listenFlags() []cli.Flag {
 
 // listenOptions checks these flags, and returns the address to listen on.
 func listenOptions(c *cli.Context) (_ *net.TCPAddr, opts serve.Options, err error) {
-	if opts.Host, _, err = hostAndPort(c, "listen"); err != nil {
+	opts.Listeners = make([]serve.Listener, 1)
+	l := &opts.Listeners[0]
+	if l.Host, _, err = hostAndPort(c, "listen"); err != nil {
 		return nil, opts, err
 	}
 	// The name is resolved only once, so the address that is checked is the one that is used.
@@ -52,13 +54,13 @@ func listenOptions(c *cli.Context) (_ *net.TCPAddr, opts serve.Options, err erro
 		return nil, opts, usage("other machines can reach --listen %s: give --tls-cert and --users, or --insecure to do without", c.String("listen"))
 	}
 	if c.String("advertise") != "" {
-		if opts.Host, opts.Port, err = hostAndPort(c, "advertise"); err != nil {
+		if l.Host, l.Port, err = hostAndPort(c, "advertise"); err != nil {
 			return nil, opts, err
 		}
-		if opts.Port == 0 || isWildcard(opts.Host) {
+		if l.Port == 0 || isWildcard(l.Host) {
 			return nil, opts, usage("clients can't connect to --advertise %s: give this machine's name and the port", c.String("advertise"))
 		}
-	} else if isWildcard(opts.Host) {
+	} else if isWildcard(l.Host) {
 		return nil, opts, usage("--listen %s doesn't say where clients find this machine: add --advertise HOST:PORT", c.String("listen"))
 	}
 	if opts.Limits, err = serveLimits(c); err != nil {
@@ -83,7 +85,9 @@ func listenForClients(address *net.TCPAddr, opts *serve.Options) (*net.TCPListen
 	if err != nil {
 		return nil, err
 	}
-	opts.Port = cmp.Or(opts.Port, int32(listener.Addr().(*net.TCPAddr).Port))
+	l := &opts.Listeners[0]
+	l.TCPListener = listener
+	l.Port = cmp.Or(l.Port, int32(listener.Addr().(*net.TCPAddr).Port))
 	return listener, nil
 }
 

@@ -50,9 +50,9 @@ func TestOnAnotherDisk(t *testing.T) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	target.must(err)
 	log := slog.New(slog.DiscardHandler)
-	opts := serve.Options{Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port), Limits: serve.DefaultLimits, Log: log}
+	opts := serve.Options{Listeners: serve.Direct(l), Limits: serve.DefaultLimits, Log: log}
 	var serving sync.WaitGroup
-	serving.Go(func() { serve.New(stored, opts).Serve(t.Context(), l) })
+	serving.Go(func() { serve.New(stored, opts).Serve(t.Context()) })
 	t.Cleanup(func() {
 		serving.Wait()
 		target.must(stored.Close())

@@ -45,8 +45,8 @@ func newServerWith(t *testing.T, properties config.Server) *server {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	s.must(err)
 	var serving sync.WaitGroup
-	opts := serve.Options{Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port), AllowDelete: true, Limits: serve.DefaultLimits, Log: log}
-	serving.Go(func() { serve.New(stored, opts).Serve(t.Context(), l) })
+	opts := serve.Options{Listeners: serve.Direct(l), AllowDelete: true, Limits: serve.DefaultLimits, Log: log}
+	serving.Go(func() { serve.New(stored, opts).Serve(t.Context()) })
 	t.Cleanup(func() {
 		serving.Wait()
 		s.must(stored.Close())

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,16 +83,16 @@ func (c *conn) configOf(want *kmsg.DescribeConfigsRequestResource) (map[string]c
 		served, err := json.Marshal(c.served())
 		return map[string]config.Value{cluster.ServeKey: {Value: string(served), Source: config.SourceStore}}, err
 	case ofBroker && want.ResourceName == strconv.Itoa(nodeID):
-		return c.brokerConfig(), nil
+		return c.brokerConfig(c.Address()), nil
 	}
 	return nil, kerr.InvalidRequest
 }
 
 // brokerConfig describes the server in a broker's terms. Web interfaces read that to learn what they can offer.
-func (s *Server) brokerConfig() map[string]config.Value {
+func (s *Server) brokerConfig(advertised string) map[string]config.Value {
 	values := map[string]config.Value{}
 	for key, value := range map[string]any{
-		"node.id": nodeID, "broker.id": nodeID, "advertised.listeners": s.Protocol() + "://" + s.Address(),
+		"node.id": nodeID, "broker.id": nodeID, "advertised.listeners": s.Protocol() + "://" + advertised,
 		"log.dirs": strings.Join(s.source.Info().LogDirs, ","), config.AutoCreateTopics: false, "delete.topic.enable": s.writer != nil && s.AllowDelete,
 		"default.replication.factor": 1,
 		"max.connections":            s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
@@ -123,8 +122,8 @@ func (s *Server) brokerConfig() map[string]config.Value {
 	return values
 }
 
-// Address returns the address that clients are told.
-func (o *Options) Address() string { return net.JoinHostPort(o.Host, strconv.Itoa(int(o.Port))) }
+// Address returns the address that the clients of the first listener are told.
+func (o *Options) Address() string { return o.Listeners[0].Address() }
 
 // Protocol returns the security.protocol that clients need.
 func (o *Options) Protocol() string {

@@ -24,6 +24,8 @@ import (
 // conn is the connection of a client. Only its goroutine uses it, except for cancel, opened and working.
 type conn struct {
 	*Server
+	// Advertised is that of the listener that has accepted the connection.
+	Advertised
 	tcp *net.TCPConn
 	// stream is tcp, or TLS on it.
 	stream net.Conn

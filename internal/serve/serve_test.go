@@ -76,11 +76,12 @@ func startWith(tb testing.TB, opts Options, store logstore.Options, dirs ...stri
 	}
 	d := DefaultLimits
 	opts.Limits = Limits{cmp.Or(opts.Connections, d.Connections), cmp.Or(opts.RequestBytes, d.RequestBytes), cmp.Or(opts.Memory, d.Memory), cmp.Or(opts.Idle, d.Idle)}
-	opts.Host, opts.Port, opts.Log = "127.0.0.1", int32(l.Addr().(*net.TCPAddr).Port), s.log.Logger()
+	opts.Listeners = Direct(l)
+	opts.Log = s.log.Logger()
 	s.Server = New(stored, opts)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { s.Serve(ctx, l) })
+	running.Go(func() { s.Serve(ctx) })
 	s.stop = func() { cancel(); running.Wait() }
 	s.close = sync.OnceFunc(func() {
 		s.stop()

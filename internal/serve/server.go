@@ -23,14 +23,15 @@ import (
 
 // Options configure a server.
 type Options struct {
-	// Host and Port are the address that clients are told to connect to.
-	Host string
-	Port int32
+	// Listeners has at least one element. They share all other options, and the limits.
+	Listeners []Listener
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
 	// AllowDelete lets clients delete topics, records and groups.
 	AllowDelete bool
+	// AnyReplicationFactor takes a replication factor above 1 as 1, for applications that have one built in.
+	AnyReplicationFactor bool
 	Limits
 	Log *slog.Logger
 }
@@ -95,17 +96,29 @@ func (s *Server) ready(ctx context.Context) error {
 	return s.source.Ready(ctx)
 }
 
-// Serve accepts connections from when the source is ready until the context ends. Then it closes them and the listener, and waits for their requests.
-func (s *Server) Serve(ctx context.Context, l *net.TCPListener) {
-	var running sync.WaitGroup
-	defer running.Wait()
+// Serve accepts connections from when the source is ready until the context ends. Then it closes them and the listeners,
+// and waits for their requests.
+func (s *Server) Serve(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
+	for _, l := range s.Listeners {
+		context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
+	}
 	if err := s.ready(ctx); err != nil {
 		s.Log.Debug("stopped before the logs were open", slog.Any("cause", err))
 		return
 	}
+	var accepting sync.WaitGroup
+	for _, l := range s.Listeners {
+		accepting.Go(func() { s.accept(ctx, l) })
+	}
+	accepting.Wait()
+}
+
+// accept serves the connections of a listener until it is closed, and they have ended.
+func (s *Server) accept(ctx context.Context, l Listener) {
+	var running sync.WaitGroup
+	defer running.Wait()
 	for {
 		tcp, err := l.AcceptTCP()
 		if errors.Is(err, net.ErrClosed) {
@@ -117,6 +130,7 @@ func (s *Server) Serve(ctx context.Context, l *net.TCPListener) {
 			continue
 		}
 		c := newConn(ctx, s, tcp)
+		c.Advertised = l.Advertised
 		if !s.admit(c) {
 			c.end(errTooMany)
 			continue
