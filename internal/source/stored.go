@@ -26,6 +26,8 @@ type Stored interface {
 	Catalog(fresh bool) *Catalog
 	// TopicConfig returns each key of a topic's configuration. What the source doesn't know has Kafka's default.
 	TopicConfig(t *StoredTopic) map[string]config.Value
+	// Properties returns the server properties that the source was opened with.
+	Properties() config.Server
 	// Await returns when one of some logs no longer has the end that was seen, or when the context ends.
 	Await(ctx context.Context, seen []SeenEnd)
 

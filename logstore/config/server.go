@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"klogfs/internal/kafka/properties"
 )
 
 // Server holds values by key of Kafka's server.properties. A store accepts the keys for
@@ -61,6 +63,12 @@ var storeKeys = map[string]struct {
 	TransactionalIDExpiration: {"604800000", between(1, math.MaxInt32)},
 	TransactionsPartitions:    {"50", between(1, math.MaxInt32)},
 	TransactionsSegmentBytes:  {"104857600", between(1, math.MaxInt32)},
+
+	properties.GroupMinSessionTimeout:    {"6000", between(0, math.MaxInt32)},
+	properties.GroupMaxSessionTimeout:    {"1800000", between(1, math.MaxInt32)},
+	properties.ConsumerSessionTimeout:    {"45000", between(1, math.MaxInt32)},
+	properties.ConsumerHeartbeatInterval: {"5000", between(1, math.MaxInt32)},
+	properties.ConsumerAssignors:         {"uniform,range", listOf("uniform", "range")},
 }
 
 // coarseKeys are older keys for some topic defaults, in minutes or hours. The key in

@@ -172,6 +172,8 @@ func (s *Set) reportMetadata(err error) {
 	s.conditions.Report(s.log, slog.LevelWarn, "the cluster's metadata can't be read, so topics may lack partitions and settings", err)
 }
 
+func (s *Set) Properties() config.Server { return s.stores[0].TopicDefaults() }
+
 func (s *Set) TopicConfig(t *source.StoredTopic) map[string]config.Value {
 	own := s.ownConfig(t)
 	all := config.Effective(s.stores[0].TopicDefaults(), own)
