@@ -21,6 +21,9 @@ type Decoder struct {
 	// MaxBytes is the maximum size of a batch's decompressed records in bytes. 0 means the
 	// whole budget, or DefaultMaxBytes if there is no budget.
 	MaxBytes int
+	// MaxRecordBytes, if not 0, ends decompression early with ErrTooLarge: the buffer doesn't
+	// grow for a batch with a longer record. The records of a batch that fits aren't checked.
+	MaxRecordBytes int
 	// Expect is the size of the next batch's decompressed records in bytes, or 0 if it is
 	// unknown.
 	Expect int
@@ -123,13 +126,33 @@ func (d *Decoder) inflate(h *Header, src []byte) ([]byte, error) {
 			return nil, err
 		}
 		out, err := d.fill(codec, size, src)
-		if !errors.Is(err, ErrTooLarge) || size == limit {
-			return out, err
+		if err == nil {
+			return out, nil
 		}
-		if size *= 2; size < large {
+		if !errors.Is(err, ErrTooLarge) || size == limit {
+			return nil, err
+		}
+		if h.Magic == Magic && d.MaxRecordBytes > 0 && hasLongRecord(out, d.MaxRecordBytes) {
+			return nil, ErrTooLarge
+		}
+		size *= 2
+		if size < large {
 			size *= 2
 		}
 	}
+}
+
+// hasLongRecord reports whether a record that begins in b is longer than most bytes. b may end within a record.
+func hasLongRecord(b []byte, most int) bool {
+	for len(b) > 0 {
+		u, next := uvarint32(b, 0)
+		size := int(unzigzag32(u))
+		if size <= 0 || size > len(b)-next {
+			return size > most
+		}
+		b = b[next+size:]
+	}
+	return false
 }
 
 // fill decompresses into the first size bytes of the buffer.

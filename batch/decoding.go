@@ -48,6 +48,10 @@ func (d *Decoding) Release() {
 		d.Buf = nil
 	}
 	d.Trim()
-	d.Decoder.Context, d.Decoder.Overdraws, d.Records = nil, false, Records{}
+	d.Decoder.Context = nil
+	d.Decoder.Overdraws = false
+	d.Decoder.MaxBytes = 0
+	d.Decoder.MaxRecordBytes = 0
+	d.Records = Records{}
 	decodings.Put(d)
 }

@@ -22,7 +22,8 @@ type decompressors struct {
 }
 
 // decompress decompresses src and appends the result to dst, without growing dst. It
-// returns ErrTooLarge if the capacity is too small, and ErrCodec if src is damaged.
+// returns ErrCodec if src is damaged. If the capacity is too small, it returns ErrTooLarge
+// and a beginning of the result.
 func (d *decompressors) decompress(c Codec, dst, src []byte) ([]byte, error) {
 	var err error
 	d.in.Reset(src)
@@ -94,7 +95,7 @@ func (d *decompressors) appendZstd(dst, src []byte) ([]byte, error) {
 	// If the room ends within a block, the decoder may return the same error as for a damaged one. More room tells.
 	const blockRoom = 128<<10 + 64
 	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && cap(dst)-len(out) < blockRoom {
-		return dst, ErrTooLarge
+		return out, ErrTooLarge
 	}
 	if err != nil {
 		return dst, err
@@ -116,7 +117,7 @@ func readAll(dst []byte, r io.Reader) ([]byte, error) {
 		n, err := r.Read(room)
 		switch {
 		case full && n > 0:
-			return dst[:start], ErrTooLarge
+			return dst, ErrTooLarge
 		case !full:
 			dst = dst[:len(dst)+n]
 		}
@@ -174,7 +175,7 @@ func appendSnappy(dst, src []byte) ([]byte, error) {
 		}
 		var err error
 		if dst, err = appendSnappyBlock(dst, src[:n]); err != nil {
-			return dst[:start], err
+			return dst, err
 		}
 		src = src[n:]
 	}

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"context"
 	"fmt"
 
 	"klogfs/batch"
@@ -16,10 +17,15 @@ import (
 // If it returns an error, nothing was stored. The error wraps txn.ErrInvalidBatch,
 // RecordErrors with config.ErrInvalidRecord, ErrTooLarge, or one of the errors of Append.
 func (p *Producer) AppendBatch(raw []byte) (partition.AppendInfo, error) {
+	return p.AppendBatchContext(context.Background(), raw)
+}
+
+// AppendBatchContext is like AppendBatch. The context limits how long it waits until it can decompress the batch.
+func (p *Producer) AppendBatchContext(ctx context.Context, raw []byte) (partition.AppendInfo, error) {
 	config := p.Env.Config.Load()
 	e := newEncoder(config, p.Shared.Now())
 	defer e.release()
-	b, err := p.encodeProduced(raw, e, config)
+	b, err := p.encodeProduced(ctx, raw, e, config)
 	if err != nil {
 		return partition.AppendInfo{}, fmt.Errorf("append to %s: %w", p.Name(), err)
 	}
@@ -29,10 +35,17 @@ func (p *Producer) AppendBatch(raw []byte) (partition.AppendInfo, error) {
 // encodeProduced validates a batch and adds it to the encoder. When it returns, the memory for
 // decoding the batch is free again, so the caller doesn't hold it while it waits for other
 // appends.
-func (p *Producer) encodeProduced(raw []byte, e *encoder, c *config.Topic) (producedBatch, error) {
-	d := batch.NewDecoding()
+func (p *Producer) encodeProduced(ctx context.Context, raw []byte, e *encoder, c *config.Topic) (producedBatch, error) {
+	h, _ := batch.ParseHeader(raw) // checkProduced returns the error
+	if h.Attributes.Codec() != batch.CodecNone || c.Recompress && c.Compression != batch.CodecNone {
+		if err := awaitTurn(ctx); err != nil {
+			return producedBatch{}, err
+		}
+		defer endTurn()
+	}
+	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	b, err := checkProduced(raw, d, p.Shared.Segments.Budget, &e.rules)
+	b, err := checkProduced(raw, d, p.Shared.Segments.Budget, c, &e.rules)
 	if err == nil {
 		err = e.addProduced(raw, &b, d, c)
 	}
@@ -53,6 +66,9 @@ func (e *encoder) addProduced(raw []byte, b *producedBatch, d *batch.Decoding, c
 		for d.Records.Next(&r) {
 			headers = r.AppendHeaders(headers[:0])
 			e.builder.Append(r.Timestamp, r.Key, r.Value, headers)
+			if c.Compression == batch.CodecNone && int64(e.builder.Len()) > c.MaxMessageBytes {
+				break // finish refuses the batch
+			}
 		}
 		e.text = b.text
 		return e.finish()

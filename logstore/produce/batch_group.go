@@ -33,7 +33,7 @@ func (g *batchGroup) add(raw []byte, end int) error {
 	d := batch.NewDecoding()
 	defer d.Release()
 	start := len(g.data)
-	b, err := checkProduced(raw, d, g.budget, &g.rules)
+	b, err := checkProduced(raw, d, g.budget, g.config, &g.rules)
 	if err == nil {
 		err = g.addProduced(raw, &b, d, g.config)
 	}

@@ -3,7 +3,6 @@ package produce
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"klogfs/batch"
 	"klogfs/logstore/config"
@@ -62,14 +61,12 @@ type recordLimit struct {
 	bytes, maxMessageBytes int64
 }
 
-// limitOf returns the limit for a topic. As in Kafka, max.message.bytes applies to a batch after compression, so a record
-// may be larger before.
+// limitOf returns the limit for the records that klogfs encodes for a topic.
 func limitOf(c *config.Topic) recordLimit {
-	const least, ratio = 16 << 20, 8
 	if c.Compression == batch.CodecNone {
 		return recordLimit{c.MaxMessageBytes, c.MaxMessageBytes}
 	}
-	return recordLimit{max(c.MaxMessageBytes, min(max(least, ratio*c.MaxMessageBytes), math.MaxInt32)), c.MaxMessageBytes}
+	return compressedLimit(c)
 }
 
 // exceeded returns the error for something that is over the limit.

@@ -22,23 +22,22 @@ type producedBatch struct {
 // checkProduced validates a batch and decodes its records into d. It ignores the base offset and
 // the leader epoch, because the log assigns them. The error wraps txn.ErrInvalidBatch,
 // config.ErrInvalidRecord or ErrTooLarge.
-func checkProduced(raw []byte, d *batch.Decoding, budget *batch.Budget, rules *config.Rules) (producedBatch, error) {
+func checkProduced(raw []byte, d *batch.Decoding, budget *batch.Budget, c *config.Topic, rules *config.Rules) (producedBatch, error) {
 	var b producedBatch
 	var err error
 	if b.header, err = batch.ParseHeader(raw); err == nil {
 		err = checkProducedHeader(&b.header)
 	}
-	if err == nil {
-		d.Decoder.Budget, d.Decoder.Expect = budget, 0
-		err = d.Decoder.Decode(raw, &d.Records)
-	}
 	if err != nil {
 		return b, invalidBatch(err)
+	}
+	if err := unpack(raw, &b.header, d, budget, c); err != nil {
+		return b, err
 	}
 	if b.header.Attributes.Control() {
 		return b, b.readMarker(d)
 	}
-	return b, b.checkRecords(d, rules)
+	return b, b.checkRecords(d, rules, compressedLimit(c))
 }
 
 // invalidBatch returns an error that wraps txn.ErrInvalidBatch. The result is never a
@@ -85,7 +84,7 @@ func checkProducedHeader(h *batch.Header) error {
 }
 
 // checkRecords validates each record against the topic's configuration.
-func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) error {
+func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules, limit recordLimit) error {
 	b.maxTimestamp = -1
 	next := b.header.BaseOffset
 	var r batch.Record
@@ -93,6 +92,9 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules) err
 	for d.Records.Next(&r) {
 		if r.Offset != next {
 			return invalidBatch(batch.ErrOffsetOrder)
+		}
+		if int64(r.Size()) > limit.bytes {
+			return limit.exceeded(fmt.Sprintf("record of %d bytes", r.Size()))
 		}
 		if r.HeaderCount() > batch.MaxHeaders {
 			return invalidBatch(batch.ErrTooManyHeaders)

@@ -1,0 +1,81 @@
+package produce
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime"
+	"testing"
+
+	"klogfs/batch"
+	"klogfs/internal/test/testbatch"
+)
+
+// zeros returns a batch whose records have values of some sizes.
+func zeros(t *testing.T, codec batch.Codec, sizes ...int) []byte {
+	return testbatch.New(t, batch.BuilderOptions{Codec: codec}, func(b *batch.Builder) {
+		for _, size := range sizes {
+			b.AppendValue(testNow, make([]byte, size))
+		}
+	})
+}
+
+func TestLongRecordIsRefusedEarly(t *testing.T) {
+	const limit = 16 << 20
+	for _, codec := range []batch.Codec{batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
+		p, _ := newProducer(t, nil)
+		for _, sizes := range [][]int{{limit + 1000}, {10, 10, 2*limit + 1000}} {
+			raw := zeros(t, codec, sizes...)
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, err := p.AppendBatch(raw)
+			runtime.ReadMemStats(&after)
+			if !errors.Is(err, ErrTooLarge) {
+				t.Errorf("%s, %d: %v", codec, sizes, err)
+			}
+			declared := codec == batch.CodecZstd && len(sizes) > 1 // then the buffer has the whole size at once
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit && !declared {
+				t.Errorf("%s, %d: %d bytes were allocated", codec, sizes, allocated)
+			}
+		}
+		if p.EndOffset() != 0 {
+			t.Errorf("%s: the log ends at %d", codec, p.EndOffset())
+		}
+	}
+}
+
+func TestLimitsBeforeCompression(t *testing.T) {
+	const limit = 16 << 20
+	largest := zeros(t, batch.CodecZstd, limit-1, 1000)
+	longer := zeros(t, batch.CodecZstd, limit+1)
+	many := zeros(t, batch.CodecZstd, limit-1, limit-1, limit-1, limit-1, 1000)
+	usual, _ := newProducer(t, nil)
+	raised, _ := newProducer(t, map[string]string{"max.message.bytes": "3000000"})
+	if _, err := usual.AppendBatch(largest); err != nil {
+		t.Errorf("a record at the limit: %v", err)
+	}
+	for name, raw := range map[string][]byte{"a longer record": longer, "many records": many} {
+		if _, err := usual.NewBatchWriter().Write(bytes.Clone(raw)); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if _, err := raised.AppendBatch(raw); err != nil {
+			t.Errorf("%s with a higher max.message.bytes: %v", name, err)
+		}
+	}
+}
+
+func TestWaitForDecompressionEnds(t *testing.T) {
+	p, _ := newProducer(t, nil)
+	for range cap(unpacking) {
+		unpacking <- struct{}{}
+		defer endTurn()
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := p.AppendBatchContext(ctx, zeros(t, batch.CodecGzip, 10)); !errors.Is(err, context.Canceled) {
+		t.Errorf("a compressed batch: %v", err)
+	}
+	if _, err := p.AppendBatchContext(ctx, zeros(t, batch.CodecNone, 10)); err != nil {
+		t.Errorf("a batch without compression: %v", err)
+	}
+}
