@@ -45,7 +45,7 @@ func (c *conn) topicToConfigure(kind kmsg.ConfigResourceType, name string) (*sou
 // alterConfigs replaces all keys that were set for some topics.
 func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
-	for _, want := range req.Resources {
+	for _, want := range whileWanted(c, req.Resources) {
 		settings := map[string]string{}
 		for _, key := range want.Configs {
 			if key.Value != nil {
@@ -66,7 +66,7 @@ func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 
 func (c *conn) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	for _, want := range req.Resources {
+	for _, want := range whileWanted(c, req.Resources) {
 		changes, err := c.planChanges(&want)
 		if err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopicConfig(want.ResourceName, changes)

@@ -126,6 +126,7 @@ func (c *conn) answer(b []byte) error {
 	if req.IsFlexible() && h.key != apiVersionsKey {
 		c.head = append(c.head, 0) // no tags
 	}
+	c.watch(req)
 	response, err := c.respond(a, req)
 	c.working.Store(c.login.done)
 	if err == nil {
@@ -147,10 +148,12 @@ func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
 	}
 	return build(c, func() ([]byte, int) {
 		resp := resp
-		if a.kind == listing {
-			c.listing <- struct{}{}
-			defer func() { <-c.listing }()
+		if a.kind == listing && c.listing.await(c.ctx) {
+			defer c.listing.end()
 			resp = a.handle(c, req)
+		}
+		if c.ctx.Err() != nil { // the response may be incomplete
+			return nil, 0
 		}
 		resp.SetVersion(req.GetVersion())
 		b := c.encode(resp)

@@ -23,7 +23,8 @@ var configSources = map[config.Source]kmsg.ConfigSource{
 
 func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
-	for _, want := range distinct(req.Resources, func(r kmsg.DescribeConfigsRequestResource) [2]any { return [2]any{r.ResourceType, r.ResourceName} }) {
+	resource := func(r kmsg.DescribeConfigsRequestResource) [2]any { return [2]any{r.ResourceType, r.ResourceName} }
+	for _, want := range whileWanted(c, distinct(req.Resources, resource)) {
 		values, err := c.configOf(&want)
 		described := kmsg.DescribeConfigsResponseResource{ResourceType: want.ResourceType, ResourceName: want.ResourceName, ErrorCode: c.code(err)}
 		for _, name := range slices.Sorted(maps.Keys(values)) {

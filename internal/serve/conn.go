@@ -21,7 +21,7 @@ import (
 	"klogfs/internal/serve/group"
 )
 
-// conn is the connection of a client. Only its goroutine uses it, except for cancel, opened and working.
+// conn is the connection of a client. Only its goroutine uses it, except for cancel, lookout, opened and working.
 type conn struct {
 	*Server
 	// Advertised is that of the listener that has accepted the connection.
@@ -30,10 +30,13 @@ type conn struct {
 	// stream is tcp, or TLS on it.
 	stream net.Conn
 	in     *bufio.Reader
-	// ctx ends with the connection. cancel closes it for a reason.
-	ctx    context.Context
+	// open ends with the connection. cancel closes it for a reason.
+	open   context.Context
 	cancel context.CancelCauseFunc
-	opened time.Time
+	// ctx ends with open, or when the lookout finds that the client has gone.
+	ctx     context.Context
+	lookout lookout
+	opened  time.Time
 	// working is set once the client has logged in and sent a request.
 	working atomic.Bool
 
@@ -56,8 +59,9 @@ func newConn(ctx context.Context, s *Server, tcp *net.TCPConn) *conn {
 		c.stream = tls.Server(tcp, s.TLS)
 	}
 	c.in = bufio.NewReaderSize(c.stream, 1<<10)
-	c.ctx, c.cancel = context.WithCancelCause(ctx)
-	context.AfterFunc(c.ctx, func() { _ = tcp.Close() }) // the client sees all that matters
+	c.open, c.cancel = context.WithCancelCause(ctx)
+	c.ctx, c.lookout.abandon = context.WithCancelCause(c.open)
+	context.AfterFunc(c.open, func() { _ = tcp.Close() }) // the client sees all that matters
 	return c
 }
 
@@ -69,7 +73,11 @@ func (c *conn) serve() (err error) {
 		if err == nil {
 			err = c.answer(request)
 		}
-		if c.releaseRequest(); err != nil {
+		c.releaseRequest()
+		if errors.Is(context.Cause(c.ctx), errGone) && c.login.done {
+			return c.drain()
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -85,7 +93,7 @@ func (*conn) survive(report func(error)) {
 // end closes the connection, and logs why.
 func (c *conn) end(err error) {
 	c.cancel(err)
-	err = context.Cause(c.ctx)
+	err = context.Cause(c.open)
 	reason, ok := errors.AsType[*closing](err)
 	if !ok {
 		c.Log.Debug("connection ended", slog.String("client", c.client.Host), slog.Any("cause", err))
@@ -109,21 +117,31 @@ func timeoutAs(err, reason error) error {
 // mostAtOnce is how many bytes a client must take within stallTime.
 const mostAtOnce = 1 << 20
 
-// write sends bytes.
+// write sends a response, or its next part.
 func (c *conn) write(b []byte) error {
+	b, err := c.lookout.stop(b)
+	if err != nil {
+		return err
+	}
+	return c.send(b)
+}
+
+func (c *conn) send(b []byte) error {
 	for chunk := range slices.Chunk(b, mostAtOnce) {
 		if err := c.tcp.SetWriteDeadline(time.Now().Add(c.stallTime())); err != nil {
 			return err
 		}
 		n, err := c.stream.Write(chunk)
-		if c.counted.sent.Add(int64(n)); err != nil {
+		c.counted.sent.Add(int64(n))
+		if err != nil {
 			return timeoutAs(err, errStalled)
 		}
 	}
 	return nil
 }
 
-// await waits for the answer of a group. That can take minutes, so it also looks whether the client is still there.
+// await waits for the answer of a group. That can take minutes, and holds up the other members. So a client that has shut down
+// writing counts as gone here: behind a proxy, nothing else shows that it has died.
 func await[T any](c *conn, answer <-chan *T) *T {
 	c.memory.release(c, 0) // the group has copied what it needs
 	look := time.NewTicker(5 * time.Second)
@@ -135,20 +153,11 @@ func await[T any](c *conn, answer <-chan *T) *T {
 		case <-c.ctx.Done():
 			return new(T) // it can't be sent
 		case <-look.C:
-			if c.hasHungUp() {
+			if c.events()&unix.POLLRDHUP != 0 {
 				c.cancel(io.EOF)
 			}
 		}
 	}
-}
-
-func (c *conn) hasHungUp() (gone bool) {
-	err := c.control(func(fd int) {
-		polled := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, _ := unix.Poll(polled, 0) // the next look tries again
-		gone = n > 0
-	})
-	return gone || err != nil
 }
 
 // control calls a function with the socket's descriptor.

@@ -36,7 +36,7 @@ func repeated[E any](all []E, name func(E) string) map[string]bool {
 func (c *conn) createTopics(req *kmsg.CreateTopicsRequest) kmsg.Response {
 	name := func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic }
 	resp, twice, left := kmsg.NewPtrCreateTopicsResponse(), repeated(req.Topics, name), int32(mostNewPartitions)
-	for _, want := range distinct(req.Topics, name) {
+	for _, want := range whileWanted(c, distinct(req.Topics, name)) {
 		t := kmsg.NewCreateTopicsResponseTopic()
 		t.Topic = want.Topic
 		partitions, settings, err := c.planTopic(&want)
@@ -46,8 +46,6 @@ func (c *conn) createTopics(req *kmsg.CreateTopicsRequest) kmsg.Response {
 		case err != nil:
 		case partitions > left:
 			err = errTooManyPartitions
-		case c.ctx.Err() != nil: // thousands of topics must not hold up the end of the server
-			return nil
 		case !req.ValidateOnly:
 			err = c.writer.CreateTopic(want.Topic, partitions, settings)
 		}
@@ -126,9 +124,9 @@ func (c *conn) createUnknown(req *kmsg.MetadataRequest) {
 		return
 	}
 	left := int64(mostNewPartitions) // the client asks again for the others
-	for _, want := range req.Topics {
+	for _, want := range whileWanted(c, req.Topics) {
 		name := text(want.Topic)
-		if topics.ByName[name] != nil || coordinator.IsStateTopic(name) || layout.ValidateNewTopic(name) != nil || left <= 0 || c.ctx.Err() != nil {
+		if topics.ByName[name] != nil || coordinator.IsStateTopic(name) || layout.ValidateNewTopic(name) != nil || left <= 0 {
 			continue
 		}
 		if err := c.writer.CreateTopic(name, 0, nil); !errors.Is(err, logstore.ErrTopicExists) {
@@ -141,7 +139,7 @@ func (c *conn) createUnknown(req *kmsg.MetadataRequest) {
 func (c *conn) createPartitions(req *kmsg.CreatePartitionsRequest) kmsg.Response {
 	name := func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
 	resp, twice, left := kmsg.NewPtrCreatePartitionsResponse(), repeated(req.Topics, name), int32(mostNewPartitions)
-	for _, want := range distinct(req.Topics, name) {
+	for _, want := range whileWanted(c, distinct(req.Topics, name)) {
 		added, err := c.planGrowth(&want)
 		switch {
 		case twice[want.Topic]:

@@ -20,7 +20,7 @@ func (c *conn) mayDeleteOffsets() error {
 
 func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteGroupsResponse()
-	for _, name := range distinct(req.Groups, itself) {
+	for _, name := range whileWanted(c, distinct(req.Groups, itself)) {
 		err := c.mayDeleteOffsets()
 		if err == nil {
 			err = c.WithoutMembers(name, func() error { return c.writer.DeleteOffsets(name) })

@@ -17,7 +17,8 @@ func (c *conn) deleteTopics(req *kmsg.DeleteTopicsRequest) kmsg.Response {
 			wanted = append(wanted, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 		}
 	}
-	for _, want := range distinct(wanted, func(t kmsg.DeleteTopicsRequestTopic) [2]any { return [2]any{text(t.Topic), t.TopicID} }) {
+	topic := func(t kmsg.DeleteTopicsRequestTopic) [2]any { return [2]any{text(t.Topic), t.TopicID} }
+	for _, want := range whileWanted(c, distinct(wanted, topic)) {
 		t := kmsg.DeleteTopicsResponseTopic{Topic: want.Topic, TopicID: want.TopicID}
 		t.ErrorCode, t.ErrorMessage = c.outcome(req, c.deleteTopic(&t))
 		resp.Topics = append(resp.Topics, t)
@@ -46,7 +47,7 @@ func (c *conn) deleteRecords(req *kmsg.DeleteRecordsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	for _, t := range req.Topics {
 		answered := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
-		for _, want := range t.Partitions {
+		for _, want := range whileWanted(c, t.Partitions) {
 			p := kmsg.DeleteRecordsResponseTopicPartition{Partition: want.Partition}
 			start, err := c.deleteBefore(logstore.TopicPartition{Topic: t.Topic, Partition: want.Partition}, want.Offset)
 			if p.LowWatermark = start; err != nil {

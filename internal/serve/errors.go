@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ var (
 	errTooLarge      = newClosing("size", "the request is too large", slog.LevelWarn)
 	errIdle          = newClosing("idle", "no request within --idle-timeout", slog.LevelDebug)
 	errStalled       = newClosing("stalled", "the client has stopped in the middle of a request or a response", slog.LevelInfo)
+	errHalfClosed    = newClosing("stalled", "a slow response has 16 MiB or more, and the client has shut down writing", slog.LevelInfo)
 	errMalformed     = newClosing("protocol", "malformed request", slog.LevelWarn)
 	errUnsupported   = newClosing("protocol", "unsupported request", slog.LevelWarn)
 	errHTTP          = newClosing("protocol", "the client speaks HTTP, but this port is for Kafka's protocol", slog.LevelWarn)
@@ -122,6 +124,9 @@ func (c *conn) code(err error) int16 {
 		if errors.Is(err, known.err) {
 			return known.code.Code
 		}
+	}
+	if errors.Is(err, context.Canceled) && c.ctx.Err() != nil { // no client gets this code
+		return kerr.NotLeaderForPartition.Code
 	}
 	if batch.IsCorruption(err) {
 		return kerr.CorruptMessage.Code

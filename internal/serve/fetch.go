@@ -19,7 +19,7 @@ const (
 	mostFetched = 55 << 20
 	// mostInMemory is the size of converted batches from which on a response gets no more.
 	mostInMemory = 1 << 20
-	// longestPoll limits the wait of a fetch, during which the server doesn't notice that a client has gone.
+	// longestPoll limits the wait of a fetch, because a client's machine may fail without a word.
 	longestPoll = 30 * time.Second
 )
 
@@ -49,6 +49,9 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 		r.traffic, all = traffic(all), nil
 		return r, cap(r.b)
 	})
+	if c.ctx.Err() != nil { // the response may be incomplete
+		return nil
+	}
 	if err == nil {
 		c.counted.addFetched(r.traffic)
 		err = c.sendFetched(r)
@@ -112,6 +115,9 @@ func (c *conn) collect(req *kmsg.FetchRequest, all []fetched) (_ []fetched, comp
 		}
 		for j := range req.Topics[i].Partitions {
 			want := &req.Topics[i].Partitions[j]
+			if c.ctx.Err() != nil { // nobody gets the response, so read no further log
+				t = nil
+			}
 			if inMemory >= mostInMemory {
 				most = 0
 			}

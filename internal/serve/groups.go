@@ -45,7 +45,7 @@ func (c *conn) leaveGroup(req *kmsg.LeaveGroupRequest) kmsg.Response {
 	if req.Version < withMembers {
 		resp.ErrorCode = c.groups.Leave(req.Group, req.MemberID, nil)
 	}
-	for _, m := range req.Members {
+	for _, m := range whileWanted(c, req.Members) {
 		code := c.groups.Leave(req.Group, m.MemberID, m.InstanceID)
 		resp.Members = append(resp.Members, kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: code})
 	}
@@ -64,7 +64,7 @@ const consumerProtocol = "consumer"
 func (c *conn) describeGroups(req *kmsg.DescribeGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	names, err := c.source.Groups()
-	for _, name := range distinct(req.Groups, itself) {
+	for _, name := range whileWanted(c, distinct(req.Groups, itself)) {
 		described, active := c.groups.Describe(name)
 		if _, committed := slices.BinarySearch(names, name); !active && committed {
 			described.State, described.ProtocolType = group.Empty, consumerProtocol

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -66,7 +67,14 @@ func (c *conn) answerBareLogin(message []byte) error {
 }
 
 func (c *conn) stepLogin(message []byte) (answer []byte, err error) {
-	answer, c.login.done, err = c.login.attempt.Step(message)
+	if !c.hashing.await(c.ctx) {
+		c.login.failure = context.Cause(c.ctx)
+		return nil, c.login.failure
+	}
+	func() {
+		defer c.hashing.end()
+		answer, c.login.done, err = c.login.attempt.Step(message)
+	}()
 	user := usertext.Clip(c.login.attempt.User(), 100)
 	if err != nil {
 		c.login.failure = fmt.Errorf("%w: user %q: %w", errLogin, user, err)

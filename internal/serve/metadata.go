@@ -37,7 +37,7 @@ func (c *conn) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 		topics = c.source.Catalog(true)
 	}
 	described := map[*source.StoredTopic]bool{}
-	for _, want := range req.Topics {
+	for _, want := range whileWanted(c, req.Topics) {
 		if t := find(want); t == nil {
 			resp.Topics = append(resp.Topics, c.unknownTopic(want))
 		} else if !described[t] {

@@ -17,7 +17,7 @@ func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
 		return c.offsetFetchOfOneGroup(req)
 	}
 	resp := kmsg.NewPtrOffsetFetchResponse()
-	for _, want := range distinct(req.Groups, func(g kmsg.OffsetFetchRequestGroup) string { return g.Group }) {
+	for _, want := range whileWanted(c, distinct(req.Groups, func(g kmsg.OffsetFetchRequestGroup) string { return g.Group })) {
 		answered := c.fetchCommits(req, &want)
 		if answered.ErrorCode != 0 {
 			answered.Topics = nil

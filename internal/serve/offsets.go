@@ -17,11 +17,12 @@ func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp, topics := kmsg.NewPtrListOffsetsResponse(), c.source.Catalog(false)
 	for _, t := range req.Topics {
 		answered := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
-		for _, want := range distinct(t.Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) int32 { return p.Partition }) {
+		number := func(p kmsg.ListOffsetsRequestTopicPartition) int32 { return p.Partition }
+		for _, want := range whileWanted(c, distinct(t.Partitions, number)) {
 			p := kmsg.ListOffsetsResponseTopicPartition{Partition: want.Partition, Offset: -1, Timestamp: -1, LeaderEpoch: -1}
 			log, err := findLog(topics.ByName[t.Topic], want.Partition)
 			if err == nil {
-				err = listOffset(log, &want, req.IsolationLevel == readCommitted, &p)
+				err = c.listOffset(log, &want, req.IsolationLevel == readCommitted, &p)
 			}
 			p.ErrorCode = c.code(err)
 			answered.Partitions = append(answered.Partitions, p)
@@ -32,7 +33,7 @@ func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 }
 
 // listOffset fills in the answer for a partition. It leaves it as it is if no record is late enough.
-func listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTopicPartition, committed bool, p *kmsg.ListOffsetsResponseTopicPartition) error {
+func (c *conn) listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTopicPartition, committed bool, p *kmsg.ListOffsetsResponseTopicPartition) error {
 	state, err := stateOf(log, want.CurrentLeaderEpoch, true)
 	if err != nil {
 		return err
@@ -47,10 +48,16 @@ func listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTopicPartitio
 			return err
 		}
 	}
-	switch {
-	case at == cluster.Latest:
-		p.Offset, p.LeaderEpoch = end, state.Epoch
+	if at == cluster.Latest {
+		p.Offset = end
+		p.LeaderEpoch = state.Epoch
 		return nil
+	}
+	if !c.searching.await(c.ctx) {
+		return c.ctx.Err()
+	}
+	defer c.searching.end()
+	switch {
 	case at == cluster.MaxTimestamp:
 		if at, err = log.MaxTimestamp(); err != nil || at < 0 {
 			return err
@@ -72,7 +79,7 @@ func (c *conn) offsetForLeaderEpoch(req *kmsg.OffsetForLeaderEpochRequest) kmsg.
 	resp, topics := kmsg.NewPtrOffsetForLeaderEpochResponse(), c.source.Catalog(false)
 	for _, t := range req.Topics {
 		answered := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
-		for _, want := range t.Partitions {
+		for _, want := range whileWanted(c, t.Partitions) {
 			p := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: want.Partition, LeaderEpoch: -1, EndOffset: -1}
 			log, err := findLog(topics.ByName[t.Topic], want.Partition)
 			if err == nil {

@@ -34,7 +34,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 		answered.Topic = t.Topic
 		answered.TopicID = t.TopicID
 		answered.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
-		for j := range t.Partitions {
+		for j := range whileWanted(c, t.Partitions) {
 			sent, answer := &t.Partitions[j], &answered.Partitions[j]
 			answer.Default()
 			answer.Partition, answer.BaseOffset = sent.Partition, -1
@@ -43,9 +43,11 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
 			case p.Files().Env.Config.Load().FlushMessages < math.MaxInt64 && (len(req.Topics) > 1 || len(t.Partitions) > 1):
-				c.syncing <- struct{}{}
+				if !c.syncing.await(c.ctx) {
+					break
+				}
 				syncing.Go(func() { // so the partitions share the wait for the disk
-					defer func() { <-c.syncing }()
+					defer c.syncing.end()
 					defer c.survive(c.cancel)
 					c.appendBatch(req, p, sent.Records, answer)
 				})
@@ -55,7 +57,8 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			}
 		}
 	}
-	if syncing.Wait(); awaited {
+	syncing.Wait()
+	if awaited {
 		runtime.Gosched() // so a waiting fetch runs on this thread, and doesn't wait for another one to wake up
 	}
 	if req.Acks != 0 {
@@ -90,7 +93,7 @@ func (c *conn) producedTo(req *kmsg.ProduceRequest, topic namedTopic, number int
 func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent []byte, answer *kmsg.ProduceResponseTopicPartition) {
 	var info partition.AppendInfo
 	write := func() (err error) {
-		info, err = p.AppendBatch(sent)
+		info, err = p.AppendBatchContext(c.ctx, sent)
 		return err
 	}
 	h, err := checkSent(req.Version, sent)

@@ -73,9 +73,6 @@ func (c *conn) outcome(req kmsg.Request, err error) (int16, *string) {
 
 // topicToChange returns a topic that exists, and that clients may change.
 func (c *conn) topicToChange(name string) (*source.StoredTopic, error) {
-	if c.ctx.Err() != nil { // thousands of topics must not hold up the end of the server
-		return nil, logstore.ErrClosed
-	}
 	if err := c.mayChange(name); err != nil {
 		return nil, err
 	}

@@ -66,9 +66,11 @@ type Server struct {
 	counted      counters
 	started      time.Time
 	// listing has an element for each request whose response grows with the number of partitions.
-	listing chan struct{}
+	listing turns
 	// syncing has an element for each append that has a goroutine of its own.
-	syncing chan struct{}
+	syncing turns
+	// searching has an element for each lookup of a time, and hashing for each step of a login.
+	searching, hashing turns
 
 	mu    sync.Mutex
 	conns map[*conn]struct{}
@@ -80,6 +82,8 @@ func New(from source.Stored, opts Options) *Server {
 		Options: opts, source: from, writer: from.Writer(), groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
 		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), syncing: make(chan struct{}, 256), conns: map[*conn]struct{}{},
 	}
+	s.searching = make(turns, 8*runtime.GOMAXPROCS(0))
+	s.hashing = make(turns, runtime.GOMAXPROCS(0))
 	if s.writer != nil {
 		store, d := s.writer.Opened()
 		s.transactions = transactions.Start(d, store, opts.Log)

@@ -51,6 +51,8 @@ func TestLimitsBeforeCompression(t *testing.T) {
 	many := zeros(t, batch.CodecZstd, limit-1, limit-1, limit-1, limit-1, 1000)
 	usual, _ := newProducer(t, nil)
 	raised, _ := newProducer(t, map[string]string{"max.message.bytes": "3000000"})
+	usual.Shared.Segments.Budget = batch.NewBudget(batch.DefaultMaxBytes)
+	raised.Shared.Segments.Budget = usual.Shared.Segments.Budget
 	if _, err := usual.AppendBatch(largest); err != nil {
 		t.Errorf("a record at the limit: %v", err)
 	}
