@@ -38,6 +38,7 @@ func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
 		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
 			if err = source.ErrActiveGroup; known {
 				resp.Topics, err = c.deleteOffsets(req, topics, members)
+				c.journal.Prune(req.Group)
 			}
 		})
 	}
@@ -80,6 +81,7 @@ func (s *Server) WithoutMembers(group string, change func() error) (err error) {
 	s.groups.WithSubscriptions(group, func(_ map[string]bool, members, _ bool) {
 		if err = fmt.Errorf("%q: %w", group, source.ErrActiveGroup); !members {
 			err = change()
+			s.journal.Prune(group)
 		}
 	})
 	return err

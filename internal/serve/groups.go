@@ -19,6 +19,9 @@ func (c *conn) findCoordinator(req *kmsg.FindCoordinatorRequest) kmsg.Response {
 	default:
 		resp = &kmsg.FindCoordinatorResponse{NodeID: -1, Port: -1, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: new("klogfs has no share groups")}
 	}
+	if req.CoordinatorType == ofGroup {
+		c.journal.Prepare()
+	}
 	for _, key := range distinct(req.CoordinatorKeys, itself) {
 		resp.Coordinators = append(resp.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
 			Key: key, NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode, ErrorMessage: resp.ErrorMessage,
@@ -36,7 +39,7 @@ func (c *conn) syncGroup(req *kmsg.SyncGroupRequest) kmsg.Response {
 }
 
 func (c *conn) heartbeat(req *kmsg.HeartbeatRequest) kmsg.Response {
-	return &kmsg.HeartbeatResponse{ErrorCode: c.groups.Heartbeat(req)}
+	return &kmsg.HeartbeatResponse{ErrorCode: c.groups.Heartbeat(c.client, req)}
 }
 
 func (c *conn) leaveGroup(req *kmsg.LeaveGroupRequest) kmsg.Response {

@@ -16,6 +16,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/serve/group"
+	"klogfs/internal/serve/group/journal"
 	"klogfs/internal/serve/sasl"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
@@ -58,9 +59,10 @@ const nodeID = 1
 type Server struct {
 	Options
 	source source.Stored
-	// writer and transactions are nil if clients can only read.
+	// writer, transactions and journal are nil if clients can only read.
 	writer       source.StoredWriter
 	transactions *transactions.Coordinator
+	journal      *journal.Journal
 	groups       *group.Coordinator
 	memory       memory
 	counted      counters
@@ -79,7 +81,7 @@ type Server struct {
 // New returns a server for a source. For a store, it starts the transaction coordinator, which runs until the source is closed.
 func New(from source.Stored, opts Options) *Server {
 	s := &Server{
-		Options: opts, source: from, writer: from.Writer(), groups: group.New(opts.Log), memory: memory{limit: opts.Memory}, started: time.Now(),
+		Options: opts, source: from, writer: from.Writer(), memory: memory{limit: opts.Memory}, started: time.Now(),
 		listing: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), syncing: make(chan struct{}, 256), conns: map[*conn]struct{}{},
 	}
 	s.searching = make(turns, 8*runtime.GOMAXPROCS(0))
@@ -88,7 +90,10 @@ func New(from source.Stored, opts Options) *Server {
 		store, d := s.writer.Opened()
 		s.transactions = transactions.Start(d, store, opts.Log)
 		s.writer.BeforeClose(s.transactions.Close)
+		s.journal = journal.New(store, opts.Log)
+		s.writer.BeforeClose(s.journal.Close)
 	}
+	s.groups = group.New(opts.Log, s.journal)
 	return s
 }
 
@@ -166,10 +171,12 @@ func (s *Server) admit(c *conn) bool {
 		oldest.cancel(errTooMany)
 	}
 	s.conns[c] = struct{}{}
+	c.client.Holder = s.groups.NewHolder()
 	return true
 }
 
 func (s *Server) forget(c *conn) {
+	c.client.Holder.Close()
 	s.memory.release(c, 0)
 	s.mu.Lock()
 	defer s.mu.Unlock()

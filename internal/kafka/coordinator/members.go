@@ -12,25 +12,13 @@ type Membership struct {
 
 // ParseMembership returns false for the records that don't describe members, and for those of share groups.
 func ParseMembership(key, value []byte) (Membership, bool) {
-	var k struct {
-		Group   string `json:"group"`
-		GroupID string `json:"groupId"`
+	group, typ, ok := GroupOf(key)
+	switch {
+	case ok && typ == groupMetadata:
+		g, valid := ParseClassicGroup(Record{key, value})
+		return Membership{Group: group, Active: valid && len(g.Members) > 0}, true
+	case ok && (typ == consumerMember || typ == streamsMember):
+		return Membership{Group: group, Active: value != nil}, true
 	}
-	typ, ok := prefix(key)
-	describesMembers := typ == groupMetadata || typ == consumerMember || typ == streamsMember
-	if !ok || !describesMembers || !unmarshal(recordKind{topic: offsets, typ: typ}, key[2:], &k) {
-		return Membership{}, false
-	}
-	if typ != groupMetadata {
-		return Membership{Group: k.GroupID, Active: value != nil}, true
-	}
-	return Membership{Group: k.Group, Active: hasClassicMembers(value)}, true
-}
-
-func hasClassicMembers(value []byte) bool {
-	var v struct {
-		Members []struct{} `json:"members"`
-	}
-	version, ok := prefix(value)
-	return ok && unmarshal(recordKind{topic: offsets, typ: groupMetadata, value: true, version: version}, value[2:], &v) && len(v.Members) > 0
+	return Membership{}, false
 }

@@ -1,6 +1,6 @@
 // Package group coordinates the members of consumer groups, in Kafka's classic protocol
-// (org.apache.kafka.coordinator.group.GroupMetadataManager). It knows nothing of commits, and stores nothing: after a
-// restart, members join again.
+// (org.apache.kafka.coordinator.group.GroupMetadataManager). It knows nothing of commits. With a journal, members go on
+// after a restart, and otherwise they join again.
 //
 //	           a member joins, leaves or times out
 //	   ┌──────────────────┬───────────────────────────────────────────┐
@@ -16,18 +16,23 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/serve/group/journal"
+	"klogfs/internal/serve/group/room"
 )
 
 // Coordinator has all groups. It is safe for concurrent use.
 type Coordinator struct {
 	log *slog.Logger
-	// bytes is about how much memory the members take.
-	bytes atomic.Int64
+	// journal is nil if the source is read-only.
+	journal     *journal.Journal
+	room        *room.Room
+	invitations invitations
 
 	mu     sync.Mutex // locked after that of a group, if both are held
 	groups map[string]*group
@@ -36,11 +41,30 @@ type Coordinator struct {
 // mostBytes limits the memory of all members, with their subscriptions and assignments.
 const mostBytes = 128 << 20
 
-// New returns a coordinator without groups.
-func New(log *slog.Logger) *Coordinator { return &Coordinator{log: log, groups: map[string]*group{}} }
+// New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
+func New(log *slog.Logger, saved *journal.Journal) *Coordinator {
+	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
+	saved.Start(c.load)
+	return c
+}
+
+// load is the journal.Loader.
+func (c *Coordinator) load(name string, records []coordinator.Record) (err error) {
+	c.withLoaded(name, func(g *group) { err = g.restore(records) })
+	return err
+}
+
+// NewHolder returns the Holder for the clients of a new connection. The caller must close it.
+func (c *Coordinator) NewHolder() *room.Holder { return c.room.NewHolder() }
 
 // with calls a function with a locked group, which may be new. If that leaves it without members, it is dropped.
 func (c *Coordinator) with(name string, use func(*group)) {
+	c.journal.Await(name)
+	c.withLoaded(name, use)
+}
+
+// withLoaded is like with, but doesn't wait for the journal.
+func (c *Coordinator) withLoaded(name string, use func(*group)) {
 	for {
 		c.mu.Lock()
 		g := c.groups[name]
@@ -63,7 +87,8 @@ func (g *group) locked(use func()) bool {
 		return false
 	}
 	use()
-	if g.dropped = len(g.members) == 0 && len(g.invited) == 0; g.dropped {
+	g.dropped = g.size() == 0
+	if g.dropped {
 		g.coordinator.mu.Lock()
 		delete(g.coordinator.groups, g.name)
 		g.coordinator.mu.Unlock()
@@ -72,9 +97,15 @@ func (g *group) locked(use func()) bool {
 }
 
 // Heartbeat keeps a member alive, and returns an error code.
-func (c *Coordinator) Heartbeat(req *kmsg.HeartbeatRequest) (code int16) {
+func (c *Coordinator) Heartbeat(client Client, req *kmsg.HeartbeatRequest) (code int16) {
 	c.with(req.Group, func(g *group) {
-		if _, code = g.check(req.MemberID, req.InstanceID, req.Generation); code == 0 && g.state == preparing {
+		var m *member
+		m, code = g.check(req.MemberID, req.InstanceID, req.Generation)
+		if code != 0 {
+			return
+		}
+		m.seat.Touch(client.Holder)
+		if g.state == preparing {
 			code = kerr.RebalanceInProgress.Code
 		}
 	})
@@ -84,7 +115,7 @@ func (c *Coordinator) Heartbeat(req *kmsg.HeartbeatRequest) (code int16) {
 // Leave removes a member, and returns an error code. An administrator names a static member only by its instance ID.
 func (c *Coordinator) Leave(name, memberID string, instanceID *string) (code int16) {
 	c.with(name, func(g *group) {
-		if g.uninvite(memberID) {
+		if c.invitations.take(name, memberID) {
 			return
 		}
 		var m *member
@@ -100,7 +131,7 @@ func (c *Coordinator) Leave(name, memberID string, instanceID *string) (code int
 // ends meanwhile, so the commit can't overwrite that of a partition's next owner.
 func (c *Coordinator) Commit(req *kmsg.OffsetCommitRequest, commit func()) (code int16) {
 	c.with(req.Group, func(g *group) {
-		if alone := req.Generation < 0 && len(g.members) == 0; !alone {
+		if alone := req.Generation < 0 && g.size() == 0; !alone {
 			_, code = g.check(req.MemberID, req.InstanceID, req.Generation)
 		}
 		if code == 0 && g.state == completing {
@@ -132,7 +163,7 @@ func (c *Coordinator) CommitInTransaction(req *kmsg.TxnOffsetCommitRequest, comm
 func (c *Coordinator) WithSubscriptions(name string, use func(topics map[string]bool, members, known bool)) {
 	c.with(name, func(g *group) {
 		topics, known := map[string]bool{}, true
-		for _, m := range g.members {
+		for m := range g.all() {
 			for _, p := range m.protocols {
 				// All versions of a subscription begin with the topics.
 				r := kbin.Reader{Src: p.Metadata}
@@ -143,7 +174,7 @@ func (c *Coordinator) WithSubscriptions(name string, use func(topics map[string]
 				known = known && g.protocolType == "consumer" && r.Ok()
 			}
 		}
-		use(topics, len(g.members) > 0, known)
+		use(topics, g.size() > 0, known)
 	})
 }
 
@@ -151,8 +182,8 @@ func (c *Coordinator) WithSubscriptions(name string, use func(topics map[string]
 func (c *Coordinator) Describe(name string) (d kmsg.DescribeGroupsResponseGroup, ok bool) {
 	d.Default()
 	c.with(name, func(g *group) {
-		d.Group, d.State, d.ProtocolType, ok = name, g.state, g.protocolType, len(g.members) > 0
-		for _, m := range g.members {
+		d.Group, d.State, d.ProtocolType, ok = name, g.state, g.protocolType, g.size() > 0
+		for m := range g.all() {
 			described := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instanceID, ClientID: m.client.ID, ClientHost: "/" + m.client.Host}
 			if g.state == stable {
 				d.Protocol, described.MemberAssignment = g.protocol, m.assignment
@@ -173,13 +204,14 @@ type Summary struct {
 
 // List returns the groups that have members, sorted by name.
 func (c *Coordinator) List() (all []Summary) {
+	c.journal.AwaitAll()
 	c.mu.Lock()
 	names := slices.Sorted(maps.Keys(c.groups))
 	c.mu.Unlock()
 	for _, name := range names {
 		c.with(name, func(g *group) {
-			if len(g.members) > 0 {
-				all = append(all, Summary{name, g.state, g.protocolType, g.generation, len(g.members)})
+			if g.size() > 0 {
+				all = append(all, Summary{name, g.state, g.protocolType, g.generation, g.size()})
 			}
 		})
 	}

@@ -20,8 +20,9 @@ const session, rebalanceTime = 10 * time.Second, time.Minute
 
 // consumer is a member of group g, as a client sees it.
 type consumer struct {
-	t *testing.T
-	c *Coordinator
+	t      *testing.T
+	c      *Coordinator
+	client Client
 	// instance is nil unless the member is static.
 	instance  *string
 	protocols []string
@@ -32,14 +33,14 @@ type consumer struct {
 // run runs a test with a false clock. At its end, all members time out, and nothing may be left.
 func run(t *testing.T, test func(t *testing.T, newConsumer func(protocols ...string) *consumer)) {
 	fixture.Synctest(t, func(t *testing.T) {
-		c := New(slog.New(slog.DiscardHandler))
+		c := New(slog.New(slog.DiscardHandler), nil)
 		test(t, func(protocols ...string) *consumer {
-			return &consumer{t: t, c: c, protocols: append(protocols, "range")}
+			return &consumer{t: t, c: c, client: Client{Holder: c.NewHolder()}, protocols: append(protocols, "range")}
 		})
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		if len(c.groups) > 0 || c.bytes.Load() != 0 {
-			t.Errorf("%d groups with %d bytes are left", len(c.groups), c.bytes.Load())
+		if len(c.groups) > 0 || c.room.Used() != 0 {
+			t.Errorf("%d groups with %d bytes are left", len(c.groups), c.room.Used())
 		}
 	})
 }
@@ -69,7 +70,7 @@ func (m *consumer) join() *consumer {
 		m.last = *<-m.c.Join(Client{}, m.request())
 		m.check(m.last.ErrorCode, kerr.MemberIDRequired)
 	}
-	m.joining = m.c.Join(Client{}, m.request())
+	m.joining = m.c.Join(m.client, m.request())
 	return m
 }
 
@@ -101,7 +102,7 @@ func settle(generation int32, members ...*consumer) {
 
 func (m *consumer) heartbeat(want error) {
 	m.t.Helper()
-	m.check(m.c.Heartbeat(&kmsg.HeartbeatRequest{Group: "g", MemberID: m.last.MemberID, InstanceID: m.instance, Generation: m.last.Generation}), want)
+	m.check(m.c.Heartbeat(m.client, &kmsg.HeartbeatRequest{Group: "g", MemberID: m.last.MemberID, InstanceID: m.instance, Generation: m.last.Generation}), want)
 }
 
 // live sends heartbeats for some time.
@@ -214,7 +215,7 @@ func TestProtocolThatAllHave(t *testing.T) {
 			kerr.InvalidGroupID:            func(r *kmsg.JoinGroupRequest) { r.Group = "" },
 			kerr.InvalidRequest:            func(r *kmsg.JoinGroupRequest) { r.InstanceID = new(strings.Repeat("i", 1<<15)) },
 			kerr.UnknownMemberID:           func(r *kmsg.JoinGroupRequest) { r.MemberID = "invented" },
-			kerr.GroupMaxSizeReached:       func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Metadata = make([]byte, mostBytes) },
+			kerr.GroupMaxSizeReached:       func(r *kmsg.JoinGroupRequest) { r.Version, r.Protocols[1].Metadata = 3, make([]byte, mostBytes/8) },
 		} {
 			req := newConsumer("sticky").request()
 			change(req)
@@ -237,12 +238,16 @@ func TestCommitWithoutMembership(t *testing.T) {
 
 // TestMembersStayWhenMemoryIsFull checks that only new members are refused.
 func TestMembersStayWhenMemoryIsFull(t *testing.T) {
-	run(t, func(_ *testing.T, newConsumer func(...string) *consumer) {
+	run(t, func(t *testing.T, newConsumer func(...string) *consumer) {
 		a := newConsumer().join()
 		a.last = *<-a.joining
-		a.c.bytes.Add(mostBytes)
-		defer a.c.bytes.Add(-mostBytes)
+		for range 128 {
+			seat := a.c.room.NewSeat(func() { t.Error("a modest connection has lost a member") })
+			seat.Restore(mostBytes / 128)
+			seat.Touch(a.c.NewHolder())
+			defer seat.Free()
+		}
 		a.check((<-a.join().joining).ErrorCode, nil)
-		a.check((<-a.c.Join(Client{}, newConsumer().request())).ErrorCode, kerr.GroupMaxSizeReached)
+		a.check((<-newConsumer().join().joining).ErrorCode, kerr.GroupMaxSizeReached)
 	})
 }

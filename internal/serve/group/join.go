@@ -3,7 +3,6 @@ package group
 import (
 	"bytes"
 	"crypto/rand"
-	"log/slog"
 	"math"
 	"slices"
 	"time"
@@ -34,84 +33,127 @@ func joinError(memberID string, code int16) *kmsg.JoinGroupResponse {
 
 // join returns an error code and the member ID for it, or else takes care of the answer.
 func (g *group) join(client Client, req *kmsg.JoinGroupRequest, answer chan<- *kmsg.JoinGroupResponse) (id string, code int16) {
-	const withInvitation = 4
-	id, isNew := req.MemberID, req.MemberID == ""
-	m, unknown := g.find(id, req.InstanceID)
-	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
-	switch {
-	case req.Group == "" || tooLong(req.Group):
-		return id, kerr.InvalidGroupID.Code
-	case tooLong(req.ProtocolType) || req.InstanceID != nil && tooLong(*req.InstanceID) ||
-		slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return tooLong(p.Name) }):
-		return id, kerr.InvalidRequest.Code
-	case session < leastSession || session > mostSession:
-		return id, kerr.InvalidSessionTimeout.Code
-	case !g.accepts(req, m):
-		return id, kerr.InconsistentGroupProtocol.Code
-	case !g.hasRoom(g.growth(m, client, req)):
-		return id, kerr.GroupMaxSizeReached.Code
-	case isNew:
-		id = usertext.Clip(client.ID, 255) + "-" + rand.Text()
-	case unknown != 0 && !g.uninvite(id):
-		return id, unknown
+	m, unknown := g.find(req.MemberID, req.InstanceID)
+	code = g.checkJoin(req, m)
+	if code != 0 {
+		return req.MemberID, code
 	}
-	if isNew && req.InstanceID == nil && req.Version >= withInvitation {
-		g.invite(id, session)
-		return id, kerr.MemberIDRequired.Code
+	id, code = g.identify(client, req, unknown)
+	if code != 0 {
+		return id, code
 	}
-	formerLeader := g.leader
+	if m == nil {
+		m = g.newMember(id, req.InstanceID)
+	}
+	after := member{instanceID: m.instanceID, client: client, protocols: req.Protocols, assignment: m.assignment}
+	if !m.seat.Resize(client.Holder, after.size(g.name, req.ProtocolType)) {
+		return req.MemberID, kerr.GroupMaxSizeReached.Code
+	}
 	switch {
-	case m == nil:
-		m = &member{instanceID: req.InstanceID, sessionTimeout: session}
-		g.members = append(g.members, m)
-		g.watch(m)
-	case m.id != id: // a static member has started again
-		if m.refuse(kerr.FencedInstanceID); g.leader == m.id {
-			g.leader = id
-		}
+	case m.place == nil:
+		g.joinNew(m, client, req, answer)
+	case m.id != id:
+		g.replace(m, id, client, req, answer)
 	default:
-		m.refuse(kerr.RebalanceInProgress)
-	}
-	known, replaced, same := m.id != "", m.id != "" && m.id != id, sameProtocols(m.protocols, req.Protocols)
-	g.update(m, id, client, req)
-	switch {
-	case replaced && g.state == stable && g.chooseProtocol() == g.protocol:
-		answer <- g.rejoined(m, formerLeader, req.Version)
-	case known && !replaced && same && (g.state == completing || g.state == stable && id != g.leader): // it has missed the answer
-		answer <- g.joined(m)
-	default:
-		m.joining = answer
-		g.rebalance()
+		g.joinAgain(m, client, req, answer)
 	}
 	return id, 0
+}
+
+// checkJoin returns the error code for a request that is invalid in this group. sender is nil for a new member.
+func (g *group) checkJoin(req *kmsg.JoinGroupRequest, sender *member) int16 {
+	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
+	longProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return tooLong(p.Name) })
+	switch {
+	case req.Group == "" || tooLong(req.Group):
+		return kerr.InvalidGroupID.Code
+	case longProtocol || tooLong(req.ProtocolType) || req.InstanceID != nil && tooLong(*req.InstanceID):
+		return kerr.InvalidRequest.Code
+	case session < leastSession || session > mostSession:
+		return kerr.InvalidSessionTimeout.Code
+	case !g.accepts(req, sender):
+		return kerr.InconsistentGroupProtocol.Code
+	}
+	return 0
+}
+
+// identify returns the member ID for a request, and an error code if it can't join with it now. unknown is the code of find.
+func (g *group) identify(client Client, req *kmsg.JoinGroupRequest, unknown int16) (string, int16) {
+	const withInvitation = 4
+	invitations := &g.coordinator.invitations
+	if req.MemberID != "" {
+		if unknown != 0 && !invitations.take(g.name, req.MemberID) {
+			return req.MemberID, unknown
+		}
+		return req.MemberID, 0
+	}
+	id := usertext.Clip(client.ID, 255) + "-" + rand.Text()
+	if req.InstanceID == nil && req.Version >= withInvitation {
+		invitations.add(g.name, id, time.Duration(req.SessionTimeoutMillis)*time.Millisecond)
+		return id, kerr.MemberIDRequired.Code
+	}
+	return id, 0
+}
+
+func (g *group) joinNew(m *member, client Client, req *kmsg.JoinGroupRequest, answer chan<- *kmsg.JoinGroupResponse) {
+	if g.size() == 0 {
+		g.resume()
+	}
+	g.enroll(m)
+	g.update(m, client, req)
+	g.awaitRebalance(m, answer)
+}
+
+func (g *group) joinAgain(m *member, client Client, req *kmsg.JoinGroupRequest, answer chan<- *kmsg.JoinGroupResponse) {
+	g.refuse(m, kerr.RebalanceInProgress)
+	same := sameProtocols(m.protocols, req.Protocols)
+	g.update(m, client, req)
+	missedAnswer := same && (g.state == completing || g.state == stable && m.id != g.leader)
+	if missedAnswer {
+		answer <- g.joined(m)
+		return
+	}
+	g.awaitRebalance(m, answer)
+}
+
+// replace gives the place of a static member to a process that has started again, and fences the former one.
+func (g *group) replace(m *member, id string, client Client, req *kmsg.JoinGroupRequest, answer chan<- *kmsg.JoinGroupResponse) {
+	g.refuse(m, kerr.FencedInstanceID)
+	formerLeader := g.leader
+	if g.leader == m.id {
+		g.leader = id
+	}
+	g.rename(m, id)
+	g.update(m, client, req)
+	if g.state == stable && g.chooseProtocol() == g.protocol {
+		g.save()
+		answer <- g.rejoined(m, formerLeader, req.Version)
+		return
+	}
+	g.unsaved++
+	g.awaitRebalance(m, answer)
+}
+
+// awaitRebalance lets a member wait for the next generation.
+func (g *group) awaitRebalance(m *member, answer chan<- *kmsg.JoinGroupResponse) {
+	m.joining = answer
+	g.joining++
+	g.rebalance()
 }
 
 // tooLong reports whether a name doesn't fit into the responses for older clients.
 func tooLong(name string) bool { return len(name) > math.MaxInt16 }
 
-// growth returns how much more memory a member takes after a request. m is nil for a new one.
-func (g *group) growth(m *member, client Client, req *kmsg.JoinGroupRequest) int64 {
-	after := member{instanceID: req.InstanceID, client: client, protocols: req.Protocols}
-	if m == nil {
-		return after.size(g.name, req.ProtocolType)
-	}
-	after.assignment = m.assignment
-	return after.size(g.name, req.ProtocolType) - m.bytes
-}
-
 // update takes over what a member has sent.
-func (g *group) update(m *member, id string, client Client, req *kmsg.JoinGroupRequest) {
-	m.id, m.client, m.seen, g.protocolType = id, client, time.Now(), req.ProtocolType
-	m.sessionTimeout = time.Duration(req.SessionTimeoutMillis) * time.Millisecond
-	m.expiry.Reset(m.sessionTimeout)
-	if m.rebalanceTimeout = time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond; m.rebalanceTimeout <= 0 {
-		m.rebalanceTimeout = m.sessionTimeout // version 0 has none
-	}
-	m.protocols = make([]kmsg.JoinGroupRequestProtocol, len(req.Protocols))
+func (g *group) update(m *member, client Client, req *kmsg.JoinGroupRequest) {
+	m.client = client
+	g.protocolType = req.ProtocolType
+	g.beginSession(m, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
+	protocols := make([]kmsg.JoinGroupRequestProtocol, len(req.Protocols))
 	for i, p := range req.Protocols {
-		m.protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
+		protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
 	}
-	g.account(m)
+	g.setProtocols(m, protocols)
 }
 
 func sameProtocols(a, b []kmsg.JoinGroupRequestProtocol) bool {
@@ -123,52 +165,17 @@ func sameProtocols(a, b []kmsg.JoinGroupRequestProtocol) bool {
 // accepts reports whether a request has a protocol that all other members have. sender is nil for a new member.
 func (g *group) accepts(req *kmsg.JoinGroupRequest, sender *member) bool {
 	const mostProtocols = 64 // comparing them takes quadratic time
-	if req.ProtocolType == "" || len(g.members) > 0 && req.ProtocolType != g.protocolType || len(req.Protocols) > mostProtocols {
+	if req.ProtocolType == "" || g.size() > 0 && req.ProtocolType != g.protocolType || len(req.Protocols) > mostProtocols {
 		return false
 	}
 	return slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool { return g.allHave(p.Name, sender) })
-}
-
-func (g *group) allHave(protocol string, except *member) bool {
-	return !slices.ContainsFunc(g.members, func(m *member) bool {
-		_, has := m.metadata(protocol)
-		return !has && m != except
-	})
-}
-
-func (g *group) hasRoom(bytes int64) bool {
-	if bytes <= 0 || g.coordinator.bytes.Load()+bytes <= mostBytes {
-		return true
-	}
-	g.coordinator.log.Warn("the members of all groups take too much memory, refusing more", slog.String("group", g.name), slog.Int("limit", mostBytes))
-	return false
-}
-
-// invite remembers the ID that a new member must join with. So a client that repeats its request adds only one member.
-func (g *group) invite(id string, timeout time.Duration) {
-	if g.invited == nil {
-		g.invited = map[string]*time.Timer{}
-	}
-	g.coordinator.bytes.Add(memberBytes + int64(len(g.name)))
-	g.invited[id] = time.AfterFunc(timeout, func() { g.locked(func() { g.uninvite(id) }) })
-}
-
-// uninvite forgets an invitation, and reports whether there was one.
-func (g *group) uninvite(id string) bool {
-	timer, ok := g.invited[id]
-	if ok {
-		timer.Stop()
-		delete(g.invited, id)
-		g.coordinator.bytes.Add(-memberBytes - int64(len(g.name)))
-	}
-	return ok
 }
 
 // joined returns the answer for a member of this generation. Only the leader learns about the others.
 func (g *group) joined(m *member) *kmsg.JoinGroupResponse {
 	resp := &kmsg.JoinGroupResponse{Generation: g.generation, ProtocolType: new(g.protocolType), Protocol: new(g.protocol), LeaderID: g.leader, MemberID: m.id}
 	if m.id == g.leader {
-		for _, other := range g.members {
+		for other := range g.all() {
 			metadata, _ := other.metadata(g.protocol)
 			resp.Members = append(resp.Members, kmsg.JoinGroupResponseMember{MemberID: other.id, InstanceID: other.instanceID, ProtocolMetadata: metadata})
 		}
@@ -180,8 +187,10 @@ func (g *group) joined(m *member) *kmsg.JoinGroupResponse {
 func (g *group) rejoined(m *member, formerLeader string, version int16) *kmsg.JoinGroupResponse {
 	const withSkipAssignment = 9
 	resp := g.joined(m)
-	if resp.SkipAssignment = m.id == g.leader; version < withSkipAssignment {
-		resp.LeaderID, resp.Members = formerLeader, nil
+	resp.SkipAssignment = m.id == g.leader
+	if version < withSkipAssignment {
+		resp.LeaderID = formerLeader
+		resp.Members = nil
 	}
 	return resp
 }

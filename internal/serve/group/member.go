@@ -1,14 +1,21 @@
 package group
 
 import (
+	"container/list"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/serve/group/room"
 )
 
 // A Client is the sender of a request.
-type Client struct{ ID, Host string }
+type Client struct {
+	ID, Host string
+	// Holder is its connection, for which the memory of its members counts.
+	Holder *room.Holder
+}
 
 // A member is guarded by the lock of its group.
 type member struct {
@@ -18,8 +25,11 @@ type member struct {
 	client     Client
 	protocols  []kmsg.JoinGroupRequestProtocol
 	assignment []byte
-	// bytes is what the member has added to Coordinator.bytes.
-	bytes int64
+	seat       *room.Seat
+	// place is the member's element of the roster. It is nil once the member is removed.
+	place *list.Element
+	// admitted is set once the member has been in a generation.
+	admitted bool
 
 	sessionTimeout, rebalanceTimeout time.Duration
 	seen                             time.Time
@@ -55,63 +65,80 @@ func (m *member) size(group, protocolType string) int64 {
 	return int64(n)
 }
 
-// account updates the memory of all members.
-func (g *group) account(m *member) {
-	now := m.size(g.name, g.protocolType)
-	g.coordinator.bytes.Add(now - m.bytes)
-	m.bytes = now
-}
-
-// refuse answers the requests of the member that wait.
-func (m *member) refuse(err *kerr.Error) {
-	if m.joining != nil {
-		m.joining <- joinError(m.id, err.Code)
-	}
-	if m.syncing != nil {
-		m.syncing <- &kmsg.SyncGroupResponse{ErrorCode: err.Code}
-	}
-	if m.joining != nil || m.syncing != nil {
-		m.joining, m.syncing, m.seen = nil, nil, time.Now()
-	}
-}
-
-// watch removes a member once it has been silent for its session timeout. A member that waits for an answer isn't silent.
-func (g *group) watch(m *member) {
-	m.expiry = time.AfterFunc(m.sessionTimeout, func() {
+// newMember returns a member that isn't enrolled yet.
+func (g *group) newMember(id string, instanceID *string) *member {
+	m := &member{id: id, instanceID: instanceID}
+	m.seat = g.coordinator.room.NewSeat(func() {
 		g.locked(func() {
-			switch left := m.sessionTimeout - time.Since(m.seen); {
-			case m.expiry == nil: // it was removed
-			case m.joining != nil || m.syncing != nil:
-				m.expiry.Reset(m.sessionTimeout)
-			case left > 0:
-				m.expiry.Reset(left)
-			default:
-				g.remove(m, "its session has timed out")
+			if m.place != nil {
+				g.remove(m, "other members need its memory")
 			}
 		})
 	})
+	return m
 }
 
-// find returns a member. If its instance ID now belongs to another member ID, it also returns an error code.
-func (g *group) find(id string, instanceID *string) (*member, int16) {
-	for _, m := range g.members {
-		switch {
-		case instanceID == nil && m.id == id:
-			return m, 0
-		case instanceID == nil || m.instanceID == nil || *m.instanceID != *instanceID:
-		case m.id == id:
-			return m, 0
-		default:
-			return m, kerr.FencedInstanceID.Code
-		}
+// answerJoin answers the member's JoinGroup, which waits.
+func (g *group) answerJoin(m *member, resp *kmsg.JoinGroupResponse) {
+	m.joining <- resp
+	m.joining = nil
+	m.seen = time.Now()
+	g.joining--
+}
+
+// answerSync answers the member's SyncGroup, which waits.
+func (m *member) answerSync(resp *kmsg.SyncGroupResponse) {
+	m.syncing <- resp
+	m.syncing = nil
+	m.seen = time.Now()
+}
+
+// refuse answers the requests of a member that wait.
+func (g *group) refuse(m *member, err *kerr.Error) {
+	if m.joining != nil {
+		g.answerJoin(m, joinError(m.id, err.Code))
 	}
-	return nil, kerr.UnknownMemberID.Code
+	if m.syncing != nil {
+		m.answerSync(&kmsg.SyncGroupResponse{ErrorCode: err.Code})
+	}
+}
+
+// beginSession sets the timeouts of a member, in milliseconds, and counts as a sign of life.
+func (g *group) beginSession(m *member, session, rebalance int32) {
+	if rebalance <= 0 {
+		rebalance = session // version 0 has none
+	}
+	m.sessionTimeout = time.Duration(session) * time.Millisecond
+	m.rebalanceTimeout = time.Duration(rebalance) * time.Millisecond
+	m.seen = time.Now()
+	if m.expiry != nil {
+		m.expiry.Reset(m.sessionTimeout)
+		return
+	}
+	m.expiry = time.AfterFunc(m.sessionTimeout, func() {
+		g.locked(func() { g.expire(m) })
+	})
+}
+
+// expire removes a member if it has been silent for its session timeout. A member that waits for an answer isn't silent.
+func (g *group) expire(m *member) {
+	left := m.sessionTimeout - time.Since(m.seen)
+	switch {
+	case m.place == nil: // it was removed
+	case m.joining != nil || m.syncing != nil:
+		m.expiry.Reset(m.sessionTimeout)
+	case left > 0:
+		m.expiry.Reset(left)
+	default:
+		g.remove(m, "its session has timed out")
+	}
 }
 
 // check is like find, for a request of a generation. It counts as a sign of life.
 func (g *group) check(id string, instanceID *string, generation int32) (*member, int16) {
 	m, code := g.find(id, instanceID)
-	if code == 0 && generation != g.generation {
+	current := generation == g.generation || g.interrupted && generation == g.generation-1
+	if code == 0 && !current {
 		code = kerr.IllegalGeneration.Code
 	}
 	if code == 0 {

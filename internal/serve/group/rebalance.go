@@ -1,14 +1,11 @@
 package group
 
 import (
-	"bytes"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The states of a group, by Kafka's names.
@@ -29,8 +26,11 @@ type group struct {
 	generation             int32
 	protocolType, protocol string
 	leader                 string
-	members                []*member
-	invited                map[string]*time.Timer
+	roster
+	// unsaved counts the members that were removed or replaced since the group was saved.
+	unsaved int
+	// interrupted is set during a rebalance that was loaded. Its members may not have learned its generation.
+	interrupted bool
 	// deadline ends the states of a rebalance. It is nil in the others.
 	deadline *time.Timer
 }
@@ -40,11 +40,13 @@ func (g *group) enter(state string, timedOut func()) {
 	if g.deadline != nil {
 		g.deadline.Stop()
 	}
-	if g.state, g.deadline = state, nil; timedOut == nil {
+	g.state = state
+	g.deadline = nil
+	if timedOut == nil {
 		return
 	}
 	var longest time.Duration
-	for _, m := range g.members {
+	for m := range g.all() {
 		longest = max(longest, m.rebalanceTimeout)
 	}
 	var timer *time.Timer
@@ -60,148 +62,125 @@ func (g *group) enter(state string, timedOut func()) {
 
 // rebalance makes all members join again, and starts the next generation once they have.
 func (g *group) rebalance() {
-	if len(g.members) == 0 {
-		g.enter(Empty, nil)
-		return
-	}
-	if g.state != preparing {
-		for _, m := range g.members {
-			if m.syncing != nil {
-				m.refuse(kerr.RebalanceInProgress)
-			}
-		}
-		g.enter(preparing, g.joinTimedOut)
-	}
-	if !slices.ContainsFunc(g.members, func(m *member) bool { return m.joining == nil }) {
+	switch {
+	case g.size() == 0:
+		g.retire()
+	case g.joining == g.size():
 		g.nextGeneration()
+	case g.state == preparing:
+		g.saveRemovals()
+	default:
+		g.prepare()
+	}
+}
+
+// prepare begins to wait for the members to join.
+func (g *group) prepare() {
+	g.enter(preparing, g.joinTimedOut)
+	g.save()
+	for m := range g.all() {
+		if m.syncing != nil {
+			g.refuse(m, kerr.RebalanceInProgress)
+		}
 	}
 }
 
 // joinTimedOut goes on without the members that haven't joined. Static ones keep their place until their sessions end.
 func (g *group) joinTimedOut() {
-	g.forget(func(m *member) bool { return m.joining == nil && m.instanceID == nil }, "it hasn't joined the rebalance in time")
-	switch {
-	case slices.ContainsFunc(g.members, func(m *member) bool { return m.joining != nil }):
-		g.nextGeneration()
-	case len(g.members) > 0:
-		g.enter(preparing, g.joinTimedOut)
-	default:
-		g.enter(Empty, nil)
+	for m := range g.all() {
+		if m.joining == nil && m.instanceID == nil {
+			g.forget(m, "it hasn't joined the rebalance in time")
+		}
 	}
+	switch {
+	case g.size() == 0:
+		g.retire()
+	case g.joining > 0:
+		g.nextGeneration()
+	case g.unsaved > 0:
+		g.prepare()
+	default:
+		g.enter(preparing, g.joinTimedOut)
+	}
+}
+
+// syncTimedOut begins another rebalance, without the members that haven't sent SyncGroup.
+func (g *group) syncTimedOut() {
+	for m := range g.all() {
+		if !m.synced {
+			g.forget(m, "it hasn't asked for its assignment in time")
+		}
+	}
+	g.rebalance()
 }
 
 func (g *group) nextGeneration() {
 	g.generation++
+	g.interrupted = false
 	g.protocol = g.chooseProtocol()
-	if leader, _ := g.find(g.leader, nil); leader == nil || leader.joining == nil {
-		g.leader = g.members[slices.IndexFunc(g.members, func(m *member) bool { return m.joining != nil })].id
+	g.leader = g.chooseLeader()
+	g.enter(completing, g.syncTimedOut)
+	for m := range g.all() {
+		m.admitted = true
+		m.synced = false
 	}
-	g.enter(completing, func() {
-		g.forget(func(m *member) bool { return !m.synced }, "it hasn't asked for its assignment in time")
-		g.rebalance()
-	})
-	for _, m := range g.members {
-		if m.synced = false; m.joining != nil {
-			m.joining <- g.joined(m)
-			m.joining, m.seen = nil, time.Now()
+	if g.generation > 1 { // a new group has nothing to lose, and needn't wait until __consumer_offsets is created
+		g.save()
+	}
+	for m := range g.all() {
+		if m.joining != nil {
+			g.answerJoin(m, g.joined(m))
 		}
 	}
+}
+
+// chooseLeader returns the last leader if it has joined, and otherwise the oldest member that has.
+func (g *group) chooseLeader() string {
+	last := g.byID[g.leader]
+	if last != nil && last.joining != nil {
+		return last.id
+	}
+	for m := range g.all() {
+		if m.joining != nil {
+			return m.id
+		}
+	}
+	return ""
 }
 
 // chooseProtocol returns the protocol that most members prefer, of those that all have.
 func (g *group) chooseProtocol() (chosen string) {
 	votes := map[string]int{}
-	for _, p := range g.members[0].protocols {
-		if g.allHave(p.Name, nil) {
-			votes[p.Name] = 0
-		}
-	}
 	most := 0
-	for _, m := range g.members {
+	for m := range g.all() {
 		for _, p := range m.protocols {
-			if n, common := votes[p.Name]; common {
-				if votes[p.Name]++; n >= most {
-					chosen, most = p.Name, n+1
-				}
-				break
+			if !g.allHave(p.Name, nil) {
+				continue
 			}
+			votes[p.Name]++
+			if votes[p.Name] > most {
+				chosen = p.Name
+				most = votes[p.Name]
+			}
+			break
 		}
 	}
 	return chosen
 }
 
 func (g *group) remove(m *member, reason string) {
-	g.forget(func(other *member) bool { return other == m }, reason)
+	g.forget(m, reason)
 	g.rebalance()
 }
 
-// forget removes some members. The caller must start a rebalance.
-func (g *group) forget(selected func(*member) bool, reason string) {
-	g.members = slices.DeleteFunc(g.members, func(m *member) bool {
-		if !selected(m) {
-			return false
-		}
-		m.refuse(kerr.UnknownMemberID)
-		m.expiry.Stop()
-		m.expiry = nil
-		g.coordinator.bytes.Add(-m.bytes)
-		g.coordinator.log.Info("member removed: "+reason, slog.String("group", g.name), slog.String("member", m.id))
-		return true
-	})
-}
-
-// Sync passes the leader's assignment to the members. The channel gets the answer, at the latest when the rebalance has timed out.
-func (c *Coordinator) Sync(req *kmsg.SyncGroupRequest) <-chan *kmsg.SyncGroupResponse {
-	answer := make(chan *kmsg.SyncGroupResponse, 1)
-	c.with(req.Group, func(g *group) {
-		if code := g.sync(req, answer); code != 0 {
-			answer <- &kmsg.SyncGroupResponse{ErrorCode: code}
-		}
-	})
-	return answer
-}
-
-// sync returns an error code, or else takes care of the answer.
-func (g *group) sync(req *kmsg.SyncGroupRequest, answer chan<- *kmsg.SyncGroupResponse) int16 {
-	m, code := g.check(req.MemberID, req.InstanceID, req.Generation)
-	switch {
-	case code != 0:
-		return code
-	case req.ProtocolType != nil && *req.ProtocolType != g.protocolType, req.Protocol != nil && *req.Protocol != g.protocol:
-		return kerr.InconsistentGroupProtocol.Code
-	case g.state == preparing:
-		return kerr.RebalanceInProgress.Code
-	case g.state == completing && m.id == g.leader && !g.assign(req.GroupAssignment):
-		return kerr.GroupMaxSizeReached.Code
+// forget removes a member. The caller must start a rebalance.
+func (g *group) forget(m *member, reason string) {
+	g.refuse(m, kerr.UnknownMemberID)
+	g.drop(m)
+	m.expiry.Stop()
+	m.seat.Free()
+	if m.admitted {
+		g.unsaved++
 	}
-	m.refuse(kerr.RebalanceInProgress)
-	m.syncing, m.synced = answer, true
-	for _, m := range g.members {
-		if g.state == stable && m.syncing != nil {
-			m.syncing <- &kmsg.SyncGroupResponse{ProtocolType: new(g.protocolType), Protocol: new(g.protocol), MemberAssignment: m.assignment}
-			m.syncing, m.seen = nil, time.Now()
-		}
-	}
-	return 0
-}
-
-// assign ends a rebalance. It returns false if there is no memory for the assignments.
-func (g *group) assign(assignments []kmsg.SyncGroupRequestGroupAssignment) bool {
-	byID, size := map[string][]byte{}, 0
-	for _, a := range assignments {
-		byID[a.MemberID] = a.MemberAssignment
-	}
-	for _, m := range g.members {
-		size += len(byID[m.id]) - len(m.assignment)
-	}
-	if !g.hasRoom(int64(size)) {
-		return false
-	}
-	for _, m := range g.members {
-		m.assignment = bytes.Clone(byID[m.id])
-		g.account(m)
-	}
-	g.enter(stable, nil)
-	g.coordinator.log.Info("group rebalanced", slog.String("group", g.name), slog.Int("generation", int(g.generation)), slog.Int("members", len(g.members)))
-	return true
+	g.coordinator.log.Info("member removed: "+reason, slog.String("group", g.name), slog.String("member", m.id))
 }
