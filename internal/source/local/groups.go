@@ -37,10 +37,15 @@ func (*Store) Members(context.Context, string) (map[logstore.TopicPartition]sour
 	return nil, nil
 }
 
-// changeGroup calls change unless the group has members, whose next commits would undo it.
+// changeGroup calls change unless the group has members, whose next commits would undo it. Without an endpoint, it dismisses
+// those that an earlier process has saved.
 func (s *Store) changeGroup(group string, change func() error) error {
-	if s.Endpoint == nil || !s.Writable() {
-		return change()
+	if s.Writable() && s.Endpoint != nil {
+		return s.Endpoint.WithoutMembers(group, change)
 	}
-	return s.Endpoint.WithoutMembers(group, change)
+	err := change()
+	if err != nil || !s.Writable() || s.IsMirror() {
+		return err
+	}
+	return s.saved.Dismiss(s.Store, group)
 }

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
+	"klogfs/internal/source/grouplog"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
@@ -28,6 +29,8 @@ type Store struct {
 	Disk disk.FS
 	// Endpoint is set before the store is mounted, if Kafka's clients use it too.
 	Endpoint source.Endpoint
+	// saved dismisses saved members if there is no Endpoint.
+	saved grouplog.Dismisser
 	// justOpened is set until a watcher has looked at logs that Open has just read.
 	justOpened atomic.Bool
 	// seen has the topics that Options.Topics was asked about. Listing them needs none of their logs.

@@ -19,6 +19,8 @@ type entry struct {
 	added     int64
 	// remains is nil unless the group is retired.
 	remains []coordinator.Record
+	// discarded has the remains of a group without commits, until its tombstones are written.
+	discarded []coordinator.Record
 	// share is set for a share group that came from a broker. Other records with its name would destroy it.
 	share bool
 }
@@ -51,13 +53,21 @@ func (e *entry) clear() {
 	}
 	e.unwritten = nil
 	e.remains = nil
+	e.discarded = nil
 	e.add(grouplog.Tombstones(keys))
 }
 
-// retire gives remains to a group that was cleared.
+// retire replaces all records of the group with remains.
 func (e *entry) retire(remains []coordinator.Record) {
+	e.clear()
 	e.add(remains)
 	e.remains = remains
+}
+
+// discard is like retire, for a group without commits, which leaves nothing.
+func (e *entry) discard(remains []coordinator.Record) {
+	e.clear()
+	e.discarded = remains
 }
 
 // pending returns the unwritten records in their order.

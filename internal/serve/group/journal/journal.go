@@ -91,6 +91,7 @@ func (j *Journal) Write(group string, records ...coordinator.Record) {
 		if e.remains != nil {
 			e.clear()
 		}
+		e.discarded = nil
 		e.add(records)
 	})
 }
@@ -98,9 +99,10 @@ func (j *Journal) Write(group string, records ...coordinator.Record) {
 // Retire deletes the records of a group whose last member has gone. If the group has commits, remains take their place.
 func (j *Journal) Retire(group string, remains ...coordinator.Record) {
 	j.change(group, func(e *entry) {
-		e.clear()
 		if grouplog.MayHaveCommits(j.store, group) {
 			e.retire(remains)
+		} else {
+			e.discard(remains)
 		}
 	})
 }
@@ -124,7 +126,7 @@ func (j *Journal) Remains(group string) []coordinator.Record {
 func (j *Journal) Prune(group string) {
 	j.change(group, func(e *entry) {
 		if j.isObsolete(e) {
-			e.clear()
+			e.discard(e.remains)
 		}
 	})
 }
@@ -142,15 +144,8 @@ func (j *Journal) sweep(s *shard) {
 		return
 	}
 	for _, e := range s.groups {
-		if !j.isObsolete(e) {
-			continue
-		}
-		remains := e.remains
-		e.clear()
-		j.flush(s, e)
-		if grouplog.MayHaveCommits(j.store, e.group) { // the group isn't locked, so a commit may have come before the tombstone
-			s.groups[e.group] = e
-			e.retire(remains)
+		if j.isObsolete(e) {
+			e.discard(e.remains)
 			j.flush(s, e)
 		}
 	}

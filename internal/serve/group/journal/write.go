@@ -27,6 +27,12 @@ func (j *Journal) flush(s *shard, e *entry) {
 		}
 		e.noteStored(records)
 	}
+	// A sweep or a retry doesn't lock the group. If a commit has come before the tombstones, a broker would not find it.
+	if e.discarded != nil && grouplog.MayHaveCommits(j.store, e.group) {
+		e.retire(e.discarded)
+		j.flush(s, e)
+		return
+	}
 	delete(s.behind, e.group)
 	if len(e.stored) == 0 {
 		delete(s.groups, e.group)
