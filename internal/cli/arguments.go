@@ -26,6 +26,8 @@ type commandLine struct {
 	arguments []string
 	// flagsEnded is set if the line has the word --.
 	flagsEnded bool
+	// afterFlags is the number of words after it.
+	afterFlags int
 }
 
 // givenFlag is a flag on a command line.
@@ -89,6 +91,7 @@ func sortWords(root, command *cli.Command, words []string) commandLine {
 			line.arguments = append(line.arguments, word)
 		case word == "--":
 			line.flagsEnded = true
+			line.afterFlags = len(words) - i - 1
 		default:
 			for ; isJoined(known, word); word = "-" + word[2:] {
 				line.flags = append(line.flags, parseFlag(known, word[:2]))

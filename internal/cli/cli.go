@@ -40,7 +40,8 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Writer:    stdout,
 		ErrWriter: stderr,
 		Commands: []*cli.Command{
-			mountCommand(), umountCommand(), catCommand(), produceCommand(), serveCommand(), mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
+			mountCommand(), umountCommand(), catCommand(), produceCommand(), serveCommand(), healthCommand(),
+			mirrorCommand(), restoreCommand(), topicCommand(), groupsCommand(), deleteRecordsCommand(), cleanCommand(), compactCommand(),
 			dumpLogCommand(), checkCommand(), recoverCommand(), followCommand(), topCommand(), warmCommand(), logDirsCommand(),
 			completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand(),
 		},
@@ -149,6 +150,9 @@ func exitCode(err error, command string, stderr io.Writer) int {
 		return exitUsage
 	}
 	fmt.Fprintf(stderr, "klogfs: %s\n", message)
+	if notStarted, ok := errors.AsType[*daemon.StartError](err); ok {
+		return notStarted.Code
+	}
 	if errors.Is(err, dump.ErrDamaged) || errors.Is(err, errDamaged) {
 		return exitDamaged
 	}
@@ -195,9 +199,12 @@ func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 
 // startDaemon runs a mount command in the background.
 func startDaemon(args []string, stderr, success io.Writer) error {
-	code, err := daemon.Start(args, stderr, success)
+	started, code, err := daemon.Start(args, daemon.MountedPrefix, stderr)
 	if code != 0 {
 		return &reportedError{code}
+	}
+	if err == nil {
+		fmt.Fprintln(success, started.Line)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ var completers = map[string]completer{
 	"COMMAND": helpTopics, "--decode": list(decodeKinds), "--partitioner": partitionerNames,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
-	"NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
+	"NAME[:PARTITIONS]": nothing, "NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
 	"ADVERTISED=REAL": nothing, "OLD=NEW": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
 	"EXPRESSION": nothing, "FORMAT": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing, "SUBJECT": nothing,
 }
@@ -74,7 +74,8 @@ var repeated = lazy.Regexp(`\.\.\.(\||$)`)
 
 // argumentCompleter returns the completer for argument i of a command, and reports whether its placeholder is known.
 func argumentCompleter(command *cli.Command, i int) (_ completer, known bool) {
-	arguments := strings.Fields(command.ArgsUsage)
+	own, _, _ := strings.Cut(command.ArgsUsage, " [-- ") // the words of another program follow
+	arguments := strings.Fields(own)
 	if n := len(arguments); i >= n {
 		if n == 0 || !repeated().MatchString(arguments[n-1]) {
 			return nothing, true

@@ -23,8 +23,11 @@ func unexpected(argument string) error {
 var errCluster = usage("kafka://HOST:PORT or @NAME is a cluster, not a directory: klogfs mirror copies a cluster to a directory")
 
 // logDirArgs returns the log directories of a command that takes no other arguments.
-func logDirArgs(c *cli.Context) ([]string, error) {
-	dirs := usertext.SplitList(strings.Join(c.Args().Slice(), ","))
+func logDirArgs(c *cli.Context) ([]string, error) { return logDirsIn(c.Args().Slice()) }
+
+// logDirsIn returns the log directories that some arguments list.
+func logDirsIn(arguments []string) ([]string, error) {
+	dirs := usertext.SplitList(strings.Join(arguments, ","))
 	if len(dirs) == 0 {
 		return nil, usage("LOGDIR is missing")
 	}

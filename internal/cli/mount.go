@@ -114,7 +114,7 @@ func mountFlags() []cli.Flag {
 		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
 		boolFlag("debug-fuse", "log every FUSE request"),
-		&cli.StringFlag{Name: "listen", Usage: "also accept Kafka's clients on `HOST:PORT`, as klogfs serve does; port 0 takes a free one"},
+		&cli.StringSliceFlag{Name: "listen", Usage: "also accept Kafka's clients on each `HOST:PORT`, as klogfs serve does; port 0 takes a free one"},
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"sync"
 
 	"github.com/urfave/cli/v2"
@@ -18,9 +17,8 @@ import (
 
 // mountEndpoint is what --listen asks for. It is nil without that flag.
 type mountEndpoint struct {
-	address  *net.TCPAddr
-	opts     serve.Options
-	listener *net.TCPListener
+	addresses []listenAddress
+	opts      serve.Options
 }
 
 // parseMountEndpoint checks the flags and opens the port, before anything is created.
@@ -32,25 +30,25 @@ func parseMountEndpoint(c *cli.Context) (*mountEndpoint, error) {
 		}
 		return nil, refuseFlags(c, "is for Kafka's clients: add --listen HOST:PORT", names...)
 	}
-	address, opts, err := listenOptions(c)
-	e := &mountEndpoint{address: address, opts: opts}
+	addresses, opts, err := listenOptions(c)
+	e := &mountEndpoint{addresses: addresses, opts: opts}
 	if err == nil && !c.Bool("wait-for-lock") { // the process that has the store may have the port, too
 		err = e.listen()
 	}
 	return e, err
 }
 
-// listen opens the port, unless it is open.
+// listen opens the ports, unless they are open.
 func (e *mountEndpoint) listen() (err error) {
-	if e.listener == nil {
-		e.listener, err = listenForClients(e.address, &e.opts)
+	if e.opts.Listeners == nil {
+		e.opts.Listeners, err = listenForClients(e.addresses)
 	}
 	return err
 }
 
 func (e *mountEndpoint) close() {
-	if e != nil && e.listener != nil {
-		_ = e.listener.Close() // the server has closed it, or there is another error
+	if e != nil {
+		closeListeners(e.opts.Listeners)
 	}
 }
 
@@ -79,7 +77,7 @@ func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.L
 	var serving sync.WaitGroup
 	s.mounted = func() {
 		mounted()
-		announceServer(c, server, e.listener.Addr().(*net.TCPAddr))
+		announceServer(c, server)
 		serving.Go(func() { server.Serve(ctx) })
 	}
 	s.close = func() error {

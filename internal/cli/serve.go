@@ -1,37 +1,29 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"os"
 	"slices"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
-	"klogfs/internal/base/location"
 	"klogfs/internal/daemon"
-	"klogfs/internal/serve"
-	"klogfs/internal/source"
-	"klogfs/internal/source/open"
-	"klogfs/logstore"
-	"klogfs/logstore/disk"
-	"klogfs/logstore/logdir"
-	"klogfs/logstore/partition"
 )
 
 func serveCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "serve",
 		Usage:     "let Kafka's clients use a store, or read a broker's disk or a mirror",
-		ArgsUsage: "LOGDIR...|" + bucketForm,
+		ArgsUsage: "LOGDIR...|" + bucketForm + " [-- COMMAND...]",
 		Description: `Give an application a store in place of a broker:
 
   klogfs serve --create /srv/klogfs &
   echo hello | kcat -b 127.0.0.1:9092 -t greetings -P
+
+Run tests with KAFKA_BOOTSTRAP_SERVERS set, and exit with their code:
+
+  klogfs serve --temporary --topic orders:3 -- go test ./...
 
 Read the disk of a dead broker with any of Kafka's clients:
 
@@ -54,16 +46,24 @@ changed, and may be in use.
 
 Without --users, every user of this machine can use all topics, whoever owns the files.
 
-The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits with 0.`,
+Variables such as KLOGFS_LISTEN and KLOGFS_PROPERTY_NUM_PARTITIONS stand for missing flags.
+
+Without COMMAND, klogfs runs until SIGINT, SIGTERM or SIGHUP, and then exits with 0.`,
 		Flags: slices.Concat([]cli.Flag{
 			boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
-			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:9092", Usage: "accept clients on `HOST:PORT`; port 0 takes a free one"},
+			&cli.StringSliceFlag{Name: "listen", DefaultText: defaultListen, Usage: "accept clients on each `HOST:PORT`; port 0 takes a free one"},
 		}, listenFlags(), []cli.Flag{
 			boolFlag("create", "create a new store if LOGDIR is missing or empty"),
+			boolFlag("temporary", "instead of LOGDIR, use a new store that is removed at the end, and a free port"),
+			&cli.StringSliceFlag{Name: "topic", Usage: "create each missing topic `NAME[:PARTITIONS]`"},
 			boolFlag("allow-delete", "let clients delete topics, records and groups of a store"),
 			&cli.StringFlag{Name: "state-dir", Usage: "keep status.json in `DIR`, and the commits for directories that are only read; without it, these commits end with the process"},
 			onCorruptFlag(),
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics and status.json over HTTP on `ADDRESS`, for example localhost:9310"},
+			boolFlag("daemon", "print the address once clients can connect, and run in the background"),
+			&cli.StringFlag{Name: "pid-file", Usage: "keep the process ID in `FILE` until the end"},
+			&cli.StringFlag{Name: "log-file", Usage: "append log messages to `FILE`"},
+			boolFlag("syslog", "without --log-file: send log messages to syslog"),
 			&cli.StringFlag{Name: "log-level", Value: "info", Usage: "debug, info, warn or error"},
 			&cli.StringFlag{Name: "log-format", Value: "text", Usage: "text or json"},
 		}, configFlags(), bucketFlags()),
@@ -73,174 +73,41 @@ The command runs until it receives SIGINT, SIGTERM or SIGHUP, and then exits wit
 }
 
 func serveAction(c *cli.Context) error {
-	dirs, err := logDirArgs(c)
+	from, err := applyEnvironment(c)
 	if err != nil {
 		return err
 	}
-	isBucket, err := isBucketArg(c, dirs)
+	if c.Bool("daemon") && !daemon.InBackground() {
+		return startServer(c)
+	}
+	warnOfBrokerVariables(c)
+	s, err := newServing(c)
 	if err != nil {
+		return from.explain(err)
+	}
+	err = from.explain(s.run())
+	if s.command == nil || s.command.ExitCode() == 0 {
 		return err
 	}
-	log, err := newLogger(c.App.ErrWriter, c.String("log-level"), c.String("log-format"))
-	if err != nil {
-		return err
-	}
-	defer daemon.FlushLog(log)
-	store := logstore.Options{Log: log, ReadOnly: c.Bool("read-only")}
-	if store.SkipCorrupt, err = skipsCorrupt(c); err != nil {
-		return err
-	}
-	if store.Config, err = serverConfig(c); err != nil {
-		return err
-	}
-	if err := checkStateDir(c.String("state-dir"), dirs); err != nil {
-		return err
-	}
-	ctx, stop := daemon.UntilSignal(c.Context)
-	defer stop()
-	address, opts, err := listenOptions(c)
-	if err != nil {
-		return err
-	}
-	// Clients that come while the directories are opened wait, and aren't refused.
-	listener, err := listenForClients(address, &opts)
-	if err != nil {
-		return err
-	}
-	defer listener.Close() //nolint:errcheck // Serve has closed it, or there is another error
-	metrics, err := daemon.ListenMetrics(c.String("metrics-listen"))
-	if err != nil {
-		return err
-	}
-	defer metrics.Close()
-	openStored := openStoredDirs
-	if isBucket {
-		openStored = openStoredBucket
-	}
-	c.Context = ctx // a signal ends each wait for a bucket
-	stored, err := openStored(c, dirs, store)
-	if errors.Is(err, context.Canceled) {
-		return nil
-	} else if err != nil {
-		return showBuckets(serveHint(err))
-	}
-	opts.Log = log
-	server := serve.New(stored, opts)
-	metrics.HandleJSON("/"+serve.StatusFile, server.StatusJSON)
-	metrics.Serve(daemon.Registry(server.Collect), log)
-	return errors.Join(runServer(ctx, c, server, listener), stored.Close())
+	exitCode(err, c.Command.HelpName, c.App.ErrWriter) // it is printed, but the command's failure comes first
+	return &reportedError{s.command.ExitCode()}
 }
 
-func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
-	if err := createStore(c, dirs, opts.Log); err != nil {
-		return nil, err
+// startServer runs this command line in the background, and prints the address once clients can connect.
+func startServer(c *cli.Context) error {
+	started, code, err := daemon.Start(os.Args, servingPrefix, c.App.ErrWriter)
+	if code != 0 {
+		return &reportedError{code}
 	}
-	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
-	return stored, hintCreate(err, dirs)
-}
-
-// openStoredBucket opens a backup in a bucket, and follows its mirror.
-func openStoredBucket(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
-	if c.Bool("create") {
-		return nil, usage("--create needs a directory: only klogfs mirror writes to a bucket")
-	}
-	d, err := openBucket(c, dirs[0], true, opts.Log)
-	if err != nil {
-		return nil, err
-	}
-	opts.Disk = d
-	opts.ReadOnly = true
-	return open.Stored([]string{d.Dir()}, c.String("state-dir"), opts)
-}
-
-// createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't
-// mounted doesn't become an empty store.
-func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
-	if c.Bool("create") && c.Bool("read-only") {
-		return usage("--create writes a store: don't use it with --read-only")
-	}
-	if !c.Bool("create") || !slices.ContainsFunc(dirs, isUnused) {
-		return nil
-	}
-	if err := checkParents(dirs); err != nil {
-		return err
-	}
-	store, err := logstore.Open(dirs, logstore.Options{Log: log, ByHand: true})
 	if err != nil {
 		return err
 	}
-	announceNew(c.App.ErrWriter, store)
-	return store.Close()
-}
-
-// isUnused reports whether a directory is missing or empty.
-func isUnused(dir string) bool {
-	names, err := os.ReadDir(dir)
-	names = slices.DeleteFunc(names, func(name os.DirEntry) bool { return name.Name() == "lost+found" })
-	return errors.Is(err, os.ErrNotExist) || err == nil && len(names) == 0
-}
-
-func hintCreate(err error, dirs []string) error {
-	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, isUnused) {
-		return fmt.Errorf("%w; --create makes a new store there", err)
+	fmt.Fprintln(c.App.ErrWriter, started.Line)
+	if c.String("pid-file") == "" {
+		fmt.Fprintf(c.App.ErrWriter, "klogfs: kill %d stops the server\n", started.Process.Pid)
 	}
-	return err
-}
-
-// runServer announces the server, and returns once it has stopped.
-func runServer(ctx context.Context, c *cli.Context, server *serve.Server, listener *net.TCPListener) error {
-	var writing sync.WaitGroup
-	defer writing.Wait()
-	served, end := context.WithCancel(context.Background())
-	defer end()
-	if dir := c.String("state-dir"); dir != "" {
-		if err := server.WriteStatus(dir); err != nil && !partition.IsFull(err) { // clients can free the disk
-			return serveHint(fmt.Errorf("%w: %w", source.ErrStateDir, err))
-		}
-		writing.Go(func() { server.KeepStatus(served, dir) })
-	}
-	announceServer(c, server, listener.Addr().(*net.TCPAddr))
-	daemon.NotifyReady(server.Log)
-	server.Serve(ctx)
-	server.Log.Info("stopped")
-	return nil
-}
-
-// checkStateDir returns an error if the state directory is in a log directory, where a broker would take it for a partition.
-func checkStateDir(stateDir string, dirs []string) error {
-	if stateDir == "" {
-		return nil
-	}
-	if location.IsBucket(stateDir) {
-		return usage("--state-dir takes a directory, not a bucket")
-	}
-	path, err := disk.Resolve(stateDir)
-	if err != nil {
-		return fmt.Errorf("--state-dir: %w", err)
-	}
-	around := logdir.Around(path)
-	for _, dir := range dirs {
-		if resolved, err := disk.Resolve(dir); err == nil && disk.Within(path, resolved) { // opening it reports the error
-			around = dir
-		}
-	}
-	if around != "" {
-		return usage("--state-dir %s is in the log directory %s: give a directory outside it", stateDir, around)
+	if _, err := fmt.Fprintln(c.App.Writer, announcedAddress(started.Line)); err != nil {
+		return errors.Join(err, started.Process.Signal(os.Interrupt)) // the caller takes the start for failed
 	}
 	return nil
-}
-
-// serveHint adds advice to an error of opening the directories.
-func serveHint(err error) error {
-	switch locked := errors.Is(err, logstore.ErrLocked); {
-	case locked && errors.Is(err, source.ErrStateDir):
-		return fmt.Errorf("%w: give each klogfs serve a --state-dir of its own", err)
-	case errors.Is(err, source.ErrStateDir):
-		return fmt.Errorf("%w: give a directory that this user can write to as --state-dir", err)
-	case locked:
-		return fmt.Errorf("%w: to serve it beside that process, add --read-only", err)
-	case errors.Is(err, os.ErrPermission):
-		return hintPermission(err, "add --read-only")
-	}
-	return hint(err)
 }

@@ -15,22 +15,26 @@ import (
 	"klogfs/logstore/layout"
 )
 
+// servingPrefix starts the last line that announceServer prints. The first listener's address follows.
+const servingPrefix = "klogfs: serving on "
+
+// announcedAddress returns the address in that line.
+func announcedAddress(line string) string {
+	address, _, _ := strings.Cut(strings.TrimPrefix(line, servingPrefix), " ")
+	return address
+}
+
 // announceServer tells where clients find the server, and who can use it.
-func announceServer(c *cli.Context, server *serve.Server, listening *net.TCPAddr) {
-	st, out := server.Status(), c.App.ErrWriter
-	server.Log.Debug("serving", slog.String("listen", listening.String()), slog.String("version", version()))
+func announceServer(c *cli.Context, server *serve.Server) {
+	st := server.Status()
+	out := c.App.ErrWriter
 	warnOfLeaderless(c, &st)
-	may := "read"
-	if st.Writable {
-		may = "read and write"
-	}
-	switch {
-	case !listening.IP.IsLoopback() && server.Users == nil:
-		warn(c, "everybody who reaches %s can %s all topics; --users demands a login", listening, may)
-	case !listening.IP.IsLoopback() && server.TLS == nil:
-		warn(c, "passwords and records cross the network in the clear; --tls-cert encrypts them")
-	case server.Users == nil:
-		fmt.Fprintf(out, "klogfs: every user of this machine can %s all topics; --users demands a login\n", may)
+	announceAccess(c, server, st.Writable)
+	for i, l := range server.Listeners {
+		server.Log.Debug("serving", slog.String("listen", l.Addr().String()), slog.String("version", version()))
+		if i > 0 {
+			fmt.Fprintf(out, "klogfs: clients of %s are told to connect to %s\n", l.Addr(), l.Address())
+		}
 	}
 	if st.Commits == "" && c.Command.Name == "mount" {
 		fmt.Fprintln(out, "klogfs: new commits of consumer groups end with this process, and groups/ doesn't show them; klogfs serve --state-dir keeps them")
@@ -48,8 +52,30 @@ func announceServer(c *cli.Context, server *serve.Server, listening *net.TCPAddr
 	if server.Users != nil {
 		try += " -X sasl.mechanism=SCRAM-SHA-256 -X sasl.username=NAME -X sasl.password=PASSWORD"
 	}
-	fmt.Fprintf(out, "klogfs: serving on %s (%s, %s); try %s -L\n",
+	fmt.Fprintf(out, servingPrefix+"%s (%s, %s); try %s -L\n",
 		st.Address, plural(st.Topics, "topic", "topics"), plural(st.Partitions, "partition", "partitions"), try)
+}
+
+// announceAccess tells who can use the server, unless that needs a login and is encrypted.
+func announceAccess(c *cli.Context, server *serve.Server, writable bool) {
+	may := "read"
+	if writable {
+		may = "read and write"
+	}
+	var public []string
+	for _, l := range server.Listeners {
+		if !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
+			public = append(public, l.Addr().String())
+		}
+	}
+	switch {
+	case len(public) > 0 && server.Users == nil:
+		warn(c, "everybody who reaches %s can %s all topics; --users demands a login", strings.Join(public, " or "), may)
+	case len(public) > 0 && server.TLS == nil:
+		warn(c, "passwords and records cross the network in the clear; --tls-cert encrypts them")
+	case server.Users == nil && !c.Bool("temporary"):
+		fmt.Fprintf(c.App.ErrWriter, "klogfs: every user of this machine can %s all topics; --users demands a login\n", may)
+	}
 }
 
 func warnOfLeaderless(c *cli.Context, st *serve.Status) {

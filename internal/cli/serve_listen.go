@@ -3,14 +3,10 @@ package cli
 import (
 	"cmp"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"math"
-	"net"
 	"os"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -26,11 +22,12 @@ func listenFlags() []cli.Flag {
 	limits := serve.DefaultLimits
 	size := func(n int64) string { return strings.ReplaceAll(humanize.IBytes(uint64(n)), " ", "") }
 	return []cli.Flag{
-		&cli.StringFlag{Name: "advertise", DefaultText: "the address of --listen", Usage: "tell clients to connect to `HOST:PORT`"},
+		&cli.StringSliceFlag{Name: "advertise", DefaultText: "the address of --listen", Usage: "tell clients to connect to `HOST:PORT`; one for each --listen"},
 		&cli.StringFlag{Name: "users", Usage: "demand a login with PLAIN or SCRAM; `FILE` has a line NAME=PASSWORD for each user"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "speak TLS, with the PEM certificates in `FILE`"},
 		&cli.StringFlag{Name: "tls-key", DefaultText: "the file of --tls-cert", Usage: "read the certificate's private key from `FILE`"},
 		boolFlag("insecure", "let other machines in without TLS or without a login"),
+		boolFlag("any-replication-factor", "take a replication factor above 1 as 1"),
 		&cli.IntFlag{Name: "max-connections", Value: limits.Connections, Usage: "keep at most `N` connections open"},
 		&cli.StringFlag{Name: "max-request-size", Value: size(limits.RequestBytes), Usage: "close a connection whose request has more than `BYTES`"},
 		&cli.StringFlag{Name: "request-memory", Value: size(limits.Memory), Usage: "the most memory for all large requests and responses together, in `BYTES`"},
@@ -38,30 +35,10 @@ func listenFlags() []cli.Flag {
 	}
 }
 
-// listenOptions checks these flags, and returns the address to listen on.
-func listenOptions(c *cli.Context) (_ *net.TCPAddr, opts serve.Options, err error) {
-	opts.Listeners = make([]serve.Listener, 1)
-	l := &opts.Listeners[0]
-	if l.Host, _, err = hostAndPort(c, "listen"); err != nil {
+// listenOptions checks these flags. It returns the addresses to listen on, and the options without the listeners.
+func listenOptions(c *cli.Context) (addresses []listenAddress, opts serve.Options, err error) {
+	if addresses, err = listenAddresses(c); err != nil {
 		return nil, opts, err
-	}
-	// The name is resolved only once, so the address that is checked is the one that is used.
-	address, err := net.ResolveTCPAddr("tcp", strings.TrimSpace(c.String("listen")))
-	if err != nil {
-		return nil, opts, fmt.Errorf("--listen: %w", err)
-	}
-	if !address.IP.IsLoopback() && !c.Bool("insecure") && (c.String("tls-cert") == "" || c.String("users") == "") {
-		return nil, opts, usage("other machines can reach --listen %s: give --tls-cert and --users, or --insecure to do without", c.String("listen"))
-	}
-	if c.String("advertise") != "" {
-		if l.Host, l.Port, err = hostAndPort(c, "advertise"); err != nil {
-			return nil, opts, err
-		}
-		if l.Port == 0 || isWildcard(l.Host) {
-			return nil, opts, usage("clients can't connect to --advertise %s: give this machine's name and the port", c.String("advertise"))
-		}
-	} else if isWildcard(l.Host) {
-		return nil, opts, usage("--listen %s doesn't say where clients find this machine: add --advertise HOST:PORT", c.String("listen"))
 	}
 	if opts.Limits, err = serveLimits(c); err != nil {
 		return nil, opts, err
@@ -72,35 +49,10 @@ func listenOptions(c *cli.Context) (_ *net.TCPAddr, opts serve.Options, err erro
 	if opts.Users, err = serveUsers(c); err != nil {
 		return nil, opts, err
 	}
-	opts.AllowDelete = c.Bool("allow-delete")
-	return address, opts, nil
+	opts.AllowDelete = c.Bool("allow-delete") || c.Bool("temporary") && !c.IsSet("allow-delete")
+	opts.AnyReplicationFactor = c.Bool("any-replication-factor")
+	return addresses, opts, nil
 }
-
-// listenForClients opens the port. Unless another one is advertised, it sets that in the options.
-func listenForClients(address *net.TCPAddr, opts *serve.Options) (*net.TCPListener, error) {
-	listener, err := net.ListenTCP("tcp", address)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		err = fmt.Errorf("%w: choose another port, or a free one with --listen %s", err, &net.TCPAddr{IP: address.IP})
-	}
-	if err != nil {
-		return nil, err
-	}
-	l := &opts.Listeners[0]
-	l.TCPListener = listener
-	l.Port = cmp.Or(l.Port, int32(listener.Addr().(*net.TCPAddr).Port))
-	return listener, nil
-}
-
-func hostAndPort(c *cli.Context, flag string) (string, int32, error) {
-	host, digits, err := net.SplitHostPort(strings.TrimSpace(c.String(flag)))
-	port, notPort := strconv.ParseUint(digits, 10, 16)
-	if err != nil || notPort != nil || len(host) > 255 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("/,@", r) }) {
-		return "", 0, usage("--%s %q is not HOST:PORT, such as 127.0.0.1:9092 or [::1]:9092", flag, c.String(flag))
-	}
-	return host, int32(port), nil
-}
-
-func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
 func serveLimits(c *cli.Context) (serve.Limits, error) {
 	limits := serve.Limits{Connections: c.Int("max-connections"), Idle: c.Duration("idle-timeout")}

@@ -19,37 +19,43 @@ import (
 // MountedPrefix starts the line that a mount prints to standard error once it is mounted.
 const MountedPrefix = "klogfs: mounted on "
 
-// daemonVariable is in the environment of the process that Start starts.
-const daemonVariable = "KLOGFS_DAEMON"
+// daemonVariable is in the environment of the process that Start starts. Names that begin with KLOGFS_ stand for flags.
+const daemonVariable = "_KLOGFS_IN_BACKGROUND"
 
 // InBackground reports whether Start has started this process.
 func InBackground() bool { return os.Getenv(daemonVariable) != "" }
 
-// Start runs a mount command in a background process. It returns 0 when the store is mounted, or an exit code when
-// the process exits before that. The line that reports the mount goes to success, and all others to stderr.
-func Start(args []string, stderr, success io.Writer) (code int, _ error) {
+// Started is a process in the background that is ready.
+type Started struct {
+	Process *os.Process
+	// Line is what it has printed to say so.
+	Line string
+}
+
+// Start runs a command in a background process, until that prints a line with the prefix ready to its standard error. The
+// lines before it go to stderr. If the process exits first, Start returns an exit code other than 0.
+func Start(args []string, ready string, stderr io.Writer) (_ Started, code int, _ error) {
 	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: args, Env: append(os.Environ(), daemonVariable+"=1")}
 	output, err := cmd.StderrPipe()
 	if err != nil {
-		return 0, err
+		return Started{}, 0, err
 	}
 	if err := cmd.Start(); err != nil {
-		return 0, fmt.Errorf("start in the background: %w", err)
+		return Started{}, 0, fmt.Errorf("start in the background: %w", err)
 	}
 	for lines := bufio.NewScanner(output); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), MountedPrefix) {
-			fmt.Fprintln(success, lines.Text())
-			return 0, cmd.Process.Release()
+		if strings.HasPrefix(lines.Text(), ready) {
+			return Started{cmd.Process, lines.Text()}, 0, nil
 		}
 		fmt.Fprintln(stderr, lines.Text())
 	}
 	_ = cmd.Wait() // ProcessState has the exit code
-	return max(cmd.ProcessState.ExitCode(), 1), nil
+	return Started{}, max(cmd.ProcessState.ExitCode(), 1), nil
 }
 
 // Detach separates a daemon from the terminal that it was started in. out is the output of its log.
 //
-// Call it only once the store is mounted. Until an automount is complete, the kernel blocks all processes outside the
+// A mount calls it only once the store is mounted. Until an automount is complete, the kernel blocks all processes outside the
 // automounter's process group that look at the mount point.
 func Detach(stderr, out io.Writer, log *slog.Logger) {
 	if _, err := unix.Setsid(); err != nil {

@@ -149,11 +149,17 @@ func (s *Signals) closeStore(closeFunc func() error) error {
 // UntilSignal returns a context that SIGINT, SIGTERM and SIGHUP end, for a service without a mount. A later signal kills the process.
 func UntilSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGPIPE) // a service outlives the reader of its output
-	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
-		signals = append(signals, syscall.SIGHUP)
+	if InBackground() {
+		signal.Ignore(syscall.SIGHUP) // logrotate sends it, and the next message reopens the log file
 	}
-	ctx, stop := signal.NotifyContext(parent, signals...)
+	ctx, stop := signal.NotifyContext(parent, endingSignals()...)
 	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, stop) }) // some programs, such as timeout, send two at once
 	return ctx, stop
+}
+
+func endingSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		return []os.Signal{syscall.SIGINT, syscall.SIGTERM}
+	}
+	return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 }

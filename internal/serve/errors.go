@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/serve/health"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
 	"klogfs/internal/source/bucket/format"
@@ -62,7 +63,9 @@ var (
 
 // handshakeError explains an error of a TLS handshake. A client that just disconnects needs no message.
 func handshakeError(err error) error {
-	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
+	if first, plain := errors.AsType[tls.RecordHeaderError](err); plain && health.IsProbe(first.RecordHeader) {
+		return err // it tries again with TLS
+	} else if plain {
 		return fmt.Errorf("%w: the client doesn't speak TLS: give it a security.protocol with SSL", errTLS)
 	}
 	if _, known := errors.AsType[*closing](err); known || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {

@@ -97,8 +97,8 @@ func New(from source.Stored, opts Options) *Server {
 	return s
 }
 
-// ready waits until the logs are open, and the transactions of an earlier process are known.
-func (s *Server) ready(ctx context.Context) error {
+// Ready waits until the logs are open, and the transactions of an earlier process are known.
+func (s *Server) Ready(ctx context.Context) error {
 	if s.transactions != nil {
 		return s.transactions.Await(ctx)
 	}
@@ -113,7 +113,7 @@ func (s *Server) Serve(ctx context.Context) {
 	for _, l := range s.Listeners {
 		context.AfterFunc(ctx, func() { _ = l.Close() }) // nothing was written
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := s.Ready(ctx); err != nil {
 		s.Log.Debug("stopped before the logs were open", slog.Any("cause", err))
 		return
 	}

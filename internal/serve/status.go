@@ -72,6 +72,8 @@ type Status struct {
 	// Address and Protocol are what clients need.
 	Address  string `json:"address"`
 	Protocol string `json:"securityProtocol"`
+	// Addresses has the advertised address of each listener. Address is the first.
+	Addresses []string `json:"addresses"`
 	source.StoredInfo
 	// Writable is set if clients can produce.
 	Writable   bool `json:"writable"`
@@ -95,6 +97,7 @@ func (s *Server) Status() Status {
 		PID: os.Getpid(), Updated: time.Now(), Address: s.Address(), Protocol: s.Protocol(), StoredInfo: s.source.Info(),
 		Writable: s.writer != nil, Topics: len(topics), Leaderless: []string{}, DiskFull: s.fullDirs(), Endpoint: s.endpoint(),
 	}
+	st.Addresses = s.Addresses()
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)
 		for i, log := range t.Logs {
@@ -138,7 +141,7 @@ func (s *Server) endpoint() activity.Endpoint {
 
 // Listening implements source.Endpoint.
 func (s *Server) Listening() *tree.Listening {
-	return &tree.Listening{Address: s.Address(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
+	return &tree.Listening{Address: s.Address(), Addresses: s.Addresses(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
 }
 
 // served returns what klogfs top shows.

@@ -58,6 +58,8 @@ type Status struct {
 type Listening struct {
 	Address  string `json:"address"`
 	Protocol string `json:"securityProtocol"`
+	// Addresses has the advertised address of each listener. Address is the first.
+	Addresses []string `json:"addresses"`
 	activity.Endpoint
 }
 

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/serve/health"
+)
+
+func healthCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "health",
+		Usage:     "exit with 0 if klogfs answers Kafka's clients",
+		ArgsUsage: "[HOST:PORT]",
+		Description: `The default is the first address of KLOGFS_LISTEN, or ` + defaultListen + `.
+It needs no login, and doesn't verify certificates.`,
+		Flags:        []cli.Flag{&cli.DurationFlag{Name: "timeout", Value: 5 * time.Second, Usage: "fail after `DURATION` without an answer"}},
+		OnUsageError: usageError,
+		Action:       healthAction,
+	}
+}
+
+func healthAction(c *cli.Context) error {
+	address, err := healthAddress(c)
+	if err != nil {
+		return err
+	}
+	timeout := c.Duration("timeout")
+	if timeout <= 0 {
+		return usage("--timeout %v is not above 0", timeout)
+	}
+	ctx, cancel := context.WithTimeout(c.Context, timeout)
+	defer cancel()
+	err = health.Check(ctx, address)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s doesn't answer within %v", address, timeout)
+	}
+	return fmt.Errorf("%s doesn't answer: %w", address, err)
+}
+
+func healthAddress(c *cli.Context) (string, error) {
+	if c.NArg() > 1 {
+		return "", unexpected(c.Args().Get(1))
+	}
+	origin := "the address"
+	given := c.Args().First()
+	if c.NArg() == 0 {
+		origin = variableOf("listen")
+		given, _, _ = strings.Cut(cmp.Or(os.Getenv(origin), defaultListen), ",")
+	}
+	address, err := hostAndPort(origin, given)
+	if err != nil {
+		return "", err
+	}
+	if address.Port == 0 {
+		return "", usage("%s %s doesn't say which port the server has taken: give HOST:PORT", origin, given)
+	}
+	if isWildcard(address.Host) {
+		address.Host = "127.0.0.1"
+	}
+	return address.Address(), nil
+}

@@ -1,0 +1,144 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/base/location"
+	"klogfs/internal/serve/temporary"
+	"klogfs/internal/source"
+	"klogfs/internal/source/open"
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/logdir"
+)
+
+// openTemporary creates a store that Close removes.
+func openTemporary(stateDir string, opts logstore.Options) (source.Stored, error) {
+	dir, err := temporary.New(os.TempDir(), opts.Log)
+	if err != nil {
+		return nil, fmt.Errorf("--temporary: %w: set TMPDIR to a directory that this user can write to", err)
+	}
+	dirs := []string{dir.LogDir()}
+	opts.Disk = temporary.Disk{}
+	created, err := logstore.Open(dirs, logstore.Options{Disk: opts.Disk, Log: opts.Log, ByHand: true})
+	if err == nil {
+		err = created.Close()
+	}
+	if err != nil {
+		return nil, errors.Join(err, dir.Remove())
+	}
+	stored, err := open.Stored(dirs, stateDir, opts)
+	if err != nil {
+		return nil, errors.Join(serveHint(err), dir.Remove())
+	}
+	return temporaryStore{stored, dir}, nil
+}
+
+type temporaryStore struct {
+	source.Stored
+	dir *temporary.Dir
+}
+
+// Close closes the store, and removes it.
+func (s temporaryStore) Close() error { return errors.Join(s.Stored.Close(), s.dir.Remove()) }
+
+func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
+	if err := createStore(c, dirs, opts.Log); err != nil {
+		return nil, err
+	}
+	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
+	return stored, hintCreate(err, dirs)
+}
+
+// openStoredBucket opens a backup in a bucket, and follows its mirror.
+func openStoredBucket(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
+	if c.Bool("create") {
+		return nil, usage("--create needs a directory: only klogfs mirror writes to a bucket")
+	}
+	d, err := openBucket(c, dirs[0], true, opts.Log)
+	if err != nil {
+		return nil, err
+	}
+	opts.Disk = d
+	opts.ReadOnly = true
+	return open.Stored([]string{d.Dir()}, c.String("state-dir"), opts)
+}
+
+// createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't
+// mounted doesn't become an empty store.
+func createStore(c *cli.Context, dirs []string, log *slog.Logger) error {
+	if c.Bool("create") && c.Bool("read-only") {
+		return usage("--create writes a store: don't use it with --read-only")
+	}
+	if !c.Bool("create") || !slices.ContainsFunc(dirs, isUnused) {
+		return nil
+	}
+	if err := checkParents(dirs); err != nil {
+		return err
+	}
+	store, err := logstore.Open(dirs, logstore.Options{Log: log, ByHand: true})
+	if err != nil {
+		return err
+	}
+	announceNew(c.App.ErrWriter, store)
+	return store.Close()
+}
+
+// isUnused reports whether a directory is missing or empty.
+func isUnused(dir string) bool {
+	names, err := os.ReadDir(dir)
+	names = slices.DeleteFunc(names, func(name os.DirEntry) bool { return name.Name() == "lost+found" })
+	return errors.Is(err, os.ErrNotExist) || err == nil && len(names) == 0
+}
+
+func hintCreate(err error, dirs []string) error {
+	if (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) && slices.ContainsFunc(dirs, isUnused) {
+		return fmt.Errorf("%w; --create makes a new store there", err)
+	}
+	return err
+}
+
+// checkStateDir returns an error if the state directory is in a log directory, where a broker would take it for a partition.
+func checkStateDir(stateDir string, dirs []string) error {
+	if stateDir == "" {
+		return nil
+	}
+	if location.IsBucket(stateDir) {
+		return usage("--state-dir takes a directory, not a bucket")
+	}
+	path, err := disk.Resolve(stateDir)
+	if err != nil {
+		return fmt.Errorf("--state-dir: %w", err)
+	}
+	around := logdir.Around(path)
+	for _, dir := range dirs {
+		if resolved, err := disk.Resolve(dir); err == nil && disk.Within(path, resolved) { // opening it reports the error
+			around = dir
+		}
+	}
+	if around != "" {
+		return usage("--state-dir %s is in the log directory %s: give a directory outside it", stateDir, around)
+	}
+	return nil
+}
+
+// serveHint adds advice to an error of opening the directories.
+func serveHint(err error) error {
+	switch locked := errors.Is(err, logstore.ErrLocked); {
+	case locked && errors.Is(err, source.ErrStateDir):
+		return fmt.Errorf("%w: give each klogfs serve a --state-dir of its own", err)
+	case errors.Is(err, source.ErrStateDir):
+		return fmt.Errorf("%w: give a directory that this user can write to as --state-dir", err)
+	case locked:
+		return fmt.Errorf("%w: to serve it beside that process, add --read-only", err)
+	case errors.Is(err, os.ErrPermission):
+		return hintPermission(err, "add --read-only")
+	}
+	return hint(err)
+}
