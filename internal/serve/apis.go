@@ -39,9 +39,8 @@ func handler[Req kmsg.Request](least, most int16, kind apiKind, handle func(*con
 }
 
 const (
-	produceKey      = int16(kmsg.Produce)
-	apiVersionsKey  = int16(kmsg.ApiVersions)
-	newHeartbeatKey = int16(kmsg.ConsumerGroupHeartbeat)
+	produceKey     = int16(kmsg.Produce)
+	apiVersionsKey = int16(kmsg.ApiVersions)
 )
 
 // apis has the requests that the server answers, by key.
@@ -58,16 +57,17 @@ func init() {
 		handler(1, 7, usual, (*conn).listOffsets),
 		handler(2, 4, usual, (*conn).offsetForLeaderEpoch),
 
-		handler(0, 4, usual, (*conn).findCoordinator),
+		handler(0, 6, usual, (*conn).findCoordinator),
 		handler(0, 9, usual, (*conn).joinGroup),
 		handler(0, 5, usual, (*conn).syncGroup),
 		handler(0, 4, usual, (*conn).heartbeat),
 		handler(0, 5, usual, (*conn).leaveGroup),
 		handler(2, 10, usual, (*conn).offsetCommit),
 		handler(1, 10, listing, (*conn).offsetFetch),
-		handler(0, 5, listing, (*conn).describeGroups),
+		handler(0, 6, listing, (*conn).describeGroups),
 		handler(0, 5, listing, (*conn).listGroups),
 		handler(0, 1, usual, (*conn).consumerGroupHeartbeat),
+		handler(0, 1, listing, (*conn).consumerGroupDescribe),
 
 		handler(0, 4, listing, (*conn).describeConfigs),
 		handler(1, 4, listing, (*conn).describeLogDirs),
@@ -167,15 +167,9 @@ func (c *conn) encode(resp kmsg.Response) []byte {
 	return b
 }
 
-func (c *conn) apiVersions(req *kmsg.ApiVersionsRequest) kmsg.Response {
+func (c *conn) apiVersions(*kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
-	// If the group protocol of KIP-848 isn't listed, clients say so or do without it. Only librdkafka waits silently, so it
-	// must be able to send a heartbeat, and get an error.
-	mustAsk := strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka")
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
-		if key == newHeartbeatKey && !mustAsk {
-			continue
-		}
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apis[key].least, MaxVersion: apis[key].most})
 	}
 	resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: cluster.ServeKey, MinVersion: 1, MaxVersion: 1}}

@@ -1,12 +1,8 @@
 package serve
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"klogfs/internal/serve/group"
 )
 
 func (c *conn) findCoordinator(req *kmsg.FindCoordinatorRequest) kmsg.Response {
@@ -56,40 +52,12 @@ func (c *conn) leaveGroup(req *kmsg.LeaveGroupRequest) kmsg.Response {
 }
 
 func (c *conn) consumerGroupHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
-	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	resp.ErrorCode, resp.ErrorMessage = c.outcome(req, refuse(kerr.UnsupportedVersion, "klogfs doesn't have the group protocol of KIP-848: set group.protocol=classic"))
-	return resp
-}
-
-// consumerProtocol is the protocol type of a group that has commits, but no members.
-const consumerProtocol = "consumer"
-
-func (c *conn) describeGroups(req *kmsg.DescribeGroupsRequest) kmsg.Response {
-	resp := kmsg.NewPtrDescribeGroupsResponse()
-	names, err := c.source.Groups()
-	for _, name := range whileWanted(c, distinct(req.Groups, itself)) {
-		described, active := c.groups.Describe(name)
-		if _, committed := slices.BinarySearch(names, name); !active && committed {
-			described.State, described.ProtocolType = group.Empty, consumerProtocol
-		} else if !active {
-			described.State, described.ErrorCode = "Dead", c.groupCode(err)
-		}
-		resp.Groups = append(resp.Groups, described)
-	}
-	return resp
-}
-
-func (c *conn) listGroups(req *kmsg.ListGroupsRequest) kmsg.Response {
-	const groupType = "classic"
-	names, err := c.source.Groups()
-	resp, all := &kmsg.ListGroupsResponse{ErrorCode: c.groupCode(err)}, c.groups.List()
-	for _, name := range names {
-		all = append(all, group.Summary{Name: name, State: group.Empty, ProtocolType: consumerProtocol})
-	}
-	for _, g := range distinct(all, func(g group.Summary) string { return g.Name }) {
-		if passes(req.StatesFilter, g.State) && passes(req.TypesFilter, groupType) {
-			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{Group: g.Name, ProtocolType: g.ProtocolType, GroupState: g.State, GroupType: groupType})
-		}
+	resp := c.groups.ConsumerHeartbeat(c.client, req)
+	switch resp.ErrorCode {
+	case 0, kerr.UnknownMemberID.Code, kerr.FencedMemberEpoch.Code: // after these errors, clients just join again
+	default:
+		refused := &refusal{kerr.TypedErrorForCode(resp.ErrorCode), text(resp.ErrorMessage)}
+		resp.ErrorCode, resp.ErrorMessage = c.outcome(req, refused)
 	}
 	return resp
 }

@@ -93,7 +93,7 @@ func New(from source.Stored, opts Options) *Server {
 		s.journal = journal.New(store, opts.Log)
 		s.writer.BeforeClose(s.journal.Close)
 	}
-	s.groups = group.New(opts.Log, s.journal)
+	s.groups = group.New(opts.Log, s.journal, from.Properties(), func() *source.Catalog { return from.Catalog(false) })
 	return s
 }
 

@@ -270,16 +270,3 @@ func TestNegativeOffsetsAreKept(t *testing.T) {
 	}
 	checkCode(t, "its deletion", ask[*kmsg.OffsetDeleteResponse](s.dial(), offsetDelete("g", "t")).ErrorCode, nil)
 }
-
-// TestNewGroupProtocolIsRefused checks that librdkafka gets an answer. Other clients report that the request is missing.
-func TestNewGroupProtocolIsRefused(t *testing.T) {
-	s := startStore(t, Options{})
-	for software, want := range map[string]bool{"confluent-kafka-python": true, "librdkafka": true, "apache-kafka-java": false, "kgo": false} {
-		listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software}).ApiKeys
-		if got := slices.ContainsFunc(listed, func(a kmsg.ApiVersionsResponseApiKey) bool { return a.ApiKey == newHeartbeatKey }); got != want {
-			t.Errorf("it is listed for %s: %v", software, got)
-		}
-	}
-	checkCode(t, "the heartbeat", ask[*kmsg.ConsumerGroupHeartbeatResponse](s.dial(), &kmsg.ConsumerGroupHeartbeatRequest{Version: 1}).ErrorCode, kerr.UnsupportedVersion)
-	s.awaitLog("group.protocol=classic")
-}

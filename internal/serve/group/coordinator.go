@@ -1,6 +1,7 @@
-// Package group coordinates the members of consumer groups, in Kafka's classic protocol
-// (org.apache.kafka.coordinator.group.GroupMetadataManager). It knows nothing of commits. With a journal, members go on
-// after a restart, and otherwise they join again.
+// Package group coordinates the members of consumer groups (org.apache.kafka.coordinator.group.GroupMetadataManager). It
+// knows nothing of commits. With a journal, members go on after a restart, and otherwise they join again.
+//
+// All members of a group have the same protocol. Package consumer has that of KIP-848, and this one the classic protocol:
 //
 //	           a member joins, leaves or times out
 //	   ┌──────────────────┬───────────────────────────────────────────┐
@@ -13,17 +14,19 @@ package group
 
 import (
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/properties"
+	"klogfs/internal/serve/group/consumer"
 	"klogfs/internal/serve/group/journal"
 	"klogfs/internal/serve/group/room"
+	"klogfs/internal/source"
+	"klogfs/logstore/config"
 )
 
 // Coordinator has all groups. It is safe for concurrent use.
@@ -33,6 +36,7 @@ type Coordinator struct {
 	journal     *journal.Journal
 	room        *room.Room
 	invitations invitations
+	shared      consumer.Shared
 
 	mu     sync.Mutex // locked after that of a group, if both are held
 	groups map[string]*group
@@ -42,15 +46,21 @@ type Coordinator struct {
 const mostBytes = 128 << 20
 
 // New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
-func New(log *slog.Logger, saved *journal.Journal) *Coordinator {
+func New(log *slog.Logger, saved *journal.Journal, p config.Server, topics func() *source.Catalog) *Coordinator {
 	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
+	c.shared = consumer.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
+	c.shared.Settings = consumer.Settings{
+		SessionTimeout:    p.Duration(properties.ConsumerSessionTimeout),
+		HeartbeatInterval: p.Duration(properties.ConsumerHeartbeatInterval),
+		Assignors:         usertext.SplitList(p.Get(properties.ConsumerAssignors)),
+	}
 	saved.Start(c.load)
 	return c
 }
 
 // load is the journal.Loader.
 func (c *Coordinator) load(name string, records []coordinator.Record) (err error) {
-	c.withLoaded(name, func(g *group) { err = g.restore(records) })
+	c.withLoaded(name, func(g *group) { err = g.load(records) })
 	return err
 }
 
@@ -87,7 +97,7 @@ func (g *group) locked(use func()) bool {
 		return false
 	}
 	use()
-	g.dropped = g.size() == 0
+	g.dropped = g.size() == 0 && (g.consumers == nil || g.consumers.Size() == 0)
 	if g.dropped {
 		g.coordinator.mu.Lock()
 		delete(g.coordinator.groups, g.name)
@@ -115,11 +125,16 @@ func (c *Coordinator) Heartbeat(client Client, req *kmsg.HeartbeatRequest) (code
 // Leave removes a member, and returns an error code. An administrator names a static member only by its instance ID.
 func (c *Coordinator) Leave(name, memberID string, instanceID *string) (code int16) {
 	c.with(name, func(g *group) {
+		if g.consumers != nil {
+			code = g.consumers.Remove(memberID, instanceID)
+			return
+		}
 		if c.invitations.take(name, memberID) {
 			return
 		}
 		var m *member
-		if m, code = g.find(memberID, instanceID); m != nil && (code == 0 || memberID == "") {
+		m, code = g.find(memberID, instanceID)
+		if m != nil && (code == 0 || memberID == "") {
 			code = 0
 			g.remove(m, "it has left")
 		}
@@ -131,7 +146,10 @@ func (c *Coordinator) Leave(name, memberID string, instanceID *string) (code int
 // ends meanwhile, so the commit can't overwrite that of a partition's next owner.
 func (c *Coordinator) Commit(req *kmsg.OffsetCommitRequest, commit func()) (code int16) {
 	c.with(req.Group, func(g *group) {
-		if alone := req.Generation < 0 && g.size() == 0; !alone {
+		switch {
+		case g.consumers != nil:
+			code = g.consumers.CheckCommit(req)
+		case req.Generation >= 0 || g.size() > 0:
 			_, code = g.check(req.MemberID, req.InstanceID, req.Generation)
 		}
 		if code == 0 && g.state == completing {
@@ -148,7 +166,10 @@ func (c *Coordinator) Commit(req *kmsg.OffsetCommitRequest, commit func()) (code
 // a partition waits for its transaction.
 func (c *Coordinator) CommitInTransaction(req *kmsg.TxnOffsetCommitRequest, commit func()) (code int16) {
 	c.with(req.Group, func(g *group) {
-		if req.Generation >= 0 || req.MemberID != "" || req.InstanceID != nil {
+		switch {
+		case g.consumers != nil:
+			code = g.consumers.CheckTransactionalCommit(req)
+		case req.Generation >= 0 || req.MemberID != "" || req.InstanceID != nil:
 			_, code = g.check(req.MemberID, req.InstanceID, req.Generation)
 		}
 		if code == 0 {
@@ -157,67 +178,3 @@ func (c *Coordinator) CommitInTransaction(req *kmsg.TxnOffsetCommitRequest, comm
 	})
 	return code
 }
-
-// WithSubscriptions calls a function with the topics that the members of a group read, and whether it has members. known is
-// false if a member isn't a consumer. The members don't change meanwhile.
-func (c *Coordinator) WithSubscriptions(name string, use func(topics map[string]bool, members, known bool)) {
-	c.with(name, func(g *group) {
-		topics, known := map[string]bool{}, true
-		for m := range g.all() {
-			for _, p := range m.protocols {
-				// All versions of a subscription begin with the topics.
-				r := kbin.Reader{Src: p.Metadata}
-				r.Int16()
-				for n := r.ArrayLen(); n > 0 && r.Ok(); n-- {
-					topics[r.String()] = true
-				}
-				known = known && g.protocolType == "consumer" && r.Ok()
-			}
-		}
-		use(topics, g.size() > 0, known)
-	})
-}
-
-// Describe describes a group. It returns false if the group has no members.
-func (c *Coordinator) Describe(name string) (d kmsg.DescribeGroupsResponseGroup, ok bool) {
-	d.Default()
-	c.with(name, func(g *group) {
-		d.Group, d.State, d.ProtocolType, ok = name, g.state, g.protocolType, g.size() > 0
-		for m := range g.all() {
-			described := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instanceID, ClientID: m.client.ID, ClientHost: "/" + m.client.Host}
-			if g.state == stable {
-				d.Protocol, described.MemberAssignment = g.protocol, m.assignment
-				described.ProtocolMetadata, _ = m.metadata(g.protocol)
-			}
-			d.Members = append(d.Members, described)
-		}
-	})
-	return d, ok
-}
-
-// A Summary describes a group that has members.
-type Summary struct {
-	Name, State, ProtocolType string
-	Generation                int32
-	Members                   int
-}
-
-// List returns the groups that have members, sorted by name.
-func (c *Coordinator) List() (all []Summary) {
-	c.journal.AwaitAll()
-	c.mu.Lock()
-	names := slices.Sorted(maps.Keys(c.groups))
-	c.mu.Unlock()
-	for _, name := range names {
-		c.with(name, func(g *group) {
-			if g.size() > 0 {
-				all = append(all, Summary{name, g.state, g.protocolType, g.generation, g.size()})
-			}
-		})
-	}
-	return all
-}
-
-// CheckFetch returns an error code if the sender of an OffsetFetch may not read a group's commits. Only the members of
-// KIP-848 name themselves. Other senders have no member ID, and an epoch of −1.
-func (c *Coordinator) CheckFetch(_ string, _ *string, _ int32) (code int16) { return 0 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/test/fixture"
+	"klogfs/logstore/config"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -33,7 +34,7 @@ type consumer struct {
 // run runs a test with a false clock. At its end, all members time out, and nothing may be left.
 func run(t *testing.T, test func(t *testing.T, newConsumer func(protocols ...string) *consumer)) {
 	fixture.Synctest(t, func(t *testing.T) {
-		c := New(slog.New(slog.DiscardHandler), nil)
+		c := New(slog.New(slog.DiscardHandler), nil, config.Server{}, nil)
 		test(t, func(protocols ...string) *consumer {
 			return &consumer{t: t, c: c, client: Client{Holder: c.NewHolder()}, protocols: append(protocols, "range")}
 		})

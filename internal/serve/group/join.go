@@ -71,6 +71,8 @@ func (g *group) checkJoin(req *kmsg.JoinGroupRequest, sender *member) int16 {
 		return kerr.InvalidRequest.Code
 	case session < leastSession || session > mostSession:
 		return kerr.InvalidSessionTimeout.Code
+	case g.consumers != nil:
+		return g.refuseClassic()
 	case !g.accepts(req, sender):
 		return kerr.InconsistentGroupProtocol.Code
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"klogfs/internal/serve/group/consumer"
 )
 
 // The states of a group, by Kafka's names.
@@ -33,6 +35,8 @@ type group struct {
 	interrupted bool
 	// deadline ends the states of a rebalance. It is nil in the others.
 	deadline *time.Timer
+	// consumers is nil unless the group has members of KIP-848. Then it has no classic ones.
+	consumers *consumer.Group
 }
 
 // enter changes the state. timedOut is called if the group still is in it after the longest rebalance timeout.

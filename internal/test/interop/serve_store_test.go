@@ -177,7 +177,7 @@ func TestApplicationsPage(t *testing.T) {
 		{"kafka-transactions.sh describe --transactional-id checkout", "CompleteCommit"},
 		{"kafka-topics.sh --create --topic safe --replication-factor 3", "klogfs is one node without replication"},
 		{"kafka-acls.sh --add --allow-principal User:ana --topic orders", "klogfs has no ACLs"},
-		{"kafka-console-consumer.sh --topic orders --command-property group.protocol=consumer", "group.protocol=classic"},
+		{"kafka-console-consumer.sh --topic orders --from-beginning --max-messages 1 --command-property group.protocol=consumer", "tea"},
 	} {
 		tool, args, _ := strings.Cut(step[0], " ")
 		checkContains(t, step[0], r.shell(tool+" --bootstrap-server $SERVER "+args+" 2>&1 || true"), step[1])
