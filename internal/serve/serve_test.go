@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/serve/group"
+	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -244,7 +245,7 @@ func TestEveryVersion(t *testing.T) {
 
 func checkEveryVersion(t *testing.T, s *testServer) {
 	t.Helper()
-	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "librdkafka"}).ApiKeys
+	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3}).ApiKeys
 	if len(listed) != len(apis) {
 		t.Fatalf("%d kinds of requests are listed, want %d", len(listed), len(apis))
 	}
@@ -321,7 +322,7 @@ func fuzzRequests(f *testing.F, s *testServer) {
 	f.Fuzz(func(t *testing.T, request []byte) {
 		h, body, err := parseHeader(request)
 		if waits := []int16{int16(kmsg.JoinGroup), int16(kmsg.SyncGroup)}; err == nil && slices.Contains(waits, h.key) {
-			s.groups = group.New(s.Log) // without other members, nothing is to wait for
+			s.groups = group.New(s.Log, nil, nil, func() *source.Catalog { return s.source.Catalog(false) }) // without other members, nothing is to wait for
 		} else if req := kmsg.NewPtrFetchRequest(); err == nil && h.key == req.Key() {
 			if req.Version = h.version; req.ReadFrom(body) == nil && req.MaxWaitMillis > 0 {
 				req.MaxWaitMillis = 1

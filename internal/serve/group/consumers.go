@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/serve/group/consumer"
+	kip848 "klogfs/internal/serve/group/consumer"
 )
 
 // ConsumerHeartbeat answers a member of KIP-848. A group without members takes on that protocol.
@@ -20,9 +20,9 @@ func (c *Coordinator) ConsumerHeartbeat(client Client, req *kmsg.ConsumerGroupHe
 		}
 		if g.consumers == nil {
 			epoch, _ := c.retiredEpoch(g.name)
-			g.consumers = consumer.New(&c.shared, g.name, epoch, g.lockedUnlessDropped)
+			g.consumers = kip848.New(&c.shared, g.name, epoch, g.lockedUnlessDropped)
 		}
-		resp = g.consumers.Heartbeat(consumer.Client(client), req)
+		resp = g.consumers.Heartbeat(kip848.Client(client), req)
 	})
 	return resp
 }
@@ -64,7 +64,7 @@ func (g *group) load(records []coordinator.Record) error {
 	case saved == nil:
 		return g.restore(records)
 	}
-	g.consumers, err = consumer.Restore(&g.coordinator.shared, g.name, saved, g.lockedUnlessDropped)
+	g.consumers, err = kip848.Restore(&g.coordinator.shared, g.name, saved, g.lockedUnlessDropped)
 	return err
 }
 

@@ -22,7 +22,7 @@ import (
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/properties"
-	"klogfs/internal/serve/group/consumer"
+	kip848 "klogfs/internal/serve/group/consumer"
 	"klogfs/internal/serve/group/journal"
 	"klogfs/internal/serve/group/room"
 	"klogfs/internal/source"
@@ -36,7 +36,7 @@ type Coordinator struct {
 	journal     *journal.Journal
 	room        *room.Room
 	invitations invitations
-	shared      consumer.Shared
+	shared      kip848.Shared
 
 	mu     sync.Mutex // locked after that of a group, if both are held
 	groups map[string]*group
@@ -48,8 +48,8 @@ const mostBytes = 128 << 20
 // New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
 func New(log *slog.Logger, saved *journal.Journal, p config.Server, topics func() *source.Catalog) *Coordinator {
 	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
-	c.shared = consumer.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
-	c.shared.Settings = consumer.Settings{
+	c.shared = kip848.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
+	c.shared.Settings = kip848.Settings{
 		SessionTimeout:    p.Duration(properties.ConsumerSessionTimeout),
 		HeartbeatInterval: p.Duration(properties.ConsumerHeartbeatInterval),
 		Assignors:         usertext.SplitList(p.Get(properties.ConsumerAssignors)),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"klogfs/internal/serve/group/consumer"
+	kip848 "klogfs/internal/serve/group/consumer"
 )
 
 // The states of a group, by Kafka's names.
@@ -36,7 +36,7 @@ type group struct {
 	// deadline ends the states of a rebalance. It is nil in the others.
 	deadline *time.Timer
 	// consumers is nil unless the group has members of KIP-848. Then it has no classic ones.
-	consumers *consumer.Group
+	consumers *kip848.Group
 }
 
 // enter changes the state. timedOut is called if the group still is in it after the longest rebalance timeout.
