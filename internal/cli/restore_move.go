@@ -125,7 +125,7 @@ func checkMove(ctx context.Context, c *cli.Context, r *restore.RunningReport, jo
 func checkFinal(ctx context.Context, w io.Writer, r *restore.RunningReport) (err error) {
 	reasons := unfinishedMove(r)
 	if len(r.Move.Active) > 0 {
-		reasons = append(reasons, "these groups have members in the old cluster: "+summarizeGroups(r.Move.Active))
+		reasons = append(reasons, "these groups have members in the old cluster: "+summarizeGroups(r.Move.Active)+staleMembersAdvice(r.Move))
 	}
 	if len(r.Left) > 0 {
 		reasons = append(reasons, "these groups were left alone: "+summarizeGroups(slices.Collect(maps.Keys(r.Left))))
@@ -144,6 +144,14 @@ func checkFinal(ctx context.Context, w io.Writer, r *restore.RunningReport) (err
 	}
 	return errors.New("the move isn't exact, so don't start the applications yet: " + usertext.Escape(strings.Join(reasons, "; ")) +
 		"; when they have stopped on both clusters and their transactions have ended, run the command again")
+}
+
+// staleMembersAdvice says how to get past the saved members of a store, which leave only while it has a listener.
+func staleMembersAdvice(m *restore.MoveReport) string {
+	if !m.IsStore {
+		return ""
+	}
+	return " (if the store is mounted without --listen, unmount it)"
 }
 
 // finishRestore ends a run that has sent all its records.

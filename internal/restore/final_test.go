@@ -10,6 +10,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -92,6 +93,10 @@ func TestFinalSeesMembers(t *testing.T) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
+	if got := s.restore(b.closed(), catchingUp).Move.Active; len(got) > 0 {
+		t.Errorf("got %v from a store that has stopped", got)
+	}
+	b.Store = teststore.Open(t, b.dir, logstore.Options{})
 	member('g', nil)
 	if got := s.restore(b.dir, catchingUp).Move.Active; len(got) > 0 {
 		t.Errorf("got %v after the member has left", got)

@@ -148,8 +148,8 @@ func (r *restore) readGroups(ctx context.Context) error {
 	return r.eachGroupLog(ctx, r.allGroupRecords, func(*part, *groupLog) error { return nil })
 }
 
-// restoreGroups writes __consumer_offsets with the offsets of the groups, but without their members: new ones needn't
-// wait until the old ones have timed out. It also writes __transaction_state, in which no transaction is open.
+// restoreGroups writes __consumer_offsets with the offsets of the groups, and with the members that can go on.
+// It also writes __transaction_state, in which no transaction is open.
 func (r *restore) restoreGroups(ctx context.Context) error {
 	states, err := r.transactionRecords(time.Now().UnixMilli())
 	if err != nil {
@@ -160,8 +160,16 @@ func (r *restore) restoreGroups(ctx context.Context) error {
 			return fmt.Errorf("restore %s: %w", p, err)
 		}
 	}
+	dismissed := dismissals{}
+	defer dismissed.warn(r.Warn)
 	return r.eachGroupLog(ctx, r.allGroupRecords, func(p *part, l *groupLog) error {
-		records := slices.SortedFunc(maps.Values(l.shareGroups), func(a, b logcopy.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+		// The groups come before their commits, for which a broker would otherwise create classic groups.
+		records, err := r.keptGroups(ctx, p, l, dismissed)
+		if err != nil {
+			return err
+		}
+		shares := slices.SortedFunc(maps.Values(l.shareGroups), func(a, b logcopy.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+		records = append(records, shares...)
 		for _, c := range slices.SortedFunc(maps.Values(l.commits), func(a, b *commit) int { return cmp.Compare(a.offset, b.offset) }) {
 			records = append(records, logcopy.Record{Key: c.Key(), Value: c.LastingValue()})
 		}

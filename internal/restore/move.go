@@ -27,6 +27,8 @@ type MoveReport struct {
 	// another backup, Time is when its logs were last written.
 	IsMirror bool
 	Time     time.Time
+	// IsStore is set for a store of klogfs.
+	IsStore bool
 	// Doubts has the reasons why the backup may lack records or offsets that the old cluster had when the command began.
 	Doubts []string
 	// Active has the groups of restored topics that have members in the old cluster, if the backup shows those.
@@ -49,6 +51,7 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 		return nil
 	}
 	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits, ShareGroups: r.findShareGroups()}
+	m.IsStore = r.isStore()
 	m.Active = r.findActiveGroups()
 	m.taken = r.describeTaken()
 	for _, p := range r.parts {
@@ -95,6 +98,9 @@ func (r *round) hasTopicIDIn(value []byte) bool {
 
 // findActiveGroups returns MoveReport.Active.
 func (r *round) findActiveGroups() []string {
+	if r.isStore() && !r.inUse { // its members can't reach it, not even to leave
+		return nil
+	}
 	restored := map[string]bool{}
 	for key := range r.groups {
 		restored[key.group] = true

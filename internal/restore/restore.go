@@ -5,7 +5,7 @@
 //  1. takes its logs as they are at one moment, and cuts them (backup.go, moment.go),
 //  2. checks them for damage (damage.go, bucket.go),
 //  3. copies them to a staging directory in each target, and ends open transactions (package logcopy),
-//  4. writes the state of the groups anew (groups.go, shares.go),
+//  4. writes the state of the groups anew (groups.go, members.go, shares.go),
 //  5. writes the metadata from which the new cluster begins (metadata.go), and moves everything into place (target.go).
 //
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
