@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
@@ -68,11 +69,12 @@ func (r *restore) transactionRecords(now int64) (map[int32][]logcopy.Record, err
 		s := r.transactions[id]
 		switch s.Status {
 		case coordinator.Ongoing:
-			s.Status, s.Epoch = coordinator.CompleteAbort, s.Epoch+1
-		case coordinator.PrepareAbort:
-			s.Status = coordinator.CompleteAbort
-		case coordinator.PrepareCommit:
-			s.Status = coordinator.CompleteCommit
+			s = s.Decided(coordinator.CompleteAbort, s.Epoch+1)
+		case coordinator.PrepareAbort, coordinator.PrepareCommit:
+			s = s.Completed()
+		}
+		if s.Epoch == math.MaxInt16 { // the broker would hand it to a producer that aborts, and couldn't raise it again
+			continue
 		}
 		s.Topics, s.Updated = nil, now // otherwise the IDs of an old backup would expire at once
 		value, err := s.Value()

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"maps"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"klogfs/internal/kafka/cluster"
 )
 
 // An api is a kind of request.
@@ -48,13 +45,14 @@ var apis = map[int16]api{}
 
 func init() {
 	for _, a := range []api{
-		handler(0, 4, beforeLogin, (*conn).apiVersions),
+		handler(0, 5, beforeLogin, (*conn).apiVersions),
 		handler(0, 1, beforeLogin, (*conn).saslHandshake),
 		handler(0, 2, beforeLogin, (*conn).saslAuthenticate),
 
-		handler(0, 12, listing, (*conn).metadata),
-		handler(4, 16, usual, (*conn).fetch),
-		handler(1, 7, usual, (*conn).listOffsets),
+		handler(0, 13, listing, (*conn).metadata),
+		handler(0, 0, listing, (*conn).describeTopicPartitions),
+		handler(4, 18, usual, (*conn).fetch),
+		handler(1, 11, usual, (*conn).listOffsets),
 		handler(2, 4, usual, (*conn).offsetForLeaderEpoch),
 
 		handler(0, 6, usual, (*conn).findCoordinator),
@@ -70,22 +68,25 @@ func init() {
 		handler(0, 1, listing, (*conn).consumerGroupDescribe),
 
 		handler(0, 4, listing, (*conn).describeConfigs),
-		handler(1, 4, listing, (*conn).describeLogDirs),
-		handler(0, 1, usual, (*conn).describeCluster),
+		handler(0, 1, listing, (*conn).listConfigResources),
+		handler(0, 0, usual, (*conn).listPartitionReassignments),
+		handler(1, 5, listing, (*conn).describeLogDirs),
+		handler(0, 2, usual, (*conn).describeCluster),
 		handler(0, 3, usual, (*conn).describeACLs),
 		handler(0, 3, usual, (*conn).createACLs),
 		handler(0, 3, usual, (*conn).deleteACLs),
 		handler(0, 1, usual, (*conn).describeClientQuotas),
 		handler(0, 0, usual, (*conn).describeUserSCRAMCredentials),
 
-		handler(0, 11, usual, (*conn).produce), // librdkafka compresses only if version 0 is listed
-		handler(0, 4, usual, (*conn).initProducerID),
-		handler(0, 3, usual, (*conn).addPartitionsToTxn),
-		handler(0, 3, usual, (*conn).addOffsetsToTxn),
-		handler(0, 3, usual, (*conn).txnOffsetCommit),
-		handler(0, 3, usual, (*conn).endTxn),
-		handler(0, 1, listing, (*conn).listTransactions),
+		handler(0, 13, usual, (*conn).produce), // librdkafka compresses only if version 0 is listed
+		handler(0, 5, usual, (*conn).initProducerID),
+		handler(0, 5, usual, (*conn).addPartitionsToTxn),
+		handler(0, 4, usual, (*conn).addOffsetsToTxn),
+		handler(0, 6, usual, (*conn).txnOffsetCommit),
+		handler(0, 5, usual, (*conn).endTxn),
+		handler(0, 2, listing, (*conn).listTransactions),
 		handler(0, 0, listing, (*conn).describeTransactions),
+		handler(0, 0, usual, (*conn).describeProducers),
 
 		handler(0, 7, usual, (*conn).createTopics),
 		handler(0, 6, usual, (*conn).deleteTopics),
@@ -93,7 +94,7 @@ func init() {
 		handler(0, 2, usual, (*conn).deleteRecords),
 		handler(0, 2, usual, (*conn).alterConfigs),
 		handler(0, 1, usual, (*conn).incrementalAlterConfigs),
-		handler(0, 2, usual, (*conn).deleteGroups),
+		handler(0, 3, usual, (*conn).deleteGroups),
 		handler(0, 0, usual, (*conn).offsetDelete),
 	} {
 		apis[a.key] = a
@@ -108,15 +109,17 @@ func (c *conn) answer(b []byte) error {
 	h, body, err := parseHeader(b)
 	c.client.ID = h.clientID
 	c.head = kbin.AppendInt32(append(c.head[:0], 0, 0, 0, 0), h.correlation)
-	a := apis[h.key]
+	a := findAPI(h)
+	unknown := errors.Is(err, errUnknownFormat)
 	switch {
-	case h.key == apiVersionsKey && h.version > a.most: // the client asks again, with a version that the answer lists
-		resp := &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: a.key, MaxVersion: a.most}}}
-		return c.write(c.encode(resp))
-	case err != nil:
+	case unknown && h.key == apiVersionsKey:
+		return c.refuseNewerClient()
+	case err != nil && !unknown:
 		return err
 	case a.kind != beforeLogin && !c.login.done:
 		return errNoLogin
+	case unknown:
+		return c.refuseUnknown(h)
 	}
 	req, err := c.decode(h, body)
 	if err != nil {
@@ -165,15 +168,6 @@ func (c *conn) encode(resp kmsg.Response) []byte {
 	b := resp.AppendTo(append(make([]byte, 0, 128), c.head...))
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	return b
-}
-
-func (c *conn) apiVersions(*kmsg.ApiVersionsRequest) kmsg.Response {
-	resp := kmsg.NewPtrApiVersionsResponse()
-	for _, key := range slices.Sorted(maps.Keys(apis)) {
-		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apis[key].least, MaxVersion: apis[key].most})
-	}
-	resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: cluster.ServeKey, MinVersion: 1, MaxVersion: 1}}
-	return resp
 }
 
 // text returns a string of the protocol, or "" for null.

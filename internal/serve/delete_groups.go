@@ -25,8 +25,8 @@ func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 		if err == nil {
 			err = c.WithoutMembers(name, func() error { return c.writer.DeleteOffsets(name) })
 		}
-		code, _ := c.outcome(req, err)
-		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: code})
+		code, message := c.outcome(req, err)
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: code, ErrorMessage: message})
 	}
 	return resp
 }

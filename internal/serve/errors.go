@@ -50,7 +50,6 @@ var (
 	errStalled       = newClosing("stalled", "the client has stopped in the middle of a request or a response", slog.LevelInfo)
 	errHalfClosed    = newClosing("stalled", "a slow response has 16 MiB or more, and the client has shut down writing", slog.LevelInfo)
 	errMalformed     = newClosing("protocol", "malformed request", slog.LevelWarn)
-	errUnsupported   = newClosing("protocol", "unsupported request", slog.LevelWarn)
 	errHTTP          = newClosing("protocol", "the client speaks HTTP, but this port is for Kafka's protocol", slog.LevelWarn)
 	errUnexpectedTLS = newClosing("tls", "the client speaks TLS: change its security.protocol, or give --tls-cert", slog.LevelWarn)
 	errTLS           = newClosing("tls", "TLS handshake", slog.LevelWarn)

@@ -65,9 +65,9 @@ func arrays(t reflect.Type, path string) (names []string) {
 func TestDecodingStaysInItsMemory(t *testing.T) {
 	s := start(t, Options{}, testbatch.Broker(t, map[int64][]byte{0: nil}))
 	c, measured := &conn{Server: s.Server, ctx: t.Context(), login: login{done: true}}, 0
-	for _, a := range apis {
-		for version := a.least; version <= a.most; version++ {
-			h := header{key: a.key, version: version}
+	for key := range int16(kmsg.MaxKey + 1) {
+		for version := range kmsg.RequestForKey(key).MaxVersion() + 1 {
+			h := header{key: key, version: version}
 			for _, name := range arrays(reflect.TypeOf(h.request()).Elem(), "") {
 				body := filled(h.request(), name, 2000, true).AppendTo(nil)
 				if len(body) <= smallRequest { // this version lacks the array
@@ -78,7 +78,7 @@ func TestDecodingStaysInItsMemory(t *testing.T) {
 				_, err := c.decode(h, body)
 				runtime.ReadMemStats(&after)
 				if got := int64(after.TotalAlloc - before.TotalAlloc); err != nil || got > s.memory.inUse() {
-					t.Errorf("%s of %s %d: took %d bytes, but has reserved %d: %v", name, kmsg.NameForKey(a.key), version, got, s.memory.inUse(), err)
+					t.Errorf("%s of %s %d: took %d bytes, but has reserved %d: %v", name, kmsg.NameForKey(key), version, got, s.memory.inUse(), err)
 				}
 				s.memory.release(c, 0)
 				measured++
@@ -107,8 +107,7 @@ func TestBadRequestsCloseTheConnection(t *testing.T) {
 		"the client speaks TLS":                  {22, 3, 1, 2, 0, 1, 0},
 		"its header is incomplete":               announce(2, kmsg.Metadata),
 		"malformed request: version 12":          cut,
-		"version 3 of Fetch, not 4 to":           encodeRequest(&kmsg.FetchRequest{Version: 3}),
-		"ShareGroupHeartbeat":                    encodeRequest(&kmsg.ShareGroupHeartbeatRequest{}),
+		"the key -1 and the version 0":           {0, 0, 0, 10, 255, 255, 0, 0, 0, 0, 0, 7, 0, 0},
 		"acks=0 were refused: klogfs only reads": encodeRequest(produceRequest("killed", 0, nil)),
 	} {
 		w := s.dial()

@@ -1,6 +1,10 @@
 package serve
 
 import (
+	"math"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,21 +16,68 @@ import (
 // A source that is only read has no coordinator, and so no transactions.
 
 func (c *conn) listTransactions(req *kmsg.ListTransactionsRequest) kmsg.Response {
-	resp, now := kmsg.NewPtrListTransactionsResponse(), time.Now().UnixMilli()
+	filter, err := newTransactionFilter(req)
+	if err != nil {
+		return c.refuseAll(req, err)
+	}
+	resp := kmsg.NewPtrListTransactionsResponse()
+	resp.UnknownStateFilters = slices.DeleteFunc(distinct(req.StateFilters, itself), coordinator.IsStatusName)
 	if c.writer == nil {
 		return resp
 	}
-	producers := map[int64]bool{}
-	for _, id := range req.ProducerIDFilters {
-		producers[id] = true
-	}
-	for _, id := range c.transactions.IDs() {
+	for _, id := range whileWanted(c, c.transactions.IDs()) {
 		s, ok := c.transactions.State(id)
-		if ok && passes(req.StateFilters, s.StatusName()) && (len(producers) == 0 || producers[s.ProducerID]) && (req.DurationFilterMillis < 0 || now-s.Started > req.DurationFilterMillis) {
-			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: s.ProducerID, TransactionState: s.StatusName()})
+		if ok && filter.passes(id, s) {
+			listed := kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: s.ProducerID, TransactionState: s.StatusName()}
+			resp.TransactionStates = append(resp.TransactionStates, listed)
 		}
 	}
 	return resp
+}
+
+// A transactionFilter has the filters of a ListTransactions. Those that are empty let all pass.
+type transactionFilter struct {
+	// states has names in lower case.
+	states        map[string]bool
+	producers     map[int64]bool
+	startedBefore int64
+	pattern       *regexp.Regexp
+}
+
+// longestPattern limits the memory and the time that a client's regular expression takes.
+const longestPattern = 1000
+
+func newTransactionFilter(req *kmsg.ListTransactionsRequest) (f transactionFilter, err error) {
+	f = transactionFilter{states: map[string]bool{}, producers: map[int64]bool{}, startedBefore: math.MaxInt64}
+	for _, name := range req.StateFilters {
+		f.states[strings.ToLower(name)] = true
+	}
+	for _, id := range req.ProducerIDFilters {
+		f.producers[id] = true
+	}
+	if req.DurationFilterMillis >= 0 {
+		f.startedBefore = time.Now().UnixMilli() - req.DurationFilterMillis
+	}
+	pattern := text(req.TransactionalIDPattern)
+	if len(pattern) > longestPattern {
+		return f, refuse(kerr.InvalidRegularExpression, "the pattern for transactional IDs has more than %d bytes", longestPattern)
+	}
+	if pattern == "" {
+		return f, nil
+	}
+	f.pattern, err = regexp.Compile(pattern)
+	if err != nil {
+		return f, refuse(kerr.InvalidRegularExpression, "the pattern for transactional IDs: %v", err)
+	}
+	f.pattern.Longest() // it must match a whole ID
+	return f, nil
+}
+
+func (f *transactionFilter) passes(id string, s coordinator.TransactionState) bool {
+	return (len(f.states) == 0 || f.states[strings.ToLower(s.StatusName())]) &&
+		(len(f.producers) == 0 || f.producers[s.ProducerID]) &&
+		s.Started < f.startedBefore &&
+		(f.pattern == nil || f.pattern.FindString(id) == id)
 }
 
 func (c *conn) describeTransactions(req *kmsg.DescribeTransactionsRequest) kmsg.Response {

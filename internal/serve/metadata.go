@@ -58,22 +58,29 @@ func (c *conn) unknownTopic(want kmsg.MetadataRequestTopic) kmsg.MetadataRespons
 	return t
 }
 
-// describeTopic describes a topic. A partition has no leader if the disks lack it, or if it can't be read.
 func describeTopic(t *source.StoredTopic) kmsg.MetadataResponseTopic {
 	described := kmsg.NewMetadataResponseTopic()
 	described.Topic, described.TopicID = &t.Name, t.ID
 	described.IsInternal = coordinator.IsStateTopic(t.Name)
 	described.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Logs))
-	for i, log := range t.Logs {
-		p := &described.Partitions[i]
-		p.Partition, p.Replicas = int32(i), onlyNode
-		if state, err := stateOf(log, -1, false); err == nil {
-			p.Leader, p.LeaderEpoch, p.ISR = nodeID, state.Epoch, onlyNode
-		} else {
-			p.ErrorCode, p.Leader, p.LeaderEpoch, p.OfflineReplicas = kerr.LeaderNotAvailable.Code, -1, -1, onlyNode
-		}
+	for i := range t.Logs {
+		described.Partitions[i] = describePartition(t, i)
 	}
 	return described
+}
+
+// describePartition describes a partition. It has no leader if the disks lack it, or if it can't be read.
+func describePartition(t *source.StoredTopic, number int) kmsg.MetadataResponseTopicPartition {
+	state, err := stateOf(t.Logs[number], -1, false)
+	if err != nil {
+		return kmsg.MetadataResponseTopicPartition{
+			ErrorCode: kerr.LeaderNotAvailable.Code, Partition: int32(number), Leader: -1, LeaderEpoch: -1,
+			Replicas: onlyNode, OfflineReplicas: onlyNode,
+		}
+	}
+	return kmsg.MetadataResponseTopicPartition{
+		Partition: int32(number), Leader: nodeID, LeaderEpoch: state.Epoch, Replicas: onlyNode, ISR: onlyNode,
+	}
 }
 
 // findLog returns the log of a partition. The topic may be nil.
@@ -111,12 +118,15 @@ func checkEpoch(epoch int32, state source.LogState) error {
 }
 
 func (c *conn) describeCluster(req *kmsg.DescribeClusterRequest) kmsg.Response {
-	const ofBrokers = 1
-	resp := kmsg.NewPtrDescribeClusterResponse()
-	if req.Version >= 1 && req.EndpointType != ofBrokers {
-		resp.ErrorCode, resp.ErrorMessage = kerr.MismatchedEndpointType.Code, new("klogfs serve is no controller: use --bootstrap-server")
-		return resp
+	const ofBrokers, ofControllers = 1, 2
+	switch {
+	case req.Version == 0 || req.EndpointType == ofBrokers:
+	case req.EndpointType == ofControllers:
+		return c.refuseAll(req, refuse(kerr.MismatchedEndpointType, "klogfs serve is no controller: use --bootstrap-server"))
+	default:
+		return c.refuseAll(req, refuse(kerr.UnsupportedEndpointType, "%d is not a type of endpoint", req.EndpointType))
 	}
+	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.ClusterID, resp.ControllerID = c.source.Info().ClusterID, nodeID
 	resp.Brokers = []kmsg.DescribeClusterResponseBroker{{NodeID: nodeID, Host: c.Host, Port: c.Port}}
 	return resp

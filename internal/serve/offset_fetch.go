@@ -17,14 +17,46 @@ func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
 		return c.offsetFetchOfOneGroup(req)
 	}
 	resp := kmsg.NewPtrOffsetFetchResponse()
+	size := 0
 	for _, want := range whileWanted(c, distinct(req.Groups, func(g kmsg.OffsetFetchRequestGroup) string { return g.Group })) {
-		answered := c.fetchCommits(req, &want)
-		if answered.ErrorCode != 0 {
-			answered.Topics = nil
+		answered := kmsg.OffsetFetchResponseGroup{Group: want.Group, ErrorCode: kerr.CoordinatorLoadInProgress.Code}
+		if size < mostCommitBytes {
+			answered = c.fetchCommitsOfMember(req, &want)
 		}
+		size += commitBytes(answered.Topics)
 		resp.Groups = append(resp.Groups, answered)
 	}
 	return resp
+}
+
+// mostCommitBytes is the size of a response from which on it gets no more groups. Clients ask again for the others.
+const mostCommitBytes = 32 << 20
+
+// commitBytes returns about how much memory the answer for a group takes.
+func commitBytes(topics []kmsg.OffsetFetchResponseGroupTopic) (size int) {
+	const partitionBytes = 64
+	for _, t := range topics {
+		size += len(t.Topic)
+		for _, p := range t.Partitions {
+			size += partitionBytes + len(*p.Metadata)
+		}
+	}
+	return size
+}
+
+// fetchCommitsOfMember is like fetchCommits, but checks the member, if the request names one. An error comes without topics.
+func (c *conn) fetchCommitsOfMember(req *kmsg.OffsetFetchRequest, want *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+	const withMembers = 9
+	if req.Version >= withMembers {
+		if code := c.groups.CheckFetch(want.Group, want.MemberID, want.MemberEpoch); code != 0 {
+			return kmsg.OffsetFetchResponseGroup{Group: want.Group, ErrorCode: code}
+		}
+	}
+	answered := c.fetchCommits(req, want)
+	if answered.ErrorCode != 0 {
+		answered.Topics = nil
+	}
+	return answered
 }
 
 // offsetFetchOfOneGroup translates the versions that have no list of groups.

@@ -13,6 +13,13 @@ import (
 
 const readCommitted = 1
 
+// These stand for a time, as those of package cluster do. They ask for the last offset in tiered storage, and for the
+// first one that waits to be copied there.
+const latestTiered, earliestPendingUpload = -5, -6
+
+// firstVersionWith has the version of ListOffsets that has added each of the times for tiered storage.
+var firstVersionWith = map[int64]int16{cluster.EarliestLocal: 8, latestTiered: 9, earliestPendingUpload: 11}
+
 func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp, topics := kmsg.NewPtrListOffsetsResponse(), c.source.Catalog(false)
 	for _, t := range req.Topics {
@@ -21,6 +28,9 @@ func (c *conn) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 		for _, want := range whileWanted(c, distinct(t.Partitions, number)) {
 			p := kmsg.ListOffsetsResponseTopicPartition{Partition: want.Partition, Offset: -1, Timestamp: -1, LeaderEpoch: -1}
 			log, err := findLog(topics.ByName[t.Topic], want.Partition)
+			if req.Version < firstVersionWith[want.Timestamp] {
+				err = kerr.UnsupportedVersion
+			}
 			if err == nil {
 				err = c.listOffset(log, &want, req.IsolationLevel == readCommitted, &p)
 			}
@@ -39,8 +49,12 @@ func (c *conn) listOffset(log source.StoredLog, want *kmsg.ListOffsetsRequestTop
 		return err
 	}
 	at, end := want.Timestamp, state.End
-	if at == cluster.Earliest {
-		p.Offset, p.LeaderEpoch = state.Start, log.EpochAt(state.Start)
+	switch at {
+	case cluster.Earliest, cluster.EarliestLocal:
+		p.Offset = state.Start
+		p.LeaderEpoch = log.EpochAt(state.Start)
+		return nil
+	case latestTiered, earliestPendingUpload: // there are no tiers
 		return nil
 	}
 	if committed {

@@ -28,6 +28,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 	var syncing sync.WaitGroup
 	awaited := false
 	topics := c.source.Catalog(false)
+	notAdded := c.addProduced(req, topics)
 	for i := range req.Topics {
 		t, answered := &req.Topics[i], &resp.Topics[i]
 		topic := findTopic(topics, t.Topic, t.TopicID, req.Version >= produceWithTopicIDs)
@@ -39,6 +40,7 @@ func (c *conn) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			answer.Default()
 			answer.Partition, answer.BaseOffset = sent.Partition, -1
 			p, err := c.producedTo(req, topic, sent.Partition)
+			err = cmp.Or(err, notAdded)
 			switch {
 			case err != nil:
 				c.refuseBatch(req, err, answer)
@@ -100,7 +102,7 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	switch {
 	case err != nil:
 	case h.Attributes.Transactional():
-		err = c.produceInTransaction(req, h, p.TopicPartition(), write)
+		err = c.within(req, producerOf(req, h), p.TopicPartition(), write)
 	default:
 		err = write()
 	}

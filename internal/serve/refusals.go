@@ -59,9 +59,7 @@ func (c *conn) outcome(req kmsg.Request, err error) (int16, *string) {
 	}
 	code := c.code(err)
 	if expected := code == kerr.TopicAlreadyExists.Code || code == kerr.UnknownTopicOrPartition.Code; !expected && !isFailure(code) {
-		// The log leaves out repetitions of a message, so each kind has its own.
-		c.Log.Warn(kmsg.NameForKey(req.Key())+" refused with "+kerr.TypedErrorForCode(code).Message, slog.String("client", c.client.Host),
-			slog.String("client-id", c.client.ID), slog.Any("cause", err))
+		c.logRefusal(req.Key(), code, err)
 	}
 	const longest = 1000 // it may quote the client, and a string of the protocol has a limit
 	message := err.Error()
@@ -69,6 +67,12 @@ func (c *conn) outcome(req kmsg.Request, err error) (int16, *string) {
 		message = known.Description
 	}
 	return code, new(strings.ToValidUTF8(message[:min(len(message), longest)], "\uFFFD"))
+}
+
+func (c *conn) logRefusal(key, code int16, err error) {
+	// The log leaves out repetitions of a message, so each kind has its own.
+	c.Log.Warn(kmsg.NameForKey(key)+" refused with "+kerr.TypedErrorForCode(code).Message, slog.String("client", c.client.Host),
+		slog.String("client-id", c.client.ID), slog.Any("cause", err))
 }
 
 // topicToChange returns a topic that exists, and that clients may change.

@@ -3,6 +3,7 @@ package serve
 import (
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/bits"
@@ -149,19 +150,28 @@ type header struct {
 	clientID     string
 }
 
-// parseHeader returns the header of a request, and its body. With errUnsupported, the header is valid.
+// errUnknownFormat is returned for a key or a version that package kmsg doesn't know.
+var errUnknownFormat = errors.New("request of an unknown format")
+
+// parseHeader returns the header of a request, and its body. With errUnknownFormat, the header is valid.
 func parseHeader(b []byte) (h header, body []byte, _ error) {
 	r := kbin.Reader{Src: b}
-	h = header{r.Int16(), r.Int16(), r.Int32(), text(r.NullableString())}
-	a, known := apis[h.key]
+	h = header{key: r.Int16(), version: r.Int16(), correlation: r.Int32()}
+	if h.key != int16(kmsg.ControlledShutdown) || h.version != 0 { // the only request without a client ID
+		h.clientID = text(r.NullableString())
+	}
+	req := kmsg.RequestForKey(h.key)
 	switch {
 	case !r.Ok():
-	case !known:
-		return h, nil, fmt.Errorf("%w: %s (key %d)", errUnsupported, kmsg.NameForKey(h.key), h.key)
-	case h.version < a.least || h.version > a.most:
-		return h, nil, fmt.Errorf("%w: version %d of %s, not %d to %d", errUnsupported, h.version, kmsg.NameForKey(h.key), a.least, a.most)
-	case h.request().IsFlexible():
-		kmsg.SkipTags(&r)
+	case h.key < 0 || h.version < 0:
+		return h, nil, fmt.Errorf("%w: it has the key %d and the version %d", errMalformed, h.key, h.version)
+	case req == nil || h.version > req.MaxVersion():
+		return h, nil, errUnknownFormat
+	default:
+		req.SetVersion(h.version)
+		if req.IsFlexible() {
+			kmsg.SkipTags(&r)
+		}
 	}
 	if !r.Ok() {
 		return h, nil, fmt.Errorf("%w: its header is incomplete", errMalformed)

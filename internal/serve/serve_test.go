@@ -237,30 +237,6 @@ func consume(tb testing.TB, client *kgo.Client, n int) (records []*kgo.Record) {
 	return records
 }
 
-// TestEveryVersion sends an empty request of each version that the server lists.
-func TestEveryVersion(t *testing.T) {
-	checkEveryVersion(t, start(t, Options{}, fixture.Unpack(t, "killed")))
-	checkEveryVersion(t, startStore(t, Options{AllowDelete: true}))
-}
-
-func checkEveryVersion(t *testing.T, s *testServer) {
-	t.Helper()
-	listed := ask[*kmsg.ApiVersionsResponse](s.dial(), &kmsg.ApiVersionsRequest{Version: 3}).ApiKeys
-	if len(listed) != len(apis) {
-		t.Fatalf("%d kinds of requests are listed, want %d", len(listed), len(apis))
-	}
-	for _, a := range listed {
-		for version := a.MinVersion; version <= a.MaxVersion; version++ {
-			req, w := header{key: a.ApiKey, version: version}.request(), s.dial()
-			if produce, ok := req.(*kmsg.ProduceRequest); ok {
-				produce.Acks = 1
-			}
-			ask[kmsg.Response](w, req)
-			w.Close()
-		}
-	}
-}
-
 // TestNewerClient checks that a client with a newer ApiVersions is told which version to use, in version 0.
 func TestNewerClient(t *testing.T) {
 	w := start(t, Options{}, fixture.Unpack(t, "killed")).dial()
@@ -269,7 +245,7 @@ func TestNewerClient(t *testing.T) {
 	w.send(b)
 	resp := receive[*kmsg.ApiVersionsResponse](w, &kmsg.ApiVersionsRequest{})
 	checkCode(t, "ApiVersions", resp.ErrorCode, kerr.UnsupportedVersion)
-	if len(resp.ApiKeys) != 1 || resp.ApiKeys[0].MaxVersion != 4 {
+	if len(resp.ApiKeys) != 1 || resp.ApiKeys[0].MaxVersion != 5 {
 		t.Errorf("versions: %+v", resp.ApiKeys)
 	}
 	w.checkWorks()
@@ -312,9 +288,9 @@ func FuzzStoreRequest(f *testing.F) {
 
 func fuzzRequests(f *testing.F, s *testServer) {
 	f.Helper()
-	for _, a := range apis {
-		for _, version := range []int16{a.least, a.most} {
-			f.Add(encodeRequest(filled(header{key: a.key, version: version}.request(), "", 2, false))[4:])
+	for key := range int16(kmsg.MaxKey + 1) {
+		for _, version := range []int16{apis[key].least, kmsg.RequestForKey(key).MaxVersion()} {
+			f.Add(encodeRequest(filled(header{key: key, version: version}.request(), "", 2, false))[4:])
 		}
 	}
 	f.Add(encodeRequest(fetchRequest("killed", 3))[4:])

@@ -2,33 +2,44 @@ package serve
 
 import (
 	"cmp"
-	"math"
+	"errors"
 	"math/rand/v2"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"klogfs/batch"
 	"klogfs/internal/serve/transactions"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
 )
 
-// The server lists no feature transaction.version, so clients add each partition to their transaction themselves.
+// The version of a request tells the transaction protocol. In protocol 2 (KIP-890), Produce 12 and TxnOffsetCommit 5 add
+// their partitions to the transaction, and EndTxn 5 raises the epoch.
 
 var errNoTransactions = &refusal{kerr.TransactionalIDAuthorizationFailed, readOnly}
 
-// transactionCode makes a call of the coordinator, and returns its code. From a version on, a request has a code of its
-// own for a producer that is fenced.
-func (c *conn) transactionCode(req kmsg.Request, withFenced int16, call func(*transactions.Coordinator) error) int16 {
+// withFenced has the first version of each request that has its own code for a producer that is fenced.
+var withFenced = map[kmsg.Key]int16{kmsg.InitProducerID: 4, kmsg.AddPartitionsToTxn: 2, kmsg.AddOffsetsToTxn: 2, kmsg.EndTxn: 2}
+
+// withAbortable has the first version of each request that gets TRANSACTION_ABORTABLE for a partition outside the transaction.
+var withAbortable = map[kmsg.Key]int16{kmsg.Produce: 12, kmsg.AddPartitionsToTxn: 5, kmsg.TxnOffsetCommit: 4}
+
+// isFrom reports whether a request is in a table of first versions, and has at least that version.
+func isFrom(first map[kmsg.Key]int16, req kmsg.Request) bool {
+	version, ok := first[kmsg.Key(req.Key())]
+	return ok && req.GetVersion() >= version
+}
+
+// transactionCode makes a call of the coordinator, if there is one, and returns its code.
+func (c *conn) transactionCode(req kmsg.Request, call func() error) int16 {
 	var err error = errNoTransactions
 	if c.writer != nil {
-		err = call(c.transactions)
+		err = call()
 	}
 	switch code, _ := c.outcome(req, err); {
 	case isFailure(code), code == kerr.UnknownTopicOrPartition.Code: // these are about the coordinator's own log
 		return kerr.CoordinatorNotAvailable.Code
-	case code == kerr.InvalidProducerEpoch.Code && req.GetVersion() >= withFenced:
+	case code == kerr.InvalidProducerEpoch.Code && isFrom(withFenced, req):
 		return kerr.ProducerFenced.Code
 	default:
 		return code
@@ -42,45 +53,52 @@ func (c *conn) initProducerID(req *kmsg.InitProducerIDRequest) kmsg.Response {
 		return resp
 	}
 	var p transactions.Producer
-	resp.ErrorCode = c.transactionCode(req, 4, func(all *transactions.Coordinator) (err error) {
+	resp.ErrorCode = c.transactionCode(req, func() (err error) {
 		if req.TransactionalID == nil {
-			p.ID, err = all.NewProducerID()
+			p.ID, err = c.transactions.NewProducerID()
 			return err
 		}
-		p, err = all.Init(transactions.Producer{TransactionalID: *req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, req.TransactionTimeoutMillis)
+		known := transactions.Producer{TransactionalID: *req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}
+		p, err = c.transactions.Init(known, req.TransactionTimeoutMillis)
 		return err
 	})
-	if resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch; resp.ErrorCode != 0 {
-		resp.ProducerID, resp.ProducerEpoch = -1, -1
-	}
+	resp.ProducerID, resp.ProducerEpoch = answeredProducer(p, resp.ErrorCode)
 	return resp
 }
 
-// addPartitionsToTxn adds all partitions, or none.
-func (c *conn) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
-	resp, topics := kmsg.NewPtrAddPartitionsToTxnResponse(), c.source.Catalog(false)
-	var added []logstore.TopicPartition
-	var code int16
-	for _, t := range req.Topics {
-		answered := kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic}
-		for _, number := range t.Partitions {
-			p := kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: number}
-			_, err := findLog(topics.ByName[t.Topic], number)
-			if c.mayChange(t.Topic) != nil {
-				err = kerr.TopicAuthorizationFailed // as a broker answers for an internal topic
-			}
-			if p.ErrorCode = c.code(err); err != nil {
-				code = kerr.OperationNotAttempted.Code
-			}
-			answered.Partitions, added = append(answered.Partitions, p), append(added, logstore.TopicPartition{Topic: t.Topic, Partition: number})
+// answeredProducer returns the producer ID and the epoch for a response with a code.
+func answeredProducer(p transactions.Producer, code int16) (id int64, epoch int16) {
+	if code != 0 {
+		return -1, -1
+	}
+	return p.ID, p.Epoch
+}
+
+// within calls write if a partition is in a producer's open transaction.
+func (c *conn) within(req kmsg.Request, producer transactions.Producer, tp logstore.TopicPartition, write func() error) error {
+	err := c.transactions.Within(producer, tp, write)
+	if errors.Is(err, transactions.ErrNotAdded) && isFrom(withAbortable, req) {
+		return &refusal{kerr.TransactionAbortable, err.Error()}
+	}
+	return err
+}
+
+func (c *conn) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
+	const withTopicIDs = 6
+	resp := kmsg.NewPtrTxnOffsetCommitResponse()
+	commits := c.newCommits()
+	for i, t := range req.Topics {
+		topic := findTopic(commits.topics, t.Topic, t.TopicID, req.Version >= withTopicIDs)
+		req.Topics[i].Topic = topic.name // for the group's coordinator
+		answered := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, want := range t.Partitions {
+			commit := groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)}
+			p := kmsg.TxnOffsetCommitResponseTopicPartition{Partition: want.Partition, ErrorCode: commits.add(topic, want.Partition, commit)}
+			answered.Partitions = append(answered.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
-	if code == 0 {
-		code = c.transactionCode(req, 2, func(all *transactions.Coordinator) error {
-			return all.Add(transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, added)
-		})
-	}
+	code := c.commitInTransaction(req, commits)
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			t.Partitions[i].ErrorCode = cmp.Or(t.Partitions[i].ErrorCode, code)
@@ -89,62 +107,46 @@ func (c *conn) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	return resp
 }
 
-// produceInTransaction calls write if a batch may be appended to a partition in its producer's transaction.
-func (c *conn) produceInTransaction(req *kmsg.ProduceRequest, h batch.Header, tp logstore.TopicPartition, write func() error) error {
-	producer := transactions.Producer{TransactionalID: text(req.TransactionID), ID: h.ProducerID, Epoch: h.ProducerEpoch}
-	return c.transactions.Within(producer, tp, write)
-}
-
-func (c *conn) addOffsetsToTxn(req *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
-	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: c.transactionCode(req, 2, func(all *transactions.Coordinator) error {
-		tp, err := c.writer.GroupCoordinator().PartitionOf(req.Group)
-		if err != nil {
-			return err
+func (c *conn) commitInTransaction(req *kmsg.TxnOffsetCommitRequest, commits newCommits) int16 {
+	const withAdding = 5
+	producer := transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}
+	if req.Version >= withAdding { // before the group is locked, because it waits for the disk
+		if code := c.addOffsets(req, producer, req.Group); code != 0 {
+			return code
 		}
-		return all.Add(transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, []logstore.TopicPartition{tp})
-	})}
-}
-
-func (c *conn) txnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
-	resp, commits := kmsg.NewPtrTxnOffsetCommitResponse(), c.newCommits()
-	for _, t := range req.Topics {
-		answered := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
-		for _, want := range t.Partitions {
-			code := commits.add(findTopic(commits.topics, t.Topic, t.TopicID, false), want.Partition, groups.Committed{Offset: want.Offset, LeaderEpoch: want.LeaderEpoch, Metadata: text(want.Metadata)})
-			answered.Partitions = append(answered.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: want.Partition, ErrorCode: code})
-		}
-		resp.Topics = append(resp.Topics, answered)
 	}
 	var stored int16
 	code := c.groups.CommitInTransaction(req, func() {
-		stored = c.transactionCode(req, math.MaxInt16, func(all *transactions.Coordinator) error { return c.commitInTransaction(req, all, commits) })
+		stored = c.transactionCode(req, func() error { return c.storeInTransaction(req, producer, commits) })
 	})
 	if stored == kerr.MessageTooLarge.Code {
 		stored = kerr.InvalidCommitOffsetSize.Code
 	}
-	for _, t := range resp.Topics {
-		for i := range t.Partitions {
-			t.Partitions[i].ErrorCode = cmp.Or(t.Partitions[i].ErrorCode, code, stored)
-		}
-	}
-	return resp
+	return cmp.Or(code, stored)
 }
 
-func (c *conn) commitInTransaction(req *kmsg.TxnOffsetCommitRequest, all *transactions.Coordinator, commits newCommits) error {
+func (c *conn) storeInTransaction(req *kmsg.TxnOffsetCommitRequest, producer transactions.Producer, commits newCommits) error {
 	offsets := c.writer.GroupCoordinator()
 	tp, err := offsets.PartitionOf(req.Group)
 	if err != nil || len(commits.valid) == 0 {
 		return err
 	}
-	return all.Within(transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, tp, func() error {
+	return c.within(req, producer, tp, func() error {
 		return offsets.RecordInTransaction(req.ProducerID, req.ProducerEpoch, req.Group, commits.valid)
 	})
 }
 
 func (c *conn) endTxn(req *kmsg.EndTxnRequest) kmsg.Response {
+	const withEpoch = 5
 	resp := kmsg.NewPtrEndTxnResponse()
-	resp.ErrorCode = c.transactionCode(req, 2, func(all *transactions.Coordinator) error {
-		return all.End(transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}, req.Commit)
+	p := transactions.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch}
+	resp.ErrorCode = c.transactionCode(req, func() (err error) {
+		if req.Version < withEpoch {
+			return c.transactions.End(p, req.Commit)
+		}
+		p, err = c.transactions.EndEpoch(p, req.Commit)
+		return err
 	})
+	resp.ProducerID, resp.ProducerEpoch = answeredProducer(p, resp.ErrorCode)
 	return resp
 }

@@ -116,6 +116,8 @@ type StoredLog interface {
 	EpochAt(offset int64) int32
 	// EpochEnd returns where a leader epoch ends.
 	EpochEnd(epoch int32) partition.EpochEnd
+	// Producers returns the idempotent and transactional producers that the log knows, in the order of their IDs.
+	Producers(ctx context.Context) ([]index.ProducerEntry, error)
 	// Usage describes the files of the log, without reading them.
 	Usage() LogUsage
 }

@@ -1,5 +1,10 @@
 package coordinator
 
+import (
+	"slices"
+	"strings"
+)
+
 // TransactionState is the value of a record of __transaction_state (TransactionLogValue). Times are in milliseconds.
 type TransactionState struct {
 	ProducerID int64 `json:"producerId"`
@@ -11,6 +16,38 @@ type TransactionState struct {
 	Updated int64              `json:"transactionLastUpdateTimestampMs"`
 	// Started is −1 before the first transaction.
 	Started int64 `json:"transactionStartTimestampMs"`
+
+	// Protocol is the version of the transaction protocol. The fields below exist only with EpochPerTransaction.
+	Protocol int16 `json:"clientTransactionVersion,omitzero"`
+	// PreviousProducerID is the producer of the last transaction.
+	PreviousProducerID *int64 `json:"previousProducerId,omitzero"`
+	// NextProducerID is set in a decided transaction that has used up the epochs of its producer ID.
+	NextProducerID *int64 `json:"nextProducerId,omitzero"`
+}
+
+// EpochPerTransaction is the version of the protocol in which the end of a transaction raises the epoch (KIP-890).
+const EpochPerTransaction = 2
+
+// Decided returns the state with PrepareCommit or PrepareAbort, and the epoch for the markers.
+func (s TransactionState) Decided(status int8, epoch int16) TransactionState {
+	return TransactionState{ProducerID: s.ProducerID, Epoch: epoch, Timeout: s.Timeout, Status: status, Topics: s.Topics, Started: s.Started}
+}
+
+// Completed returns the state of a decided transaction after its markers.
+func (s TransactionState) Completed() TransactionState {
+	if s.Status == PrepareCommit {
+		s.Status = CompleteCommit
+	} else {
+		s.Status = CompleteAbort
+	}
+	s.Topics = nil
+	if s.NextProducerID != nil {
+		s.PreviousProducerID = new(s.ProducerID)
+		s.ProducerID = *s.NextProducerID
+		s.Epoch = 0
+		s.NextProducerID = nil
+	}
+	return s
 }
 
 // TransactionTopic has the partitions of one topic in a transaction.
@@ -37,6 +74,11 @@ func (s TransactionState) StatusName() string {
 	return stateNames[s.Status]
 }
 
+// IsStatusName reports whether a name is that of a status, in any case.
+func IsStatusName(name string) bool {
+	return slices.ContainsFunc(stateNames, func(known string) bool { return strings.EqualFold(known, name) })
+}
+
 // TransactionalIDKey returns the key for a transactional ID, which must not be longer than MaxGroupLength.
 func TransactionalIDKey(id string) []byte { return appendName([]byte{0, 0}, id) }
 
@@ -50,10 +92,13 @@ func ParseTransactionalID(key []byte) (id string, ok bool) {
 	return id, !r.bad
 }
 
-// Value encodes the state in version 0, which every broker reads.
+// Value encodes the state in version 0, which every broker reads, unless it needs the fields of version 1.
 func (s TransactionState) Value() ([]byte, error) {
 	if s.Topics == nil && s.Status != Empty {
 		s.Topics = []TransactionTopic{} // a broker expects null only for Empty
+	}
+	if s.Protocol >= EpochPerTransaction {
+		return marshal([]byte{0, 1}, recordKind{transactions, 0, true, 1}, s)
 	}
 	return marshal([]byte{0, 0}, recordKind{transactions, 0, true, 0}, s)
 }

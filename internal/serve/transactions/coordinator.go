@@ -1,11 +1,14 @@
 // Package transactions gives IDs to the producers of an own store, and coordinates their transactions as a broker does
-// before KIP-890 (kafka.coordinator.transaction.TransactionCoordinator). Each step is a record in __transaction_state.
+// (kafka.coordinator.transaction.TransactionCoordinator). Each step is a record in __transaction_state.
 //
 //	            Add               End
 //	Empty ───────────► Ongoing ───────► PrepareCommit ───► CompleteCommit ──┐
 //	                    ▲   └─────────► PrepareAbort ────► CompleteAbort ───┤
 //	                    │   End, Init or a timeout     markers              │
 //	                    └───────────────────────────────────────────────────┘ Add
+//
+// In protocol 2 (KIP-890), producers call EndEpoch instead of End. Each transaction then has its own epoch, so a late
+// request can't get into the next one.
 //
 // A broker relies on its replicas. Here, the order of syncs keeps a transaction whole through a power failure:
 //

@@ -1,6 +1,9 @@
 package transactions
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Errors of a producer's requests. After any other error, it may try again.
 var (
@@ -16,4 +19,6 @@ var (
 	ErrFenced = errors.New("a newer producer has this transactional ID, or the transaction was aborted after a timeout, a restart of the machine or an error of the disk")
 	// ErrInvalidState is returned for a step that the transaction can't take now.
 	ErrInvalidState = errors.New("invalid transaction state")
+	// ErrNotAdded is returned for a write outside of the transaction. It is also an ErrInvalidState.
+	ErrNotAdded = fmt.Errorf("%w: the partition is not in an open transaction of this producer", ErrInvalidState)
 )

@@ -28,6 +28,9 @@ func (c *Coordinator) recover() {
 			c.interrupted = append(c.interrupted, t)
 		}
 		c.ids.passOver(t.state.ProducerID)
+		if t.state.NextProducerID != nil {
+			c.ids.passOver(*t.state.NextProducerID)
+		}
 	}
 	for _, p := range logs {
 		if p.Offline() == nil {

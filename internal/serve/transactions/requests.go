@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -37,7 +38,7 @@ func (c *Coordinator) Init(p Producer, timeout int32) (Producer, error) {
 
 func (t *transaction) init(p Producer, timeout int32) (err error) {
 	known := t.state.ProducerID >= 0
-	again := p.ID >= 0 && p == t.previous
+	again := p.ID >= 0 && (p == t.previous || t.hasEndedEpochOf(p))
 	if known && p.ID >= 0 && p != t.producer() && !again {
 		return ErrFenced
 	}
@@ -76,6 +77,9 @@ func (c *Coordinator) Add(p Producer, partitions []logstore.TopicPartition) erro
 	if err := t.check(p); err != nil || len(partitions) == 0 {
 		return err
 	}
+	if t.durable && t.hasAll(partitions) { // in protocol 2, each Produce asks
+		return nil
+	}
 	if err := t.complete(); err != nil {
 		return err
 	}
@@ -96,7 +100,13 @@ func (c *Coordinator) Add(p Producer, partitions []logstore.TopicPartition) erro
 		}
 	}
 	t.previous = Producer{}
-	return t.syncState()
+	err = t.syncState()
+	t.durable = err == nil
+	return err
+}
+
+func (t *transaction) hasAll(partitions []logstore.TopicPartition) bool {
+	return !slices.ContainsFunc(partitions, func(tp logstore.TopicPartition) bool { return !t.partitions[tp] })
 }
 
 // Within calls write if a partition is in a producer's open transaction. That doesn't end meanwhile. A batch after its
@@ -112,33 +122,7 @@ func (c *Coordinator) Within(p Producer, tp logstore.TopicPartition, write func(
 		return err
 	}
 	if t.state.Status != coordinator.Ongoing || !t.partitions[tp] {
-		return fmt.Errorf("%w: %s is not in an open transaction of this producer", ErrInvalidState, tp)
+		return fmt.Errorf("%s: %w", tp, ErrNotAdded)
 	}
 	return write()
-}
-
-// End commits or aborts a producer's transaction. When it returns, readers see the result, and a commit is durable.
-func (c *Coordinator) End(p Producer, commit bool) error {
-	t, err := c.lock(p.TransactionalID, false)
-	if err != nil {
-		return err
-	}
-	defer t.unlock()
-	if err := t.check(p); err != nil {
-		return err
-	}
-	prepare, complete := int8(coordinator.PrepareAbort), int8(coordinator.CompleteAbort)
-	if commit {
-		prepare, complete = coordinator.PrepareCommit, coordinator.CompleteCommit
-	}
-	switch t.state.Status {
-	case coordinator.Ongoing:
-		if err := t.decide(prepare, t.state.Epoch); err != nil {
-			return err
-		}
-	case prepare, complete: // it has missed the answer
-	default:
-		return fmt.Errorf("%w: the transaction is %s", ErrInvalidState, t.state.StatusName())
-	}
-	return t.writeMarkers() // the timer does the rest, while the producer has other work
 }

@@ -41,6 +41,7 @@ func (t *transaction) writeTombstone() error {
 func (t *transaction) setState(s coordinator.TransactionState) {
 	t.count(-1)
 	defer t.count(1)
+	t.durable = false
 	t.state, t.partitions = s, map[logstore.TopicPartition]bool{}
 	if t.shown.Store(&s); s.Status != coordinator.Ongoing && !t.isDecided() {
 		return // a broker may list those of the last transaction

@@ -36,6 +36,8 @@ type transaction struct {
 	// state is that of the newest record. Its producer ID is −1 before the first one.
 	state      coordinator.TransactionState
 	partitions map[logstore.TopicPartition]bool
+	// durable is set if the transaction is open, and its state is known to be synced.
+	durable bool
 	// home is the partition of __transaction_state with its records, or −1.
 	home int32
 	// unmarked has the partitions that still need the marker of a decided transaction.
@@ -142,10 +144,11 @@ func (t *transaction) logError(err error) {
 	t.problem.Report(t.c.log, slog.LevelError, "a transaction can't be ended", err)
 }
 
-// abort aborts an open transaction of a producer that may still be running. That producer must call Init before it goes on.
+// abort aborts an open transaction of a producer that may still be running. That producer must call Init, or abort
+// with EndEpoch, before it goes on.
 func (t *transaction) abort(reason string) error {
 	p := t.producer()
-	if err := t.fence(); err != nil {
+	if err := t.decideWithEpoch(coordinator.PrepareAbort); err != nil {
 		return err
 	}
 	t.previous = p
@@ -153,20 +156,22 @@ func (t *transaction) abort(reason string) error {
 	return nil
 }
 
-// fence decides to abort an open transaction, in an epoch that its producer doesn't have.
+// fence decides to abort an open transaction, in an epoch that its producer will never get.
 func (t *transaction) fence() error {
 	return t.decide(coordinator.PrepareAbort, min(t.state.Epoch, lastEpoch)+1)
 }
 
 // decide writes PrepareCommit or PrepareAbort.
 func (t *transaction) decide(status int8, epoch int16) error {
-	if status == coordinator.PrepareCommit {
+	return t.writeDecision(t.state.Decided(status, epoch))
+}
+
+func (t *transaction) writeDecision(next coordinator.TransactionState) error {
+	if next.Status == coordinator.PrepareCommit {
 		if err := t.syncPartitions(); err != nil {
 			return err
 		}
 	}
-	next := t.state
-	next.Status, next.Epoch = status, epoch
 	if err := t.write(next); err != nil {
 		return err
 	}
@@ -203,11 +208,7 @@ func (t *transaction) complete() error {
 	if err := t.syncPartitions(); err != nil {
 		return err
 	}
-	next := t.state
-	if next.Status, next.Topics = coordinator.CompleteAbort, nil; t.state.Status == coordinator.PrepareCommit {
-		next.Status = coordinator.CompleteCommit
-	}
-	return t.write(next)
+	return t.write(t.state.Completed())
 }
 
 // syncPartitions syncs several at a time, so that they share the commits of the file system's journal.

@@ -3,12 +3,14 @@ package replicas
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"klogfs/index"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -241,6 +243,14 @@ func (l *Log) EpochEnd(epoch int32) partition.EpochEnd {
 	}
 	l.epochEnd.Store(&knownEpochEnd{r, epoch, end})
 	return end
+}
+
+func (l *Log) Producers(ctx context.Context) ([]index.ProducerEntry, error) {
+	r, err := l.refresh(0)
+	if err != nil {
+		return nil, err
+	}
+	return r.log.ActiveProducers(ctx)
 }
 
 func (l *Log) Usage() source.LogUsage {
