@@ -249,6 +249,13 @@ func TestMemoryIsLimited(t *testing.T) {
 		if a.beat(4).epoch != 2 {
 			t.Error("the refused member has caused a rebalance")
 		}
+		const members, topics = 10, 10
+		for i := range members {
+			w.client(fmt.Sprint(i), greedy.topics[:topics]...).beat(0)
+		}
+		if used := w.g.Room.Used(); used < members*topics*30_000 {
+			t.Errorf("members with the same long names take only %d bytes", used)
+		}
 	})
 }
 

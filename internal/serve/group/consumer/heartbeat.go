@@ -66,7 +66,7 @@ func (g *Group) stay(client Client, req *kmsg.ConsumerGroupHeartbeatRequest, res
 	}
 	g.assignIfDue()
 	moved := g.reconcile(m, req)
-	if !m.charge(client, m.size()) {
+	if !m.charge(client, g.sizeOf(m)) {
 		g.remove(m, "there is no memory for its partitions")
 		return errNoRoom
 	}

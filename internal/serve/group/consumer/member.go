@@ -52,9 +52,11 @@ func (m *member) hasEpoch(req *kmsg.ConsumerGroupHeartbeatRequest) bool {
 // About how much memory a member takes without its strings, and a partition in a target or a holding.
 const memberBytes, partitionBytes = 1 << 10, 64
 
-// size returns about how much memory the member takes, with its share of its subscription.
-func (m *member) size() int64 {
-	texts := len(m.id) + len(m.instanceID) + len(m.clientID) + len(m.rackID)
+// sizeOf returns about how much memory a member takes, with its share of its subscription. The names of its topics count
+// in full, because its record and its description repeat them.
+func (g *Group) sizeOf(m *member) int64 {
+	const keys = 3 // the journal keeps those of its records
+	texts := (1+keys)*(len(g.name)+len(m.id)) + len(m.instanceID) + len(m.clientID) + len(m.rackID) + len(m.subscription.key)
 	partitions := len(m.target) + len(m.assigned) + len(m.revoking)
 	return int64(memberBytes + texts + partitionBytes*partitions + m.subscription.share())
 }

@@ -23,7 +23,7 @@ func Restore(shared *Shared, name string, saved *coordinator.ConsumerGroup, lock
 		p.topics = slices.Sorted(slices.Values(saved.Patterns[expression]))
 	}
 	for _, m := range g.members {
-		m.charged = m.size()
+		m.charged = g.sizeOf(m)
 		m.seat = g.newSeat(m)
 		m.seat.Restore(m.charged)
 		g.watch(m)

@@ -23,8 +23,6 @@ type subscription struct {
 	names   []string
 	pattern *pattern
 	members int
-	// group is the name of the group, whose memory counts with each subscription.
-	group string
 }
 
 // subscriptionAfter returns a member's subscription after a heartbeat. before is nil if the member joins.
@@ -62,7 +60,7 @@ func (g *Group) subscriptionTo(names []string, expression string) (_ *subscripti
 	if g.subscriptions[key] != nil {
 		return g.subscriptions[key], nil
 	}
-	s := &subscription{key: key, names: names, pattern: g.patterns[expression], group: g.name}
+	s := &subscription{key: key, names: names, pattern: g.patterns[expression]}
 	if s.pattern == nil && expression != "" {
 		s.pattern, err = compile(expression)
 	}
@@ -160,7 +158,7 @@ func (s *subscription) expression() string {
 // share returns about how much of the subscription's memory falls to each member.
 func (s *subscription) share() int {
 	const topicBytes = 64
-	size := len(s.group) + 2*len(s.key) + topicBytes*(len(s.names)+len(s.Partitions))
+	size := len(s.key) + topicBytes*(len(s.names)+len(s.Partitions))
 	if s.pattern != nil {
 		size += s.pattern.bytes
 	}

@@ -48,10 +48,10 @@ func (g *Group) seat(m *member, client Client, d details) bool {
 	changed := *m
 	changed.details = d
 	if m.seat != nil {
-		return m.charge(client, changed.size())
+		return m.charge(client, g.sizeOf(&changed))
 	}
 	m.seat = g.newSeat(m)
-	if !m.charge(client, changed.size()) {
+	if !m.charge(client, g.sizeOf(&changed)) {
 		m.seat.Free()
 		return false
 	}
