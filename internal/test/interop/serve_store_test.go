@@ -109,6 +109,7 @@ func TestBrokerTakesOverStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	checkClassicGroups := leaveClassicGroups(t, e)
 	e.kill()
 	commitHalf(t, store, "half")
 
@@ -116,6 +117,7 @@ func TestBrokerTakesOverStore(t *testing.T) {
 	if strings.Contains(r.stderr, "some partitions") {
 		t.Errorf("klogfs restore says:\n%s", r.stderr)
 	}
+	checkClassicGroups(r)
 	if offset := r.sentOnce(idempotent); offset != 0 {
 		t.Errorf("the broker has stored a batch again, at %d", offset)
 	}
