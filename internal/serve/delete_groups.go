@@ -36,7 +36,8 @@ func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	resp, err := kmsg.NewPtrOffsetDeleteResponse(), c.mayDeleteOffsets()
 	if err == nil {
 		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
-			if err = source.ErrActiveGroup; known {
+			err = source.ErrActiveGroup
+			if known {
 				resp.Topics, err = c.deleteOffsets(req, topics, members)
 				c.journal.Prune(req.Group)
 			}
@@ -79,10 +80,12 @@ func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[strin
 // WithoutMembers implements source.Endpoint.
 func (s *Server) WithoutMembers(group string, change func() error) (err error) {
 	s.groups.WithSubscriptions(group, func(_ map[string]bool, members, _ bool) {
-		if err = fmt.Errorf("%q: %w", group, source.ErrActiveGroup); !members {
-			err = change()
-			s.journal.Prune(group)
+		if members {
+			err = fmt.Errorf("%q: %w", group, source.ErrActiveGroup)
+			return
 		}
+		err = change()
+		s.journal.Prune(group)
 	})
 	return err
 }

@@ -58,3 +58,15 @@ func TestDeletedGroupLeavesNoRecord(t *testing.T) {
 		t.Errorf("got %+v, and %q is left", deleted, left)
 	}
 }
+
+func TestLimitsOfSessionTimeout(t *testing.T) {
+	w := startStore(t, Options{}, "group.min.session.timeout.ms=100", "group.max.session.timeout.ms=1000").dial()
+	for timeout, want := range map[int32]*kerr.Error{99: kerr.InvalidSessionTimeout, 100: kerr.MemberIDRequired, 1001: kerr.InvalidSessionTimeout} {
+		req := &kmsg.JoinGroupRequest{
+			Version: 4, Group: "g", SessionTimeoutMillis: timeout, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+		}
+		if code := ask[*kmsg.JoinGroupResponse](w, req).ErrorCode; code != want.Code {
+			t.Errorf("%d ms: got %v, want %v", timeout, kerr.ErrorForCode(code), want)
+		}
+	}
+}

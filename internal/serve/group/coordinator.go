@@ -15,6 +15,7 @@ package group
 import (
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,6 +38,8 @@ type Coordinator struct {
 	room        *room.Room
 	invitations invitations
 	shared      kip848.Shared
+	// leastSession and mostSession limit session.timeout.ms of classic members.
+	leastSession, mostSession time.Duration
 
 	mu     sync.Mutex // locked after that of a group, if both are held
 	groups map[string]*group
@@ -48,6 +51,8 @@ const mostBytes = 128 << 20
 // New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
 func New(log *slog.Logger, saved *journal.Journal, p config.Server, topics func() *source.Catalog) *Coordinator {
 	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
+	c.leastSession = p.Duration(properties.GroupMinSessionTimeout)
+	c.mostSession = p.Duration(properties.GroupMaxSessionTimeout)
 	c.shared = kip848.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
 	c.shared.Settings = kip848.Settings{
 		SessionTimeout:    p.Duration(properties.ConsumerSessionTimeout),

@@ -13,9 +13,6 @@ import (
 	"klogfs/internal/base/usertext"
 )
 
-// The limits of session.timeout.ms are a broker's defaults.
-const leastSession, mostSession = 6 * time.Second, 30 * time.Minute
-
 // Join lets a member join a group. The channel gets the answer, at the latest when the rebalance has timed out.
 func (c *Coordinator) Join(client Client, req *kmsg.JoinGroupRequest) <-chan *kmsg.JoinGroupResponse {
 	answer := make(chan *kmsg.JoinGroupResponse, 1)
@@ -69,7 +66,7 @@ func (g *group) checkJoin(req *kmsg.JoinGroupRequest, sender *member) int16 {
 		return kerr.InvalidGroupID.Code
 	case longProtocol || tooLong(req.ProtocolType) || req.InstanceID != nil && tooLong(*req.InstanceID):
 		return kerr.InvalidRequest.Code
-	case session < leastSession || session > mostSession:
+	case session < g.coordinator.leastSession || session > g.coordinator.mostSession:
 		return kerr.InvalidSessionTimeout.Code
 	case g.consumers != nil:
 		return g.refuseClassic()

@@ -126,7 +126,7 @@ func (g *group) expire(m *member) {
 	switch {
 	case m.place == nil: // it was removed
 	case m.joining != nil || m.syncing != nil:
-		m.expiry.Reset(m.sessionTimeout)
+		m.expiry.Reset(max(m.sessionTimeout, time.Second)) // the timeout may be 0
 	case left > 0:
 		m.expiry.Reset(left)
 	default:

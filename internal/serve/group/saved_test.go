@@ -39,7 +39,7 @@ func runSaved(t *testing.T, test func(t *testing.T, r *restartable)) {
 
 func (r *restartable) start() {
 	log := slog.New(slog.DiscardHandler)
-	r.Coordinator = New(log, journal.New(r.store, log))
+	r.Coordinator = New(log, journal.New(r.store, log), config.Server{}, nil)
 	for _, m := range r.consumers {
 		m.c = r.Coordinator
 		m.client.Holder = r.NewHolder()
