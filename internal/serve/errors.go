@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/serve/health"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
@@ -90,6 +91,7 @@ var codes = []struct {
 	{logstore.ErrInvalidRecord, kerr.InvalidRecord},
 	{logstore.ErrInvalidBatch, kerr.InvalidRecord},
 	{logstore.ErrTooLarge, kerr.MessageTooLarge},
+	{coordinator.ErrNoRoom, kerr.InvalidCommitOffsetSize},
 
 	{logstore.ErrTopicExists, kerr.TopicAlreadyExists},
 	{logstore.ErrInvalidTopic, kerr.InvalidTopicException},
@@ -163,7 +165,7 @@ func (c *conn) groupCode(err error) int16 {
 		return kerr.InvalidGroupID.Code
 	case errors.Is(err, groups.ErrNotConsumerGroup):
 		return kerr.GroupIDNotFound.Code
-	case errors.Is(err, logstore.ErrTooLarge):
+	case errors.Is(err, logstore.ErrTooLarge), errors.Is(err, coordinator.ErrNoRoom):
 		code = kerr.InvalidCommitOffsetSize
 	case isOutage(err):
 		code = kerr.CoordinatorLoadInProgress // clients try again

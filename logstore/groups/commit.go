@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"unicode/utf8"
 
@@ -32,9 +33,27 @@ func (g *Groups) Commit(group string, offsets map[layout.TopicPartition]int64) e
 }
 
 // Record is like Commit, but stores commits as a broker does: with their leader epochs and metadata, and without looking
-// at the logs. It sets their timestamps.
+// at the logs. It sets their timestamps. The commits may come from any client, so it refuses new offsets once those
+// of all groups take 256 MiB of memory.
 func (g *Groups) Record(group string, commits map[layout.TopicPartition]Committed) error {
-	return g.change(group, func() error { return g.record(group, commits) })
+	return g.recordInRoom(group, commits, false, appendCommits)
+}
+
+// recordInRoom calls write with the records of commits, if the limit on memory allows them.
+func (g *Groups) recordInRoom(
+	group string, commits map[layout.TopicPartition]Committed, pending bool, write func(*partition.Log, []coordinator.OffsetCommit) error,
+) error {
+	return g.change(group, func() error {
+		p, err := g.openLog(group)
+		if err == nil {
+			err = g.checkRoom(p, group, commits, pending)
+		}
+		if err != nil {
+			return fmt.Errorf("commit for group %.200q: %w", group, err)
+		}
+		defer g.countAppended(p)
+		return write(p, g.toRecords(group, commits))
+	})
 }
 
 // change calls commit with committing held, if the group can commit offsets now.
@@ -44,8 +63,7 @@ func (g *Groups) change(group string, commit func() error) error {
 	}
 	g.committing.Lock()
 	defer g.committing.Unlock()
-	// Any other error of reading old commits is no reason to refuse new ones.
-	if _, err := g.Get(group); errors.Is(err, ErrShareGroup) {
+	if g.isShareGroup(group) {
 		return fmt.Errorf("commit for group %q: %w", group, ErrShareGroup)
 	}
 	if err := ValidateName(group); err != nil {
@@ -79,16 +97,11 @@ func (g *Groups) commit(group string, offsets map[layout.TopicPartition]int64) e
 		}
 		commits[tp] = Committed{Offset: offset, LeaderEpoch: -1}
 	}
-	return g.record(group, commits)
-}
-
-// record is like Record, but the caller must hold committing.
-func (g *Groups) record(group string, all map[layout.TopicPartition]Committed) error {
 	p, err := g.openLog(group)
 	if err != nil {
 		return fmt.Errorf("commit for group %q: %w", group, err)
 	}
-	return appendCommits(p, g.toRecords(group, all))
+	return appendCommits(p, g.toRecords(group, commits))
 }
 
 // toRecords returns commits as they are stored.
@@ -128,7 +141,7 @@ func (g *Groups) Delete(group string, partitions ...layout.TopicPartition) error
 	}
 	g.committing.Lock()
 	defer g.committing.Unlock()
-	all, err := g.AsCommitted(group)
+	all, err := g.get(group, math.MinInt64, false)
 	if err != nil {
 		return err
 	}

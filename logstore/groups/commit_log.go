@@ -29,21 +29,22 @@ func (c *Committed) mayBeFor(topicID string) bool {
 type commitLog struct {
 	next      int64 // the offset of the next record to read
 	shortened int64 // TimesShortened of the partition when it was read
-	// open has the first offsets of the transactions that were open, by producer. Their commits were left out.
-	open map[int64]int64
-	// pending has these commits, by producer and group.
-	pending map[int64]map[string]map[layout.TopicPartition]pendingCommit
-	commits map[string]map[layout.TopicPartition]Committed
+	groups    map[string]*groupCommits
+	// open has the open transactions with commits, by producer.
+	open map[int64]*openTransaction
 	// shareGroups has the keys of the records that describe each share group.
 	shareGroups map[string]map[string]bool
+	// used is this log's part of the room.
+	used usage
+	room *room
 }
 
-// A pendingCommit is a commit of an open transaction.
-type pendingCommit struct {
-	Committed
-	// void is set if it won't be the group's offset, even if the transaction is committed: it is a tombstone, or
-	// a later commit counts already.
-	void bool
+// find returns a group, or nil. The log may be nil.
+func (l *commitLog) find(group string) *groupCommits {
+	if l == nil {
+		return nil
+	}
+	return l.groups[group]
 }
 
 // read reads the new records of a partition of __consumer_offsets. Commits of transactions are
@@ -54,20 +55,24 @@ func (g *Groups) read(p *partition.Log) error {
 	if _, err := p.LastStableOffset(); err != nil {
 		return err
 	}
-	l, open := g.logs[p], p.Txns.Open()
+	l := g.logs[p]
 	if l == nil || end < l.next || shortened != l.shortened {
-		l = &commitLog{next: p.LogStartOffset(), shortened: shortened, commits: map[string]map[layout.TopicPartition]Committed{}}
-		l.shareGroups, l.pending = map[string]map[string]bool{}, map[int64]map[string]map[layout.TopicPartition]pendingCommit{}
+		g.forget(p)
+		l = &commitLog{
+			next: p.LogStartOffset(), shortened: shortened, room: &g.room,
+			groups: map[string]*groupCommits{}, open: map[int64]*openTransaction{}, shareGroups: map[string]map[string]bool{},
+		}
 		g.logs[p] = l
 	}
-	for producer, first := range l.open {
-		if now, ok := open[producer]; !ok || now != first { // the later commits follow again, so that the newest one wins
-			l.next = min(l.next, first)
-			delete(l.pending, producer)
-		}
+	if l.next == end && p.Writable() { // no marker has come either
+		return nil
 	}
-	l.open = open
-	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open, Pending: l.addPending}
+	open := p.Txns.Open()
+	if err := l.endTransactions(p, open); err != nil {
+		return err
+	}
+	c := partition.Cursor{Log: p, Offset: l.next, End: end, Committed: true, Open: open}
+	c.Pending = func(producer int64, r *batch.Record) { l.addPending(producer, open[producer], r) }
 	defer c.Close()
 	for c.Next(l.apply) {
 	}
@@ -77,56 +82,22 @@ func (g *Groups) read(p *partition.Log) error {
 	return c.Err
 }
 
-// addPending notes a commit of an open transaction.
-func (l *commitLog) addPending(producer int64, r *batch.Record) {
-	c, ok := coordinator.ParseOffsetCommit(r.Key, r.Value)
-	if !ok {
-		return
+// forget drops what was read from a partition of __consumer_offsets. The caller must hold mu.
+func (g *Groups) forget(p *partition.Log) {
+	if l := g.logs[p]; l != nil {
+		g.room.used.add(l.used, -1)
+		delete(g.logs, p)
 	}
-	if l.pending[producer] == nil {
-		l.pending[producer] = map[string]map[layout.TopicPartition]pendingCommit{}
-	}
-	if l.pending[producer][c.Group] == nil {
-		l.pending[producer][c.Group] = map[layout.TopicPartition]pendingCommit{}
-	}
-	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	l.pending[producer][c.Group][tp] = pendingCommit{committedOf(&c), c.Tombstone}
-}
-
-// voidPending notes that a later commit has replaced those of the open transactions.
-func (l *commitLog) voidPending(group string, tp layout.TopicPartition) {
-	for _, byGroup := range l.pending {
-		if c, ok := byGroup[group][tp]; ok {
-			c.void = true
-			byGroup[group][tp] = c
-		}
-	}
-}
-
-func committedOf(c *coordinator.OffsetCommit) Committed {
-	return Committed{c.Offset, c.LeaderEpoch, c.Metadata, c.CommitTimestamp, c.TopicID}
 }
 
 // apply updates the commits with a record.
 func (l *commitLog) apply(r *batch.Record) {
 	c, ok := coordinator.ParseOffsetCommit(r.Key, r.Value)
-	if !ok {
+	if ok {
+		l.set(&c, r.Offset)
+	} else {
 		l.applyShareGroup(r)
-		return
 	}
-	tp := layout.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	l.voidPending(c.Group, tp)
-	if c.Tombstone {
-		delete(l.commits[c.Group], tp)
-		if len(l.commits[c.Group]) == 0 {
-			delete(l.commits, c.Group)
-		}
-		return
-	}
-	if l.commits[c.Group] == nil {
-		l.commits[c.Group] = map[layout.TopicPartition]Committed{}
-	}
-	l.commits[c.Group][tp] = committedOf(&c)
 }
 
 // applyShareGroup updates the share groups with a record that isn't a commit.

@@ -61,13 +61,13 @@ func TestFormerTopic(t *testing.T) {
 	s.deleteTopic("a")
 	s.createTopic("a", 1, nil)
 	s.checkCommitted("")
-	if p := s.logsOf("g")[0]; len(s.logs[p].commits["g"]) != 1 {
+	if p := s.logsOf("g")[0]; len(s.logs[p].find("g").commits) != 1 {
 		t.Error("the commit is not in the log")
 	}
 	s.commit("h", "a", 0)
 	s.TopicDeleted("a", former.ID)
 	s.checkCommitted("h a-0 0")
-	if p := s.logsOf("g")[0]; len(s.logs[p].commits["g"]) != 0 {
+	if p := s.logsOf("g")[0]; s.logs[p].find("g") != nil {
 		t.Error("the commit is still in the log")
 	}
 }

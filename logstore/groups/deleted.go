@@ -74,10 +74,10 @@ func (g *Groups) deleteCommits(selected func(layout.TopicPartition, Committed) b
 	err := g.refresh(logs)
 	found := map[*partition.Log][]coordinator.OffsetCommit{}
 	for p, l := range g.logs {
-		for group, commits := range l.commits {
-			for tp, c := range commits {
-				if selected(tp, c) {
-					found[p] = append(found[p], tombstone(group, tp))
+		for name, group := range l.groups {
+			for tp, c := range group.commits {
+				if selected(tp, c.Committed) {
+					found[p] = append(found[p], tombstone(name, tp))
 				}
 			}
 		}

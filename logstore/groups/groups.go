@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -45,11 +46,12 @@ type Groups struct {
 
 	mu   locks.Mutex[locks.GroupsMu]
 	logs map[*partition.Log]*commitLog // the partitions of __consumer_offsets that were read
+	room room
 }
 
 // New returns the groups of a store. Until Settle has returned, they can't be changed.
 func New(env Env) *Groups {
-	return &Groups{env: env, settled: make(chan struct{}), logs: map[*partition.Log]*commitLog{}}
+	return &Groups{env: env, settled: make(chan struct{}), logs: map[*partition.Log]*commitLog{}, room: room{limit: coordinator.MostCommitBytes}}
 }
 
 // Await waits until Settle has returned. It returns early with an error if the context ends or the
@@ -73,8 +75,8 @@ func (g *Groups) List() ([]string, error) {
 	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
 	var names []string
 	for _, l := range g.logs {
-		for name, commits := range l.commits {
-			if len(g.current(commits, 0)) > 0 {
+		for name, group := range l.groups {
+			if g.hasCurrent(group) {
 				names = append(names, name)
 			}
 		}
@@ -91,10 +93,10 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
 	all := map[string]map[layout.TopicPartition]int64{}
 	for _, l := range g.logs {
-		for name, commits := range l.commits {
-			for tp, c := range g.current(commits, 0) {
+		for name, group := range l.groups {
+			for tp, c := range g.current(group, 0) {
 				if all[name] == nil {
-					all[name] = make(map[layout.TopicPartition]int64, len(commits))
+					all[name] = make(map[layout.TopicPartition]int64, len(group.commits))
 				}
 				all[name][tp] = c.Offset
 			}
@@ -106,25 +108,47 @@ func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {
 // Get returns the offsets that a group has committed. It returns ErrUnknownGroup if there are none. For a share
 // group, the error also is ErrShareGroup.
 func (g *Groups) Get(group string) (map[layout.TopicPartition]Committed, error) {
-	return g.get(group, 0)
+	return g.get(group, 0, true)
 }
 
 // AsCommitted is like Get, but also returns negative offsets, as a broker does. Some clients commit −2 for the earliest offset.
 func (g *Groups) AsCommitted(group string) (map[layout.TopicPartition]Committed, error) {
-	return g.get(group, math.MinInt64)
+	return g.get(group, math.MinInt64, true)
 }
 
-func (g *Groups) get(group string, least int64) (map[layout.TopicPartition]Committed, error) {
+// get returns the commits from an offset on. Unless whole is set, they may lack their metadata.
+func (g *Groups) get(group string, least int64, whole bool) (map[layout.TopicPartition]Committed, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	all, err := g.getLocked(group, least, whole)
+	if errors.Is(err, errLostRecord) { // the cleaner has removed it since a newer one came, or it is damaged by now
+		all, err = g.getLocked(group, least, whole)
+	}
+	return all, err
+}
+
+func (g *Groups) getLocked(group string, least int64, whole bool) (map[layout.TopicPartition]Committed, error) {
 	logs := g.logsOf(group)
 	if err := g.refresh(logs); err != nil {
 		return nil, err
 	}
-	all, shares := map[layout.TopicPartition]Committed{}, false
+	all := map[layout.TopicPartition]Committed{}
+	shares := false
 	for _, p := range logs {
-		maps.Copy(all, g.current(g.logs[p].commits[group], least))
+		current := g.current(g.logs[p].find(group), least)
 		shares = shares || g.logs[p].shareGroups[group] != nil
+		if !whole {
+			maps.Copy(all, withoutMetadata(current))
+			continue
+		}
+		commits, err := withMetadata(p, current)
+		if errors.Is(err, errLostRecord) {
+			g.logs[p].shortened = -1 // so the log is read again, as after a start
+		}
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, commits)
 	}
 	if len(all) == 0 && shares {
 		return nil, fmt.Errorf("%q: %w: %w", group, ErrUnknownGroup, ErrShareGroup)
@@ -140,8 +164,8 @@ func (g *Groups) stored(group string) (partitions []layout.TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range g.logsOf(group) {
-		if l := g.logs[p]; l != nil {
-			partitions = slices.AppendSeq(partitions, maps.Keys(l.commits[group]))
+		if found := g.logs[p].find(group); found != nil {
+			partitions = slices.AppendSeq(partitions, maps.Keys(found.commits))
 		}
 	}
 	return partitions
@@ -163,7 +187,11 @@ func (g *Groups) logsOf(group string) []*partition.Log {
 
 // refresh reads new records of partitions of __consumer_offsets. The caller must hold mu.
 func (g *Groups) refresh(logs []*partition.Log) error {
-	maps.DeleteFunc(g.logs, func(p *partition.Log, _ *commitLog) bool { return p.Deleted() })
+	for p := range g.logs {
+		if p.Deleted() {
+			g.forget(p)
+		}
+	}
 	var errs []error
 	for _, p := range logs {
 		err := errors.Join(p.AwaitReady(context.Background()), p.Refresh())
@@ -179,15 +207,46 @@ func (g *Groups) refresh(logs []*partition.Log) error {
 // topic and ignores the topic ID, which is different after a topic was restored from a backup. But
 // if the store has created the topic itself, a commit with another ID was made for a deleted topic
 // of the same name. Kafka also stores commits for partitions that can't exist, and negative offsets.
-// Offsets below least are left out.
-func (g *Groups) current(commits map[layout.TopicPartition]Committed, least int64) map[layout.TopicPartition]Committed {
-	valid := make(map[layout.TopicPartition]Committed, len(commits))
-	for tp, c := range commits {
-		if c.Offset >= least && g.applies(tp, c) {
+// Offsets below least are left out. The group may be nil.
+func (g *Groups) current(group *groupCommits, least int64) commitMap {
+	if group == nil {
+		return nil
+	}
+	valid := make(commitMap, len(group.commits))
+	for tp, c := range group.commits {
+		if c.Offset >= least && g.applies(tp, c.Committed) {
 			valid[tp] = c
 		}
 	}
 	return valid
+}
+
+// hasCurrent reports whether a group has a valid commit that isn't negative.
+func (g *Groups) hasCurrent(group *groupCommits) bool {
+	for tp, c := range group.commits {
+		if c.Offset >= 0 && g.applies(tp, c.Committed) {
+			return true
+		}
+	}
+	return false
+}
+
+// isShareGroup reports whether a name is that of a share group, which has no commits.
+func (g *Groups) isShareGroup(group string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	logs := g.logsOf(group)
+	if g.refresh(logs) != nil {
+		return false // an error of reading old commits is no reason to refuse new ones
+	}
+	shares := false
+	for _, p := range logs {
+		if found := g.logs[p].find(group); found != nil && g.hasCurrent(found) {
+			return false
+		}
+		shares = shares || g.logs[p].shareGroups[group] != nil
+	}
+	return shares
 }
 
 // applies reports whether a commit is for the partition that has its name now.

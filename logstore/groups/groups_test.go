@@ -68,7 +68,7 @@ func TestBroker(t *testing.T) {
 	}
 	n := int32(len(s.partitions))
 	for p, l := range s.logs {
-		for group := range l.commits {
+		for group := range l.groups {
 			if got := coordinator.PartitionFor(group, n); got != p.TopicPartition().Partition {
 				t.Errorf("%q is in %s, not in partition %d", group, p.Name(), got)
 			}

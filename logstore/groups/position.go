@@ -67,7 +67,7 @@ func (g *Groups) Lags() []Lag {
 	groups, _ := g.List() // the partitions report the error
 	lags := make([]Lag, 0, len(groups))
 	for _, group := range groups {
-		all, err := g.Get(group)
+		all, err := g.get(group, 0, false)
 		if err != nil {
 			continue // it was just deleted
 		}

@@ -99,61 +99,47 @@ const noProducer = -1
 // resetsIn returns the resets that a partition of __consumer_offsets needs. Each is right without the others, because a
 // crash or a marker may come between them. The caller must hold mu.
 func (g *Groups) resetsIn(log *partition.Log, selected func(layout.TopicPartition) bool) []reset {
-	l := g.logs[log]
 	var resets []reset
-	add := func(producer int64, group string, commits map[layout.TopicPartition]Committed) {
+	add := func(producer int64, group *groupCommits, commits commitMap) {
 		lowered := map[layout.TopicPartition]Committed{}
 		for tp, c := range commits {
-			if !selected(tp) {
+			if !selected(tp) || c.isVoid() {
 				continue
 			}
-			if to, past := g.limit(l, group, tp, c); past {
+			if to, past := g.limit(group, tp, c.Committed); past {
 				lowered[tp] = to
 			}
 		}
 		if len(lowered) > 0 {
-			resets = append(resets, reset{log, group, lowered, producer})
+			resets = append(resets, reset{log, group.name, lowered, producer})
 		}
 	}
-	for group, commits := range l.commits {
-		add(noProducer, group, commits)
-	}
-	// The reset of a pending commit joins its transaction, so that it counts only if that is committed.
-	for producer, byGroup := range l.pending {
-		for group, commits := range byGroup {
-			add(producer, group, withoutVoid(commits))
+	for _, group := range g.logs[log].groups {
+		add(noProducer, group, group.commits)
+		// The reset of a pending commit joins its transaction, so that it counts only if that is committed.
+		for producer, commits := range group.pending {
+			add(producer, group, commits)
 		}
 	}
 	return resets
 }
 
-// withoutVoid returns the pending commits that may still become valid.
-func withoutVoid(pending map[layout.TopicPartition]pendingCommit) map[layout.TopicPartition]Committed {
-	commits := map[layout.TopicPartition]Committed{}
-	for tp, c := range pending {
-		if !c.void {
-			commits[tp] = c.Committed
-		}
-	}
-	return commits
-}
-
 // limit returns the commit that replaces c, and true, if c is past the end of its log. The newest record wins, also over
 // an open transaction that rewinds the group. So the new offset is never above the one in that transaction.
-func (g *Groups) limit(l *commitLog, group string, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
+func (g *Groups) limit(group *groupCommits, tp layout.TopicPartition, c Committed) (_ Committed, past bool) {
 	p, err := g.env.Partition(tp)
 	if err != nil || p.CheckOpen() != nil || c.Offset <= p.EndOffset() || !g.applies(tp, c) {
 		return c, false
 	}
 	end := p.EndOffset()
 	offset := end
-	for _, byGroup := range l.pending {
-		pending, ok := byGroup[group][tp]
-		if ok && !pending.void && pending.Offset >= 0 && g.applies(tp, pending.Committed) {
+	for _, commits := range group.pending {
+		pending, ok := commits[tp]
+		if ok && !pending.isVoid() && pending.Offset >= 0 && g.applies(tp, pending.Committed) {
 			offset = min(offset, pending.Offset)
 		}
 	}
-	g.env.Logs.Log.Warn("committed offset is past the end of the log, resetting it to the end", slog.String("group", group),
+	g.env.Logs.Log.Warn("committed offset is past the end of the log, resetting it to the end", slog.String("group", group.name),
 		slog.String("partition", tp.String()), slog.Int64("committed", c.Offset), slog.Int64("end", end), slog.Int64("new", offset))
 	return Committed{Offset: offset, LeaderEpoch: -1}, true
 }

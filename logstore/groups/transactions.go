@@ -1,8 +1,6 @@
 package groups
 
 import (
-	"fmt"
-
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
@@ -25,12 +23,8 @@ func (g *Groups) PartitionOf(group string) (tp layout.TopicPartition, err error)
 
 // RecordInTransaction is like Record, but the commits count only once a marker commits the producer's transaction.
 func (g *Groups) RecordInTransaction(producer int64, epoch int16, group string, commits map[layout.TopicPartition]Committed) error {
-	return g.change(group, func() error {
-		p, err := g.openLog(group)
-		if err != nil {
-			return fmt.Errorf("commit for group %q: %w", group, err)
-		}
-		_, err = appendInTransaction(p, producer, epoch, g.toRecords(group, commits))
+	return g.recordInRoom(group, commits, true, func(p *partition.Log, records []coordinator.OffsetCommit) error {
+		_, err := appendInTransaction(p, producer, epoch, records)
 		return err
 	})
 }
@@ -60,8 +54,12 @@ func (g *Groups) Pending(group string) (map[layout.TopicPartition]bool, error) {
 		return nil, err
 	}
 	for _, p := range logs {
-		for _, byGroup := range g.logs[p].pending {
-			for tp := range byGroup[group] {
+		found := g.logs[p].find(group)
+		if found == nil {
+			continue
+		}
+		for _, commits := range found.pending {
+			for tp := range commits {
 				pending[tp] = true
 			}
 		}

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -25,19 +26,22 @@ import (
 // A state directory has a store for each cluster, so that no commit applies to another cluster's topic. The store has
 // only __consumer_offsets, with one partition.
 type overlay struct {
-	mu      sync.Mutex
-	commits map[string]map[logstore.TopicPartition]coordinator.OffsetCommit
-	bytes   int // about how much memory they take
+	mu     sync.Mutex
+	byName map[string]*overlayGroup
+	bytes  int // about how much memory the groups take
+	limit  int
 	// store and log are nil without a state directory.
 	store *logstore.Store
 	log   *logstore.Partition
 }
 
-// mostOverlay limits the memory for commits.
-const mostOverlay = 256 << 20
+type overlayGroup struct {
+	commits map[logstore.TopicPartition]*coordinator.OffsetCommit
+	text    int // the sum of coordinator.CommitText
+}
 
 func newOverlay() *overlay {
-	return &overlay{commits: map[string]map[logstore.TopicPartition]coordinator.OffsetCommit{}}
+	return &overlay{byName: map[string]*overlayGroup{}, limit: coordinator.MostCommitBytes}
 }
 
 // open reads the commits in a state directory, and returns the path of their store.
@@ -96,29 +100,60 @@ func (o *overlay) load() (err error) {
 	return nil
 }
 
-func sizeOf(c *coordinator.OffsetCommit) int {
-	if c.Group == "" {
-		return 0
+// group returns a group, which is empty if it has no commits. The caller must hold mu.
+func (o *overlay) group(name string) overlayGroup {
+	if g := o.byName[name]; g != nil {
+		return *g
 	}
-	return 256 + len(c.Group) + len(c.Metadata)
+	return overlayGroup{}
 }
 
 // set replaces a commit in memory. The caller must hold mu.
 func (o *overlay) set(c coordinator.OffsetCommit) {
+	g := o.byName[c.Group]
+	if g == nil {
+		g = &overlayGroup{commits: map[logstore.TopicPartition]*coordinator.OffsetCommit{}}
+		o.byName[c.Group] = g
+		o.bytes += coordinator.GroupBytes
+	}
 	tp := logstore.TopicPartition{Topic: c.Topic, Partition: c.Partition}
-	old := o.commits[c.Group][tp]
-	o.bytes -= sizeOf(&old)
-	if c.Tombstone { // of klogfs groups --delete
-		if delete(o.commits[c.Group], tp); len(o.commits[c.Group]) == 0 {
-			delete(o.commits, c.Group)
+	if old := g.commits[tp]; old != nil {
+		o.count(g, old, -1)
+		delete(g.commits, tp)
+	}
+	if !c.Tombstone { // klogfs groups --delete writes them
+		g.commits[tp] = &c
+		o.count(g, &c, 1)
+	}
+	if len(g.commits) == 0 {
+		delete(o.byName, c.Group)
+		o.bytes -= coordinator.GroupBytes
+	}
+}
+
+// count adds a commit to the sizes, or subtracts it with −1.
+func (o *overlay) count(g *overlayGroup, c *coordinator.OffsetCommit, sign int) {
+	text := coordinator.CommitText(c.Group, c.Topic, len(c.Metadata))
+	g.text += sign * text
+	o.bytes += sign * coordinator.CommitBytes(text)
+}
+
+// checkRoom returns coordinator.ErrNoRoom if a group can't add commits. The caller must hold mu.
+func (o *overlay) checkRoom(group string, commits map[logstore.TopicPartition]groups.Committed) error {
+	has := o.group(group)
+	var growth coordinator.Growth
+	for tp, c := range commits {
+		before := -1
+		if old := has.commits[tp]; old != nil {
+			before = len(old.Metadata)
 		}
-		return
+		growth.Add(group, tp.Topic, len(c.Metadata), before)
 	}
-	if o.commits[c.Group] == nil {
-		o.commits[c.Group] = map[logstore.TopicPartition]coordinator.OffsetCommit{}
+	spare := o.limit / 4 // for the metadata of existing offsets
+	if growth.New && o.bytes >= o.limit || growth.Longer && o.bytes >= o.limit+spare {
+		return coordinator.CommitsFull("start klogfs again, and delete unused groups from its --state-dir if it has one")
 	}
-	o.commits[c.Group][tp] = c
-	o.bytes += sizeOf(&c)
+	return growth.Check(has.text)
 }
 
 func (o *overlay) commit(group string, topics *source.Catalog, commits map[logstore.TopicPartition]groups.Committed) error {
@@ -127,11 +162,14 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err := o.checkRoom(group, commits); err != nil {
+		return fmt.Errorf("commit for group %.200q: %w", group, err)
+	}
 	var changed []coordinator.OffsetCommit
 	var records []logstore.ProducerRecord
-	bytes := o.bytes
+	has := o.group(group)
 	for tp, c := range commits {
-		old := o.commits[group][tp]
+		old := cmp.Or(has.commits[tp], &coordinator.OffsetCommit{})
 		now := coordinator.OffsetCommit{
 			Group: group, Topic: tp.Topic, Partition: tp.Partition, Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata,
 			CommitTimestamp: old.CommitTimestamp,
@@ -139,17 +177,14 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 		if t := topics.ByName[tp.Topic]; t != nil {
 			now.TopicID = t.ID
 		}
-		if now == old { // consumers commit every few seconds, also at the end of a log
+		if now == *old { // consumers commit every few seconds, also at the end of a log
 			continue
 		}
 		now.CommitTimestamp = time.Now().UnixMilli()
-		changed, bytes = append(changed, now), bytes+sizeOf(&now)-sizeOf(&old)
+		changed = append(changed, now)
 		if o.log != nil {
 			records = append(records, logstore.ProducerRecord{Timestamp: -1, Key: now.Key(), Value: now.Value()})
 		}
-	}
-	if bytes > max(mostOverlay, o.bytes) {
-		return fmt.Errorf("new commits take more than %d MiB of memory: %w", mostOverlay>>20, logstore.ErrTooLarge)
 	}
 	if len(records) > 0 {
 		if _, err := o.log.Append(records...); err != nil {
@@ -166,7 +201,7 @@ func (o *overlay) commit(group string, topics *source.Catalog, commits map[logst
 func (o *overlay) apply(group string, topics *source.Catalog, commits map[logstore.TopicPartition]groups.Committed) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for tp, c := range o.commits[group] {
+	for tp, c := range o.group(group).commits {
 		if t := topics.ByName[tp.Topic]; t != nil && t.ID == c.TopicID {
 			commits[tp] = groups.Committed{Offset: c.Offset, LeaderEpoch: c.LeaderEpoch, Metadata: c.Metadata, Timestamp: c.CommitTimestamp}
 		}
@@ -176,7 +211,7 @@ func (o *overlay) apply(group string, topics *source.Catalog, commits map[logsto
 func (o *overlay) groups() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Collect(maps.Keys(o.commits))
+	return slices.Collect(maps.Keys(o.byName))
 }
 
 func (o *overlay) close() error {
