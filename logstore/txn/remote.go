@@ -46,7 +46,7 @@ func (t *Transactions) followSummary(segs []*segment.Segment, summary *remote.Su
 	st.next = summary.Active.Next
 	st.summarized.Store(st.next) // before Open, so that Hides never misses a transaction
 	st.mu.Lock()
-	st.Open = open
+	st.setOpen(open)
 	st.mu.Unlock()
 	st.continueAt(segs[len(segs)-1], summary.Active.Size)
 	t.following.Store(st)

@@ -19,6 +19,8 @@ type State struct {
 	mu locks.RWMutex[locks.TransactionStateMu] // guards the maps
 	// Open has the first offsets of the transactions without an end, by producer.
 	Open map[int64]int64
+	// begun has these transactions by first offset. Behind the first one, it may have some that have ended.
+	begun []begunTxn
 	// ended has the transactions that were not committed, by producer, in the order of the log.
 	// Those that ended below the offset since are missing.
 	ended map[int64][]endedTxn
@@ -42,13 +44,15 @@ type endedTxn struct {
 
 // newState returns the state from a snapshot at an offset.
 func newState(entries []index.ProducerEntry, offset int64) *State {
-	st := &State{Open: map[int64]int64{}, ended: map[int64][]endedTxn{}, next: offset}
+	st := &State{ended: map[int64][]endedTxn{}, next: offset}
 	st.since.Store(offset)
+	open := map[int64]int64{}
 	for _, e := range entries {
 		if first := e.CurrentTxnFirstOffset; first >= 0 {
-			st.Open[e.ProducerID] = first
+			open[e.ProducerID] = first
 		}
 	}
+	st.setOpen(open)
 	return st
 }
 
@@ -64,7 +68,7 @@ func (st *State) add(h *batch.Header, marker *Marker) (index.AbortedTxn, bool) {
 	case !open && h.Attributes.Transactional() && !h.Attributes.Control():
 		st.mu.Lock()
 		defer st.mu.Unlock()
-		st.Open[h.ProducerID] = h.BaseOffset
+		st.addOpen(h.ProducerID, h.BaseOffset)
 	}
 	return index.AbortedTxn{}, false
 }
@@ -72,7 +76,7 @@ func (st *State) add(h *batch.Header, marker *Marker) (index.AbortedTxn, bool) {
 func (st *State) commit(producer int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	delete(st.Open, producer)
+	st.removeOpen(producer)
 }
 
 // end ends the open transaction of a producer that was aborted or, if doubt is not nil, may have
@@ -81,18 +85,10 @@ func (st *State) end(producer, last int64, doubt error) index.AbortedTxn {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	txn := index.AbortedTxn{ProducerID: producer, FirstOffset: st.Open[producer], LastOffset: last}
-	delete(st.Open, producer)
+	st.removeOpen(producer)
 	txn.LastStableOffset = st.stable(last + 1)
 	st.ended[producer] = append(st.ended[producer], endedTxn{txn, doubt})
 	return txn
-}
-
-// stable returns the last stable offset of a log that ends at an offset. The caller must hold mu.
-func (st *State) stable(end int64) int64 {
-	for _, first := range st.Open {
-		end = min(end, first)
-	}
-	return end
 }
 
 // Forget removes the transactions that ended below an offset: the start of the log's first segment.
