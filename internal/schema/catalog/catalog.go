@@ -6,6 +6,7 @@ package catalog
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"sync"
 
@@ -18,6 +19,9 @@ const (
 	// entrySize and linkSize estimate the memory of an entry and of a reference, without their strings.
 	entrySize, linkSize = 1000, 100
 )
+
+// ErrFull is returned for a record that the catalog has no memory for.
+var ErrFull = fmt.Errorf("the schemas need more than %d MiB of memory; use --schema-registry for the others", maxMemory>>20)
 
 // Catalog is an append-only list of the versions of subjects. It is safe for concurrent use.
 type Catalog struct {
@@ -36,14 +40,16 @@ type Catalog struct {
 	definitions map[contextID]*definition
 	texts       map[string]string
 	live        liveVersions
+	configs     map[schema.Version]json.RawMessage
 	sequence    int64 // the highest one of all keys
 	free        int   // bytes
 }
 
 // An entry says that a version of a subject has a schema.
 type entry struct {
-	version schema.Version
-	guid    schema.ID
+	version  schema.Version
+	guid     schema.ID
+	contract Contract
 	*definition
 }
 
@@ -70,7 +76,7 @@ func New() *Catalog {
 	return &Catalog{
 		byID: map[schema.ID][]int{}, byVersion: map[schema.Version][]int{}, names: map[name][]naming{},
 		definitions: map[contextID]*definition{}, texts: map[string]string{},
-		live: liveVersions{}, sequence: -1, free: maxMemory,
+		live: liveVersions{}, configs: map[schema.Version]json.RawMessage{}, sequence: -1, free: maxMemory,
 	}
 }
 
@@ -137,7 +143,7 @@ func (c *Catalog) append(r *record, d *definition) error {
 	if d != nil && d.digest != r.digest {
 		d = nil
 	}
-	size := entrySize + len(r.version.Context) + len(r.version.Subject)
+	size := entrySize + len(r.version.Context) + len(r.version.Subject) + len(r.Metadata) + len(r.RuleSet)
 	if d == nil {
 		size += c.definitionSize(r)
 	}
@@ -147,8 +153,10 @@ func (c *Catalog) append(r *record, d *definition) error {
 	if d == nil {
 		d = c.define(r)
 	}
-	e, position := entry{r.version, r.guid, d}, len(c.entries)
-	c.entries, c.sum = append(c.entries, e), e.addTo(c.sum)
+	e := entry{r.version, r.guid, r.Contract, d}
+	position := len(c.entries)
+	c.entries = append(c.entries, e)
+	c.sum = e.addTo(c.sum)
 	for _, id := range []schema.ID{{Number: r.ID}, r.guid} {
 		if id != (schema.ID{}) {
 			c.byID[id] = append(c.byID[id], position)
@@ -163,7 +171,7 @@ func (c *Catalog) append(r *record, d *definition) error {
 // reserve takes some bytes of the catalog's memory.
 func (c *Catalog) reserve(size int) error {
 	if size > c.free {
-		return fmt.Errorf("the schemas need more than %d MiB of memory; use --schema-registry for the others", maxMemory>>20)
+		return ErrFull
 	}
 	c.free -= size
 	return nil

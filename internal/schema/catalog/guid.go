@@ -21,9 +21,8 @@ const maxContract = 256 << 10
 type guidFields struct {
 	GUID string `json:"guid"`
 	// MD5 is the GUID in base64. Confluent's registry writes it if the metadata is encrypted.
-	MD5      string          `json:"md5"`
-	Metadata json.RawMessage `json:"metadata"`
-	RuleSet  json.RawMessage `json:"ruleSet"`
+	MD5 string `json:"md5"`
+	Contract
 }
 
 // findGUID returns the GUID of the schema, or zero. Most records don't have one. Confluent's registry then uses the MD5
@@ -35,16 +34,27 @@ func (r *record) findGUID() schema.ID {
 	if sum, err := base64.StdEncoding.DecodeString(r.MD5); err == nil && len(sum) == md5.Size {
 		return schema.ID{GUID: [md5.Size]byte(sum)}
 	}
-	var m *metadata
-	var rules *ruleSet
-	if !parseContract(r.Metadata, &m) || !parseContract(r.RuleSet, &rules) {
+	contract, ok := r.parse()
+	if !ok {
 		return schema.ID{}
 	}
 	b := []byte(r.Text)
 	for _, ref := range r.References {
 		b = binary.BigEndian.AppendUint32(concat(b, ref.Name, ref.Subject), uint32(ref.Version))
 	}
-	return schema.ID{GUID: md5.Sum(rules.appendTo(m.appendTo(b)))}
+	return schema.ID{GUID: md5.Sum(contract.rules.appendTo(contract.metadata.appendTo(b)))}
+}
+
+// A parsedContract has nil for the parts that are missing.
+type parsedContract struct {
+	metadata *metadata
+	rules    *ruleSet
+}
+
+// parse returns false if a part is malformed or too large.
+func (c Contract) parse() (parsed parsedContract, ok bool) {
+	ok = parseContract(c.Metadata, &parsed.metadata) && parseContract(c.RuleSet, &parsed.rules)
+	return parsed, ok
 }
 
 func parseContract(data json.RawMessage, into any) bool {

@@ -63,7 +63,8 @@ func (c *Catalog) addName(key, value []byte) error {
 	case err != nil:
 		return fmt.Errorf("invalid %s record: %w", k.Type, err)
 	case k.Type == "CONFIG":
-		return c.setAlias(schema.NewVersion("", k.Subject, schema.Latest), v.Alias)
+		subject := schema.NewVersion("", k.Subject, schema.Latest)
+		return cmp.Or(c.setAlias(subject, v.Alias), c.setConfig(subject, value))
 	case cmp.Or(k.ResourceType, "topic") != "topic":
 		return nil
 	}

@@ -48,7 +48,7 @@ type record struct {
 	ID         int32       `json:"id"`
 	Type       schema.Type `json:"schemaType"`
 	Text       string      `json:"schema"`
-	References []reference `json:"references"`
+	References []Reference `json:"references"`
 	Deleted    bool        `json:"deleted"`
 	guidFields
 
@@ -58,7 +58,8 @@ type record struct {
 	digest   digest
 }
 
-type reference struct {
+// A Reference names a version of a subject, in the context of the schema that has the reference.
+type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
 	Version int32  `json:"version"`

@@ -36,11 +36,16 @@ type parser struct {
 }
 
 func (p *parser) parse(text string) (*descriptorpb.FileDescriptorProto, error) {
-	// A text that declares something has a semicolon or a brace, so it isn't base64.
-	if b, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
+	if b, ok := decodeDescriptor(text); ok {
 		return p.parseDescriptor(b)
 	}
 	return p.parseText(text)
+}
+
+// decodeDescriptor returns false for the text of a .proto file: a declaration has a semicolon or a brace, so it isn't base64.
+func decodeDescriptor(text string) ([]byte, bool) {
+	b, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
+	return b, err == nil
 }
 
 func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, error) {

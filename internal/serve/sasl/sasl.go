@@ -74,6 +74,14 @@ func (u *Users) password(name string) string {
 	return u.secret
 }
 
+// Has reports whether a user has a password.
+func (u *Users) Has(name, password string) bool {
+	// Hashes have the same length, so the time of the comparison tells nothing.
+	got := sha256.Sum256([]byte(password))
+	want := sha256.Sum256([]byte(u.password(name)))
+	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
+}
+
 // A Login is one attempt to log in.
 type Login interface {
 	// Step returns the answer to a message of the client. After an error, the login has failed.
@@ -110,9 +118,7 @@ func (p *plain) Step(message []byte) ([]byte, bool, error) {
 		return nil, false, ErrMalformed
 	}
 	p.user = fields[1]
-	// Hashes have the same length, so the time of the comparison tells nothing.
-	got, want := sha256.Sum256([]byte(fields[2])), sha256.Sum256([]byte(p.users.password(p.user)))
-	if subtle.ConstantTimeCompare(got[:], want[:]) != 1 {
+	if !p.users.Has(p.user, fields[2]) {
 		return nil, false, ErrWrong
 	}
 	return nil, true, nil

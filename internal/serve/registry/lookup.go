@@ -1,0 +1,161 @@
+package registry
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"klogfs/internal/schema"
+	"klogfs/internal/schema/catalog"
+	meaning "klogfs/internal/schema/registry"
+)
+
+// sent is a schema as a client sends it.
+type sent struct {
+	Type       schema.Type         `json:"schemaType"`
+	Text       string              `json:"schema"`
+	References []catalog.Reference `json:"references"`
+	catalog.Contract
+}
+
+func (r *request) lookUp() (any, error) {
+	v, err := r.find()
+	if err != nil {
+		return nil, err
+	}
+	return r.describe(v)
+}
+
+// register answers only for a schema that the subject has. Serializers register theirs at each start.
+func (r *request) register() (any, error) {
+	r.query.Del("deleted")
+	v, err := r.find()
+	if err != nil && asRefusal(err).status() == http.StatusNotFound {
+		return nil, refuse(codeNotPermitted, "the subject %.200q doesn't have this schema, and %s", r.subject().QualifiedSubject(), readOnly)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.describe(v)
+}
+
+// find returns the latest version of the path's subject that has the schema in the body.
+func (r *request) find() (none catalog.Registration, _ error) {
+	wanted, err := r.parseBody()
+	if err != nil {
+		return none, err
+	}
+	versions, err := r.versions()
+	if err != nil {
+		return none, err
+	}
+	versions = slices.DeleteFunc(versions, func(v catalog.Registration) bool {
+		return v.Type != wanted.Type || !r.hasReferences(v, wanted.References) || !v.Includes(wanted.Contract)
+	})
+	for _, v := range slices.Backward(versions) {
+		if v.Text == wanted.Text {
+			return v, nil
+		}
+	}
+	for _, v := range slices.Backward(versions) {
+		if err := r.Context().Err(); err != nil {
+			return none, err
+		}
+		if r.isWrittenAs(v, wanted.Text) {
+			return v, nil
+		}
+	}
+	return none, refuse(codeNoSchema, "Schema not found")
+}
+
+func (r *request) parseBody() (s sent, _ error) {
+	if json.Unmarshal(r.body, &s) != nil || s.Text == "" {
+		return s, refuse(codeInvalidSchema, `the request is not JSON with a "schema"`)
+	}
+	s.Type = cmp.Or(s.Type, schema.Avro)
+	return s, nil
+}
+
+// hasReferences reports whether a version has just these references, in any order.
+func (r *request) hasReferences(v catalog.Registration, references []catalog.Reference) bool {
+	if len(references) != len(v.References) {
+		return false
+	}
+	own := map[string]schema.Version{}
+	for _, ref := range v.References {
+		own[ref.Name] = r.targetOf(ref, v.Version.Context)
+	}
+	for _, ref := range references {
+		if own[ref.Name] != r.targetOf(ref, v.Version.Context) {
+			return false
+		}
+	}
+	return true
+}
+
+// targetOf returns the version that a reference names.
+func (r *request) targetOf(ref catalog.Reference, context string) schema.Version {
+	target := schema.NewVersion(context, ref.Subject, int(ref.Version))
+	if target.Number != schema.Latest {
+		return target
+	}
+	for _, v := range r.Versions(target) {
+		if !v.Deleted {
+			target = v.Version
+		}
+	}
+	return target
+}
+
+// isWrittenAs reports whether a text is another way to write the schema of a version. A registry stores its own form of a
+// schema, and some clients send Protobuf as a descriptor.
+func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
+	registered, err := r.Resolve(v)
+	if err != nil {
+		return false
+	}
+	other := &schema.Schema{Type: v.Type, Text: text, References: registered.References}
+	if v.Type == schema.Protobuf {
+		return meaning.Same(registered, other)
+	}
+	var a, b any
+	if json.Unmarshal([]byte(v.Text), &a) != nil || json.Unmarshal([]byte(text), &b) != nil {
+		return false
+	}
+	if v.Type == schema.Avro { // Same compares the full names, but neither defaults nor documentation
+		return reflect.DeepEqual(plainAvro(a), plainAvro(b)) && meaning.Same(registered, other)
+	}
+	return reflect.DeepEqual(a, b)
+}
+
+// plainAvro returns the JSON of an Avro schema without namespaces, and without what Avro's library leaves out when it prints one.
+func plainAvro(node any) any {
+	switch n := node.(type) {
+	case string:
+		return n[strings.LastIndexByte(n, '.')+1:]
+	case []any:
+		for i := range n {
+			n[i] = plainAvro(n[i])
+		}
+	case map[string]any:
+		delete(n, "namespace")
+		if n["order"] == "ascending" {
+			delete(n, "order")
+		}
+		if aliases, ok := n["aliases"].([]any); ok && len(aliases) == 0 {
+			delete(n, "aliases")
+		}
+		for _, key := range []string{"name", "aliases", "type", "fields", "items", "values"} {
+			if child, ok := n[key]; ok {
+				n[key] = plainAvro(child)
+			}
+		}
+		if len(n) == 1 && n["type"] != nil {
+			return n["type"]
+		}
+	}
+	return node
+}

@@ -1,0 +1,226 @@
+// Package registry answers the requests of Confluent's schema registry that read and look up, from the topic in which a
+// registry has stored its schemas. So consumers can decode a backup or a dead disk. It never registers a schema.
+//
+//	server.go    HTTP, logins and limits
+//	topic.go     reading the topic into a catalog
+//	request.go   the parts of a request, and errors
+//	schemas.go   /schemas: schemas by ID and GUID
+//	subjects.go  /subjects: their versions
+//	lookup.go    finding the version that has a client's schema
+//	settings.go  /config, /mode, /contexts and /associations
+package registry
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"runtime"
+	"strings"
+	"time"
+
+	"golang.org/x/net/netutil"
+	"golang.org/x/sync/semaphore"
+
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/schema"
+	"klogfs/internal/serve/sasl"
+	"klogfs/internal/source"
+)
+
+// Options configure a server.
+type Options struct {
+	// Topic has the schemas.
+	Topic string
+	// TLS is nil without encryption, and Users without a login.
+	TLS   *tls.Config
+	Users *sasl.Users
+	Log   *slog.Logger
+}
+
+const (
+	// mostConnections can be open. Further clients wait until one is closed or idle for too long.
+	mostConnections = 256
+	// smallRequest limits the bytes before the body of a request, and those of a body that doesn't count as large.
+	smallRequest = 64 << 10
+	// mostBody limits the body of a request. JSON needs more bytes than the schema in it.
+	mostBody = 2 * schema.MaxSize
+)
+
+// Server answers a registry's clients.
+type Server struct {
+	Options
+	topic  *topic
+	routes *http.ServeMux
+	// working is held while an answer is computed, which can mean compiling schemas.
+	working *semaphore.Weighted
+	// large is held while a request or its answer can take megabytes. So slow clients with such requests delay no others.
+	large *semaphore.Weighted
+}
+
+// New returns a server for the schemas in a source.
+func New(from source.Stored, opts Options) *Server {
+	s := &Server{
+		Options: opts,
+		topic:   newTopic(from, opts.Topic, opts.Log),
+		routes:  http.NewServeMux(),
+		working: semaphore.NewWeighted(int64(2 * runtime.GOMAXPROCS(0))),
+		large:   semaphore.NewWeighted(2),
+	}
+	for pattern, answer := range routes {
+		method, path, _ := strings.Cut(pattern, " ")
+		s.routes.Handle(pattern, s.handler(answer))
+		s.routes.Handle(method+" /contexts/{context}"+path, s.handler(answer))
+	}
+	s.routes.Handle("/", s.handler((*request).unknown))
+	return s
+}
+
+var routes = map[string]func(*request) (any, error){
+	"GET /{$}":                       (*request).root,
+	"GET /schemas":                   (*request).allSchemas,
+	"GET /schemas/types":             (*request).types,
+	"GET /schemas/ids/{id}":          (*request).schemaByID,
+	"GET /schemas/ids/{id}/schema":   (*request).textByID,
+	"GET /schemas/ids/{id}/subjects": (*request).subjectsByID,
+	"GET /schemas/ids/{id}/versions": (*request).versionsByID,
+	"GET /schemas/guids/{guid}":      (*request).schemaByGUID,
+	"GET /schemas/guids/{guid}/ids":  (*request).idsByGUID,
+
+	"GET /subjects":                                           (*request).subjects,
+	"GET /subjects/{subject}/versions":                        (*request).versionNumbers,
+	"GET /subjects/{subject}/versions/{version}":              (*request).schemaByVersion,
+	"GET /subjects/{subject}/versions/{version}/schema":       (*request).textByVersion,
+	"GET /subjects/{subject}/versions/{version}/referencedby": (*request).referencedBy,
+	"GET /subjects/{subject}/metadata":                        (*request).latestWithMetadata,
+	"POST /subjects/{subject}":                                (*request).lookUp,
+	"POST /subjects/{subject}/versions":                       (*request).register,
+
+	"GET /config":           (*request).config,
+	"GET /config/{subject}": (*request).config,
+	"GET /mode":             (*request).mode,
+	"GET /mode/{subject}":   (*request).mode,
+	"GET /contexts":         (*request).contexts,
+
+	"GET /associations/resources/{namespace}/{name}": (*request).associations,
+}
+
+// Serve accepts connections until the context ends. Then it closes them and the listener.
+func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+	l = netutil.LimitListener(l, mostConnections)
+	if s.TLS != nil {
+		l = tls.NewListener(l, s.TLS)
+	}
+	patience := timelimit.Of(30 * time.Second)
+	server := &http.Server{
+		Handler:           s,
+		MaxHeaderBytes:    smallRequest,
+		ReadHeaderTimeout: timelimit.Of(5 * time.Second),
+		ReadTimeout:       patience,
+		WriteTimeout:      2 * patience,
+		IdleTimeout:       timelimit.Of(5 * time.Second), // clients cache schemas, and seldom come back
+		ErrorLog:          slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+		BaseContext:       func(net.Listener) context.Context { return ctx },
+	}
+	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // clients try again
+	defer stop()
+	go s.topic.warnIfUnusable(ctx)
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// ServeHTTP implements http.Handler.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !s.admits(r) {
+		w.Header().Set("WWW-Authenticate", `Basic realm="klogfs"`)
+		s.write(w, r, nil, errLogin)
+		return
+	}
+	s.routes.ServeHTTP(w, r)
+}
+
+// admits reports whether a request has the login that the server demands.
+func (s *Server) admits(r *http.Request) bool {
+	if s.Users == nil {
+		return true
+	}
+	user, password, given := r.BasicAuth()
+	if !given {
+		return false
+	}
+	if s.Users.Has(user, password) {
+		return true
+	}
+	s.Log.Warn("login to the registry failed", slog.String("client", r.RemoteAddr), slog.String("user", usertext.Clip(user, 100)))
+	_ = timelimit.Sleep(r.Context(), 100*time.Millisecond) // slows down guessing
+	return false
+}
+
+func (s *Server) handler(answer func(*request) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if isLarge(r) {
+			if s.large.Acquire(r.Context(), 1) != nil {
+				return // the client has gone
+			}
+			defer s.large.Release(1)
+		}
+		result, err := s.answer(w, r, answer)
+		s.write(w, r, result, err)
+	}
+}
+
+// isLarge reports whether a request has a large body, or one of unknown length, or asks for all schemas.
+func isLarge(r *http.Request) bool {
+	return r.ContentLength < 0 || r.ContentLength > smallRequest || strings.HasSuffix(r.Pattern, "/schemas")
+}
+
+func (s *Server) answer(w http.ResponseWriter, r *http.Request, answer func(*request) (any, error)) (any, error) {
+	if r.ContentLength > mostBody {
+		return nil, errTooLarge
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, mostBody))
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		return nil, errTooLarge
+	}
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "read the request: %v", err)
+	}
+	req := &request{Request: r, query: r.URL.Query(), body: body, contents: s.topic.current(r.Context())}
+	if err := s.working.Acquire(r.Context(), 1); err != nil {
+		return nil, err
+	}
+	defer s.working.Release(1)
+	result, err := answer(req)
+	return result, req.verdict(err)
+}
+
+// write sends a result, or else an error.
+func (s *Server) write(w http.ResponseWriter, r *http.Request, result any, err error) {
+	w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if err != nil {
+		refusal := asRefusal(err)
+		if status := refusal.status(); status != http.StatusNotFound && status != http.StatusUnauthorized {
+			s.Log.Warn("request to the registry refused", slog.String("path", usertext.Clip(r.URL.Path, 200)), slog.Any("cause", err))
+		}
+		w.WriteHeader(refusal.status())
+		result = refusal
+	}
+	if text, ok := result.(verbatim); ok {
+		_, _ = w.Write([]byte(text)) // the client has gone
+		return
+	}
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(result) // the client has gone: all results can be encoded
+}
+
+// verbatim is a result that is sent as it is.
+type verbatim string

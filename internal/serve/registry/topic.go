@@ -1,0 +1,168 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"klogfs/batch"
+	"klogfs/internal/base/timelimit"
+	"klogfs/internal/schema/catalog"
+	"klogfs/internal/source"
+)
+
+// contents are the schemas of the topic.
+type contents struct {
+	*catalog.Catalog
+	// unread is the reason if the topic has records that the catalog lacks. Any of them may change an answer.
+	unread error
+	// hint is "", or says why a schema may be missing.
+	hint string
+}
+
+// topic follows the topic with the schemas. A registry writes only to its first partition.
+type topic struct {
+	source source.Stored
+	name   string
+	log    *slog.Logger
+
+	reading timelimit.Task
+	known   atomic.Pointer[contents]
+
+	// These belong to the task.
+	catalog *catalog.Catalog
+	at      position
+	skipped bool
+}
+
+// position says how far which log was read.
+type position struct {
+	topicID [16]byte
+	next    int64
+	// epoch is the leader epoch before next. It changes if the log is truncated and written again.
+	epoch int32
+}
+
+func newTopic(from source.Stored, name string, log *slog.Logger) *topic {
+	t := &topic{source: from, name: name, log: log, catalog: catalog.New()}
+	t.known.Store(&contents{Catalog: t.catalog})
+	return t
+}
+
+// current returns the contents with all records that the topic had at the call.
+func (t *topic) current(ctx context.Context) contents {
+	done := t.reading.Await(ctx, 0, timelimit.Of(20*time.Second), t.update)
+	known := *t.known.Load()
+	if !done {
+		known.unread = fmt.Errorf("reading the topic %s takes long: try again", t.name)
+	}
+	return known
+}
+
+// warnIfUnusable tells the operator at the start what clients would find out later.
+func (t *topic) warnIfUnusable(ctx context.Context) {
+	switch known := t.current(ctx); {
+	case ctx.Err() != nil:
+	case known.unread != nil:
+		t.log.Warn("the registry can't read its schemas", slog.Any("cause", known.unread))
+	case len(known.Subjects(true)) == 0:
+		t.log.Warn("the registry has no schemas", slog.String("topic", t.name), slog.String("cause", known.hint))
+	}
+}
+
+func (t *topic) update() {
+	var known contents
+	found := t.source.Catalog(false).ByName[t.name]
+	if found == nil {
+		found = t.source.Catalog(true).ByName[t.name]
+	}
+	if found == nil {
+		t.restart([16]byte{})
+		known.hint = fmt.Sprintf("the topic %s isn't here: add it to the backup, or name another one with --schemas-topic", t.name)
+	} else if err := t.read(found); err != nil {
+		known.unread = fmt.Errorf("can't read the topic %s: %w", t.name, err)
+	} else if t.skipped || found.Logs[0].Usage().CorruptBatches > 0 {
+		known.hint = fmt.Sprintf("records of the topic %s were skipped: see the log of klogfs", t.name)
+	}
+	known.Catalog = t.catalog
+	t.known.Store(&known)
+}
+
+// restart forgets all schemas, because a registry that starts again gives the same IDs to others.
+func (t *topic) restart(topicID [16]byte) {
+	t.catalog = catalog.New()
+	t.at = position{topicID: topicID}
+	t.skipped = false
+}
+
+// read adds the new records to the catalog.
+func (t *topic) read(found *source.StoredTopic) error {
+	if len(found.Logs) == 0 || found.Logs[0] == nil {
+		return errors.New("these directories lack its partition 0: add the disk of another broker")
+	}
+	log := found.Logs[0]
+	state, err := log.State(true)
+	if err != nil {
+		return err
+	}
+	isRewritten := t.at.next > state.End || t.at.next > state.Start && log.EpochAt(t.at.next-1) != t.at.epoch
+	if found.ID != t.at.topicID || isRewritten {
+		t.restart(found.ID)
+	}
+	t.at.next = max(t.at.next, state.Start)
+	for {
+		from := t.at.next
+		err := t.readPart(log)
+		t.at.epoch = log.EpochAt(t.at.next - 1)
+		if err != nil || t.at.next == from || from >= state.End { // a fetch at the end reports records that were lost there
+			return err
+		}
+	}
+}
+
+// readPart adds the records of one fetch.
+func (t *topic) readPart(log source.StoredLog) error {
+	fetched, err := log.Fetch(source.FetchRange{Offset: t.at.next, MaxBytes: 1 << 20, AtLeastOne: true})
+	if err != nil {
+		return err
+	}
+	data := fetched.Bytes
+	if fetched.File.Size > 0 {
+		data = make([]byte, fetched.File.Size)
+		if err := fetched.File.Segment.ReadFull(data, fetched.File.Pos); err != nil {
+			return err
+		}
+	}
+	d := batch.NewDecoding()
+	defer d.Release()
+	for _, b := range batch.All(data) {
+		if err := d.Decoder.Decode(b, &d.Records); err != nil {
+			return err
+		}
+		if err := t.add(&d.Records); err != nil {
+			return err
+		}
+	}
+	t.at.next = max(t.at.next, fetched.Next)
+	return nil
+}
+
+// add adds the new records of a batch. Like a registry, it skips those that it can't parse.
+func (t *topic) add(records *batch.Records) error {
+	var r batch.Record
+	for more := records.Find(t.at.next, &r); more; more = records.Next(&r) {
+		err := t.catalog.Add(r.Key, r.Value)
+		if errors.Is(err, catalog.ErrFull) {
+			return errors.New("its schemas take too much memory: restore it, and run a real registry")
+		}
+		if err != nil {
+			t.skipped = true
+			t.log.Warn("schema skipped", slog.String("topic", t.name), slog.Int64("offset", r.Offset), slog.Any("cause", err))
+		}
+		t.at.next = r.Offset + 1
+	}
+	return records.Err()
+}
