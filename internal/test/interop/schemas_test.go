@@ -56,6 +56,7 @@ func testSchemas(t *testing.T, set *sourceSet) {
 	for _, subject := range []string{"order", "karapace-order"} {
 		python.ask(t, "delete "+subject+" 1", new(int))
 	}
+	t.Run("served", func(t *testing.T) { testServedRegistry(t, python, set.logDir) })
 	python.stop(t)
 	t.Run("cache of the registry", checkRegistry)
 

@@ -6,6 +6,7 @@ each of these commands on standard input with a line of JSON. The registry stops
     register FIELD            registers a schema with this field, and writes a record with it to schemas.late
     read TOPIC OFFSET         reads as many records as it has written to a topic, with the same deserializers
     delete SUBJECT VERSION    deletes a version permanently
+    served BROKER URL         reads all topics again from another broker, with new clients of another registry
 """
 
 import json
@@ -24,6 +25,8 @@ from registry import USER_INFO, Registry
 BROKER = {"bootstrap.servers": sys.argv[1]}
 LATE_TOPIC = "schemas.late"
 TIMEOUT = 120
+USER, PASSWORD = USER_INFO.split(":")
+LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": USER, "sasl.password": PASSWORD}
 
 
 def create_topics():
@@ -78,6 +81,25 @@ def read(consumer: Consumer, topic: str, offset: int, records: list[tuple[cases.
     return [describe(m, *parts) for m, parts in zip(received, records, strict=True)]
 
 
+def read_served(broker: str, url: str) -> dict[str, object]:
+    """Serializers also find their schemas there, unless these were deleted. Returns the records, and the error for a new schema."""
+    parts = cases.Parts(lambda: SchemaRegistryClient({"url": url, "basic.auth.user.info": USER_INFO}))
+    consumer = Consumer({"bootstrap.servers": broker, "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10} | LOGIN)
+    topics = {}
+    for topic, (make, _) in cases.TOPICS.items():
+        records = list(make(parts))
+        topics[topic] = read(consumer, topic, 0, records)
+        if topic != "schemas.evolution":
+            for key, value in records:
+                serialize(topic, key, value)
+    consumer.close()
+    try:
+        serialize(LATE_TOPIC, cases.NULL, parts.avro("primitive", cases.record("New", id="long")))
+    except SchemaRegistryError as e:
+        return {"topics": topics, "refusal": str(e)}
+    raise SystemExit("a new schema was taken")
+
+
 def main():
     create_topics()
     # A producer needs some time to get its ID, so all of them start now.
@@ -102,6 +124,8 @@ def main():
                 print(json.dumps(read(consumer, topic, int(offset), written[topic])), flush=True)
             case ["delete", subject, version]:
                 print(parts.client.delete_version(subject, int(version), permanent=True), flush=True)
+            case ["served", broker, url]:
+                print(json.dumps(read_served(broker, url)), flush=True)
             case _:
                 raise SystemExit(f"unknown command: {line}")
     consumer.close()
