@@ -27,14 +27,8 @@ func catCommand() *cli.Command {
   klogfs cat kafka://localhost:9092 orders
   klogfs cat --since 14:00 --until 14:05 --key '^c42$' /mnt/log 'order*'
   klogfs cat --since -1h -i --grep error /var/lib/kafka/data logs
-  klogfs cat -F --file customers.txt /var/lib/kafka/data orders
-  klogfs cat --follow --since now --header trace=7f3a --format jsonl /mnt/log '*'
-  klogfs cat --format decoded --grep '"status":"FAILED"' /var/lib/kafka/data payments
   klogfs cat --where '.value.qty > 3 and .headers.source == "web"' /mnt/log orders
   klogfs cat --tail 10 --follow kafka://localhost:9092 orders
-  klogfs cat -p 2 --offset 1500..1600 /var/lib/kafka/data orders
-  klogfs cat --latest --format tsv kafka://localhost:9092 prices
-  klogfs cat --printf '%p %o %k=%s\n' kafka://localhost:9092 orders
 
 Reads all partitions of the topics, and prints the record with the earliest timestamp first.
 The records of a partition keep their order. The command changes nothing and needs no

@@ -41,8 +41,7 @@ Lines that begin with "note" are harmless: a killed process or a copy leaves suc
 and the next start repairs or ignores them. Damage is what should never happen: lost records,
 or files with wrong contents, even if they can be rebuilt.
 
-The files of a directory in use can disagree for a moment. So the command looks again for up
-to 7 seconds, and reports only what it has found each time.
+In a directory that is in use, it reports only what lasts for 7 seconds.
 
 With --json, each object has the fields logDir, partition, file, segment, position,
 problem, recovery and damage. An unknown segment or position is -1. --max-age and

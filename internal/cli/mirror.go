@@ -58,13 +58,8 @@ If __consumer_offsets is hidden, denied or not selected, the mirror asks the coo
 for the offsets of the copied topics: each second, or less often with many groups. That
 needs Describe on the groups, and finds no share groups. It writes the changes to a
 __consumer_offsets of its own, which continues an earlier copy, and keeps them for 7 days
-or a longer --keep. Once it can copy the cluster's topic, it sets its own aside with
-that history, and lacks groups until it has caught up. So an archive does that only if
---topic names __consumer_offsets.
-
-A deleted topic moves to DIR/TOPIC-0.TIME-stray, with its settings and its groups' offsets.
-It may include those that were deleted up to a minute before it. klogfs restore takes that
-directory as a backup.
+or a longer --keep. If it may later read __consumer_offsets, it copies that instead, and
+has no groups until that copy is complete. An archive does so only if --topic names it.
 
 Without --once, it runs until it receives SIGINT or SIGTERM, and then exits with 0.
 With --once, the exit code is 0 only if it has synced every record that the leaders had at

@@ -40,10 +40,6 @@ func mountCommand() *cli.Command {
   cat /mnt/log/orders-0/values
   klogfs umount /mnt/log
 
-Set server properties:
-
-  klogfs mount -c log.segment.bytes=1048576 -c num.partitions=3 data /mnt/log
-
 Let applications produce and consume with their Kafka clients, too:
 
   klogfs mount --listen 127.0.0.1:9092 /srv/klogfs /mnt/log
@@ -61,9 +57,7 @@ directory is mounted read-only. klogfs never changes it, and the broker may be r
 
 Without --daemon, the command runs in the foreground until the store is unmounted or
 the process receives SIGINT, SIGTERM or SIGHUP. Then it unmounts, syncs, and exits with 0.
-Files that are still open fail. On SIGHUP, a daemon only reopens its log file. On SIGQUIT,
-klogfs logs what each goroutine is doing, and continues. SIGKILL leaves a dead mount, which
-the next start in that place removes.
+Files that are still open fail. On SIGHUP, a daemon only reopens its log file.
 
 With the klogfs package installed, mount(8) and /etc/fstab can mount the type
 fuse.klogfs. Every flag is also a mount option, with _ in place of -, and so is every
@@ -96,7 +90,7 @@ func mountFlags() []cli.Flag {
 		decodeMemoryFlag(),
 		&cli.StringFlag{Name: "compression", Value: "none", Usage: "compress new records of topics with compression.type=producer: none, gzip, snappy, lz4 or zstd"},
 		partitionerFlag("murmur2_random"),
-		&cli.StringFlag{Name: "cache-dir", Usage: "remember in `DIR` how large the files of a broker's partitions are, so that the next mount need not read the logs for that; remember there what the inode numbers of a broker's or a cluster's views depend on; for a cluster, keep its cache there instead of in /var/tmp; keep the schemas of --schema-registry there instead of in ~/.cache"},
+		&cli.StringFlag{Name: "cache-dir", Usage: "keep in `DIR` the sizes and inode numbers of views, a cluster's cache (default: /var/tmp) and a registry's schemas (default: ~/.cache)"},
 		boolFlag("exact-sizes", "give every program the exact size of a file, even ls, however long measuring takes"),
 		&cli.StringSliceFlag{Name: "estimate-for", Usage: "give more programs an estimated size at once, as ls, cat and tail get; only for those that don't compute with it: their `NAMES` with commas, or all; none takes the estimate from ls and the others"},
 		onCorruptFlag(),

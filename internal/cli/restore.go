@@ -48,11 +48,8 @@ copy that the mirror has set aside.
 ` + restoreClusterHelp + `
 
 Each TARGET must be missing or empty, and becomes the log.dirs of one broker. Their node.id is
-1, 2, 3 and so on, unless you write ID=TARGET. The new cluster has the backup's topics, offsets,
-consumer groups, ACLs and quotas. Open transactions are aborted. Retention and the expiry of
-offsets are off. The command prints the script that turns them on, and saves it in each TARGET.
-Replicas are spread evenly, without regard to racks. Kafka counts the first election as unclean,
-although all replicas are equal.
+1, 2, 3 and so on, unless you write ID=TARGET. Retention is off until you run the printed script.
+Replicas are spread evenly, without regard to racks.
 
 With --until, a group gets its last commit up to that time. If compaction has left none, it
 gets its first later one, and may skip records. The command names such groups. A compacted
@@ -61,27 +58,13 @@ archive (klogfs mirror --keep). Topics, settings and ACLs are the newest ones. R
 retention has deleted don't come back.
 
 Transactions stay whole only if __transaction_state wasn't yet compacted at the time of the cut,
-and the brokers' clocks agree. A producer whose clock is ahead can still cut its transaction
-short. The command warns of that if the transaction ends within 1,000 batches after the cut. For
-a store that runs, it warns if a group has only offsets from after the restored transactions.
+and the brokers' clocks agree. A producer whose clock is ahead can still cut its transaction short.
 
 A broker's disk has only its own replicas, and a missing partition counts as damage. Give several
 brokers' directories as DIR, separated by commas. Each partition comes from the first that has
-it, even if that replica was behind, unless its last batch follows a gap that nothing confirms.
-If a broker was killed, records that it deleted in its last minute may come back.
+it, even if that replica was behind.
 
-With --on-corrupt skip, a running cluster gets no transaction that was open at the damage, up
-to its producer's next marker. A TARGET never uses lost offsets again, and aborts a transaction
-whose marker is lost with a segment. If only its commit marker is damaged, it ends as the
-producer's next one does. In a compacted topic, a lost segment can look like cleaned
-records.
-
-If --into-existing is killed, run it again. It either finishes or lists files to remove, and exits
-with 1 in both cases. A later restore numbers its scripts: commit-offsets-2.sh.
-
-With reflinks, a TARGET shares the backup's blocks. Over 1 GiB, the command then doesn't read
-the records. Without --verify, it misses damage within a file, and a lost .txnindex, without
-which consumers get aborted records.
+If --into-existing is killed, run it again. It either finishes or lists files to remove.
 
 docs/restore.md has the details.` + exitHelp("restore"),
 		Flags: slices.Concat([]cli.Flag{

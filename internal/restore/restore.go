@@ -11,6 +11,22 @@
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
 // IntoCluster takes the first two steps, and leaves the rest to package replay (running.go).
 // Before that, it compares the schemas of both sides (schemas*.go, since.go).
+//
+// # Fine points
+//
+//   - Kafka counts the first election of a restored cluster as unclean, although all replicas are equal.
+//   - A transaction that is cut short gets a warning if it ends within 1,000 batches after the cut. For a store that runs, so
+//     does a group that has only offsets from after the restored transactions.
+//   - Of several disks, a replica whose last batch follows a gap that nothing confirms comes last. If a broker was killed,
+//     records that it deleted in its last minute may come back.
+//   - If damage is skipped, a running cluster gets no transaction that was open at the damage, up to its producer's next
+//     marker. A target never uses lost offsets again, and aborts a transaction whose marker is lost with a segment. If only
+//     its commit marker is damaged, it ends as the producer's next one does. In a compacted topic, a lost segment can look
+//     like cleaned records.
+//   - With reflinks, the records of a backup over 1 GiB aren't read. Without Options.Verify, that misses damage within a file,
+//     and a lost .txnindex, without which consumers get aborted records.
+//   - A second run after a killed restore into an existing cluster exits with 1, also if it finishes. A later restore numbers
+//     its scripts: commit-offsets-2.sh.
 package restore
 
 import (

@@ -10,6 +10,10 @@ import (
 // A suspect is a batch whose base offset may be damaged, which no checksum would show. A gap before a batch proves
 // nothing, because logs have real gaps. Neither does a single index entry or checkpoint, which may be wrong itself.
 // So witnesses vote for base offsets: the neighbors of the batch, the indexes and the checkpoints.
+//
+// A base offset is wrong if the batch overlaps with a neighbor or leaves its segment, or if another offset leads by two
+// votes. If two batches overlap and nothing tells which one has moved, both are damaged. If no witness speaks for or against
+// a gap before the last batch, readers take it as real, klogfs check notes it, and serve and restore prefer an intact replica.
 type suspect struct {
 	header batch.Header
 	// The neighbors leave the batch the offsets from from up to, but not including, to.

@@ -3,6 +3,10 @@
 //
 // A File has the History of one log, and a Mark at the end of what the views have shown. The next mount compares the log
 // with that mark. Sources find out what has happened; this package only keeps it.
+//
+// A partition gets the file view-history when a program first asks for the inode number of a view. For a log that klogfs only
+// reads, it is in --cache-dir. It has two lines of JSON: the mark, padded to 320 bytes and overwritten in place, and the
+// history. If the file is malformed, all views of the partition get new numbers.
 package shifts
 
 import (

@@ -13,7 +13,8 @@ import (
 // SummaryFile is the name of a partition's Summary.
 const SummaryFile = "log-summary"
 
-// Summary has what opening a log would otherwise read from its last segment. It is immutable.
+// Summary has what opening a log would otherwise read from its last segment. It is immutable. It counts only if its
+// sizes and time match that segment's files. Otherwise a log in a bucket is read as on a disk.
 //
 // The file has one byte for the version, then numbers as zigzag varints, then the CRC-32C of all that in 4 bytes.
 // The numbers are in the order of Summary.fields.
