@@ -39,16 +39,16 @@ func parseMountEndpoint(c *cli.Context) (*mountEndpoint, error) {
 }
 
 // listen opens the ports, unless they are open.
-func (e *mountEndpoint) listen() (err error) {
-	if e.opts.Listeners == nil {
-		e.opts.Listeners, err = listenForClients(e.addresses)
+func (e *mountEndpoint) listen() error {
+	if e.opts.Listeners != nil {
+		return nil
 	}
-	return err
+	return openPorts(e.addresses, &e.opts)
 }
 
 func (e *mountEndpoint) close() {
 	if e != nil {
-		closeListeners(e.opts.Listeners)
+		closePorts(&e.opts)
 	}
 }
 

@@ -33,7 +33,7 @@ const (
 // schemaFlags returns the flags that say where schemas are, and what else to decode.
 func schemaFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas from the topic `NAME`, which is the registry's kafkastore.topic"},
+		schemasTopicFlag(),
 		&cli.StringFlag{Name: "schema-registry", Usage: "first ask the schema registry at `URL`"},
 		&cli.StringFlag{Name: "schema-registry-config", Usage: "read the settings for the schema registry from `FILE`"},
 		&cli.StringSliceFlag{
@@ -41,6 +41,10 @@ func schemaFlags() []cli.Flag {
 			Usage: "also decode `[TOPIC=]KIND[,KIND...]`, in all topics or in those that match TOPIC; may be repeated. The kinds are " + strings.Join(serde.Names(), " "),
 		},
 	}
+}
+
+func schemasTopicFlag() cli.Flag {
+	return &cli.StringFlag{Name: "schemas-topic", Value: registry.DefaultTopic, Usage: "read the schemas from the topic `NAME`"}
 }
 
 func schemaFlagNames() []string { return flagNames(schemaFlags()) }

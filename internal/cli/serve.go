@@ -30,15 +30,6 @@ Read the disk of a dead broker with any of Kafka's clients:
   klogfs serve /var/lib/kafka/data &
   kcat -b 127.0.0.1:9092 -t orders -e
 
-Serve the disks of several brokers together, and keep the consumers' new offsets:
-
-  klogfs serve --state-dir /var/tmp/offsets /mnt/broker1 /mnt/broker2 /mnt/broker3
-
-Let other machines in:
-
-  klogfs serve --listen backup.example:9093 --tls-cert cert.pem --tls-key key.pem \
-    --users users.txt /backup/kafka
-
 Consumers and their groups work as with a broker. A store is locked, and also takes
 producers, transactions and new topics, unless --read-only is given. To see it as files
 meanwhile, use klogfs mount --listen instead. A broker's directory or a mirror is never
@@ -59,6 +50,7 @@ Without COMMAND, klogfs runs until SIGINT, SIGTERM or SIGHUP, and then exits wit
 			boolFlag("allow-delete", "let clients delete topics, records and groups of a store"),
 			&cli.StringFlag{Name: "state-dir", Usage: "keep status.json in `DIR`, and the commits for directories that are only read; without it, these commits end with the process"},
 			onCorruptFlag(),
+			schemasTopicFlag(),
 			&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics and status.json over HTTP on `ADDRESS`, for example localhost:9310"},
 			boolFlag("daemon", "print the address once clients can connect, and run in the background"),
 			&cli.StringFlag{Name: "pid-file", Usage: "keep the process ID in `FILE` until the end"},

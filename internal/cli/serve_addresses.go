@@ -23,9 +23,11 @@ const (
 type listenAddress struct {
 	local      *net.TCPAddr
 	advertised serve.Advertised
+	// schemasTopic is set if the address is that of --registry-listen.
+	schemasTopic string
 }
 
-// listenAddresses pairs each --listen with its --advertise.
+// listenAddresses pairs each --listen with its --advertise. The registry comes last.
 func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 	listen := c.StringSlice("listen")
 	if len(listen) == 0 && c.Bool("temporary") {
@@ -49,7 +51,20 @@ func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 		}
 		addresses = append(addresses, address)
 	}
-	return addresses, nil
+	if !c.IsSet("registry-listen") {
+		return addresses, nil
+	}
+	registry, err := registryAddress(c, addresses[0])
+	return append(addresses, registry), err
+}
+
+// checkReach returns an error if other machines can reach an address without a login and TLS. given names it.
+func checkReach(c *cli.Context, given string, address *net.TCPAddr) error {
+	isProtected := c.String("tls-cert") != "" && c.String("users") != ""
+	if address.IP.IsLoopback() || isProtected || c.Bool("insecure") {
+		return nil
+	}
+	return usage("other machines can reach %s: give --tls-cert and --users, or --insecure to do without", given)
 }
 
 func parseListenAddress(c *cli.Context, listen, advertise string) (a listenAddress, err error) {
@@ -60,8 +75,8 @@ func parseListenAddress(c *cli.Context, listen, advertise string) (a listenAddre
 	if a.local, err = net.ResolveTCPAddr("tcp", listen); err != nil {
 		return a, fmt.Errorf("--listen: %w", err)
 	}
-	if !a.local.IP.IsLoopback() && !c.Bool("insecure") && (c.String("tls-cert") == "" || c.String("users") == "") {
-		return a, usage("other machines can reach --listen %s: give --tls-cert and --users, or --insecure to do without", listen)
+	if err := checkReach(c, "--listen "+listen, a.local); err != nil {
+		return a, err
 	}
 	if advertise == "" && isWildcard(a.advertised.Host) {
 		return a, usage("--listen %s doesn't say where clients find this machine: add --advertise HOST:PORT", listen)
@@ -91,28 +106,44 @@ func hostAndPort(origin, address string) (serve.Advertised, error) {
 
 func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
-// listenForClients opens all ports, or none.
-func listenForClients(addresses []listenAddress) ([]serve.Listener, error) {
-	var listeners []serve.Listener
+// openPorts puts a listener for each address into the options. It opens all ports, or none.
+func openPorts(addresses []listenAddress, opts *serve.Options) error {
 	for _, a := range addresses {
-		l, err := net.ListenTCP("tcp", a.local)
-		if errors.Is(err, syscall.EADDRINUSE) {
-			err = fmt.Errorf("%w: choose another port, or a free one with --listen %s", err, &net.TCPAddr{IP: a.local.IP})
-		} else if err != nil {
-			err = fmt.Errorf("--listen: %w", err)
+		l, err := a.open()
+		switch {
+		case err != nil:
+			closePorts(opts)
+			return err
+		case a.schemasTopic != "":
+			opts.Registry = &serve.Registry{Listener: l, Topic: a.schemasTopic}
+		default:
+			opts.Listeners = append(opts.Listeners, l)
 		}
-		if err != nil {
-			closeListeners(listeners)
-			return nil, err
-		}
-		a.advertised.Port = cmp.Or(a.advertised.Port, int32(l.Addr().(*net.TCPAddr).Port))
-		listeners = append(listeners, serve.Listener{TCPListener: l, Advertised: a.advertised})
 	}
-	return listeners, nil
+	return nil
 }
 
-func closeListeners(listeners []serve.Listener) {
-	for _, l := range listeners {
+func (a listenAddress) open() (serve.Listener, error) {
+	flag := "--listen"
+	if a.schemasTopic != "" {
+		flag = "--registry-listen"
+	}
+	l, err := net.ListenTCP("tcp", a.local)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return serve.Listener{}, fmt.Errorf("%w: choose another port, or a free one with %s %s", err, flag, &net.TCPAddr{IP: a.local.IP})
+	}
+	if err != nil {
+		return serve.Listener{}, fmt.Errorf("%s: %w", flag, err)
+	}
+	a.advertised.Port = cmp.Or(a.advertised.Port, int32(l.Addr().(*net.TCPAddr).Port))
+	return serve.Listener{TCPListener: l, Advertised: a.advertised}, nil
+}
+
+func closePorts(opts *serve.Options) {
+	for _, l := range opts.Listeners {
 		_ = l.Close() // the server has closed it, or there is another error
+	}
+	if opts.Registry != nil {
+		_ = opts.Registry.Close() // likewise
 	}
 }

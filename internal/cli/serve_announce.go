@@ -36,6 +36,9 @@ func announceServer(c *cli.Context, server *serve.Server) {
 			fmt.Fprintf(out, "klogfs: clients of %s are told to connect to %s\n", l.Addr(), l.Address())
 		}
 	}
+	if server.Registry != nil {
+		fmt.Fprintf(out, "klogfs: the schemas of %s are at %s\n", server.Registry.Topic, st.Registry)
+	}
 	if st.Commits == "" && c.Command.Name == "mount" {
 		fmt.Fprintln(out, "klogfs: new commits of consumer groups end with this process, and groups/ doesn't show them; klogfs serve --state-dir keeps them")
 	} else if st.Commits == "" {
@@ -63,7 +66,11 @@ func announceAccess(c *cli.Context, server *serve.Server, writable bool) {
 		may = "read and write"
 	}
 	var public []string
-	for _, l := range server.Listeners {
+	listeners := slices.Clone(server.Listeners)
+	if server.Registry != nil {
+		listeners = append(listeners, server.Registry.Listener)
+	}
+	for _, l := range listeners {
 		if !l.Addr().(*net.TCPAddr).IP.IsLoopback() {
 			public = append(public, l.Addr().String())
 		}

@@ -23,6 +23,7 @@ func listenFlags() []cli.Flag {
 	size := func(n int64) string { return strings.ReplaceAll(humanize.IBytes(uint64(n)), " ", "") }
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "advertise", DefaultText: "the address of --listen", Usage: "tell clients to connect to `HOST:PORT`; one for each --listen"},
+		&cli.StringFlag{Name: "registry-listen", Usage: "give the schemas to a registry's clients on `[HOST:]PORT`"},
 		&cli.StringFlag{Name: "users", Usage: "demand a login with PLAIN or SCRAM; `FILE` has a line NAME=PASSWORD for each user"},
 		&cli.StringFlag{Name: "tls-cert", Usage: "speak TLS, with the PEM certificates in `FILE`"},
 		&cli.StringFlag{Name: "tls-key", DefaultText: "the file of --tls-cert", Usage: "read the certificate's private key from `FILE`"},

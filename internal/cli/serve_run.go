@@ -114,10 +114,10 @@ func (s *serving) listenAndServe(ctx context.Context) error {
 		return err
 	}
 	// Clients that come while the directories are opened wait, and aren't refused.
-	if opts.Listeners, err = listenForClients(addresses); err != nil {
+	if err := openPorts(addresses, &opts); err != nil {
 		return err
 	}
-	defer closeListeners(opts.Listeners)
+	defer closePorts(&opts)
 	metrics, err := daemon.ListenMetrics(s.c.String("metrics-listen"))
 	if err != nil {
 		return err
@@ -137,6 +137,9 @@ func (s *serving) listenAndServe(ctx context.Context) error {
 	metrics.HandleJSON("/"+serve.StatusFile, server.StatusJSON)
 	metrics.Serve(daemon.Registry(server.Collect), s.log)
 	s.variables = append(s.variables, "KAFKA_BOOTSTRAP_SERVERS="+server.Address())
+	if url := server.RegistryURL(); url != "" {
+		s.variables = append(s.variables, "SCHEMA_REGISTRY_URL="+url)
+	}
 	return errors.Join(s.serve(ctx, server), stored.Close())
 }
 

@@ -26,6 +26,8 @@ import (
 type Options struct {
 	// Listeners has at least one element. They share all other options, and the limits.
 	Listeners []Listener
+	// Registry is nil unless the server also answers a schema registry's clients.
+	Registry *Registry
 	// TLS is nil without encryption, and Users without a login.
 	TLS   *tls.Config
 	Users *sasl.Users
@@ -120,6 +122,9 @@ func (s *Server) Serve(ctx context.Context) {
 	var accepting sync.WaitGroup
 	for _, l := range s.Listeners {
 		accepting.Go(func() { s.accept(ctx, l) })
+	}
+	if s.Registry != nil {
+		accepting.Go(func() { s.serveRegistry(ctx) })
 	}
 	accepting.Wait()
 }

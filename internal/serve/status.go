@@ -74,6 +74,8 @@ type Status struct {
 	Protocol string `json:"securityProtocol"`
 	// Addresses has the advertised address of each listener. Address is the first.
 	Addresses []string `json:"addresses"`
+	// Registry is the URL of --registry-listen.
+	Registry string `json:"registry,omitzero"`
 	source.StoredInfo
 	// Writable is set if clients can produce.
 	Writable   bool `json:"writable"`
@@ -98,6 +100,7 @@ func (s *Server) Status() Status {
 		Writable: s.writer != nil, Topics: len(topics), Leaderless: []string{}, DiskFull: s.fullDirs(), Endpoint: s.endpoint(),
 	}
 	st.Addresses = s.Addresses()
+	st.Registry = s.RegistryURL()
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)
 		for i, log := range t.Logs {
@@ -141,7 +144,7 @@ func (s *Server) endpoint() activity.Endpoint {
 
 // Listening implements source.Endpoint.
 func (s *Server) Listening() *tree.Listening {
-	return &tree.Listening{Address: s.Address(), Addresses: s.Addresses(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
+	return &tree.Listening{Address: s.Address(), Addresses: s.Addresses(), Registry: s.RegistryURL(), Protocol: s.Protocol(), Endpoint: s.endpoint()}
 }
 
 // served returns what klogfs top shows.

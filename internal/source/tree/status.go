@@ -60,6 +60,8 @@ type Listening struct {
 	Protocol string `json:"securityProtocol"`
 	// Addresses has the advertised address of each listener. Address is the first.
 	Addresses []string `json:"addresses"`
+	// Registry is the URL of --registry-listen.
+	Registry string `json:"registry,omitzero"`
 	activity.Endpoint
 }
 

@@ -10,7 +10,7 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-var registryOn = regexp.MustCompile(`schemas of \S+ on (http\S+)`)
+var registryOn = regexp.MustCompile(`schemas of \S+ are at (http\S+)`)
 
 // testServedRegistry lets Confluent's deserializers read a broker's disk with nothing but klogfs. They must return what they did
 // with the broker and its registry, also for schemas that were deleted since.
