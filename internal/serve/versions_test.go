@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/serve/sasl"
 	"klogfs/internal/test/fixture"
 )
 
@@ -141,6 +143,21 @@ func TestUnknownFormatsGetACode(t *testing.T) {
 		s.awaitLog(logged)
 	}
 	w.checkWorks()
+}
+
+func TestLeftOutNeedsALogin(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users")
+	fixture.WriteFile(t, file, []byte("ana=secret\n"))
+	users, err := sasl.ReadUsers(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := startStore(t, Options{Users: users})
+	for _, req := range []kmsg.Request{&kmsg.ElectLeadersRequest{}, &kmsg.FetchRequest{Version: 3}, &kmsg.MetadataRequest{Version: 99}} {
+		w := s.dial()
+		w.send(encodeRequest(req))
+		w.checkClosed()
+	}
 }
 
 func TestClientMeansAnotherNode(t *testing.T) {

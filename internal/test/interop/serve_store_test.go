@@ -110,6 +110,7 @@ func TestBrokerTakesOverStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkClassicGroups := leaveClassicGroups(t, e)
+	versions := e.newestVersions()
 	e.kill()
 	commitHalf(t, store, "half")
 
@@ -118,6 +119,9 @@ func TestBrokerTakesOverStore(t *testing.T) {
 		t.Errorf("klogfs restore says:\n%s", r.stderr)
 	}
 	checkClassicGroups(r)
+	r.checkNoneIsBehind(versions)
+	r.checkRepeatedEnd(before["committed"], true)
+	r.checkRepeatedEnd(before["aborted"], false)
 	if offset := r.sentOnce(idempotent); offset != 0 {
 		t.Errorf("the broker has stored a batch again, at %d", offset)
 	}
@@ -177,6 +181,7 @@ func TestApplicationsPage(t *testing.T) {
 		{"kafka-topics.sh --delete --topic prices", ""},
 		{"kafka-consumer-groups.sh --delete --group billing", "successful"},
 		{"kafka-transactions.sh describe --transactional-id checkout", "CompleteCommit"},
+		{"kafka-transactions.sh describe-producers --topic orders --partition 0", "LastSequence"},
 		{"kafka-topics.sh --create --topic safe --replication-factor 3", "klogfs is one node without replication"},
 		{"kafka-acls.sh --add --allow-principal User:ana --topic orders", "klogfs has no ACLs"},
 		{"kafka-console-consumer.sh --topic orders --from-beginning --max-messages 1 --command-property group.protocol=consumer", "tea"},
