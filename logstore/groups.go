@@ -2,6 +2,7 @@ package logstore
 
 import (
 	"context"
+	"errors"
 
 	"klogfs/logstore/format"
 	"klogfs/logstore/groups"
@@ -11,7 +12,7 @@ import (
 
 func newGroups(s *Store) *groups.Groups {
 	return groups.New(groups.Env{
-		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.CreateTopic,
+		Logs: s.logs, Config: s.opts.Config, CreateTopic: s.ensureTopic,
 		Writable: func() bool { return s.Writable() && s.mirror == nil }, // only the cluster changes the commits in a mirror
 		Partition: func(tp layout.TopicPartition) (*partition.Log, error) {
 			p, err := s.Partition(tp)
@@ -94,3 +95,12 @@ func (s *Store) DeleteOffsets(group string, partitions ...layout.TopicPartition)
 
 // SyncOffsets makes the committed offsets of a consumer group durable.
 func (s *Store) SyncOffsets(group string) error { return s.groups.Sync(group) }
+
+// ensureTopic is like CreateTopic, but the topic may exist. The coordinator of members creates __consumer_offsets, too.
+func (s *Store) ensureTopic(name string, partitions int32, settings map[string]string) error {
+	err := s.CreateTopic(name, partitions, settings)
+	if errors.Is(err, ErrTopicExists) {
+		return nil
+	}
+	return err
+}
