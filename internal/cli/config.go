@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
@@ -20,7 +21,7 @@ func configFlags() []cli.Flag {
 }
 
 // serverConfig returns the server properties given with --config and -c. The file may be
-// a broker's server.properties: keys that klogfs doesn't use are ignored.
+// a broker's server.properties: keys that klogfs doesn't use are no error there.
 func serverConfig(c *cli.Context) (config.Server, error) {
 	server := config.Server{}
 	if file := c.String("config"); file != "" {
@@ -33,9 +34,10 @@ func serverConfig(c *cli.Context) (config.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	for key, value := range given {
-		server[key] = value
+	if err := dropUnread(c, given); err != nil {
+		return nil, err
 	}
+	maps.Copy(server, given)
 	if err := config.ValidateServer(server); err != nil {
 		return nil, usage("%v", err)
 	}
@@ -53,19 +55,31 @@ func readServerConfig(c *cli.Context, file string) (config.Server, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	all = config.Normalize(all)
-	server, known, warnings := config.Server{}, config.ServerKeys(), 0
+	server := config.Server{}
+	known := slices.Concat(config.ServerKeys(), properties.UnreadKeys())
+	warnings := 0
+	ofBroker := false
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		const mostWarnings = 10
 		if config.IsServerKey(key) {
 			server[key] = all[key]
-		} else if meant := meantServerKey(key, known); meant != "" && warnings < mostWarnings {
+			continue
+		}
+		if properties.IsUnread(key) {
+			ofBroker = true
+			continue
+		}
+		meant := meantServerKey(key, known)
+		if meant != "" && warnings < mostWarnings {
 			warn(c, "%s: line %d: %q has no effect: did you mean %s?", file, usertext.LineOfKey(text, key), key, meant)
 			warnings++
 		}
 	}
-	if len(server) == 0 && warnings == 0 && len(all) > 0 && !slices.ContainsFunc([]string{"log.dirs", "log.dir", "node.id", "broker.id"}, func(k string) bool { return all[k] != "" }) {
+	if len(server) == 0 && warnings == 0 && len(all) > 0 && !ofBroker {
 		warn(c, "%s has no key that klogfs uses: write lines such as log.retention.hours=24", file)
 	}
+	warnOfUnread(c, file, all)
+	dropOtherAssignors(c, file, server)
 	return server, nil
 }
 

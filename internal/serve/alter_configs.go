@@ -2,7 +2,6 @@ package serve
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -10,29 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/properties"
 	"klogfs/internal/source"
 	"klogfs/logstore/config"
 )
-
-// lackingKeys are the keys of a topic for features that klogfs lacks, with the values that turn these off. Tools that copy
-// a topic's configuration send them.
-var lackingKeys = map[string]string{
-	"remote.storage.enable": "false", "remote.log.copy.disable": "false", "remote.log.delete.on.disable": "false",
-	"local.retention.ms": "-2", "local.retention.bytes": "-2",
-	"leader.replication.throttled.replicas": "", "follower.replication.throttled.replicas": "",
-}
-
-// storeSettings returns a client's settings for a topic as a store takes them.
-func storeSettings(sent map[string]string) (map[string]string, error) {
-	settings := config.Normalize(sent)
-	for _, key := range slices.Sorted(maps.Keys(lackingKeys)) {
-		if value, set := settings[key]; set && !strings.EqualFold(value, lackingKeys[key]) {
-			return nil, refuse(kerr.InvalidConfig, "%s: klogfs has neither tiered storage nor replication: leave this key out", key)
-		}
-		delete(settings, key)
-	}
-	return settings, nil
-}
 
 // topicToConfigure is like topicToChange, for a resource of any type.
 func (c *conn) topicToConfigure(kind kmsg.ConfigResourceType, name string) (*source.StoredTopic, error) {
@@ -52,9 +32,10 @@ func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 				settings[key.Name] = *key.Value
 			}
 		}
-		settings, lacking := storeSettings(settings)
+		settings = config.Normalize(settings)
 		_, err := c.topicToConfigure(want.ResourceType, want.ResourceName)
-		if err = cmp.Or(err, lacking, config.ValidateTopic(settings)); err == nil && !req.ValidateOnly {
+		err = cmp.Or(err, config.ValidateTopic(settings))
+		if err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopic(want.ResourceName, settings)
 		}
 		r := kmsg.AlterConfigsResponseResource{ResourceType: want.ResourceType, ResourceName: want.ResourceName}
@@ -84,37 +65,40 @@ func (c *conn) planChanges(want *kmsg.IncrementalAlterConfigsRequestResource) (m
 	if err != nil {
 		return nil, err
 	}
-	changes, now := map[string]string{}, c.source.TopicConfig(t)
+	changes := map[string]string{}
+	now := c.source.TopicConfig(t)
 	for _, key := range want.Configs {
 		if _, twice := changes[key.Name]; twice {
 			return nil, refuse(kerr.InvalidRequest, "the request changes %s twice", key.Name)
 		}
-		one, err := storeSettings(map[string]string{key.Name: text(key.Value)})
-		value, known := one[key.Name]
-		if err != nil && key.Op != kmsg.IncrementalAlterConfigOpDelete {
+		changes[key.Name], err = changedValue(&key, now[key.Name].Value)
+		if err != nil {
 			return nil, err
-		}
-		if !known {
-			continue
-		}
-		switch key.Op {
-		case kmsg.IncrementalAlterConfigOpSet:
-		case kmsg.IncrementalAlterConfigOpDelete:
-			changes[key.Name] = ""
-			continue
-		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-			if configType(key.Name, "") != kmsg.ConfigTypeList {
-				return nil, refuse(kerr.InvalidConfig, "%s is not a list, so it can only be set or deleted", key.Name)
-			}
-			value = changeList(now[key.Name].Value, value, key.Op == kmsg.IncrementalAlterConfigOpAppend)
-		default:
-			return nil, refuse(kerr.InvalidRequest, "%d is not an operation on %s", key.Op, key.Name)
-		}
-		if changes[key.Name] = value; value == "" {
-			return nil, refuse(kerr.InvalidConfig, "%s can't be empty: delete the key to get its default", key.Name)
 		}
 	}
 	return changes, config.ValidateTopicChanges(changes)
+}
+
+// changedValue returns the value of a key after a change, or "" for its default.
+func changedValue(key *kmsg.IncrementalAlterConfigsRequestResourceConfig, old string) (string, error) {
+	value := config.Normalize(map[string]string{key.Name: text(key.Value)})[key.Name]
+	switch key.Op {
+	case kmsg.IncrementalAlterConfigOpSet:
+	case kmsg.IncrementalAlterConfigOpDelete:
+		return "", nil
+	case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
+		if configType(key.Name, "") != kmsg.ConfigTypeList {
+			return "", refuse(kerr.InvalidConfig, "%s is not a list, so it can only be set or deleted", key.Name)
+		}
+		value = changeList(old, value, key.Op == kmsg.IncrementalAlterConfigOpAppend)
+	default:
+		return "", refuse(kerr.InvalidRequest, "%d is not an operation on %s", key.Op, key.Name)
+	}
+	inert := properties.FindInertKey(key.Name)
+	if value == "" && (inert == nil || inert.Default != "") {
+		return "", refuse(kerr.InvalidConfig, "%s can't be empty: delete the key to get its default", key.Name)
+	}
+	return value, nil
 }
 
 // changeList adds the words of one list to another, or removes them.

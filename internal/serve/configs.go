@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
@@ -36,7 +37,7 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 			if key.IsDefault = key.Source == kmsg.ConfigSourceDefaultConfig; req.IncludeSynonyms {
 				synonym := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: key.Value, Source: key.Source}
 				if key.Source != kmsg.ConfigSourceDynamicTopicConfig {
-					synonym.Name = cmp.Or(config.ServerKeyFor(name), name)
+					synonym.Name = cmp.Or(serverKeyFor(name), name)
 				}
 				key.ConfigSynonyms = append(key.ConfigSynonyms, synonym)
 			}
@@ -47,17 +48,35 @@ func (c *conn) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 	return resp
 }
 
+// withInertKeys adds the keys that a broker lists for a topic, although they have no effect in klogfs.
+func withInertKeys(values map[string]config.Value) map[string]config.Value {
+	for _, key := range properties.InertKeys {
+		if _, set := values[key.Name]; !set {
+			values[key.Name] = config.Value{Value: key.Default, Source: config.SourceDefault}
+		}
+	}
+	return values
+}
+
+// serverKeyFor is like config.ServerKeyFor, but also knows those keys.
+func serverKeyFor(topicKey string) string {
+	if inert := properties.FindInertKey(topicKey); inert != nil {
+		return inert.ServerKey
+	}
+	return config.ServerKeyFor(topicKey)
+}
+
 // intKeys are the numbers of a topic's configuration that have 32 bits in Kafka.
 var intKeys = []string{
 	"compression.gzip.level", "compression.lz4.level", "compression.zstd.level", "index.interval.bytes", "max.message.bytes", "min.insync.replicas",
-	"segment.bytes", "segment.index.bytes",
+	"max.decompressed.message.bytes", "segment.bytes", "segment.index.bytes",
 }
 
 // configType returns the type of a key, by which web interfaces choose how to show and edit its value.
 func configType(key, value string) kmsg.ConfigType {
 	_, notInteger := strconv.ParseInt(value, 10, 64)
 	switch {
-	case key == "cleanup.policy":
+	case key == "cleanup.policy", key == properties.ConsumerAssignors, strings.HasSuffix(key, ".throttled.replicas"):
 		return kmsg.ConfigTypeList
 	case key == "min.cleanable.dirty.ratio":
 		return kmsg.ConfigTypeDouble
@@ -75,7 +94,7 @@ func (c *conn) configOf(want *kmsg.DescribeConfigsRequestResource) (map[string]c
 	switch ofBroker := want.ResourceType == kmsg.ConfigResourceTypeBroker; {
 	case want.ResourceType == kmsg.ConfigResourceTypeTopic:
 		if t := c.source.Catalog(false).ByName[want.ResourceName]; t != nil {
-			return c.source.TopicConfig(t), nil
+			return withInertKeys(c.source.TopicConfig(t)), nil
 		}
 		return nil, kerr.UnknownTopicOrPartition
 	case ofBroker && want.ResourceName == "": // what was set for all brokers while they ran
@@ -95,8 +114,9 @@ func (s *Server) brokerConfig(advertised string) map[string]config.Value {
 	for key, value := range map[string]any{
 		"node.id": nodeID, "broker.id": nodeID, "advertised.listeners": s.Protocol() + "://" + advertised,
 		"log.dirs": strings.Join(s.source.Info().LogDirs, ","), config.AutoCreateTopics: false, "delete.topic.enable": s.writer != nil && s.AllowDelete,
-		"default.replication.factor": 1,
-		"max.connections":            s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
+		"default.replication.factor": 1, "offsets.topic.replication.factor": 1, "group.initial.rebalance.delay.ms": 0,
+		"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+		"max.connections": s.Connections, "socket.request.max.bytes": s.RequestBytes, "queued.max.request.bytes": s.Memory,
 		"connections.max.idle.ms": s.Idle.Milliseconds(), "fetch.max.bytes": mostFetched, "offset.metadata.max.bytes": mostMetadata,
 	} {
 		values[key] = config.Value{Value: fmt.Sprint(value), Source: config.SourceStore}

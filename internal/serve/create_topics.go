@@ -1,8 +1,8 @@
 package serve
 
 import (
-	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -51,7 +51,7 @@ func (c *conn) createTopics(req *kmsg.CreateTopicsRequest) kmsg.Response {
 		}
 		if t.ErrorCode, t.ErrorMessage = c.outcome(req, err); err == nil {
 			t.NumPartitions, t.ReplicationFactor, left = partitions, 1, left-partitions
-			values := config.Effective(c.writer.TopicDefaults(), settings)
+			values := withInertKeys(config.Effective(c.writer.TopicDefaults(), settings))
 			for _, key := range slices.Sorted(maps.Keys(values)) {
 				t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: key, Value: new(values[key].Value), Source: int8(configSources[values[key].Source])})
 			}
@@ -78,11 +78,11 @@ func (c *conn) planTopic(want *kmsg.CreateTopicsRequestTopic) (partitions int32,
 			return 0, nil, refuse(kerr.InvalidConfig, "%s has no value", key.Name)
 		}
 	}
-	settings, err := storeSettings(settings)
-	if err := cmp.Or(err, c.writer.CheckNewTopic(want.Topic, settings)); err != nil {
+	settings = config.Normalize(settings)
+	if err := c.writer.CheckNewTopic(want.Topic, settings); err != nil {
 		return 0, nil, err
 	}
-	partitions, err = c.plannedPartitions(want)
+	partitions, err := c.plannedPartitions(want)
 	return partitions, settings, err
 }
 
@@ -92,8 +92,9 @@ func (c *conn) plannedPartitions(want *kmsg.CreateTopicsRequestTopic) (int32, er
 		if a.Partition < 0 || a.Partition >= assigned || numbers[a.Partition] {
 			return 0, refuse(kerr.InvalidReplicaAssignment, "the partitions must be numbered from 0, without gaps")
 		}
-		if numbers[a.Partition] = true; !slices.Equal(a.Replicas, onlyNode) {
-			return 0, errOtherNodes
+		numbers[a.Partition] = true
+		if err := c.checkReplicas(a.Replicas); err != nil {
+			return 0, err
 		}
 	}
 	switch {
@@ -101,8 +102,10 @@ func (c *conn) plannedPartitions(want *kmsg.CreateTopicsRequestTopic) (int32, er
 		return 0, refuse(kerr.InvalidRequest, "give either an assignment of replicas, or the number of partitions and the replication factor")
 	case assigned > 0:
 		return assigned, nil
-	case want.ReplicationFactor != 1 && want.ReplicationFactor != -1:
-		return 0, refuse(kerr.InvalidReplicationFactor, "klogfs is one node without replication: use a replication factor of 1, not %d", want.ReplicationFactor)
+	case want.ReplicationFactor < 1 && want.ReplicationFactor != -1:
+		return 0, refuse(kerr.InvalidReplicationFactor, "a topic can't have a replication factor of %d: use 1", want.ReplicationFactor)
+	case want.ReplicationFactor > 1 && !c.AnyReplicationFactor:
+		return 0, refuse(kerr.InvalidReplicationFactor, notReplicated, fmt.Sprint("use a replication factor of 1, not ", want.ReplicationFactor))
 	case want.NumPartitions == -1:
 		return int32(c.writer.TopicDefaults().Number(config.NumPartitions)), nil
 	case want.NumPartitions < 1:
@@ -111,7 +114,18 @@ func (c *conn) plannedPartitions(want *kmsg.CreateTopicsRequestTopic) (int32, er
 	return want.NumPartitions, nil
 }
 
-var errOtherNodes = refuse(kerr.InvalidReplicaAssignment, "klogfs is one node without replication: assign each partition to broker %d alone", nodeID)
+const notReplicated = "klogfs is one node without replication: %s, or start klogfs with --any-replication-factor"
+
+// checkReplicas checks the brokers that a client has assigned to a partition.
+func (c *conn) checkReplicas(replicas []int32) error {
+	switch {
+	case len(replicas) == 0:
+		return refuse(kerr.InvalidReplicaAssignment, "a partition has no replica: assign it to broker %d", nodeID)
+	case !c.AnyReplicationFactor && !slices.Equal(replicas, onlyNode):
+		return refuse(kerr.InvalidReplicaAssignment, notReplicated, fmt.Sprintf("assign each partition to broker %d alone", nodeID))
+	}
+	return nil
+}
 
 // createUnknown creates the topics that a client asks for, if the client and auto.create.topics.enable allow that.
 func (c *conn) createUnknown(req *kmsg.MetadataRequest) {
@@ -171,8 +185,11 @@ func (c *conn) planGrowth(want *kmsg.CreatePartitionsRequestTopic) (int32, error
 		return 0, refuse(kerr.InvalidPartitions, "%s has %d partitions, and can only get more: %d is not more", t.Name, has, want.Count)
 	case len(want.Assignment) > 0 && len(want.Assignment) != int(want.Count-has):
 		return 0, refuse(kerr.InvalidReplicaAssignment, "%s gets %d new partitions, but %d are assigned", t.Name, want.Count-has, len(want.Assignment))
-	case slices.ContainsFunc(want.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) bool { return !slices.Equal(a.Replicas, onlyNode) }):
-		return 0, errOtherNodes
+	}
+	for _, a := range want.Assignment {
+		if err := c.checkReplicas(a.Replicas); err != nil {
+			return 0, err
+		}
 	}
 	return want.Count - has, nil
 }

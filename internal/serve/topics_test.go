@@ -150,6 +150,7 @@ func TestGrowTopics(t *testing.T) {
 }
 
 func TestConfigureTopics(t *testing.T) {
+	const throttled = "leader.replication.throttled.replicas"
 	s := startStore(t, Options{})
 	s.createTopic("t", 1, "segment.ms=5000")
 	admin := kadm.NewClient(s.client())
@@ -169,6 +170,9 @@ func TestConfigureTopics(t *testing.T) {
 		{admin.AlterTopicConfigs, change(kadm.AppendConfig, "cleanup.policy", "COMPACT"), nil, "cleanup.policy=delete,compact segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.SubtractConfig, "cleanup.policy", "delete"), nil, "cleanup.policy=compact segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.DeleteConfig, "segment.ms", ""), nil, "cleanup.policy=compact"},
+		{admin.AlterTopicConfigs, change(kadm.SetConfig, "remote.storage.enable", "true"), kerr.InvalidConfig, "cleanup.policy=compact"},
+		{admin.AlterTopicConfigs, change(kadm.AppendConfig, throttled, "0:1"), nil, "cleanup.policy=compact " + throttled + "=0:1"},
+		{admin.AlterTopicConfigs, change(kadm.SetConfig, throttled, ""), nil, "cleanup.policy=compact"},
 		{admin.ValidateAlterTopicConfigsState, change(kadm.SetConfig, "flush.messages", "0"), kerr.InvalidConfig, "cleanup.policy=compact"},
 		{admin.AlterTopicConfigsState, change(kadm.SetConfig, "flush.messages", "1"), nil, "flush.messages=1"},
 	} {

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"klogfs/internal/kafka/properties"
 )
 
 // Source tells where the value of a topic's key comes from.
@@ -36,11 +38,17 @@ func (k *topicKey) effective(server Server, topic map[string]string) Value {
 	return Value{k.def, SourceDefault}
 }
 
-// Effective returns the effective value of each key of a topic's configuration.
+// Effective returns the effective value of each key of a topic's configuration. It has the keys for features that
+// klogfs lacks only if they are set for the topic.
 func Effective(server Server, topic map[string]string) map[string]Value {
 	all := make(map[string]Value, len(topicKeys))
 	for i := range topicKeys {
 		all[topicKeys[i].topic] = topicKeys[i].effective(server, topic)
+	}
+	for _, k := range properties.InertKeys {
+		if value, ok := topic[k.Name]; ok {
+			all[k.Name] = Value{value, SourceTopic}
+		}
 	}
 	return all
 }
@@ -51,7 +59,7 @@ func ValidateTopicChanges(changes map[string]string) error {
 	set := maps.Clone(changes)
 	maps.DeleteFunc(set, func(_, value string) bool { return value == "" })
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		if !slices.ContainsFunc(topicKeys, func(k topicKey) bool { return k.topic == key }) {
+		if topicKeyCheck(key) == nil {
 			return unknownTopicKey(key)
 		}
 	}

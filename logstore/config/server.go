@@ -124,6 +124,19 @@ func ValidateServer(c Server) error {
 			return fmt.Errorf("%s: %w", key, err)
 		}
 	}
+	return checkGroupTimes(c)
+}
+
+// checkGroupTimes returns an error for timeouts with which no member could stay in a group.
+func checkGroupTimes(c Server) error {
+	least := c.Number(properties.GroupMinSessionTimeout)
+	if least > c.Number(properties.GroupMaxSessionTimeout) {
+		return Invalidf("%s is below %s, which is %d", properties.GroupMaxSessionTimeout, properties.GroupMinSessionTimeout, least)
+	}
+	interval := c.Number(properties.ConsumerHeartbeatInterval)
+	if interval >= c.Number(properties.ConsumerSessionTimeout) {
+		return Invalidf("%s must be above %s, which is %d", properties.ConsumerSessionTimeout, properties.ConsumerHeartbeatInterval, interval)
+	}
 	return nil
 }
 
@@ -141,7 +154,11 @@ func unknownServerKey(key string) error {
 	if broker := ServerKeyFor(key); broker != "" {
 		return Invalidf("%s is set for each topic; the default for all topics is %s", key, broker)
 	}
-	return Invalidf("%.100s is not a key of the server configuration that klogfs takes%s", key, suggestion(key, ServerKeys()))
+	known := ServerKeys()
+	if !properties.IsUnread(key) {
+		known = append(known, properties.UnreadKeys()...)
+	}
+	return Invalidf("%.100s is not a key of the server configuration that klogfs takes%s", key, suggestion(key, known))
 }
 
 // IsServerKey reports whether a store accepts a key of Kafka's server.properties.

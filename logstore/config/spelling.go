@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/properties"
 )
 
 // words are the values that aren't numbers, as Kafka spells them.
@@ -16,8 +17,11 @@ func Normalize(settings map[string]string) map[string]string {
 	normal := make(map[string]string, len(settings))
 	for key, value := range settings {
 		normal[key] = strings.TrimSpace(value)
-		if IsServerKey(key) || slices.ContainsFunc(topicKeys, func(k topicKey) bool { return k.topic == key }) {
+		if IsServerKey(key) || topicKeyCheck(key) != nil {
 			normal[key] = respell(normal[key])
+		}
+		if key == properties.ConsumerAssignors {
+			normal[key] = properties.ShortenAssignors(normal[key])
 		}
 	}
 	return normal
@@ -36,7 +40,13 @@ func respell(value string) string {
 }
 
 func unknownTopicKey(key string) error {
+	if key == "internal.segment.bytes" {
+		return Invalidf("%s is for Kafka's own tests: set segment.bytes, which can be as small in klogfs", key)
+	}
 	var known []string
+	for _, k := range properties.InertKeys {
+		known = append(known, k.Name)
+	}
 	for _, k := range topicKeys {
 		if k.broker == key {
 			return Invalidf("%s is not a key of the topic configuration; a topic's is %s", key, k.topic)

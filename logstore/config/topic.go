@@ -1,7 +1,6 @@
 package config
 
 import (
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/partitioner"
 )
 
@@ -94,7 +94,7 @@ type topicKey struct {
 	check  func(string) error
 }
 
-// topicKeys are all keys, with the defaults of Kafka 4
+// topicKeys are all keys except for properties.InertKeys, with the defaults of Kafka 4
 // (org.apache.kafka.storage.internals.log.LogConfig, ServerTopicConfigSynonyms).
 var topicKeys = []topicKey{
 	{"cleanup.policy", "log.cleanup.policy", "delete", listOf("delete", "compact")},
@@ -129,13 +129,26 @@ var topicKeys = []topicKey{
 // It returns ErrInvalidConfig for the first invalid key or value.
 func ValidateTopic(c map[string]string) error {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
-		i := slices.IndexFunc(topicKeys, func(k topicKey) bool { return k.topic == key })
-		if i < 0 {
+		check := topicKeyCheck(key)
+		if check == nil {
 			return unknownTopicKey(key)
 		}
-		if err := topicKeys[i].check(c[key]); err != nil {
-			return fmt.Errorf("%s: %w", key, err)
+		if err := check(c[key]); err != nil {
+			return Invalidf("%s: %w", key, err)
 		}
+	}
+	return nil
+}
+
+// topicKeyCheck returns the function that checks a key's values, or nil if a topic has no such key.
+func topicKeyCheck(key string) func(string) error {
+	for i := range topicKeys {
+		if topicKeys[i].topic == key {
+			return topicKeys[i].check
+		}
+	}
+	if inert := properties.FindInertKey(key); inert != nil {
+		return inert.Check
 	}
 	return nil
 }
