@@ -34,6 +34,9 @@ func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 // offsetDelete deletes commits of a group, except for the topics that its members read.
 func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	resp, err := kmsg.NewPtrOffsetDeleteResponse(), c.mayDeleteOffsets()
+	if err == nil && req.Group == "" { // as on a broker, only DeleteGroups deletes the commits of that group
+		err = kerr.InvalidGroupID
+	}
 	if err == nil {
 		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
 			err = source.ErrActiveGroup

@@ -94,11 +94,11 @@ func (c *conn) producedTo(req *kmsg.ProduceRequest, topic namedTopic, number int
 // appendBatch appends the batch of a client, and fills in the answer.
 func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent []byte, answer *kmsg.ProduceResponseTopicPartition) {
 	var info partition.AppendInfo
+	h, err := checkSent(req.Version, sent)
 	write := func() (err error) {
-		info, err = p.AppendBatchContext(c.ctx, sent)
+		info, err = c.appendSent(p, &h, sent)
 		return err
 	}
-	h, err := checkSent(req.Version, sent)
 	switch {
 	case err != nil:
 	case h.Attributes.Transactional():
@@ -128,7 +128,7 @@ func checkSent(version int16, sent []byte) (batch.Header, error) {
 		return h, refuse(kerr.InvalidRecord, "the records are not a record batch: %v", err)
 	case h.Magic != batch.Magic:
 		return h, refuse(kerr.UnsupportedForMessageFormat, "message format %d is too old: use a client for Kafka 0.11 or later", h.Magic)
-	case h.Size() != len(sent):
+	case h.Size() > len(sent), len(sent)-h.Size() >= batch.HeaderSize: // a broker ignores some more bytes, and these have no record
 		return h, refuse(kerr.InvalidRecord, "a partition takes one whole batch in each request: it has %d bytes, but the records have %d", h.Size(), len(sent))
 	case h.Attributes.Control():
 		return h, refuse(kerr.InvalidRecord, "clients can't write control batches")

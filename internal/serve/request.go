@@ -195,6 +195,7 @@ func (c *conn) decode(h header, body []byte) (kmsg.Request, error) {
 	if req.ReadFrom(body) != nil {
 		return nil, fmt.Errorf("%w: version %d of %s", errMalformed, h.version, kmsg.NameForKey(h.key))
 	}
+	mendNames(req)
 	return req, nil
 }
 

@@ -66,7 +66,8 @@ func (g *Groups) change(group string, commit func() error) error {
 	if g.isShareGroup(group) {
 		return fmt.Errorf("commit for group %q: %w", group, ErrShareGroup)
 	}
-	if err := ValidateName(group); err != nil {
+	// As on a broker, a client can commit for the group with the empty name. Commit refuses that name.
+	if err := ValidateName(group); err != nil && group != "" {
 		return err
 	}
 	return commit()

@@ -58,7 +58,7 @@ var (
 	errDeleteHorizon = errors.New("it has a delete horizon, which only the cleaner may set")
 	errRecordCount   = errors.New("it has no records, or the last offset delta doesn't match their number")
 	errNoProducer    = errors.New("it is transactional but has no producer ID")
-	errNoSequence    = errors.New("it has a producer ID but no epoch or no sequence number")
+	errNoSequence    = errors.New("it has a producer ID but an invalid epoch or no sequence number")
 )
 
 // checkProducedHeader validates the header of a batch from a producer.
@@ -77,7 +77,7 @@ func checkProducedHeader(h *batch.Header) error {
 		return txn.ErrMarker
 	case a.Transactional() && h.ProducerID < 0:
 		return errNoProducer
-	case h.ProducerID >= 0 && (h.ProducerEpoch < 0 || h.BaseSequence < 0 && !a.Control()):
+	case h.ProducerID >= 0 && (h.ProducerEpoch < -1 || h.BaseSequence < 0 && !a.Control()):
 		return errNoSequence
 	}
 	return nil

@@ -122,7 +122,8 @@ func (ps *Producers) Check(h *batch.Header, marker *Marker) (*SequencedBatch, er
 		}
 		return nil, nil
 	}
-	if want := s.Next(h.ProducerEpoch); h.BaseSequence != want {
+	const noEpoch = -1 // a broker doesn't check the sequence numbers of such a producer
+	if want := s.Next(h.ProducerEpoch); h.BaseSequence != want && h.ProducerEpoch != noEpoch {
 		return nil, fmt.Errorf("%w: %d of producer %d with epoch %d, the next one is %d", ErrOutOfOrderSequence, h.BaseSequence, h.ProducerID, h.ProducerEpoch, want)
 	}
 	if first, open := ps.Open[h.ProducerID]; open && !h.Attributes.Transactional() {

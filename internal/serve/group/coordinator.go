@@ -113,6 +113,9 @@ func (g *group) locked(use func()) bool {
 
 // Heartbeat keeps a member alive, and returns an error code.
 func (c *Coordinator) Heartbeat(client Client, req *kmsg.HeartbeatRequest) (code int16) {
+	if req.Group == "" {
+		return kerr.InvalidGroupID.Code
+	}
 	c.with(req.Group, func(g *group) {
 		var m *member
 		m, code = g.check(req.MemberID, req.InstanceID, req.Generation)

@@ -157,7 +157,7 @@ func (o *overlay) checkRoom(group string, commits map[logstore.TopicPartition]gr
 }
 
 func (o *overlay) commit(group string, topics *source.Catalog, commits map[logstore.TopicPartition]groups.Committed) error {
-	if err := groups.ValidateName(group); err != nil {
+	if err := groups.ValidateName(group); err != nil && group != "" { // a broker takes commits for the empty name
 		return err
 	}
 	o.mu.Lock()

@@ -142,6 +142,7 @@ func TestBrokerTakesOverStore(t *testing.T) {
 	r.awaitValues("a", 0, []byte("once\ncommitted\nhalf\nbroker\n"))
 	r.awaitValues("b", 0, []byte("committed\nhalf\nbroker\n"))
 	r.checkLogs()
+	checkOddInput(t, r.seeds[0])
 }
 
 // checkGoesOn checks whether a producer of klogfs can begin its next transaction with the broker, or is fenced.
