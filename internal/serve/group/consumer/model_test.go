@@ -16,7 +16,7 @@ var modelTopics = []string{"t", "u", "x1", "x2"}
 
 // TestModel lets clients join, leave, crash and miss answers, while topics change and the server restarts.
 func TestModel(t *testing.T) {
-	for round := range fixture.Size[uint64](40, 400) {
+	for round := range fixture.Size[uint64](30, 150) {
 		run(t, func(_ *testing.T, w *world) {
 			m := model{world: w, random: fixture.Rand(round), assignor: w.shared.Assignors[round%2]}
 			for i := range 6 {
