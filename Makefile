@@ -54,7 +54,7 @@ test-all:
 	@$(GOTEST) -timeout 90m $(PACKAGES)
 
 # Tests of packages and of brokers run only if they are for this tier, or have random kills and reads.
-soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Lintian|Debian|RPMAndArchive|Cluster)
+soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Lintian|Debian|RPMAndArchive|Compose|Cluster)
 soak:
 	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
 	pkgs=$$($(GO) list $(PACKAGES)); \

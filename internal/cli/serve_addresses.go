@@ -14,10 +14,7 @@ import (
 	"klogfs/internal/serve"
 )
 
-const (
-	defaultListen = "127.0.0.1:9092"
-	freeListen    = "127.0.0.1:0"
-)
+const defaultListen = "127.0.0.1:9092"
 
 // listenAddress is a --listen with its --advertise. The advertised port is 0 if it is the one that the system will choose.
 type listenAddress struct {
@@ -30,9 +27,7 @@ type listenAddress struct {
 // listenAddresses pairs each --listen with its --advertise. The registry comes last.
 func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 	listen := c.StringSlice("listen")
-	if len(listen) == 0 && c.Bool("temporary") {
-		listen = []string{freeListen}
-	} else if len(listen) == 0 {
+	if len(listen) == 0 {
 		listen = []string{defaultListen}
 	}
 	advertise := c.StringSlice("advertise")

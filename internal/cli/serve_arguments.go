@@ -40,3 +40,22 @@ func isNoLogDir(word string) bool {
 		return !location.IsBucket(name) && (err != nil || !info.IsDir())
 	})
 }
+
+// applyTemporary sets the flags that --temporary implies, unless they are given.
+func applyTemporary(c *cli.Context) error {
+	if !c.Bool("temporary") {
+		return nil
+	}
+	if c.Bool("read-only") {
+		return usage("--temporary writes a store: don't use it with --read-only")
+	}
+	for flag, value := range map[string]string{"allow-delete": "true", "listen": "127.0.0.1:0"} {
+		if c.IsSet(flag) {
+			continue
+		}
+		if err := c.Set(flag, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -50,7 +50,7 @@ func listenOptions(c *cli.Context) (addresses []listenAddress, opts serve.Option
 	if opts.Users, err = serveUsers(c); err != nil {
 		return nil, opts, err
 	}
-	opts.AllowDelete = c.Bool("allow-delete") || c.Bool("temporary") && !c.IsSet("allow-delete")
+	opts.AllowDelete = c.Bool("allow-delete")
 	opts.AnyReplicationFactor = c.Bool("any-replication-factor")
 	return addresses, opts, nil
 }

@@ -41,8 +41,8 @@ func newServing(c *cli.Context) (*serving, error) {
 		return nil, err
 	}
 	s := &serving{c: c, dirs: dirs, store: logstore.Options{ReadOnly: c.Bool("read-only")}}
-	if c.Bool("temporary") && s.store.ReadOnly {
-		return nil, usage("--temporary writes a store: don't use it with --read-only")
+	if err := applyTemporary(c); err != nil {
+		return nil, err
 	}
 	if s.isBucket, err = isBucketArg(c, dirs); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package dist
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -52,11 +51,7 @@ func testBucketService(t *testing.T, s *system, addresses []string) {
 func testContainers(t *testing.T, source string, broker *kafkatest.Broker) {
 	fixture.Require(t, "/dev/fuse", "root", "podman", "runc", "catatonit", "busybox", "ldd")
 	dir := t.TempDir()
-	for _, name := range []string{"containers.conf", "storage.conf"} {
-		fixture.WriteFile(t, filepath.Join(dir, name), []byte(strings.ReplaceAll(host(t, "testdata", `cat "$0"`, name), "DIR", dir)))
-	}
-	t.Setenv("CONTAINERS_CONF", dir+"/containers.conf")
-	t.Setenv("CONTAINERS_STORAGE_CONF", dir+"/storage.conf")
+	isolatePodman(t, dir)
 	host(t, dir, "mkdir mnt && mount --bind --make-shared mnt mnt") // as on a host with systemd
 	t.Cleanup(func() {
 		host(t, "", `podman pod rm --all --force --time 0; podman rm --all --force --time 0; umount --recursive --lazy "$0/mnt"`, dir)

@@ -35,6 +35,7 @@ func TestRelease(t *testing.T) {
 	t.Run("Debian", func(t *testing.T) { testDebian(t, dist) })
 	t.Run("RPMAndArchive", func(t *testing.T) { testRPMAndArchive(t, dist) })
 	t.Run("Reboot", func(t *testing.T) { testReboot(t, dist) })
+	t.Run("Compose", func(t *testing.T) { testCompose(t, dist) })
 	t.Run("Cluster", func(t *testing.T) {
 		broker := startBroker(t)
 		t.Run("Services", func(t *testing.T) { testClusterServices(t, dist, broker.In(t)) })

@@ -15,7 +15,7 @@ packages=(
 	# Linters for scripts.
 	flake8 mypy shellcheck
 	# Systems and containers for the packages.
-	catatonit lintian mmdebstrap podman qemu-system-x86 qemu-user-static runc systemd-container
+	aardvark-dns catatonit iptables lintian mmdebstrap netavark podman podman-compose qemu-system-x86 qemu-user-static runc systemd-container
 )
 
 # Debian has no package of DuckDB. Its makers publish the program in the Python package duckdb-cli.
