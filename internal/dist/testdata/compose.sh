@@ -4,17 +4,19 @@ mount -t tmpfs tmpfs /run
 podman build --quiet --file "$1/examples/Containerfile" --tag klogfs "$2"
 file=$1/examples/compose.yaml
 compose() { podman-compose --project-name example --file "$file" "$@"; }
-trap 'podman logs example_kafka_1; podman logs example_client_1; podman rm --all --force --time 0' EXIT
+trap 'podman logs example_kafka_1 || true; podman rm --all --force --time 0' EXIT
 soon() { timeout 120 bash -c "until $1; do sleep 0.1; done"; }
 healthy() {
-	# Without systemd, Podman runs no health checks. And Debian's podman-compose would put a shell before this one.
+	# Without systemd, Podman runs no health checks, so this waits in its place.
+	# Also, Debian's podman-compose would put a shell before this one.
 	local check
 	check=$(grep -oP 'test: \[CMD, \K[^]]+' "$file" | tr -d ,)
 	soon "podman exec example_kafka_1 $check"
 }
 
-compose up --detach
+compose up --detach kafka
 healthy
+compose up --detach --no-deps client
 echo first | kcat -P -b 127.0.0.1:9092 -t orders
 soon 'podman logs example_client_1 | grep -w first'
 kcat -L -J -b 127.0.0.1:9092 | jq -e '.brokers[0].name == "127.0.0.1:9092" and (.topics[] | select(.topic == "orders").partitions | length) == 3'
@@ -24,7 +26,7 @@ kcat -L -J -b 127.0.0.1:9092 | jq -e '.brokers[0].name == "127.0.0.1:9092" and (
 podman stop example_kafka_1
 [ "$(podman inspect --format '{{.State.ExitCode}}' example_kafka_1)" = 0 ]
 compose down --timeout 0
-compose up --detach
+compose up --detach kafka
 healthy
 [ "$(kcat -C -b 127.0.0.1:9092 -t orders -e -q)" = first ]
 
