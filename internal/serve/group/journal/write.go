@@ -1,14 +1,12 @@
 package journal
 
 import (
-	"errors"
 	"log/slog"
 	"time"
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source/grouplog"
-	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
@@ -57,8 +55,9 @@ func (j *Journal) ensureTopic() (int32, error) {
 	if partitions > 0 {
 		return partitions, nil
 	}
-	err := j.store.CreateTopic(layout.GroupsTopic, 0, nil)
-	if err != nil && !errors.Is(err, logstore.ErrTopicExists) {
+	// This creates the topic under the lock of commits, so that no commit meets half of it.
+	_, err := j.store.GroupCoordinator().PartitionOf("any group")
+	if err != nil {
 		return 0, err
 	}
 	topic, err := j.store.Topic(layout.GroupsTopic)
