@@ -13,7 +13,7 @@ import (
 // A classicMember is a static member of a classic group, whose requests a test sends itself.
 type classicMember struct {
 	group, instance string
-	// userData is the size of that part of its subscription.
+	// userData is the size of that part of its subscription, and of its assignment.
 	userData int
 	joined   *kmsg.JoinGroupResponse
 }
@@ -33,6 +33,8 @@ func (m *classicMember) join(ctx context.Context, c kmsg.Requestor) error {
 	sync := &kmsg.SyncGroupRequest{
 		Group: m.group, Generation: joined.Generation, MemberID: joined.MemberID, ProtocolType: joined.ProtocolType, Protocol: joined.Protocol,
 	}
+	assignment := kmsg.ConsumerMemberAssignment{UserData: subscription.UserData}
+	sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: joined.MemberID, MemberAssignment: assignment.AppendTo(nil)}}
 	synced, err := sync.RequestWith(ctx, c)
 	if err != nil {
 		return err
@@ -54,7 +56,7 @@ func leaveClassicGroups(t *testing.T, e *endpoint) (check func(*restored)) {
 	t.Helper()
 	ctx, client := t.Context(), e.connect()
 	stable := &classicMember{group: "stable", instance: "i"}
-	large := &classicMember{group: "large", instance: "i", userData: 2 << 20}
+	large := &classicMember{group: "large", instance: "i", userData: 700 << 10} // its record is over max.message.bytes
 	rebalancing := &classicMember{group: "rebalancing", instance: "i"}
 	emptied := &classicMember{group: "emptied", instance: "i"}
 	err := cmp.Or(stable.join(ctx, client), large.join(ctx, client), rebalancing.join(ctx, client), emptied.join(ctx, client))
