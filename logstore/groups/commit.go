@@ -205,10 +205,11 @@ func (g *Groups) openLog(group string) (*partition.Log, error) {
 	tp, ok := g.coordinator(group)
 	if !ok {
 		count := int32(g.env.Config.Number(config.OffsetsPartitions))
-		if err := g.env.CreateTopic(layout.GroupsTopic, count, TopicConfig(g.env.Config)); err != nil {
+		err := g.env.CreateTopic(layout.GroupsTopic, count, TopicConfig(g.env.Config))
+		tp, ok = g.coordinator(group)
+		if err != nil && !ok { // the records of a group's members may have created it meanwhile
 			return nil, err
 		}
-		tp, _ = g.coordinator(group)
 	}
 	return g.env.Partition(tp)
 }
