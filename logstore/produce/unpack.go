@@ -12,10 +12,10 @@ import (
 )
 
 // A few kilobytes can decompress to gigabytes. So a producer's batch is decompressed only up to the limit for a record, or
-// to a few times that if it has several records.
+// to twice that if it has several records.
 const (
 	// largestRecords is how many records of the largest size a batch has room for.
-	largestRecords = 4
+	largestRecords = 2
 	// recordFraming is at least the size of a record's lengths and deltas.
 	recordFraming = 64
 )

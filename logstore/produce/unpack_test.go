@@ -24,7 +24,7 @@ func TestLongRecordIsRefusedEarly(t *testing.T) {
 	const limit = 16 << 20
 	for _, codec := range []batch.Codec{batch.CodecGzip, batch.CodecSnappy, batch.CodecLZ4, batch.CodecZstd} {
 		p, _ := newProducer(t, nil)
-		for _, sizes := range [][]int{{limit + 1000}, {10, 10, 2*limit + 1000}} {
+		for _, sizes := range [][]int{{limit + 1000}, {10, 10, limit + 1000}} {
 			raw := zeros(t, codec, sizes...)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
@@ -48,11 +48,9 @@ func TestLimitsBeforeCompression(t *testing.T) {
 	const limit = 16 << 20
 	largest := zeros(t, batch.CodecZstd, limit-1, 1000)
 	longer := zeros(t, batch.CodecZstd, limit+1)
-	many := zeros(t, batch.CodecZstd, limit-1, limit-1, limit-1, limit-1, 1000)
+	many := zeros(t, batch.CodecZstd, limit-1, limit-1, 1000)
 	usual, _ := newProducer(t, nil)
 	raised, _ := newProducer(t, map[string]string{"max.message.bytes": "3000000"})
-	usual.Shared.Segments.Budget = batch.NewBudget(batch.DefaultMaxBytes)
-	raised.Shared.Segments.Budget = usual.Shared.Segments.Budget
 	if _, err := usual.AppendBatch(largest); err != nil {
 		t.Errorf("a record at the limit: %v", err)
 	}
