@@ -97,7 +97,8 @@ func TestEmptyGroupChangesItsProtocol(t *testing.T) {
 	s.createTopic("t", 1)
 	w := s.dial()
 	join := &kmsg.JoinGroupRequest{
-		Version: 1, Group: "g", SessionTimeoutMillis: 600_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+		Version: 1, Group: "g", SessionTimeoutMillis: 600_000, ProtocolType: "consumer",
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
 	}
 	checkCode(t, "a commit", w.commitAs("m", w.beat(0).MemberEpoch), nil)
 	checkCode(t, "a classic member", ask[*kmsg.JoinGroupResponse](w, join).ErrorCode, kerr.InconsistentGroupProtocol)

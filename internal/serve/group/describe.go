@@ -80,7 +80,8 @@ func (c *Coordinator) Describe(name string) (d kmsg.DescribeGroupsResponseGroup,
 }
 
 func (g *group) describe(m *member) kmsg.DescribeGroupsResponseGroupMember {
-	d := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instanceID, ClientID: m.client.ID, ClientHost: "/" + m.client.Host}
+	d := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instanceID, ClientID: m.client.ID}
+	d.ClientHost = "/" + m.client.Host
 	if g.state == stable {
 		d.MemberAssignment = m.assignment
 		d.ProtocolMetadata, _ = m.metadata(g.protocol)

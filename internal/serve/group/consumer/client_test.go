@@ -113,5 +113,6 @@ func (c *client) leave(epoch int32) int16 {
 // commit asks whether the client may commit a partition of t with an epoch.
 func (c *client) commit(epoch, partition int32) int16 {
 	topic := kmsg.OffsetCommitRequestTopic{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: partition}}}
-	return c.g.CheckCommit(&kmsg.OffsetCommitRequest{Version: 9, MemberID: c.id, Generation: epoch, Topics: []kmsg.OffsetCommitRequestTopic{topic}})
+	req := &kmsg.OffsetCommitRequest{Version: 9, MemberID: c.id, Generation: epoch, Topics: []kmsg.OffsetCommitRequestTopic{topic}}
+	return c.g.CheckCommit(req)
 }

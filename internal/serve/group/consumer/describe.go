@@ -76,7 +76,8 @@ func (m *member) describe(catalog *source.Catalog) kmsg.ConsumerGroupDescribeRes
 func describePartitions(partitions []assignor.Partition, catalog *source.Catalog) (a kmsg.Assignment) {
 	for _, t := range topicsOf(partitions) {
 		if found := catalog.ByID[t.ID]; found != nil {
-			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: found.Name, Partitions: t.Partitions})
+			topic := kmsg.AssignmentTopicPartition{TopicID: t.ID, Topic: found.Name, Partitions: t.Partitions}
+			a.TopicPartitions = append(a.TopicPartitions, topic)
 		}
 	}
 	return a

@@ -20,7 +20,7 @@ var (
 	// errUnknownMember is also the answer if the whole group is unknown. Kafka's GROUP_ID_NOT_FOUND would end the clients.
 	errUnknownMember = &refusal{kerr.UnknownMemberID, "the group doesn't have this member: join again"}
 	errFenced        = &refusal{kerr.FencedMemberEpoch, "the member has another epoch: give up all partitions, and join again"}
-	errUnreleased    = &refusal{kerr.UnreleasedInstanceID, "another member has this group.instance.id: close it, or wait for its session to end"}
+	errUnreleased    = &refusal{kerr.UnreleasedInstanceID, "another member has this group.instance.id: close it, or let its session end"}
 	errNoRoom        = &refusal{kerr.GroupMaxSizeReached, "the members of groups take too much memory: close some consumers"}
 )
 

@@ -138,7 +138,8 @@ func TestCommits(t *testing.T) {
 
 		topics := []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: 3}}}}
 		for version, want := range map[int16]error{3: kerr.IllegalGeneration, 6: kerr.StaleMemberEpoch} {
-			w.check(w.g.CheckTransactionalCommit(&kmsg.TxnOffsetCommitRequest{Version: version, MemberID: "a", Generation: 2, Topics: topics}), want)
+			req := &kmsg.TxnOffsetCommitRequest{Version: version, MemberID: "a", Generation: 2, Topics: topics}
+			w.check(w.g.CheckTransactionalCommit(req), want)
 		}
 		w.check(w.g.CheckTransactionalCommit(&kmsg.TxnOffsetCommitRequest{Generation: -1, Topics: topics}), nil)
 
@@ -175,7 +176,8 @@ func TestPatterns(t *testing.T) {
 			w.setTopic(name, 1)
 		}
 		c := w.client("c")
-		for pattern, want := range map[string]string{"ab": "ab", "a|ab|t": "ab t", "(?i)A.*": "a.b ab abc", `\Qa.b`: "a.b", `\w{3,249}`: "abc cab"} {
+		matches := map[string]string{"ab": "ab", "a|ab|t": "ab t", "(?i)A.*": "a.b ab abc", `\Qa.b`: "a.b", `\w{3,249}`: "abc cab"}
+		for pattern, want := range matches {
 			c.pattern = pattern
 			c.full = true
 			w.check(c.try().ErrorCode, nil)
