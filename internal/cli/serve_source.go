@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
+	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
 )
@@ -26,6 +28,10 @@ func openTemporary(stateDir string, opts logstore.Options) (source.Stored, error
 	}
 	dirs := []string{dir.LogDir()}
 	opts.Disk = temporary.Disk{}
+	// The first group and the first transaction wait until their topic is created.
+	properties := config.Server{config.OffsetsPartitions: "1", config.TransactionsPartitions: "1"}
+	maps.Copy(properties, opts.Config)
+	opts.Config = properties
 	created, err := logstore.Open(dirs, logstore.Options{Disk: opts.Disk, Log: opts.Log, ByHand: true})
 	if err == nil {
 		err = created.Close()
