@@ -35,7 +35,7 @@ var completers = map[string]completer{
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME[:PARTITIONS]": nothing, "NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
 	"ADVERTISED=REAL": nothing, "OLD=NEW": nothing, "URL": nothing, "USER": nothing, "--gid": nothing, "--umask": nothing,
-	"EXPRESSION": nothing, "FORMAT": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing, "SUBJECT": nothing,
+	"EXPRESSION": nothing, "FORMAT": nothing, "NAME=VALUE": nothing, "SEPARATOR": nothing, "SUBJECT": nothing, "[HOST:]PORT": nothing,
 }
 
 // flagCompleter returns the completer for the value of a flag. It reports whether the flag's definition
