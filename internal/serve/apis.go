@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -166,6 +167,10 @@ func (c *conn) respond(a api, req kmsg.Request) ([]byte, error) {
 
 func (c *conn) encode(resp kmsg.Response) []byte {
 	b := resp.AppendTo(append(make([]byte, 0, 128), c.head...))
+	if b == nil { // the response repeats that string; a broker closes the connection for it, too
+		c.cancel(fmt.Errorf("%w: a string has more than 32,767 bytes", errMalformed))
+		return nil
+	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	return b
 }

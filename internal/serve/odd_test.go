@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -90,6 +91,20 @@ func TestCommitsOfOddGroups(t *testing.T) {
 		checkCode(t, "a commit to a read-only source", commit(name, 2), nil)
 		check(name, 2)
 	}
+}
+
+// Only compact strings can be longer than the protocol allows. Such a name is a malformed request, and no bug of the server.
+func TestNameOverTheLimit(t *testing.T) {
+	s := startStore(t, Options{})
+	request := kbin.AppendInt16(nil, int16(kmsg.DescribeGroups))
+	request = append(request, 0, 5, 0, 0, 0, 1, 0, 0, 0) // version, correlation ID, client ID and tags
+	request = kbin.AppendCompactArrayLen(request, 1)
+	request = kbin.AppendCompactBytes(request, make([]byte, 1<<15))
+	request = append(request, 0, 0)
+	w := s.dial()
+	w.send(kbin.AppendBytes(nil, request))
+	w.checkClosed()
+	s.awaitLog("a string has more than 32,767 bytes")
 }
 
 // With AnyReplicationFactor, topics and partitions get one replica instead of more. Without it, the refusal names the flag.
