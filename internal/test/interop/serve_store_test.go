@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,12 +86,17 @@ func commitHalf(t *testing.T, dir, id string) {
 	}
 }
 
-// TestBrokerTakesOverStore kills klogfs under producers, restores its store, and starts a broker on the result.
+// TestBrokerTakesOverStore kills klogfs under producers and consumers, restores its store, and starts a broker on the result.
 func TestBrokerTakesOverStore(t *testing.T) {
 	t.Parallel()
 	kafkatest.Require(t)
 	store := filepath.Join(t.TempDir(), "store")
-	e := newEndpoint(t, "--create", "-c", "transaction.state.log.num.partitions=1", "-c", "offsets.topic.num.partitions=3", store)
+	flags := []string{
+		"--create", "--allow-delete", "-c", "transaction.state.log.num.partitions=1",
+		"-c", fmt.Sprint("offsets.topic.num.partitions=", groupPartitions), store,
+	}
+	e := newRestartable(t, slices.Concat(quickHeartbeats, flags)...)
+	groups := prepareHandover(e.kafkaClient)
 	e.createTopic("a", 1, 1, nil)
 	e.createTopic("b", 1, 1, nil)
 	id, _, err := e.connect().ProducerID(t.Context())
@@ -109,12 +116,14 @@ func TestBrokerTakesOverStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkClassicGroups := leaveClassicGroups(t, e)
+	checkClassicGroups := leaveClassicGroups(t, e.endpoint)
 	versions := e.newestVersions()
 	e.kill()
 	commitHalf(t, store, "half")
 
-	r := runRestore(t, 1, store).start(t, nil)
+	r := runRestore(t, 1, store)
+	r.startInPlaceOf(t, store, e.addr)
+	groups.check(r)
 	if strings.Contains(r.stderr, "some partitions") {
 		t.Errorf("klogfs restore says:\n%s", r.stderr)
 	}

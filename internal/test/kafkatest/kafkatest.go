@@ -96,6 +96,14 @@ func (k *Kafka) Try(tb testing.TB, class string, args ...string) ([]byte, error)
 	return out, err
 }
 
+// Command returns a command that runs the main method of a class.
+func (k *Kafka) Command(tb testing.TB, class string, args ...string) *exec.Cmd {
+	tb.Helper()
+	cmd := exec.Command("java", k.java(tb.TempDir(), "-Xmx256m", class, args...)...)
+	cmd.SysProcAttr = killedWithParent()
+	return cmd
+}
+
 // java returns the arguments with which java runs the main method of a class. The compression libraries
 // unpack themselves into the directory for temporary files.
 func (k *Kafka) java(temp, heap, class string, args ...string) []string {
