@@ -16,8 +16,9 @@ import (
 	"klogfs/internal/test/powercut"
 )
 
-// TestKillWithClients kills the daemon under idempotent and transactional producers, sometimes also during recovery. They
-// must get no error. Each acknowledged record must be there once, and each transaction whole, with its offset, or not at all.
+// TestKillWithClients kills the daemon under idempotent and transactional producers and consumers of KIP-848, sometimes also
+// during recovery. They must get no error. Each acknowledged record must be there once, and each transaction whole, with its
+// offset, or not at all.
 func TestKillWithClients(t *testing.T) {
 	require(t, "/dev/fuse", "bash")
 	rng := fixture.Rand(4)

@@ -68,7 +68,7 @@ func newClients(t *testing.T) *clients {
 func (c *clients) mountFlags() []string {
 	return []string{
 		"--listen", c.addr, "-c", "transaction.state.log.num.partitions=1", "-c", "transaction.state.log.segment.bytes=5000",
-		"-c", "offsets.topic.segment.bytes=5000",
+		"-c", "offsets.topic.segment.bytes=5000", "-c", "group.consumer.heartbeat.interval.ms=20",
 	}
 }
 
@@ -103,6 +103,7 @@ func (c *clients) next() int {
 }
 
 // work runs each producer for a number of steps, or until the context ends. A step that has begun is finished. None may fail.
+// Meanwhile, a group of consumers reads.
 func (c *clients) work(ctx context.Context, rng *rand.Rand, steps int) (wait func()) {
 	var running sync.WaitGroup
 	run := func(client *kgo.Client, step func(*kgo.Client, *rand.Rand) error) {
@@ -121,7 +122,11 @@ func (c *clients) work(ctx context.Context, rng *rand.Rand, steps int) (wait fun
 		run(c.connect(), c.produce)
 		run(c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute)), func(client *kgo.Client, rng *rand.Rand) error { return c.transact(client, id, rng) })
 	}
-	return running.Wait
+	finishReading := c.consume()
+	return func() {
+		running.Wait()
+		finishReading()
+	}
 }
 
 // produce sends enough records for several requests in flight.
