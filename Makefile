@@ -121,6 +121,7 @@ bench:
 	ROUNDS=$(ROUNDS) internal/test/bench/schemas.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/serve.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/produce.sh
+	ROUNDS=$(ROUNDS) internal/test/bench/groups.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/restore_running.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/catch_up.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/check.sh

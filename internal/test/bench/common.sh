@@ -79,7 +79,7 @@ free_port() {
 }
 
 # Starts a broker with the heap size of kafka-server-start.sh. Its properties are the defaults,
-# except that it deletes files sooner. Clients that come through its listener at $near are sent to $far.
+# except that it deletes files and starts groups sooner. Clients that come through its listener at $near are sent to $far.
 start_broker() {
 	local port controller
 	port=$(free_port) controller=$(free_port)
@@ -98,6 +98,7 @@ start_broker() {
 		transaction.state.log.replication.factor=1
 		transaction.state.log.min.isr=1
 		log.segment.delete.delay.ms=100
+		group.initial.rebalance.delay.ms=0
 		socket.send.buffer.bytes=${SOCKET_BUFFER:-102400}
 		socket.receive.buffer.bytes=${SOCKET_BUFFER:-102400}
 	END
