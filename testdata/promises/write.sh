@@ -8,10 +8,11 @@ case $#:${1:-} in
 2:bucket) test=TestBucketsOpen ;;
 2:aside) test=TestSetAsideGoesOn ;;
 2:transactions) test=TestTransactionsGoOn ;;
+2:groups) test=TestMembersGoOn ;;
 2:serve) test=TestServedGroupsGoOn ;;
 2:restore) test=TestRestoresGoOn ;;
 *)
-	echo "usage: $0 store|mirror|bucket|aside|transactions|serve|restore COMMIT" >&2
+	echo "usage: $0 store|mirror|bucket|aside|transactions|groups|serve|restore COMMIT" >&2
 	exit 2
 	;;
 esac

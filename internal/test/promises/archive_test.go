@@ -48,6 +48,8 @@ var (
 	asideFormat = format{"aside", "mirror/*-stray/deleted-records.json", aside.Version}
 	// transactionsFormat is a store that Kafka's producers have used.
 	transactionsFormat = format{"transactions", "data/klogfs.json", layout.MarkerVersion}
+	// groupsFormat is a store with saved members of groups.
+	groupsFormat = format{"groups", "data/klogfs.json", layout.MarkerVersion}
 	// serveFormat is the state directory of klogfs serve.
 	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
 	// restoreFormat is an interrupted restore into a running cluster.
@@ -66,7 +68,7 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	for _, f := range []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, serveFormat, restoreFormat} {
+	for _, f := range []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, serveFormat, restoreFormat} {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
 				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {
