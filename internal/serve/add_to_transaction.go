@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +11,7 @@ import (
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/txn"
 )
 
 func (c *conn) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
@@ -80,10 +82,12 @@ func (c *conn) mayAdd(topics *source.Catalog, tp logstore.TopicPartition) error 
 	return err
 }
 
+// produceWithAdding is the first version of Produce that adds its partitions to the transaction.
+const produceWithAdding = 12
+
 // addProduced adds the partitions of a Produce to its transaction, in the versions that imply it. They share one sync.
 func (c *conn) addProduced(req *kmsg.ProduceRequest, topics *source.Catalog) error {
-	const withAdding = 12
-	if req.Version < withAdding || req.TransactionID == nil {
+	if req.Version < produceWithAdding || req.TransactionID == nil {
 		return nil
 	}
 	var producer transactions.Producer
@@ -108,6 +112,22 @@ func (c *conn) addProduced(req *kmsg.ProduceRequest, topics *source.Catalog) err
 		return nil
 	}
 	return c.transactions.Add(producer, added)
+}
+
+// checkFirstBatch keeps a batch from overtaking the first one of its transaction. If the partition couldn't be added for
+// that one, the log has never seen it, and would let a new producer begin with any sequence number.
+func checkFirstBatch(version int16, p *logstore.Partition, h *batch.Header) error {
+	if version < produceWithAdding || !h.Attributes.Transactional() || h.BaseSequence <= 0 {
+		return nil
+	}
+	if p.Files().NextSequence(h.ProducerID, h.ProducerEpoch) != 0 {
+		return nil
+	}
+	if err := p.Files().CheckUsable(); err != nil { // such a log knows no producers
+		return err
+	}
+	return fmt.Errorf("%w: a transaction of producer %d begins with %d in %s, but must begin with 0",
+		txn.ErrOutOfOrderSequence, h.ProducerID, h.BaseSequence, p.TopicPartition())
 }
 
 func producerOf(req *kmsg.ProduceRequest, h batch.Header) transactions.Producer {

@@ -72,6 +72,22 @@ func TestTransactionProtocol2(t *testing.T) {
 	checkValues(t, ask[kmsg.Response](p.wire, fetch), "Offset", "[1]")
 }
 
+// The first batch may have failed in the coordinator, while the second one was in flight.
+func TestNoBatchOvertakesTheFirstOfATransaction(t *testing.T) {
+	s := startStore(t, Options{})
+	s.createTopic("t", 1)
+	p := s.transactional("p", time.Minute)
+	write := func(sequence int32, value string) int16 {
+		req := produceRequest("t", -1, sent(t, &batch.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence}, true, value))
+		req.Version = 12
+		req.TransactionID = &p.name
+		return p.produce(req).ErrorCode
+	}
+	checkCode(t, "the second batch", write(1, "b"), kerr.OutOfOrderSequenceNumber)
+	checkCode(t, "both again", cmp.Or(write(0, "a"), write(1, "b"), write(1, "b"), p.endEpoch(true)), nil)
+	s.checkCommitted("t", "a b")
+}
+
 func TestAddPartitionsOfSeveralTransactions(t *testing.T) {
 	s := startStore(t, Options{})
 	s.createTopic("t", 1)

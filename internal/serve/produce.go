@@ -96,6 +96,9 @@ func (c *conn) appendBatch(req *kmsg.ProduceRequest, p *logstore.Partition, sent
 	var info partition.AppendInfo
 	h, err := checkSent(req.Version, sent)
 	write := func() (err error) {
+		if err := checkFirstBatch(req.Version, p, &h); err != nil {
+			return err
+		}
 		info, err = c.appendSent(p, &h, sent)
 		return err
 	}
