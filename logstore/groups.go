@@ -78,7 +78,7 @@ func (s *Store) CommitOffsets(group string, offsets map[layout.TopicPartition]in
 }
 
 // RecordCommits is like CommitOffsets, but stores commits as a broker does: with their leader epochs and metadata, and also
-// for offsets that the logs don't have.
+// for offsets that the logs don't have. It refuses new offsets once those of all groups take 256 MiB of memory.
 func (s *Store) RecordCommits(group string, commits map[layout.TopicPartition]groups.Committed) error {
 	return s.groups.Record(group, commits)
 }

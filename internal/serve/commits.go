@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -15,14 +16,16 @@ import (
 // mostMetadata limits the text beside a commit, as a broker's offset.metadata.max.bytes does.
 const mostMetadata = 4096
 
+type commitMap = map[logstore.TopicPartition]groups.Committed
+
 // newCommits collects the commits of a request.
 type newCommits struct {
 	topics *source.Catalog
-	valid  map[logstore.TopicPartition]groups.Committed
+	valid  commitMap
 }
 
 func (c *conn) newCommits() newCommits {
-	return newCommits{c.source.Catalog(false), map[logstore.TopicPartition]groups.Committed{}}
+	return newCommits{c.source.Catalog(false), commitMap{}}
 }
 
 // add adds a commit, or returns the code for what is wrong with it.
@@ -54,17 +57,49 @@ func (c *conn) offsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
+	var stored commitMap
 	var err error
-	code := c.groups.Commit(req, func() {
-		if len(commits.valid) > 0 {
-			err = c.source.Commit(req.Group, commits.valid)
-		}
-	})
+	code := c.groups.Commit(req, func() { stored, err = c.storeCommits(req.Group, commits.valid) })
 	code = cmp.Or(code, c.groupCode(err))
-	for _, t := range resp.Topics {
-		for i := range t.Partitions {
-			t.Partitions[i].ErrorCode = cmp.Or(t.Partitions[i].ErrorCode, code)
+	for i, t := range resp.Topics {
+		for j, p := range t.Partitions {
+			_, ok := stored[logstore.TopicPartition{Topic: req.Topics[i].Topic, Partition: p.Partition}]
+			if !ok {
+				t.Partitions[j].ErrorCode = cmp.Or(p.ErrorCode, code)
+			}
 		}
 	}
 	return resp
+}
+
+// storeCommits returns the commits that it has stored, and the error for the others. A consumer commits all its partitions
+// at once, so a new one for which there is no room must not hold up those that have an offset.
+func (c *conn) storeCommits(group string, commits commitMap) (commitMap, error) {
+	if len(commits) == 0 {
+		return nil, nil
+	}
+	err := c.source.Commit(group, commits)
+	if err == nil {
+		return commits, nil
+	}
+	if !errors.Is(err, coordinator.ErrNoRoom) {
+		return nil, err
+	}
+	old, failed := c.source.Group(group)
+	if failed != nil {
+		return nil, failed
+	}
+	existing := commitMap{}
+	for tp, commit := range commits {
+		if _, ok := old[tp]; ok {
+			existing[tp] = commit
+		}
+	}
+	if len(existing) == 0 || len(existing) == len(commits) {
+		return nil, err
+	}
+	if failed := c.source.Commit(group, existing); failed != nil {
+		return nil, failed
+	}
+	return existing, err
 }
