@@ -105,7 +105,10 @@ func (s *server) newerClient() *kgo.Client {
 // syncGroup returns the assignment of a member of a classic group.
 func (s *server) syncGroup(m member, assignments ...kmsg.SyncGroupRequestGroupAssignment) []byte {
 	s.t.Helper()
-	req := &kmsg.SyncGroupRequest{Group: m.Group, MemberID: m.ID, InstanceID: m.InstanceID, Generation: m.Epoch, GroupAssignment: assignments}
+	req := &kmsg.SyncGroupRequest{
+		Group: m.Group, MemberID: m.ID, InstanceID: m.InstanceID, Generation: m.Epoch,
+		ProtocolType: new("consumer"), Protocol: new("range"), GroupAssignment: assignments,
+	}
 	resp, err := req.RequestWith(s.t.Context(), s.broker)
 	check(s.t, err)
 	check(s.t, kerr.ErrorForCode(resp.ErrorCode))

@@ -68,7 +68,9 @@ func (s sender) addClassic(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sync := &kmsg.SyncGroupRequest{Group: join.Group, Generation: joined.Generation, MemberID: joined.MemberID}
+	sync := &kmsg.SyncGroupRequest{
+		Group: join.Group, Generation: joined.Generation, MemberID: joined.MemberID, ProtocolType: joined.ProtocolType, Protocol: joined.Protocol,
+	}
 	synced, err := sync.RequestWith(ctx, s)
 	if err != nil {
 		return err
