@@ -9,7 +9,7 @@ LINES=1 # nothing reads the input
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 
-few=${FEW:-1000}
+few=${FEW:-500}
 protocols=(classic consumer)
 members() { "$work/bin/members" "$@"; }
 create_topic() { "$klogfs" topic create "kafka://$1" --topic jobs --partitions 4 >/dev/null; }
@@ -69,7 +69,7 @@ served=127.0.0.1:$(free_port)
 create_topic "$addr"
 start_store
 for protocol in "${protocols[@]}"; do
-	members "$addr" "$protocol" 3000 # until the JVM has compiled its paths
+	members "$addr" "$protocol" 2000 # until the JVM has compiled its paths
 	members "$served" "$protocol" 100
 done
 for ((round = 1; round <= rounds; round++)); do
