@@ -2,13 +2,22 @@ package serve
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/source"
+	"klogfs/internal/source/local"
+	"klogfs/internal/source/open"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 )
 
 // joinAlone makes a new member the only one of a group, and returns its heartbeat.
@@ -69,4 +78,50 @@ func TestLimitsOfSessionTimeout(t *testing.T) {
 			t.Errorf("%d ms: got %v, want %v", timeout, kerr.ErrorForCode(code), want)
 		}
 	}
+}
+
+// gatedDisk opens the log of the partition t-0 only once its gate is open.
+type gatedDisk struct {
+	disk.OS
+	gate chan struct{}
+}
+
+func (d gatedDisk) Edit(name string) (disk.File, error) { return d.OS.Edit(d.pass(name)) }
+func (d gatedDisk) Open(name string) (disk.File, error) { return d.OS.Open(d.pass(name)) }
+
+func (d gatedDisk) pass(name string) string {
+	if filepath.Base(filepath.Dir(name)) == "t-0" && filepath.Ext(name) == layout.SuffixLog {
+		<-d.gate
+	}
+	return name
+}
+
+// TestStatusDuringRecovery: a mount's status.json has the progress of a recovery, so it can't wait for the saved groups.
+func TestStatusDuringRecovery(t *testing.T) {
+	s := startStore(t, Options{})
+	s.createTopic("t", 1)
+	teststore.Produce(t, s.partition("t-0"), "a")
+	s.dial().joinAlone("g")
+	s.close()
+	dir := s.source.Info().LogDirs[0]
+	for _, name := range []string{layout.CleanShutdownFile, layout.RecoveryPointFile} {
+		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	slow := gatedDisk{gate: make(chan struct{})}
+	store := teststore.Open(t, dir, logstore.Options{Background: true, Disk: slow})
+	finish := sync.OnceFunc(func() { close(slow.gate) })
+	defer finish()
+	stored, err := open.StoredOf(local.New(store), s.Log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stored.Close() })
+	server := New(stored, s.Options)
+	if groups := server.Listening().Groups; len(groups) > 0 {
+		t.Errorf("before the logs are open, the groups are %v", groups)
+	}
+	finish()
+	fixture.Eventually(t, func() bool { return len(server.Status().Groups) == 1 })
 }

@@ -136,7 +136,7 @@ func (s *Server) endpoint() activity.Endpoint {
 	s.mu.Lock()
 	e := activity.Endpoint{Connections: len(s.conns), SentBytes: s.counted.sent.Load(), Groups: []activity.Group{}, Started: s.started}
 	s.mu.Unlock()
-	for _, g := range s.groups.List() {
+	for _, g := range s.groups.ListLoaded() {
 		e.Groups = append(e.Groups, activity.Group{Name: g.Name, State: g.State, Generation: g.Generation, Members: g.Members})
 	}
 	return e

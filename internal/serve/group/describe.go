@@ -46,13 +46,19 @@ func (g *group) summary() Summary {
 }
 
 // List returns the groups that have members, sorted by name.
-func (c *Coordinator) List() (all []Summary) {
+func (c *Coordinator) List() []Summary {
 	c.journal.AwaitAll()
+	return c.ListLoaded()
+}
+
+// ListLoaded is like List, but leaves out the groups that aren't loaded yet. So it doesn't wait for the recovery of the logs.
+func (c *Coordinator) ListLoaded() (all []Summary) {
 	c.mu.Lock()
 	names := slices.Sorted(maps.Keys(c.groups))
 	c.mu.Unlock()
 	for _, name := range names {
-		s := c.Summarize(name)
+		var s Summary
+		c.withLoaded(name, func(g *group) { s = g.summary() })
 		if s.Members > 0 {
 			all = append(all, s)
 		}
