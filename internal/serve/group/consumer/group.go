@@ -63,6 +63,8 @@ type Group struct {
 	static  map[string]*member // by instance ID
 	// owned has the partitions that members have, or haven't given up yet.
 	owned map[assignor.Partition]bool
+	// released counts the partitions that were deleted from that map.
+	released int
 
 	subscriptions map[string]*subscription
 	patterns      map[string]*pattern

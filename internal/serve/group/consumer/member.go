@@ -117,7 +117,7 @@ func (g *Group) timeLeft(m *member) time.Duration {
 
 // keepPlace keeps the partitions of a static member that has left, until its session ends.
 func (g *Group) keepPlace(m *member) {
-	g.release(m.revoking)
+	g.release(&m.revoking)
 	for p := range m.assigned {
 		m.assigned[p] = 0 // the next process may commit them with any epoch that it gets
 	}
@@ -130,8 +130,8 @@ func (g *Group) keepPlace(m *member) {
 func (g *Group) remove(m *member, reason string) {
 	m.expiry.Stop()
 	m.seat.Free()
-	g.release(m.assigned)
-	g.release(m.revoking)
+	g.release(&m.assigned)
+	g.release(&m.revoking)
 	delete(g.members, m.id)
 	delete(g.static, m.instanceID)
 	g.write(g.records.Removal(m.id)...)

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
+	"unicode"
 
 	"klogfs/internal/source"
 )
@@ -24,7 +26,13 @@ type pattern struct {
 // each topic's name.
 const mostBranches, mostElements = 2000, 50_000
 
+// mostWide limits the characters and classes beyond ASCII. One of them can take kilobytes, or milliseconds, to parse.
+const mostWide = 32
+
 func compile(expression string) (*pattern, error) {
+	if countWide(expression) > mostWide {
+		return nil, fmt.Errorf("the regular expression has more than %d characters or classes beyond ASCII, which no topic has", mostWide)
+	}
 	tree, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
 		return nil, fmt.Errorf("the subscription isn't a regular expression in the syntax of RE2/J: %.300w", err)
@@ -34,13 +42,27 @@ func compile(expression string) (*pattern, error) {
 		return nil, fmt.Errorf("the regular expression has more than %d branches or %d elements: subscribe to topics by name",
 			mostBranches, mostElements)
 	}
-	// The whole name must match. The expression itself could end within \Q, which would swallow the parenthesis.
-	compiled, err := regexp.Compile(`^(?:` + tree.String() + `)$`)
+	// The whole name must match. tree.String() would take milliseconds for each class such as \S.
+	compiled, err := regexp.Compile(`^(?:` + expression + `)$`)
+	if err != nil { // the expression ends within \Q, which has swallowed the parenthesis
+		compiled, err = regexp.Compile(`^(?:` + expression + `\E)$`)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("compile the regular expression: %.300w", err)
 	}
 	const elementBytes = 128
 	return &pattern{expression: expression, compiled: compiled, bytes: elementBytes * elements}, nil
+}
+
+// countWide returns about how many characters and classes beyond ASCII an expression names.
+func countWide(expression string) int {
+	n := strings.Count(expression, `\p`) + strings.Count(expression, `\P`) + strings.Count(expression, `\x{`)
+	for _, r := range expression {
+		if r > unicode.MaxASCII {
+			n++
+		}
+	}
+	return n
 }
 
 // measure returns about how many branches and instructions the program of an expression has.

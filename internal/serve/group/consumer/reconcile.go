@@ -20,7 +20,7 @@ func (g *Group) reconcile(m *member, req *kmsg.ConsumerGroupHeartbeatRequest) (m
 	case m.state == coordinator.MemberUnrevoked && mayOwn(req, m.revoking):
 		return false
 	}
-	g.release(m.revoking)
+	g.release(&m.revoking)
 	m.revokeSurplus()
 	if len(m.revoking) > 0 && mayOwn(req, m.revoking) {
 		m.awaitRevocation()
@@ -28,7 +28,7 @@ func (g *Group) reconcile(m *member, req *kmsg.ConsumerGroupHeartbeatRequest) (m
 		g.writeAssignment(m)
 		return true
 	}
-	g.release(m.revoking)
+	g.release(&m.revoking)
 	moved = g.advance(m, req.MemberEpoch)
 	if moved {
 		g.writeAssignment(m)
@@ -50,6 +50,9 @@ func (m *member) revokeSurplus() {
 		}
 		return !stays
 	})
+	if len(m.revoking) > 0 {
+		m.assigned = maps.Collect(maps.All(m.assigned)) // a map never shrinks
+	}
 }
 
 func (m *member) awaitRevocation() {
@@ -81,11 +84,20 @@ func (g *Group) advance(m *member, known int32) (moved bool) {
 }
 
 // release empties a holding, so that other members can get its partitions.
-func (g *Group) release(h holding) {
-	for p := range h {
+// Maps never shrink, so it makes new ones: the room counts only the present partitions.
+func (g *Group) release(h *holding) {
+	if len(*h) == 0 {
+		return
+	}
+	for p := range *h {
 		delete(g.owned, p)
 	}
-	clear(h)
+	g.released += len(*h)
+	*h = holding{}
+	if g.released > len(g.owned) {
+		g.owned = maps.Collect(maps.All(g.owned))
+		g.released = 0
+	}
 }
 
 func (g *Group) writeAssignment(m *member) {

@@ -60,6 +60,7 @@ func (g *Group) subscriptionTo(names []string, expression string) (_ *subscripti
 	if g.subscriptions[key] != nil {
 		return g.subscriptions[key], nil
 	}
+	names = slices.Clone(names) // without the room of repeated ones
 	s := &subscription{key: key, names: names, pattern: g.patterns[expression]}
 	if s.pattern == nil && expression != "" {
 		s.pattern, err = compile(expression)
