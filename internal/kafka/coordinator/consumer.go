@@ -116,6 +116,23 @@ func (g ConsumerRecords) PatternRemoval(pattern string) Record {
 	return Record{Key: g.key(consumerPattern, pattern)}
 }
 
+// Replayable returns records with the tombstone of a group's assignment epoch before each tombstone of its epoch. A broker
+// can't load the partition otherwise, even if the group has no such record anymore.
+func Replayable(records []Record) []Record {
+	all := make([]Record, 0, len(records))
+	var previous int16
+	for _, r := range records {
+		typ, _ := prefix(r.Key)
+		if typ == consumerEpoch && r.Value == nil && previous != consumerAssignmentEpoch {
+			group, _, _ := GroupOf(r.Key)
+			all = append(all, Record{Key: ConsumerRecords(group).key(consumerAssignmentEpoch)})
+		}
+		all = append(all, r)
+		previous = typ
+	}
+	return all
+}
+
 func (g ConsumerRecords) key(typ uint16, names ...string) []byte {
 	key := binary.BigEndian.AppendUint16(nil, typ)
 	for _, name := range append([]string{string(g)}, names...) {

@@ -39,6 +39,7 @@ func Log(store *logstore.Store, number int32) (*partition.Log, error) {
 // Append appends records in one batch, so that a crash keeps all or none. It doesn't sync. max.message.bytes doesn't
 // apply, because a classic group is one record, however many members it has.
 func Append(log *partition.Log, records []coordinator.Record) error {
+	records = coordinator.Replayable(records)
 	now := log.Shared.Now()
 	headers := []batch.RecordHeader{{Key: []byte(originHeader), Value: []byte(log.Dir.ID)}}
 	described := segment.Batch{Records: int64(len(records)), MaxTimestamp: now}

@@ -30,10 +30,10 @@ const offsetsLog = layout.GroupsTopic + "-0"
 
 var t0 = logstore.TopicPartition{Topic: "t"}
 
-// fillableDisk refuses writes while it is full.
+// fillableDisk refuses writes while it is full, and doesn't list the partition of the groups while it is broken.
 type fillableDisk struct {
 	disk.OS
-	full atomic.Bool
+	full, broken atomic.Bool
 }
 
 type fillableFile struct {
@@ -43,6 +43,13 @@ type fillableFile struct {
 
 func (d *fillableDisk) Create(name string) (disk.File, error) { return d.wrap(d.OS.Create(name)) }
 func (d *fillableDisk) Edit(name string) (disk.File, error)   { return d.wrap(d.OS.Edit(name)) }
+
+func (d *fillableDisk) List(dir string) ([]disk.Info, error) {
+	if d.broken.Load() && filepath.Base(dir) == offsetsLog {
+		return nil, syscall.EIO
+	}
+	return d.OS.List(dir)
+}
 
 func (d *fillableDisk) wrap(f disk.File, err error) (disk.File, error) {
 	if err != nil {
@@ -314,4 +321,51 @@ func TestChangeWithoutListener(t *testing.T) {
 	}
 	j.checkLive("failed:2+ reset:2")
 	j.restart("failed")
+}
+
+// TestOfflinePartitionKeepsNoRetiredGroups: whether these groups have commits is unknown, and so they all may have some.
+func TestOfflinePartitionKeepsNoRetiredGroups(t *testing.T) {
+	j := open(t)
+	j.Write("saved", classic("saved", "m"))
+	j.disk.broken.Store(true)
+	j.restart()
+	j.Write("active", classic("active", "m"))
+	for i := range 100 {
+		group := fmt.Sprint(i)
+		j.Write(group, classic(group, "m"))
+		j.Retire(group, classic(group))
+	}
+	kept := 0
+	for i := range j.shards {
+		s := &j.shards[i]
+		s.mu.Lock()
+		kept += len(s.groups) + len(s.behind)
+		s.mu.Unlock()
+	}
+	if kept != 2 {
+		t.Errorf("%d entries are kept, want those of the active group", kept)
+	}
+	j.Close()
+	if err := j.store.Close(); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the partition was not offline: %v", err)
+	}
+}
+
+// TestEndOfAnEmptyConsumerGroup: a broker can't load a tombstone of type 3 without one of type 6, and compaction may have
+// removed that of the group's retirement.
+func TestEndOfAnEmptyConsumerGroup(t *testing.T) {
+	j := open(t)
+	j.commit("g")
+	j.Retire("g", ofConsumers("g", 3, ""))
+	log := teststore.Partition(t, j.store, offsetsLog)
+	end := log.EndOffset()
+	j.Write("g", classic("g", "m"))
+	var got []string
+	for r, err := range log.Records(end) {
+		j.must(err)
+		got = append(got, fmt.Sprintf("%d%s %t", r.Key[1], r.Key[4:], r.Value == nil))
+	}
+	if want := []string{"6g true", "3g true", "2g false"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -19,7 +19,7 @@ func (j *Journal) flush(s *shard, e *entry) {
 		records := e.pending()
 		err := j.append(e.group, records)
 		if err != nil {
-			s.behind[e.group] = e
+			s.postpone(e)
 			j.noteFailure(e.group, err)
 			return
 		}
@@ -35,6 +35,17 @@ func (j *Journal) flush(s *shard, e *entry) {
 	if len(e.stored) == 0 {
 		delete(s.groups, e.group)
 	}
+}
+
+// postpone keeps the records of a group for the next attempt, unless it has no members, neither here nor in the log. While a
+// partition is offline, any group may have commits, and so their remains would pile up.
+func (s *shard) postpone(e *entry) {
+	if e.remains != nil && len(e.stored) == 0 {
+		delete(s.groups, e.group)
+		delete(s.behind, e.group)
+		return
+	}
+	s.behind[e.group] = e
 }
 
 func (j *Journal) append(group string, records []coordinator.Record) error {
