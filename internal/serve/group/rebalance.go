@@ -33,7 +33,7 @@ type group struct {
 	unsaved int
 	// interrupted is set during a rebalance that was loaded. Its members may not have learned its generation.
 	interrupted bool
-	// deadline ends the states of a rebalance. It is nil in the others.
+	// deadline ends the states of a rebalance. It is nil in the others, and after a rebalance that nobody has joined in time.
 	deadline *time.Timer
 	// consumers is nil unless the group has members of KIP-848. Then it has no classic ones.
 	consumers *kip848.Group
@@ -71,7 +71,7 @@ func (g *group) rebalance() {
 		g.retire()
 	case g.joining == g.size():
 		g.nextGeneration()
-	case g.state == preparing:
+	case g.state == preparing && g.deadline != nil:
 		g.saveRemovals()
 	default:
 		g.prepare()
@@ -101,10 +101,11 @@ func (g *group) joinTimedOut() {
 		g.retire()
 	case g.joining > 0:
 		g.nextGeneration()
-	case g.unsaved > 0:
-		g.prepare()
 	default:
-		g.enter(preparing, g.joinTimedOut)
+		g.enter(preparing, nil) // the time begins anew with the next change
+		if g.unsaved > 0 {
+			g.save()
+		}
 	}
 }
 

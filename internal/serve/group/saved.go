@@ -25,10 +25,10 @@ func (g *group) save() {
 		return
 	}
 	saved := coordinator.ClassicGroup{Name: g.name, ProtocolType: g.protocolType, Generation: g.generation, Changed: inRebalance}
-	switch g.state {
-	case stable:
+	switch {
+	case g.state == stable:
 		saved.Changed = time.Now().UnixMilli()
-	case preparing:
+	case g.state == preparing && !g.interrupted: // a rebalance that was loaded has that generation already
 		saved.Generation++
 	}
 	for m := range g.all() {

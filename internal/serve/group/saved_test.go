@@ -214,3 +214,38 @@ func TestInvitations(t *testing.T) {
 		}
 	})
 }
+
+// TestTwoRestartsInOneRebalance checks that a member can still commit for the partitions that it gives up.
+func TestTwoRestartsInOneRebalance(t *testing.T) {
+	runSaved(t, func(_ *testing.T, r *restartable) {
+		a, b := pair(r.consumer(nil), r.consumer(nil))
+		c := r.consumer(nil)
+		settle(3, c.join(), b.join(), a.join())
+		for _, m := range []*consumer{a, c} {
+			m.check(r.Leave("g", m.last.MemberID, nil), nil)
+			r.restart()
+			b.commit(nil)
+		}
+	})
+}
+
+// TestRebalanceThatNobodyJoins checks that no timer repeats: its time may be a millisecond.
+func TestRebalanceThatNobodyJoins(t *testing.T) {
+	run(t, func(t *testing.T, newConsumer func(...string) *consumer) {
+		a, b := newConsumer(), newConsumer()
+		a.instance = new("a")
+		pair(a, b)
+		b.check(b.c.Leave("g", b.last.MemberID, nil), nil)
+		a.live(rebalanceTime+time.Second, kerr.RebalanceInProgress)
+		a.c.with("g", func(g *group) {
+			if g.deadline != nil {
+				t.Error("a timer runs")
+			}
+		})
+		late := newConsumer().join()
+		a.live(rebalanceTime, kerr.RebalanceInProgress)
+		if got := <-late.joining; got.ErrorCode != 0 || len(got.Members) != 2 {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
