@@ -26,6 +26,8 @@ type Budget struct {
 	first chan struct{}
 	// freed tells the first decoder in the queue that memory was released.
 	freed chan struct{}
+	// streaming is held by the decoder that has a stream. The window of its codec takes memory beside the budget.
+	streaming chan struct{}
 	// collecting is held while a decoder decides whether garbage must be collected, and while that runs.
 	collecting sync.Mutex
 
@@ -45,6 +47,7 @@ const freeBytes = 1 << 20
 func NewBudget(bytes int64) *Budget {
 	return &Budget{
 		size: bytes, first: make(chan struct{}, 1), freed: make(chan struct{}, 1), keepers: map[*func()]struct{}{},
+		streaming: make(chan struct{}, 1),
 	}
 }
 

@@ -21,8 +21,10 @@ type Decoder struct {
 	// MaxBytes is the maximum size of a batch's decompressed records in bytes. 0 means the
 	// whole budget, or DefaultMaxBytes if there is no budget.
 	MaxBytes int
-	// MaxRecordBytes, if not 0, ends decompression early with ErrTooLarge: the buffer doesn't
-	// grow for a batch with a longer record. The records of a batch that fits aren't checked.
+	// MaxRecordBytes, if not 0, is for checking a producer's batch with little memory. A batch of
+	// over 8 MiB is then decompressed while Records.Next goes on, which may fail as Decode does, and
+	// with ErrTooLarge at a longer record. Only Next, Reset and Err may be used, a record is valid
+	// until the next one, and other such batches wait until Trim is called.
 	MaxRecordBytes int
 	// Expect is the size of the next batch's decompressed records in bytes, or 0 if it is
 	// unknown.
@@ -37,6 +39,7 @@ type Decoder struct {
 	// are only set while the decoder holds memory of the budget.
 	decoded time.Time
 	took    time.Duration
+	stream  *stream // of the last batch, or nil
 	decompressors
 }
 
@@ -46,6 +49,8 @@ type Decoder struct {
 //
 // Decode returns a *CorruptionError with a position in b, or the error of Context.
 func (d *Decoder) Decode(b []byte, rs *Records) error {
+	d.endStream()
+	rs.stream = nil
 	h, err := ParseHeader(b)
 	if err != nil {
 		return corrupt(0, err)
@@ -67,14 +72,19 @@ func (d *Decoder) Decode(b []byte, rs *Records) error {
 	rs.Header, rs.b, rs.base = h, b[HeaderSize:], HeaderSize
 	rs.Reset()
 	if h.Attributes.Codec() != CodecNone && len(rs.b) > 0 {
-		if rs.b, err = d.inflate(&h, rs.b); err != nil {
+		src := rs.b
+		rs.b, err = d.inflate(&h, src)
+		if errors.Is(err, ErrTooLarge) && d.streams(&h) {
+			err = d.beginStream(rs, src)
+		}
+		if err != nil {
 			rs.b = nil
 			return d.corrupt(HeaderSize, err)
 		}
 		rs.base = 0
 	}
 	const smallestRecord = 7
-	if int(h.Count) > len(rs.b)/smallestRecord {
+	if rs.stream == nil && int(h.Count) > len(rs.b)/smallestRecord {
 		return corrupt(offsetCount, ErrCount)
 	}
 	return nil
@@ -104,7 +114,11 @@ func (d *Decoder) Decompress(h *Header, src []byte) ([]byte, error) {
 // so inflate tries larger and larger buffers. It acquires the memory of each buffer from
 // the budget first. So no input can make it allocate more than the budget has.
 func (d *Decoder) inflate(h *Header, src []byte) ([]byte, error) {
-	codec, limit := h.Attributes.Codec(), d.limit()
+	codec := h.Attributes.Codec()
+	limit := d.limit()
+	if d.streams(h) {
+		limit = mostWhole
+	}
 	if h.Magic == 0 && codec == CodecLZ4 {
 		src = d.mendLZ4(src)
 	}
@@ -186,7 +200,7 @@ func (d *Decoder) reserve(size int, format int8) error {
 		return nil
 	}
 	d.raw = nil // it must not become a spare, because it may be what is decompressed
-	d.Trim(0)
+	d.trimBuffers(0)
 	if d.Budget == nil || size <= freeBytes {
 		d.buf = make([]byte, 0, size)
 		return nil
@@ -202,11 +216,15 @@ func (d *Decoder) reserve(size int, format int8) error {
 	return nil
 }
 
-func (d *Decoder) acquire(n int64) error {
-	ctx := d.Context
-	if ctx == nil {
-		ctx = context.Background()
+func (d *Decoder) context() context.Context {
+	if d.Context == nil {
+		return context.Background()
 	}
+	return d.Context
+}
+
+func (d *Decoder) acquire(n int64) error {
+	ctx := d.context()
 	if d.Overdraws || ctx.Value(overdraws{}) != nil {
 		d.Budget.overdraw(n)
 		d.held = n
@@ -278,6 +296,11 @@ func (d *Decoder) Reclaimable() bool {
 // Trim releases the decoder's buffers if they are larger than most bytes. Afterwards the
 // records of the last batch are not valid: another decoder may overwrite them.
 func (d *Decoder) Trim(most int) {
+	d.endStream()
+	d.trimBuffers(most)
+}
+
+func (d *Decoder) trimBuffers(most int) {
 	if d.held > int64(most) {
 		held, buf := d.held, d.buf
 		if d.raw != nil {

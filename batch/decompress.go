@@ -156,30 +156,39 @@ func appendSnappy(dst, src []byte) ([]byte, error) {
 	if !bytes.HasPrefix(src, []byte(xerialMagic)) {
 		return appendSnappyBlock(dst, src)
 	}
-	if len(src) < xerialHeader {
-		return dst, errSnappyBlock
-	}
 	start := len(dst)
-	for src = src[xerialHeader:]; len(src) > 0; {
-		// Concatenated streams have a header each.
-		if bytes.HasPrefix(src, []byte(xerialMagic)) && len(src) >= xerialHeader {
-			src = src[xerialHeader:]
-			continue
+	for {
+		block, rest, err := cutXerialBlock(src)
+		if err != nil {
+			return dst[:start], err
 		}
-		if len(src) < 4 {
-			return dst[:start], errSnappyBlock
+		if block == nil {
+			return dst, nil
 		}
-		n := int64(binary.BigEndian.Uint32(src))
-		if src = src[4:]; n > int64(len(src)) {
-			return dst[:start], errSnappyBlock
-		}
-		var err error
-		if dst, err = appendSnappyBlock(dst, src[:n]); err != nil {
+		if dst, err = appendSnappyBlock(dst, block); err != nil {
 			return dst, err
 		}
-		src = src[n:]
+		src = rest
 	}
-	return dst, nil
+}
+
+// cutXerialBlock returns the next block, or nil at the end.
+func cutXerialBlock(src []byte) (block, rest []byte, err error) {
+	// Concatenated streams have a header each.
+	for bytes.HasPrefix(src, []byte(xerialMagic)) && len(src) >= xerialHeader {
+		src = src[xerialHeader:]
+	}
+	if len(src) == 0 {
+		return nil, nil, nil
+	}
+	if len(src) < 4 {
+		return nil, nil, errSnappyBlock
+	}
+	end := 4 + int64(binary.BigEndian.Uint32(src))
+	if end > int64(len(src)) {
+		return nil, nil, errSnappyBlock
+	}
+	return src[4:end], src[end:], nil
 }
 
 func appendSnappyBlock(dst, src []byte) ([]byte, error) {

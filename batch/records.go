@@ -13,7 +13,9 @@ type Records struct {
 	Header Header
 
 	b    []byte // the records, decompressed
-	base int    // position of b in the batch, 0 if it was decompressed
+	base int    // position of b in the batch, or in the decompressed records
+	// stream, unless it is nil, has the records after b.
+	stream *stream
 
 	at   int
 	seen int32
@@ -68,7 +70,17 @@ func (rs *Records) Clone() Records {
 }
 
 // Reset goes back to the first record.
-func (rs *Records) Reset() { rs.at, rs.seen, rs.last, rs.err = 0, 0, -1, nil }
+func (rs *Records) Reset() {
+	rs.at = 0
+	rs.seen = 0
+	rs.last = -1
+	rs.err = nil
+	if rs.stream != nil {
+		rs.b = nil
+		rs.base = 0
+		rs.stream.in = nil
+	}
+}
 
 // Err returns a *CorruptionError if Next stopped at a damaged record, else nil. Its
 // position counts from the start of the batch, or of the decompressed records.
@@ -175,6 +187,9 @@ type fields struct {
 
 // next finds the fields of the next record and checks them.
 func (rs *Records) next(f *fields) bool {
+	if rs.stream != nil && rs.at == len(rs.b) && rs.err == nil {
+		rs.nextPiece()
+	}
 	if rs.err != nil {
 		return false
 	}

@@ -70,6 +70,9 @@ func (e *encoder) addProduced(raw []byte, b *producedBatch, d *batch.Decoding, c
 				break // finish refuses the batch
 			}
 		}
+		if err := d.Records.Err(); err != nil { // a large batch was decompressed again, and the context has ended
+			return explainUnpacking(err, h, d, compressedLimit(c))
+		}
 		e.text = b.text
 		return e.finish()
 	}

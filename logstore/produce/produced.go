@@ -31,7 +31,7 @@ func checkProduced(raw []byte, d *batch.Decoding, budget *batch.Budget, c *confi
 	if err != nil {
 		return b, invalidBatch(err)
 	}
-	if err := unpack(raw, &b.header, d, budget, c); err != nil {
+	if err := unpack(raw, &b.header, d, budget, compressedLimit(c)); err != nil {
 		return b, err
 	}
 	if b.header.Attributes.Control() {
@@ -107,7 +107,7 @@ func (b *producedBatch) checkRecords(d *batch.Decoding, rules *config.Rules, lim
 		b.maxTimestamp = max(b.maxTimestamp, r.Timestamp)
 	}
 	if err := d.Records.Err(); err != nil {
-		return invalidBatch(err)
+		return explainUnpacking(err, &b.header, d, limit)
 	}
 	if len(refused) > 0 {
 		return refused

@@ -11,14 +11,8 @@ import (
 	"klogfs/logstore/config"
 )
 
-// A few kilobytes can decompress to gigabytes. So a producer's batch is decompressed only up to the limit for a record, or
-// to twice that if it has several records.
-const (
-	// largestRecords is how many records of the largest size a batch has room for.
-	largestRecords = 2
-	// recordFraming is at least the size of a record's lengths and deltas.
-	recordFraming = 64
-)
+// recordFraming is at least the size of a record's lengths and deltas.
+const recordFraming = 64
 
 // unpacking has an element for each batch that is being decompressed or compressed again. More would be no faster, and
 // each takes megabytes beside the budget.
@@ -43,19 +37,24 @@ func compressedLimit(c *config.Topic) recordLimit {
 	return recordLimit{max(c.MaxMessageBytes, min(max(least, ratio*c.MaxMessageBytes), math.MaxInt32)), c.MaxMessageBytes}
 }
 
-// unpack decodes the records of a producer's batch into d. The budget may be nil.
-func unpack(raw []byte, h *batch.Header, d *batch.Decoding, budget *batch.Budget, c *config.Topic) error {
-	limit := compressedLimit(c)
+// unpack prepares the records of a producer's batch in d. A few kilobytes can decompress to gigabytes, so it ends at the
+// limit for a record, and at the size that readers can decode. The budget may be nil.
+func unpack(raw []byte, h *batch.Header, d *batch.Decoding, budget *batch.Budget, limit recordLimit) error {
 	readable := int64(batch.DefaultMaxBytes)
 	if budget != nil {
 		readable = budget.Size()
 	}
-	most := min((limit.bytes+recordFraming)*int64(min(h.Count, largestRecords)), readable)
+	record := min(limit.bytes+recordFraming, math.MaxInt32)
 	d.Decoder.Budget = budget
 	d.Decoder.Expect = 0
-	d.Decoder.MaxBytes = int(most)
-	d.Decoder.MaxRecordBytes = int(min(limit.bytes+recordFraming, math.MaxInt32))
-	err := d.Decoder.Decode(raw, &d.Records)
+	d.Decoder.MaxBytes = int(min(record*int64(h.Count), readable))
+	d.Decoder.MaxRecordBytes = int(record)
+	return explainUnpacking(d.Decoder.Decode(raw, &d.Records), h, d, limit)
+}
+
+// explainUnpacking returns the producer's error for an error of d or of its records, which may be nil.
+func explainUnpacking(err error, h *batch.Header, d *batch.Decoding, limit recordLimit) error {
+	most := int64(d.Decoder.MaxBytes)
 	switch {
 	case !batch.IsCorruption(err):
 		return err

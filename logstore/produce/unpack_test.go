@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"testing"
 
 	"klogfs/batch"
@@ -33,8 +34,7 @@ func TestLongRecordIsRefusedEarly(t *testing.T) {
 			if !errors.Is(err, ErrTooLarge) {
 				t.Errorf("%s, %d: %v", codec, sizes, err)
 			}
-			declared := codec == batch.CodecZstd && len(sizes) > 1 // then the buffer has the whole size at once
-			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit && !declared {
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit {
 				t.Errorf("%s, %d: %d bytes were allocated", codec, sizes, allocated)
 			}
 		}
@@ -48,18 +48,29 @@ func TestLimitsBeforeCompression(t *testing.T) {
 	const limit = 16 << 20
 	largest := zeros(t, batch.CodecZstd, limit-1, 1000)
 	longer := zeros(t, batch.CodecZstd, limit+1)
-	many := zeros(t, batch.CodecZstd, limit-1, limit-1, 1000)
 	usual, _ := newProducer(t, nil)
 	raised, _ := newProducer(t, map[string]string{"max.message.bytes": "3000000"})
 	if _, err := usual.AppendBatch(largest); err != nil {
 		t.Errorf("a record at the limit: %v", err)
 	}
-	for name, raw := range map[string][]byte{"a longer record": longer, "many records": many} {
-		if _, err := usual.NewBatchWriter().Write(bytes.Clone(raw)); !errors.Is(err, ErrTooLarge) {
-			t.Errorf("%s: %v", name, err)
+	if _, err := usual.NewBatchWriter().Write(bytes.Clone(longer)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("a longer record: %v", err)
+	}
+	if _, err := raised.AppendBatch(longer); err != nil {
+		t.Errorf("a longer record with a higher max.message.bytes: %v", err)
+	}
+}
+
+func TestLargeBatchOfSmallRecords(t *testing.T) {
+	const records = 40
+	raw := zeros(t, batch.CodecZstd, slices.Repeat([]int{1 << 20}, records)...)
+	for _, compression := range []string{"producer", "lz4"} {
+		p, _ := newProducer(t, map[string]string{"compression.type": compression})
+		if _, err := p.AppendBatch(raw); err != nil {
+			t.Errorf("%s: %v", compression, err)
 		}
-		if _, err := raised.AppendBatch(raw); err != nil {
-			t.Errorf("%s with a higher max.message.bytes: %v", name, err)
+		if _, err := p.NewBatchWriter().Write(bytes.Clone(raw)); err != nil || p.EndOffset() != 2*records {
+			t.Errorf("%s: the log ends at %d: %v", compression, p.EndOffset(), err)
 		}
 	}
 }
