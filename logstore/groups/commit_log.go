@@ -30,6 +30,8 @@ type commitLog struct {
 	next      int64 // the offset of the next record to read
 	shortened int64 // TimesShortened of the partition when it was read
 	groups    map[string]*groupCommits
+	// byTopic has the groups with commits for each topic, and the number of these commits.
+	byTopic map[string]map[*groupCommits]int
 	// open has the open transactions with commits, by producer.
 	open map[int64]*openTransaction
 	// shareGroups has the keys of the records that describe each share group.
@@ -61,6 +63,7 @@ func (g *Groups) read(p *partition.Log) error {
 		l = &commitLog{
 			next: p.LogStartOffset(), shortened: shortened, room: &g.room,
 			groups: map[string]*groupCommits{}, open: map[int64]*openTransaction{}, shareGroups: map[string]map[string]bool{},
+			byTopic: map[string]map[*groupCommits]int{},
 		}
 		g.logs[p] = l
 	}

@@ -10,21 +10,60 @@ import (
 	"klogfs/logstore/partition"
 )
 
+// A selection is some of the commits for a topic.
+type selection struct {
+	topic string
+	has   func(number int32, c Committed) bool
+}
+
+// addToTopic notes that a group has another commit for a topic.
+func (l *commitLog) addToTopic(g *groupCommits, topic string) {
+	if l.byTopic[topic] == nil {
+		l.byTopic[topic] = map[*groupCommits]int{}
+	}
+	l.byTopic[topic][g]++
+}
+
+func (l *commitLog) removeFromTopic(g *groupCommits, topic string) {
+	groups := l.byTopic[topic]
+	groups[g]--
+	if groups[g] == 0 {
+		delete(groups, g)
+	}
+	if len(groups) == 0 {
+		delete(l.byTopic, topic)
+	}
+}
+
+// tombstones returns those for the selected commits. It looks only at the groups that have commits for their topic.
+func (l *commitLog) tombstones(selected selection) (found []coordinator.OffsetCommit) {
+	for group := range l.byTopic[selected.topic] {
+		for tp, c := range group.commits {
+			if tp.Topic == selected.topic && selected.has(tp.Partition, c.Committed) {
+				found = append(found, tombstone(group.name, tp))
+			}
+		}
+	}
+	return found
+}
+
 // TopicDeleted deletes the commits for a deleted topic.
 func (g *Groups) TopicDeleted(name, topicID string) {
-	g.deleteOutdated(func(tp layout.TopicPartition, c Committed) bool { return tp.Topic == name && c.mayBeFor(topicID) })
+	g.deleteOutdated(selection{name, func(_ int32, c Committed) bool { return c.mayBeFor(topicID) }})
 }
 
 // PartitionDeleted deletes the commits for a deleted partition.
 func (g *Groups) PartitionDeleted(deleted layout.TopicPartition, topicID string) {
-	g.deleteOutdated(func(tp layout.TopicPartition, c Committed) bool { return tp == deleted && c.mayBeFor(topicID) })
+	g.deleteOutdated(selection{deleted.Topic, func(number int32, c Committed) bool {
+		return number == deleted.Partition && c.mayBeFor(topicID)
+	}})
 }
 
-// deleteOutdated deletes the commits that a function selects, or lets Settle delete them if
+// deleteOutdated deletes some commits, or lets Settle delete them if
 // __consumer_offsets isn't open yet. Errors are only logged, because
 // the commits do no harm: a new topic has another ID, and DeleteFormerFrom is called before a partition
 // is created.
-func (g *Groups) deleteOutdated(selected func(layout.TopicPartition, Committed) bool) {
+func (g *Groups) deleteOutdated(selected selection) {
 	g.committing.Lock()
 	defer g.committing.Unlock()
 	err := g.deleteCommits(selected)
@@ -49,21 +88,19 @@ func (g *Groups) warnNotDeleted(cause error) {
 func (g *Groups) DeleteFormer(former layout.TopicPartition) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()
-	return g.deleteCommits(func(tp layout.TopicPartition, _ Committed) bool { return tp == former })
+	return g.deleteCommits(selection{former.Topic, func(number int32, _ Committed) bool { return number == former.Partition }})
 }
 
 // DeleteFormerFrom is like DeleteFormer, for a partition and all later ones of its topic.
 func (g *Groups) DeleteFormerFrom(first layout.TopicPartition) error {
 	g.committing.Lock()
 	defer g.committing.Unlock()
-	return g.deleteCommits(func(tp layout.TopicPartition, _ Committed) bool {
-		return tp.Topic == first.Topic && tp.Partition >= first.Partition
-	})
+	return g.deleteCommits(selection{first.Topic, func(number int32, _ Committed) bool { return number >= first.Partition }})
 }
 
-// deleteCommits durably deletes the commits that a function selects. It returns ErrRecovering if
+// deleteCommits durably deletes some commits. It returns ErrRecovering if
 // __consumer_offsets isn't open yet. The caller must hold committing.
-func (g *Groups) deleteCommits(selected func(layout.TopicPartition, Committed) bool) error {
+func (g *Groups) deleteCommits(selected selection) error {
 	logs := g.env.Partitions(layout.GroupsTopic)
 	for _, p := range logs {
 		if !p.IsReady() {
@@ -74,12 +111,8 @@ func (g *Groups) deleteCommits(selected func(layout.TopicPartition, Committed) b
 	err := g.refresh(logs)
 	found := map[*partition.Log][]coordinator.OffsetCommit{}
 	for p, l := range g.logs {
-		for name, group := range l.groups {
-			for tp, c := range group.commits {
-				if selected(tp, c.Committed) {
-					found[p] = append(found[p], tombstone(name, tp))
-				}
-			}
+		if commits := l.tombstones(selected); len(commits) > 0 {
+			found[p] = commits
 		}
 	}
 	g.mu.Unlock()

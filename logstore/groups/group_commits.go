@@ -110,7 +110,13 @@ func (l *commitLog) set(c *coordinator.OffsetCommit, at int64) {
 			pending.replaced = true
 		}
 	}
-	l.countCommit(g, tp, g.commits[tp], false, -1)
+	old := g.commits[tp]
+	l.countCommit(g, tp, old, false, -1)
+	if old == nil && !c.Tombstone {
+		l.addToTopic(g, tp.Topic)
+	} else if old != nil && c.Tombstone {
+		l.removeFromTopic(g, tp.Topic)
+	}
 	if c.Tombstone {
 		delete(g.commits, tp)
 		g.removed++

@@ -38,7 +38,7 @@ type Groups struct {
 	// committing is held while commits are appended or deleted.
 	committing locks.Mutex[locks.GroupsCommitting]
 	// deleted selects the commits that Settle must delete. It is guarded by committing.
-	deleted []func(layout.TopicPartition, Committed) bool
+	deleted []selection
 	// settled is closed when Settle has finished.
 	settled chan struct{}
 	// allReset is set once no log needs BeforeAppend any more.
