@@ -64,9 +64,7 @@ func (st *State) readIndexes(segs []*segment.Segment) error {
 			return err
 		}
 		st.mu.Lock()
-		for producer, ended := range earlier {
-			st.ended[producer] = append(ended, st.ended[producer]...)
-		}
+		st.addEarlier(earlier)
 		st.since.Store(first)
 		st.mu.Unlock()
 	}
@@ -80,9 +78,7 @@ func (st *State) readIndexes(segs []*segment.Segment) error {
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for producer, ended := range later {
-		st.ended[producer] = append(st.ended[producer], ended...)
-	}
+	st.addLater(later)
 	st.indexed.Store(to)
 	return nil
 }

@@ -25,6 +25,8 @@ type State struct {
 	// Those that ended below the offset since are missing.
 	ended map[int64][]endedTxn
 	since atomic.Int64
+	// byOffset has the same transactions as ended.
+	byOffset endedIndex
 
 	// The position from which read continues, and the offset of the next batch there. pos is stored before
 	// seg and loaded after it, so that unread never returns too little.
@@ -88,6 +90,7 @@ func (st *State) end(producer, last int64, doubt error) index.AbortedTxn {
 	st.removeOpen(producer)
 	txn.LastStableOffset = st.stable(last + 1)
 	st.ended[producer] = append(st.ended[producer], endedTxn{txn, doubt})
+	st.byOffset.add(endedTxn{txn, doubt})
 	return txn
 }
 
@@ -106,6 +109,8 @@ func (st *State) Forget(first int64) {
 			st.ended[producer] = slices.Clone(ended[i:])
 		}
 	}
+	st.byOffset = endedIndex{}
+	st.byOffset.addAll(st.ended)
 }
 
 // endedFrom returns the index of the first transaction whose marker is at or after an offset.
@@ -150,9 +155,7 @@ func (st *State) readEarlier(log Log) error {
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for producer, ended := range earlier.ended {
-		st.ended[producer] = append(ended, st.ended[producer]...)
-	}
+	st.addEarlier(earlier.ended)
 	st.since.Store(segs[0].Base)
 	return nil
 }

@@ -243,16 +243,11 @@ func (t *Transactions) AbortedBetween(from, to int64) ([]index.AbortedTxn, error
 	st.mu.RLock()
 	defer st.mu.RUnlock()
 	var all []index.AbortedTxn
-	for _, ended := range st.ended {
-		for _, e := range ended[endedFrom(ended, from):] {
-			if e.FirstOffset >= to {
-				break
-			}
-			if e.doubt != nil {
-				return nil, e.doubt
-			}
-			all = append(all, e.AbortedTxn)
+	for _, e := range st.byOffset.find(func(s span) bool { return s.last >= from && s.first < to }) {
+		if e.doubt != nil {
+			return nil, e.doubt
 		}
+		all = append(all, e.AbortedTxn)
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].FirstOffset < all[j].FirstOffset })
 	return all, nil
