@@ -150,6 +150,7 @@ func openBucket(c *cli.Context, address string, follow bool, log *slog.Logger) (
 		return nil, err
 	}
 	opts.Follow = follow
+	opts.FailFast = c.Command.Name == "serve"
 	d, err := bucket.Open(c.Context, address, opts)
 	return d, hintKey(c, err)
 }

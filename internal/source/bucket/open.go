@@ -42,6 +42,8 @@ type Options struct {
 	CacheBytes int64
 	// CacheAll keeps all blocks there. It is for callers that read files several times.
 	CacheAll bool
+	// FailFast makes reads fail at once during an outage. It is for a server, whose clients try again by themselves.
+	FailFast bool
 	// Log may be nil.
 	Log *slog.Logger
 }
@@ -97,7 +99,9 @@ func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, e
 	}
 	d := &Disk{store: store, codec: opts.Codec, root: root, dir: root, shards: newShardCache()}
 	d.log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
-	d.blocks = blocks.NewReader(store, opts.Codec, blocks.Options{SpillDir: opts.CacheDir, SpillBytes: cacheBytes(opts), SpillAll: opts.CacheAll, Log: d.log})
+	d.blocks = blocks.NewReader(store, opts.Codec, blocks.Options{
+		SpillDir: opts.CacheDir, SpillBytes: cacheBytes(opts), SpillAll: opts.CacheAll, FailFast: opts.FailFast, Log: d.log,
+	})
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	context.AfterFunc(d.ctx, func() { _ = d.blocks.Close() }) // a temporary file loses nothing
 	d.tree.Store(newTree(state))

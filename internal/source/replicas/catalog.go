@@ -25,6 +25,7 @@ import (
 type catalog struct {
 	current atomic.Pointer[listing]
 	cluster metalog.TopicConfigs
+	look    look
 
 	mu sync.Mutex // held during a listing
 	// logs is kept between listings, because each knows what was verified.
@@ -46,13 +47,26 @@ func (s *Set) Catalog(fresh bool) *source.Catalog {
 	if s.own != nil {
 		return s.own.catalog()
 	}
-	const maxAge = time.Second
+	if s.patience == nil {
+		return s.listed(fresh)
+	}
+	if fresh || time.Since(s.catalog.current.Load().begun) >= listingLife {
+		s.patience.await(&s.catalog.look, func() { s.listed(true) })
+	}
+	return &s.catalog.current.Load().Catalog
+}
+
+// listingLife is the age up to which a listing counts as current.
+const listingLife = time.Second
+
+// listed returns a current listing, or a new one if fresh is set.
+func (s *Set) listed(fresh bool) *source.Catalog {
 	c, now := &s.catalog, time.Now()
 	last := c.current.Load()
 	switch {
 	case fresh:
 		c.mu.Lock()
-	case now.Sub(last.begun) < maxAge || !c.mu.TryLock():
+	case now.Sub(last.begun) < listingLife || !c.mu.TryLock():
 		return &last.Catalog
 	}
 	defer c.mu.Unlock()

@@ -4,7 +4,9 @@ package replicas
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +23,10 @@ type Log struct {
 	set *Set
 	// best is the replica that is read, as the last refresh has found it.
 	best atomic.Pointer[replica]
+
+	// known is the last best one without an error, or nil.
+	known atomic.Pointer[replica]
+	look  look
 
 	mu       sync.Mutex // held during a refresh
 	replicas []*replica
@@ -80,6 +86,11 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 		l.replicas[i] = r.refreshed()
 	}
 	best := slices.MaxFunc(l.replicas, l.compare)
+	if best.err == nil {
+		l.known.Store(best)
+	} else if old.err == nil && errors.Is(best.err, source.ErrUnavailable) { // clients get only a code
+		l.set.log.Error("partition can't be served until the bucket answers", slog.Any("cause", best.err))
+	}
 	l.best.Store(best)
 	l.checked = now
 	if best.End != old.End {
@@ -178,6 +189,9 @@ func (r *replica) refreshed() *replica {
 }
 
 func (l *Log) State(fresh bool) (source.LogState, error) {
+	if !fresh && l.set.patience != nil {
+		return l.lastState()
+	}
 	maxAge := recent
 	if fresh {
 		maxAge = 0

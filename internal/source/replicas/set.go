@@ -28,6 +28,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
+	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/internal/source/local"
 	"klogfs/logstore"
@@ -51,6 +52,9 @@ type Set struct {
 	skipCorrupt bool
 	// verifying has an element for each fetch that reads batches, which takes memory.
 	verifying chan struct{}
+
+	// patience is nil unless the logs are in a bucket.
+	patience *patience
 
 	catalog catalog
 	poller  poller
@@ -171,6 +175,9 @@ func (s *Set) start(stateDir string) (err error) {
 		return nil
 	}
 	s.Catalog(true)
+	if location.IsBucket(s.info.LogDirs[0]) {
+		s.patience = &patience{limit: timelimit.Of(bucketPatience)}
+	}
 	if i := slices.IndexFunc(s.stores, (*logstore.Store).IsMirror); i >= 0 && !s.borrowed {
 		mirror := local.NewOn(s.disk, s.stores[i]).Can.Mirror
 		s.metrics = func(to metric.To) { mirror().Collect(to) }

@@ -3,11 +3,9 @@ package blocks
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"klogfs/internal/source/bucket/format"
-	"klogfs/internal/source/bucket/objects"
 )
 
 // The limits of requests, in stored bytes. A small request counts as leastWeight, which limits their number.
@@ -148,6 +146,10 @@ func join(downloads []*download) (requests []request) {
 // send makes the requests for some downloads, as soon as there is room. known is the last outage before they were wanted.
 func (r *Reader) send(downloads []*download, isAhead bool, known *opaqueError) {
 	for _, q := range join(downloads) {
+		if err := r.lastingOutage(q); err != nil {
+			r.finish(q, err)
+			continue
+		}
 		release, err := r.awaitRoom(q, isAhead)
 		if err != nil {
 			r.finish(q, err)
@@ -179,25 +181,6 @@ func (r *Reader) awaitRoom(q request, isAhead bool) (release func(), err error) 
 		r.aheadInFlight.Release(aheadWeight)
 	}
 	return release, r.inFlight.Acquire(r.ctx, weight) // only Close makes it fail
-}
-
-// outageAfter returns the failure of a request for which another one has waited. If that one tried too, a queue would
-// multiply the time limit.
-func (r *Reader) outageAfter(known *opaqueError) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.outage == known {
-		return nil
-	}
-	return r.outage
-}
-
-func (r *Reader) noteOutage(err error) {
-	if errors.Is(err, objects.ErrUnavailable) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.outage = &opaqueError{err}
-	}
 }
 
 // finish ends the downloads of a request. Those without bytes get the error.

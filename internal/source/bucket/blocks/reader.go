@@ -15,6 +15,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -36,11 +37,13 @@ type Options struct {
 	SpillBytes int64
 	// SpillAll also keeps the blocks that were read to their end, for callers that read files again.
 	SpillAll bool
+	// FailFast makes requests fail at once while the bucket has an outage. One at a time goes on in the background.
+	FailFast bool
 	// Log gets warnings. It may be nil.
 	Log *slog.Logger
 }
 
-// Reader reads and caches blocks. It is safe for concurrent use. It doesn't remember failures, so a later call tries again.
+// Reader reads and caches blocks. It is safe for concurrent use. Without FailFast, each call after a failure tries again.
 // None of its errors matches fs.ErrNotExist or an EOF, except for io.EOF at the end of a file.
 type Reader struct {
 	store objects.Store
@@ -52,7 +55,7 @@ type Reader struct {
 	// inFlight limits all requests, and aheadInFlight those that no caller waits for yet.
 	inFlight, aheadInFlight *semaphore.Weighted
 	streams                 *streams
-	spillAll                bool
+	spillAll, failFast      bool
 	warning                 sync.Once
 
 	mu        sync.Mutex
@@ -64,6 +67,9 @@ type Reader struct {
 	downloads map[format.Block]*download
 	// outage is the last failure to reach the bucket.
 	outage *opaqueError
+	// failed is its time, or zero if the bucket has answered since. probing is set while probe runs.
+	failed  time.Time
+	probing bool
 	// spare has buffers for decoding.
 	spare [][]byte
 }
@@ -98,6 +104,7 @@ func NewReader(store objects.Store, codec format.Codec, opts Options) *Reader {
 	r.versions = lru.New[string, string](versionsKept, nil)
 	r.spill = newSpill(opts.SpillDir, opts.SpillBytes, r.log)
 	r.spillAll = opts.SpillAll
+	r.failFast = opts.FailFast
 	return r
 }
 
