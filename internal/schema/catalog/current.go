@@ -66,7 +66,7 @@ func (c *Catalog) registration(position int) Registration {
 	for _, link := range e.Links {
 		to := link.To.version
 		subject := to.Subject
-		if to.Context != e.version.Context {
+		if to.Context != "" || e.version.Context != "" { // Python's client asks for the subject as it is written here
 			subject = ":." + to.Context + ":" + to.Subject
 		}
 		r.References = append(r.References, Reference{Name: link.Name, Subject: subject, Version: int32(to.Number)})

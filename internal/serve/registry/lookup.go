@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"reflect"
 	"slices"
@@ -10,16 +11,31 @@ import (
 
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/catalog"
+	"klogfs/internal/schema/protobuf"
 	meaning "klogfs/internal/schema/registry"
 )
 
 // sent is a schema as a client sends it.
 type sent struct {
-	Type       schema.Type         `json:"schemaType"`
-	Text       string              `json:"schema"`
-	References []catalog.Reference `json:"references"`
+	Type       schema.Type    `json:"schemaType"`
+	Text       string         `json:"schema"`
+	References sentReferences `json:"references"`
 	catalog.Contract
 }
+
+// sentReferences has a limit, because a reference can take much more memory than its JSON.
+type sentReferences []catalog.Reference
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *sentReferences) UnmarshalJSON(text []byte) error {
+	const most = 256 << 10
+	if len(text) > most {
+		return errTooManyReferences
+	}
+	return json.Unmarshal(text, (*[]catalog.Reference)(s))
+}
+
+var errTooManyReferences = refuse(codeInvalidSchema, "the schema has too many references")
 
 func (r *request) lookUp() (any, error) {
 	v, err := r.find()
@@ -72,7 +88,11 @@ func (r *request) find() (none catalog.Registration, _ error) {
 }
 
 func (r *request) parseBody() (s sent, _ error) {
-	if json.Unmarshal(r.body, &s) != nil || s.Text == "" {
+	err := json.Unmarshal(r.body, &s)
+	if errors.Is(err, errTooManyReferences) {
+		return s, errTooManyReferences
+	}
+	if err != nil || s.Text == "" {
 		return s, refuse(codeInvalidSchema, `the request is not JSON with a "schema"`)
 	}
 	s.Type = cmp.Or(s.Type, schema.Avro)
@@ -119,7 +139,10 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 	}
 	other := &schema.Schema{Type: v.Type, Text: text, References: registered.References}
 	if v.Type == schema.Protobuf {
-		return meaning.Same(registered, other)
+		return protobuf.SameDeclarations(registered, other)
+	}
+	if countValues(text) > 8*countValues(v.Text) { // no spelling has that many, and each takes memory
+		return false
 	}
 	var a, b any
 	if json.Unmarshal([]byte(v.Text), &a) != nil || json.Unmarshal([]byte(text), &b) != nil {
@@ -129,6 +152,11 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 		return reflect.DeepEqual(plainAvro(a), plainAvro(b)) && meaning.Same(registered, other)
 	}
 	return reflect.DeepEqual(a, b)
+}
+
+// countValues returns an upper bound of the number of values in some JSON.
+func countValues(text string) int {
+	return 1 + strings.Count(text, ",") + strings.Count(text, "[") + strings.Count(text, "{")
 }
 
 // plainAvro returns the JSON of an Avro schema without namespaces, and without what Avro's library leaves out when it prints one.

@@ -138,6 +138,9 @@ func TestSubjects(t *testing.T) {
 		"GET /config/copy?defaultToGlobal=true", `FULL`,
 		"GET /config/nick", `{"alias":"orders-value"}`,
 		"GET /mode", `READONLY`,
+		"GET /subjects/a%2Fb/versions/", `[1]`,
+		"GET /", `{}`,
+		"GET /contexts/.eu/", `{}`,
 		"GET /nothing", `"error_code":404,`,
 	)
 	var first described
@@ -209,6 +212,57 @@ func TestAmbiguousIDs(t *testing.T) {
 	)
 	r.add("part", 1, 5, orderV2, "")
 	r.check("GET /schemas/ids/4", "given to another schema")
+}
+
+// TestReferenceInContext: a client that asks for a reference as it is written doesn't get a namesake in the default context.
+func TestReferenceInContext(t *testing.T) {
+	const reference = `,"references":[{"name":"shop.Order","subject":":.eu:part","version":1}]`
+	r := newRig(t)
+	r.add("part", 1, 1, orderV1, "")
+	r.add(":.eu:part", 1, 1, orderV2, "")
+	r.add(":.eu:whole", 1, 2, `["shop.Order"]`, reference)
+	r.check(
+		"GET /schemas/ids/2?subject=whole", reference,
+		post("/subjects/:.eu:whole", `["shop.Order"]`, reference), `"id":2`,
+		post("/subjects/:.eu:whole", `["shop.Order"]`, strings.Replace(reference, ":.eu:", "", 1)), `"id":2`,
+	)
+}
+
+// TestLookUpEnums: serializers look up each file that they import, also one that has only enums, or enums for other files.
+func TestLookUpEnums(t *testing.T) {
+	const kind = `,"schemaType":"PROTOBUF"`
+	r := newRig(t)
+	for subject, rest := range map[string]string{"alone": "", "unused": "message M { int32 a = 1; oneof o { M b = 2; M c = 3; } }"} {
+		file := func(values string) string { return `syntax = "proto3"; package p; enum E {` + values + `}` + rest }
+		r.add(subject, 1, len(subject), file("A = 0;"), kind)
+		r.add(subject, 2, len(subject)+10, file("A = 0; B = 1;"), kind)
+		_, descriptor := r.ask("GET /subjects/" + subject + "/versions/1/schema?format=serialized")
+		r.check(
+			post("/subjects/"+subject, descriptor, kind), `"version":1`,
+			post("/subjects/"+subject, file("A=0;B=1;"), kind), `"version":2`,
+			post("/subjects/"+subject+"/versions", file("A = 0; B = 1; C = 2;"), kind), "run a real registry",
+			post("/subjects/"+subject, "message First {}"+file("A = 0;")[len(`syntax = "proto3";`):], kind), `"error_code":40403`,
+		)
+	}
+}
+
+// TestHints: "not found" says what is wrong with the topic.
+func TestHints(t *testing.T) {
+	r := newRig(t)
+	r.add("s", 1, 1, `"int"`, "")
+	if err := r.set.Writer().GrowTopic("_schemas", 3); err != nil {
+		t.Fatal(err)
+	}
+	r.check("GET /schemas/ids/2", "has 3 partitions")
+	if err := r.set.Writer().AlterTopicConfig("_schemas", map[string]string{"cleanup.policy": "delete"}); err != nil {
+		t.Fatal(err)
+	}
+	r.add("s", 2, 2, `"long"`, "")
+	store, _ := r.set.Writer().Opened()
+	if _, err := teststore.Partition(t, store, "_schemas-0").DeleteRecords(2); err != nil {
+		t.Fatal(err)
+	}
+	r.check("GET /schemas/ids/2", "are gone")
 }
 
 // TestTopicChanges: a new topic has other schemas for the same IDs.

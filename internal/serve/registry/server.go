@@ -1,13 +1,14 @@
 // Package registry answers the requests of Confluent's schema registry that read and look up, from the topic in which a
 // registry has stored its schemas. So consumers can decode a backup or a dead disk. It never registers a schema.
 //
-//	server.go    HTTP, logins and limits
-//	topic.go     reading the topic into a catalog
-//	request.go   the parts of a request, and errors
-//	schemas.go   /schemas: schemas by ID and GUID
-//	subjects.go  /subjects: their versions
-//	lookup.go    finding the version that has a client's schema
-//	settings.go  /config, /mode, /contexts and /associations
+//	server.go       HTTP, logins and limits
+//	connections.go  the limit of connections
+//	topic.go        reading the topic into a catalog
+//	request.go      the parts of a request, and errors
+//	schemas.go      /schemas: schemas by ID and GUID
+//	subjects.go     /subjects: their versions
+//	lookup.go       finding the version that has a client's schema
+//	settings.go     /config, /mode, /contexts and /associations
 package registry
 
 import (
@@ -23,7 +24,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/netutil"
 	"golang.org/x/sync/semaphore"
 
 	"klogfs/internal/base/timelimit"
@@ -44,8 +44,6 @@ type Options struct {
 }
 
 const (
-	// mostConnections can be open. Further clients wait until one is closed or idle for too long.
-	mostConnections = 256
 	// smallRequest limits the bytes before the body of a request, and those of a body that doesn't count as large.
 	smallRequest = 64 << 10
 	// mostBody limits the body of a request. JSON needs more bytes than the schema in it.
@@ -55,10 +53,13 @@ const (
 // Server answers a registry's clients.
 type Server struct {
 	Options
-	topic  *topic
-	routes *http.ServeMux
+	topic       *topic
+	routes      *http.ServeMux
+	connections connections
 	// working is held while an answer is computed, which can mean compiling schemas.
 	working *semaphore.Weighted
+	// comparing takes its place for a look-up, which may compile each version of a subject. So consumers don't wait for that.
+	comparing *semaphore.Weighted
 	// large is held while a request or its answer can take megabytes. So slow clients with such requests delay no others.
 	large *semaphore.Weighted
 }
@@ -66,16 +67,18 @@ type Server struct {
 // New returns a server for the schemas in a source.
 func New(from source.Stored, opts Options) *Server {
 	s := &Server{
-		Options: opts,
-		topic:   newTopic(from, opts.Topic, opts.Log),
-		routes:  http.NewServeMux(),
-		working: semaphore.NewWeighted(int64(2 * runtime.GOMAXPROCS(0))),
-		large:   semaphore.NewWeighted(2),
+		Options:     opts,
+		topic:       newTopic(from, opts.Topic, opts.Log),
+		routes:      http.NewServeMux(),
+		working:     semaphore.NewWeighted(int64(2 * runtime.GOMAXPROCS(0))),
+		comparing:   semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0))),
+		connections: connections{open: map[net.Conn]*connection{}},
+		large:       semaphore.NewWeighted(2),
 	}
 	for pattern, answer := range routes {
 		method, path, _ := strings.Cut(pattern, " ")
 		s.routes.Handle(pattern, s.handler(answer))
-		s.routes.Handle(method+" /contexts/{context}"+path, s.handler(answer))
+		s.routes.Handle(method+" /contexts/{context}"+strings.TrimSuffix(path, "/{$}"), s.handler(answer))
 	}
 	s.routes.Handle("/", s.handler((*request).unknown))
 	return s
@@ -112,7 +115,6 @@ var routes = map[string]func(*request) (any, error){
 
 // Serve accepts connections until the context ends. Then it closes them and the listener.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
-	l = netutil.LimitListener(l, mostConnections)
 	if s.TLS != nil {
 		l = tls.NewListener(l, s.TLS)
 	}
@@ -126,6 +128,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		IdleTimeout:       timelimit.Of(5 * time.Second), // clients cache schemas, and seldom come back
 		ErrorLog:          slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
+		ConnContext:       s.connections.admit,
+		ConnState:         s.connections.noteState,
 	}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // clients try again
 	defer stop()
@@ -138,10 +142,17 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.connections.isFull() { // a client that asks often enough would never give up its place
+		w.Header().Set("Connection", "close")
+	}
 	if !s.admits(r) {
 		w.Header().Set("WWW-Authenticate", `Basic realm="klogfs"`)
 		s.write(w, r, nil, errLogin)
 		return
+	}
+	if path := r.URL.EscapedPath(); len(path) > 1 && strings.HasSuffix(path, "/") { // it means nothing to Confluent's registry
+		r.URL.Path = strings.TrimSuffix(r.URL.Path, "/")
+		r.URL.RawPath = strings.TrimSuffix(path, "/")
 	}
 	s.routes.ServeHTTP(w, r)
 }
@@ -192,13 +203,22 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, answer func(*req
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "read the request: %v", err)
 	}
-	req := &request{Request: r, query: r.URL.Query(), body: body, contents: s.topic.current(r.Context())}
-	if err := s.working.Acquire(r.Context(), 1); err != nil {
+	return s.compute(&request{Request: r, query: r.URL.Query(), body: body}, answer)
+}
+
+// compute returns the answer to a request that has been read.
+func (s *Server) compute(r *request, answer func(*request) (any, error)) (result any, err error) {
+	s.connections.workFor(r.Request, func() { r.contents = s.topic.current(r.Context()) })
+	turn := s.working
+	if r.Method == http.MethodPost {
+		turn = s.comparing
+	}
+	if err := turn.Acquire(r.Context(), 1); err != nil {
 		return nil, err
 	}
-	defer s.working.Release(1)
-	result, err := answer(req)
-	return result, req.verdict(err)
+	defer turn.Release(1)
+	s.connections.workFor(r.Request, func() { result, err = answer(r) })
+	return result, r.verdict(err)
 }
 
 // write sends a result, or else an error.

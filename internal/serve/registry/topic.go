@@ -36,6 +36,8 @@ type topic struct {
 	catalog *catalog.Catalog
 	at      position
 	skipped bool
+	// missed is set if records were deleted before they were read.
+	missed bool
 }
 
 // position says how far which log was read.
@@ -84,11 +86,24 @@ func (t *topic) update() {
 		known.hint = fmt.Sprintf("the topic %s isn't here: add it to the backup, or name another one with --schemas-topic", t.name)
 	} else if err := t.read(found); err != nil {
 		known.unread = fmt.Errorf("can't read the topic %s: %w", t.name, err)
-	} else if t.skipped || found.Logs[0].Usage().CorruptBatches > 0 {
-		known.hint = fmt.Sprintf("records of the topic %s were skipped: see the log of klogfs", t.name)
+	} else {
+		known.hint = t.hint(found)
 	}
 	known.Catalog = t.catalog
 	t.known.Store(&known)
+}
+
+// hint returns why a topic that was read to its end may lack a schema, or "".
+func (t *topic) hint(found *source.StoredTopic) string {
+	switch {
+	case t.skipped || found.Logs[0].Usage().CorruptBatches > 0:
+		return fmt.Sprintf("records of the topic %s were skipped: see the log of klogfs", t.name)
+	case t.missed:
+		return fmt.Sprintf("the first records of the topic %s are gone: it needs cleanup.policy=compact", t.name)
+	case len(found.Logs) > 1:
+		return fmt.Sprintf("the topic %s has %d partitions, but a registry reads only the first", t.name, len(found.Logs))
+	}
+	return ""
 }
 
 // restart forgets all schemas, because a registry that starts again gives the same IDs to others.
@@ -96,6 +111,7 @@ func (t *topic) restart(topicID [16]byte) {
 	t.catalog = catalog.New()
 	t.at = position{topicID: topicID}
 	t.skipped = false
+	t.missed = false
 }
 
 // read adds the new records to the catalog.
@@ -112,6 +128,7 @@ func (t *topic) read(found *source.StoredTopic) error {
 	if found.ID != t.at.topicID || isRewritten {
 		t.restart(found.ID)
 	}
+	t.missed = t.missed || t.at.next < state.Start
 	t.at.next = max(t.at.next, state.Start)
 	for {
 		from := t.at.next
