@@ -3,15 +3,23 @@ ip link set lo up
 mount -t tmpfs tmpfs /run
 podman build --quiet --file "$1/examples/Containerfile" --tag klogfs "$2"
 file=$1/examples/compose.yaml
-compose() { podman-compose --project-name example --file "$file" "$@"; }
+# Debian's podman-compose puts a shell before a health check. This gives Podman the check as later versions do.
+cat > podman-without-shell <<'END'
+#!/bin/bash
+words=()
+for word; do
+	[[ $word != '/bin/sh -c '* ]] || word=$(jq -cn --arg line "${word#/bin/sh -c }" '$line | split("\u0027 \u0027")')
+	words+=("$word")
+done
+exec podman "${words[@]}"
+END
+chmod +x podman-without-shell
+compose() { podman-compose --podman-path "$PWD/podman-without-shell" --project-name example --file "$file" "$@"; }
 trap 'podman logs example_kafka_1 || true; podman rm --all --force --time 0' EXIT
 soon() { timeout 120 bash -c "until $1; do sleep 0.1; done"; }
 healthy() {
-	# Without systemd, Podman runs no health checks, so this waits in its place.
-	# Also, Debian's podman-compose would put a shell before this one.
-	local check
-	check=$(grep -oP 'test: \[CMD, \K[^]]+' "$file" | tr -d ,)
-	soon "podman exec example_kafka_1 $check"
+	soon 'podman healthcheck run example_kafka_1' # without systemd, no timer does that
+	[ "$(podman inspect --format '{{.State.Health.Status}}' example_kafka_1)" = healthy ]
 }
 
 compose up --detach kafka
