@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/daemon"
 	"klogfs/logstore/config"
 )
 
@@ -34,6 +35,8 @@ var (
 	otherVariable = lazy.Regexp(`^KLOGFS_(KEY_FILE|MIN_TIME_LIMIT|REQUIRE|SEED|SOAK|CRASHES|(KAFKA|TEST|BENCH)_(DIR|VERSION|PROGRAM|ISOLATED))=`)
 	// serviceVariable matches those that Kubernetes sets for a service whose name begins with klogfs.
 	serviceVariable = lazy.Regexp(`^\w*_(SERVICE_(HOST|PORT\w*)=|PORT_\d+_(TCP|UDP|SCTP)\w*=|PORT=(tcp|udp|sctp)://)`)
+	// protectionVariable matches those that are meant to turn on logins or TLS. The server must not start without these.
+	protectionVariable = lazy.Regexp(`^KLOGFS_(USERS|TLS|SSL|SASL)(_|$)`)
 	// brokerVariable matches the settings that a broker's image needs, and captures what may be another property.
 	brokerVariable = lazy.Regexp(`^KAFKA_(?:CFG_\w+|(?:ADVERTISED_)?LISTENERS|CREATE_TOPICS|ZOOKEEPER_CONNECT|PROCESS_ROLES|(\w+))$`)
 )
@@ -135,7 +138,12 @@ func unknownVariable(c *cli.Context, variable string, known []string) error {
 	if near := usertext.NearMiss(propertyOf(name), names); near != "" {
 		return usage("unknown variable %s: did you mean %s?", variable, known[slices.Index(names, near)])
 	}
-	warn(c, "%s has no effect: klogfs serve has no such flag", variable)
+	if protectionVariable().MatchString(variable) {
+		return usage("unknown variable %s: logins need KLOGFS_USERS, and TLS needs KLOGFS_TLS_CERT and KLOGFS_TLS_KEY", variable)
+	}
+	if !daemon.InBackground() { // the process that has started it has warned
+		warn(c, "%s has no effect: klogfs serve has no such flag", variable)
+	}
 	return nil
 }
 
