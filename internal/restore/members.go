@@ -43,11 +43,22 @@ func (r *restore) keptGroups(ctx context.Context, p *part, l *groupLog, dismisse
 			dismissed.add(g, "they have read records that the store has lost")
 		default:
 			for _, record := range g.Records {
-				kept = append(kept, logcopy.Record{Key: record.Key, Value: record.Value})
+				kept = append(kept, forBroker(record))
 			}
 		}
 	}
 	return kept, nil
+}
+
+// forBroker returns a record of a group. A broker takes a classic group in a rebalance for a stable one, and would hand out
+// outdated assignments. So that gets a generation which no member has, and all must join again.
+func forBroker(record coordinator.Record) logcopy.Record {
+	g, isClassic := coordinator.ParseClassicGroup(record)
+	if isClassic && len(g.Members) > 0 && g.Changed == coordinator.InRebalance {
+		g.Generation++
+		record = g.Record()
+	}
+	return logcopy.Record{Key: record.Key, Value: record.Value}
 }
 
 // whyMembersEnd returns the reason why no member can go on with the broker, or "" if there is none.

@@ -93,3 +93,22 @@ func TestMembers(t *testing.T) {
 		})
 	}
 }
+
+// TestMembersInARebalance: the members may know the saved generation, but its assignments are those of the last one.
+func TestMembersInARebalance(t *testing.T) {
+	s := newSource(t, "a-0", "__consumer_offsets-0")
+	for name, changed := range map[string]int64{"stable": 5, "rebalancing": coordinator.InRebalance} {
+		g := coordinator.ClassicGroup{Name: name, Generation: 7, Changed: changed, Members: []coordinator.ClassicMember{{ID: "m"}}}
+		s.must(grouplog.Append(s.part("__consumer_offsets-0").Files(), []coordinator.Record{g.Record()}))
+	}
+	r := run(t, s.closed(), restore.Options{})
+	got := map[string]int32{}
+	for record, err := range teststore.Partition(t, r.open(), "__consumer_offsets-0").Records(0) {
+		s.must(err)
+		g, _ := coordinator.ParseClassicGroup(coordinator.Record{Key: record.Key, Value: record.Value})
+		got[g.Name] = g.Generation
+	}
+	if got["stable"] != 7 || got["rebalancing"] != 8 {
+		t.Errorf("the generations are %v", got)
+	}
+}

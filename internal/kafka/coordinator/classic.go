@@ -29,6 +29,9 @@ type ClassicGroup struct {
 	Members []ClassicMember
 }
 
+// InRebalance takes the place of ClassicGroup.Changed if a store has saved the group during a rebalance.
+const InRebalance = -1
+
 // ClassicMember is a member of a ClassicGroup.
 type ClassicMember struct {
 	ID string

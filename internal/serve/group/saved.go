@@ -16,7 +16,7 @@ import (
 // left would own its partitions again. Here, a rebalance is saved too. Its record has the generation that the rebalance leads
 // to, the last assignments, and inRebalance in place of a time. A broker takes that for a stable group, whose leader joins
 // again, and so starts a rebalance.
-const inRebalance = -1
+const inRebalance = coordinator.InRebalance
 
 // save writes the record of a group that has members.
 func (g *group) save() {
