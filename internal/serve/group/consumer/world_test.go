@@ -59,8 +59,12 @@ func run(t *testing.T, test func(*testing.T, *world)) {
 	})
 }
 
-func (*world) pass(d time.Duration) {
-	time.Sleep(d)
+// pass lets the timers run. A test may use the group without its lock in between, so pass puts that before them.
+func (w *world) pass(d time.Duration) {
+	w.mu.Lock()
+	woken := time.After(d)
+	w.mu.Unlock()
+	<-woken
 	synctest.Wait()
 }
 
