@@ -85,5 +85,6 @@ func (d *declarations) addField(f protoreflect.FieldDescriptor) {
 	} else if f.Enum() != nil {
 		typeName = f.Enum().FullName()
 	}
-	d.add("field", f.FullName(), f.ContainingMessage().FullName(), f.Number(), f.Cardinality(), f.Kind(), typeName, f.HasPresence(), oneofName(f))
+	owner := f.ContainingMessage().FullName() // an extension is declared elsewhere
+	d.add("field", f.FullName(), owner, f.Number(), f.Cardinality(), f.Kind(), typeName, f.HasPresence(), oneofName(f))
 }
