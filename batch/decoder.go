@@ -23,8 +23,8 @@ type Decoder struct {
 	MaxBytes int
 	// MaxRecordBytes, if not 0, is for checking a producer's batch with little memory. A batch of
 	// over 8 MiB is then decompressed while Records.Next goes on, which may fail as Decode does, and
-	// with ErrTooLarge at a longer record. Only Next, Reset and Err may be used, a record is valid
-	// until the next one, and other such batches wait until Trim is called.
+	// with ErrTooLarge at a longer record. Only Next, Reset, Err and Size may be used, a record is
+	// valid until the next one, and other such batches wait until Trim is called.
 	MaxRecordBytes int
 	// Expect is the size of the next batch's decompressed records in bytes, or 0 if it is
 	// unknown.

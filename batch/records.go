@@ -59,7 +59,12 @@ type RecordHeader struct {
 }
 
 // Size returns the size of the decompressed records in bytes.
-func (rs *Records) Size() int { return len(rs.b) }
+func (rs *Records) Size() int {
+	if rs.stream != nil { // known once all records were read
+		return rs.stream.size
+	}
+	return len(rs.b)
+}
 
 // Clone returns a copy that has its own bytes and starts at the first record.
 func (rs *Records) Clone() Records {

@@ -58,23 +58,7 @@ func (p *Producer) encodeProduced(ctx context.Context, raw []byte, e *encoder, c
 func (e *encoder) addProduced(raw []byte, b *producedBatch, d *batch.Decoding, c *config.Topic) error {
 	h := &b.header
 	if c.Recompress && h.Attributes.Codec() != c.Compression && b.marker == nil {
-		e.opts.Transactional = h.Attributes.Transactional()
-		e.opts.Producer = &batch.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch, BaseSequence: h.BaseSequence}
-		e.begin()
-		var r batch.Record
-		var headers []batch.RecordHeader
-		for d.Records.Next(&r) {
-			headers = r.AppendHeaders(headers[:0])
-			e.builder.Append(r.Timestamp, r.Key, r.Value, headers)
-			if c.Compression == batch.CodecNone && int64(e.builder.Len()) > c.MaxMessageBytes {
-				break // finish refuses the batch
-			}
-		}
-		if err := d.Records.Err(); err != nil { // a large batch was decompressed again, and the context has ended
-			return explainUnpacking(err, h, d, compressedLimit(c))
-		}
-		e.text = b.text
-		return e.finish()
+		return e.recompress(b, d, c)
 	}
 	if err := e.checkSize(h.Size()); err != nil {
 		return err

@@ -75,6 +75,19 @@ func TestLargeBatchOfSmallRecords(t *testing.T) {
 	}
 }
 
+func TestRefusalAfterRecompressionTakesLittle(t *testing.T) {
+	const size = 100 << 20
+	raw := zeros(t, batch.CodecZstd, slices.Repeat([]int{1 << 20}, size>>20)...)
+	p, _ := newProducer(t, map[string]string{"compression.type": "snappy"})
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := p.AppendBatch(raw)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrTooLarge) || allocated > size*3/4 {
+		t.Errorf("%d bytes were allocated: %v", allocated, err)
+	}
+}
+
 func TestWaitForDecompressionEnds(t *testing.T) {
 	p, _ := newProducer(t, nil)
 	for range cap(unpacking) {
