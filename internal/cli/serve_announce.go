@@ -30,10 +30,12 @@ func announceServer(c *cli.Context, server *serve.Server) {
 	out := c.App.ErrWriter
 	warnOfLeaderless(c, &st)
 	announceAccess(c, server, st.Writable)
-	for i, l := range server.Listeners {
+	for _, l := range server.Listeners {
 		server.Log.Debug("serving", slog.String("listen", l.Addr().String()), slog.String("version", version()))
-		if i > 0 {
+		if l.Addr().String() != l.Address() && c.IsSet("advertise") {
 			fmt.Fprintf(out, "klogfs: clients of %s are told to connect to %s\n", l.Addr(), l.Address())
+		} else if l != server.Listeners[0] {
+			fmt.Fprintf(out, "klogfs: also listening on %s\n", l.Address())
 		}
 	}
 	if server.Registry != nil {

@@ -53,7 +53,9 @@ func applyEnvironment(c *cli.Context) (origins, error) {
 	from := origins{}
 	for _, entry := range slices.Sorted(slices.Values(os.Environ())) {
 		var err error
-		switch name, value, _ := strings.Cut(entry, "="); {
+		name, value, _ := strings.Cut(entry, "=")
+		value = strings.TrimSuffix(value, "\r") // from a file with CRLF
+		switch {
 		case !strings.HasPrefix(name, variablePrefix), otherVariable().MatchString(entry), serviceVariable().MatchString(entry):
 		case flags[name] != nil:
 			err = from.setFlag(c, flags[name], name, value)
@@ -179,5 +181,5 @@ func (o origins) explain(err error) error {
 	if len(notes) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, strings.Join(notes, ", "))
+	return fmt.Errorf("%w (%s)", err, strings.Join(notes, ", "))
 }

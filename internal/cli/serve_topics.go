@@ -16,6 +16,14 @@ import (
 type wantedTopic struct {
 	name       string
 	partitions int32
+	config     map[string]string
+}
+
+// forSchemas returns the topic as a registry creates it. Retention would delete the schemas, and a registry reads one partition.
+func (t wantedTopic) forSchemas() wantedTopic {
+	t.partitions = max(t.partitions, 1)
+	t.config = map[string]string{"cleanup.policy": "compact"}
+	return t
 }
 
 func wantedTopics(c *cli.Context) ([]wantedTopic, error) {
@@ -29,9 +37,12 @@ func wantedTopics(c *cli.Context) ([]wantedTopic, error) {
 		if err != nil {
 			return nil, err
 		}
+		if topic.name == c.String("schemas-topic") {
+			topic = topic.forSchemas()
+		}
 		if earlier, repeated := seen[topic.name]; !repeated {
 			topics = append(topics, topic)
-		} else if earlier != topic {
+		} else if earlier.partitions != topic.partitions {
 			return nil, usage("--topic %s is given twice, with different numbers of partitions", topic.name)
 		}
 		seen[topic.name] = topic
@@ -55,7 +66,7 @@ func parseWantedTopic(value string) (wantedTopic, error) {
 	if err != nil || partitions < 1 || partitions > mostPartitions {
 		return wantedTopic{}, usage("--topic %q is not NAME[:PARTITIONS] with 1 to %d partitions, such as orders:3", value, mostPartitions)
 	}
-	return wantedTopic{name, int32(partitions)}, nil
+	return wantedTopic{name: name, partitions: int32(partitions)}, nil
 }
 
 // createWanted creates the topics that a store lacks. It creates none if an existing one has another number of partitions.
@@ -78,7 +89,7 @@ func createWanted(stored source.Stored, topics []wantedTopic) error {
 		if existing[want.name] != nil {
 			continue
 		}
-		if err := stored.Writer().CreateTopic(want.name, want.partitions, nil); err != nil {
+		if err := stored.Writer().CreateTopic(want.name, want.partitions, want.config); err != nil {
 			return fmt.Errorf("--topic %s: %w", want.name, err)
 		}
 	}

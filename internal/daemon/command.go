@@ -131,7 +131,12 @@ func (c *Command) start(variables []string) (bool, error) {
 	}
 	c.cmd.Env = append(os.Environ(), variables...)
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: c.job.ownGroup, Pdeathsig: syscall.SIGKILL}
-	if err := c.cmd.Start(); err != nil {
+	err := c.cmd.Start()
+	if errors.Is(err, os.ErrNotExist) { // FindCommand has found the file itself
+		const advice = ": its interpreter is missing: check the line with #!, which must not end with CRLF"
+		return false, &StartError{exitNotFound, c.cmd.Args[0] + advice}
+	}
+	if err != nil {
 		return false, startError(c.cmd.Args[0], err)
 	}
 	return true, nil

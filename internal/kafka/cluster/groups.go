@@ -187,7 +187,7 @@ func (c *Client) DeleteGroup(ctx context.Context, group string) error {
 		return err
 	}
 	for _, g := range resp.Groups {
-		err = cmp.Or(err, c.groupError(g.ErrorCode, "Delete", group))
+		err = cmp.Or(err, withMessage(c.groupError(g.ErrorCode, "Delete", group), g.ErrorMessage))
 	}
 	return err
 }
