@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -187,7 +188,12 @@ func (c *Client) DeleteGroup(ctx context.Context, group string) error {
 		return err
 	}
 	for _, g := range resp.Groups {
-		err = cmp.Or(err, withMessage(c.groupError(g.ErrorCode, "Delete", group), g.ErrorMessage))
+		// A server without ACLs says its own reason.
+		hasReason := !strings.Contains(kerr.GroupAuthorizationFailed.Description, text(g.ErrorMessage))
+		if g.ErrorCode == kerr.GroupAuthorizationFailed.Code && hasReason {
+			return fmt.Errorf("%w: %s", ErrDenied, *g.ErrorMessage)
+		}
+		err = cmp.Or(err, c.groupError(g.ErrorCode, "Delete", group))
 	}
 	return err
 }
