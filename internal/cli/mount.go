@@ -65,11 +65,7 @@ server property. Put a value with commas in quotes. Options for mount(8) and sys
 such as nofail, _netdev and x-systemd.automount, are ignored. Such a mount runs in the
 background, and logs to syslog unless it has the option log_file:
 
-  mount -t fuse.klogfs /srv/klogfs /mnt/log -o allow_other,num.partitions=3
-
-A line for /etc/fstab:
-
-  kafka://broker:9092 /mnt/kafka fuse.klogfs ro,_netdev,nofail 0 0`,
+  mount -t fuse.klogfs /srv/klogfs /mnt/log -o allow_other,num.partitions=3`,
 		Flags:        slices.Concat(configFlags(), clientFlags(), bucketFlags(), schemaFlags(), mountFlags(), listenFlags()),
 		OnUsageError: usageError,
 		Action:       mountAction,
