@@ -25,8 +25,10 @@ var InertKeys = []InertKey{
 	{"leader.replication.throttled.replicas", "", "", replicas},
 	{"local.retention.bytes", "log.local.retention.bytes", "-2", atLeast(-2)},
 	{"local.retention.ms", "log.local.retention.ms", "-2", atLeast(-2)},
-	{"max.decompressed.message.bytes", "max.decompressed.message.bytes", "2147483639",
-		only("2147483639", "klogfs derives that limit from max.message.bytes")},
+	{
+		"max.decompressed.message.bytes", "max.decompressed.message.bytes", "2147483639",
+		only("2147483639", "klogfs derives that limit from max.message.bytes"),
+	},
 	{"remote.copy.lag.bytes", "log.remote.copy.lag.bytes", "-1", atLeast(-1)},
 	{"remote.copy.lag.ms", "log.remote.copy.lag.ms", "0", atLeast(-1)},
 	{"remote.log.copy.disable", "", "false", boolean},
