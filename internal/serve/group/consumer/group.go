@@ -58,6 +58,8 @@ type Group struct {
 	epoch, assignmentEpoch int32
 	// nextAssignment is the earliest time to compute the targets again.
 	nextAssignment time.Time
+	// lastJoin is when the newest member came.
+	lastJoin time.Time
 
 	members map[string]*member
 	static  map[string]*member // by instance ID

@@ -36,6 +36,11 @@ func TestRevokeBeforeAssign(t *testing.T) {
 		a.revoke().beat(2)
 		b.beat(2)
 		written := w.written
+		w.pass(time.Second)
+		if resp := a.try(); resp.HeartbeatIntervalMillis != 1000 {
+			t.Fatalf("a second after a join: %+v", resp)
+		}
+		w.pass(interval)
 		if resp := a.try(); resp.Assignment != nil || resp.HeartbeatIntervalMillis != 5000 || resp.MemberEpoch != 3 || w.written != written {
 			t.Fatalf("a steady heartbeat has written %d records, and got %+v", w.written-written, resp)
 		}

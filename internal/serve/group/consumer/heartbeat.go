@@ -71,6 +71,9 @@ func (g *Group) stay(client Client, req *kmsg.ConsumerGroupHeartbeatRequest, res
 		return errNoRoom
 	}
 	m.seen = time.Now()
+	if req.MemberEpoch == joining {
+		g.lastJoin = m.seen
+	}
 	resp.MemberID = new(m.id)
 	resp.MemberEpoch = m.epoch
 	resp.HeartbeatIntervalMillis = int32(g.intervalOf(m).Milliseconds())
@@ -116,11 +119,13 @@ func isFull(req *kmsg.ConsumerGroupHeartbeatRequest) bool {
 	return subscribes && req.RebalanceTimeoutMillis != unchanged && req.Topics != nil
 }
 
+// intervalOf returns when a member should send its next heartbeat. Only that tells it to give up partitions. Members tend to
+// start together, so the interval is short after one has joined, and then doubles.
 func (g *Group) intervalOf(m *member) time.Duration {
 	if m.state != coordinator.MemberStable || m.epoch != g.epoch {
 		return min(waitingInterval, g.HeartbeatInterval)
 	}
-	return g.HeartbeatInterval
+	return min(max(waitingInterval, time.Since(g.lastJoin)), g.HeartbeatInterval)
 }
 
 // details is what a member has said about itself.
