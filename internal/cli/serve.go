@@ -42,7 +42,7 @@ Variables such as KLOGFS_LISTEN and KLOGFS_PROPERTY_NUM_PARTITIONS stand for mis
 Without COMMAND, klogfs runs until SIGINT, SIGTERM or SIGHUP, and then exits with 0.`,
 		Flags: slices.Concat([]cli.Flag{
 			boolFlag("read-only", "never write to a store, so that it can be mounted meanwhile"),
-			&cli.StringSliceFlag{Name: "listen", DefaultText: defaultListen, Usage: "accept clients on each `HOST:PORT`; port 0 takes a free one"},
+			&cli.StringSliceFlag{Name: "listen", Value: cli.NewStringSlice(defaultListen), Usage: "accept clients on each `HOST:PORT`; port 0 takes a free one"},
 		}, listenFlags(), []cli.Flag{
 			boolFlag("create", "create a new store if LOGDIR is missing or empty"),
 			boolFlag("temporary", "instead of LOGDIR, use a new store that is removed at the end, and a free port"),

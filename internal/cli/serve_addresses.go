@@ -27,9 +27,6 @@ type listenAddress struct {
 // listenAddresses pairs each --listen with its --advertise. The registry comes last.
 func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 	listen := c.StringSlice("listen")
-	if len(listen) == 0 {
-		listen = []string{defaultListen}
-	}
 	advertise := c.StringSlice("advertise")
 	if len(advertise) == 0 {
 		advertise = make([]string, len(listen))

@@ -3,6 +3,7 @@ package promises
 import (
 	"flag"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v2"
@@ -36,6 +37,9 @@ func describeCommand(t *testing.T, now facts, name string, command *cli.Command)
 // ownDefaults are the flags whose defaults depend on the user.
 var ownDefaults = []string{"uid", "gid"}
 
+// formerlySingle are the flags that may be repeated now, and still have the default of their single value.
+var formerlySingle = []string{"listen", "advertise"}
+
 func describeFlag(t *testing.T, now facts, command string, f cli.DocGenerationFlag) {
 	t.Helper()
 	set := flag.NewFlagSet(command, flag.ContinueOnError)
@@ -52,6 +56,9 @@ func describeFlag(t *testing.T, now facts, command string, f cli.DocGenerationFl
 			now.add("%s takes a value", spelled)
 		default:
 			now.add("%s takes a value, default %q", spelled, value)
+		}
+		if list, ok := f.(*cli.StringSliceFlag); ok && slices.Contains(formerlySingle, name) {
+			now.add("%s takes a value, default %q", spelled, strings.Join(set.Lookup(list.Name).Value.(*cli.StringSlice).Value(), ","))
 		}
 		switch f.(type) {
 		case *cli.StringSliceFlag, *cli.GenericFlag:

@@ -5,12 +5,15 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"klogfs/batch"
 )
 
 // groupsSource is like storeSource, for the archives with members.
@@ -23,6 +26,8 @@ const membersFile = "want/members.json"
 type members struct {
 	Classic   member
 	Consumers []member
+	// Producer has an open transaction.
+	Producer producer
 }
 
 // member is what a client knows. Epoch is the generation in a classic group.
@@ -42,6 +47,8 @@ func TestMembersGoOn(t *testing.T) {
 		current.run(t, dir, "klogfs check data")
 		var all members
 		check(t, readJSON(filepath.Join(dir, membersFile), &all))
+		setWriteTime(t, dir, time.Now())
+		replaceBoot(t, dir, otherBoot, thisBoot(t, dir))
 		s := current.serve(t, dir, groupsSource)
 		for group, offset := range map[string]string{"classic": "3", "consumer": "5", "empty": "3"} {
 			checkEqual(t, "the commits of "+group, s.awaitCommits(group), commits{"jobs-0": offset})
@@ -57,9 +64,25 @@ func TestMembersGoOn(t *testing.T) {
 		checkEqual(t, "the classic assignment", s.syncGroup(all.Classic), allJobs())
 		check(t, s.commitAs(all.Classic, 4))
 		checkConsumersGoOn(s, all.Consumers)
+		checkTransactionGoesOn(s, all.Producer)
 		s.stop()
+		got := current.run(t, dir, "klogfs cat --isolation read_committed data results")
+		checkEqual(t, "the results", got, "committed 0\nopen 0\nopen 1\nnext 0\n")
 	})
 }
+
+func checkTransactionGoesOn(s *server, p producer) {
+	s.t.Helper()
+	s.useNewerClient()
+	s.mustSend(p, "results", 1, "open")
+	check(s.t, s.endTransaction(p, batch.ControlCommit))
+	p.Epoch++
+	s.mustSend(p, "results", 0, "next")
+	check(s.t, s.endTransaction(p, batch.ControlCommit))
+}
+
+// useNewerClient makes the later requests those of newerClient.
+func (s *server) useNewerClient() { s.broker = s.newerClient().SeedBrokers()[0] }
 
 func checkConsumersGoOn(s *server, all []member) {
 	s.t.Helper()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/batch"
 	"klogfs/internal/test/fixture"
 )
 
@@ -15,7 +16,8 @@ func writeGroups(t *testing.T, old program) {
 	t.Helper()
 	for ending, signal := range endings {
 		dir := t.TempDir()
-		s := old.serve(t, dir, "--create -c offsets.topic.num.partitions=2 -c log.index.size.max.bytes=4096 "+groupsSource)
+		s := old.serve(t, dir, "--create -c offsets.topic.num.partitions=2 -c transaction.state.log.num.partitions=2 "+
+			"-c log.index.size.max.bytes=4096 "+groupsSource)
 		_, err := s.admin.CreateTopic(t.Context(), 4, 1, nil, "jobs")
 		check(t, err)
 		for sequence := range int32(6) { // a store moves commits back to the end of their partition
@@ -24,10 +26,12 @@ func writeGroups(t *testing.T, old program) {
 		all := members{Classic: fillClassic(s, "classic")}
 		all.Consumers = fillConsumers(s)
 		fillEmpty(s)
+		all.Producer = fillOpenTransaction(s)
 		s.end(signal)
 
 		fixture.MkdirAll(t, filepath.Join(dir, "want"))
 		fixture.WriteFile(t, filepath.Join(dir, membersFile), []byte(jsonLine(t, all)))
+		replaceBoot(t, dir, thisBoot(t, dir), otherBoot)
 		groupsFormat.pack(t, ending, dir, "data", "want")
 	}
 }
@@ -58,6 +62,20 @@ func fillConsumers(s *server) []member {
 	s.awaitShares(all, 2)
 	check(s.t, s.commitAs(all[0], 5))
 	return all
+}
+
+// fillOpenTransaction leaves a committed and an open transaction of the protocol in which each has its own epoch.
+func fillOpenTransaction(s *server) producer {
+	s.t.Helper()
+	_, err := s.admin.CreateTopic(s.t.Context(), 1, 1, nil, "results")
+	check(s.t, err)
+	s.useNewerClient()
+	p := s.newProducer(new("worker"))
+	s.mustSend(p, "results", 0, "committed")
+	check(s.t, s.endTransaction(p, batch.ControlCommit))
+	p.Epoch++
+	s.mustSend(p, "results", 0, "open")
+	return p
 }
 
 // fillEmpty leaves an empty group that has changed from the classic protocol to that of KIP-848, with offset 3.

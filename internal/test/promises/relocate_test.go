@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"golang.org/x/sys/unix"
 
 	"klogfs/batch"
@@ -41,7 +42,7 @@ func setWriteTime(t *testing.T, dir string, written time.Time) {
 	}
 }
 
-// setStateTimes changes an uncompressed batch of __transaction_state. In version 0, a value ends with the time of the last
+// setStateTimes changes an uncompressed batch of __transaction_state. The last fields of a value are the time of the last
 // change, and the time at which the transaction began, or −1.
 func setStateTimes(t *testing.T, b []byte, to time.Time) {
 	t.Helper()
@@ -51,7 +52,7 @@ func setStateTimes(t *testing.T, b []byte, to time.Time) {
 	var r batch.Record
 	check(t, decoder.Decode(b, &records))
 	for records.Next(&r) {
-		end := r.ValuePos + len(r.Value)
+		end := r.ValuePos + len(r.Value) - stateTagBytes(r.Value)
 		for _, field := range [][]byte{b[end-16:], b[end-8:]} {
 			if int64(binary.BigEndian.Uint64(field)) != -1 {
 				binary.BigEndian.PutUint64(field, uint64(to.UnixMilli()))
@@ -60,6 +61,22 @@ func setStateTimes(t *testing.T, b []byte, to time.Time) {
 	}
 	check(t, records.Err())
 	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
+}
+
+// stateTagBytes returns how many bytes the tagged fields at the end of a transaction's state take. Version 0 has none.
+func stateTagBytes(value []byte) int {
+	r := kbin.Reader{Src: value}
+	if r.Int16() == 0 {
+		return 0
+	}
+	r.Span(8 + 2 + 4 + 1) // producer, epoch, timeout and status
+	for range r.CompactArrayLen() {
+		r.CompactBytes() // the topic
+		r.Span(4 * int(r.CompactArrayLen()))
+		r.Uvarint() // no tags
+	}
+	r.Span(8 + 8)
+	return len(r.Src)
 }
 
 // otherBoot stands in an archive for the boot in which it was written.
