@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )
 
@@ -144,7 +145,7 @@ func TestTransactionsInAnyOrder(t *testing.T) {
 	s.room.limit = 1 << 40
 	step := int64(0)
 	must(t, s.Record("first", commitsFor(1, 0, "")))
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		for range rapid.IntRange(1, 6).Draw(t, "steps") {
 			step++
 			producer := rapid.Int64Range(0, 2).Draw(t, "producer")

@@ -7,12 +7,13 @@ import (
 	"pgregory.net/rapid"
 
 	"klogfs/index"
+	"klogfs/internal/test/fixture"
 )
 
 func TestAbortedBetweenFindsOverlaps(t *testing.T) {
 	l := newTestLog(t)
 	l.own = true
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		ps := NewProducers(nil, 0)
 		txns := Transactions{Log: l}
 		txns.Track(ps)

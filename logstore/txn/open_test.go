@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"klogfs/internal/test/fixture"
 )
 
 func TestStableOffsetFollowsOpenTransactions(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	fixture.Check(t, func(t *rapid.T) {
 		st := newState(nil, 0)
 		st.setOpen(map[int64]int64{0: 1, 1: 0})
 		for i, producer := range rapid.SliceOf(rapid.Int64Range(0, 5)).Draw(t, "producers") {

@@ -2,6 +2,8 @@
 //
 // A process holds a lock on its directory, which the kernel releases even after kill -9. So a later process can tell what
 // was left behind, and removes it.
+//
+//nolint:forbidigo // these directories are always local
 package temporary
 
 import (

@@ -74,7 +74,7 @@ func leaveClassicGroups(t *testing.T, e *endpoint) (check func(*restored)) {
 		}
 	}
 	second, other := &classicMember{group: rebalancing.group, instance: "j"}, e.connect()
-	go second.join(ctx, other) //nolint:errcheck // it waits until the endpoint is killed
+	go second.join(ctx, other) // it waits until the endpoint is killed
 	retry(t, func(ctx context.Context) error { return rebalancing.heartbeat(ctx, client, kerr.RebalanceInProgress) })
 
 	return func(r *restored) {

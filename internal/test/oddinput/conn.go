@@ -52,7 +52,7 @@ func ask[R kmsg.Response](t *testing.T, s Server, req kmsg.Request) (R, bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
+	defer c.Close() //nolint:errcheck // the answer is read by then
 	if _, err := c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("odd")).AppendRequest(nil, req, 1)); err != nil {
 		t.Fatal(err)
 	}

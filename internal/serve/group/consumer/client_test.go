@@ -77,10 +77,10 @@ func (c *client) try() *kmsg.ConsumerGroupHeartbeatResponse {
 
 // beat sends a heartbeat that must succeed, and after which the client must be told some number of partitions.
 func (c *client) beat(partitions int) *client {
-	c.world.t.Helper()
+	c.t.Helper()
 	c.check(c.try().ErrorCode, nil)
 	if len(c.told) != partitions {
-		c.world.t.Fatalf("%s has %d partitions, want %d", c.id, len(c.told), partitions)
+		c.t.Fatalf("%s has %d partitions, want %d", c.id, len(c.told), partitions)
 	}
 	return c
 }

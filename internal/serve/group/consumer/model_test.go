@@ -112,7 +112,7 @@ func (m *model) checkOwners() map[assignor.Partition]*client {
 	for _, c := range m.clients {
 		for p := range c.reads {
 			if owners[p] != nil {
-				m.world.t.Fatalf("%s and %s both read %v", c.id, owners[p].id, p)
+				m.t.Fatalf("%s and %s both read %v", c.id, owners[p].id, p)
 			}
 			owners[p] = c
 		}
@@ -130,7 +130,7 @@ func (m *model) converge() {
 		m.passTime(interval)
 	}
 	if m.g.State() != "Stable" || m.g.Size() != len(m.clients) {
-		m.world.t.Fatalf("the group is %s with %d members", m.g.State(), m.g.Size())
+		m.t.Fatalf("the group is %s with %d members", m.g.State(), m.g.Size())
 	}
 }
 
@@ -149,12 +149,12 @@ func (m *model) checkResult() {
 			}
 			for _, c := range m.clients {
 				if wants(c, t.Name) && (owner == nil || m.assignor == "uniform" && len(owner.reads) >= len(c.reads)+2) {
-					m.world.t.Fatalf("%s should have got partition %d of %s", c.id, number, t.Name)
+					m.t.Fatalf("%s should have got partition %d of %s", c.id, number, t.Name)
 				}
 			}
 		}
 	}
 	if len(owners) > 0 {
-		m.world.t.Fatalf("%d partitions are read, but don't exist or aren't wanted", len(owners))
+		m.t.Fatalf("%d partitions are read, but don't exist or aren't wanted", len(owners))
 	}
 }

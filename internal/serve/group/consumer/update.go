@@ -27,7 +27,7 @@ func (g *Group) update(m *member, client Client, req *kmsg.ConsumerGroupHeartbea
 	}
 	g.subscribe(after.subscription)
 	if after.id != before.id {
-		g.enrol(m, after.id)
+		g.enroll(m, after.id)
 	}
 	m.details = after
 	g.write(g.records.Metadata(m.id, m.metadata()))
@@ -58,8 +58,8 @@ func (g *Group) seat(m *member, client Client, d details) bool {
 	return true
 }
 
-// enrol adds a new member to the group, or gives a static member the ID of the process that takes its place.
-func (g *Group) enrol(m *member, id string) {
+// enroll adds a new member to the group, or gives a static member the ID of the process that takes its place.
+func (g *Group) enroll(m *member, id string) {
 	if other := g.members[id]; other != nil {
 		g.remove(other, "it has joined again with another instance ID")
 	}

@@ -90,12 +90,14 @@ func (r *ranking) Swap(i, j int) {
 	all[j].rank = j
 }
 
+// Push implements heap.Interface.
 func (r *ranking) Push(x any) {
 	h := x.(*Holder)
 	h.rank = len(*r)
 	*r = append(*r, h)
 }
 
+// Pop implements heap.Interface.
 func (r *ranking) Pop() any {
 	last := len(*r) - 1
 	h := (*r)[last]
