@@ -61,7 +61,7 @@ func forBroker(record coordinator.Record) logcopy.Record {
 	return logcopy.Record{Key: record.Key, Value: record.Value}
 }
 
-// whyMembersEnd returns the reason why no member can go on with the broker, or "" if there is none.
+// whyMembersEnd returns why no member can go on with the broker. It returns "" if members can.
 func (r *restore) whyMembersEnd() string {
 	switch {
 	case r.inUse:

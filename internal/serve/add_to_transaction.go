@@ -39,7 +39,7 @@ func (c *conn) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	return resp
 }
 
-// addPartitions adds all partitions to a transaction, or none. With VerifyOnly, it tells of each whether it was added.
+// addPartitions adds all partitions to a transaction, or none. With VerifyOnly, it only reports which ones the transaction has.
 func (c *conn) addPartitions(req kmsg.Request, want kmsg.AddPartitionsToTxnRequestTransaction) kmsg.AddPartitionsToTxnResponseTransaction {
 	producer := transactions.Producer{TransactionalID: want.TransactionalID, ID: want.ProducerID, Epoch: want.ProducerEpoch}
 	answered := kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: want.TransactionalID}

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # compose.sh ROOT DIST: runs examples/compose.yaml. This is the first process of new namespaces.
 ip link set lo up
 mount -t tmpfs tmpfs /run

@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -11,12 +12,12 @@ import (
 
 // SameDeclarations reports whether two schemas declare the same messages, enums and extensions. Unlike Same, it doesn't ask
 // what payloads can have: another file may import an enum that no message here uses, and a file may have only enums.
-func SameDeclarations(a, b *schema.Schema) bool {
-	x, err := declarationsOf(a)
+func SameDeclarations(ctx context.Context, a, b *schema.Schema) bool {
+	x, err := declarationsOf(ctx, a)
 	if err != nil {
 		return false
 	}
-	y, err := declarationsOf(b)
+	y, err := declarationsOf(ctx, b)
 	return err == nil && slices.Equal(x, y)
 }
 
@@ -24,7 +25,7 @@ func SameDeclarations(a, b *schema.Schema) bool {
 type declarations []string
 
 // declarationsOf returns them sorted, since a registry may have changed their order.
-func declarationsOf(s *schema.Schema) (d declarations, err error) {
+func declarationsOf(ctx context.Context, s *schema.Schema) (d declarations, err error) {
 	defer finish(&err)
 	l := newLoader(s.References)
 	if err := l.load(rootPath, s.Text); err != nil {
@@ -33,6 +34,13 @@ func declarationsOf(s *schema.Schema) (d declarations, err error) {
 	file, err := l.files.FindFileByPath(rootPath)
 	if err != nil {
 		return nil, err
+	}
+	if file.Syntax() != protoreflect.Proto3 { // a loader drops defaults, which readers take for missing fields
+		compiled, err := sourceFiles{schema: s, lenient: true}.compile(ctx)
+		if err != nil {
+			return nil, err
+		}
+		d.addDefaults(compiled)
 	}
 	d.add("package", file.Package())
 	d.addScope(file)
@@ -67,6 +75,18 @@ func (d *declarations) addScope(c container) {
 			d.addField(m.Fields().Get(j))
 		}
 		d.addScope(m)
+	}
+}
+
+func (d *declarations) addDefaults(c container) {
+	for i := range c.Messages().Len() {
+		m := c.Messages().Get(i)
+		for j := range m.Fields().Len() {
+			if f := m.Fields().Get(j); f.HasDefault() {
+				d.add("default", f.FullName(), f.Default())
+			}
+		}
+		d.addDefaults(m)
 	}
 }
 

@@ -27,14 +27,15 @@ func Serialized(ctx context.Context, s *schema.Schema) (string, error) {
 		return "", err
 	}
 	files := sourceFiles{schema: s}
-	file, err := files.compile(ctx)
+	compiled, err := files.compile(ctx)
 	if err != nil && !s.Encrypted { // options say which fields are encrypted
 		files.lenient = true
-		file, err = files.compile(ctx)
+		compiled, err = files.compile(ctx)
 	}
 	if err != nil {
 		return "", err
 	}
+	file := protodesc.ToFileDescriptorProto(compiled)
 	file.Name = new("default") // as Confluent's registry names it
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
 	return base64.StdEncoding.EncodeToString(b), err
@@ -56,13 +57,13 @@ extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
 extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
 extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`
 
-func (f sourceFiles) compile(ctx context.Context) (*pb.FileDescriptorProto, error) {
+func (f sourceFiles) compile(ctx context.Context) (protoreflect.FileDescriptor, error) {
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(f), MaxParallelism: 1}
 	compiled, err := compiler.Compile(ctx, rootPath)
 	if err != nil {
 		return nil, err
 	}
-	return protodesc.ToFileDescriptorProto(compiled[0]), nil
+	return compiled[0], nil
 }
 
 // text returns the text of a file, unless the file comes with protoc or is missing.

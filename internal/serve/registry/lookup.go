@@ -139,7 +139,7 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 	}
 	other := &schema.Schema{Type: v.Type, Text: text, References: registered.References}
 	if v.Type == schema.Protobuf {
-		return protobuf.SameDeclarations(registered, other)
+		return protobuf.SameDeclarations(r.Context(), registered, other)
 	}
 	if countValues(text) > 8*countValues(v.Text) { // no spelling has that many, and each takes memory
 		return false

@@ -333,6 +333,7 @@ func TestSerialized(t *testing.T) {
 		}
 		r.check(post("/subjects/s", text, `,"schemaType":"PROTOBUF"`), `"id":1`)
 	}
+	r.check(post("/subjects/s", head+strings.Replace(message, `"x"`, `"y"`, 1), `,"schemaType":"PROTOBUF"`), `"error_code":40403`)
 }
 
 func TestLogin(t *testing.T) {

@@ -71,8 +71,8 @@ type rejection struct {
 	messages int
 }
 
-// fill fills in a struct of the response, for a part of the request. Unless the client is told of the error at this
-// level or above, an empty list gets an element to carry it.
+// fill fills in a struct of the response, for a part of the request. If neither this level nor one above has an error
+// code, an empty list gets an element to carry the code.
 func (r *rejection) fill(answer, want reflect.Value, told bool) {
 	answer.Addr().Interface().(interface{ Default() }).Default()
 	for field, value := range answer.Fields() {

@@ -132,7 +132,7 @@ func (g *consumers) revoked(_ context.Context, client *kgo.Client, partitions ma
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, tp := range flatten(partitions) {
-		if g.owners[tp] == client { // a member that leaves may not have been told of all
+		if g.owners[tp] == client { // a member that leaves may not know all its partitions
 			delete(g.owners, tp)
 		}
 	}

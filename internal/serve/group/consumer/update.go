@@ -43,7 +43,7 @@ func (g *Group) update(m *member, client Client, req *kmsg.ConsumerGroupHeartbea
 	return nil
 }
 
-// seat takes the memory that a member needs with other details, and returns false if there is none.
+// seat takes the memory that a member needs with other details, and returns false if the room is full.
 func (g *Group) seat(m *member, client Client, d details) bool {
 	changed := *m
 	changed.details = d
