@@ -13,7 +13,7 @@ grep -x first /mnt/s3/orders-0/values
 printf '%s\n' "${settings[@]}" KLOGFS_KEY_FILE=/etc/klogfs/backup.key LOGDIRS=s3://backups/prod 'OPTIONS=--listen 127.0.0.1:0' > /etc/klogfs/serve-s3.conf
 systemctl start klogfs-serve@s3
 await test -e /var/lib/klogfs-serve/s3/status.json
-klogfs cat "kafka://$(grep -o '127\.0\.0\.1:[0-9]*' /var/lib/klogfs-serve/s3/status.json)" orders | grep -x first
+klogfs cat "kafka://$(grep -m 1 -o '127\.0\.0\.1:[0-9]*' /var/lib/klogfs-serve/s3/status.json)" orders | grep -x first
 systemctl stop klogfs@s3 klogfs-serve@s3 klogfs-mirror@s3
 [ "$(systemctl show --value -p Result klogfs-mirror@s3)" = success ]
 

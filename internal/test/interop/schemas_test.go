@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/big"
 	"net/url"
 	"path/filepath"
@@ -49,6 +50,7 @@ func testSchemas(t *testing.T, set *sourceSet) {
 		}
 	})
 	t.Run("registry", checkRegistry)
+	written := maps.Clone(python.Topics) // the next tests add records
 	t.Run("encode", func(t *testing.T) {
 		testEncoding(t, python, cluster.in(t), clusterShell{t, t.TempDir(), set.server}, registry.String())
 	})
@@ -56,7 +58,7 @@ func testSchemas(t *testing.T, set *sourceSet) {
 	for _, subject := range []string{"order", "karapace-order"} {
 		python.ask(t, "delete "+subject+" 1", new(int))
 	}
-	t.Run("served", func(t *testing.T) { testServedRegistry(t, python, set.logDir) })
+	t.Run("served", func(t *testing.T) { testServedRegistry(t, python, set.logDir, written) })
 	python.stop(t)
 	t.Run("cache of the registry", checkRegistry)
 
