@@ -62,12 +62,12 @@ func TestConsumerGroupOnAStore(t *testing.T) {
 	s.createTopic("t", 3)
 	w := s.dial()
 	first := w.beat(0)
-	if first.MemberEpoch != 2 || first.HeartbeatIntervalMillis != 700 || len(first.Assignment.Topics[0].Partitions) != 3 {
+	if first.MemberEpoch != 2 || len(first.Assignment.Topics[0].Partitions) != 3 {
 		t.Fatalf("the first answer is %+v", first)
 	}
 	s = s.restart()
 	w = s.dial()
-	if again := w.beat(2); again.ErrorCode != 0 || again.MemberEpoch != 2 || again.Assignment != nil {
+	if again := w.beat(2); again.ErrorCode != 0 || again.MemberEpoch != 2 || again.Assignment != nil || again.HeartbeatIntervalMillis != 700 {
 		t.Fatalf("after a restart, the answer is %+v", again)
 	}
 	checkCode(t, "a commit", w.commitAs("m", 2), nil)
