@@ -298,7 +298,9 @@ func fuzzRequests(f *testing.F, s *testServer) {
 	f.Fuzz(func(t *testing.T, request []byte) {
 		h, body, err := parseHeader(request)
 		if waits := []int16{int16(kmsg.JoinGroup), int16(kmsg.SyncGroup)}; err == nil && slices.Contains(waits, h.key) {
-			s.groups = group.New(s.Log, nil, nil, func() *source.Catalog { return s.source.Catalog(false) }) // without other members, nothing is to wait for
+			s.mu.Lock() // without other members, nothing is to wait for
+			s.groups = group.New(s.Log, nil, nil, func() *source.Catalog { return s.source.Catalog(false) })
+			s.mu.Unlock()
 		} else if req := kmsg.NewPtrFetchRequest(); err == nil && h.key == req.Key() {
 			if req.Version = h.version; req.ReadFrom(body) == nil && req.MaxWaitMillis > 0 {
 				req.MaxWaitMillis = 1
