@@ -2,12 +2,14 @@ package mirror
 
 import (
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
 
@@ -35,6 +37,29 @@ func TestTruncationWithoutSnapshot(t *testing.T) {
 		w.must(w.disk.Remove(segmentPath(3, layout.SuffixProducers))) // as if the disk had been full
 		w.do(func() { l.elect(1); w.begin(l, 1); w.end(l, 1, batch.ControlAbort) })
 		w.do(func() { w.produce(l, "x y z") }) // check trusts the snapshot of the last segment
+		w.checkNoDamage()
+	})
+}
+
+// TestTruncationOnFullDisk: an election takes back an abort, and the transaction is then committed.
+func TestTruncationOnFullDisk(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("a")
+		for producer := range int64(2) {
+			w.begin(l, producer)
+			w.end(l, producer, batch.ControlAbort)
+		}
+		w.must(w.once())
+		w.start()
+		w.disk.Fail(func(op memdisk.Op) error {
+			if op.Name == "WriteAt" && op.Path == segmentPath(0, layout.SuffixTxn) {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		w.do(func() { l.elect(1) })
+		w.disk.Fail(nil)
+		w.do(func() { w.end(l, 1, batch.ControlCommit) })
 		w.checkNoDamage()
 	})
 }

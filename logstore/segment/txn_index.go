@@ -18,12 +18,20 @@ import (
 type abortedTxns struct {
 	written int64
 	pending []byte
+	// outdated is set while the file has bytes after written that must go.
+	outdated bool
 }
 
 // WriteAborted appends the pending entries to the transaction index. If that fails, the next call
 // tries again.
 func (s *Segment) WriteAborted() error {
 	a := &s.aborted
+	if a.outdated {
+		if err := s.cutTxnIndex(); err != nil {
+			return err
+		}
+		a.outdated = false
+	}
 	if len(a.pending) == 0 {
 		return nil
 	}
@@ -40,25 +48,51 @@ func (s *Segment) WriteAborted() error {
 	return nil
 }
 
-// ReplaceTxnIndex replaces the entries of the transaction index. Without entries, it deletes the
-// file. If they can't be written, WriteAborted tries again.
-func (s *Segment) ReplaceTxnIndex(entries []byte) error {
-	s.aborted = abortedTxns{written: int64(len(entries))}
+// cutTxnIndex removes the outdated end of the transaction index, or the file if no entry is left.
+func (s *Segment) cutTxnIndex() error {
 	name := s.Path(layout.SuffixTxn)
-	have, err := layout.ReadFile(s.Env.Disk, name)
-	switch {
-	case len(entries) == 0 && errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err == nil && len(entries) > 0 && bytes.Equal(have, entries):
-		return nil
-	case len(entries) == 0:
-		return s.Env.Disk.Remove(name)
+	if s.aborted.written == 0 && len(s.aborted.pending) == 0 {
+		return layout.IgnoreMissing(s.Env.Disk.Remove(name))
 	}
-	if err := layout.WriteFile(s.Env.Disk, name, entries, true); err != nil {
-		s.aborted = abortedTxns{pending: entries}
+	f, err := s.Env.Disk.Create(name)
+	if err != nil {
 		return err
 	}
-	return nil
+	return errors.Join(f.Truncate(s.aborted.written), f.Close())
+}
+
+// ReplaceTxnIndex replaces the entries of the transaction index. Without entries, it deletes the
+// file. If they can't be written, WriteAborted tries again.
+//
+// It first cuts off the wrong entries, which needs no room. They would hide committed records.
+func (s *Segment) ReplaceTxnIndex(entries []byte) error {
+	name := s.Path(layout.SuffixTxn)
+	have, err := layout.ReadFile(s.Env.Disk, name)
+	right := commonEntries(have, entries)
+	allRight := right > 0 && right == len(have)
+	s.aborted = abortedTxns{
+		written:  int64(right),
+		pending:  slices.Clone(entries[right:]),
+		outdated: !allRight && !errors.Is(err, fs.ErrNotExist),
+	}
+	if !s.aborted.outdated && right == len(entries) {
+		return nil
+	}
+	if err := s.WriteAborted(); err != nil {
+		return err
+	}
+	return layout.SyncIfExists(s.Env.Disk, name)
+}
+
+// commonEntries returns the size of the entries with which two transaction indexes both begin.
+func commonEntries(a, b []byte) (size int) {
+	for entry := range slices.Chunk(a, index.AbortedTxnSize) {
+		if len(entry) < index.AbortedTxnSize || !bytes.HasPrefix(b[size:], entry) {
+			break
+		}
+		size += len(entry)
+	}
+	return size
 }
 
 // ResumeTxnIndex prepares for appending to the transaction index after a clean shutdown. files is
