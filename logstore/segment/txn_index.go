@@ -69,7 +69,7 @@ func (s *Segment) ReplaceTxnIndex(entries []byte) error {
 	name := s.Path(layout.SuffixTxn)
 	have, err := layout.ReadFile(s.Env.Disk, name)
 	right := commonEntries(have, entries)
-	allRight := right > 0 && right == len(have)
+	allRight := err == nil && right > 0 && right == len(have)
 	s.aborted = abortedTxns{
 		written:  int64(right),
 		pending:  slices.Clone(entries[right:]),

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"klogfs/index"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 )
@@ -59,5 +60,35 @@ func TestReplaceTxnIndexOnFullDisk(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// failingReads is a disk whose reads fail after one entry.
+type failingReads struct{ disk.FS }
+
+func (d failingReads) Open(name string) (disk.File, error) {
+	f, err := d.FS.Open(name)
+	return failingFile{f}, err
+}
+
+type failingFile struct{ disk.File }
+
+func (f failingFile) ReadAt(p []byte, pos int64) (int, error) {
+	n, err := f.File.ReadAt(p[:index.AbortedTxnSize], pos)
+	return n, errors.Join(err, syscall.EIO)
+}
+
+func TestReplaceUnreadableTxnIndex(t *testing.T) {
+	s, d := newSegment(t, nil)
+	name, want := s.Path(layout.SuffixTxn), abortsAt(2, 4)
+	if err := layout.WriteFile(d, name, abortsAt(2, 4, 6), true); err != nil {
+		t.Fatal(err)
+	}
+	s.Env.Disk = failingReads{d}
+	if err := s.ReplaceTxnIndex(want); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := layout.ReadFile(d, name); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the index has\n%x and %v, want\n%x", got, err, want)
 	}
 }
