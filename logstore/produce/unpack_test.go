@@ -79,6 +79,7 @@ func TestRefusalAfterRecompressionTakesLittle(t *testing.T) {
 	const size = 100 << 20
 	raw := zeros(t, batch.CodecZstd, slices.Repeat([]int{1 << 20}, size>>20)...)
 	p, _ := newProducer(t, map[string]string{"compression.type": "snappy"})
+	p.Shared.Segments.Budget = batch.NewBudget(batch.DefaultMaxBytes) // a smaller one refuses the batch by its header
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, err := p.AppendBatch(raw)
