@@ -120,10 +120,15 @@ func checkFirstBatch(version int16, p *logstore.Partition, h *batch.Header) erro
 	if version < produceWithAdding || !h.Attributes.Transactional() || h.BaseSequence <= 0 {
 		return nil
 	}
-	if p.Files().NextSequence(h.ProducerID, h.ProducerEpoch) != 0 {
+	// A log that isn't usable knows no producers. It may end its recovery, or go offline, between these calls.
+	log := p.Files()
+	if err := log.CheckUsable(); err != nil {
+		return err
+	}
+	if log.NextSequence(h.ProducerID, h.ProducerEpoch) != 0 {
 		return nil
 	}
-	if err := p.Files().CheckUsable(); err != nil { // such a log knows no producers
+	if err := log.CheckUsable(); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: a transaction of producer %d begins with %d in %s, but must begin with 0",
