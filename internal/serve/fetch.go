@@ -160,7 +160,10 @@ func fetchFrom(t *source.StoredTopic, want *kmsg.FetchRequestTopicPartition, r s
 		return f, err
 	}
 	// The client keeps a copy, and asks whether that is a part of this log (KIP-595).
-	end := f.log.EpochEnd(want.LastFetchedEpoch)
+	end, endErr := f.log.EpochEnd(want.LastFetchedEpoch)
+	if endErr != nil {
+		return f, endErr
+	}
 	if end.EndOffset < 0 {
 		return f, kerr.OffsetOutOfRange
 	}

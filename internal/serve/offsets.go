@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
 	"klogfs/logstore"
+	"klogfs/logstore/partition"
 )
 
 const readCommitted = 1
@@ -94,18 +95,24 @@ func (c *conn) offsetForLeaderEpoch(req *kmsg.OffsetForLeaderEpochRequest) kmsg.
 	for _, t := range req.Topics {
 		answered := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 		for _, want := range whileWanted(c, t.Partitions) {
-			p := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: want.Partition, LeaderEpoch: -1, EndOffset: -1}
-			log, err := findLog(topics.ByName[t.Topic], want.Partition)
-			if err == nil {
-				_, err = stateOf(log, want.CurrentLeaderEpoch, true)
-			}
-			if p.ErrorCode = c.code(err); err == nil {
-				end := log.EpochEnd(want.LeaderEpoch)
-				p.LeaderEpoch, p.EndOffset = end.LeaderEpoch, end.EndOffset
-			}
-			answered.Partitions = append(answered.Partitions, p)
+			end, err := findEpochEnd(topics.ByName[t.Topic], want)
+			answered.Partitions = append(answered.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{
+				Partition: want.Partition, ErrorCode: c.code(err), LeaderEpoch: end.LeaderEpoch, EndOffset: end.EndOffset,
+			})
 		}
 		resp.Topics = append(resp.Topics, answered)
 	}
 	return resp
+}
+
+// findEpochEnd returns the answer for one partition of a topic, which may be nil.
+func findEpochEnd(t *source.StoredTopic, want kmsg.OffsetForLeaderEpochRequestTopicPartition) (partition.EpochEnd, error) {
+	log, err := findLog(t, want.Partition)
+	if err == nil {
+		_, err = stateOf(log, want.CurrentLeaderEpoch, true)
+	}
+	if err != nil {
+		return partition.UnknownEpochEnd, err
+	}
+	return log.EpochEnd(want.LeaderEpoch)
 }

@@ -115,7 +115,7 @@ type StoredLog interface {
 	// EpochAt returns the leader epoch of an offset, or −1.
 	EpochAt(offset int64) int32
 	// EpochEnd returns where a leader epoch ends.
-	EpochEnd(epoch int32) partition.EpochEnd
+	EpochEnd(epoch int32) (partition.EpochEnd, error)
 	// Producers returns the idempotent and transactional producers that the log knows, in the order of their IDs.
 	Producers(ctx context.Context) ([]index.ProducerEntry, error)
 	// Usage describes the files of the log, without reading them.

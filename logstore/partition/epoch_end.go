@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
 	"sort"
 
@@ -18,23 +20,32 @@ type EpochEnd struct {
 // UnknownEpochEnd is returned for an epoch that the log doesn't know.
 var UnknownEpochEnd = EpochEnd{LeaderEpoch: -1, EndOffset: -1}
 
-// OffsetForLeaderEpoch returns the end of an epoch. If the log has no records of that epoch, it
-// returns the end of the newest epoch before it (LeaderEpochFileCache.endOffsetFor).
+// OffsetForLeaderEpoch is like FindEpochEnd, but logs an error and returns UnknownEpochEnd for it.
 func (p *Log) OffsetForLeaderEpoch(epoch int32) EpochEnd {
+	end, err := p.FindEpochEnd(epoch)
+	if err != nil && !errors.Is(err, ErrRecovering) {
+		p.Env.Log.Warn("can't read the leader epochs", slog.Any("cause", err))
+	}
+	return end
+}
+
+// FindEpochEnd returns the end of an epoch. If the log has no records of that epoch, it
+// returns the end of the newest epoch before it (LeaderEpochFileCache.endOffsetFor).
+func (p *Log) FindEpochEnd(epoch int32) (EpochEnd, error) {
 	if !p.IsReady() {
-		return UnknownEpochEnd
+		return UnknownEpochEnd, fmt.Errorf("%s: %w", p.Name(), ErrRecovering)
 	}
 	if !p.Env.Own {
 		end := p.EndOffset()
 		epochs, err := Retry(p, func() ([]layout.Epoch, error) { return p.brokerEpochs(end) })
 		if err != nil {
-			p.Env.Log.Warn("can't read the leader epochs", slog.Any("cause", err))
+			return UnknownEpochEnd, fmt.Errorf("find the end of leader epoch %d in %s: %w", epoch, p.Name(), err)
 		}
-		return endOfEpoch(epochs, epoch, end)
+		return endOfEpoch(epochs, epoch, end), nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return endOfEpoch(p.epochs, epoch, p.end.Load())
+	return endOfEpoch(p.epochs, epoch, p.end.Load()), nil
 }
 
 // endOfEpoch returns where an epoch ends in a log that has these epochs and the end offset end.

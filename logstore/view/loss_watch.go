@@ -104,7 +104,10 @@ func lostFrom(log *partition.Log, mark shifts.Mark) (int64, error) {
 	if mark.Epoch < 0 {
 		return end, nil
 	}
-	epoch := log.OffsetForLeaderEpoch(mark.Epoch)
+	epoch, err := log.FindEpochEnd(mark.Epoch)
+	if err != nil {
+		return 0, err
+	}
 	if epoch.EndOffset >= 0 {
 		end = min(end, epoch.EndOffset)
 	}

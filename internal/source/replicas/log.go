@@ -242,21 +242,24 @@ type knownEpochEnd struct {
 	end   partition.EpochEnd
 }
 
-func (l *Log) EpochEnd(epoch int32) partition.EpochEnd {
+func (l *Log) EpochEnd(epoch int32) (partition.EpochEnd, error) {
 	r := l.best.Load()
 	if epoch == r.Epoch {
-		return partition.EpochEnd{LeaderEpoch: epoch, EndOffset: r.End}
+		return partition.EpochEnd{LeaderEpoch: epoch, EndOffset: r.End}, nil
 	}
 	if known := l.epochEnd.Load(); known != nil && known.of == r && known.epoch == epoch {
-		return known.end
+		return known.end, nil
 	}
-	end := r.log.OffsetForLeaderEpoch(epoch)
+	end, err := r.log.FindEpochEnd(epoch)
+	if err != nil {
+		return partition.UnknownEpochEnd, err
+	}
 	if end == partition.UnknownEpochEnd && epoch >= 0 && epoch < r.Epoch {
 		// The log has nothing of a later epoch. A store writes its epoch with the first record.
 		end = partition.EpochEnd{LeaderEpoch: epoch, EndOffset: r.End}
 	}
 	l.epochEnd.Store(&knownEpochEnd{r, epoch, end})
-	return end
+	return end, nil
 }
 
 func (l *Log) Producers(ctx context.Context) ([]index.ProducerEntry, error) {
