@@ -79,14 +79,21 @@ func (d *declarations) addScope(c container) {
 }
 
 func (d *declarations) addDefaults(c container) {
+	for i := range c.Extensions().Len() {
+		d.addDefault(c.Extensions().Get(i))
+	}
 	for i := range c.Messages().Len() {
 		m := c.Messages().Get(i)
 		for j := range m.Fields().Len() {
-			if f := m.Fields().Get(j); f.HasDefault() {
-				d.add("default", f.FullName(), f.Default())
-			}
+			d.addDefault(m.Fields().Get(j))
 		}
 		d.addDefaults(m)
+	}
+}
+
+func (d *declarations) addDefault(f protoreflect.FieldDescriptor) {
+	if f.HasDefault() {
+		d.add("default", f.FullName(), f.Default())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"testing"
@@ -51,6 +52,25 @@ func TestSlowClients(t *testing.T) {
 	stop()
 	if err := <-served; err != nil {
 		t.Error(err)
+	}
+}
+
+// TestEndedRequestIsNoSuccess: a large request whose connection is ended while it waits gets no empty answer.
+func TestEndedRequestIsNoSuccess(t *testing.T) {
+	r := newRig(t)
+	ended, end := context.WithCancel(t.Context())
+	end()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		r.server.ServeHTTP(w, request.WithContext(ended))
+	}))
+	defer server.Close()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"/schemas", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if answer, err := server.Client().Do(request); err == nil {
+		defer answer.Body.Close()
+		t.Errorf("got %s, want the end of the connection", answer.Status)
 	}
 }
 

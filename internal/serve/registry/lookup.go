@@ -144,8 +144,9 @@ func (r *request) isWrittenAs(v catalog.Registration, text string) bool {
 	if countValues(text) > 8*countValues(v.Text) { // no spelling has that many, and each takes memory
 		return false
 	}
-	var a, b any
-	if json.Unmarshal([]byte(v.Text), &a) != nil || json.Unmarshal([]byte(text), &b) != nil {
+	a, isJSON := parseJSON(v.Text)
+	b, otherIsJSON := parseJSON(text)
+	if !isJSON || !otherIsJSON {
 		return false
 	}
 	if v.Type == schema.Avro { // Same compares the full names, but neither defaults nor documentation

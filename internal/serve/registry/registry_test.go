@@ -336,6 +336,26 @@ func TestSerialized(t *testing.T) {
 	r.check(post("/subjects/s", head+strings.Replace(message, `"x"`, `"y"`, 1), `,"schemaType":"PROTOBUF"`), `"error_code":40403`)
 }
 
+// TestDefaultsTellSchemasApart: the spelling of a default doesn't count, but its value does.
+func TestDefaultsTellSchemasApart(t *testing.T) {
+	const (
+		record    = `{"type":"record","name":"R","fields":[{"name":"a","type":%q,"default":%s}]}`
+		extension = `syntax = "proto2"; message M { extensions 5; } extend M { optional %s x = 5 [default = %s]; }`
+	)
+	for _, c := range []struct{ schema, more, kind, stored, same, other string }{
+		{record, "", "long", "9223372036854775807", " 9223372036854775807", "9223372036854775806"},
+		{record, "", "double", "1.0", "1", "1.5"},
+		{extension, `,"schemaType":"PROTOBUF"`, "int32", "1", "0x1", "2"},
+	} {
+		r := newRig(t)
+		r.add("s", 1, 1, fmt.Sprintf(c.schema, c.kind, c.stored), c.more)
+		r.check(
+			post("/subjects/s", fmt.Sprintf(c.schema, c.kind, c.same), c.more), `"id":1`,
+			post("/subjects/s", fmt.Sprintf(c.schema, c.kind, c.other), c.more), `"error_code":40403`,
+		)
+	}
+}
+
 func TestLogin(t *testing.T) {
 	r := newRig(t)
 	path := filepath.Join(t.TempDir(), "users")

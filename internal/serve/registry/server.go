@@ -178,7 +178,7 @@ func (s *Server) handler(answer func(*request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if isLarge(r) {
 			if s.large.Acquire(r.Context(), 1) != nil {
-				return // the client has gone
+				panic(http.ErrAbortHandler) // the connection has lost its place, and a return would send 200
 			}
 			defer s.large.Release(1)
 		}
