@@ -131,18 +131,30 @@ func (s *Store) CreateTopic(_ context.Context, name string, partitions int32, co
 }
 
 func (s *Store) DeleteTopic(_ context.Context, name string) error {
+	if err := s.checkDeletion(name); err != nil {
+		return err
+	}
 	return s.Store.DeleteTopic(name)
 }
 
 func (s *Store) AddPartition(_ context.Context, tp logstore.TopicPartition) error {
+	if err := s.checkResize(tp.Topic); err != nil {
+		return err
+	}
 	return s.Store.AddPartition(tp)
 }
 
 func (s *Store) GrowTopic(_ context.Context, name string, partitions int32) error {
+	if err := s.checkResize(name); err != nil {
+		return err
+	}
 	return s.Store.GrowTopic(name, partitions)
 }
 
 func (s *Store) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
+	if err := s.checkResize(tp.Topic); err != nil {
+		return err
+	}
 	return s.Store.DeletePartition(tp)
 }
 

@@ -1,0 +1,42 @@
+package local
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+
+	"klogfs/internal/source"
+	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
+	"klogfs/logstore/layout"
+)
+
+func TestStateTopicsKeepTheirPartitions(t *testing.T) {
+	for _, topic := range []string{layout.GroupsTopic, "__transaction_state"} {
+		s := New(teststore.Open(t, t.TempDir(), logstore.Options{}))
+		first := logstore.TopicPartition{Topic: topic}
+		if err := s.AddPartition(t.Context(), first); err != nil {
+			t.Fatal(err)
+		}
+		s.Endpoint = struct{ source.Endpoint }{}
+		for change, err := range map[string]error{
+			"add a partition":    s.AddPartition(t.Context(), logstore.TopicPartition{Topic: topic, Partition: 1}),
+			"grow":               s.GrowTopic(t.Context(), topic, 3),
+			"delete a partition": s.DeletePartition(t.Context(), first),
+		} {
+			if !errors.Is(err, logstore.ErrInvalidConfig) {
+				t.Errorf("%s, %s: %v", topic, change, err)
+			}
+		}
+		if err := s.DeleteTopic(t.Context(), topic); !errors.Is(err, syscall.EBUSY) {
+			t.Errorf("%s, with clients: %v", topic, err)
+		}
+		if got, err := s.Store.Topic(topic); err != nil || len(got.Partitions) != 1 {
+			t.Errorf("got %+v and %v, want one partition", got, err)
+		}
+		s.Endpoint = nil
+		if err := s.DeleteTopic(t.Context(), topic); err != nil {
+			t.Errorf("without clients: %v", err)
+		}
+	}
+}
