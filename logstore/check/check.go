@@ -41,7 +41,9 @@ func (f *Finding) Path() string {
 }
 
 // Derived reports whether the file is an index or a producer snapshot, which can be rebuilt from the log.
-func (f *Finding) Derived() bool { return f.Recovery == recoverIndex || f.Recovery == recoverProducers }
+func (f *Finding) Derived() bool {
+	return f.Recovery == recoverIndex || f.Recovery == recoverByRestore || f.Recovery == recoverProducers
+}
 
 // Uncertain reports whether records may be lost, although the finding is no damage.
 func (f *Finding) Uncertain() bool {
@@ -124,6 +126,7 @@ func Run(ctx context.Context, paths []string, opts Options) (Summary, error) {
 // What the next start does about a problem.
 const (
 	recoverIndex        = "the index is rebuilt from the log"
+	recoverByRestore    = "no repair, but klogfs restore rebuilds the index in its copy"
 	recoverFile         = "the file is ignored and rebuilt"
 	recoverFromLog      = "it is rebuilt from the log"
 	recoverProducers    = "the state of the producers is rebuilt from the log"

@@ -69,6 +69,9 @@ func TestCheckFindsDamage(t *testing.T) {
 			found[f.TopicPartition+"/"+f.File] = f
 		}
 	}
+	if f := found["txn-0/00000000000000000016.txnindex"]; !f.Derived() || !strings.HasPrefix(f.Recovery, "no repair") {
+		t.Errorf("only a restore rebuilds a transaction index after a clean shutdown, but got %+v", f)
+	}
 	for name, position := range map[string]int64{
 		"codec-none-0/00000000000000000000.log": int64(h.Size()), "codec-gzip-0/00000000000000000000.index": 0,
 		"codec-gzip-1/00000000000000000000.timeindex": 0, "codec-lz4-0/00000000000000000000.index": -1,

@@ -38,7 +38,7 @@ func (c *segmentCheck) checkTxnIndex() error {
 		return nil // the segment is being renamed or deleted, and its indexes come first
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		c.report(layout.SuffixTxn, -1, err.Error(), recoverIndex, true)
+		c.report(layout.SuffixTxn, -1, err.Error(), recoverByRestore, true)
 		return nil
 	}
 	missing := c.Txns.AbortedIn(c.seg.Base, c.seg.Next())
@@ -60,7 +60,7 @@ func (c *segmentCheck) checkTxnIndex() error {
 			}
 		}
 		if problem != "" {
-			c.reportIndex(layout.SuffixTxn, int64(at), fmt.Sprintf("entry %d: %s", at/index.AbortedTxnSize, problem))
+			c.reportTxnIndex(int64(at), fmt.Sprintf("entry %d: %s", at/index.AbortedTxnSize, problem))
 			return nil
 		}
 		previous = e.LastOffset
@@ -68,10 +68,19 @@ func (c *segmentCheck) checkTxnIndex() error {
 	}
 	if len(missing) > 0 {
 		first := slices.Min(slices.Collect(maps.Keys(missing)))
-		c.reportIndex(layout.SuffixTxn, int64(len(file)), fmt.Sprintf("it lacks %d aborted transactions: the first is of producer %d and ends at offset %d",
+		c.reportTxnIndex(int64(len(file)), fmt.Sprintf("it lacks %d aborted transactions: the first is of producer %d and ends at offset %d",
 			len(missing), missing[first].ProducerID, first))
 	}
 	return nil
+}
+
+// reportTxnIndex is like reportIndex. But no reader rebuilds a transaction index, so only a recovery does.
+func (c *segmentCheck) reportTxnIndex(position int64, problem string) {
+	if c.willRecover() {
+		c.report(layout.SuffixTxn, position, problem, recoverIndex, false)
+		return
+	}
+	c.report(layout.SuffixTxn, position, problem, recoverByRestore, true)
 }
 
 // txnProblem returns how an entry differs from the log, "" if it doesn't. If the first records of the
