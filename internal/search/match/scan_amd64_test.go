@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// forEachScan runs test with each scan that this CPU can run.
+// forEachScan runs test with each scan that this CPU can run. So AVX-512 and AVX2 are tested only on machines that have them.
 func forEachScan(t *testing.T, test func(*testing.T)) {
 	t.Run("native", test)
 	had := cpu.X86
