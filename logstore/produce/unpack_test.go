@@ -78,7 +78,8 @@ func TestLargeBatchOfSmallRecords(t *testing.T) {
 func TestRefusalAfterRecompressionTakesLittle(t *testing.T) {
 	const size = 100 << 20
 	raw := zeros(t, batch.CodecZstd, slices.Repeat([]int{1 << 20}, size>>20)...)
-	p, _ := newProducer(t, map[string]string{"compression.type": "snappy"})
+	// Snappy would allocate for each block if its pool drops tables, as under the race detector.
+	p, _ := newProducer(t, map[string]string{"compression.type": "gzip", "max.message.bytes": "20000"})
 	p.Shared.Segments.Budget = batch.NewBudget(batch.DefaultMaxBytes) // a smaller one refuses the batch by its header
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
