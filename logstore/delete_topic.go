@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -54,7 +56,8 @@ func (s *Store) deleteTopic(name, aside string) (id string, err error) {
 }
 
 // DeletePartition deletes the last partition of a topic. If it is the only one, it deletes the topic.
-// It returns ErrPartitionOrder for any other partition, or an error like DeleteTopic.
+// It returns ErrPartitionOrder for any other partition, ErrInvalidConfig for __consumer_offsets and __transaction_state,
+// or an error like DeleteTopic.
 func (s *Store) DeletePartition(tp layout.TopicPartition) error {
 	s.numbering.Lock()
 	defer s.numbering.Unlock()
@@ -83,6 +86,9 @@ func (s *Store) deletePartition(tp layout.TopicPartition) error {
 	}
 	if err := s.finishDeletion(tp.Topic); err != nil || unfinished {
 		return err
+	}
+	if coordinator.IsStateTopic(tp.Topic) {
+		return config.Invalidf("%s must keep its partitions, or groups and transactions would lose their state", tp.Topic)
 	}
 	return s.deletePartitions(tp.Topic, tp.Partition, "")
 }

@@ -155,7 +155,7 @@ func (s *Store) createTopic(name string, partitions int32, settings map[string]s
 
 // AddPartition adds the next partition to a topic. Partition 0 creates the topic. AddPartition returns
 // ErrPartitionOrder if tp isn't the next partition, and ErrRecovering if the committed offsets of
-// consumer groups aren't available yet after the start.
+// consumer groups aren't available yet after the start. For __consumer_offsets, it returns ErrInvalidConfig.
 func (s *Store) AddPartition(tp layout.TopicPartition) error {
 	if err := layout.ValidateNewTopic(tp.Topic); err != nil {
 		return err
@@ -206,6 +206,9 @@ func (s *Store) addFrom(tp layout.TopicPartition, n int32) error {
 	}
 	if !ok {
 		return s.createTopic(tp.Topic, n, nil)
+	}
+	if tp.Topic == layout.GroupsTopic { // the number of partitions decides which one has a group
+		return config.Invalidf("%s must keep its number of partitions, or groups would lose their offsets", tp.Topic)
 	}
 	record, _ = s.catalog.topic(tp.Topic)
 	if err := s.addPartitions(tp.Topic, record, n); err != nil {

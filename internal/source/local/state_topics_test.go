@@ -19,11 +19,12 @@ func TestStateTopicsKeepTheirPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Endpoint = struct{ source.Endpoint }{}
-		for change, err := range map[string]error{
-			"add a partition":    s.AddPartition(t.Context(), logstore.TopicPartition{Topic: topic, Partition: 1}),
-			"grow":               s.GrowTopic(t.Context(), topic, 3),
-			"delete a partition": s.DeletePartition(t.Context(), first),
-		} {
+		refused := map[string]error{"delete a partition": s.DeletePartition(t.Context(), first)}
+		if topic == layout.GroupsTopic { // transactions are found in any partition
+			refused["add a partition"] = s.AddPartition(t.Context(), logstore.TopicPartition{Topic: topic, Partition: 1})
+			refused["grow"] = s.GrowTopic(t.Context(), topic, 3)
+		}
+		for change, err := range refused {
 			if !errors.Is(err, logstore.ErrInvalidConfig) {
 				t.Errorf("%s, %s: %v", topic, change, err)
 			}

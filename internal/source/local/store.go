@@ -6,12 +6,15 @@ package local
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
 	"klogfs/internal/source/grouplog"
@@ -131,30 +134,21 @@ func (s *Store) CreateTopic(_ context.Context, name string, partitions int32, co
 }
 
 func (s *Store) DeleteTopic(_ context.Context, name string) error {
-	if err := s.checkDeletion(name); err != nil {
-		return err
+	if s.Writable() && s.Endpoint != nil && coordinator.IsStateTopic(name) { // its coordinator would write only changes to a new one
+		return fmt.Errorf("%w: Kafka's clients may be using %s: to delete it, mount the store without --listen", syscall.EBUSY, name)
 	}
 	return s.Store.DeleteTopic(name)
 }
 
 func (s *Store) AddPartition(_ context.Context, tp logstore.TopicPartition) error {
-	if err := s.checkResize(tp.Topic); err != nil {
-		return err
-	}
 	return s.Store.AddPartition(tp)
 }
 
 func (s *Store) GrowTopic(_ context.Context, name string, partitions int32) error {
-	if err := s.checkResize(name); err != nil {
-		return err
-	}
 	return s.Store.GrowTopic(name, partitions)
 }
 
 func (s *Store) DeletePartition(_ context.Context, tp logstore.TopicPartition) error {
-	if err := s.checkResize(tp.Topic); err != nil {
-		return err
-	}
 	return s.Store.DeletePartition(tp)
 }
 
