@@ -84,6 +84,18 @@ func (p *Log) RemoveCleaned() error {
 	return p.removeSuffix(layout.SuffixCleaned)
 }
 
+// removeInterrupted removes the files of a cleaning that Close interrupts. The cleaning can't do that afterwards,
+// because another log may then have files with these names. The caller must hold replaceMu.
+func (p *Log) removeInterrupted() {
+	// In an offline log, these files may be what keeps the next start from completing a failed replacement.
+	if !p.cleaning || p.CheckUsable() != nil {
+		return
+	}
+	if err := p.removeSuffix(layout.SuffixCleaned); err != nil {
+		p.Env.Log.Warn("can't remove the files of an interrupted cleaning, will retry at the next start", slog.Any("cause", err))
+	}
+}
+
 // EndCleaning sets the cleaner's checkpoint unless outdated returns true.
 func (p *Log) EndCleaning(to int64, outdated func() bool) error {
 	remote.Changes(p.Dir).RLock()

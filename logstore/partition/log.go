@@ -65,6 +65,7 @@ type head struct {
 	// files are renamed.
 	replaceMu locks.Mutex[locks.PartitionReplacing]
 	closed    bool // set by Close, guarded by replaceMu
+	cleaning  bool // set while a Replacement has files with SuffixCleaned, guarded by replaceMu
 	Removed   RemovalCounters
 	// headMu is held while the log start offset rises and while the log is truncated. newLogStart
 	// is the new log start offset while only the checkpoint has it, else 0.
@@ -280,6 +281,7 @@ func (p *Log) Close() error {
 	if p.Env.Own && !p.deleted.Load() && p.IsReady() {
 		errs = append(errs, p.finish())
 		p.removeDeleted()
+		p.removeInterrupted()
 	}
 	for _, s := range p.Segments() {
 		errs = append(errs, s.File.Retire(layout.ErrClosed))

@@ -35,6 +35,7 @@ func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func()
 		}
 		return errors.Join(err, left)
 	}
+	p.cleaning = false
 	segs := p.replaceInMemory(old, with)
 	for _, s := range old {
 		if err := s.Retire(); err != nil {

@@ -109,7 +109,9 @@ func (l *Replacement) discard() error {
 	if err := errors.Join(p.removeFiles(names), p.Env.Disk.SyncDir(p.Env.Dir)); err != nil {
 		return err
 	}
-	return p.removeFiles([]string{first + layout.SuffixCleaned})
+	err := p.removeFiles([]string{first + layout.SuffixCleaned})
+	p.cleaning = err != nil
+	return err
 }
 
 // commit renames the files to end in SuffixSwap, the log of the first segment last: until then, a
@@ -161,6 +163,7 @@ func (s *cleanedSegment) create(suffix string) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.p.cleaning = true
 	s.files = append(s.files, suffix)
 	if err := f.Truncate(0); err != nil {
 		return nil, errors.Join(err, f.Close())

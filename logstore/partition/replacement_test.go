@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"klogfs/internal/test/testbatch"
@@ -22,6 +23,29 @@ func TestDiscardUnfinished(t *testing.T) {
 	}
 	if _, err := log.Stat(); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("the file is open: %v", err)
+	}
+}
+
+// TestCloseInCleaning checks that a log that is closed during a cleaning has no files that check would report.
+func TestCloseInCleaning(t *testing.T) {
+	for name, offline := range map[string]bool{"usable": false, "offline": true} {
+		t.Run(name, func(t *testing.T) {
+			log := openStore(t, t.TempDir(), options{}).log(t, "t-0")
+			r := Replacement{Log: log}
+			if err := errors.Join(r.Begin(0), r.Append(testbatch.Log(t, 0, 1, "a")), r.Finish(nil)); err != nil {
+				t.Fatal(err)
+			}
+			if offline {
+				log.setOffline(errors.New("can't undo a replacement"))
+			}
+			if err := log.Close(); errors.Is(err, ErrOffline) != offline {
+				t.Fatalf("close: %v", err)
+			}
+			left, err := filepath.Glob(log.Path("*" + layout.SuffixCleaned))
+			if err != nil || (len(left) > 0) != offline {
+				t.Errorf("left: %v, %v", left, err)
+			}
+		})
 	}
 }
 
