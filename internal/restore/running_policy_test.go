@@ -313,6 +313,14 @@ type losingSession struct {
 	offset int64
 }
 
+// Set skips the lost batch, as a broker does. A response may have only one batch, and would otherwise be empty.
+func (l losingSession) Set(p cluster.Partition, at cluster.Position) {
+	if at.Offset == l.offset {
+		at.Offset++
+	}
+	l.Session.Set(p, at)
+}
+
 func (l losingSession) Fetch(ctx context.Context, maxBytes int) ([]cluster.Answer, error) {
 	answers, err := l.Session.Fetch(ctx, maxBytes)
 	for i, a := range answers {
