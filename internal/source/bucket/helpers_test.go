@@ -17,6 +17,8 @@ import (
 	"klogfs/logstore/disk"
 )
 
+func TestMain(m *testing.M) { s3test.Main(m) }
+
 const root = "s3:/backups/prod"
 
 // writer writes states by hand. Each has new objects for all files and shards, so an earlier state shares nothing with it.

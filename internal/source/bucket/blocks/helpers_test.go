@@ -12,6 +12,8 @@ import (
 	"klogfs/internal/test/s3test"
 )
 
+func TestMain(m *testing.M) { s3test.Main(m) }
+
 // backup puts blocks into a bucket in memory.
 type backup struct {
 	*s3test.Memory

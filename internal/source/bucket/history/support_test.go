@@ -22,15 +22,7 @@ const (
 	week = 7 * day
 )
 
-// TestMain starts zstd, whose channels must not belong to the fake clock of one test.
-func TestMain(m *testing.M) {
-	var codec format.Codec
-	object, _ := codec.SealState(&format.State{Backup: "id"})
-	if _, err := codec.OpenState(0, object); err != nil {
-		panic(err)
-	}
-	fixture.Main(m)
-}
+func TestMain(m *testing.M) { s3test.Main(m) }
 
 // backup writes states as a mirror would. Its tests run with a fake clock.
 type backup struct {
