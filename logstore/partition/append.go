@@ -183,12 +183,17 @@ func (p *Log) Sync() error {
 	if !p.Env.Own {
 		return nil
 	}
-	want := p.end.Load()
+	return p.syncTo(p.end.Load())
+}
+
+// syncTo makes the records below an offset durable.
+func (p *Log) syncTo(want int64) error {
 	p.syncMu.Lock()
 	defer p.syncMu.Unlock()
 	if err := p.CheckUsable(); err != nil {
 		return err
 	}
+	want = min(want, p.end.Load()) // the log may have been truncated meanwhile
 	if p.recoveryPoint.Load() >= want {
 		return nil // another sync has included these records
 	}

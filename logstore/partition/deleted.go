@@ -70,11 +70,11 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 			p.Shared.delayed.Delete(p)
 			return // Close or the next start deletes them
 		}
-		if p.deletions.Add(-1) == 0 {
-			p.Shared.delayed.Delete(p)
-		}
 		if err := p.removeFiles(deleted); err != nil {
 			p.Env.Log.Warn("can't remove the files of deleted segments, will retry at the next start", slog.Any("cause", err))
+		}
+		if p.deletions.Add(-1) == 0 { // only now, or Close would leave the files
+			p.Shared.delayed.Delete(p)
 		}
 	})
 	return nil
