@@ -16,8 +16,8 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// AdoptionWarnings tells what Open couldn't know about the configuration of the topics that it has adopted or found, and
-// what it has done instead. Open has logged them, too.
+// AdoptionWarnings tells what Open couldn't know about the topics that it has adopted or found, such as their
+// configuration, and what it has done instead. Open has logged them, too.
 func (s *Store) AdoptionWarnings() (warnings []string) {
 	for _, doubt := range slices.Sorted(maps.Keys(s.doubts)) {
 		warnings = append(warnings, doubt+": "+usertext.Summary(s.doubts[doubt]))

@@ -100,7 +100,7 @@ func (s *Store) openDirs() error {
 		}
 	}
 	for _, d := range s.dirs {
-		if err := s.checkUnmerged(d); err != nil { // before an adopted directory's marker lists only one of the twins
+		if err := s.checkUnclaimed(d); err != nil { // before an adopted directory's marker lists only one of the twins
 			return err
 		}
 	}

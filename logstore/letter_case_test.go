@@ -155,3 +155,47 @@ func TestCaseMergedLater(t *testing.T) {
 	_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, Adopt: true})
 	wantError(t, err, "P-0 and p-0 share a directory")
 }
+
+// TestCaseMergedRecently checks the signs of a twin that is newer than the checkpoint of recovery points.
+func TestCaseMergedRecently(t *testing.T) {
+	for name, change := range map[string]func(brokerFiles){
+		"high watermarks": func(f brokerFiles) {
+			delete(f, metadataLog)
+			f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP 0 0\n")
+		},
+		"topic ID": func(brokerFiles) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, files := t.TempDir(), newBrokerFiles(t)
+			files[layout.RecoveryPointFile] = []byte("0\n1\nP 0 0\n")
+			change(files)
+			for path, content := range files {
+				path = filepath.Join(dir, strings.Replace(path, "p-0/", "P-0/", 1))
+				if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+					t.Fatal(err)
+				}
+				fixture.WriteFile(t, path, content)
+			}
+			_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, ReadOnly: true})
+			wantError(t, err, "P-0 and p-0 share a directory")
+			teststore.Partition(t, teststore.Open(t, dir, logstore.Options{ReadOnly: true}), "P-0")
+		})
+	}
+}
+
+// TestCaseWithoutCheckpoints checks that a copy that can't show a twin gets a warning, until it has a checkpoint.
+func TestCaseWithoutCheckpoints(t *testing.T) {
+	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
+	warns := func(d disk.FS) bool {
+		var log fixture.Buffer
+		teststore.Partition(t, teststore.Open(t, dir, logstore.Options{Disk: d, ReadOnly: true, Log: log.Logger()}), "p-0")
+		return strings.Contains(log.String(), "no checkpoint lists these partitions: p-0")
+	}
+	if !warns(anyCase{}) || warns(exactCase{}) {
+		t.Error("want a warning only where case is ignored")
+	}
+	fixture.WriteFile(t, filepath.Join(dir, layout.HighWatermarkFile), []byte("0\n1\np 0 0\n"))
+	if warns(anyCase{}) {
+		t.Error("a warning for a partition that a checkpoint lists")
+	}
+}

@@ -94,7 +94,7 @@ func (s *Store) partitionIn(d *logdir.Dir, info disk.Info) (tp layout.TopicParti
 		s.ignore(d, info.Name, slog.LevelInfo, "not a topic-partition")
 		return tp, false
 	}
-	if s.opts.ReadOnly && s.opts.Topics != nil && !s.opts.Topics(tp.Topic) {
+	if !s.shows(tp.Topic) {
 		return tp, false
 	}
 	if info.Kind != disk.KindDir {

@@ -22,7 +22,7 @@ func (s *Store) load() error {
 		if err != nil {
 			return err
 		}
-		if err := s.checkUnmerged(d); err != nil {
+		if err := s.checkUnmerged(d, entries); err != nil {
 			return err
 		}
 		_, found, err := s.scan(d, entries)

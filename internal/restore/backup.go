@@ -162,6 +162,9 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, er
 	if b.store, err = b.openReadOnly(opts.Backup); err != nil {
 		return nil, err
 	}
+	for _, warning := range b.store.AdoptionWarnings() {
+		b.warn(warning)
+	}
 	b.inUse = slices.ContainsFunc(b.store.LogDirs(), b.hasWriter)
 	if wait {
 		err = b.chooseMoment(ctx, opts)
