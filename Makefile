@@ -13,7 +13,9 @@ PORTABLE  = $(sort $(dir $(shell grep -rl --include='*.go' '^//go:build.*portabl
 FUZZTIME ?= 20000x
 ROUNDS   ?= 5
 PREFIX   ?= /usr/local
-export GOFLAGS := $(filter-out -mod=%,$(GOFLAGS)) -mod=readonly
+# Tests, linters and releases are compiled alike, so they share Go's build cache.
+export GOFLAGS := $(filter-out -mod=% -trimpath,$(GOFLAGS)) -mod=readonly -trimpath
+export CGO_ENABLED := 0
 
 .PHONY: all build install uninstall dist deps test test-all test-portable soak race fuzz fmt fmt-check lint vet vet-darwin tidy-check vuln check bench demo clean
 
@@ -21,7 +23,7 @@ all: build
 
 # The tag leaves out a Markdown library that klogfs never calls, but that would slow each start.
 BUILD = version=$$(internal/dist/version.sh) && \
-	CGO_ENABLED=0 $(GO) build -tags urfave_cli_no_docs -trimpath -ldflags "-X klogfs/internal/cli.release=$$version" -o bin/klogfs .
+	$(GO) build -tags urfave_cli_no_docs -ldflags "-X klogfs/internal/cli.release=$$version" -o bin/klogfs .
 build:
 	$(BUILD)
 
@@ -49,10 +51,11 @@ deps:
 	@internal/tools/deps.sh
 
 # The three tiers of tests; see docs/internals/testing.md. Each skips tests whose requirements are missing on this machine, and
-# lists these at the end. Many short tests wait, so make test runs one package more than there are cores.
+# lists these at the end. Many short tests wait, so make test runs more of them at once than there are cores.
+test race: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 test:
 	@echo "Compiling and running the short tests. The first results take a minute or two."
-	@$(GOTEST) -short -p $$(($$(nproc) + 1)) -timeout 20m $(PACKAGES)
+	@$(GOTEST) -short -p $$(($$(nproc) + 1)) -parallel $$(($$(nproc) + 2)) -timeout 20m $(PACKAGES)
 
 test-all:
 	@$(GOTEST) -timeout 90m $(PACKAGES)
@@ -74,7 +77,7 @@ soak:
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
 # runs the long tests, too.
 race:
-	@GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
 
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
 # of inputs: with a duration, go test may report a failure if the time ends while it

@@ -31,7 +31,7 @@ trap 'quit 143' TERM
 klogfs=$(command -v klogfs || true)
 if [ -z "$klogfs" ]; then
 	klogfs=$work/klogfs
-	(cd "$(dirname "$0")/.." && CGO_ENABLED=0 go build -o "$klogfs" .)
+	(cd "$(dirname "$0")/.." && CGO_ENABLED=0 go build -trimpath -o "$klogfs" .)
 fi
 
 mkdir "$mnt"

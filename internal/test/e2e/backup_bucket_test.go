@@ -141,6 +141,7 @@ func TestSetAsideInBucket(t *testing.T) {
 
 // TestDamagedBucket checks that a changed or missing object is damage, and costs only its own records.
 func TestDamagedBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(fillOld + "mirror --once $OLD $B")

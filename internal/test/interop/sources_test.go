@@ -36,7 +36,7 @@ type sourceSet struct {
 }
 
 // shortScripts are the scripts that also run in make test.
-var shortScripts = []string{"values", "groups", "follow"}
+var shortScripts = []string{"values"}
 
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
 // of a running broker, on mirrors of that broker in a directory and a bucket, and on a mount of kafka://. The scripts are in
