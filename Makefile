@@ -52,7 +52,7 @@ deps:
 
 # The three tiers of tests; see docs/internals/testing.md. Each skips tests whose requirements are missing on this machine, and
 # lists these at the end. Many short tests wait, so make test runs more of them at once than there are cores.
-test race: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
+test: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 test:
 	@echo "Compiling and running the short tests. The first results take a minute or two."
 	@$(GOTEST) -short -p $$(($$(nproc) + 1)) -parallel $$(($$(nproc) + 2)) -timeout 20m $(PACKAGES)

@@ -18,7 +18,7 @@ import (
 
 // ignoresCase reports whether a log directory finds one of its files by the name in capitals.
 func (s *Store) ignoresCase(d *logdir.Dir) (bool, error) {
-	for _, name := range []string{layout.MetaPropertiesFile, layout.RecoveryPointFile, layout.HighWatermarkFile} { // a copy may lack some
+	for _, name := range []string{layout.MetaPropertiesFile, layout.RecoveryPointFile} { // a copy may lack one
 		_, err := s.opts.Disk.Stat(filepath.Join(d.Path, strings.ToUpper(name)))
 		if !errors.Is(err, fs.ErrNotExist) {
 			return err == nil, err

@@ -186,6 +186,9 @@ func TestCaseMergedRecently(t *testing.T) {
 // TestCaseWithoutCheckpoints checks that a copy that can't show a twin gets a warning, until it has a checkpoint.
 func TestCaseWithoutCheckpoints(t *testing.T) {
 	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
+	if err := os.Symlink("elsewhere", filepath.Join(dir, "Archive")); err != nil {
+		t.Fatal(err)
+	}
 	warns := func(d disk.FS) bool {
 		var log fixture.Buffer
 		teststore.Partition(t, teststore.Open(t, dir, logstore.Options{Disk: d, ReadOnly: true, Log: log.Logger()}), "p-0")

@@ -29,11 +29,12 @@ func newTwins(a, b layout.TopicPartition) twins {
 // checkUnmerged returns an error if a copy has merged two partitions that the store shows. Only a broker's
 // directory needs its entries.
 func (s *Store) checkUnmerged(d *logdir.Dir, entries []disk.Info) error {
-	if d.Marked() {
-		return s.checkMarkedTwins(d, recordedTwins(s.catalog.records()))
+	ignores, err := s.copyIgnoresCase(d, entries)
+	if err != nil || !ignores {
+		return err
 	}
-	if !s.foldsEntries(d, entries) {
-		return nil
+	if d.Marked() {
+		return s.checkTwins(d, recordedTwins(s.catalog.records()))
 	}
 	all, listed := s.checkpointedTwins(d)
 	if err := s.checkTwins(d, append(all, s.twinsByID(d)...)); err != nil {
@@ -55,29 +56,25 @@ func (s *Store) checkUnclaimed(d *logdir.Dir) error {
 	return s.checkUnmerged(d, entries)
 }
 
-// checkMarkedTwins is checkTwins for a directory whose file system may respect case.
-func (s *Store) checkMarkedTwins(d *logdir.Dir, all []twins) error {
-	if len(all) == 0 {
-		return nil
-	}
+// copyIgnoresCase is like ignoresCase, but also works for a copy of a broker's partitions without the files beside them.
+func (s *Store) copyIgnoresCase(d *logdir.Dir, entries []disk.Info) (bool, error) {
 	ignores, err := s.ignoresCase(d)
-	if err != nil || !ignores {
-		return err
+	if err != nil || ignores || d.Marked() {
+		return ignores, err
 	}
-	return s.checkTwins(d, all)
-}
-
-// foldsEntries is like ignoresCase, but also works for a copy of partitions without the files beside them.
-func (s *Store) foldsEntries(d *logdir.Dir, entries []disk.Info) bool {
 	for _, entry := range entries {
-		for _, other := range []string{strings.ToUpper(entry.Name), strings.ToLower(entry.Name)} {
-			if other != entry.Name {
-				info, err := s.opts.Disk.Stat(filepath.Join(d.Path, other))
-				return err == nil && info.Kind == disk.KindDir && !slices.ContainsFunc(entries, func(e disk.Info) bool { return e.Name == other })
-			}
+		other := strings.ToUpper(entry.Name)
+		if other == entry.Name {
+			other = strings.ToLower(entry.Name)
 		}
+		if other == entry.Name || entry.Kind != disk.KindDir {
+			continue
+		}
+		_, err := s.opts.Disk.Stat(filepath.Join(d.Path, other))
+		listed := slices.ContainsFunc(entries, func(e disk.Info) bool { return e.Name == other })
+		return err == nil && !listed, layout.IgnoreMissing(err)
 	}
-	return false
+	return false, nil
 }
 
 func (s *Store) shows(topic string) bool {
@@ -104,7 +101,7 @@ func (s *Store) checkTwins(d *logdir.Dir, all []twins) error {
 // doubtUnlisted adds a warning for the partitions that no checkpoint lists. If they had twins, nothing may be left that tells so.
 func (s *Store) doubtUnlisted(d *logdir.Dir, entries []disk.Info, listed map[layout.TopicPartition]bool) {
 	doubt := fmt.Sprintf("the file system of %s ignores case, so a copy may have merged topics such as Orders and orders; "+
-		"to rule that out, also copy the broker's %s; no checkpoint lists these partitions", location.Show(d.Path), layout.HighWatermarkFile)
+		"to rule that out, copy the broker's current %s; no checkpoint lists these partitions", location.Show(d.Path), layout.HighWatermarkFile)
 	for _, entry := range entries {
 		tp, err := layout.ParseTopicPartition(entry.Name)
 		if err == nil && !listed[tp] && tp.Topic != layout.MetadataTopic && s.shows(tp.Topic) {
@@ -113,10 +110,10 @@ func (s *Store) doubtUnlisted(d *logdir.Dir, entries []disk.Info, listed map[lay
 	}
 }
 
-// dropMerged is checkUnmerged for a directory that changes, such as a copy that rsync keeps up to date. It hides the
-// partitions that have got a twin, so that nobody reads the twin's records as theirs.
-func (s *Store) dropMerged(d *logdir.Dir) error {
-	ignores, err := s.ignoresCase(d)
+// dropMerged checks a directory that changes, such as a copy that rsync keeps up to date. It hides the partitions that
+// have got a twin in the marker file or a checkpoint, so that nobody reads the twin's records as theirs.
+func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
+	ignores, err := s.copyIgnoresCase(d, entries)
 	if err != nil || !ignores {
 		return err
 	}
@@ -191,12 +188,16 @@ func twinsAmong(partitions []layout.TopicPartition) (all []twins) {
 // twinsByID returns the partitions that have the topic ID of their twin, according to the cluster's metadata log. It finds
 // twins that are newer than the checkpoints. Most brokers have no such log, so a damaged one is no error here.
 func (s *Store) twinsByID(d *logdir.Dir) (all []twins) {
+	metadataLog := layout.TopicPartition{Topic: layout.MetadataTopic}
+	if _, err := s.opts.Disk.Stat(filepath.Join(d.Path, metadataLog.String())); err != nil {
+		return nil
+	}
 	broker := s.newReader()
 	defer func() { _ = broker.Close() }() // it was only read
-	if broker.findPartitions(s.LogDirs()) != nil {
+	if broker.findPartitions([]string{d.Path}) != nil {
 		return nil // opening the store reports it
 	}
-	metadata := broker.catalog.partition(layout.TopicPartition{Topic: layout.MetadataTopic})
+	metadata := broker.catalog.partition(metadataLog)
 	if metadata == nil {
 		return nil
 	}
@@ -205,7 +206,7 @@ func (s *Store) twinsByID(d *logdir.Dir) (all []twins) {
 	for _, p := range broker.catalog.all() {
 		tp := p.TopicPartition()
 		owner := topics[p.log.TopicID()].Name
-		if p.log.Dir.Path == d.Path && owner != tp.Topic && strings.EqualFold(owner, tp.Topic) {
+		if owner != tp.Topic && strings.EqualFold(owner, tp.Topic) {
 			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner, Partition: tp.Partition}))
 		}
 	}

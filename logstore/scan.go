@@ -232,7 +232,7 @@ func (s *Store) refreshDir(d *logdir.Dir) error {
 	if err != nil {
 		return err
 	}
-	if err := s.dropMerged(d); err != nil {
+	if err := s.dropMerged(d, entries); err != nil {
 		return err
 	}
 	if !d.Marked() && d.Entries != nil && slices.Equal(entries, d.Entries) { // a marker file can hide partitions

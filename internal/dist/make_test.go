@@ -14,7 +14,7 @@ import (
 
 // TestInstall runs make install as docs/install.md says, then as a packager and as root would, and make uninstall.
 func TestInstall(t *testing.T) {
-	fixture.Long(t) // it compiles everything again, without cgo
+	fixture.Long(t) // it builds and links the command
 	fixture.Require(t, "make", "bash", "tar", "man")
 	source, prefix, home := copySource(t, "linux/"+runtime.GOARCH), t.TempDir(), filepath.Join(t.TempDir(), "my home")
 	console.NewShell(t, source, os.Environ(), "~/.local", prefix).MustRun(t, console.Load(t, "docs/install.md", "From the source")...)
