@@ -134,6 +134,7 @@ func TestOddTimestamps(t *testing.T) {
 
 // max.message.bytes applies after compression, whatever the file and the size of the writes.
 func TestLargeBeforeCompression(t *testing.T) {
+	fixture.Long(t)
 	for size, fits := range map[int]bool{100_000: true, 16 << 20: true, 16<<20 + 1: false} {
 		value := strings.Repeat("x", size)
 		p, _ := newProducer(t, map[string]string{"max.message.bytes": "10000", "compression.type": "zstd"})

@@ -121,7 +121,7 @@ func TestFreeFullDisk(t *testing.T) {
 		for cause, fill := range map[string]string{"records": fillByRecords, "others": fillByOthers} {
 			t.Run(disk+" filled by "+cause, func(t *testing.T) {
 				t.Parallel()
-				if cause == "others" {
+				if cause == "others" || disk == "ext4" {
 					fixture.Long(t)
 				}
 				d := newSmallDisk(t, attach)
@@ -221,6 +221,7 @@ func TestCommandsFreeFullDisk(t *testing.T) {
 
 // TestClientsFreeFullDisk frees a full disk with the requests of Kafka's clients.
 func TestClientsFreeFullDisk(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	addr := kafkatest.ReserveAddr(t)
 	d := newSmallDisk(t, smallTmpfs, "--listen", addr)

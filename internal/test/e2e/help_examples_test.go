@@ -174,6 +174,7 @@ func helpExamples(t *testing.T, path string, subcommands []*cli.Command) (exampl
 
 // TestHelpExamples runs each example of --help. It must succeed, or do its job until it is interrupted.
 func TestHelpExamples(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	files := writeExampleFiles(t)
 	examples := helpExamples(t, "klogfs", klogfs.App().Commands)

@@ -24,6 +24,7 @@ func (a allocation) exceeds(limit allocation) bool {
 // TestInitAllocatesLittle names the packages that slow down the start of klogfs, which each TAB and each script waits for.
 // Do such work at the first use. For a library, see package lateinit.
 func TestInitAllocatesLittle(t *testing.T) {
+	fixture.Long(t)
 	if !lateinit.Works {
 		t.Skipf("package lateinit has not been checked for %s, so klogfs starts later", runtime.Version())
 	}

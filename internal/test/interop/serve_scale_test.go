@@ -22,6 +22,7 @@ import (
 
 // TestServedConnections wakes 1,000 waiting consumers with one record.
 func TestServedConnections(t *testing.T) {
+	fixture.Long(t)
 	consumers, broker := fixture.Size(50, 1000), teststore.NewBroker(t, testbatch.Log(t, 0, 1, "v"))
 	e := newEndpoint(t, broker.Dir)
 	ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
