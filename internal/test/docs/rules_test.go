@@ -77,7 +77,7 @@ func TestNoDates(t *testing.T) {
 
 // TestLength checks that the manual stays short enough to be read. It consists of the pages and all of --help.
 func TestLength(t *testing.T) {
-	const mostWords = 41_500
+	const mostWords = 41_000
 	inPages := 0
 	for name, content := range readFiles(t, ".md") {
 		if isManual(name) || path.Dir(name) == "." {
