@@ -168,9 +168,11 @@ func (s *Store) readDir(d *logdir.Dir) error {
 			s.configure(record.Config, s.catalog.partitionsOf(name)...)
 		}
 	}
-	return d.ReadCheckpoints(func(path string, err error) {
-		s.conditions.Report(s.log, slog.LevelWarn, "ignoring the checkpoint "+location.Show(path), err)
-	})
+	return d.ReadCheckpoints(s.reportCheckpoint)
+}
+
+func (s *Store) reportCheckpoint(path string, err error) {
+	s.conditions.Report(s.log, slog.LevelWarn, "ignoring the checkpoint "+location.Show(path), err)
 }
 
 // checkDirs returns an error if a log directory was given twice, or if one that belongs to the store

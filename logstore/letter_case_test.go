@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -169,12 +170,9 @@ func TestCaseMergedRecently(t *testing.T) {
 			dir, files := t.TempDir(), newBrokerFiles(t)
 			files[layout.RecoveryPointFile] = []byte("0\n1\nP 0 0\n")
 			change(files)
-			for path, content := range files {
-				path = filepath.Join(dir, strings.Replace(path, "p-0/", "P-0/", 1))
-				if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-					t.Fatal(err)
-				}
-				fixture.WriteFile(t, path, content)
+			files.writeTo(t, exactCase{}, dir)
+			if err := os.Rename(filepath.Join(dir, "p-0"), filepath.Join(dir, "P-0")); err != nil {
+				t.Fatal(err)
 			}
 			_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, ReadOnly: true})
 			wantError(t, err, "P-0 and p-0 share a directory")
@@ -183,8 +181,93 @@ func TestCaseMergedRecently(t *testing.T) {
 	}
 }
 
-// TestCaseWithoutCheckpoints checks that a copy that can't show a twin gets a warning, until it has a checkpoint.
-func TestCaseWithoutCheckpoints(t *testing.T) {
+const (
+	onlyP      = "0\n1\np 0 0\n" // a checkpoint
+	twinsID    = "AAAAAAAAAAAAAAAAAAAAAg"
+	mayBeTwins = "nothing rules it out for these partitions"
+)
+
+// addTwin appends the topic P to the metadata log of newBrokerFiles.
+func addTwin(t *testing.T, f brokerFiles) {
+	value, err := coordinator.EncodeMetadata(&coordinator.TopicRecord{Name: "P", TopicID: twinsID})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f[metadataLog] = append(f[metadataLog], testbatch.Values(t, 3, 1, string(value))...)
+}
+
+// TestCaseMayBeMerged checks that a copy gets a warning, unless a complete metadata log or a stopped broker's checkpoint rules a twin out.
+func TestCaseMayBeMerged(t *testing.T) {
+	type step func(*testing.T, brokerFiles)
+	noMetadata := func(_ *testing.T, f brokerFiles) { delete(f, metadataLog) }
+	damagedMetadata := func(_ *testing.T, f brokerFiles) { f[metadataLog][len(f[metadataLog])*2/3-2] ^= 1 }
+	stopped := func(_ *testing.T, f brokerFiles) { f[layout.CleanShutdownFile] = nil }
+	listed := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte(onlyP) }
+	damagedCheckpoint := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP") }
+	for name, c := range map[string]struct {
+		steps []step
+		warns bool
+		cause string
+	}{
+		"metadata log":            {},
+		"stopped":                 {steps: []step{noMetadata, stopped, listed}},
+		"stopped, twin elsewhere": {steps: []step{addTwin, stopped, listed}},
+		"running":                 {steps: []step{noMetadata, listed}, warns: true},
+		"running, twin":           {steps: []step{addTwin, listed}, warns: true},
+		"no checkpoint":           {steps: []step{noMetadata, stopped}, warns: true},
+		"damaged checkpoint":      {steps: []step{noMetadata, stopped, damagedCheckpoint}, warns: true, cause: "ignoring the checkpoint"},
+		"damaged metadata log":    {steps: []step{damagedMetadata, listed}, warns: true, cause: "metadata log can't be read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, files := t.TempDir(), newBrokerFiles(t)
+			for _, step := range c.steps {
+				step(t, files)
+			}
+			files.writeTo(t, exactCase{}, dir)
+			var log fixture.Buffer
+			s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, Log: log.Logger()})
+			teststore.Partition(t, s, "p-0")
+			times := strings.Count(log.String(), mayBeTwins)
+			if times > 1 || (times == 1) != c.warns || (len(s.AdoptionWarnings()) == 1) != c.warns || !strings.Contains(log.String(), c.cause) {
+				t.Errorf("warnings %q, log:\n%s", s.AdoptionWarnings(), log.String())
+			}
+			if warnings := teststore.Open(t, dir, logstore.Options{ReadOnly: true}).AdoptionWarnings(); warnings != nil {
+				t.Errorf("where case counts: %q", warnings)
+			}
+		})
+	}
+}
+
+// TestCaseTwinWhileOpen checks that a copy that is kept up to date gets a warning once a twin exists, and hides the partition
+// once it has the twin's files. No checkpoint has the twin yet.
+func TestCaseTwinWhileOpen(t *testing.T) {
+	dir, files := t.TempDir(), newBrokerFiles(t)
+	files.writeTo(t, exactCase{}, dir)
+	var log fixture.Buffer
+	onlyTopic := func(name string) bool { return name == "p" }
+	s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, ByHand: true, Topics: onlyTopic, Log: log.Logger()})
+	teststore.Partition(t, s, "p-0")
+	update := func(name string, content []byte) {
+		brokerFiles{name: content}.writeTo(t, exactCase{}, dir)
+		brokerFiles{layout.HighWatermarkFile: []byte(onlyP)}.writeTo(t, exactCase{}, dir)
+	}
+
+	addTwin(t, files)
+	update(metadataLog, files[metadataLog])
+	fixture.Eventually(t, func() bool {
+		teststore.Partition(t, s, "p-0")
+		return strings.Contains(log.String(), mayBeTwins)
+	})
+
+	update("p-0/"+layout.PartitionMetadataFile, layout.EncodePartitionMetadata(twinsID))
+	fixture.Eventually(t, func() bool {
+		_, err := s.Partition(layout.TopicPartition{Topic: "p"})
+		return err != nil && strings.Contains(log.String(), "P-0 and p-0 share a directory")
+	})
+}
+
+// TestCaseOnlyPartitions checks the warning for a copy of partitions without the files beside them.
+func TestCaseOnlyPartitions(t *testing.T) {
 	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
 	if err := os.Symlink("elsewhere", filepath.Join(dir, "Archive")); err != nil {
 		t.Fatal(err)
@@ -192,13 +275,9 @@ func TestCaseWithoutCheckpoints(t *testing.T) {
 	warns := func(d disk.FS) bool {
 		var log fixture.Buffer
 		teststore.Partition(t, teststore.Open(t, dir, logstore.Options{Disk: d, ReadOnly: true, Log: log.Logger()}), "p-0")
-		return strings.Contains(log.String(), "no checkpoint lists these partitions: p-0")
+		return strings.Contains(log.String(), mayBeTwins+": p-0")
 	}
 	if !warns(anyCase{}) || warns(exactCase{}) {
 		t.Error("want a warning only where case is ignored")
-	}
-	fixture.WriteFile(t, filepath.Join(dir, layout.HighWatermarkFile), []byte("0\n1\np 0 0\n"))
-	if warns(anyCase{}) {
-		t.Error("a warning for a partition that a checkpoint lists")
 	}
 }

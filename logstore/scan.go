@@ -164,11 +164,14 @@ func (s *Store) recordTopics() (all bool) {
 
 // refresh finds the partitions that another process has created or deleted.
 func (s *Store) refresh() {
-	if s.Writable() || s.logs.Closed.Load() {
+	if s.Writable() {
 		return
 	}
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
+	if s.logs.Closed.Load() {
+		return
+	}
 	for _, d := range s.dirs {
 		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" can't be listed", s.refreshDir(d))
 	}
@@ -203,7 +206,7 @@ func (s *Store) confirm(tp layout.TopicPartition) bool {
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
 	p := s.catalog.partition(tp)
-	if p == nil || p.topicID == "" {
+	if p == nil || p.topicID == "" || s.ignoringCase { // a twin doesn't change the directory's inode
 		return false
 	}
 	modified, err := p.log.Dir.LastChange()

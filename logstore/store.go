@@ -62,6 +62,10 @@ type Store struct {
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
 	// doubts has the names of adopted topics by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
+	// ignoringCase is true if the file system of a log directory ignores case. metadata then may read the cluster's metadata log.
+	// After Open, the lock refreshing guards both.
+	ignoringCase bool
+	metadata     *Store
 
 	retention     RetentionCounters
 	lastRetention atomic.Pointer[RetentionPass]
@@ -103,6 +107,9 @@ func (s *Store) open(dirs []string) error {
 	if err == nil {
 		s.keyBudget = keys.NewBudget(s.opts.KeyMemory, s.opts.Disk, s.opts.CacheDir)
 		err = s.load()
+	}
+	if err != nil || s.Writable() {
+		s.closeMetadataLog()
 	}
 	if err != nil {
 		s.background.Wait()
@@ -170,6 +177,7 @@ func (s *Store) Close() error {
 	}
 	close(s.logs.Done)
 	s.background.Wait()
+	s.closeMetadataLog()
 	var g errgroup.Group
 	g.SetLimit(16)
 	parts := s.catalog.all()

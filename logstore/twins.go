@@ -1,0 +1,114 @@
+package logstore
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
+)
+
+// twins are two partitions whose names differ only in case. A copy to a file system that ignores case puts both in one
+// directory. Their files then replace each other, or lie side by side.
+type twins [2]layout.TopicPartition
+
+func newTwins(a, b layout.TopicPartition) twins {
+	if b.Topic < a.Topic {
+		return twins{b, a}
+	}
+	return twins{a, b}
+}
+
+func twinsAmong(partitions []layout.TopicPartition) (all []twins) {
+	seen := map[layout.TopicPartition]layout.TopicPartition{}
+	for _, tp := range partitions {
+		folded := layout.TopicPartition{Topic: strings.ToLower(tp.Topic), Partition: tp.Partition}
+		if other, ok := seen[folded]; ok {
+			all = append(all, newTwins(other, tp))
+		}
+		seen[folded] = tp
+	}
+	return all
+}
+
+// recordedTwins returns the twins in a store's marker file that are in the same log directory.
+func recordedTwins(records map[string]layout.Topic) (all []twins) {
+	byDir := map[string][]layout.TopicPartition{}
+	for name, record := range records {
+		for i, dirID := range record.Dirs {
+			byDir[dirID] = append(byDir[dirID], layout.TopicPartition{Topic: name, Partition: int32(i)})
+		}
+	}
+	for _, partitions := range byDir {
+		all = append(all, twinsAmong(partitions)...)
+	}
+	return all
+}
+
+// brokerTwins returns the twins in a broker's directory. unsure has the partitions for which nothing rules a twin out. A file
+// that can't be read rules nothing out.
+func (s *Store) brokerTwins(d *logdir.Dir, entries []disk.Info) (all []twins, unsure []layout.TopicPartition) {
+	var shown []layout.TopicPartition
+	for _, entry := range entries {
+		tp, err := layout.ParseTopicPartition(entry.Name)
+		if err == nil && tp.Topic != layout.MetadataTopic && s.shows(tp.Topic) {
+			shown = append(shown, tp)
+		}
+	}
+	all, listed := s.checkpointedTwins(d)
+	more, unsure := s.twinsInMetadata(d, shown)
+	if d.Clean.Load() { // the checkpoints of a running broker are seconds behind
+		unsure = slices.DeleteFunc(unsure, func(tp layout.TopicPartition) bool { return listed[tp] })
+	}
+	return append(all, more...), unsure
+}
+
+// checkpointedTwins returns the twins in a broker's checkpoints, and all partitions that these list. Each file counts by
+// itself, because an older one may still have a deleted topic.
+func (s *Store) checkpointedTwins(d *logdir.Dir) (all []twins, listed map[layout.TopicPartition]bool) {
+	listed = map[layout.TopicPartition]bool{}
+	for _, offsets := range []map[layout.TopicPartition]int64{s.readHighWatermarks(d), d.Checkpoints().RecoveryPoints} {
+		all = append(all, twinsAmong(slices.Collect(maps.Keys(offsets)))...)
+		for tp := range offsets {
+			listed[tp] = true
+		}
+	}
+	return all, listed
+}
+
+// readHighWatermarks reads the checkpoint that a broker writes most often: every 5 seconds.
+func (s *Store) readHighWatermarks(d *logdir.Dir) (offsets map[layout.TopicPartition]int64) {
+	path := filepath.Join(d.Path, layout.HighWatermarkFile)
+	file, err := layout.ReadFile(s.opts.Disk, path)
+	if err == nil {
+		offsets, err = layout.ParseOffsets(file)
+	}
+	s.reportCheckpoint(path, layout.IgnoreMissing(err))
+	return offsets
+}
+
+// twinsInMetadata is like brokerTwins, but asks the cluster's metadata log. That log has a topic before a broker creates its
+// directories, so it is never behind.
+func (s *Store) twinsInMetadata(d *logdir.Dir, partitions []layout.TopicPartition) (all []twins, unsure []layout.TopicPartition) {
+	topics, complete := s.clusterTopics()
+	spellings := map[string][]string{}
+	for _, t := range topics {
+		folded := strings.ToLower(t.Name)
+		spellings[folded] = append(spellings[folded], t.Name)
+	}
+	for _, tp := range partitions {
+		if complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic}) {
+			continue
+		}
+		owner := topics[newPartition(s, tp, d).log.TopicID()]
+		if owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic) {
+			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner.Name, Partition: tp.Partition}))
+		} else {
+			unsure = append(unsure, tp) // the other topic may be on another broker
+		}
+	}
+	return all, unsure
+}
