@@ -4,37 +4,52 @@ import (
 	"cmp"
 	"log/slog"
 	"path/filepath"
+	"slices"
 
+	"klogfs/batch"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
+	"klogfs/logstore/segment"
 )
 
 // clusterTopics returns the topics in the cluster's metadata log by their IDs. complete is false if the log directories have no
 // such log, or if it is damaged. Call it from Open, or with the lock refreshing.
 func (s *Store) clusterTopics() (topics map[string]*metalog.Topic, complete bool) {
-	log, err := s.openMetadataLog()
-	if log != nil {
-		err = log.Refresh()
-		image, readErr := s.metadata.clusterConfigs.Image(log)
-		topics, err = image.Topics, cmp.Or(err, readErr)
+	var err error
+	if s.metadata == nil {
+		s.metadata, err = s.openMetadataLog()
+	}
+	if s.metadata != nil {
+		topics, err = s.metadata.topics()
 	}
 	s.conditions.Report(s.log, slog.LevelWarn, "the cluster's metadata log can't be read", err)
-	return topics, log != nil && err == nil
+	return topics, s.metadata != nil && err == nil
 }
 
-// openMetadataLog returns the cluster's metadata log, or nil if there is none. It stays open, so that each record is read once.
-// It gets its own reader, because the store may not show it, and adopting a directory would write to it.
-func (s *Store) openMetadataLog() (*partition.Log, error) {
+// metadataLog follows a cluster's metadata log. Unlike metalog.TopicConfigs, it notices missing segments, and takes no lock
+// that ranks before refreshing.
+type metadataLog struct {
+	reader *Store // the store itself may not show the log, and adopting a directory would write to it
+	log    *partition.Log
+
+	image     *metalog.Image
+	damage    error // the first reason why image lacks records
+	next      int64
+	segments  []*segment.Segment
+	shortened int64
+}
+
+// openMetadataLog returns nil if no log directory has a metadata log.
+func (s *Store) openMetadataLog() (*metadataLog, error) {
 	tp := layout.TopicPartition{Topic: layout.MetadataTopic}
-	if s.metadata != nil {
-		return s.metadata.catalog.partition(tp).log, nil
-	}
 	for _, d := range s.dirs {
-		if _, err := s.opts.Disk.Stat(filepath.Join(d.Path, tp.String())); err != nil {
-			if err = layout.IgnoreMissing(err); err != nil {
-				return nil, err
-			}
+		_, err := s.opts.Disk.Stat(filepath.Join(d.Path, tp.String()))
+		if layout.IgnoreMissing(err) != nil {
+			return nil, err
+		}
+		if err != nil || d.Marked() { // an adopted directory's log is outdated
 			continue
 		}
 		reader := s.newReader()
@@ -44,19 +59,41 @@ func (s *Store) openMetadataLog() (*partition.Log, error) {
 		}
 		if p := reader.catalog.partition(tp); p != nil {
 			p.log.Open()
-			s.metadata = reader
-			return p.log, nil
+			return &metadataLog{reader: reader, log: p.log}, nil
 		}
 	}
 	return nil, nil
 }
 
+// topics returns the cluster's topics. While the log only grows within its segments, it reads only the new records.
+func (m *metadataLog) topics() (map[string]*metalog.Topic, error) {
+	err := m.log.Refresh()
+	if m.image == nil || m.shortened != m.log.TimesShortened() || !slices.Equal(m.segments, m.log.Segments()) {
+		m.next, m.segments, m.shortened = m.log.EndOffset(), slices.Clone(m.log.Segments()), m.log.TimesShortened()
+		m.image, m.damage = metalog.Read(m.log)
+	}
+	records := partition.Cursor{Log: m.log, Offset: m.next, End: m.log.EndOffset(), Damaged: m.noteDamage}
+	defer records.Close()
+	for records.Next(m.apply) {
+	}
+	m.next = records.Offset
+	return m.image.Topics, cmp.Or(err, m.damage, records.Err)
+}
+
+func (m *metadataLog) apply(r *batch.Record) {
+	record, err := coordinator.ParseMetadata(r.Value)
+	m.noteDamage(err)
+	m.image.Apply(record)
+}
+
+func (m *metadataLog) noteDamage(err error) { m.damage = cmp.Or(m.damage, err) }
+
 func (s *Store) closeMetadataLog() {
 	s.refreshing.Lock()
-	reader := s.metadata
+	m := s.metadata
 	s.metadata = nil
 	s.refreshing.Unlock()
-	if reader != nil {
-		_ = reader.Close() // it was only read
+	if m != nil {
+		_ = m.reader.Close() // it was only read
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"klogfs/internal/base/system"
 	"klogfs/internal/kafka/coordinator"
@@ -174,8 +175,10 @@ func TestCaseMergedRecently(t *testing.T) {
 			if err := os.Rename(filepath.Join(dir, "p-0"), filepath.Join(dir, "P-0")); err != nil {
 				t.Fatal(err)
 			}
-			_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, ReadOnly: true})
-			wantError(t, err, "P-0 and p-0 share a directory")
+			for _, topics := range []func(string) bool{nil, func(name string) bool { return name == "p" }} {
+				_, err := logstore.Open([]string{dir}, logstore.Options{Disk: anyCase{}, ReadOnly: true, Topics: topics})
+				wantError(t, err, "P-0 and p-0 share a directory")
+			}
 			teststore.Partition(t, teststore.Open(t, dir, logstore.Options{ReadOnly: true}), "P-0")
 		})
 	}
@@ -201,6 +204,16 @@ func TestCaseMayBeMerged(t *testing.T) {
 	type step func(*testing.T, brokerFiles)
 	noMetadata := func(_ *testing.T, f brokerFiles) { delete(f, metadataLog) }
 	damagedMetadata := func(_ *testing.T, f brokerFiles) { f[metadataLog][len(f[metadataLog])*2/3-2] ^= 1 }
+	lostSegment := func(t *testing.T, f brokerFiles) {
+		value, err := coordinator.EncodeMetadata(&coordinator.ProducerIDsRecord{NextProducerID: 2000})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f["__cluster_metadata-0/"+layout.SegmentFile(9, layout.SuffixLog)] = testbatch.Values(t, 9, 1, string(value))
+	}
+	unknownID := func(_ *testing.T, f brokerFiles) {
+		f["p-0/partition.metadata"] = layout.EncodePartitionMetadata(twinsID)
+	}
 	stopped := func(_ *testing.T, f brokerFiles) { f[layout.CleanShutdownFile] = nil }
 	listed := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte(onlyP) }
 	damagedCheckpoint := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP") }
@@ -214,6 +227,8 @@ func TestCaseMayBeMerged(t *testing.T) {
 		"stopped, twin elsewhere": {steps: []step{addTwin, stopped, listed}},
 		"running":                 {steps: []step{noMetadata, listed}, warns: true},
 		"running, twin":           {steps: []step{addTwin, listed}, warns: true},
+		"unknown topic ID":        {steps: []step{unknownID, listed}, warns: true},
+		"lost segment":            {steps: []step{lostSegment, listed}, warns: true, cause: "lacks the records from offset 3"},
 		"no checkpoint":           {steps: []step{noMetadata, stopped}, warns: true},
 		"damaged checkpoint":      {steps: []step{noMetadata, stopped, damagedCheckpoint}, warns: true, cause: "ignoring the checkpoint"},
 		"damaged metadata log":    {steps: []step{damagedMetadata, listed}, warns: true, cause: "metadata log can't be read"},
@@ -239,18 +254,18 @@ func TestCaseMayBeMerged(t *testing.T) {
 }
 
 // TestCaseTwinWhileOpen checks that a copy that is kept up to date gets a warning once a twin exists, and hides the partition
-// once it has the twin's files. No checkpoint has the twin yet.
+// once it has the twin's files. The log directory itself doesn't change.
 func TestCaseTwinWhileOpen(t *testing.T) {
 	dir, files := t.TempDir(), newBrokerFiles(t)
 	files.writeTo(t, exactCase{}, dir)
+	if err := os.Chtimes(dir, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
 	var log fixture.Buffer
 	onlyTopic := func(name string) bool { return name == "p" }
 	s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, ByHand: true, Topics: onlyTopic, Log: log.Logger()})
 	teststore.Partition(t, s, "p-0")
-	update := func(name string, content []byte) {
-		brokerFiles{name: content}.writeTo(t, exactCase{}, dir)
-		brokerFiles{layout.HighWatermarkFile: []byte(onlyP)}.writeTo(t, exactCase{}, dir)
-	}
+	update := func(name string, content []byte) { brokerFiles{name: content}.writeTo(t, exactCase{}, dir) }
 
 	addTwin(t, files)
 	update(metadataLog, files[metadataLog])
@@ -264,6 +279,9 @@ func TestCaseTwinWhileOpen(t *testing.T) {
 		_, err := s.Partition(layout.TopicPartition{Topic: "p"})
 		return err != nil && strings.Contains(log.String(), "P-0 and p-0 share a directory")
 	})
+	if strings.Contains(log.String(), "resolved") {
+		t.Errorf("log:\n%s", log.String())
+	}
 }
 
 // TestCaseOnlyPartitions checks the warning for a copy of partitions without the files beside them.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
@@ -93,6 +94,18 @@ func (s *Store) checkTwins(d *logdir.Dir, all []twins) error {
 	return nil
 }
 
+// expireTwinCheck makes the next refresh look for twins, at most once a second. A twin's files can arrive without a change
+// of the log directory itself.
+func (s *Store) expireTwinCheck() {
+	if !s.ignoringCase || time.Since(s.twinsChecked) < time.Second {
+		return
+	}
+	s.twinsChecked = time.Now()
+	for _, d := range s.dirs {
+		d.Listing = logdir.Listing{}
+	}
+}
+
 // dropMerged checks a directory that changes, such as a copy that rsync keeps up to date. It hides the partitions that
 // have got a twin, so that nobody reads the twin's records as theirs.
 func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
@@ -106,13 +119,13 @@ func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
 		return err
 	}
 	all := recordedTwins(records)
+	var unsure []layout.TopicPartition
 	if !d.Marked() {
-		var unsure []layout.TopicPartition
 		all, unsure = s.brokerTwins(d, entries)
-		s.reportUnsure(d, unsure)
 	}
 	err = s.checkTwins(d, all)
 	if err == nil {
+		s.reportUnsure(d, unsure)
 		return nil
 	}
 	var merged []*Partition

@@ -172,6 +172,7 @@ func (s *Store) refresh() {
 	if s.logs.Closed.Load() {
 		return
 	}
+	s.expireTwinCheck()
 	for _, d := range s.dirs {
 		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" can't be listed", s.refreshDir(d))
 	}

@@ -62,10 +62,11 @@ type Store struct {
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
 	// doubts has the names of adopted topics by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
-	// ignoringCase is true if the file system of a log directory ignores case. metadata then may read the cluster's metadata log.
-	// After Open, the lock refreshing guards both.
+	// ignoringCase is true if the file system of a log directory ignores case. The store then looks for twins: last at
+	// twinsChecked, also in metadata. After Open, the lock refreshing guards these three.
 	ignoringCase bool
-	metadata     *Store
+	twinsChecked time.Time
+	metadata     *metadataLog
 
 	retention     RetentionCounters
 	lastRetention atomic.Pointer[RetentionPass]

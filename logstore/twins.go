@@ -51,18 +51,17 @@ func recordedTwins(records map[string]layout.Topic) (all []twins) {
 // brokerTwins returns the twins in a broker's directory. unsure has the partitions for which nothing rules a twin out. A file
 // that can't be read rules nothing out.
 func (s *Store) brokerTwins(d *logdir.Dir, entries []disk.Info) (all []twins, unsure []layout.TopicPartition) {
-	var shown []layout.TopicPartition
+	var partitions []layout.TopicPartition
 	for _, entry := range entries {
 		tp, err := layout.ParseTopicPartition(entry.Name)
-		if err == nil && tp.Topic != layout.MetadataTopic && s.shows(tp.Topic) {
-			shown = append(shown, tp)
+		if err == nil && tp.Topic != layout.MetadataTopic {
+			partitions = append(partitions, tp) // even a hidden one may have a twin that is shown
 		}
 	}
 	all, listed := s.checkpointedTwins(d)
-	more, unsure := s.twinsInMetadata(d, shown)
-	if d.Clean.Load() { // the checkpoints of a running broker are seconds behind
-		unsure = slices.DeleteFunc(unsure, func(tp layout.TopicPartition) bool { return listed[tp] })
-	}
+	more, unsure := s.twinsInMetadata(d, partitions)
+	stopped := d.Clean.Load() // the checkpoints of a running broker are seconds behind
+	unsure = slices.DeleteFunc(unsure, func(tp layout.TopicPartition) bool { return stopped && listed[tp] || !s.shows(tp.Topic) })
 	return append(all, more...), unsure
 }
 
@@ -91,7 +90,7 @@ func (s *Store) readHighWatermarks(d *logdir.Dir) (offsets map[layout.TopicParti
 }
 
 // twinsInMetadata is like brokerTwins, but asks the cluster's metadata log. That log has a topic before a broker creates its
-// directories, so it is never behind.
+// directories. If the copy of the log is older, a partition's topic ID is unknown.
 func (s *Store) twinsInMetadata(d *logdir.Dir, partitions []layout.TopicPartition) (all []twins, unsure []layout.TopicPartition) {
 	topics, complete := s.clusterTopics()
 	spellings := map[string][]string{}
@@ -100,14 +99,14 @@ func (s *Store) twinsInMetadata(d *logdir.Dir, partitions []layout.TopicPartitio
 		spellings[folded] = append(spellings[folded], t.Name)
 	}
 	for _, tp := range partitions {
-		if complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic}) {
-			continue
-		}
-		owner := topics[newPartition(s, tp, d).log.TopicID()]
-		if owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic) {
+		id := newPartition(s, tp, d).log.TopicID()
+		owner := topics[id]
+		alone := complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic})
+		switch {
+		case owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic):
 			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner.Name, Partition: tp.Partition}))
-		} else {
-			unsure = append(unsure, tp) // the other topic may be on another broker
+		case !alone || owner == nil && id != "": // a new partition has no ID yet
+			unsure = append(unsure, tp)
 		}
 	}
 	return all, unsure
