@@ -25,6 +25,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 )
 
 // server is a running cluster: klogfs serve, with a real client. Tests with Kafka's brokers are in internal/test/interop.
@@ -62,6 +63,17 @@ func (s *server) must(err error) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+}
+
+// topics returns the names of the cluster's topics, without __consumer_offsets. The server creates that in the background
+// once a client asks for a group, as even a dry run does.
+func (s *server) topics() (names []string) {
+	for _, topic := range s.store.Topics() {
+		if topic.Name != layout.GroupsTopic {
+			names = append(names, topic.Name)
+		}
+	}
+	return names
 }
 
 // attempt is one run of a restore into a server.

@@ -172,7 +172,7 @@ func TestClaimsComeFirst(t *testing.T) {
 	teststore.NewTopic(t, s.store, "a", nil)
 	claim := sync.OnceFunc(func() { s.alter("message.timestamp.after.max.ms", rivalClaim) })
 	s.refuses(b.dir, via(intruding{Cluster: s, altered: claim}), "another restore is writing to topic a")
-	if topics := s.store.Topics(); len(topics) != 1 {
+	if topics := s.topics(); len(topics) != 1 {
 		t.Errorf("the cluster has %v", topics)
 	}
 }

@@ -90,7 +90,7 @@ func TestIntoClusterSettings(t *testing.T) {
 	dry := attempt{running: restore.RunningOptions{Options: replay.Options{DryRun: true}}}
 	o := s.restore(backup, dry)
 	files, err := os.ReadDir(s.stateDir)
-	if s.must(err); !o.RunningReport.Topics[0].Create || len(s.store.Partitions()) > 0 || len(files) > 0 {
+	if s.must(err); !o.RunningReport.Topics[0].Create || len(s.topics()) > 0 || len(files) > 0 {
 		t.Errorf("a dry run has changed something, or doesn't create the topic: %+v", o.RunningReport.Topics)
 	}
 	s.interrupt(backup)
@@ -114,7 +114,7 @@ func TestIntoClusterRefusedSettings(t *testing.T) {
 		return nil
 	}})
 	s.refuses(backup, a, "topic a keeps retention.ms=60000, which would delete its records from 19")
-	if len(s.store.Partitions()) > 0 {
+	if len(s.topics()) > 0 {
 		t.Error("the topic was created")
 	}
 	a.running.Since = new(int64(100))
@@ -276,7 +276,7 @@ func TestIntoClusterDamage(t *testing.T) {
 	log := slices.Concat(testbatch.Values(t, 0, 1, "a"), testbatch.Txn(t, 1, 1, 2), marker, testbatch.Txn(t, 4, 1, 1),
 		testbatch.Marker(t, 5, 1, batch.ControlCommit), testbatch.Log(t, 6, 500, ""))
 	s, backup := newServer(t), testbatch.Broker(t, map[int64][]byte{0: log, 500: testbatch.Log(t, 500, 501, "")})
-	if s.refuses(backup, attempt{}, restore.ErrDamaged.Error()).says("damage: "); len(s.store.Partitions()) > 0 {
+	if s.refuses(backup, attempt{}, restore.ErrDamaged.Error()).says("damage: "); len(s.topics()) > 0 {
 		t.Error("the topic was created")
 	}
 	if o := s.restore(backup, attempt{Options: restore.Options{SkipDamage: true}}); o.Backup.Damage == 0 {

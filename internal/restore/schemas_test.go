@@ -23,8 +23,8 @@ func TestSchemaIDsDiffer(t *testing.T) {
 	for _, a.running.DryRun = range []bool{true, false} {
 		s.refuses(backup, a, misread)
 	}
-	if len(s.store.Topics()) != 1 {
-		t.Errorf("the cluster has %v", s.store.Topics())
+	if len(s.topics()) != 1 {
+		t.Errorf("the cluster has %v", s.topics())
 	}
 	a.Schemas.Ignore = true
 	s.restore(backup, a).warnsOnly(misread)
