@@ -4,8 +4,7 @@ GO       ?= go
 TOOL     := $(GO) tool -modfile=internal/tools/go.mod
 LINT     := $(TOOL) golangci-lint
 # Without -count, go test would reuse a result after a program that the test runs has changed. make lint runs vet.
-# The compiler and the linker take a tenth less time with less garbage collection. The tests themselves don't get that setting.
-GOTEST   := $(GO) run ./internal/test/gotest -count=1 -vet=off -toolexec 'env GOGC=400'
+GOTEST   := $(GO) run ./internal/test/gotest -count=1 -vet=off -toolexec '"$(CURDIR)/internal/tools/toolexec.sh"'
 # The slowest packages come first, so that the others run beside them.
 PACKAGES ?= ./internal/test/interop ./internal/test/e2e ./...
 # The packages that have other files with the tag portable, which selects on Linux what macOS runs.

@@ -1,0 +1,27 @@
+#!/bin/sh
+# go test runs its compiler and its linker through this script. Go caches no test programs, and linking them all takes a
+# sixth of make test. So this keeps the last program of each package, under its build ID, which covers all that the linker reads.
+set -eu
+# Both tools take a tenth less time with less garbage collection. The tests themselves don't get that setting.
+export GOGC=400
+[ "${1##*/}" = link ] || exec "$@"
+
+program='' id='' previous=''
+for arg; do
+	[ "$previous" != -o ] || program=$arg
+	case $arg in -buildid=*) id=${arg#*=} ;; esac
+	previous=$arg
+done
+[ -n "$id" ] || exec "$@"
+
+dir=${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/linked/$TOOLEXEC_IMPORTPATH
+kept=$dir/${id%%/*}
+if [ -e "$kept" ] && cp -- "$kept" "$program"; then
+	exit
+fi
+"$@"
+mkdir -p "$dir"
+find "$dir" -maxdepth 1 -type f ! -name '*.new' -exec rm -f {} +
+trap 'rm -f "$dir/$$.new"' EXIT
+cp -- "$program" "$dir/$$.new"
+mv -- "$dir/$$.new" "$kept"
