@@ -64,6 +64,7 @@ func countNodes(n *gofs.Inode) int {
 
 // TestNodesAreBounded checks that the number of nodes in memory doesn't grow with the number of names that programs have used.
 func TestNodesAreBounded(t *testing.T) {
+	fixture.Long(t)
 	for name, script := range map[string]string{
 		"records": `mkdir t-0; seq 1000 > t-0/write; ls -lR > /dev/null; grep -r 1000 t-0/offset`,
 		"times":   `mkdir t-0; echo v > t-0/write; for i in {1..600}; do [ -e t-0/time/-${i}h ]; done`,

@@ -152,10 +152,10 @@ func TestRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, r := referee{t: t}, fixture.Rand(0)
 			c.use(text)
-			for range 4000 {
+			for range fixture.Size(1000, 4000) {
 				c.check("\x00" + string(randomFields(r, c.e.decoder)))
 			}
-			c.report(300)
+			c.report(fixture.Size(75, 300))
 		})
 	}
 }
@@ -194,13 +194,13 @@ func randomSchema(r *rand.Rand) string {
 
 func TestRoundTripWithRandomSchemas(t *testing.T) {
 	c, r := referee{t: t}, fixture.Rand(0)
-	for range 100 {
+	for range fixture.Size(25, 100) {
 		c.use(randomSchema(r))
 		for range 150 {
 			c.check("\x00" + string(randomFields(r, c.e.decoder)))
 		}
 	}
-	c.report(1000)
+	c.report(fixture.Size(250, 1000))
 }
 
 func TestEncodeImitationsWithoutPanic(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"klogfs/internal/test/fixture"
 )
 
 // A reference is the slow and obvious form of a Pattern: it runs package regexp for each expression.
@@ -178,7 +180,7 @@ func randomExpression(r *rand.Rand, depth int) string {
 
 func TestRandom(t *testing.T) {
 	forEachScan(t, func(t *testing.T) {
-		const patterns, textsEach = 1000, 20
+		patterns, textsEach := fixture.Size(250, 1000), 20
 		r := rand.New(rand.NewPCG(1, 2))
 		matches := 0
 		for range patterns {

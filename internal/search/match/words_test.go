@@ -6,12 +6,14 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"klogfs/internal/test/fixture"
 )
 
 func TestRandomLists(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	matches, total := 0, 0
-	for range 60 {
+	for range fixture.Size(20, 60) {
 		opts := Options{IgnoreCase: r.IntN(2) == 0, Fixed: r.IntN(2) == 0, WholeLine: r.IntN(4) == 0}
 		words, least, onlyPlain := make([]string, leastWords+r.IntN(400)), 1+r.IntN(5), r.IntN(3) > 0
 		for i := range words {

@@ -184,7 +184,7 @@ func TestShortcuts(t *testing.T) {
 		"[E, E] - [E]", "E | tonumber", "E | flatten", "[E] | join(E)", "setpath([E]; E)", "E | isnan", "9223372036854775807 + E",
 		"[E, E][[E]]", ".[E] |= E", "pick(.[E])", "del(.[E])", "fromstream(E)", "E | floor", "E | fabs", "pow(E; E)", `@base64 "\(E)"`, "gsub(E; E)",
 	}, commonForms...)
-	for range 3000 {
+	for range fixture.Size(800, 3000) {
 		text := fmt.Sprintf(pick(rng, ".value | %s", "select(.value | %s)", `(.value | %s | tojson | length) %% 2 == 0`), randomExpression(rng, forms, 3))
 		m := matcher(t, text)
 		query, _ := gojq.Parse(text) // matcher has checked it

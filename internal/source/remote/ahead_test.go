@@ -73,7 +73,7 @@ func checkNothingHeld(t *testing.T, s *Store, decodeRoom int64) {
 // fetched twice.
 func TestFetchesInFlight(t *testing.T) {
 	for name, read := range readers {
-		for _, lines := range []int{150, 9000} {
+		for _, lines := range fixture.Sample([]int{150, 9000}, 2) {
 			fixture.Synctest(t, func(t *testing.T) {
 				c := newFakeCluster()
 				var want strings.Builder
@@ -93,7 +93,7 @@ func TestFetchesInFlight(t *testing.T) {
 
 // TestIrregularLogs reads logs in which no guess holds: sizes and codecs change, and the cleaner has left gaps.
 func TestIrregularLogs(t *testing.T) {
-	for round := range 4 {
+	for round := range fixture.Size(2, 4) {
 		fixture.Synctest(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(fixture.Seed(), uint64(round)))
 			c, texts := newFakeCluster(), []string{}

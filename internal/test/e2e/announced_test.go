@@ -89,6 +89,7 @@ var (
 // TestAnnouncedSizes runs ordinary programs on large logs of a broker. klogfs doesn't know the length of
 // their text, and announces a size that is larger. The programs must not notice. Short tests run few commands.
 func TestAnnouncedSizes(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	logs, texts := writeLargeLogs(t)
 	t.Run("programs", func(t *testing.T) {
@@ -96,9 +97,6 @@ func TestAnnouncedSizes(t *testing.T) {
 			for name := range largeLogs() {
 				t.Run(kind+"/"+name, func(t *testing.T) {
 					t.Parallel()
-					if kind != "gnu" {
-						fixture.Long(t)
-					}
 					if kind != "gnu" && name != "plain-0" {
 						fixture.Soak(t)
 					}
@@ -137,7 +135,7 @@ func linesFor(name string) []string {
 func compareCommands(t *testing.T, first, logs, name, text string, lines []string) {
 	t.Helper()
 	env := textEnv(t, first, text)
-	for _, line := range fixture.Sample(lines, 6) {
+	for _, line := range lines {
 		want, err := outputOf(env, text, line)
 		if err != nil {
 			t.Fatalf("%s, with a plain file: %v", line, err)

@@ -260,9 +260,10 @@ func TestInterruptedWaitForBucket(t *testing.T) {
 
 // TestRestoreDownloadsOnce counts the bytes and requests for many small partitions, and large ones that don't fit into the memory.
 func TestRestoreDownloadsOnce(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
-	partitions, megabytes := fixture.Size(50, 500), fixture.Size(4, 30)
+	partitions, megabytes := 500, 30
 	s.must(fmt.Sprintf(`klogfs topic create $OLD --topic many --partitions %d; klogfs topic create $OLD --topic big --partitions 2 --config segment.bytes=5000000
 		for p in 0 1; do head -c %dM /dev/urandom | base64 -w 200 | klogfs produce -p $p $OLD big; done
 		for round in 1 2; do

@@ -141,6 +141,7 @@ func TestCatBrokerTruth(t *testing.T) {
 // TestCatSinceIsBrokers checks that a partition begins where the broker's offsetsForTimes says. It leaves
 // out the topic with transactions, for which the broker answers with the offset of a marker.
 func TestCatSinceIsBrokers(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	truth, logs := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs")
 	type answer struct{ Time, Offset int64 }
@@ -163,6 +164,7 @@ func TestCatSinceIsBrokers(t *testing.T) {
 // TestCatOfBrokersMount searches the mount of a broker's directory. The mount's isolation level is the default. A user
 // who doesn't own the directory would read raw/.
 func TestCatOfBrokersMount(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	t.Parallel()
 	truth, logs := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs")

@@ -59,6 +59,7 @@ func completionCases(shell string) [][2]string {
 
 // TestCompletionInShells presses TAB in real shells, with the scripts loaded in both ways.
 func TestCompletionInShells(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "tmux")
 	dir := completionHome(t)
 	before := fixture.States(t, filepath.Join(dir, "store"))

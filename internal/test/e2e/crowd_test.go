@@ -43,6 +43,7 @@ func crowdSize(n int) int {
 // records that are never written. Each of the 200 readers must get all lines of its partition, complete, once, and in the
 // order of their writer. Readers and writers never block others, even if they stop or wait for records.
 func TestCrowd(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")
@@ -67,7 +68,7 @@ func TestCrowd(t *testing.T) {
 	for w := range crowdWriters {
 		g.Go(func() error { return crowdWrite(point, w+1, &written) })
 	}
-	for r := range fixture.Size(crowdPartitions, crowdReaders) {
+	for r := range crowdReaders {
 		g.Go(func() error { return crowdRead(point, r, &read) })
 	}
 	if err := g.Wait(); err != nil {

@@ -182,6 +182,9 @@ func TestFreeWithoutInodes(t *testing.T) {
 		for way, line := range waysToFree {
 			t.Run(disk+" "+way, func(t *testing.T) {
 				t.Parallel()
+				if disk == "ext4" {
+					fixture.Long(t)
+				}
 				d := newSmallDisk(t, attach)
 				d.fill(fillInodes)
 				d.run(line + " && echo clean > mnt/control")
@@ -195,6 +198,7 @@ func TestFreeWithoutInodes(t *testing.T) {
 
 // TestCommandsFreeFullDisk frees a full disk with commands, through a mount and after it was killed.
 func TestCommandsFreeFullDisk(t *testing.T) {
+	fixture.Long(t)
 	for name, line := range map[string]string{
 		"delete-records": `echo '{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}' | klogfs delete-records STORE --offset-json-file -`,
 		"topic delete":   "klogfs topic delete STORE --topic t",
@@ -255,6 +259,7 @@ func TestClientsFreeFullDisk(t *testing.T) {
 
 // TestServeShowsFullDisk: status.json of klogfs serve tells about a full disk, even if it is on that disk. A server starts there.
 func TestServeShowsFullDisk(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	d := newSmallDisk(t, smallTmpfs)
 	d.kill()

@@ -23,6 +23,7 @@ import (
 // Some failures are followed by a second one, while one log is still being recovered and another has taken writes.
 // A write with O_DSYNC or RWF_DSYNC syncs as fsync(2) does.
 func TestPowerCut(t *testing.T) {
+	fixture.Long(t)
 	require(t, powercut.Needs...)
 	const cutsPerRecording = 5
 	rng := fixture.Rand(3)

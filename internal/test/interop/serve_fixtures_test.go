@@ -42,7 +42,7 @@ func TestServedFixtures(t *testing.T) {
 	t.Parallel()
 	dir := fixture.Unpack(t, "logs")
 	before, e := fixture.States(t, dir), newEndpoint(t, dir, fixture.Unpack(t, "killed"))
-	for _, isolation := range []string{"read_committed", "read_uncommitted"} {
+	for _, isolation := range fixture.Sample([]string{"read_committed", "read_uncommitted"}, 2) {
 		want := brokersAnswers(t, isolation)
 		for name, check := range map[string]func(*testing.T, string, string, []answer){
 			"kcat": checkKcat, "console consumer": checkConsoleConsumer, "kafka-python": checkKafkaPython, "mount": checkMountOfEndpoint, "mirror": checkMirrorOfEndpoint,

@@ -53,8 +53,9 @@ func TestServedConnections(t *testing.T) {
 
 // TestServedPartitions reads 5,000 partitions in one group.
 func TestServedPartitions(t *testing.T) {
+	fixture.Long(t)
 	fixture.Require(t, "kcat")
-	partitions, dir := fixture.Size(300, 5000), testbatch.Broker(t, map[int64][]byte{0: nil})
+	partitions, dir := 5000, testbatch.Broker(t, map[int64][]byte{0: nil})
 	var want []string
 	for p := range partitions {
 		want = append(want, fmt.Sprintf("%d:%d", p, p))

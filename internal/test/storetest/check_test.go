@@ -70,7 +70,7 @@ func checkWhile(t *testing.T, dir string, count int, change func(i int) error) {
 			}
 		}
 	}()
-	for range 30 {
+	for range fixture.Size(8, 30) {
 		if found := damageIn(t, dir); len(found) > 0 {
 			t.Errorf("%v", found)
 		}

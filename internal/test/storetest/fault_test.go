@@ -36,7 +36,7 @@ func TestFaultAtEveryCall(t *testing.T) {
 // calls, so that each call fails with one of them. Short tests leave out most calls.
 func faultStep() int {
 	if testing.Short() {
-		return 7
+		return 19
 	}
 	return 3
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -52,7 +53,7 @@ func TestLookupsBesideCleaner(t *testing.T) {
 					}
 				})
 			}
-			for i := range 100 {
+			for i := range fixture.Size(20, 100) {
 				commit()
 				teststore.Put(t, p, fmt.Sprint("k", i%5), "v")
 				teststore.Roll(t, p)

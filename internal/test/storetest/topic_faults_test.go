@@ -82,7 +82,7 @@ func TestTopicChangesMeetFaults(t *testing.T) {
 			for _, reuse := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/lasting=%v/reuse=%v", name, lasting, reuse), func(t *testing.T) {
 					t.Parallel()
-					for at := 1; changeMeetsFault(t, change, at, lasting, reuse); at++ {
+					for at := 1; changeMeetsFault(t, change, at, lasting, reuse); at += fixture.Size(3, 1) {
 					}
 				})
 			}

@@ -33,7 +33,7 @@ type model struct {
 const modelHistory = time.Millisecond
 
 func TestSpoolIsLikeADirectory(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range fixture.Size[uint64](1, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			m := &model{t: t, rand: fixture.Rand(seed), store: s3test.NewMemory(), dir: t.TempDir(), states: map[int64]contents{}}
