@@ -69,6 +69,7 @@ func unchanged(h batch.Header) bool {
 // producers, and encodes them again. Uncompressed batches must have the same bytes,
 // compressed ones the same records.
 func TestBrokerBatchesBuiltAgain(t *testing.T) {
+	fixture.Long(t)
 	logs, err := filepath.Glob(filepath.Join(fixture.Unpack(t, "logs"), "*", "*.log"))
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
+
+	"klogfs/internal/test/fixture"
 )
 
 const (
@@ -77,6 +79,7 @@ func readStreamed(t *testing.T, d *Decoder, raw []byte) (n int, _ error) {
 }
 
 func TestLargeBatchInPieces(t *testing.T) {
+	fixture.Long(t)
 	for name, raw := range streamedBatches(t) {
 		d := Decoder{Budget: NewBudget(256 << 20), MaxRecordBytes: 16 << 20}
 		var before, after runtime.MemStats

@@ -11,6 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
@@ -198,6 +199,7 @@ func TestOncePollsFirst(t *testing.T) {
 }
 
 func TestManyGroupsArePolledLessOften(t *testing.T) {
+	fixture.Long(t)
 	simulatePolling(t, func(w *world) {
 		delete(w.topics, layout.GroupsTopic)
 		for i := range 3000 {

@@ -16,6 +16,7 @@ import (
 
 // If one file is damaged, missing or replaced by something else, there is exactly one finding.
 func TestCheckFindsWhatIsMissing(t *testing.T) {
+	fixture.Long(t)
 	const txnIndex = "txn-0/00000000000000000016.txnindex"
 	const quorumSnapshot = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 	logs := fixture.Unpack(t, "logs")

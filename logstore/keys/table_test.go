@@ -10,6 +10,7 @@ import (
 
 // TestKeyTable compares tables in memory and in files with a map.
 func TestKeyTable(t *testing.T) {
+	fixture.Long(t)
 	for name, memory := range map[string]int64{"memory": 1 << 30, "file": 0, "both": 40 << 10} {
 		t.Run(name, func(t *testing.T) {
 			budget := NewBudget(memory, disk.OS{}, t.TempDir())

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"klogfs/internal/schema"
+	"klogfs/internal/test/fixture"
 )
 
 // allocated returns how many megabytes f allocates, including garbage.
@@ -28,6 +29,7 @@ func nest(n int, inner string, wrap func(string) string) string {
 }
 
 func TestHostileSchemas(t *testing.T) {
+	fixture.Long(t)
 	diamonds := newSchema(`import "0"; message M {}`)
 	for i := range schema.MaxReferences {
 		text := fmt.Sprintf(`import public "%d"; import public "%d";`, i+1, i+2)
@@ -76,6 +78,7 @@ func TestHostileSchemas(t *testing.T) {
 }
 
 func TestHostilePayloads(t *testing.T) {
+	fixture.Long(t)
 	d, err := Compile(newSchema(`import "google/protobuf/struct.proto"; import "google/protobuf/any.proto";
 		message M { optional M m = 1; repeated M list = 2; repeated int32 numbers = 3; repeated fixed32 fixed = 4;
 			optional google.protobuf.Value value = 5; repeated google.protobuf.Any any = 6; repeated Sparse sparse = 7;

@@ -117,7 +117,7 @@ func TestCatBrokerTruth(t *testing.T) {
 	t.Parallel()
 	truth, logs, killed := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs"), fixture.Unpack(t, "killed")
 	before, beforeKilled := fixture.States(t, logs), fixture.States(t, killed)
-	for _, isolation := range []string{"read_uncommitted", "read_committed"} {
+	for _, isolation := range fixture.Sample([]string{"read_uncommitted", "read_committed"}, 2) {
 		partitions := readTruth(t, truth, isolation)
 		check := func(keep func(consumed) bool, args ...string) {
 			t.Helper()

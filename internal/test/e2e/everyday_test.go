@@ -16,16 +16,15 @@ import (
 
 // TestEverydayPrograms runs programs that compute with the size of a file on views that aren't measured yet.
 func TestEverydayPrograms(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "bash")
 	logs := largeBroker(t)
 	views := []everyday.View{viewOfDisk(t, logs, "values")}
-	if !testing.Short() {
-		for _, name := range []string{"records.jsonl", "offset/1000..749000", "decoded.jsonl", "time/2020-01-01...tsv"} {
-			views = append(views, viewOfDisk(t, logs, name))
-		}
-		views = append(views, viewsOfStore(t, logs, "p-0/records.tsv", "groups/g/p-0/values")...)
+	for _, name := range []string{"records.jsonl", "offset/1000..749000", "decoded.jsonl", "time/2020-01-01...tsv"} {
+		views = append(views, viewOfDisk(t, logs, name))
 	}
+	views = append(views, viewsOfStore(t, logs, "p-0/records.tsv", "groups/g/p-0/values")...)
 	everyday.Compare(t, views)
 }
 

@@ -53,7 +53,7 @@ func TestBrokerTruth(t *testing.T) {
 	require(t, "/dev/fuse")
 	truth, logs, killed := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs"), fixture.Unpack(t, "killed")
 	before := fixture.States(t, logs)
-	for _, isolation := range []string{"read_uncommitted", "read_committed"} {
+	for _, isolation := range fixture.Sample([]string{"read_uncommitted", "read_committed"}, 2) {
 		mounts := map[string]string{"logs": mount(t, "--isolation", isolation, logs), "killed": mount(t, "--isolation", isolation, killed)}
 		suffix := "." + isolation + ".jsonl"
 		files, err := filepath.Glob(filepath.Join(truth, "*"+suffix))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"klogfs/internal/test/fixture"
 )
 
 // The IDs of three users and of a group. The owner and the member are in this group, the stranger
@@ -16,6 +18,7 @@ const owner, member, stranger, group = 4001, 4002, 4003, 4100
 // TestOtherUsers checks which files can be used by users other than the one who has mounted. The
 // kernel decides this by owner and mode.
 func TestOtherUsers(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()

@@ -24,6 +24,7 @@ import (
 // TestCopyByText writes the text of a broker's records to another partition. Only the offsets
 // differ.
 func TestCopyByText(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	from := openStore(t, fixture.Unpack(t, "logs"), logstore.Options{})
 	config := map[string]string{"max.message.bytes": "10000000", "message.timestamp.after.max.ms": "9223372036854775807", "retention.ms": "-1"}

@@ -99,6 +99,7 @@ func eachRecovery(t *testing.T, make func(d *memdisk.Disk) *logstore.Store, veri
 // TestCrashInCleaning interrupts a pass at each of its calls, and the following starts. No key loses its newest value, and
 // the next pass finishes the work. If the pass was replacing segments, the next start finishes that.
 func TestCrashInCleaning(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	const records, keys = 60, 5
 	want := map[string]string{}
@@ -157,6 +158,7 @@ func checkLeft(t testing.TB, d *memdisk.Disk, name string) {
 // TestCrashAfterCleaning checks that if a cleaned log loses unsynced records in a power failure, no
 // later ones remain.
 func TestCrashAfterCleaning(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	for round := range 200 {
 		d := memdisk.New()

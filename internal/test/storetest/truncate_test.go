@@ -104,6 +104,7 @@ func readOn(rt *rapid.T, r *view.Reader, pos int64, want []string) int64 {
 // TestCrashInTruncation stops a truncation at each of its calls. Afterwards, the log has all
 // records or a prefix of them. If the call has returned, the log is truncated.
 func TestCrashInTruncation(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	const records, to = 40, 13
 	for at := 1; ; at++ {
