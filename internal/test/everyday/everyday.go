@@ -49,7 +49,7 @@ func Compare(t *testing.T, views []View) {
 				fixture.Long(t)
 			}
 			env := append(environment(t, here, strings.Fields(needs)), "HERE="+here)
-			for i, command := range fixture.Sample(lines, 8) {
+			for i, command := range lines {
 				for j := range each {
 					compare(t, env, command, views[(turn+i+j)%len(views)])
 				}
