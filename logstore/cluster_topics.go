@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
@@ -39,6 +40,7 @@ type metadataLog struct {
 	next      int64
 	segments  []*segment.Segment
 	shortened int64
+	readAt    time.Time
 }
 
 // openMetadataLog returns nil if no log directory has a metadata log.
@@ -68,9 +70,11 @@ func (s *Store) openMetadataLog() (*metadataLog, error) {
 // topics returns the cluster's topics. While the log only grows within its segments, it reads only the new records.
 func (m *metadataLog) topics() (map[string]*metalog.Topic, error) {
 	err := m.log.Refresh()
-	if m.image == nil || m.shortened != m.log.TimesShortened() || !slices.Equal(m.segments, m.log.Segments()) {
+	retry := m.damage != nil && time.Since(m.readAt) > 5*time.Second // a copy may just have been incomplete
+	if m.image == nil || retry || m.shortened != m.log.TimesShortened() || !slices.Equal(m.segments, m.log.Segments()) {
 		m.next, m.segments, m.shortened = m.log.EndOffset(), slices.Clone(m.log.Segments()), m.log.TimesShortened()
 		m.image, m.damage = metalog.Read(m.log)
+		m.readAt = time.Now()
 	}
 	records := partition.Cursor{Log: m.log, Offset: m.next, End: m.log.EndOffset(), Damaged: m.noteDamage}
 	defer records.Close()

@@ -214,6 +214,7 @@ func TestCaseMayBeMerged(t *testing.T) {
 	unknownID := func(_ *testing.T, f brokerFiles) {
 		f["p-0/partition.metadata"] = layout.EncodePartitionMetadata(twinsID)
 	}
+	lostID := func(_ *testing.T, f brokerFiles) { f["p-0/partition.metadata"] = nil }
 	stopped := func(_ *testing.T, f brokerFiles) { f[layout.CleanShutdownFile] = nil }
 	listed := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte(onlyP) }
 	damagedCheckpoint := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP") }
@@ -229,6 +230,7 @@ func TestCaseMayBeMerged(t *testing.T) {
 		"running, twin":           {steps: []step{addTwin, listed}, warns: true},
 		"unknown topic ID":        {steps: []step{unknownID, listed}, warns: true},
 		"lost segment":            {steps: []step{lostSegment, listed}, warns: true, cause: "lacks the records from offset 3"},
+		"lost topic ID":           {steps: []step{lostID, listed}, warns: true},
 		"no checkpoint":           {steps: []step{noMetadata, stopped}, warns: true},
 		"damaged checkpoint":      {steps: []step{noMetadata, stopped, damagedCheckpoint}, warns: true, cause: "ignoring the checkpoint"},
 		"damaged metadata log":    {steps: []step{damagedMetadata, listed}, warns: true, cause: "metadata log can't be read"},
@@ -239,6 +241,10 @@ func TestCaseMayBeMerged(t *testing.T) {
 				step(t, files)
 			}
 			files.writeTo(t, exactCase{}, dir)
+			// The files were written in any order.
+			if err := layout.IgnoreMissing(os.Chtimes(filepath.Join(dir, layout.CleanShutdownFile), time.Time{}, time.Now())); err != nil {
+				t.Fatal(err)
+			}
 			var log fixture.Buffer
 			s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, Log: log.Logger()})
 			teststore.Partition(t, s, "p-0")
@@ -281,6 +287,18 @@ func TestCaseTwinWhileOpen(t *testing.T) {
 	})
 	if strings.Contains(log.String(), "resolved") {
 		t.Errorf("log:\n%s", log.String())
+	}
+}
+
+// TestCaseAfterRestart checks that the file of a clean shutdown doesn't count if a checkpoint is newer.
+func TestCaseAfterRestart(t *testing.T) {
+	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
+	brokerFiles{layout.HighWatermarkFile: []byte(onlyP), layout.CleanShutdownFile: nil}.writeTo(t, exactCase{}, dir)
+	if err := os.Chtimes(filepath.Join(dir, layout.CleanShutdownFile), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if warnings := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true}).AdoptionWarnings(); len(warnings) != 1 {
+		t.Errorf("warnings: %q", warnings)
 	}
 }
 

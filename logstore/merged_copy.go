@@ -119,13 +119,13 @@ func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
 		return err
 	}
 	all := recordedTwins(records)
-	var unsure []layout.TopicPartition
 	if !d.Marked() {
+		var unsure []layout.TopicPartition
 		all, unsure = s.brokerTwins(d, entries)
+		s.reportUnsure(d, unsure)
 	}
 	err = s.checkTwins(d, all)
 	if err == nil {
-		s.reportUnsure(d, unsure)
 		return nil
 	}
 	var merged []*Partition

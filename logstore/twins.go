@@ -60,9 +60,20 @@ func (s *Store) brokerTwins(d *logdir.Dir, entries []disk.Info) (all []twins, un
 	}
 	all, listed := s.checkpointedTwins(d)
 	more, unsure := s.twinsInMetadata(d, partitions)
-	stopped := d.Clean.Load() // the checkpoints of a running broker are seconds behind
+	stopped := s.brokerHasStopped(d) // the checkpoints of a running broker are seconds behind
 	unsure = slices.DeleteFunc(unsure, func(tp layout.TopicPartition) bool { return stopped && listed[tp] || !s.shows(tp.Topic) })
 	return append(all, more...), unsure
+}
+
+// brokerHasStopped reports whether a clean shutdown came after the last checkpoint. rsync without --delete keeps the file of an
+// earlier shutdown.
+func (s *Store) brokerHasStopped(d *logdir.Dir) bool {
+	shutdown, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.CleanShutdownFile))
+	if err != nil {
+		return false
+	}
+	checkpoint, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.HighWatermarkFile))
+	return layout.IgnoreMissing(err) == nil && !checkpoint.ModTime.After(shutdown.ModTime.Add(logdir.Settled))
 }
 
 // checkpointedTwins returns the twins in a broker's checkpoints, and all partitions that these list. Each file counts by
@@ -99,13 +110,15 @@ func (s *Store) twinsInMetadata(d *logdir.Dir, partitions []layout.TopicPartitio
 		spellings[folded] = append(spellings[folded], t.Name)
 	}
 	for _, tp := range partitions {
-		id := newPartition(s, tp, d).log.TopicID()
+		log := newPartition(s, tp, d).log
+		id := log.TopicID()
 		owner := topics[id]
-		alone := complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic})
-		switch {
-		case owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic):
+		if owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic) {
 			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner.Name, Partition: tp.Partition}))
-		case !alone || owner == nil && id != "": // a new partition has no ID yet
+		}
+		alone := complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic})
+		known := owner != nil || id == "" && log.Empty() // a new partition has no ID yet
+		if !alone || !known {
 			unsure = append(unsure, tp)
 		}
 	}

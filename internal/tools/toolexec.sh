@@ -20,8 +20,9 @@ if [ -e "$kept" ] && cp -- "$kept" "$program"; then
 	exit
 fi
 "$@"
-mkdir -p "$dir"
-find "$dir" -maxdepth 1 -type f ! -name '*.new' -exec rm -f {} +
-trap 'rm -f "$dir/$$.new"' EXIT
-cp -- "$program" "$dir/$$.new"
-mv -- "$dir/$$.new" "$kept"
+# Without room for the copy, the tests still run.
+if ! { mkdir -p "$dir" && find "$dir" -maxdepth 1 -type f ! -name '*.new' -exec rm -f {} + &&
+	cp -- "$program" "$dir/$$.new" && mv -- "$dir/$$.new" "$kept"; }; then
+	echo "can't keep the test program in $dir, so the next run links it again" >&2
+	rm -f "$dir/$$.new" || true
+fi
