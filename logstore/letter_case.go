@@ -1,36 +1,22 @@
 package logstore
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"strings"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/inventory"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 )
 
 // Kafka allows the topics Orders and orders side by side. On a file system that ignores case, as those of macOS do by
 // default, their partitions would have the same directory. So a store refuses to create the second one there. Readers find
 // topics by listing, never by opening a name. For copies that have merged both topics, see merged_copy.go.
 
-// ignoresCase reports whether a log directory finds one of its files by the name in capitals.
-func (s *Store) ignoresCase(d *logdir.Dir) (bool, error) {
-	for _, name := range []string{layout.MetaPropertiesFile, layout.RecoveryPointFile} { // a copy may lack one
-		_, err := s.opts.Disk.Stat(filepath.Join(d.Path, strings.ToUpper(name)))
-		if !errors.Is(err, fs.ErrNotExist) {
-			return err == nil, err
-		}
-	}
-	return false, nil
-}
-
 // checkCase returns ErrInvalidTopic if a new topic could get the directories of another one.
 func (s *Store) checkCase(name string) error {
 	for _, d := range s.dirs {
-		ignores, err := s.ignoresCase(d)
+		ignores, err := inventory.IgnoresCase(s.opts.Disk, d.Path, nil)
 		if err != nil {
 			return err
 		}

@@ -6,12 +6,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/inventory"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -52,25 +51,11 @@ func (s *Store) checkUnclaimed(d *logdir.Dir) error {
 	return s.checkUnmerged(d, entries)
 }
 
-// copyIgnoresCase is like ignoresCase, but also works for a copy of a broker's partitions without the files beside them.
 func (s *Store) copyIgnoresCase(d *logdir.Dir, entries []disk.Info) (bool, error) {
-	ignores, err := s.ignoresCase(d)
-	if err != nil || ignores || d.Marked() {
-		return ignores, err
+	if d.Marked() {
+		entries = nil // it has meta.properties
 	}
-	for _, entry := range entries {
-		other := strings.ToUpper(entry.Name)
-		if other == entry.Name {
-			other = strings.ToLower(entry.Name)
-		}
-		if other == entry.Name || entry.Kind != disk.KindDir {
-			continue
-		}
-		_, err := s.opts.Disk.Stat(filepath.Join(d.Path, other))
-		listed := slices.ContainsFunc(entries, func(e disk.Info) bool { return e.Name == other })
-		return err == nil && !listed, layout.IgnoreMissing(err)
-	}
-	return false, nil
+	return inventory.IgnoresCase(s.opts.Disk, d.Path, entries)
 }
 
 func (s *Store) shows(topic string) bool {

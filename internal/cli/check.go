@@ -88,6 +88,9 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 			return usage("%v", err)
 		}
 	}
+	if err := checkUnmerged(c, from, printer.topics); err != nil {
+		return hint(err)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	pending := startVerdict(ctx, c, from, opts)
@@ -117,6 +120,18 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 		return verdictError(result)
 	}
 	return nil
+}
+
+// checkUnmerged returns an error if a copy has merged some of the topics, and warns if it may have.
+func checkUnmerged(c *cli.Context, from *backupSource, topics *checkedTopics) error {
+	if from.isBucket() {
+		return nil
+	}
+	warnings, err := verdict.RequireUnmerged(from.disk(), from.dirs, topics.has)
+	for _, warning := range warnings {
+		warn(c, "%s", warning)
+	}
+	return err
 }
 
 // checkFiles prints the findings in the files, and their summary. checked is as in check.Options.

@@ -18,7 +18,7 @@ import (
 func (b *backup) describe() *Verdict {
 	v := &Verdict{Kind: b.kind, Groups: b.countGroups(), OnlyTopics: b.only, InUse: b.isInUse(), SetAside: []Aside{}}
 	v.Problems = append([]Problem{}, b.Problems...)
-	v.Notes = append([]string{}, b.store.AdoptionWarnings()...)
+	v.Notes = []string{}
 	v.Topics = len(slices.DeleteFunc(b.topicNames(), isInternal))
 	if n := len(b.clusterIDs); n > 0 {
 		v.ClusterID = b.clusterIDs[n-1] // as for klogfs serve

@@ -8,6 +8,8 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/inventory"
+	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
 )
@@ -32,6 +34,30 @@ func RequireLogDirs(d disk.FS, dirs []string) error {
 		}
 	}
 	return nil
+}
+
+// RequireUnmerged returns an error if a copy to a file system that ignores case has merged topics, and warnings if it may
+// have. The files can be intact nonetheless. topics selects the topics.
+func RequireUnmerged(d disk.FS, dirs []string, topics func(name string) bool) (warnings []string, _ error) {
+	for _, dir := range dirs {
+		entries, err := d.ListDirs(dir)
+		if err != nil {
+			return nil, err
+		}
+		ignores, err := inventory.IgnoresCase(d, dir, entries)
+		if err != nil {
+			return nil, err
+		}
+		if !ignores {
+			continue
+		}
+		store, err := logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true, Topics: topics})
+		if err != nil {
+			return nil, err
+		}
+		return store.AdoptionWarnings(), store.Close()
+	}
+	return nil, nil
 }
 
 // adviseOfChildren adds the log directories within a directory to an error.
