@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// startTimeout limits the time until a broker answers.
-	startTimeout = 2 * time.Minute
+	// startTimeout limits the time until a broker answers. Loading 5,000 partitions takes minutes on a busy machine.
+	startTimeout = 10 * time.Minute
 	// stopTimeout limits the time for a clean shutdown.
-	stopTimeout = time.Minute
+	stopTimeout = 5 * time.Minute
 	// pollInterval is the time between two checks of a condition.
 	pollInterval = 100 * time.Millisecond
 )
