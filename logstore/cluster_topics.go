@@ -72,7 +72,9 @@ func (m *metadataLog) topics() (map[string]*metalog.Topic, error) {
 	err := m.log.Refresh()
 	retry := m.damage != nil && time.Since(m.readAt) > 5*time.Second // a copy may just have been incomplete
 	if m.image == nil || retry || m.shortened != m.log.TimesShortened() || !slices.Equal(m.segments, m.log.Segments()) {
-		m.next, m.segments, m.shortened = m.log.EndOffset(), slices.Clone(m.log.Segments()), m.log.TimesShortened()
+		m.next = m.log.EndOffset()
+		m.segments = slices.Clone(m.log.Segments())
+		m.shortened = m.log.TimesShortened()
 		m.image, m.damage = metalog.Read(m.log)
 		m.readAt = time.Now()
 	}
