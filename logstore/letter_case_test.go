@@ -7,10 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"klogfs/internal/base/system"
-	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -184,72 +182,30 @@ func TestCaseMergedRecently(t *testing.T) {
 	}
 }
 
-const (
-	onlyP      = "0\n1\np 0 0\n" // a checkpoint
-	twinsID    = "AAAAAAAAAAAAAAAAAAAAAg"
-	mayBeTwins = "nothing rules it out for these partitions"
-)
+const mayBeTwins = "a copy may have merged topics"
 
-// addTwin appends the topic P to the metadata log of newBrokerFiles.
-func addTwin(t *testing.T, f brokerFiles) {
-	value, err := coordinator.EncodeMetadata(&coordinator.TopicRecord{Name: "P", TopicID: twinsID})
-	if err != nil {
-		t.Fatal(err)
-	}
-	f[metadataLog] = append(f[metadataLog], testbatch.Values(t, 3, 1, string(value))...)
-}
-
-// TestCaseMayBeMerged checks that a copy gets a warning, unless a complete metadata log or a stopped broker's checkpoint rules a twin out.
+// TestCaseMayBeMerged checks that each copy gets one warning. Even that of a stopped broker, with a whole metadata log, may have
+// the segments of a twin that was deleted before the copy's last update.
 func TestCaseMayBeMerged(t *testing.T) {
-	type step func(*testing.T, brokerFiles)
-	noMetadata := func(_ *testing.T, f brokerFiles) { delete(f, metadataLog) }
-	damagedMetadata := func(_ *testing.T, f brokerFiles) { f[metadataLog][len(f[metadataLog])*2/3-2] ^= 1 }
-	lostSegment := func(t *testing.T, f brokerFiles) {
-		value, err := coordinator.EncodeMetadata(&coordinator.ProducerIDsRecord{NextProducerID: 2000})
-		if err != nil {
-			t.Fatal(err)
-		}
-		f["__cluster_metadata-0/"+layout.SegmentFile(9, layout.SuffixLog)] = testbatch.Values(t, 9, 1, string(value))
-	}
-	unknownID := func(_ *testing.T, f brokerFiles) {
-		f["p-0/partition.metadata"] = layout.EncodePartitionMetadata(twinsID)
-	}
-	lostID := func(_ *testing.T, f brokerFiles) { f["p-0/partition.metadata"] = nil }
-	stopped := func(_ *testing.T, f brokerFiles) { f[layout.CleanShutdownFile] = nil }
-	listed := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte(onlyP) }
-	damagedCheckpoint := func(_ *testing.T, f brokerFiles) { f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP") }
 	for name, c := range map[string]struct {
-		steps []step
-		warns bool
-		cause string
+		change func(brokerFiles)
+		cause  string
 	}{
-		"metadata log":            {},
-		"stopped":                 {steps: []step{noMetadata, stopped, listed}},
-		"stopped, twin elsewhere": {steps: []step{addTwin, stopped, listed}},
-		"running":                 {steps: []step{noMetadata, listed}, warns: true},
-		"running, twin":           {steps: []step{addTwin, listed}, warns: true},
-		"unknown topic ID":        {steps: []step{unknownID, listed}, warns: true},
-		"lost segment":            {steps: []step{lostSegment, listed}, warns: true, cause: "lacks the records from offset 3"},
-		"lost topic ID":           {steps: []step{lostID, listed}, warns: true},
-		"no checkpoint":           {steps: []step{noMetadata, stopped}, warns: true},
-		"damaged checkpoint":      {steps: []step{noMetadata, stopped, damagedCheckpoint}, warns: true, cause: "ignoring the checkpoint"},
-		"damaged metadata log":    {steps: []step{damagedMetadata, listed}, warns: true, cause: "metadata log can't be read"},
+		"stopped": {change: func(f brokerFiles) {
+			f[layout.CleanShutdownFile] = nil
+			f[layout.HighWatermarkFile] = []byte("0\n1\np 0 0\n")
+		}},
+		"no metadata log":    {change: func(f brokerFiles) { delete(f, metadataLog) }},
+		"damaged checkpoint": {func(f brokerFiles) { f[layout.HighWatermarkFile] = []byte("0\n2\np 0 0\nP") }, "ignoring the checkpoint"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, files := t.TempDir(), newBrokerFiles(t)
-			for _, step := range c.steps {
-				step(t, files)
-			}
+			c.change(files)
 			files.writeTo(t, exactCase{}, dir)
-			// The files were written in any order.
-			if err := layout.IgnoreMissing(os.Chtimes(filepath.Join(dir, layout.CleanShutdownFile), time.Time{}, time.Now())); err != nil {
-				t.Fatal(err)
-			}
 			var log fixture.Buffer
 			s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, Log: log.Logger()})
 			teststore.Partition(t, s, "p-0")
-			times := strings.Count(log.String(), mayBeTwins)
-			if times > 1 || (times == 1) != c.warns || (len(s.AdoptionWarnings()) == 1) != c.warns || !strings.Contains(log.String(), c.cause) {
+			if strings.Count(log.String(), mayBeTwins) != 1 || len(s.AdoptionWarnings()) != 1 || !strings.Contains(log.String(), c.cause) {
 				t.Errorf("warnings %q, log:\n%s", s.AdoptionWarnings(), log.String())
 			}
 			if warnings := teststore.Open(t, dir, logstore.Options{ReadOnly: true}).AdoptionWarnings(); warnings != nil {
@@ -259,46 +215,25 @@ func TestCaseMayBeMerged(t *testing.T) {
 	}
 }
 
-// TestCaseTwinWhileOpen checks that a copy that is kept up to date gets a warning once a twin exists, and hides the partition
-// once it has the twin's files. The log directory itself doesn't change.
-func TestCaseTwinWhileOpen(t *testing.T) {
-	dir, files := t.TempDir(), newBrokerFiles(t)
-	files.writeTo(t, exactCase{}, dir)
-	if err := os.Chtimes(dir, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
-		t.Fatal(err)
+// TestCaseMayBeMergedInStore checks that a store gets the warning only if it has topics that others have written.
+func TestCaseMayBeMergedInStore(t *testing.T) {
+	dir := t.TempDir()
+	var writerLog, readerLog fixture.Buffer
+	writer := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, Log: writerLog.Logger()})
+	reader := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, Log: readerLog.Logger()})
+	if strings.Contains(readerLog.String(), mayBeTwins) {
+		t.Errorf("the log of an empty store:\n%s", readerLog.String())
 	}
-	var log fixture.Buffer
-	onlyTopic := func(name string) bool { return name == "p" }
-	s := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true, ByHand: true, Topics: onlyTopic, Log: log.Logger()})
-	teststore.Partition(t, s, "p-0")
-	update := func(name string, content []byte) { brokerFiles{name: content}.writeTo(t, exactCase{}, dir) }
-
-	addTwin(t, files)
-	update(metadataLog, files[metadataLog])
-	fixture.Eventually(t, func() bool {
-		teststore.Partition(t, s, "p-0")
-		return strings.Contains(log.String(), mayBeTwins)
-	})
-
-	update("p-0/"+layout.PartitionMetadataFile, layout.EncodePartitionMetadata(twinsID))
-	fixture.Eventually(t, func() bool {
-		_, err := s.Partition(layout.TopicPartition{Topic: "p"})
-		return err != nil && strings.Contains(log.String(), "P-0 and p-0 share a directory")
-	})
-	if strings.Contains(log.String(), "resolved") {
-		t.Errorf("log:\n%s", log.String())
+	for _, name := range []string{"orders", "logs"} {
+		teststore.Produce(t, teststore.NewTopic(t, writer, name, nil), name)
+		teststore.Partition(t, reader, name+"-0")
 	}
-}
-
-// TestCaseAfterRestart checks that the file of a clean shutdown doesn't count if a checkpoint is newer.
-func TestCaseAfterRestart(t *testing.T) {
-	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
-	brokerFiles{layout.HighWatermarkFile: []byte(onlyP), layout.CleanShutdownFile: nil}.writeTo(t, exactCase{}, dir)
-	if err := os.Chtimes(filepath.Join(dir, layout.CleanShutdownFile), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
-		t.Fatal(err)
+	if strings.Contains(writerLog.String(), mayBeTwins) || strings.Count(readerLog.String(), mayBeTwins) != 1 {
+		t.Errorf("the writer's log:\n%s\nthe reader's log:\n%s", writerLog.String(), readerLog.String())
 	}
-	if warnings := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true}).AdoptionWarnings(); len(warnings) != 1 {
-		t.Errorf("warnings: %q", warnings)
+	teststore.Close(t, writer)
+	if warnings := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}}).AdoptionWarnings(); len(warnings) != 1 {
+		t.Errorf("warnings at the next start: %q", warnings)
 	}
 }
 
@@ -311,7 +246,7 @@ func TestCaseOnlyPartitions(t *testing.T) {
 	warns := func(d disk.FS) bool {
 		var log fixture.Buffer
 		teststore.Partition(t, teststore.Open(t, dir, logstore.Options{Disk: d, ReadOnly: true, Log: log.Logger()}), "p-0")
-		return strings.Contains(log.String(), mayBeTwins+": p-0")
+		return strings.Contains(log.String(), mayBeTwins)
 	}
 	if !warns(anyCase{}) || warns(exactCase{}) {
 		t.Error("want a warning only where case is ignored")

@@ -4,17 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"path/filepath"
-	"time"
 
 	"klogfs/internal/base/location"
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/inventory"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
+
+// mayBeMerged is the warning for each log directory with topics whose file system ignores case. No file can rule a merge out:
+// if a copy is updated after one of two twins was deleted, its segments stay, and nothing names that topic any more.
+const mayBeMerged = "a copy may have merged topics such as Orders and orders; if the original ever had such topics, " +
+	"copy it to a case-sensitive file system; case is ignored in"
 
 // checkUnmerged returns an error if a copy has merged two partitions that the store shows, and adds a warning if it may have.
 // Only a broker's directory needs its entries.
@@ -23,20 +24,16 @@ func (s *Store) checkUnmerged(d *logdir.Dir, entries []disk.Info) error {
 	if err != nil || !ignores {
 		return err
 	}
+	records := s.catalog.records()
+	if d.Marked() && len(records) == 0 {
+		return nil
+	}
 	s.ignoringCase = true
+	s.doubts[mayBeMerged] = append(s.doubts[mayBeMerged], location.Show(d.Path))
 	if d.Marked() {
-		return s.checkTwins(d, recordedTwins(s.catalog.records()))
+		return s.checkTwins(d, recordedTwins(records))
 	}
-	all, unsure := s.brokerTwins(d, entries)
-	for _, tp := range unsure {
-		s.doubts[mayBeMerged(d)] = append(s.doubts[mayBeMerged(d)], tp.String())
-	}
-	return s.checkTwins(d, all)
-}
-
-func mayBeMerged(d *logdir.Dir) string {
-	return "the file system of " + location.Show(d.Path) + " ignores case, so a copy may have merged topics such as Orders and orders; " +
-		"use a case-sensitive file system, or copy all files of a stopped broker; nothing rules it out for these partitions"
+	return s.checkTwins(d, append(s.checkpointedTwins(d), s.twinsByID(d)...))
 }
 
 // checkUnclaimed is checkUnmerged for a directory that hasn't been listed yet.
@@ -79,35 +76,24 @@ func (s *Store) checkTwins(d *logdir.Dir, all []twins) error {
 	return nil
 }
 
-// expireTwinCheck makes the next refresh look for twins, at most once a second. A twin's files can arrive without a change
-// of the log directory itself.
-func (s *Store) expireTwinCheck() {
-	if !s.ignoringCase || time.Since(s.twinsChecked) < time.Second {
-		return
-	}
-	s.twinsChecked = time.Now()
-	for _, d := range s.dirs {
-		d.Listing = logdir.Listing{}
-	}
-}
-
 // dropMerged checks a directory that changes, such as a copy that rsync keeps up to date. It hides the partitions that
-// have got a twin, so that nobody reads the twin's records as theirs.
+// have got a twin in the marker file or a checkpoint, so that nobody reads the twin's records as theirs.
 func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
 	ignores, err := s.copyIgnoresCase(d, entries)
 	if err != nil || !ignores {
 		return err
 	}
-	s.ignoringCase = true
 	records, err := d.ReadTopics() // the catalog may still have a deleted topic
-	if err != nil {
+	if err != nil || d.Marked() && len(records) == 0 {
 		return err
+	}
+	if !s.ignoringCase { // Open found no topics
+		s.ignoringCase = true
+		s.log.Warn(mayBeMerged + ": " + location.Show(d.Path))
 	}
 	all := recordedTwins(records)
 	if !d.Marked() {
-		var unsure []layout.TopicPartition
-		all, unsure = s.brokerTwins(d, entries)
-		s.reportUnsure(d, unsure)
+		all = s.checkpointedTwins(d)
 	}
 	err = s.checkTwins(d, all)
 	if err == nil {
@@ -125,23 +111,4 @@ func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
 	s.drop(merged)
 	d.Entries = nil
 	return err
-}
-
-// reportUnsure warns of the partitions that may have a twin, unless Open has done so.
-func (s *Store) reportUnsure(d *logdir.Dir, unsure []layout.TopicPartition) {
-	warned := map[string]bool{}
-	for _, name := range s.doubts[mayBeMerged(d)] {
-		warned[name] = true
-	}
-	var names []string
-	for _, tp := range unsure {
-		if !warned[tp.String()] {
-			names = append(names, tp.String())
-		}
-	}
-	var cause error
-	if len(names) > 0 {
-		cause = errors.New(usertext.Summary(names))
-	}
-	s.conditions.Report(s.log, slog.LevelWarn, mayBeMerged(d), cause)
 }

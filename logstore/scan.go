@@ -164,15 +164,11 @@ func (s *Store) recordTopics() (all bool) {
 
 // refresh finds the partitions that another process has created or deleted.
 func (s *Store) refresh() {
-	if s.Writable() {
+	if s.Writable() || s.logs.Closed.Load() {
 		return
 	}
 	s.refreshing.Lock()
 	defer s.refreshing.Unlock()
-	if s.logs.Closed.Load() {
-		return
-	}
-	s.expireTwinCheck()
 	for _, d := range s.dirs {
 		s.conditions.Report(s.log, slog.LevelError, "log directory "+location.Show(d.Path)+" can't be listed", s.refreshDir(d))
 	}

@@ -62,11 +62,8 @@ type Store struct {
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
 	// doubts has the names of adopted topics by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
-	// ignoringCase is true if the file system of a log directory ignores case. The store then looks for twins: last at
-	// twinsChecked, also in metadata. After Open, the lock refreshing guards these three.
+	// ignoringCase is true once topics were found on a file system that ignores case. After Open, the lock refreshing guards it.
 	ignoringCase bool
-	twinsChecked time.Time
-	metadata     *metadataLog
 
 	retention     RetentionCounters
 	lastRetention atomic.Pointer[RetentionPass]
@@ -108,9 +105,6 @@ func (s *Store) open(dirs []string) error {
 	if err == nil {
 		s.keyBudget = keys.NewBudget(s.opts.KeyMemory, s.opts.Disk, s.opts.CacheDir)
 		err = s.load()
-	}
-	if err != nil || s.Writable() {
-		s.closeMetadataLog()
 	}
 	if err != nil {
 		s.background.Wait()
@@ -178,7 +172,6 @@ func (s *Store) Close() error {
 	}
 	close(s.logs.Done)
 	s.background.Wait()
-	s.closeMetadataLog()
 	var g errgroup.Group
 	g.SetLimit(16)
 	parts := s.catalog.all()

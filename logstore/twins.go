@@ -1,12 +1,12 @@
 package logstore
 
 import (
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -48,45 +48,13 @@ func recordedTwins(records map[string]layout.Topic) (all []twins) {
 	return all
 }
 
-// brokerTwins returns the twins in a broker's directory. unsure has the partitions for which nothing rules a twin out. A file
-// that can't be read rules nothing out.
-func (s *Store) brokerTwins(d *logdir.Dir, entries []disk.Info) (all []twins, unsure []layout.TopicPartition) {
-	var partitions []layout.TopicPartition
-	for _, entry := range entries {
-		tp, err := layout.ParseTopicPartition(entry.Name)
-		if err == nil && tp.Topic != layout.MetadataTopic {
-			partitions = append(partitions, tp) // even a hidden one may have a twin that is shown
-		}
-	}
-	all, listed := s.checkpointedTwins(d)
-	more, unsure := s.twinsInMetadata(d, partitions)
-	stopped := s.brokerHasStopped(d) // the checkpoints of a running broker are seconds behind
-	unsure = slices.DeleteFunc(unsure, func(tp layout.TopicPartition) bool { return stopped && listed[tp] || !s.shows(tp.Topic) })
-	return append(all, more...), unsure
-}
-
-// brokerHasStopped reports whether a clean shutdown came after the last checkpoint. rsync without --delete keeps the file of an
-// earlier shutdown.
-func (s *Store) brokerHasStopped(d *logdir.Dir) bool {
-	shutdown, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.CleanShutdownFile))
-	if err != nil {
-		return false
-	}
-	checkpoint, err := s.opts.Disk.Stat(filepath.Join(d.Path, layout.HighWatermarkFile))
-	return layout.IgnoreMissing(err) == nil && !checkpoint.ModTime.After(shutdown.ModTime.Add(logdir.Settled))
-}
-
-// checkpointedTwins returns the twins in a broker's checkpoints, and all partitions that these list. Each file counts by
-// itself, because an older one may still have a deleted topic.
-func (s *Store) checkpointedTwins(d *logdir.Dir) (all []twins, listed map[layout.TopicPartition]bool) {
-	listed = map[layout.TopicPartition]bool{}
+// checkpointedTwins returns the twins in a broker's checkpoints. Each file counts by itself, because an older one may still
+// have a deleted topic.
+func (s *Store) checkpointedTwins(d *logdir.Dir) (all []twins) {
 	for _, offsets := range []map[layout.TopicPartition]int64{s.readHighWatermarks(d), d.Checkpoints().RecoveryPoints} {
 		all = append(all, twinsAmong(slices.Collect(maps.Keys(offsets)))...)
-		for tp := range offsets {
-			listed[tp] = true
-		}
 	}
-	return all, listed
+	return all
 }
 
 // readHighWatermarks reads the checkpoint that a broker writes most often: every 5 seconds.
@@ -100,27 +68,28 @@ func (s *Store) readHighWatermarks(d *logdir.Dir) (offsets map[layout.TopicParti
 	return offsets
 }
 
-// twinsInMetadata is like brokerTwins, but asks the cluster's metadata log. That log has a topic before a broker creates its
-// directories. If the copy of the log is older, a partition's topic ID is unknown.
-func (s *Store) twinsInMetadata(d *logdir.Dir, partitions []layout.TopicPartition) (all []twins, unsure []layout.TopicPartition) {
-	topics, complete := s.clusterTopics()
-	spellings := map[string][]string{}
-	for _, t := range topics {
-		folded := strings.ToLower(t.Name)
-		spellings[folded] = append(spellings[folded], t.Name)
+// twinsByID returns the partitions that have the topic ID of their twin, according to the cluster's metadata log. It finds
+// twins that are newer than the checkpoints.
+func (s *Store) twinsByID(d *logdir.Dir) (all []twins) {
+	metadataLog := layout.TopicPartition{Topic: layout.MetadataTopic}
+	broker := s.newReader()
+	defer func() { _ = broker.Close() }() // it was only read
+	if broker.findPartitions([]string{d.Path}) != nil {
+		return nil // opening the store reports it
 	}
-	for _, tp := range partitions {
-		log := newPartition(s, tp, d).log
-		id := log.TopicID()
-		owner := topics[id]
-		if owner != nil && owner.Name != tp.Topic && strings.EqualFold(owner.Name, tp.Topic) {
-			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner.Name, Partition: tp.Partition}))
-		}
-		alone := complete && slices.Equal(spellings[strings.ToLower(tp.Topic)], []string{tp.Topic})
-		known := owner != nil || id == "" && log.Empty() // a new partition has no ID yet
-		if !alone || !known {
-			unsure = append(unsure, tp)
+	metadata := broker.catalog.partition(metadataLog)
+	if metadata == nil {
+		return nil
+	}
+	metadata.log.Open()
+	topics, err := broker.clusterConfigs.Topics(metadata.log)
+	s.conditions.Report(s.log, slog.LevelWarn, "the cluster's metadata log can't be read", err)
+	for _, p := range broker.catalog.all() {
+		tp := p.TopicPartition()
+		owner := topics[p.log.TopicID()].Name
+		if owner != tp.Topic && strings.EqualFold(owner, tp.Topic) {
+			all = append(all, newTwins(tp, layout.TopicPartition{Topic: owner, Partition: tp.Partition}))
 		}
 	}
-	return all, unsure
+	return all
 }
