@@ -55,7 +55,7 @@ func copySource(t *testing.T, platforms ...string) string {
 	source := t.TempDir()
 	host(t, fixture.Root(t), `tar -c --exclude=./.git --exclude=./bin --exclude=./dist --exclude=testdata . | tar -xm -C "$0"`, source)
 	for _, platform := range platforms {
-		host(t, source, `CGO_ENABLED=0 GOOS=${0%/*} GOARCH=${0#*/} go build -tags urfave_cli_no_docs -trimpath ./internal/cli`, platform)
+		host(t, source, `GOGC=400 CGO_ENABLED=0 GOOS=${0%/*} GOARCH=${0#*/} go build -tags urfave_cli_no_docs -trimpath ./internal/cli`, platform)
 	}
 	return source
 }
