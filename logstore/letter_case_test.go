@@ -237,6 +237,20 @@ func TestCaseMayBeMergedInStore(t *testing.T) {
 	}
 }
 
+// TestCaseCopiedIntoStore checks the warning for a partition that a store's marker file doesn't have.
+func TestCaseCopiedIntoStore(t *testing.T) {
+	dir := t.TempDir()
+	teststore.Close(t, teststore.Open(t, dir, logstore.Options{Disk: anyCase{}}))
+	broker := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir
+	if err := os.Rename(filepath.Join(broker, "p-0"), filepath.Join(dir, "p-0")); err != nil {
+		t.Fatal(err)
+	}
+	warnings := teststore.Open(t, dir, logstore.Options{Disk: anyCase{}, ReadOnly: true}).AdoptionWarnings()
+	if len(warnings) != 1 || !strings.Contains(warnings[0], mayBeTwins) {
+		t.Errorf("warnings: %q", warnings)
+	}
+}
+
 // TestCaseOnlyPartitions checks the warning for a copy of partitions without the files beside them.
 func TestCaseOnlyPartitions(t *testing.T) {
 	dir := teststore.NewBroker(t, testbatch.Values(t, 0, 5, "a")).Dir

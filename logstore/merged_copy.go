@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/kafka/inventory"
 	"klogfs/logstore/disk"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
 
@@ -18,22 +21,27 @@ const mayBeMerged = "a copy may have merged topics such as Orders and orders; if
 	"copy it to a case-sensitive file system; case is ignored in"
 
 // checkUnmerged returns an error if a copy has merged two partitions that the store shows, and adds a warning if it may have.
-// Only a broker's directory needs its entries.
 func (s *Store) checkUnmerged(d *logdir.Dir, entries []disk.Info) error {
 	ignores, err := s.copyIgnoresCase(d, entries)
 	if err != nil || !ignores {
 		return err
 	}
-	records := s.catalog.records()
-	if d.Marked() && len(records) == 0 {
-		return nil
+	if hasUserTopics(entries) {
+		s.ignoringCase = true
+		s.doubts[mayBeMerged] = append(s.doubts[mayBeMerged], location.Show(d.Path))
 	}
-	s.ignoringCase = true
-	s.doubts[mayBeMerged] = append(s.doubts[mayBeMerged], location.Show(d.Path))
 	if d.Marked() {
-		return s.checkTwins(d, recordedTwins(records))
+		return s.checkTwins(d, recordedTwins(s.catalog.records()))
 	}
 	return s.checkTwins(d, append(s.checkpointedTwins(d), s.twinsByID(d)...))
+}
+
+// hasUserTopics reports whether a log directory has more than the state of coordinators.
+func hasUserTopics(entries []disk.Info) bool {
+	return slices.ContainsFunc(entries, func(entry disk.Info) bool {
+		tp, err := layout.ParseTopicPartition(entry.Name)
+		return err == nil && !coordinator.IsStateTopic(tp.Topic)
+	})
 }
 
 // checkUnclaimed is checkUnmerged for a directory that hasn't been listed yet.
@@ -84,10 +92,10 @@ func (s *Store) dropMerged(d *logdir.Dir, entries []disk.Info) error {
 		return err
 	}
 	records, err := d.ReadTopics() // the catalog may still have a deleted topic
-	if err != nil || d.Marked() && len(records) == 0 {
+	if err != nil {
 		return err
 	}
-	if !s.ignoringCase { // Open found no topics
+	if !s.ignoringCase && hasUserTopics(entries) { // Open found no topics
 		s.ignoringCase = true
 		s.log.Warn(mayBeMerged + ": " + location.Show(d.Path))
 	}

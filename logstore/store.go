@@ -60,7 +60,7 @@ type Store struct {
 	groups         *groups.Groups
 	cleaner        *clean.Cleaner
 	clusterConfigs metalog.TopicConfigs // topic configurations of a broker's cluster
-	// doubts has the names of adopted topics by what is unknown about them. Only Open changes it.
+	// doubts has the names of adopted topics, or of log directories, by what is unknown about them. Only Open changes it.
 	doubts map[string][]string
 	// ignoringCase is true once topics were found on a file system that ignores case. After Open, the lock refreshing guards it.
 	ignoringCase bool

@@ -179,6 +179,11 @@ func openToRead(c *cli.Context, from open.Address, opts source.Options) (source.
 	if from.LogDirs != nil && (errors.Is(err, logstore.ErrNotLogDir) || errors.Is(err, os.ErrNotExist)) {
 		return nil, fmt.Errorf("%w; %s needs %s", err, c.Command.Name, formsOf(c))
 	}
+	if dirs, ok := s.(*local.Store); ok && err == nil && opts.Log == nil { // otherwise the log has shown them
+		for _, warning := range dirs.AdoptionWarnings() {
+			warn(c, "%s", warning)
+		}
+	}
 	return s, err
 }
 
