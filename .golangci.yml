@@ -41,14 +41,14 @@ linters:
         engine:
           list-mode: lax
           files: ["**/logstore/**", "**/internal/kafka/**", "!$test"]
-          allow: ["klogfs/internal/base", "klogfs/internal/kafka"]
+          allow: ["klogfs/internal/base", "klogfs/internal/kafka", "klogfs/internal/logstore"]
           deny:
             - {pkg: "klogfs/internal", desc: "the engine and Kafka's protocol know nothing of sources, features or commands"}
         kafka:
           list-mode: lax
-          # Packages inventory and shifts are parts of the engine that the sources and features need, too.
-          files: ["**/internal/kafka/**", "!**/internal/kafka/{inventory,shifts}/*.go", "!$test"]
+          files: ["**/internal/kafka/**", "!$test"]
           deny:
+            - {pkg: "klogfs/internal/logstore", desc: "Kafka's protocol stands below the engine"}
             - {pkg: "klogfs/logstore", desc: "Kafka's protocol stands below the engine; see the packages naming and lasting"}
         schemas:
           list-mode: lax
@@ -66,7 +66,7 @@ linters:
             - {pkg: "klogfs/internal/source/open", desc: "use package source; package open chooses the implementation"}
         features:
           list-mode: lax
-          files: ["**/internal/source/**", "!$test"]
+          files: ["**/internal/source/**", "**/internal/bucket/**", "!$test"]
           deny:
             - {pkg: "klogfs/internal/mirror", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/restore", desc: "features stand above the sources"}
@@ -172,7 +172,7 @@ linters:
       - path-except: _test\.go
         text: each run of a test must get the same input
       # The rule for log directories holds in the packages that read backups, except in files that write targets and state directories.
-      - path-except: (internal/(restore|serve|mirror/verdict|source/(local|replicas|status))|logstore/check)/
+      - path-except: (internal/(restore|serve|backup|source/(local|replicas))|logstore/check)/
         text: a log directory may be in a bucket
       - path: _test\.go
         text: a log directory may be in a bucket

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
 )

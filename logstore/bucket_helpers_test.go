@@ -35,7 +35,7 @@ func newFakeBucket(d *memdisk.Disk) *fakeBucket {
 	return &fakeBucket{Disk: d, touched: map[string]bool{}}
 }
 
-func (b *fakeBucket) Remote(name string) bool { return strings.HasPrefix(name, bucketDir) }
+func (b *fakeBucket) InBucket(name string) bool { return strings.HasPrefix(name, bucketDir) }
 
 // clone returns the present state as another bucket.
 func (b *fakeBucket) clone() *fakeBucket { return newFakeBucket(b.Kill()) }

@@ -14,7 +14,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -127,7 +127,7 @@ func wantSameFiles(t *testing.T, a, b disk.FS) {
 		orFail(t, err)
 		files := map[string][]byte{}
 		for _, f := range infos {
-			if f.Name == remote.SummaryFile || f.Name == layout.BookmarkFile || f.Name == layout.EpochFile || strings.HasSuffix(f.Name, layout.SuffixProducers) {
+			if f.Name == inbucket.SummaryFile || f.Name == layout.BookmarkFile || f.Name == layout.EpochFile || strings.HasSuffix(f.Name, layout.SuffixProducers) {
 				continue // a start removes what is of no use there
 			}
 			files[f.Name], err = layout.ReadFile(d, filepath.Join(bucketDir, "t-0", f.Name))

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/partition"
 )
 
@@ -48,7 +48,7 @@ func TestBucketKeepsTransactionWhoseRecordsAreDeleted(t *testing.T) {
 
 func TestLogThatCannotBeOpenedIsNotEmpty(t *testing.T) {
 	state := filledMirror(t, newLeader(1, 4), 200, nil).state()
-	orFail(t, state.Remove(bucketDir+"/t-0/"+remote.SummaryFile))
+	orFail(t, state.Remove(bucketDir+"/t-0/"+inbucket.SummaryFile))
 	state.fail = failAll
 	p := firstPartition(t, openBucketReader(t, state))
 	errs := map[string]error{}

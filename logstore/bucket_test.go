@@ -10,7 +10,7 @@ import (
 
 	"klogfs/logstore"
 	"klogfs/logstore/disk/memdisk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -59,7 +59,7 @@ func TestBucketOutageIsNoDamage(t *testing.T) {
 	for _, summarized := range []bool{true, false} {
 		state := m.state()
 		if !summarized {
-			orFail(t, state.Remove(bucketDir+"/t-0/"+remote.SummaryFile))
+			orFail(t, state.Remove(bucketDir+"/t-0/"+inbucket.SummaryFile))
 		}
 		state.fail = failAll
 		p := firstPartition(t, openBucketReader(t, state))
@@ -104,7 +104,7 @@ func TestMirrorStartsDuringOutage(t *testing.T) {
 	want := m.state()
 	for failing, failed := 0, true; failed; failing++ {
 		state := want.clone()
-		orFail(t, state.Remove(bucketDir+"/t-0/"+remote.SummaryFile))
+		orFail(t, state.Remove(bucketDir+"/t-0/"+inbucket.SummaryFile))
 		failed = false
 		reads := 0
 		state.fail = func(string, int64, int64) error {
@@ -130,7 +130,7 @@ func TestBucketCopiedToDiskAndBack(t *testing.T) {
 	l := newLeader(1, 14)
 	m := filledMirror(t, l, 200, nil)
 	state := m.state()
-	summary, err := layout.ReadFile(state, bucketDir+"/t-0/"+remote.SummaryFile)
+	summary, err := layout.ReadFile(state, bucketDir+"/t-0/"+inbucket.SummaryFile)
 	orFail(t, err)
 	local, err := logstore.OpenMirror(bucketDir, logstore.MirrorOptions{ClusterID: "c", Disk: state.Disk})
 	orFail(t, err)
@@ -139,7 +139,7 @@ func TestBucketCopiedToDiskAndBack(t *testing.T) {
 	appendFetched(t, local.Logs("t")[0], data)
 	orFail(t, local.Close())
 	// An earlier release would leave the summary there.
-	orFail(t, layout.WriteFile(state, bucketDir+"/t-0/"+remote.SummaryFile, summary, false))
+	orFail(t, layout.WriteFile(state, bucketDir+"/t-0/"+inbucket.SummaryFile, summary, false))
 	uploaded := restartMirror(t, openBucketMirror(t, state), false)
 	wantNoDamage(t, uploaded.state())
 	wantSameFiles(t, m.state().Disk, uploaded.state().Disk)
@@ -165,9 +165,9 @@ func TestSummaryOfManyProducersIsSmall(t *testing.T) {
 		appendFetched(t, m.log(), l.batches(m.log().EndOffset(), 5))
 		m = restartMirror(t, m, true)
 	}
-	file, err := layout.ReadFile(m.bucket, bucketDir+"/t-0/"+remote.SummaryFile)
+	file, err := layout.ReadFile(m.bucket, bucketDir+"/t-0/"+inbucket.SummaryFile)
 	orFail(t, err)
-	summary, err := remote.ParseSummary(file)
+	summary, err := inbucket.ParseSummary(file)
 	orFail(t, err)
 	after, err := m.bucket.Stat(bucketDir + "/t-0/" + layout.BookmarkFile)
 	orFail(t, err)
@@ -203,10 +203,10 @@ func TestCleanerSparesBucket(t *testing.T) {
 	}
 
 	state := m.state()
-	name := bucketDir + "/t-0/" + remote.SummaryFile
+	name := bucketDir + "/t-0/" + inbucket.SummaryFile
 	file, err := layout.ReadFile(state, name)
 	orFail(t, err)
-	summary, err := remote.ParseSummary(file)
+	summary, err := inbucket.ParseSummary(file)
 	orFail(t, err)
 	summary.CleanedAt -= 25 * 3600_000
 	orFail(t, layout.WriteFile(state, name, summary.Append(nil), false))

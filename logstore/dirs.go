@@ -12,7 +12,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
@@ -321,9 +321,9 @@ func (s *Store) writeCheckpoints(d *logdir.Dir) error {
 // writeNewCheckpoints writes the checkpoint files that have changed (LogManager.checkpointLogRecoveryOffsets).
 func (s *Store) writeNewCheckpoints() {
 	for _, d := range s.dirs {
-		remote.Changes(d).RLock()
+		inbucket.Changes(d).RLock()
 		s.reportCheckpoints(d, errors.Join(s.writeCheckpoints(d), d.WriteCleaned()))
-		remote.Changes(d).RUnlock()
+		inbucket.Changes(d).RUnlock()
 	}
 }
 

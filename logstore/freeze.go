@@ -1,6 +1,6 @@
 package logstore
 
-import "klogfs/logstore/internal/remote"
+import "klogfs/logstore/internal/inbucket"
 
 // Freeze makes the directory consistent, and keeps it so while snapshot runs. The caller must not append, truncate,
 // delete records or change topics meanwhile. The cleaner may run: Freeze waits only while it renames files. After an
@@ -9,13 +9,13 @@ import "klogfs/logstore/internal/remote"
 // In a bucket, such a state can be opened without reading any records.
 func (m *Mirror) Freeze(snapshot func()) error {
 	s, d := m.s, m.s.dirs[0]
-	remote.Changes(d).Lock()
-	defer remote.Changes(d).Unlock()
+	inbucket.Changes(d).Lock()
+	defer inbucket.Changes(d).Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
 	for _, p := range s.catalog.all() {
-		if err := remote.SummarizeLog(p.log); err != nil {
+		if err := inbucket.SummarizeLog(p.log); err != nil {
 			return err
 		}
 	}

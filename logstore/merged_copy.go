@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"

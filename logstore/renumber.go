@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )

@@ -19,7 +19,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/groups"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/keys"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
@@ -186,7 +186,7 @@ func (s *Store) Close() error {
 		for _, d := range s.dirs {
 			err = errors.Join(err, s.writeCheckpoints(d), d.WriteCleaned())
 			// Logs in a bucket have summaries instead of the snapshots that a clean shutdown promises.
-			if err == nil && !remote.Is(s.opts.Disk, d.Path) && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.CheckUsable() != nil }) {
+			if err == nil && !inbucket.Is(s.opts.Disk, d.Path) && !slices.ContainsFunc(parts, func(p *Partition) bool { return p.log.CheckUsable() != nil }) {
 				err = d.WriteCleanShutdown()
 			}
 		}
@@ -254,7 +254,7 @@ func (s *Store) Partitions() []*Partition {
 
 // openDeferred opens logs in a bucket several at a time. Otherwise, each would wait for a request when it is first used.
 func (s *Store) openDeferred(parts []*Partition) {
-	if s.Writable() || len(parts) == 0 || remote.Of(parts[0].log.Env) == nil {
+	if s.Writable() || len(parts) == 0 || inbucket.Of(parts[0].log.Env) == nil {
 		return
 	}
 	const atOnce = 32

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"log/slog"
 
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -62,9 +62,9 @@ func (s *Store) syncRolled() {
 				outdated[p.Dir] = true
 			}
 			for d := range outdated {
-				remote.Changes(d).RLock()
+				inbucket.Changes(d).RLock()
 				s.reportCheckpoints(d, s.writeCheckpoints(d))
-				remote.Changes(d).RUnlock()
+				inbucket.Changes(d).RUnlock()
 			}
 		}
 	}

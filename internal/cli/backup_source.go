@@ -13,8 +13,8 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/space"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/bucket"
-	"klogfs/internal/source/bucket/strict"
+	"klogfs/internal/bucket"
+	"klogfs/internal/bucket/strict"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/disk"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/bucket"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/daemon"
-	"klogfs/internal/source/bucket"
-	"klogfs/internal/source/bucket/format"
 )
 
 // bucketForm is the placeholder for a backup in a bucket.

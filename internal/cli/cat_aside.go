@@ -11,9 +11,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror/aside"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"

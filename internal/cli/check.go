@@ -16,9 +16,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/verdict"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror/verdict"
 	"klogfs/logstore/check"
 	"klogfs/logstore/partition"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"klogfs/internal/source/bucket/format"
-	"klogfs/internal/source/bucket/strict"
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/strict"
 	"klogfs/logstore/check"
 )
 

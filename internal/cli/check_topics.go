@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/mirror/verdict"
+	"klogfs/internal/backup/verdict"
 	"klogfs/internal/source"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"

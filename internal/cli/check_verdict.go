@@ -13,9 +13,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/verdict"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror/verdict"
 	"klogfs/internal/source/open"
 	"klogfs/logstore/check"
 	"klogfs/logstore/partition"

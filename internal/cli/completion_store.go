@@ -11,9 +11,9 @@ import (
 	"github.com/moby/sys/mountinfo"
 
 	"klogfs/internal/base/timelimit"
+	"klogfs/internal/bucket"
 	"klogfs/internal/cli/complete"
 	"klogfs/internal/source"
-	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"

@@ -18,10 +18,10 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/bucket/s3"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/mirror"
-	"klogfs/internal/source/bucket/s3"
-	"klogfs/internal/source/bucket/spool"
 	"klogfs/logstore"
 )
 

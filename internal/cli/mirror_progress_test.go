@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/source/status"
+	"klogfs/internal/backup/status"
 )
 
 func TestProgressText(t *testing.T) {

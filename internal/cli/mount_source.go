@@ -14,14 +14,14 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
+	"klogfs/internal/bucket"
 	"klogfs/internal/daemon"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/source"
-	"klogfs/internal/source/bucket"
 	"klogfs/internal/source/local"
 	"klogfs/internal/source/open"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 )
 

@@ -20,9 +20,9 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/source/bucket/format"
 	"klogfs/logstore/disk"
 )
 

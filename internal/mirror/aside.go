@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )

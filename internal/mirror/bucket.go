@@ -8,8 +8,8 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
-	"klogfs/internal/source/bucket/objects"
-	"klogfs/internal/source/bucket/spool"
+	"klogfs/internal/bucket/objects"
+	"klogfs/internal/bucket/spool"
 	"klogfs/logstore/disk"
 )
 

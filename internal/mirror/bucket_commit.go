@@ -11,10 +11,10 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/source/bucket/spool"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"

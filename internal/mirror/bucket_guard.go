@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"time"
 
-	"klogfs/internal/source/bucket/spool"
+	"klogfs/internal/bucket/spool"
 )
 
 // The limits for the last commit: while requests fail, and otherwise. They keep within the 90 seconds after which systemd

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/mirror/aside"
-	"klogfs/internal/source/bucket/objects"
-	"klogfs/internal/source/bucket/spool"
+	"klogfs/internal/backup/aside"
+	"klogfs/internal/bucket/objects"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/logstore/layout"

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/backup/aside"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror/aside"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

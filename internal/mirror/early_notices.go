@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
-	"klogfs/internal/mirror/aside"
 )
 
 // notices has what to log about early deletions, by topic. An application may purge a topic every few seconds, so the pauses

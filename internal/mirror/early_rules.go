@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/mirror/aside"
+	"klogfs/internal/backup/aside"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"

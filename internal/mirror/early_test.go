@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror/aside"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
 	"klogfs/logstore/check"

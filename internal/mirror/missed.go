@@ -1,8 +1,8 @@
 package mirror
 
 import (
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

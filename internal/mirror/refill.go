@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"klogfs/internal/source/status"
+	"klogfs/internal/backup/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

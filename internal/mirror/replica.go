@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

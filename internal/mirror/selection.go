@@ -3,8 +3,8 @@ package mirror
 import (
 	"slices"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/source"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

@@ -74,11 +74,11 @@ func (d *uploadedDisk) wrap(f disk.File, err error) (disk.File, error) {
 	return &uploadedFile{File: f, original: o, local: local}, nil
 }
 
-// remoteDisk is an uploadedDisk that the engine knows to be a bucket.
-type remoteDisk struct{ *uploadedDisk }
+// bucketDisk is an uploadedDisk that the engine knows to be a bucket.
+type bucketDisk struct{ *uploadedDisk }
 
-// Remote reports whether a name is in the bucket.
-func (remoteDisk) Remote(name string) bool { return location.IsBucket(name) }
+// InBucket reports whether a name is in the bucket.
+func (bucketDisk) InBucket(name string) bool { return location.IsBucket(name) }
 
 type uploadedFile struct {
 	disk.File

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -24,7 +24,7 @@ func (u *Upload) finish() error {
 			return err
 		}
 	}
-	return u.withStore(remoteDisk{files}, func(store *logstore.Mirror) error {
+	return u.withStore(bucketDisk{files}, func(store *logstore.Mirror) error {
 		u.warnOfGroups(store)
 		return markStopped(store)
 	})

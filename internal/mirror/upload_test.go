@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/mirror/aside"
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"

@@ -8,10 +8,10 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
-	"klogfs/internal/mirror/aside"
 	"klogfs/logstore/layout"
 )
 

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"

@@ -11,11 +11,11 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/bucket/strict"
-	"klogfs/internal/source/status"
+	"klogfs/internal/bucket/strict"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/bucket/strict"
 	"klogfs/internal/restore"
-	"klogfs/internal/source/bucket/strict"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/disk"

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/source/status"
 )
 
 // catchUp runs a new round of the restore in a journal. If the last one is unfinished, it finishes that first.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"

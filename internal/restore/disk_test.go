@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/mirror/verdict"
+	"klogfs/internal/backup/verdict"
 	"klogfs/internal/restore"
 	"klogfs/internal/search"
 	"klogfs/internal/serve"

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror/aside"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
 )

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 )
 

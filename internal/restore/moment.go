@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/serve/transactions"
-	"klogfs/internal/source/status"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )

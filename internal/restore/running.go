@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/source/status"
 )
 
 // RunningOptions are the options of IntoCluster besides Options.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/mirror/aside"
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/schemas"
 	"klogfs/internal/schema/registry"

@@ -13,7 +13,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -109,7 +109,7 @@ func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
 // inUse reports whether another process has locked the directory since the check began. The state of a bucket
 // doesn't change while it is read.
 func (d *directory) inUse() bool {
-	if !d.used.Load() && !remote.Is(d.disk, d.Path) {
+	if !d.used.Load() && !inbucket.Is(d.disk, d.Path) {
 		locked, err := d.disk.Locked(filepath.Join(d.Path, logdir.LockFile))
 		if locked || err != nil {
 			d.used.Store(true)

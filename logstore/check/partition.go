@@ -11,9 +11,9 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -82,7 +82,7 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.checkQuorumState()
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
-	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == remote.SummaryFile: // readers validate them
+	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == inbucket.SummaryFile: // readers validate them
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):

@@ -13,7 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -107,7 +107,7 @@ func (p *pass) open(env *partition.Env) error {
 }
 
 // inBucket reports whether each read may cost a request.
-func (p *pass) inBucket() bool { return len(p.dirs) > 0 && remote.Is(p.disk, p.dirs[0].Path) }
+func (p *pass) inBucket() bool { return len(p.dirs) > 0 && inbucket.Is(p.disk, p.dirs[0].Path) }
 
 // atOnce returns how many files are read at a time. In a bucket, most readers wait for an answer.
 func (p *pass) atOnce(onDisk int) int {

@@ -15,7 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -158,7 +158,7 @@ func (c *Cleaner) prepareAll(ctx context.Context, logs []*Compactor) {
 // cleaned. That must not be on record for a log that isn't durable, because its records may still get lost.
 func (c *Cleaner) prepare(ctx context.Context, logs ...dirtyLog) error {
 	if len(logs) > 0 { // a mirror has only one directory
-		changes := remote.Changes(logs[0].log.Dir)
+		changes := inbucket.Changes(logs[0].log.Dir)
 		changes.RLock()
 		defer changes.RUnlock()
 	}

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )
@@ -34,8 +34,8 @@ func (d *dirtyLog) ratio() float64 {
 
 // due reports whether the cleaner should clean the log without being asked.
 func (d *dirtyLog) due() bool {
-	if remote.Of(d.log.Env) != nil {
-		return d.dirtyBytes > 0 && d.dueRemote()
+	if inbucket.Of(d.log.Env) != nil {
+		return d.dirtyBytes > 0 && d.dueInBucket()
 	}
 	return d.dirtyBytes > 0 && (d.overdue || d.ratio() > d.log.Config().MinCleanableRatio)
 }
@@ -90,8 +90,8 @@ func tooYoung(s *segment.Segment, now, lag int64) (bool, error) {
 // overdue reports whether the first batch of a segment is older than the lag in milliseconds
 // (LogCleanerManager.maxCompactionDelay). first is set for the first dirty segment.
 func overdue(s *segment.Segment, first bool, now, lag int64) (bool, error) {
-	if remote.Of(s.Env) != nil {
-		return overdueRemote(s, first, now, lag)
+	if inbucket.Of(s.Env) != nil {
+		return overdueInBucket(s, first, now, lag)
 	}
 	if lag == math.MaxInt64 || s.Size() == 0 {
 		return false, nil

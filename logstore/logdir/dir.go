@@ -13,11 +13,11 @@ import (
 
 	"klogfs/internal/base/system"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/locks"
 )
 
-type remoteDir = remote.InDir //nolint:unused // package remote uses it
+type bucketDir = inbucket.InDir //nolint:unused // package inbucket uses it
 
 // Dir is a log directory.
 type Dir struct {
@@ -40,7 +40,7 @@ type Dir struct {
 	// the goroutine that lists the directories uses them and Listing.
 	Entries, Files []disk.Info
 
-	remoteDir //nolint:unused // package remote uses it
+	bucketDir //nolint:unused // package inbucket uses it
 	disk      disk.FS
 	log       *slog.Logger
 	lock      io.Closer // nil if the directory isn't locked

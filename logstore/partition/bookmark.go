@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -47,7 +47,7 @@ func (p *Log) newBookmark() (bookmark []byte, txnIndex string) {
 	const perProducer = 1 << 10 // so that bookmarks are a small part of what is written
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if remote.Of(p.Env) != nil {
+	if inbucket.Of(p.Env) != nil {
 		return nil, "" // summarize writes it
 	}
 	if p.unmarked < bookmarkInterval+perProducer*int64(len(p.producers.ByID)) || p.lastFetched.NextOffset() != p.EndOffset() {

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"math"
 
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
 )
@@ -98,15 +98,15 @@ func (p *Log) removeInterrupted() {
 
 // EndCleaning sets the cleaner's checkpoint unless outdated returns true.
 func (p *Log) EndCleaning(to int64, outdated func() bool) error {
-	remote.Changes(p.Dir).RLock()
-	defer remote.Changes(p.Dir).RUnlock()
+	inbucket.Changes(p.Dir).RLock()
+	defer inbucket.Changes(p.Dir).RUnlock()
 	p.replaceMu.Lock()
 	defer p.replaceMu.Unlock()
 	if outdated() {
 		return ErrReplaced
 	}
 	p.RecordCleaned(to)
-	if r := remote.Of(p.Env); r != nil {
+	if r := inbucket.Of(p.Env); r != nil {
 		r.CleanedAt.Store(p.Shared.Now())
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -57,7 +57,7 @@ func (p *Log) deleteSegments(segs []*segment.Segment, keep int64) error {
 		return layout.IgnoreMissing(err)
 	})
 	delay := config.Milliseconds(p.Env.Config.Load().FileDeleteDelayMs)
-	if remote.Of(p.Env) != nil {
+	if inbucket.Of(p.Env) != nil {
 		delay = 0 // earlier states keep the files
 	}
 	if err != nil || delay == 0 || p.Dir.RecentlyFull() {

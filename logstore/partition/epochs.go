@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -96,7 +96,7 @@ func (p *Log) brokerEpochs(end int64) ([]layout.Epoch, error) {
 		return nil, err
 	}
 	epochs, err := p.ReadEpochs()
-	if remote.Failed(err) {
+	if inbucket.Failed(err) {
 		return nil, err
 	}
 	epochs = epochsFrom(epochsBelow(epochs, end+1), p.LogStartOffset())
@@ -155,7 +155,7 @@ func (p *Log) repairEpochs(err error) (int32, error) {
 	if err == nil {
 		err = p.verifyEpochs()
 	}
-	if remote.Failed(err) {
+	if inbucket.Failed(err) {
 		return lost, err
 	}
 	if err == nil {

@@ -7,9 +7,9 @@ import (
 	"math"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -30,7 +30,7 @@ func (p *Log) load() error {
 	if p.Env.Own {
 		p.epochs, epochErr = p.ReadEpochs()
 	}
-	if remote.Failed(epochErr) {
+	if inbucket.Failed(epochErr) {
 		return epochErr
 	}
 	if len(infos) == 0 && p.Env.Own {

@@ -13,7 +13,7 @@ import (
 	"klogfs/batch"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -136,8 +136,8 @@ func New(e *Env, tp layout.TopicPartition, d *logdir.Dir, o Observer) *Log {
 	}
 	p.Env.Rebuilt, p.Env.Retired = p.saveIndexes, o.Retired
 	p.Env.HasGaps = p.hasGaps
-	if remote.Is(p.Env.Disk, d.Path) {
-		remote.Attach(p.Env)
+	if inbucket.Is(p.Env.Disk, d.Path) {
+		inbucket.Attach(p.Env)
 	}
 	p.Txns.Log, p.producers = p, txn.NewProducers(nil, 0)
 	p.Txns.Track(p.producers)
@@ -256,7 +256,7 @@ func (p *Log) finish() error {
 	if err := p.CheckUsable(); err != nil {
 		return err // the next start must check the log
 	}
-	if remote.Of(p.Env) != nil {
+	if inbucket.Of(p.Env) != nil {
 		return errors.Join(p.summarize(), p.syncLocked())
 	}
 	if p.untouched {

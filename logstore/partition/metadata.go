@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -86,10 +86,10 @@ func (p *Log) TopicID() string {
 	return layout.Property(file, "topic_id: ")
 }
 
-// readFile reads a file in the partition's directory. In a bucket, remote.Failed tells whether an error may pass.
+// readFile reads a file in the partition's directory. In a bucket, inbucket.Failed tells whether an error may pass.
 func (p *Log) readFile(name string) ([]byte, error) {
-	if remote.Of(p.Env) != nil {
-		return remote.ReadFile(p.Env.Disk, p.Path(name))
+	if inbucket.Of(p.Env) != nil {
+		return inbucket.ReadFile(p.Env.Disk, p.Path(name))
 	}
 	return layout.ReadFile(p.Env.Disk, p.Path(name))
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
 )
 

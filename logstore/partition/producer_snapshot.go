@@ -10,7 +10,7 @@ import (
 	"klogfs/index"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
@@ -170,7 +170,7 @@ func (p *Log) newestValid(snapshots []producerSnapshot, clean bool) ([]index.Pro
 			return nil, s.offset, nil
 		}
 		entries, err := p.ReadSnapshot(s.offset)
-		if err == nil || remote.Failed(err) {
+		if err == nil || inbucket.Failed(err) {
 			return entries, s.offset, err
 		}
 		name := layout.SegmentFile(s.offset, layout.SuffixProducers)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 	"klogfs/logstore/logdir"
@@ -28,7 +28,7 @@ type source struct {
 	// polled is the last call of Poll that has refreshed the log.
 	polled logdir.Listing
 	// summary is that of a log in a bucket, or nil if none matches its files. summaryFile is its encoding.
-	summary     *remote.Summary
+	summary     *inbucket.Summary
 	summaryFile []byte
 }
 
@@ -105,7 +105,7 @@ func (p *Log) relist() error {
 // refreshLocked is like Refresh, but the caller must hold source.mu. It retries to open a log that
 // could not be opened.
 func (p *Log) refreshLocked() error {
-	if remote.Of(p.Env) != nil {
+	if inbucket.Of(p.Env) != nil {
 		if err := p.refreshSummary(); err != nil {
 			return err
 		}
@@ -131,7 +131,7 @@ func (p *Log) refreshLocked() error {
 
 // mustReopen reports whether the segments that are known may no longer be the start of the log.
 func (p *Log) mustReopen() bool {
-	if remote.Of(p.Env) == nil {
+	if inbucket.Of(p.Env) == nil {
 		return p.offlineCause.Load() != nil
 	}
 	if p.changedGeneration() {
@@ -244,7 +244,7 @@ func (p *Log) refreshList() error {
 
 // readRest reads the last batches of a segment that was rolled, unless summaries tell what they would.
 func (p *Log) readRest(s *segment.Segment, size int64) error {
-	if remote.SummaryOf(s) != nil {
+	if inbucket.SummaryOf(s) != nil {
 		return nil
 	}
 	_, err := s.Extend(size, p.tailRules(s, p.Durable()))
@@ -283,8 +283,8 @@ func (p *Log) openLast(segs []*segment.Segment) error {
 	if p.source.summary != nil {
 		return p.followSummary(segs[n-1])
 	}
-	if remote.Of(p.Env) != nil {
-		remote.Of(p.Env).Verified.Store(false)
+	if inbucket.Of(p.Env) != nil {
+		inbucket.Of(p.Env).Verified.Store(false)
 	}
 	_, err := p.openTail(segs[n-1], true, p.Durable())
 	return err

@@ -9,7 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -209,7 +209,7 @@ func (s *cleanedSegment) finish() error {
 	if err := s.write(layout.SuffixTime, s.builder.Times()); err != nil {
 		return err
 	}
-	if remote.Of(s.p.Env) != nil {
+	if inbucket.Of(s.p.Env) != nil {
 		if err := s.inlineLastTime(); err != nil {
 			return err
 		}
@@ -226,7 +226,7 @@ func (s *cleanedSegment) inlineLastTime() error {
 	if err := s.p.checkNames(); err != nil {
 		return err
 	}
-	return remote.InlineLastTime(s.p.Env.Disk, s.path(layout.SuffixTime)+layout.SuffixCleaned, s.builder.Times())
+	return inbucket.InlineLastTime(s.p.Env.Disk, s.path(layout.SuffixTime)+layout.SuffixCleaned, s.builder.Times())
 }
 
 // close closes the log, unless that was done.

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -22,7 +22,7 @@ type summarizing struct {
 	// lastBatch is the header of the last batch of our own log, or nil if that is unknown.
 	lastBatch atomic.Pointer[batch.Header]
 	// summary is that in the file, or nil if the file has none for this log.
-	summary *remote.Summary
+	summary *inbucket.Summary
 	// newerProducers has the producers that have written since the bookmark of the summary.
 	newerProducers map[int64]bool
 	// repeated counts the producers in all summaries since that bookmark.
@@ -33,7 +33,7 @@ type summarizing struct {
 const fewProducers = 8
 
 func init() {
-	remote.SummarizeLog = func(log any) error { return log.(*Log).writeSummary() }
+	inbucket.SummarizeLog = func(log any) error { return log.(*Log).writeSummary() }
 }
 
 // writeSummary completes the indexes of our own log and, if it is in a bucket, writes its summary. It reads nothing, and
@@ -52,12 +52,12 @@ func (p *Log) writeSummary() error {
 
 // summarize is like writeSummary, but the caller must hold mu.
 func (p *Log) summarize() error {
-	r := remote.Of(p.Env)
+	r := inbucket.Of(p.Env)
 	if r == nil {
-		_, err := remote.SummarizeSegment(p.active())
+		_, err := inbucket.SummarizeSegment(p.active())
 		return err
 	}
-	next := &remote.Summary{Verified: r.Verified.Load(), CleanedAt: r.CleanedAt.Load()}
+	next := &inbucket.Summary{Verified: r.Verified.Load(), CleanedAt: r.CleanedAt.Load()}
 	if first := r.FirstDirty.Load(); first != nil {
 		next.FirstDirty = *first
 	}
@@ -66,13 +66,13 @@ func (p *Log) summarize() error {
 	}
 	err := p.cutTornTail()
 	if err == nil {
-		next.Active, err = remote.SummarizeSegment(p.active())
+		next.Active, err = inbucket.SummarizeSegment(p.active())
 	}
 	if err == nil {
 		err = p.describeEnd(next)
 	}
 	if err == nil {
-		err = remote.WriteFile(p.Env.Disk, p.Path(remote.SummaryFile), next.Append(nil))
+		err = inbucket.WriteFile(p.Env.Disk, p.Path(inbucket.SummaryFile), next.Append(nil))
 	}
 	if err != nil {
 		p.summary = nil // the bookmark may no longer be its own
@@ -84,7 +84,7 @@ func (p *Log) summarize() error {
 }
 
 // isSummarized reports whether the file describes the log. next has what isn't about the end of the log.
-func (p *Log) isSummarized(next *remote.Summary) bool {
+func (p *Log) isSummarized(next *inbucket.Summary) bool {
 	old := p.summary
 	if old == nil || !p.untouched {
 		return false
@@ -93,7 +93,7 @@ func (p *Log) isSummarized(next *remote.Summary) bool {
 }
 
 // describeEnd adds the generation, the last batch, the transactions and the producers to a summary.
-func (p *Log) describeEnd(next *remote.Summary) error {
+func (p *Log) describeEnd(next *inbucket.Summary) error {
 	next.Generation = rand.Int64N(1<<47) + 1
 	if old := p.summary; old != nil {
 		next.Generation = old.Generation
@@ -105,13 +105,13 @@ func (p *Log) describeEnd(next *remote.Summary) error {
 	}
 	open := p.Txns.Open()
 	for _, producer := range slices.Sorted(maps.Keys(open)) {
-		next.Open = append(next.Open, remote.Transaction{ProducerID: producer, FirstOffset: open[producer]})
+		next.Open = append(next.Open, inbucket.Transaction{ProducerID: producer, FirstOffset: open[producer]})
 	}
 	return p.describeProducers(next)
 }
 
 // describeProducers writes a new bookmark once the summaries since the last one have cost as much as that does.
-func (p *Log) describeProducers(next *remote.Summary) error {
+func (p *Log) describeProducers(next *inbucket.Summary) error {
 	all := p.producers.Entries()
 	if len(all) <= fewProducers {
 		next.Bookmarked = false
@@ -131,15 +131,15 @@ func (p *Log) describeProducers(next *remote.Summary) error {
 	}
 	bookmark := index.AppendProducers(identity, all)
 	next.Bookmarked = true
-	next.BookmarkCRC = remote.Checksum(bookmark)
+	next.BookmarkCRC = inbucket.Checksum(bookmark)
 	p.newerProducers = map[int64]bool{}
 	p.repeated = 0
-	return remote.WriteFile(p.Env.Disk, p.Path(layout.BookmarkFile), bookmark)
+	return inbucket.WriteFile(p.Env.Disk, p.Path(layout.BookmarkFile), bookmark)
 }
 
 // noteFetched records batches that were appended, for the next summary. The caller must hold mu.
 func (p *Log) noteFetched(headers []batch.Header) {
-	if remote.Of(p.Env) == nil {
+	if inbucket.Of(p.Env) == nil {
 		return
 	}
 	p.lastBatch.Store(new(headers[len(headers)-1]))
@@ -158,7 +158,7 @@ func (p *Log) forgetSummary() {
 	p.summary = nil
 	p.newerProducers = nil
 	p.lastBatch.Store(nil)
-	if r := remote.Of(p.Env); r != nil {
+	if r := inbucket.Of(p.Env); r != nil {
 		r.FirstDirty.Store(nil)
 	}
 }

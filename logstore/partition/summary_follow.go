@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
@@ -34,9 +34,9 @@ func (p *Log) openDeferred() {
 	if p.deleted.Load() || p.Shared.Closed.Load() {
 		return
 	}
-	err := p.loadRemote()
+	err := p.loadFromBucket()
 	for tried := 0; layout.IsGone(err) && tried < mostRetries; tried++ {
-		err = p.loadRemote()
+		err = p.loadFromBucket()
 	}
 	if err != nil {
 		p.setOffline(fmt.Errorf("open %s: %w", p.Name(), err)) // Refresh tries again
@@ -48,7 +48,7 @@ func (p *Log) openDeferred() {
 	}
 }
 
-func (p *Log) loadRemote() error {
+func (p *Log) loadFromBucket() error {
 	if err := p.refreshSummary(); err != nil {
 		return err
 	}
@@ -91,9 +91,9 @@ func (p *Log) refreshSummary() error {
 }
 
 // followedSummary returns the summary that the end of the log is from, if another process writes it. Else it returns nil.
-func (p *Log) followedSummary() *remote.Summary {
+func (p *Log) followedSummary() *inbucket.Summary {
 	if segs := p.Segments(); len(segs) > 0 {
-		return remote.SummaryOf(segs[len(segs)-1])
+		return inbucket.SummaryOf(segs[len(segs)-1])
 	}
 	return nil
 }
@@ -118,9 +118,9 @@ func (p *Log) followSummary(s *segment.Segment) error {
 		p.source.summary = nil
 		return layout.ErrDeleted
 	}
-	if remote.SummaryOf(s) != summary {
-		remote.Of(p.Env).Verified.Store(summary.Verified)
-		remote.ResumeSegment(s, summary)
+	if inbucket.SummaryOf(s) != summary {
+		inbucket.Of(p.Env).Verified.Store(summary.Verified)
+		inbucket.ResumeSegment(s, summary)
 	}
 	return nil
 }

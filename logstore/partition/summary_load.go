@@ -10,7 +10,7 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
@@ -18,13 +18,13 @@ import (
 
 // readSummaryFile returns the content of the summary's file, or nothing if the file is missing.
 func (p *Log) readSummaryFile() ([]byte, error) {
-	file, err := remote.ReadFile(p.Env.Disk, p.Path(remote.SummaryFile))
+	file, err := inbucket.ReadFile(p.Env.Disk, p.Path(inbucket.SummaryFile))
 	return file, layout.IgnoreMissing(err)
 }
 
 // matchingSummary decodes a summary. It returns nil unless that describes the last segment among the files.
-func matchingSummary(file []byte, files []disk.Info) *remote.Summary {
-	summary, err := remote.ParseSummary(file)
+func matchingSummary(file []byte, files []disk.Info) *inbucket.Summary {
+	summary, err := inbucket.ParseSummary(file)
 	if err != nil {
 		return nil
 	}
@@ -52,17 +52,17 @@ func matchingSummary(file []byte, files []disk.Info) *remote.Summary {
 
 // isUnchanged reports whether a log file is the one that was summarized. Its time shows if a program that knows no
 // summaries has truncated it, and then appended as many bytes.
-func isUnchanged(a *remote.Segment, log disk.Info) bool {
+func isUnchanged(a *inbucket.Segment, log disk.Info) bool {
 	return log.Size == a.Size && log.ModTime.UnixMilli() == a.Modified
 }
 
 // summarizedProducers returns the producers at the end of a summary. ok is false if the bookmark is another one.
-func (p *Log) summarizedProducers(summary *remote.Summary) (entries []index.ProducerEntry, ok bool, err error) {
+func (p *Log) summarizedProducers(summary *inbucket.Summary) (entries []index.ProducerEntry, ok bool, err error) {
 	if !summary.Bookmarked {
 		return summary.Producers, true, nil
 	}
-	file, err := remote.ReadFile(p.Env.Disk, p.Path(layout.BookmarkFile))
-	if err != nil || len(file) < identitySize || remote.Checksum(file) != summary.BookmarkCRC {
+	file, err := inbucket.ReadFile(p.Env.Disk, p.Path(layout.BookmarkFile))
+	if err != nil || len(file) < identitySize || inbucket.Checksum(file) != summary.BookmarkCRC {
 		return nil, false, layout.IgnoreMissing(err)
 	}
 	older, err := index.ParseProducers(file[identitySize:])
@@ -81,7 +81,7 @@ func (p *Log) summarizedProducers(summary *remote.Summary) (entries []index.Prod
 
 // resume takes the place of recover and loadProducers if our own log has a matching summary. It reads no segment.
 func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
-	if remote.Of(p.Env) == nil {
+	if inbucket.Of(p.Env) == nil {
 		return false, p.removeSummary(files)
 	}
 	file, err := p.readSummaryFile()
@@ -93,7 +93,7 @@ func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
 	if !ok {
 		return false, err
 	}
-	remote.ResumeSegment(p.active(), summary)
+	inbucket.ResumeSegment(p.active(), summary)
 	p.recoveryPoint.Store(min(p.Durable(), summary.Active.Next))
 	p.producers = txn.NewProducers(entries, summary.Active.Next)
 	p.Txns.Track(p.producers)
@@ -102,7 +102,7 @@ func (p *Log) resume(files []disk.Info) (resumed bool, err error) {
 }
 
 // adoptSummary restores what the next summary continues.
-func (p *Log) adoptSummary(summary *remote.Summary) {
+func (p *Log) adoptSummary(summary *inbucket.Summary) {
 	p.summary = summary
 	p.untouched = true
 	p.lastBatch.Store(&summary.Last)
@@ -112,7 +112,7 @@ func (p *Log) adoptSummary(summary *remote.Summary) {
 			p.newerProducers[e.ProducerID] = true
 		}
 	}
-	r := remote.Of(p.Env)
+	r := inbucket.Of(p.Env)
 	r.Verified.Store(summary.Verified)
 	r.CleanedAt.Store(summary.CleanedAt)
 	r.FirstDirty.Store(&summary.FirstDirty)
@@ -130,17 +130,17 @@ func (p *Log) resumeSnapshots(files []disk.Info) error {
 
 // removeSummary removes the summary from a log that was copied out of a bucket, because nobody updates it here.
 func (p *Log) removeSummary(files []disk.Info) error {
-	_, found := slices.BinarySearchFunc(files, remote.SummaryFile, func(f disk.Info, name string) int { return strings.Compare(f.Name, name) })
+	_, found := slices.BinarySearchFunc(files, inbucket.SummaryFile, func(f disk.Info, name string) int { return strings.Compare(f.Name, name) })
 	if !found {
 		return nil
 	}
-	return layout.IgnoreMissing(p.Env.Disk.Remove(p.Path(remote.SummaryFile)))
+	return layout.IgnoreMissing(p.Env.Disk.Remove(p.Path(inbucket.SummaryFile)))
 }
 
 // findLastBatch reads the header of the last batch of our own log in a bucket, so that summarize needn't.
 func (p *Log) findLastBatch() error {
 	end := p.EndOffset()
-	if remote.Of(p.Env) == nil || end <= p.Segments()[0].Base {
+	if inbucket.Of(p.Env) == nil || end <= p.Segments()[0].Base {
 		return nil
 	}
 	last, err := p.headerAt(end - 1)
@@ -154,7 +154,7 @@ func (p *Log) findLastBatch() error {
 // verifyTimeIndexes compares the time indexes of our own log in a bucket with its sealed segments, unless that was
 // done. It is for logs that were written on another disk.
 func (p *Log) verifyTimeIndexes() {
-	r := remote.Of(p.Env)
+	r := inbucket.Of(p.Env)
 	if r == nil || r.Verified.Load() {
 		return
 	}
@@ -177,7 +177,7 @@ func verifyTimeIndex(s *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	last, err := remote.ReadRange(s.Env.Disk, s.Path(layout.SuffixTime), max(info.Size-index.TimeEntrySize, 0), info.Size)
+	last, err := inbucket.ReadRange(s.Env.Disk, s.Path(layout.SuffixTime), max(info.Size-index.TimeEntrySize, 0), info.Size)
 	if err != nil {
 		return err
 	}
@@ -188,5 +188,5 @@ func verifyTimeIndex(s *segment.Segment) error {
 	if stated != newest || info.Size%index.TimeEntrySize != 0 {
 		return errors.New("it doesn't end with the largest timestamp")
 	}
-	return remote.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), last)
+	return inbucket.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), last)
 }

@@ -2,7 +2,7 @@ package partition
 
 import (
 	"klogfs/batch"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -23,7 +23,7 @@ func (p *Log) tornTail() *Tail {
 		return nil
 	}
 	s := segs[len(segs)-1]
-	if remote.SummaryOf(s) != nil {
+	if inbucket.SummaryOf(s) != nil {
 		return nil // a bucket has only whole batches
 	}
 	at := s.Size()

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -129,7 +129,7 @@ func stat(p *partition.Log, name string) (File, error) {
 
 // checkOpen returns an error if a log in a bucket can't be opened. Its segments would seem not to exist.
 func checkOpen(p *partition.Log) error {
-	if remote.Of(p.Env) == nil || p.CheckOpen() == nil {
+	if inbucket.Of(p.Env) == nil || p.CheckOpen() == nil {
 		return nil
 	}
 	return cmp.Or(p.Refresh(), p.CheckOpen())
@@ -179,7 +179,7 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 	case suffix == layout.SuffixLog:
 		f.Size = f.seg.Size()
 		return f, nil
-	case remote.SummaryOf(f.seg) != nil: // a bucket has no preallocated indexes
+	case inbucket.SummaryOf(f.seg) != nil: // a bucket has no preallocated indexes
 		return f, nil
 	}
 	content, err := f.content()

@@ -12,7 +12,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -65,11 +65,11 @@ func NewShared(d disk.FS, clock func() time.Time, l Limits) *Shared {
 // Now returns the time in milliseconds since 1970.
 func (s *Shared) Now() int64 { return s.clock().UnixMilli() }
 
-type remoteEnv = remote.InEnv //nolint:unused // package remote uses it
+type bucketEnv = inbucket.InEnv //nolint:unused // package inbucket uses it
 
 // Env holds what the segments of one log share.
 type Env struct {
-	remoteEnv      //nolint:unused // package remote uses it
+	bucketEnv      //nolint:unused // package inbucket uses it
 	Shared         *Shared
 	Disk           disk.FS
 	Log            *slog.Logger

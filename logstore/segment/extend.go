@@ -8,7 +8,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 )
 
 // TailRules contains what the log knows while a segment searches for its last valid batch.
@@ -37,7 +37,7 @@ func (s *Segment) OpenTail(end int64, trust bool, rules *TailRules) (batch.StopR
 	if !s.Env.Own {
 		defer func() { s.indexesOnDisk = nil }() // ReplaceIndexes is never called
 	}
-	if s.Env.Own && remote.Of(s.Env) != nil {
+	if s.Env.Own && inbucket.Of(s.Env) != nil {
 		defer s.firstTimestamp() // summarize must not read
 	}
 	for entries := end; trust; {
@@ -236,7 +236,7 @@ func (s *Segment) resumeBuilder(end, below int64) (*index.Builder, int64, error)
 	s.next.Store(math.MaxInt64)
 	offsets, times, err := s.readIndexes()
 	s.indexesInvalid = end > 0 // until an entry matches
-	if remote.Failed(err) {
+	if inbucket.Failed(err) {
 		return nil, 0, err
 	}
 	if errors.Is(err, fs.ErrNotExist) {

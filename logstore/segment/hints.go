@@ -3,7 +3,7 @@ package segment
 import (
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 )
 
 // hints finds the index entries for the batches of a walk. The entries aren't validated: that would replace the very
@@ -47,8 +47,8 @@ func (w *Walker) loadHints() {
 		return
 	}
 	s := w.Segment
-	if remote.Of(s.Env) != nil && !w.pastPublished() {
-		w.hints.ix = s.remoteHints()
+	if inbucket.Of(s.Env) != nil && !w.pastPublished() {
+		w.hints.ix = s.bucketHints()
 	}
 	if w.hints.ix == nil && !w.pastPublished() { // otherwise only the files can have entries for these batches
 		w.hints.ix = s.indexesInMemory()
@@ -58,7 +58,7 @@ func (w *Walker) loadHints() {
 	}
 	offsets, times, err := s.readIndexes()
 	w.hints.ix = &indexes{offsets: offsets, times: times, unverified: true}
-	if s.Sealed() && !remote.Failed(err) {
+	if s.Sealed() && !inbucket.Failed(err) {
 		s.Env.Shared.indexes.Add(s, w.hints.ix, w.hints.ix.bytes())
 	}
 }

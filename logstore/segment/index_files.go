@@ -7,7 +7,7 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -147,7 +147,7 @@ func (s *Segment) FinishIndexes() error {
 		}
 	}
 	s.offsetFile, s.timeFile = nil, nil
-	if err == nil && remote.Of(s.Env) != nil {
+	if err == nil && inbucket.Of(s.Env) != nil {
 		err = s.inlineLastTime()
 	}
 	return err

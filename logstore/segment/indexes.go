@@ -12,7 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/disk"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -45,7 +45,7 @@ func (s *Segment) CacheIndexes(b *index.Builder) {
 // indexes returns the segment's indexes. If the segment is sealed, they come from the cache or
 // from the index files. If the index files don't match the log, they are rebuilt.
 func (s *Segment) indexes() (*indexes, error) {
-	if ix, err := s.remoteIndexes(true); ix != nil || err != nil {
+	if ix, err := s.bucketIndexes(true); ix != nil || err != nil {
 		return ix, err
 	}
 	return s.checkedIndexes()
@@ -88,7 +88,7 @@ const fewBytes = 64 << 10
 // incomplete or don't match the log.
 func (s *Segment) readSealedIndexes() (*indexes, error) {
 	offsets, times, err := s.readIndexes()
-	if remote.Failed(err) {
+	if inbucket.Failed(err) {
 		return nil, err
 	}
 	if err != nil {
@@ -147,8 +147,8 @@ func (s *Segment) ReadIndex(suffix string) ([]byte, error) {
 	if suffix == layout.SuffixTime {
 		parse = func(b []byte) int { return len(index.ParseTimes(b)) }
 	}
-	if remote.Of(s.Env) != nil {
-		return s.readRemoteIndex(suffix, parse)
+	if inbucket.Of(s.Env) != nil {
+		return s.readBucketIndex(suffix, parse)
 	}
 	return readEntries(s.Env.Disk, s.Path(suffix), parse)
 }
@@ -190,7 +190,7 @@ func (s *Segment) matchesLog(e index.OffsetEntry) bool {
 // checkEntry is like matchesLog, but returns the error if a bucket can't tell now.
 func (s *Segment) checkEntry(e index.OffsetEntry) (bool, error) {
 	h, err := s.Header(int64(e.Position))
-	if remote.Failed(err) {
+	if inbucket.Failed(err) {
 		return false, err
 	}
 	return err == nil && h.LastOffset() == s.Base+int64(e.RelativeOffset), nil
@@ -279,7 +279,7 @@ func (s *Segment) buildIndexes(end int64) (*index.Builder, error) {
 // SeekOffset returns the position of a batch at or shortly before the one with the given offset. A
 // walk from there finds the offset.
 func (s *Segment) SeekOffset(offset int64) (int64, error) {
-	if remote.Of(s.Env) != nil && offset <= s.Base {
+	if inbucket.Of(s.Env) != nil && offset <= s.Base {
 		return 0, nil
 	}
 	for range 2 {
@@ -346,7 +346,7 @@ func (s *Segment) SeekPosition(pos int64) (int64, error) {
 // PositionAfter returns about where the batch with an offset ends. It only looks at the offset index.
 func (s *Segment) PositionAfter(offset int64) int64 {
 	size := s.Size()
-	if remote.Of(s.Env) != nil && offset >= s.Next()-1 {
+	if inbucket.Of(s.Env) != nil && offset >= s.Next()-1 {
 		return size
 	}
 	if ix, err := s.offsetIndex(); err == nil { // else reading fails, too

@@ -7,7 +7,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/location"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -34,8 +34,8 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	}
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
-	if remote.Of(s.Env) != nil {
-		err = remote.MarkFailed(err)
+	if inbucket.Of(s.Env) != nil {
+		err = inbucket.MarkFailed(err)
 	}
 	if s.Gone() && s.File.IsRetired() {
 		return 0, layout.ErrDeleted // after a truncation, the file may already have other batches

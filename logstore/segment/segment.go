@@ -10,7 +10,7 @@ import (
 	"klogfs/index"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/locks"
 )
@@ -18,7 +18,7 @@ import (
 // Segment is a log file with its indexes. It contains the record batches from its base offset up
 // to the base offset of the next segment. A sealed segment no longer changes.
 type Segment struct {
-	remoteSegment //nolint:unused // package remote uses it
+	bucketSegment //nolint:unused // package inbucket uses it
 	Env           *Env
 	// id identifies the segment in caches. With a pointer instead, they would keep deleted
 	// segments in memory.
@@ -160,7 +160,7 @@ func (s *Segment) WasTruncated(now disk.Info) bool {
 // endsAsBefore reports whether the log still contains the last batch that was published.
 func (s *Segment) endsAsBefore() bool {
 	last := s.last.header
-	if last.Length == 0 || remote.SummaryOf(s) != nil { // whose generation shows truncations
+	if last.Length == 0 || inbucket.SummaryOf(s) != nil { // whose generation shows truncations
 		return true
 	}
 	if last.Magic < batch.Magic {

@@ -5,28 +5,28 @@ import (
 
 	"klogfs/index"
 	"klogfs/logstore/files"
-	"klogfs/logstore/internal/remote"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
-type remoteSegment = remote.InSegment //nolint:unused // package remote uses it
+type bucketSegment = inbucket.InSegment //nolint:unused // package inbucket uses it
 
 func init() {
-	remote.SummarizeSegment = func(s any) (remote.Segment, error) { return s.(*Segment).summarize() }
-	remote.ResumeSegment = func(s any, summary *remote.Summary) { s.(*Segment).resume(summary) }
+	inbucket.SummarizeSegment = func(s any) (inbucket.Segment, error) { return s.(*Segment).summarize() }
+	inbucket.ResumeSegment = func(s any, summary *inbucket.Summary) { s.(*Segment).resume(summary) }
 }
 
 // summarize writes the index entries that the files of our own active segment lack, and describes the segment for
 // resume. It reads nothing. Only the goroutine that appends may call it.
-func (s *Segment) summarize() (remote.Segment, error) {
+func (s *Segment) summarize() (inbucket.Segment, error) {
 	if err := errors.Join(s.writeIndexes(), s.WriteAborted(), s.Trim(), s.trimIndexes()); err != nil {
-		return remote.Segment{}, err
+		return inbucket.Segment{}, err
 	}
 	info, err := s.Env.Disk.Stat(s.Path(layout.SuffixLog))
 	if err != nil {
-		return remote.Segment{}, err
+		return inbucket.Segment{}, err
 	}
-	a := remote.Segment{
+	a := inbucket.Segment{
 		Base: s.Base, Next: s.Next(), Size: s.Size(), Modified: info.ModTime.UnixMilli(),
 		EndsInDamage: s.endsInDamage, FirstTimestamp: s.firstTime,
 		OffsetBytes: int64(s.offsetsWritten), TimeBytes: int64(s.timesWritten), TxnBytes: s.aborted.written,
@@ -58,12 +58,12 @@ func (s *Segment) inlineLastTime() error {
 	if err := s.trimIndexes(); err != nil {
 		return err
 	}
-	return remote.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), s.builder.Times())
+	return inbucket.InlineLastTime(s.Env.Disk, s.Path(layout.SuffixTime), s.builder.Times())
 }
 
 // resume is like OpenTail for a segment in a bucket, but reads nothing. The summary must match the files. In a log
 // that another process writes, it also takes the place of Extend.
-func (s *Segment) resume(summary *remote.Summary) {
+func (s *Segment) resume(summary *inbucket.Summary) {
 	a := &summary.Active
 	b := builderOf(a, s.Env.IndexInterval())
 	s.mu.Lock()
@@ -80,7 +80,7 @@ func (s *Segment) resume(summary *remote.Summary) {
 		s.rollJitter = s.Env.Config.Load().Jitter()
 		s.firstTime = a.FirstTimestamp
 	} else {
-		remote.SetSummary(s, summary)
+		inbucket.SetSummary(s, summary)
 	}
 	if a.Size > 0 {
 		s.last.header = summary.Last
@@ -90,7 +90,7 @@ func (s *Segment) resume(summary *remote.Summary) {
 }
 
 // builderOf returns a builder that has only the last entry of each index, and continues as if it had seen all batches.
-func builderOf(a *remote.Segment, interval int) *index.Builder {
+func builderOf(a *inbucket.Segment, interval int) *index.Builder {
 	var offsets, times []byte
 	if a.OffsetBytes > 0 {
 		offsets = a.LastOffset.Append(nil)

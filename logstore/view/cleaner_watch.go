@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
 )

@@ -9,7 +9,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/base/system"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"

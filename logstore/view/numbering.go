@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/quota"
-	"klogfs/internal/source/status"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
 )

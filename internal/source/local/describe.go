@@ -7,10 +7,10 @@ import (
 	"syscall"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/source"
 	"klogfs/internal/source/activity"
-	"klogfs/internal/source/status"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"

@@ -3,7 +3,7 @@ package local
 import (
 	"path/filepath"
 
-	"klogfs/internal/source/status"
+	"klogfs/internal/backup/status"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"

@@ -9,7 +9,7 @@ import (
 
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
 )
 

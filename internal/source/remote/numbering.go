@@ -9,7 +9,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore"
 )
 

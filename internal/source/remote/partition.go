@@ -15,7 +15,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/kafka/shifts"
+	"klogfs/internal/logstore/shifts"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/format"

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/kafka/inventory"
+	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/config"

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/bucket"
+	"klogfs/internal/bucket/objects"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/source"
-	"klogfs/internal/source/bucket"
-	"klogfs/internal/source/bucket/objects"
-	"klogfs/internal/source/bucket/spool"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/internal/test/testbatch"

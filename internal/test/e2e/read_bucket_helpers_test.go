@@ -10,8 +10,8 @@ import (
 	"filippo.io/age"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/source/bucket/format"
-	"klogfs/internal/source/bucket/spool"
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/internal/test/testbatch"

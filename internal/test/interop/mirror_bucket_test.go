@@ -13,9 +13,9 @@ import (
 	"filippo.io/age"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"klogfs/internal/source/bucket"
-	"klogfs/internal/source/bucket/format"
-	"klogfs/internal/source/bucket/history"
+	"klogfs/internal/bucket"
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/history"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 	"klogfs/logstore"

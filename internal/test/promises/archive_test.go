@@ -17,9 +17,9 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"klogfs/internal/mirror/aside"
+	"klogfs/internal/backup/aside"
+	bucketformat "klogfs/internal/bucket/format"
 	"klogfs/internal/restore/replay"
-	bucketformat "klogfs/internal/source/bucket/format"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/layout"
 )

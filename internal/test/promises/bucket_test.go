@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	bucketformat "klogfs/internal/source/bucket/format"
-	"klogfs/internal/source/bucket/spool"
+	bucketformat "klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/spool"
 	"klogfs/internal/test/s3test"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"

@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	bucketformat "klogfs/internal/source/bucket/format"
+	bucketformat "klogfs/internal/bucket/format"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 )

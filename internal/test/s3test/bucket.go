@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"klogfs/internal/source/bucket/objects"
+	"klogfs/internal/bucket/objects"
 )
 
 // BucketName is the bucket that each server has.

@@ -3,7 +3,7 @@ package s3test
 import (
 	"testing"
 
-	"klogfs/internal/source/bucket/format"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/test/fixture"
 )
 

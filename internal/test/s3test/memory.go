@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/source/bucket/objects"
+	"klogfs/internal/bucket/objects"
 )
 
 // Memory is an objects.Store without a network. Set its fields before its first use.

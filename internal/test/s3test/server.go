@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
-	"klogfs/internal/source/bucket/s3"
+	"klogfs/internal/bucket/s3"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"klogfs/internal/source/bucket/objects"
+	"klogfs/internal/bucket/objects"
 )
 
 // service answers the requests of S3 that klogfs makes. It knows access keys, but checks no signature.

@@ -1,0 +1,117 @@
+package verdict
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"klogfs/internal/backup/status"
+	"klogfs/internal/base/timestamp"
+	"klogfs/internal/base/usertext"
+	"klogfs/internal/logstore/inventory"
+	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
+)
+
+// describe returns what the backup itself tells.
+func (b *backup) describe() *Verdict {
+	v := &Verdict{Kind: b.kind, Groups: b.countGroups(), OnlyTopics: b.only, InUse: b.isInUse(), SetAside: []Aside{}}
+	v.Problems = append([]Problem{}, b.Problems...)
+	v.Notes = []string{}
+	v.Topics = len(slices.DeleteFunc(b.topicNames(), isInternal))
+	if n := len(b.clusterIDs); n > 0 {
+		v.ClusterID = b.clusterIDs[n-1] // as for klogfs serve
+	}
+	if b.kind == Broker && len(b.clusterIDs) > 1 {
+		v.incomplete("", "clusters", "the directories belong to several clusters: %s", usertext.Summary(b.clusterIDs))
+	}
+	b.findMissingLogs(v)
+	if b.mirror != nil {
+		b.describeMirror(v)
+	}
+	if b.kind != Mirror && v.UpToDate.IsZero() {
+		b.findNewestRecord(v)
+	}
+	return v
+}
+
+// findMissingLogs reports the partitions that the backup knows of, but doesn't have.
+func (b *backup) findMissingLogs(v *Verdict) {
+	needed := map[string]*inventory.Topic{}
+	maps.Copy(needed, b.topics)
+	if b.groupsTopic != nil {
+		needed[layout.GroupsTopic] = b.groupsTopic
+	}
+	var missing []string
+	for name, t := range needed {
+		// A damaged metadata log may have any number.
+		for number := range min(t.Partitions, int32(len(t.Logs)+inventory.MostMissing)) {
+			if t.Logs[number] == nil {
+				missing = append(missing, layout.TopicPartition{Topic: name, Partition: number}.String())
+			}
+		}
+	}
+	switch {
+	case missing == nil:
+	case b.kind == Broker:
+		v.incomplete("", "logs", "other disks have %s", usertext.Summary(missing))
+	default:
+		v.incomplete("", "logs", "there is no directory for %s", usertext.Summary(missing))
+	}
+}
+
+// findNewestRecord sets the age of a backup without a status. The times of its files would be those of the last copy.
+func (b *backup) findNewestRecord(v *Verdict) {
+	if b.kind == Broker && b.nodes > 1 {
+		b.whyAgeless = "the disks of several brokers have no common age: check each broker's on their own"
+		return
+	}
+	b.whyAgeless = "it has no status, and no record with a past timestamp"
+	for _, log := range b.logs {
+		if !b.selects(log.TopicPartition().Topic) {
+			continue
+		}
+		if at := lastTimestamp(log); at.After(v.NewestRecord) {
+			v.NewestRecord = at
+		}
+	}
+	if !v.NewestRecord.IsZero() {
+		v.AgeSeconds = new(status.Seconds(time.Since(v.NewestRecord)))
+	}
+}
+
+// lastTimestamp returns the newest timestamp at the end of a log. It is zero if there is none, or if the producer's clock was
+// ahead: such a record would keep the backup young.
+func lastTimestamp(log *partition.Log) time.Time {
+	const clockSkew = time.Minute
+	for _, s := range slices.Backward(log.Segments()) {
+		if s.Size() == 0 {
+			continue
+		}
+		newest, err := s.MaxTimestamp()
+		latest := status.Earlier(log.ModTime(), time.Now()).Add(clockSkew)
+		if err == nil && newest > 0 && newest <= latest.UnixMilli() {
+			return time.UnixMilli(newest).UTC()
+		}
+		break
+	}
+	return time.Time{}
+}
+
+// judgeAge adds a problem unless the backup is known to be young enough.
+func (v *Verdict) judgeAge(most time.Duration, whyAgeless string) {
+	switch {
+	case most == 0:
+	case v.AgeSeconds == nil:
+		v.add(Problem{Kind: Old, Text: "the age of the backup is unknown: " + whyAgeless, key: "age", mayPass: v.Kind == Mirror})
+	case v.age() > most:
+		v.add(Problem{Kind: Old, Text: fmt.Sprintf("%s, but --max-age is %s", v.ageText(), durationText(most)), key: "age"})
+	}
+}
+
+func (v *Verdict) age() time.Duration {
+	return time.Duration(*v.AgeSeconds * float64(time.Second)).Round(time.Millisecond)
+}
+
+func dateText(t time.Time) string { return timestamp.Date(t.UnixMilli()) }

@@ -1,0 +1,138 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/objects"
+)
+
+const (
+	// maxSkew is how far the writer's clock may be off. It sets the times of states and locks.
+	maxSkew = 5 * time.Minute
+	// mostAhead is how far the number of an object can be above that of the newest state. A writer goes on uploading
+	// while it commits.
+	mostAhead = 2
+)
+
+// Prepare checks that a writer can begin or continue a backup, and only then writes the marker. It returns the newest state,
+// or nil for a new backup, and whether the bucket has Object Lock. It takes three round trips.
+func Prepare(ctx context.Context, store objects.Store, codec format.Codec) (newest *format.State, locks bool, err error) {
+	var top listed
+	var anything objects.Info
+	var listErr, statesErr, locksErr error
+	var requests sync.WaitGroup
+	requests.Go(func() { anything, listErr = first(store.List(ctx, "", 1)) })
+	requests.Go(func() { top, statesErr = first(states(store.Versions(ctx, format.StatePrefix))) })
+	requests.Go(func() { locks, locksErr = store.Locks(ctx) })
+	requests.Wait()
+	if err := cmp.Or(listErr, statesErr, locksErr); err != nil {
+		return nil, false, err
+	}
+	if now := store.Now(); time.Since(now).Abs() > maxSkew {
+		return nil, false, fmt.Errorf("%s: %w", store.Name(), objects.ClockError(now))
+	}
+	if top.number == 0 && !anything.Stored.IsZero() {
+		top.number, err = checkUnused(ctx, store)
+	}
+	if err == nil && top.number > 0 {
+		newest, err = checkContinuation(ctx, store, codec, top)
+	}
+	if err == nil {
+		err = probe(ctx, store, locks, newest == nil)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	return newest, locks, nil
+}
+
+// checkUnused accepts only what a writer leaves that is killed before its first state. If another writer has committed a
+// state meanwhile, it returns its number.
+func checkUnused(ctx context.Context, store objects.Store) (int64, error) {
+	for info, err := range store.List(ctx, "", fullPage) {
+		if err != nil {
+			return 0, err
+		}
+		if number, isState := format.ParseStateKey(info.Key); isState {
+			return number, nil
+		}
+		number, isData := format.ParseDataKey(info.Key)
+		if isData && number > mostAhead || info.Key == format.BegunKey {
+			number, err := NewestNumber(ctx, store)
+			if err == nil && number == 0 {
+				err = fmt.Errorf("%s: %w: it has data, but no states: put back the objects in %s, or begin a new backup with another prefix",
+					store.Name(), format.ErrDamaged, format.StatePrefix)
+			}
+			return number, err
+		}
+		if !isData && info.Key != format.MarkerKey && !isFolder(info) {
+			return 0, fmt.Errorf("%s has other files, such as %q: choose an empty prefix for a new backup", store.Name(), info.Key)
+		}
+	}
+	return 0, nil
+}
+
+// checkContinuation returns the newest state, if a writer can go on from it.
+func checkContinuation(ctx context.Context, store objects.Store, codec format.Codec, top listed) (*format.State, error) {
+	const remedy = "restore it with --as-of and a time before that, and begin a new backup with another prefix"
+	if top.hidden { // writing its number again would make two backups of one
+		return nil, fmt.Errorf("%s: %w: its newest state, %s, was deleted or overwritten: %s",
+			store.Name(), format.ErrDamaged, format.StateKey(top.number), remedy)
+	}
+	state, err := Read(ctx, store, codec, top.number)
+	switch {
+	case errors.Is(err, format.ErrDamaged):
+		return nil, fmt.Errorf("%w: %s", err, remedy)
+	case err != nil:
+		return nil, err
+	case state.Number == format.LastNumber:
+		return nil, fmt.Errorf("%s: %w: somebody has added the state %s: %s", store.Name(), format.ErrDamaged, format.StateKey(top.number), remedy)
+	case !slices.Equal(state.Recipients, codec.Recipients()):
+		return nil, fmt.Errorf("%s is encrypted to %s, not to %s: give the same --key-file and --recipient as before, or begin a new backup with another prefix",
+			store.Name(), showKeys(state.Recipients), showKeys(codec.Recipients()))
+	}
+	return state, nil
+}
+
+// showKeys shortens public keys, which can have thousands of characters.
+func showKeys(keys []string) string {
+	const longest = 62
+	var shown []string
+	for _, key := range keys {
+		if len(key) > longest {
+			key = key[:longest] + "..."
+		}
+		shown = append(shown, key)
+	}
+	return strings.Join(shown, " and ")
+}
+
+// probe writes the marker until the service refuses that. It also tries the permission to write, and to lock.
+func probe(ctx context.Context, store objects.Store, locks, isNew bool) error {
+	var until time.Time
+	if locks {
+		until = store.Now().Add(maxSkew)
+	}
+	for range 2 {
+		err := store.Create(ctx, format.MarkerKey, []byte(format.Marker), until)
+		if errors.Is(err, objects.ErrExists) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err := fmt.Errorf("the service of %s ignores conditional writes (If-None-Match), so two mirrors could damage the backup: upgrade it, or use another", store.Name())
+	if isNew {
+		err = errors.Join(err, store.Delete(ctx, []string{format.MarkerKey}))
+	}
+	return err
+}

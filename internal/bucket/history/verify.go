@@ -1,0 +1,128 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"klogfs/internal/bucket/blocks"
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/objects"
+)
+
+// Problem is something in a bucket that no mirror does.
+type Problem struct {
+	// Text is a sentence that names the object.
+	Text string
+	// Lost is set if a part of the state can't be read. Otherwise the bucket still has the original, or the problem is with other states.
+	Lost bool
+}
+
+func (p Problem) String() string { return p.Text }
+
+// Verify compares a state with the listings of the bucket, and looks for gaps in the history. It reads all layers and tables, but
+// no content of files. So it finds an object whose bytes were changed only if that is shorter, or has versions.
+func Verify(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
+	problems, highest, err := verifyObjects(ctx, store, reader, state)
+	if err != nil {
+		return nil, err
+	}
+	gaps, err := verifyStates(ctx, store, state, highest)
+	return append(problems, gaps...), err
+}
+
+// report collects problems of one kind, and only counts them if they are many.
+type report struct {
+	lost     bool
+	problems []Problem
+	more     int
+}
+
+func (r *report) add(text string, args ...any) {
+	const most = 100
+	if len(r.problems) == most {
+		r.more++
+		return
+	}
+	r.problems = append(r.problems, Problem{Text: fmt.Sprintf(text, args...), Lost: r.lost})
+}
+
+func (r *report) all() []Problem {
+	if r.more == 0 {
+		return r.problems
+	}
+	return append(r.problems, Problem{Text: fmt.Sprintf("there are %d more such problems", r.more), Lost: r.lost})
+}
+
+// verifyObjects also returns the highest number in the key of an object.
+func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) (_ []Problem, highest int64, _ error) {
+	lost := report{lost: true}
+	var hidden report
+	w := newWalker(reader)
+	w.damaged = func(err error) { lost.add("a list of files or pieces can't be read: %v", err) }
+	usage, err := usageOf(ctx, w, state)
+	if err != nil {
+		return nil, 0, err
+	}
+	for info, err := range originals(store.Versions(ctx, format.DataPrefix)) {
+		if err != nil {
+			return nil, 0, err
+		}
+		if number, isData := format.ParseDataKey(info.Key); isData {
+			highest = number
+		}
+		use := usage[info.Key]
+		delete(usage, info.Key)
+		switch {
+		case use == nil:
+		case info.Size < use.End:
+			lost.add("object %s has %d bytes, but must have at least %d", info.Key, info.Size, use.End)
+		case info.Hidden:
+			hidden.add("object %s was deleted or overwritten, but the bucket still has its original version", info.Key)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(usage)) {
+		lost.add("object %s is missing", key)
+	}
+	return slices.Concat(lost.all(), hidden.all()), highest, nil
+}
+
+// verifyStates finds states that are gone although they haven't expired. highest is the number of an object that was listed before.
+func verifyStates(ctx context.Context, store objects.Store, state *format.State, highest int64) ([]Problem, error) {
+	var gaps report
+	var top, above listed // above is the last state that wasn't hidden
+	gone := func(from, to int64) {
+		gaps.add("the states %d to %d (objects %s to %s) were deleted or overwritten, or later ones are forged", from, to, format.StateKey(from), format.StateKey(to))
+	}
+	var lowest int64
+	for l, err := range states(store.Versions(ctx, format.StatePrefix)) {
+		if err != nil {
+			return nil, err
+		}
+		if top.number == 0 {
+			top = l
+		}
+		lowest = l.number
+		if l.hidden {
+			continue
+		}
+		if above.number == 0 && top.hidden {
+			gone(l.number+1, top.number)
+		}
+		if above.number > l.number+1 {
+			gone(l.number+1, above.number-1)
+		}
+		above = l
+		if store.Now().Sub(l.stored) > state.History { // a sweep may be deleting the rest
+			break
+		}
+	}
+	if above.number == 0 && top.hidden {
+		gone(lowest, top.number)
+	}
+	if written := highest - mostAhead; written > top.number {
+		gone(top.number+1, written)
+	}
+	return gaps.all(), nil
+}
