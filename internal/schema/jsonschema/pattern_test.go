@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/test/fixture"
 )
@@ -111,7 +110,6 @@ func TestPatternsInOtherKeywords(t *testing.T) {
 
 // Patterns that Go's engine can match never backtrack.
 func TestOrdinaryPatternsAreLinear(t *testing.T) {
-	lateinit.JSONSchema()
 	for _, source := range []string{`^(a+)+$`, `^[\w.\-]+@\S+\.[a-z\u00e0-\u00ff]{2,63}$`, `^\p{L}.*\s$`} {
 		re, err := new(patternClock).compile(source)
 		if _, ok := re.(*linearPattern); !ok {

@@ -8,7 +8,6 @@ import (
 
 	library "github.com/santhosh-tekuri/jsonschema/v6"
 
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/schema"
 	"klogfs/internal/schema/value"
 )
@@ -31,7 +30,6 @@ type validator struct {
 
 func newValidator(s *schema.Schema) (_ *validator, err error) {
 	defer recoverTo(&err)
-	lateinit.JSONSchema()
 	v := new(validator)
 	c := library.NewCompiler()
 	c.DefaultDraft(library.Draft7)

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/schema"
 )
 
@@ -49,7 +48,6 @@ type loader struct {
 }
 
 func newLoader(references []schema.Reference) *loader {
-	lateinit.Protobuf()
 	l := &loader{references: map[string]string{}, symbols: map[string]symbol{}, exports: map[string]map[string]bool{}}
 	l.standsFor = map[string]string{}
 	l.unwritten = map[protoreflect.FullName]bool{}

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/schema"
 )
 
@@ -69,7 +68,6 @@ func delimited(number protowire.Number, content ...string) string {
 // compileStrictly compiles a text as protoc would, without this package's loader.
 func compileStrictly(t testing.TB, text string) (protoreflect.FileDescriptor, func(textFormat string) string) {
 	t.Helper()
-	lateinit.Protobuf()
 	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(
 		func(path string) (protocompile.SearchResult, error) {
 			if path == "test.proto" {

@@ -27,7 +27,6 @@ import (
 	"github.com/itchyny/gojq"
 
 	"klogfs/batch"
-	"klogfs/internal/base/lateinit"
 	"klogfs/logstore/format"
 )
 
@@ -52,7 +51,6 @@ type expression struct {
 
 // Compile returns the condition that all expressions hold. They can't read files, other inputs or the environment.
 func Compile(expressions ...string) (*Condition, error) {
-	lateinit.JQ()
 	c := &Condition{budgets: sharedBudget{steps: leastSteps, time: leastTime}}
 	for _, text := range expressions {
 		if strings.TrimSpace(text) == "" {

@@ -15,15 +15,11 @@ import (
 	"github.com/itchyny/gojq"
 
 	"klogfs/batch"
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/format"
 	"klogfs/logstore/layout"
 )
-
-// Some tests call the library themselves.
-func init() { lateinit.JQ() }
 
 func TestMain(m *testing.M) {
 	time.Local = time.UTC // the warning of a missing zone depends on it

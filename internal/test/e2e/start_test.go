@@ -5,12 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
-	"klogfs/internal/base/lateinit"
 	"klogfs/internal/test/fixture"
 )
 
@@ -22,12 +19,9 @@ func (a allocation) exceeds(limit allocation) bool {
 }
 
 // TestInitAllocatesLittle names the packages that slow down the start of klogfs, which each TAB and each script waits for.
-// Do such work at the first use. For a library, see package lateinit.
+// Do such work at the first use.
 func TestInitAllocatesLittle(t *testing.T) {
 	fixture.Long(t)
-	if !lateinit.Works {
-		t.Skipf("package lateinit has not been checked for %s, so klogfs starts later", runtime.Version())
-	}
 	perPackage := allocation{bytes: 128 << 10, objects: 1200}
 	forAll := allocation{bytes: 1 << 20, objects: 6000}
 	var sum allocation
@@ -68,14 +62,6 @@ func traceInit(t *testing.T) map[string]allocation {
 		packages[name] = a
 	}
 	return packages
-}
-
-// A program that imports a public package of klogfs must find its own libraries initialized.
-func TestPublicPackagesPostponeNothing(t *testing.T) {
-	imports := goCommand(t, "list", "-deps", "./fs/...", "./logstore/...", "./batch/...", "./index/...")
-	if slices.Contains(strings.Fields(imports), "klogfs/internal/base/lateinit") {
-		t.Error("a public package depends on package lateinit")
-	}
 }
 
 func goCommand(t *testing.T, args ...string) string {
