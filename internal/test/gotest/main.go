@@ -1,5 +1,7 @@
 // Command gotest runs go test with the same arguments and prints its output. At the end, it
-// lists the slowest tests, and why tests were skipped.
+// lists the CPU time of the packages and of the slowest tests, and why tests were skipped.
+//
+// The tests get a directory of their own below $TMPDIR, which is removed at the end.
 package main
 
 import (
@@ -9,29 +11,70 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strconv"
+	"syscall"
 )
 
 func main() {
-	code, err := run(os.Stdout, os.Args[1:])
+	var code int
+	var err error
+	if len(os.Args) > 2 && os.Args[1] == execFlag {
+		code, err = execTests(os.Args[2:])
+	} else {
+		code, err = run(os.Stdout, os.Args[1:])
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gotest:", err)
 	}
 	os.Exit(code)
 }
 
-// run returns the exit code of go test, or an error if it didn't run.
+// run returns the exit code of go test, or an error if it didn't run or its files can't be removed.
 func run(out io.Writer, args []string) (int, error) {
-	cmd := exec.Command("go", append([]string{"test", "-json"}, args...)...)
+	slowest, err := slowestToList()
+	if err != nil {
+		return 1, err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return 1, err
+	}
+	temp, err := makeTempDir()
+	if err != nil {
+		return 1, err
+	}
+	wrapper := fmt.Sprintf(`"%s" %s`, self, execFlag)
+	cmd := exec.Command("go", append([]string{"test", "-json", "-exec", wrapper}, args...)...)
+	cmd.Env = append(os.Environ(), "TMPDIR="+temp)
 	p := newPrinter(out)
 	cmd.Stdout, cmd.Stderr = p, os.Stderr
-	// Ctrl-C also interrupts go test. Wait until it has exited.
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-	err := cmd.Run()
+	// These signals go to the whole process group. Wait until go test has exited, and then clean up.
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	stopSampling := p.cpu.sampleRegularly()
+	err = cmd.Run()
+	stopSampling()
+	p.cpu.print(out, slowest)
 	p.summary.print(out)
+	if removeErr := removeTempDir(temp); removeErr != nil {
+		return 1, errors.Join(err, removeErr)
+	}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.Exited() {
 		return exit.ExitCode(), nil
 	} else if err != nil {
 		return 1, err
 	}
 	return 0, nil
+}
+
+// slowestToList returns how many tests the summary lists.
+func slowestToList() (int, error) {
+	text := os.Getenv("KLOGFS_SLOWEST")
+	if text == "" {
+		return 15, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		return 0, fmt.Errorf("KLOGFS_SLOWEST is %q: set it to a number of tests, or unset it", text)
+	}
+	return n, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"strings"
@@ -30,14 +31,37 @@ func TestFail(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Error("expecte
 	"slow/m_test.go": `package m
 import "testing"
 func TestHang(t *testing.T) { t.Log("logged"); select {} }`,
+	"busy/m_test.go": `package m
+import ("os"; "os/exec"; "testing")
+// The shell has left its parent, like a daemon. It ends after a second of CPU time.
+func TestBusy(t *testing.T) {
+	t.Run("daemon", func(t *testing.T) { exec.Command("sh", "-c", "(ulimit -t 1; while :; do :; done) &").Output() })
+	t.Run("after", func(t *testing.T) { exec.Command("sleep", "1").Run() })
+}
+func TestLitter(t *testing.T) {
+	dir, _ := os.MkdirTemp("", "")
+	os.WriteFile(dir+"/file", nil, 0o400)
+	os.Chmod(dir, 0o500)
+}`,
 	"broken/m_test.go": `package m
 func TestBroken(t *testing.T) {}`,
 }
 
+// TestMain lets this program stand for the command, which go test starts again for each package.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == execFlag {
+		main()
+	}
+	m.Run()
+}
+
 // TestRun runs the tests of each package. The exit code and the output must be those of go
-// test without -v. A summary must follow.
+// test without -v. A summary must follow, and no file may be left.
 func TestRun(t *testing.T) {
 	t.Chdir(t.TempDir())
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	t.Setenv("KLOGFS_SLOWEST", "")
 	for file, text := range module {
 		if dir, _, ok := strings.Cut(file, "/"); ok {
 			if err := os.Mkdir(dir, 0o755); err != nil {
@@ -55,15 +79,14 @@ func TestRun(t *testing.T) {
 	}{
 		{"-run=Pass ./ok", 0, `ok  \tm/ok\t[0-9.]+s
 
-The slowest tests:
- +[0-9.]+ s  m/ok TestPass
-
+CPU time of the packages, [0-9.]+ s in all:
+ +[0-9.]+ s  m/ok
+(?s:.*)
 1 passed, 0 failed, 0 skipped
 `},
 		{"./ok", 0, `ok  \tm/ok\t[0-9.]+s
 
-The slowest tests:
-( +[0-9.]+ s  m/ok (TestPass|TestSkip|TestSkip/long)\n){3}
+CPU time of the packages(?s:.*)
 Tests skipped because something is missing: 3
      1 need fuse: open /dev/fuse: no such file or directory
      2 need jq: not installed
@@ -72,6 +95,15 @@ Tests skipped because something is missing: 3
 
 Longer tests that "make test-all" runs \(see docs/internals/testing.md\): 1
 1 passed, 0 failed, 5 skipped
+`},
+		{"./busy", 0, `ok  \tm/busy\t[0-9.]+s
+
+CPU time of the packages, [0-9.]+ s in all:
+ +(0\.9|[1-9]\.\d) s  m/busy
+
+CPU time of the slowest tests:
+(?s:.*) s  m/busy TestBusy/daemon
+(?s:.*)4 passed, 0 failed, 0 skipped
 `},
 		{"./bad", 1, `    m_test.go:4: expected
 --- FAIL: TestFail/sub \(.*\)
@@ -95,10 +127,33 @@ FAIL\tm/broken \[build failed\]
 `},
 	} {
 		var out strings.Builder
-		code, err := run(&out, append([]string{"-count=1"}, strings.Fields(c.arg)...))
+		code, err := run(&out, append([]string{"-count=1", "-vet=off"}, strings.Fields(c.arg)...))
 		if err != nil || code != c.code || !regexp.MustCompile("^"+c.want+"$").MatchString(out.String()) {
 			t.Errorf("%s: exit code %d, %v\n%s", c.arg, code, err, out.String())
 		}
+		if left, err := os.ReadDir(temp); len(left) > 0 || err != nil {
+			t.Errorf("%s has left %v, %v", c.arg, left, err)
+		}
+	}
+}
+
+// TestSharesOfTests: tests that run together share their package's time, and a test has that of its subtests.
+func TestSharesOfTests(t *testing.T) {
+	c := newCPUTimes()
+	c.add(event{name: name{Package: "p"}, Output: "gotest: started as process 7\n"})
+	sampleAfter := func(seconds int, events ...string) {
+		for _, e := range events {
+			action, test, _ := strings.Cut(e, " ")
+			c.add(event{name: name{"p", test}, Action: action})
+		}
+		c.sample(processes{children: map[int][]int{7: {8}}, ticks: map[int]int{8: seconds * ticksPerSecond, 9: 1000}})
+	}
+	sampleAfter(1, "run A", "pause A", "run B")
+	sampleAfter(5, "cont A", "run B/x")
+	sampleAfter(6, "pass B/x", "fail B")
+	want := map[name]float64{{"p", "A"}: 3, {"p", "B"}: 3, {"p", "B/x"}: 2}
+	if !maps.Equal(c.tests, want) {
+		t.Errorf("got %v, want %v", c.tests, want)
 	}
 }
 

@@ -11,11 +11,12 @@ import (
 // name identifies a test of a package. Test is "" for the package itself.
 type name struct{ Package, Test string }
 
+func (n name) String() string { return strings.TrimSpace(n.Package + " " + n.Test) }
+
 // event is a line of go test -json; see go doc test2json.
 type event struct {
 	name
 	Action, Output string
-	Elapsed        float64
 }
 
 // printer reads the output of go test -json and prints the output of go test without -v: a
@@ -27,10 +28,11 @@ type printer struct {
 	// running has the output of packages and tests that are still running.
 	running map[name][]string
 	summary summary
+	cpu     *cpuTimes
 }
 
 func newPrinter(out io.Writer) *printer {
-	return &printer{out: out, running: map[name][]string{}, summary: newSummary()}
+	return &printer{out: out, running: map[name][]string{}, summary: newSummary(), cpu: newCPUTimes()}
 }
 
 // Write processes output of go test -json.
@@ -51,6 +53,7 @@ func (p *printer) Write(b []byte) (int, error) {
 }
 
 func (p *printer) handle(e event) {
+	e.Output = p.cpu.add(e)
 	if e.Test != "" {
 		p.summary.add(e, p.running[e.name])
 	}

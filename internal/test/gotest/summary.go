@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -20,12 +19,10 @@ type summary struct {
 	missing map[string]int
 	// left counts the tests that belong to another tier, by its command.
 	left map[string]int
-	// seconds has the time of each test, and of each parallel subtest, because its parent's doesn't include it.
-	seconds map[name]float64
 }
 
 func newSummary() summary {
-	return summary{results: map[string]int{}, missing: map[string]int{}, left: map[string]int{}, seconds: map[name]float64{}}
+	return summary{results: map[string]int{}, missing: map[string]int{}, left: map[string]int{}}
 }
 
 // These match the messages of fixture.Missing, and of fixture.Long and fixture.Soak.
@@ -37,13 +34,8 @@ var (
 // add notes an event of a test that has printed output.
 func (s *summary) add(e event, output []string) {
 	switch e.Action {
-	case "pause":
-		s.seconds[e.name] = 0
 	case "pass", "fail", "skip":
 		s.results[e.Action]++
-		if _, parallel := s.seconds[e.name]; parallel || !strings.Contains(e.Test, "/") {
-			s.seconds[e.name] = e.Elapsed
-		}
 	}
 	if e.Action == "skip" {
 		s.addSkipped(strings.Join(output, ""))
@@ -62,7 +54,6 @@ func (s *summary) addSkipped(output string) {
 }
 
 func (s *summary) print(out io.Writer) {
-	s.printSlowest(out)
 	if s.lacking > 0 {
 		fmt.Fprintf(out, "\nTests skipped because something is missing: %d\n", s.lacking)
 		for _, what := range slices.Sorted(maps.Keys(s.missing)) {
@@ -75,17 +66,4 @@ func (s *summary) print(out io.Writer) {
 		fmt.Fprintf(out, "Longer tests that %q runs (see docs/internals/testing.md): %d\n", tier, s.left[tier])
 	}
 	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", s.results["pass"], s.results["fail"], s.results["skip"])
-}
-
-// printSlowest prints the ten slowest tests.
-func (s *summary) printSlowest(out io.Writer) {
-	names := slices.SortedFunc(maps.Keys(s.seconds), func(a, b name) int {
-		return cmp.Or(cmp.Compare(s.seconds[b], s.seconds[a]), cmp.Compare(a.Package, b.Package), cmp.Compare(a.Test, b.Test))
-	})
-	if len(names) > 0 {
-		fmt.Fprintln(out, "\nThe slowest tests:")
-	}
-	for _, n := range names[:min(len(names), 10)] {
-		fmt.Fprintf(out, "%7.1f s  %s %s\n", s.seconds[n], n.Package, n.Test)
-	}
 }
