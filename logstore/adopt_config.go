@@ -3,9 +3,9 @@ package logstore
 import (
 	"fmt"
 	"maps"
-	"strings"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/properties"
 	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/config"
 	"klogfs/logstore/partition"
@@ -52,7 +52,7 @@ func (a *adoption) configure(t *inventory.Topic) map[string]string {
 	values := a.brokerValues(own)
 	policy, policySet := values["cleanup.policy"]
 	policyKnown := described && policySet
-	guessed := !policyKnown && (t.HasState() || t.SeemsCompacted() && !strings.Contains(policy, "compact"))
+	guessed := !policyKnown && (t.HasState() || t.SeemsCompacted() && !properties.Compacts(policy))
 	if guessed {
 		policy = "compact"
 		values["cleanup.policy"] = policy

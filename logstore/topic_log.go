@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 	"klogfs/logstore/format"
 	"klogfs/logstore/keys"
@@ -150,7 +150,7 @@ func (t *TopicLog) Compacted() bool {
 		return t.Config().Compact
 	}
 	const key = "cleanup.policy"
-	return strings.Contains(t.s.clusterConfig(t.name)[key], "compact") ||
+	return properties.Compacts(t.s.clusterConfig(t.name)[key]) ||
 		slices.ContainsFunc(t.s.partitionsOf(t.name), func(p *Partition) bool { return p.log.EverCleaned() })
 }
 

@@ -10,13 +10,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/space"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/strict"
 	"klogfs/internal/source/open"
-	"klogfs/logstore/disk"
 )
 
 // isBucketArg reports whether the log directories of a command are a bucket. It refuses the flags that don't fit.
@@ -30,13 +30,12 @@ func isBucketArg(c *cli.Context, dirs []string) (bool, error) {
 	return true, nil
 }
 
-// backupSource is the backup that check or restore reads.
+// backupSource is the backup that check or restore reads, as the command line names it. The Medium of a bucket is set by open.
 type backupSource struct {
+	backup.Medium
 	dirs []string
-	// The other fields are set for a bucket. flags is what another command needs to open the same state.
-	bucket  *strict.Disk
+	// options is set for a bucket.
 	options bucket.Options
-	flags   string
 }
 
 // newBackupSource parses bucketFlags. cacheBytes is the default of --cache-size.
@@ -60,10 +59,10 @@ func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSo
 		s.options.CacheBytes = cacheBytes
 	}
 	if c.IsSet("as-of") {
-		s.flags += " --as-of " + s.asOf()
+		s.Flags += " --as-of " + s.asOf()
 	}
 	if c.IsSet("key-file") {
-		s.flags += " --key-file " + usertext.ShellPath(c.String("key-file"))
+		s.Flags += " --key-file " + usertext.ShellPath(c.String("key-file"))
 	}
 	return s, nil
 }
@@ -76,44 +75,30 @@ func (s *backupSource) asOf() string {
 	return s.options.AsOf.UTC().Format(time.RFC3339Nano)
 }
 
-func (s *backupSource) isBucket() bool { return location.IsBucket(s.dirs[0]) }
-
 // open returns a copy whose bucket is open. Each wait for the bucket ends with ctx.
 func (s *backupSource) open(ctx context.Context, c *cli.Context) (*backupSource, error) {
 	opened := *s
-	if !s.isBucket() {
+	if !location.IsBucket(s.dirs[0]) {
 		return &opened, nil
 	}
-	var err error
-	opened.bucket, err = strict.Open(ctx, func(context.Context) (strict.State, error) {
+	state, err := strict.Open(ctx, func(context.Context) (strict.State, error) {
 		d, err := bucket.Open(ctx, s.dirs[0], s.options)
 		if err != nil {
 			return nil, hintKey(c, err)
 		}
 		return bucketState{Disk: d, isPast: !s.options.AsOf.IsZero()}, nil
 	})
-	return &opened, err
+	if err != nil {
+		return nil, err
+	}
+	opened.FS = state
+	return &opened, nil
 }
 
 func (s *backupSource) close() {
-	if s.bucket != nil {
-		_ = s.bucket.Close() // it was only read
+	if s.IsBucket() {
+		_ = s.Bucket().Close() // it was only read
 	}
-}
-
-func (s *backupSource) disk() disk.FS {
-	if s.bucket == nil {
-		return disk.OS{}
-	}
-	return s.bucket
-}
-
-// failure returns the reason if the bucket couldn't be read.
-func (s *backupSource) failure() error {
-	if s.bucket == nil {
-		return nil
-	}
-	return s.bucket.Err()
 }
 
 // cacheBytes returns how large the cache of a bucket can get.

@@ -80,11 +80,11 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 		return err
 	}
 	defer from.close()
-	if err := verdict.RequireLogDirs(from.disk(), from.dirs); err != nil {
-		return hint(cmp.Or(from.failure(), err))
+	if err := from.RequireLogDirs(from.dirs); err != nil {
+		return hint(cmp.Or(from.Failure(), err))
 	}
 	if asksForVerdict(c) {
-		if err := verdict.RequireOneBackup(from.disk(), from.dirs); err != nil {
+		if err := from.RequireOneBackup(from.dirs); err != nil {
 			return usage("%v", err)
 		}
 	}
@@ -99,7 +99,7 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 		cancel()
 	}
 	result := pending.wait()
-	if err := cmp.Or(err, ctx.Err(), from.failure()); err != nil {
+	if err := cmp.Or(err, ctx.Err(), from.Failure()); err != nil {
 		return hint(err)
 	}
 	if printer.Damage == 0 { // otherwise the check has met it, too
@@ -124,10 +124,10 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 
 // checkUnmerged returns an error if a copy has merged some of the topics, and warns if it may have.
 func checkUnmerged(c *cli.Context, from *backupSource, topics *checkedTopics) error {
-	if from.isBucket() {
+	if from.IsBucket() {
 		return nil
 	}
-	warnings, err := verdict.RequireUnmerged(from.disk(), from.dirs, topics.has)
+	warnings, err := from.RequireUnmerged(from.dirs, topics.has)
 	for _, warning := range warnings {
 		warn(c, "%s", warning)
 	}
@@ -137,15 +137,15 @@ func checkUnmerged(c *cli.Context, from *backupSource, topics *checkedTopics) er
 // checkFiles prints the findings in the files, and their summary. checked is as in check.Options.
 func checkFiles(ctx context.Context, c *cli.Context, from *backupSource, printer *findingPrinter, checked func([]*partition.Log)) error {
 	summary, err := runCheck(ctx, c, from, printer, checked)
-	if err := cmp.Or(from.failure(), err, printer.err); err != nil || c.Bool("quiet") {
+	if err := cmp.Or(from.Failure(), err, printer.err); err != nil || c.Bool("quiet") {
 		return err
 	}
-	what := []string{plural(summary.Partitions, "partition", "partitions"), plural(summary.Segments, "segment", "segments")}
+	what := []string{usertext.Count(summary.Partitions, "partition", "partitions"), usertext.Count(summary.Segments, "segment", "segments")}
 	size := humanize.IBytes(uint64(summary.Bytes))
 	if c.Bool("quick") {
 		what = append(what, "but not the records in their "+size)
 	} else {
-		what = append(what, plural(int(summary.Batches), "batch", "batches"), plural(int(summary.Records), "record", "records"), size)
+		what = append(what, usertext.Count(summary.Batches, "batch", "batches"), usertext.Count(summary.Records, "record", "records"), size)
 	}
 	note(c, "checked %s%s: %s", printer.topics.scope(), strings.Join(what, ", "), found(printer.Summary))
 	return nil
@@ -155,10 +155,10 @@ func checkFiles(ctx context.Context, c *cli.Context, from *backupSource, printer
 func found(s check.Summary) string {
 	damage := "no damage"
 	if s.Damage > 0 {
-		damage = "damage in " + plural(s.Damage, "place", "places")
+		damage = "damage in " + usertext.Count(s.Damage, "place", "places")
 	}
 	if notes := s.Findings - s.Damage; notes > 0 {
-		damage += ", " + plural(notes, "note", "notes")
+		damage += ", " + usertext.Count(notes, "note", "notes")
 	}
 	return damage
 }
@@ -173,7 +173,7 @@ func runCheck(
 		return check.Summary{}, err
 	}
 	summary, err := check.Run(ctx, from.dirs, check.Options{
-		Disk:     from.disk(),
+		Disk:     from.Disk(),
 		Quick:    c.Bool("quick"),
 		Progress: progress,
 		Topics:   printer.topics.has,
@@ -182,7 +182,7 @@ func runCheck(
 			checked(logs)
 		},
 		Found: func(f check.Finding) {
-			if from.failure() == nil { // an outage makes intact files look damaged
+			if from.Failure() == nil { // an outage makes intact files look damaged
 				report(f)
 			}
 		},

@@ -14,10 +14,10 @@ const checkCacheBytes = 8 << 30
 
 // verifyObjects reports what the listings of a bucket show to be wrong.
 func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Finding)) error {
-	if s.bucket == nil {
+	if !s.IsBucket() {
 		return nil
 	}
-	problems, err := s.bucket.State().(bucketState).Verify(ctx)
+	problems, err := s.Bucket().State().(bucketState).Verify(ctx)
 	for _, p := range problems {
 		f := s.damageOf(p.Text)
 		if !p.Lost {
@@ -30,10 +30,7 @@ func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Find
 
 // reportDamagedFiles reports the files that couldn't be read because of their objects.
 func (s *backupSource) reportDamagedFiles(report func(check.Finding)) {
-	if s.bucket == nil {
-		return
-	}
-	for _, f := range s.bucket.TakeDamage(s.dirs[0]) {
+	for _, f := range s.TakeDamage(s.dirs[0]) {
 		report(f)
 	}
 }

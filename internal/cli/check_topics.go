@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"klogfs/internal/backup/verdict"
+	"klogfs/internal/backup"
 	"klogfs/internal/source"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
@@ -26,7 +26,7 @@ func newCheckedTopics(patterns source.Topics) *checkedTopics {
 
 // has reports whether a topic is checked. A restore of the selected topics also needs those that describe them.
 func (t *checkedTopics) has(topic string) bool {
-	return len(t.patterns) == 0 || t.patterns.Has(topic) || verdict.DescribesOthers(topic)
+	return len(t.patterns) == 0 || t.patterns.Has(topic) || backup.DescribesOthers(topic)
 }
 
 // admit reports whether a finding counts. One about a whole log directory always does.

@@ -96,7 +96,7 @@ func startVerdict(ctx context.Context, c *cli.Context, from *backupSource, opts 
 	}
 	go func() {
 		defer close(p.done)
-		if asksForVerdict(c) && from.isBucket() {
+		if asksForVerdict(c) && from.IsBucket() {
 			p.result = followBucket(ctx, c, from, opts)
 		} else {
 			p.result = reachVerdict(ctx, c, from, opts)
@@ -129,9 +129,8 @@ func followBucket(ctx context.Context, c *cli.Context, checked *backupSource, op
 		return reached{err: err}
 	}
 	defer from.close()
-	opts.Renew = from.bucket.Renew
 	r := reachVerdict(ctx, c, from, opts)
-	r.damage = from.bucket.TakeDamage(from.dirs[0])
+	r.damage = from.TakeDamage(from.dirs[0])
 	return r
 }
 
@@ -145,11 +144,10 @@ func reachVerdict(ctx context.Context, c *cli.Context, from *backupSource, opts 
 			opts.Cluster = client
 		}
 	}
-	opts.Disk = from.disk()
-	opts.SourceFlags = from.flags
+	opts.Medium = from.Medium
 	v, err := verdict.Reach(ctx, from.dirs, opts)
-	if v == nil || from.failure() != nil {
-		return reached{err: fmt.Errorf("can't tell what the backup is: %w", cmp.Or(from.failure(), err))}
+	if v == nil || from.Failure() != nil {
+		return reached{err: fmt.Errorf("can't tell what the backup is: %w", cmp.Or(from.Failure(), err))}
 	}
 	if err := cmp.Or(unreachable, err); err != nil {
 		v.Problems = append(v.Problems, verdict.Problem{Kind: verdict.NotCompared, Text: err.Error()})

@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
@@ -20,8 +21,8 @@ import (
 func retentionSummary(done *tree.Status) string {
 	p := cmp.Or(done.Retention, new(logstore.RetentionPass))
 	return fmt.Sprintf("Deleted %s (%s) and kept %s (%s) in %s. Took %s.",
-		plural(int(p.Deleted), "segment", "segments"), size(p.DeletedBytes), plural(p.Kept, "segment", "segments"), size(p.KeptBytes),
-		plural(p.Partitions, "partition", "partitions"), time.Duration(p.Took)*time.Millisecond)
+		usertext.Count(p.Deleted, "segment", "segments"), size(p.DeletedBytes), usertext.Count(p.Kept, "segment", "segments"), size(p.KeptBytes),
+		usertext.Count(p.Partitions, "partition", "partitions"), time.Duration(p.Took)*time.Millisecond)
 }
 
 func compactionSummary(done *tree.Status) string {
@@ -31,7 +32,7 @@ func compactionSummary(done *tree.Status) string {
 		return "Nothing was compacted: " + left
 	}
 	return fmt.Sprintf("Kept %d of %d records (%s of %s) in %s. Took %s. %s",
-		p.KeptRecords, p.ReadRecords, size(p.KeptBytes), size(p.ReadBytes), plural(p.Partitions, "partition", "partitions"),
+		p.KeptRecords, p.ReadRecords, size(p.KeptBytes), size(p.ReadBytes), usertext.Count(p.Partitions, "partition", "partitions"),
 		time.Duration(p.Took)*time.Millisecond, left)
 }
 

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -134,14 +133,6 @@ func warn(c *cli.Context, format string, a ...any) {
 // note prints something that the user should know, and that is no problem.
 func note(c *cli.Context, format string, a ...any) {
 	fmt.Fprintf(progressLineOf(c), "klogfs: %s\n", usertext.Escape(fmt.Sprintf(format, a...)))
-}
-
-// plural returns a number with its noun.
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
 }
 
 // boolFlag returns a flag that is off by default. The help text doesn't repeat that.

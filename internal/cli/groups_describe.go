@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/internal/source/mounted"
 	"klogfs/internal/source/remote"
@@ -157,7 +158,7 @@ func (d *offsetsDescriber) describeIdle(name string) error {
 	if len(g.Members) == 0 {
 		return logstore.ErrUnknownGroup
 	}
-	members := plural(len(g.Members), "member", "members")
+	members := usertext.Count(len(g.Members), "member", "members")
 	note(d.c, "group %q has %s, but no offsets or assigned partitions; its state is %s", name, members, g.State)
 	return nil
 }

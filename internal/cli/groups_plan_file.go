@@ -52,8 +52,8 @@ func readPlan(c *cli.Context, p *reset.Plan, groups []string) error {
 		}
 	}
 	if len(p.Offsets) == 0 || others > 0 {
-		found := plural(len(p.Offsets), "selected group", "selected groups")
-		warn(c, "%s has offsets for %s, and %s for others", name, found, plural(others, "line", "lines"))
+		found := usertext.Count(len(p.Offsets), "selected group", "selected groups")
+		warn(c, "%s has offsets for %s, and %s for others", name, found, usertext.Count(others, "line", "lines"))
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/metric"
 	"klogfs/internal/base/system"
@@ -27,6 +28,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/quota"
 	"klogfs/internal/mirror"
+	"klogfs/internal/source"
 	"klogfs/internal/source/open"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -271,10 +273,10 @@ func rateFlag(c *cli.Context) (int64, error) {
 }
 
 // topicSelection parses --topic and --exclude.
-func topicSelection(c *cli.Context) (mirror.Selection, error) {
+func topicSelection(c *cli.Context) (status.Selection, error) {
 	patterns := func(flag string) []string { return usertext.SplitList(strings.Join(c.StringSlice(flag), ",")) }
-	topics := mirror.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}
-	if err := topics.Validate(); err != nil {
+	topics := status.Selection{Include: patterns("topic"), Exclude: patterns("exclude")}
+	if err := source.Topics(slices.Concat(topics.Include, topics.Exclude)).Validate(); err != nil {
 		return topics, usage("%v", err)
 	}
 	if c.IsSet("topic") && len(topics.Include) == 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/mirror"
 )
 
@@ -102,15 +103,15 @@ func progressText(now status.Summary, rate float64) string {
 func caughtUpText(m *mirror.Mirror, started time.Time) string {
 	s := m.Summary()
 	text := fmt.Sprintf("klogfs: caught up with %s, copied %s in %v",
-		plural(m.Partitions(), "partition", "partitions"), humanize.Bytes(uint64(s.CopiedBytes)), time.Since(started).Round(10*time.Millisecond))
+		usertext.Count(m.Partitions(), "partition", "partitions"), humanize.Bytes(uint64(s.CopiedBytes)), time.Since(started).Round(10*time.Millisecond))
 	if s.MissedOffsets > 0 {
-		text += fmt.Sprintf("; missed %s that the cluster had deleted (see status.json)", plural(int(s.MissedOffsets), "offset", "offsets"))
+		text += fmt.Sprintf("; missed %s that the cluster had deleted (see status.json)", usertext.Count(s.MissedOffsets, "offset", "offsets"))
 	}
 	if s.SetAsideOffsets > 0 {
-		text += fmt.Sprintf("; set aside %s that the cluster had deleted early", plural(int(s.SetAsideOffsets), "offset", "offsets"))
+		text += fmt.Sprintf("; set aside %s that the cluster had deleted early", usertext.Count(s.SetAsideOffsets, "offset", "offsets"))
 	}
 	if s.DeletedEarlyOffsets > 0 {
-		text += fmt.Sprintf("; deleted %s that the cluster had deleted early (see --set-aside)", plural(int(s.DeletedEarlyOffsets), "offset", "offsets"))
+		text += fmt.Sprintf("; deleted %s that the cluster had deleted early (see --set-aside)", usertext.Count(s.DeletedEarlyOffsets, "offset", "offsets"))
 	}
 	return text
 }

@@ -251,6 +251,6 @@ func announce(c *cli.Context, m *fs.Mount, store source.Store, log *slog.Logger,
 	// Log first: a program that reads the line below may unmount at once.
 	log.Info("mounted", append([]any{slog.String("mountPoint", m.Point()), slog.String("version", version())}, about...)...)
 	fmt.Fprintf(c.App.ErrWriter, daemon.MountedPrefix+"%s (%s, %s); try cat %s\n",
-		m.Point(), mode, plural(countPartitions(c, store), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
+		m.Point(), mode, usertext.Count(countPartitions(c, store), "partition", "partitions"), usertext.ShellPath(m.Point()+"/README"))
 	daemon.NotifyReady(log)
 }

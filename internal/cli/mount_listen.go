@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/metric"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/serve"
 	"klogfs/internal/serve/transactions"
 	"klogfs/internal/source/local"
@@ -57,7 +58,7 @@ func (e *mountEndpoint) close() {
 func (s *mountSource) serveClients(c *cli.Context, e *mountEndpoint, log *slog.Logger) error {
 	store, closeStore, mounted := s.Source.(*local.Store), s.close, s.mounted
 	if e == nil {
-		if store.Writable() && transactions.IsUsed(store.Disk, store.Store) {
+		if store.Writable() && txnstate.IsUsed(store.Disk, store.LogDirs()) {
 			coordinator := transactions.Start(store.Disk, store.Store, log)
 			s.close = func() error { coordinator.Close(); return closeStore() }
 		}

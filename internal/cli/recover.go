@@ -91,7 +91,7 @@ func recoverStore(ctx context.Context, c *cli.Context, dirs []string, log *slog.
 	if report.Discarded+report.Corrected > 0 {
 		again, err := recoverOnce(ctx, c, dirs, log, false)
 		note(c, "discarded %s, corrected the headers of %s",
-			plural(report.Discarded, "damaged section", "damaged sections"), plural(report.Corrected, "record batch", "record batches"))
+			usertext.Count(report.Discarded, "damaged section", "damaged sections"), usertext.Count(report.Corrected, "record batch", "record batches"))
 		if err != nil {
 			return report, err
 		}
@@ -115,7 +115,7 @@ func printRecovered(c *cli.Context, r *recovered, took time.Duration) {
 	if isUntouched && c.Bool("discard-corrupt") {
 		note(c, "there was nothing to discard: no record is damaged")
 	}
-	note(c, "%s, %s read in %s: %d damaged, %d with lost records, %d offline", plural(r.Partitions, "partition", "partitions"),
+	note(c, "%s, %s read in %s: %d damaged, %d with lost records, %d offline", usertext.Count(r.Partitions, "partition", "partitions"),
 		humanize.IBytes(uint64(r.ReadBytes)), took.Round(time.Millisecond), len(r.Damaged), len(r.Lost), len(r.Offline))
 }
 

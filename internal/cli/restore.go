@@ -74,8 +74,7 @@ func restoreAction(c *cli.Context) error {
 	}
 	defer from.close()
 	opts.Backup = from.dirs
-	opts.Disk = from.disk()
-	opts.SourceFlags = from.flags
+	opts.Medium = from.Medium
 	opts.CacheBytes = from.cacheBytes()
 	return runRestore(ctx, c, opts, from.asOf())
 }
@@ -95,7 +94,7 @@ func restoreSource(c *cli.Context, dirs []string) (*backupSource, error) {
 		cacheBytes = math.MaxInt64 / 2
 	}
 	from, err := newBackupSource(c, dirs, cacheBytes)
-	if err == nil && !from.isBucket() {
+	if err == nil && !location.IsBucket(from.dirs[0]) {
 		err = refuseFlags(c, "works only with "+bucketForm, "cache-dir", "cache-size")
 	}
 	return from, err
@@ -162,7 +161,7 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 // plannedDamage is like skippedDamage, for a dry run.
 func plannedDamage(report *restore.Report) error {
 	if report.Damage > 0 {
-		return fmt.Errorf("%w in %s: everything else would be restored", errDamaged, plural(report.Damage, "place", "places"))
+		return fmt.Errorf("%w in %s: everything else would be restored", errDamaged, usertext.Count(report.Damage, "place", "places"))
 	}
 	return nil
 }
@@ -170,7 +169,7 @@ func plannedDamage(report *restore.Report) error {
 // skippedDamage returns the error of a restore that has left out damage, or nil.
 func skippedDamage(report *restore.Report) error {
 	if report.Damage > 0 {
-		return fmt.Errorf("%w in %s: everything else was restored", errDamaged, plural(report.Damage, "place", "places"))
+		return fmt.Errorf("%w in %s: everything else was restored", errDamaged, usertext.Count(report.Damage, "place", "places"))
 	}
 	return nil
 }

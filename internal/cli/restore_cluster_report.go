@@ -69,14 +69,14 @@ func printRestorePlan(w io.Writer, r *replay.Report) error {
 		if action == "append" {
 			action = "append to"
 		}
-		replicas := plural(int(t.Replicas), "replica", "replicas")
+		replicas := usertext.Count(int(t.Replicas), "replica", "replicas")
 		if t.Replicas < 0 {
 			replicas = "the default number of replicas"
 		}
 		printLine(&out, "%s topic %s: %s, %s, %s, %s", action, renamedTopic(t.Name, t.OldName),
-			plural(t.Partitions, "partition", "partitions"), replicas, plural(int(t.Records), "record", "records"), humanize.Bytes(uint64(t.Bytes)))
+			usertext.Count(t.Partitions, "partition", "partitions"), replicas, usertext.Count(t.Records, "record", "records"), humanize.Bytes(uint64(t.Bytes)))
 		if t.Restored > 0 {
-			printLine(&out, "  restored so far: at least %s", plural(int(t.Restored), "record", "records"))
+			printLine(&out, "  restored so far: at least %s", usertext.Count(t.Restored, "record", "records"))
 		}
 		first := map[string]*string{}
 		for key, value := range t.First {
@@ -113,8 +113,8 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 	for _, t := range r.Topics {
 		partitions, records, bytes = partitions+int64(t.Partitions), records+t.Restored, bytes+t.Bytes
 	}
-	printLine(w, "klogfs: restored %s, %s and %s, and verified %s, %s, in %v", plural(len(r.Topics), "topic", "topics"),
-		plural(int(partitions), "partition", "partitions"), plural(len(r.Groups), "group", "groups"), plural(int(records), "record", "records"),
+	printLine(w, "klogfs: restored %s, %s and %s, and verified %s, %s, in %v", usertext.Count(len(r.Topics), "topic", "topics"),
+		usertext.Count(partitions, "partition", "partitions"), usertext.Count(len(r.Groups), "group", "groups"), usertext.Count(records, "record", "records"),
 		humanize.Bytes(uint64(bytes)), took.Round(10*time.Millisecond))
 	printIfNothingToSend(w, r.Report)
 	if r.Move != nil {
@@ -128,7 +128,7 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 	printAtUntil(w, &r.Backup, until, "")
 	if r.Backup.Aborts > 0 {
 		printLine(w, "klogfs: left out %s",
-			plural(r.Backup.Aborts, "transaction that was open in a partition", "transactions that were open in a partition"))
+			usertext.Count(r.Backup.Aborts, "transaction that was open in a partition", "transactions that were open in a partition"))
 	}
 	printPassed(w, r)
 	printTorn(w, &r.Backup)

@@ -73,11 +73,11 @@ func printMove(w io.Writer, r *restore.RunningReport) {
 func unfinishedMove(r *restore.RunningReport) (lines []string) {
 	m := r.Move
 	if m.Held.Transactions > 0 {
-		lines = append(lines, fmt.Sprintf("held back %s for %s in %s", plural(int(m.Held.Records), "record", "records"),
-			plural(m.Held.Transactions, "open transaction", "open transactions"), usertext.Summary(m.HeldIn)))
+		lines = append(lines, fmt.Sprintf("held back %s for %s in %s", usertext.Count(m.Held.Records, "record", "records"),
+			usertext.Count(m.Held.Transactions, "open transaction", "open transactions"), usertext.Summary(m.HeldIn)))
 	}
 	if m.PendingCommits > 0 {
-		lines = append(lines, fmt.Sprintf("held back %s in open transactions", plural(m.PendingCommits, "offset of a group", "offsets of groups")))
+		lines = append(lines, fmt.Sprintf("held back %s in open transactions", usertext.Count(m.PendingCommits, "offset of a group", "offsets of groups")))
 	}
 	if len(r.Ahead) > 0 {
 		lines = append(lines, "these groups are ahead of the restored records, and would read some twice: "+summarizeGroups(r.Ahead))

@@ -26,7 +26,7 @@ func printDirectoryPlan(w io.Writer, opts *restore.Options, r *restore.Report) e
 	action, _ := directoryActions(opts)
 	for _, t := range r.Copies {
 		printLine(&out, "%s topic %s: %s, %s, %s", action, renamedTopic(t.Name, t.OldName),
-			plural(t.Partitions, "partition", "partitions"), plural(t.Replicas, "replica", "replicas"), humanize.Bytes(uint64(t.Bytes)))
+			usertext.Count(t.Partitions, "partition", "partitions"), usertext.Count(t.Replicas, "replica", "replicas"), humanize.Bytes(uint64(t.Bytes)))
 	}
 	for _, name := range r.GroupNames {
 		if opts.Existing {
@@ -68,13 +68,13 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 		how = "as reflinks"
 	}
 	printLine(w, "klogfs: restored %s, %s and %s, %s %s, in %v",
-		plural(r.Topics, "topic", "topics"), plural(r.Partitions, "partition", "partitions"),
-		plural(r.Groups, "group", "groups"), humanize.Bytes(uint64(r.Bytes)), how, took.Round(10*time.Millisecond))
+		usertext.Count(r.Topics, "topic", "topics"), usertext.Count(r.Partitions, "partition", "partitions"),
+		usertext.Count(r.Groups, "group", "groups"), humanize.Bytes(uint64(r.Bytes)), how, took.Round(10*time.Millisecond))
 	if !r.Verified {
 		printLine(w, "klogfs: only the ends of the segments were checked for damage: run klogfs check on the result, or restore with --verify")
 	}
 	printTimes(w, r)
-	if cut := plural(int(r.CutOffsets), "offset", "offsets"); until != nil {
+	if cut := usertext.Count(r.CutOffsets, "offset", "offsets"); until != nil {
 		printLine(w, "klogfs: left out %s after %s", cut, zonedTime(*until))
 	} else if r.CutOffsets > 0 {
 		printLine(w, "klogfs: left out %s that the mirror has copied during the restore, to keep transactions whole", cut)
@@ -82,7 +82,7 @@ func printRestored(w io.Writer, r *restore.Report, until *int64, took time.Durat
 	printAtUntil(w, r, until, cutsWholeBatches)
 	if r.Aborts+r.Commits > 0 {
 		printLine(w, "klogfs: ended open transactions with %s and %s",
-			plural(r.Aborts, "abort marker", "abort markers"), plural(r.Commits, "commit marker", "commit markers"))
+			usertext.Count(r.Aborts, "abort marker", "abort markers"), usertext.Count(r.Commits, "commit marker", "commit markers"))
 	}
 	printTorn(w, r)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/serve"
 )
 
@@ -34,7 +35,7 @@ func listenAddresses(c *cli.Context) ([]listenAddress, error) {
 	}
 	if len(advertise) != len(listen) {
 		return nil, usage("--listen has %s, but --advertise has %d: give one for each, in the same order",
-			plural(len(listen), "address", "addresses"), len(advertise))
+			usertext.Count(len(listen), "address", "addresses"), len(advertise))
 	}
 	var addresses []listenAddress
 	for i := range listen {

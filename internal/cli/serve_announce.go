@@ -58,7 +58,7 @@ func announceServer(c *cli.Context, server *serve.Server) {
 		try += " -X sasl.mechanism=SCRAM-SHA-256 -X sasl.username=NAME -X sasl.password=PASSWORD"
 	}
 	fmt.Fprintf(out, servingPrefix+"%s (%s, %s); try %s -L\n",
-		st.Address, plural(st.Topics, "topic", "topics"), plural(st.Partitions, "partition", "partitions"), try)
+		st.Address, usertext.Count(st.Topics, "topic", "topics"), usertext.Count(st.Partitions, "partition", "partitions"), try)
 }
 
 // announceAccess tells who can use the server, unless that needs a login and is encrypted.
@@ -103,7 +103,7 @@ func warnOfLeaderless(c *cli.Context, st *serve.Status) {
 	}
 	for _, message := range []string{canNotRead, lackRecords, lackCommits} {
 		if names := found[message]; len(names) > 0 {
-			warn(c, message, plural(len(names), "partition", "partitions"), names[0])
+			warn(c, message, usertext.Count(len(names), "partition", "partitions"), names[0])
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
@@ -82,7 +83,7 @@ func createWanted(stored source.Stored, topics []wantedTopic) error {
 	for _, want := range topics {
 		if has := existing[want.name]; has != nil && want.partitions != 0 && int(want.partitions) != len(has.Logs) {
 			return fmt.Errorf("--topic %s:%d: the topic exists with %s: leave out the number, or change the topic first",
-				want.name, want.partitions, plural(len(has.Logs), "partition", "partitions"))
+				want.name, want.partitions, usertext.Count(len(has.Logs), "partition", "partitions"))
 		}
 	}
 	for _, want := range topics {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
@@ -68,15 +69,16 @@ func (f *topicFollower) lastExisted(name string) time.Time {
 }
 
 // describeBackup writes the files that a restore needs besides the logs. seen is empty if this run hasn't had the topic.
-func (f *topicFollower) describeBackup(name string, seen topic, backup *logstore.Mirror) error {
-	var last Description
+func (f *topicFollower) describeBackup(name string, seen topic, to *logstore.Mirror) error {
+	var last backup.Description
 	f.readJSON(layout.ClusterFile, &last)
-	t := TopicDescription{ID: f.store.TopicIDs()[name], Partitions: len(f.store.Logs(name)), ReplicationFactor: seen.ReplicationFactor}
+	t := backup.TopicDescription{ID: f.store.TopicIDs()[name], Partitions: len(f.store.Logs(name)), ReplicationFactor: seen.ReplicationFactor}
 	if known := last.Topics[name]; known.ID == t.ID {
 		t.ReplicationFactor, t.Config = cmp.Or(t.ReplicationFactor, known.ReplicationFactor), known.Config
 	}
-	d := Description{ClusterID: f.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]TopicDescription{name: t}}
-	return cmp.Or(writeJSON(backup, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)), writeJSON(backup, layout.ClusterFile, d))
+	d := backup.Description{ClusterID: f.cluster.ID(), Settings: cluster.Settings{Features: last.Features}}
+	d.Topics = map[string]backup.TopicDescription{name: t}
+	return cmp.Or(writeJSON(to, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)), writeJSON(to, layout.ClusterFile, d))
 }
 
 // backupStatus returns the status of a stopped mirror that has only one topic, so that a restore can tell what it lacks.

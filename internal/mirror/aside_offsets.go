@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"strings"
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
@@ -138,7 +138,7 @@ func (h *offsetHistory) selects(r *batch.Record, keys map[offsetKey]keyState) (c
 		return c, false
 	}
 	key, id := offsetKey{c.Group, c.Topic, c.Partition}, layout.ParseUUID(h.id)
-	switch known := c.TopicID != [16]byte{} && !strings.HasPrefix(h.id, madeUp); {
+	switch known := c.TopicID != [16]byte{} && !backup.IsMadeUp(h.id); {
 	case c.Tombstone && keys[key] != committed:
 		return c, false
 	case c.Tombstone && r.Timestamp >= h.existed.UnixMilli() && !hasHeader(r, topicExistsHeader):

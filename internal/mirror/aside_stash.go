@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 
+	"klogfs/internal/base/system"
 	"klogfs/internal/kafka/coordinator"
 )
 
@@ -24,12 +25,9 @@ type stashedCommit struct {
 }
 
 func newCommitStash(dir string) (*commitStash, error) {
-	file, err := os.CreateTemp(dir, "klogfs-commits-")
+	file, err := system.CreateUnlinked(dir, "klogfs-commits-")
 	if err != nil {
 		return nil, err
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		return nil, errors.Join(err, file.Close())
 	}
 	return &commitStash{file: file}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
@@ -46,24 +47,24 @@ func (w *world) deleteTopic(name string) {
 // checkBackup checks what copyTopicToDelete has left after the deletion of a.
 func (w *world) checkBackup() {
 	w.t.Helper()
-	backup := w.aside(1)[0]
-	w.checkRecords(backup, "a-0", "1:y 2:z")
-	w.checkGroups(backup, "g:a=2")
-	w.checkHistory(backup, "g", "1 2")
-	w.checkHistory(backup, "old", "1 -")
-	w.open(backup, func(s *logstore.Store) {
+	dir := w.aside(1)[0]
+	w.checkRecords(dir, "a-0", "1:y 2:z")
+	w.checkGroups(dir, "g:a=2")
+	w.checkHistory(dir, "g", "1 2")
+	w.checkHistory(dir, "old", "1 -")
+	w.open(dir, func(s *logstore.Store) {
 		if config, err := s.TopicConfig("a"); err != nil || config["retention.ms"] != "12345" {
 			w.t.Errorf("configuration: %v, %v", config, err)
 		}
 	})
-	var d Description
-	file, err := layout.ReadFile(w.disk, filepath.Join(backup, layout.ClusterFile))
+	var d backup.Description
+	file, err := layout.ReadFile(w.disk, filepath.Join(dir, layout.ClusterFile))
 	w.must(err)
 	w.must(json.Unmarshal(file, &d))
 	if a := d.Topics["a"]; len(d.Topics) != 1 || a.Partitions != 2 || a.ReplicationFactor != 3 || a.Config["retention.ms"] != "12345" {
 		w.t.Errorf("%s: %s", layout.ClusterFile, file)
 	}
-	_, err = check.Run(w.t.Context(), []string{backup}, check.Options{Disk: w.disk, Found: func(f check.Finding) {
+	_, err = check.Run(w.t.Context(), []string{dir}, check.Options{Disk: w.disk, Found: func(f check.Finding) {
 		if f.Damage {
 			w.t.Errorf("%s: %s", f.Path(), f.Problem)
 		}

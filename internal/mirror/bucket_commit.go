@@ -66,7 +66,7 @@ func newCommitter(m *Mirror, b *Bucket, last *status.Status) *committer {
 // run copies the cluster, and commits meanwhile and at the end.
 func (c *committer) run(ctx context.Context) error {
 	var guarding, committing sync.WaitGroup
-	guarding.Go(func() { c.guard(ctx) })
+	guarding.Go(func() { c.guard(&guardedMirror{committer: c, stop: ctx.Done()}, c.m.opts.Log) })
 	defer guarding.Wait()
 	defer c.abort(context.Canceled)
 
@@ -239,6 +239,7 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 		quota.End(s.Quotas)
 	}
 	if err := c.noteAhead(append(soon, overdue...)); err != nil {
+		s.GroupsMayBeAhead = true
 		s.Problems = append(s.Problems, err.Error())
 	}
 	if err := writeJSON(m.store, layout.MirrorStatusFile, s); err != nil {
@@ -251,7 +252,7 @@ func (c *committer) snapshot(running, strict bool) (snapshot *spool.Snapshot, _ 
 // noteAhead returns the problem of a state that hasn't waited for some logs, or nil if there are none.
 func (c *committer) noteAhead(logs []string) (err error) {
 	if len(logs) > 0 {
-		err = fmt.Errorf("%s: %s", usertext.Summary(logs), mayBeAhead)
+		err = fmt.Errorf("%s: groups may be ahead of the records until these have been copied", usertext.Summary(logs))
 	}
 	c.report("groups", "the bucket's states can't wait for some partitions", err)
 	return err

@@ -41,57 +41,96 @@ func (s *stall) update(now spool.Status, busy bool) time.Duration {
 	return time.Since(s.since)
 }
 
-// guard reports outages, and aborts the bucket when the mirror may wait no longer. ctx ends with a signal. It takes no lock
-// of the mirror, because their holders may be waiting for the bucket.
-func (c *committer) guard(ctx context.Context) {
+// guarded is what writes to a bucket: a mirror or an upload. Its methods take no lock whose holder may be waiting for the bucket.
+type guarded interface {
+	// awaitsBucket reports whether the writer has something for the bucket, besides what the spool tells.
+	awaitsBucket() bool
+	// giveUp returns an error if the writer may wait no longer. stalled is the time without progress.
+	giveUp(now spool.Status, stalled time.Duration) error
+	// noteOutage is called with the cause during an outage, and with nil at other times.
+	noteOutage(cause error)
+}
+
+// guard reports outages, and aborts the bucket when its writer may wait no longer. It returns when the bucket is aborted.
+func (b *Bucket) guard(writer guarded, log *slog.Logger) {
 	const silence = 30 * time.Second
 	var stall stall
-	var signaled, ending time.Time
-	var downloaded int64
-	outage := outageLog{log: c.m.opts.Log}
-	for sleep(c.alive, guardPause, nil) {
-		if ctx.Err() != nil && signaled.IsZero() {
-			signaled = time.Now()
+	outage := outageLog{log: log}
+	for sleep(b.alive, guardPause, nil) {
+		now := b.spool.Status()
+		stalled := stall.update(now, writer.awaitsBucket())
+		if err := writer.giveUp(now, stalled); err != nil {
+			b.abort(err)
+			return
 		}
-		if (ctx.Err() != nil || c.failed.Load()) && ending.IsZero() {
-			ending = time.Now()
-		}
-		now := c.spool.Status()
-		sending := c.sending.Load()
-		if n := c.downloads.answered.Load(); n != downloaded {
-			downloaded = n
-			if !sending && !now.Full && now.Err == nil { // a download is progress, unless an upload is awaited
-				stall.since = time.Time{}
-			}
-		}
-		// The wait for the gate is the bucket's fault only while a download is under way.
-		stalled := stall.update(now, sending || c.taking.Load() && c.downloads.pending.Load() > 0 || !ending.IsZero())
-		var stalledAtEnd time.Duration
-		if !ending.IsZero() {
-			stalledAtEnd = min(stalled, time.Since(ending))
-		}
-		cause := cmp.Or(now.Err, errNoAnswer)
-		switch {
-		case errors.Is(cause, spool.ErrOtherWriter):
-			c.abort(cause)
-		case c.m.opts.Once && stalled > c.m.opts.Timeout:
-			c.abort(fmt.Errorf("no progress for %v: %w", c.m.opts.Timeout, cause))
-		case now.Err != nil && stalledAtEnd > longestOutageAtEnd, stalledAtEnd > longestWaitAtEnd:
-			c.abort(cause)
-		case !signaled.IsZero() && time.Since(signaled) > longestWaitAtEnd:
-			c.abort(cmp.Or(now.Err, fmt.Errorf("the upload takes longer than %v", longestWaitAtEnd)))
+		switch cause := cmp.Or(now.Err, errNoAnswer); {
 		case now.Err != nil && stalled > grace, stalled > silence:
 			outage.begin(cause, now.Full)
 			if now.Full {
 				cause = fmt.Errorf("%s: %w", spoolFull, cause)
 			}
-			c.problems.set(uploadTask, cause)
+			writer.noteOutage(cause)
 		case stalled == 0:
 			outage.end()
-			c.problems.set(uploadTask, nil)
+			writer.noteOutage(nil)
 		}
 	}
 }
+
+// guardedMirror has the limits of a mirror.
+type guardedMirror struct {
+	*committer
+	// stop is closed by a signal. signaled is when the guard saw that, and ending when it saw that or a failure.
+	stop             <-chan struct{}
+	signaled, ending time.Time
+	// downloaded is the number of downloads at the last look.
+	downloaded int64
+}
+
+func (g *guardedMirror) awaitsBucket() bool {
+	g.noteEnding()
+	before := g.downloaded
+	g.downloaded = g.downloads.answered.Load()
+	if g.sending.Load() {
+		return true
+	}
+	if g.downloaded != before { // a download is progress, unless an upload is awaited
+		return false
+	}
+	// The wait for the gate is the bucket's fault only while a download is under way.
+	return g.taking.Load() && g.downloads.pending.Load() > 0 || !g.ending.IsZero()
+}
+
+func (g *guardedMirror) noteEnding() {
+	select {
+	case <-g.stop:
+		g.signaled = cmp.Or(g.signaled, time.Now())
+	default:
+	}
+	if !g.signaled.IsZero() || g.failed.Load() {
+		g.ending = cmp.Or(g.ending, time.Now())
+	}
+}
+
+func (g *guardedMirror) giveUp(now spool.Status, stalled time.Duration) error {
+	var stalledAtEnd time.Duration
+	if !g.ending.IsZero() {
+		stalledAtEnd = min(stalled, time.Since(g.ending))
+	}
+	switch cause := cmp.Or(now.Err, errNoAnswer); {
+	case errors.Is(cause, spool.ErrOtherWriter):
+		return cause
+	case g.m.opts.Once && stalled > g.m.opts.Timeout:
+		return fmt.Errorf("no progress for %v: %w", g.m.opts.Timeout, cause)
+	case now.Err != nil && stalledAtEnd > longestOutageAtEnd, stalledAtEnd > longestWaitAtEnd:
+		return cause
+	case !g.signaled.IsZero() && time.Since(g.signaled) > longestWaitAtEnd:
+		return cmp.Or(now.Err, fmt.Errorf("the upload takes longer than %v", longestWaitAtEnd))
+	}
+	return nil
+}
+
+func (g *guardedMirror) noteOutage(cause error) { g.problems.set(uploadTask, cause) }
 
 // holdsUp reports whether the bucket keeps the mirror from making progress. Then guard decides how long that may last.
 func (c *committer) holdsUp() bool {

@@ -10,14 +10,12 @@ import (
 	"strings"
 	"sync"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
-
-// madeUp begins the IDs that a mirror gives to topics that have none.
-const madeUp = "noTopcID"
 
 // identified is a cluster in which each topic has an ID. A topic without one gets that of its copy, or a new one.
 //
@@ -47,15 +45,15 @@ func (c *identified) FindTopics(ctx context.Context, b cluster.Broker, names []s
 
 func (c *identified) identify(topics map[string]cluster.Topic) {
 	copied := c.store.TopicIDs()
-	if strings.HasPrefix(copied[layout.GroupsTopic], PolledPrefix) { // which says nothing about the cluster's topic
+	if strings.HasPrefix(copied[layout.GroupsTopic], backup.PolledPrefix) { // which says nothing about the cluster's topic
 		delete(copied, layout.GroupsTopic)
 	}
 	copied[layout.GroupsTopic] = cmp.Or(copied[layout.GroupsTopic], c.store.GroupsTopicID())
 	for name, t := range topics {
-		if id := copied[name]; t.Err != nil || t.ID != "" && (t.ID == id || !strings.HasPrefix(id, madeUp)) {
+		if id := copied[name]; t.Err != nil || t.ID != "" && (t.ID == id || !backup.IsMadeUp(id)) {
 			continue
 		}
-		t.ID, t.Leaders = cmp.Or(copied[name], madeUp+layout.NewUUID()[len(madeUp):]), slices.Clone(t.Leaders)
+		t.ID, t.Leaders = cmp.Or(copied[name], backup.MadeUpPrefix+layout.NewUUID()[len(backup.MadeUpPrefix):]), slices.Clone(t.Leaders)
 		for i := range t.Leaders {
 			t.Leaders[i].Epoch = noEpoch
 		}
@@ -121,5 +119,5 @@ func (m *Mirror) isOwnConfig(name string, t topic, settings map[string]string) b
 }
 
 func isByName(t cluster.Topic) bool {
-	return !slices.ContainsFunc(t.Leaders, func(l cluster.Leader) bool { return l.Epoch != noEpoch }) && (len(t.Leaders) > 0 || strings.HasPrefix(t.ID, madeUp))
+	return !slices.ContainsFunc(t.Leaders, func(l cluster.Leader) bool { return l.Epoch != noEpoch }) && (len(t.Leaders) > 0 || backup.IsMadeUp(t.ID))
 }

@@ -10,40 +10,20 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
 
-// Description is the content of layout.ClusterFile.
-type Description struct {
-	ClusterID string `json:"clusterId"`
-	cluster.Settings
-	Topics map[string]TopicDescription `json:"topics"`
-	// Outdated has the reasons why some of the other fields couldn't be read the last time, by their names.
-	Outdated map[string]string `json:"outdated,omitempty"`
-}
-
-// topicsField is the name of Description.Topics in Outdated.
-const topicsField = "topics"
-
-// TopicDescription describes a topic as the cluster has it.
-type TopicDescription struct {
-	ID                string `json:"topicId"`
-	Partitions        int    `json:"partitions"`
-	ReplicationFactor int    `json:"replicationFactor"`
-	// Config has the keys that were set for the topic. It is nil if they have never been read.
-	Config map[string]string `json:"config"`
-}
-
 // describer saves the configuration of the cluster. It also compacts the logs, each time just after it has checked
 // that the cluster still compacts them. Only one goroutine at a time uses it.
 type describer struct {
 	*Mirror
-	last Description
+	last backup.Description
 	// written has the topics as the file has them.
-	written    map[string]TopicDescription
+	written    map[string]backup.TopicDescription
 	conditions condition.Tracker
 	// denied has the settings that aren't asked for until a time, because a broker logs an error for each attempt.
 	denied      map[string]error
@@ -104,7 +84,7 @@ func (d *describer) noteTried(ctx context.Context) {
 
 func (d *describer) update(ctx context.Context) error {
 	defer d.noteTried(ctx)
-	next := Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]TopicDescription{}, Outdated: map[string]string{}}
+	next := backup.Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]backup.TopicDescription{}, Outdated: map[string]string{}}
 	failed := d.readSettings(ctx, &next.Settings)
 	unsaved := map[string]error{}
 	settings, err := d.readTopics(ctx, next.Topics, unsaved)
@@ -112,7 +92,7 @@ func (d *describer) update(ctx context.Context) error {
 		return err
 	}
 	if len(unsaved) > 0 {
-		failed[topicsField] = unsaved[slices.Min(slices.Collect(maps.Keys(unsaved)))]
+		failed[backup.TopicsField] = unsaved[slices.Min(slices.Collect(maps.Keys(unsaved)))]
 	}
 	for name, settings := range settings {
 		unsaved[name] = d.configure(name, next.Topics[name].ID, settings)
@@ -138,7 +118,7 @@ func (m *Mirror) configure(name, id string, settings map[string]string) error {
 }
 
 // save writes a description, and records whose settings are saved now. unsaved has the result so far for each topic.
-func (d *describer) save(next Description, unsaved map[string]error) error {
+func (d *describer) save(next backup.Description, unsaved map[string]error) error {
 	err := d.write(next)
 	if err == nil {
 		d.written = next.Topics
@@ -153,7 +133,7 @@ func (d *describer) save(next Description, unsaved map[string]error) error {
 	return err
 }
 
-func (d *describer) write(next Description) error {
+func (d *describer) write(next backup.Description) error {
 	file, err := json.MarshalIndent(next, "", "  ")
 	if err != nil {
 		return err
@@ -177,7 +157,7 @@ func (d *describer) readSettings(ctx context.Context, s *cluster.Settings) map[s
 
 // readTopics describes the topics of the store, and returns the configurations for their copies. If one can't be
 // read, it adds the reason to unsaved.
-func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescription, unsaved map[string]error) (map[string]map[string]string, error) {
+func (d *describer) readTopics(ctx context.Context, topics map[string]backup.TopicDescription, unsaved map[string]error) (map[string]map[string]string, error) {
 	for name, id := range d.store.TopicIDs() {
 		if d.last.Topics[name].ID == id {
 			topics[name] = d.last.Topics[name] // it may no longer be selected
@@ -210,7 +190,9 @@ func (d *describer) readTopics(ctx context.Context, topics map[string]TopicDescr
 			c.Own = topics[name].Config
 			unsaved[name] = unreadError{c.Err}
 		}
-		topics[name] = TopicDescription{t.ID, len(copied[name].replicas), t.ReplicationFactor, c.Own}
+		topics[name] = backup.TopicDescription{
+			ID: t.ID, Partitions: len(copied[name].replicas), ReplicationFactor: t.ReplicationFactor, Config: c.Own,
+		}
 	}
 	return settings, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
@@ -78,7 +79,7 @@ func (m *Mirror) deleteBelow(starts map[*partition.Log]int64) (err error) {
 func (m *Mirror) findPurges(starts map[*partition.Log]int64) (purges []purge, _ error) {
 	rising := map[string]bool{}
 	for log, start := range starts {
-		if name := log.TopicPartition().Topic; start > log.LogStartOffset() && !isPurgedRoutinely(name) {
+		if name := log.TopicPartition().Topic; start > log.LogStartOffset() && !backup.IsPurgedRoutinely(name) {
 			rising[name] = true
 		}
 	}
@@ -131,7 +132,7 @@ func (m *Mirror) setPurgesAside(purges []purge) map[string]error {
 	if len(purges) == 0 {
 		return nil
 	}
-	var described Description
+	var described backup.Description
 	m.readJSON(layout.ClusterFile, &described)
 	var mu sync.Mutex
 	failed := map[string]error{}
@@ -155,7 +156,7 @@ func (m *Mirror) setPurgesAside(purges []purge) map[string]error {
 }
 
 // setPurgeAside is like aside.Keeper.Add, but pauses after an error.
-func (m *Mirror) setPurgeAside(p purge, described *Description) (entry aside.Entry, added int64, err error) {
+func (m *Mirror) setPurgeAside(p purge, described *backup.Description) (entry aside.Entry, added int64, err error) {
 	last := &failedAttempt{pauses: cluster.Backoff{First: firstPause, Most: 30 * time.Second}}
 	if known, ok := m.early.failed.Load(p.topic.ID); ok {
 		last = known.(*failedAttempt)
@@ -178,9 +179,9 @@ func (m *Mirror) setPurgeAside(p purge, described *Description) (entry aside.Ent
 
 // describePurge returns the files that a restore needs besides the logs. They have no groups, because those have long read the
 // records, and must stay where they are.
-func (m *Mirror) describePurge(p purge, last *Description) (map[string][]byte, error) {
+func (m *Mirror) describePurge(p purge, last *backup.Description) (map[string][]byte, error) {
 	record := layout.Topic{ID: p.topic.ID, Partitions: int32(len(m.store.Logs(p.name))), Config: m.store.TopicConfig(p.name)}
-	t := TopicDescription{ID: record.ID, Partitions: int(record.Partitions), ReplicationFactor: p.topic.ReplicationFactor}
+	t := backup.TopicDescription{ID: record.ID, Partitions: int(record.Partitions), ReplicationFactor: p.topic.ReplicationFactor}
 	if known := last.Topics[p.name]; known.ID == t.ID {
 		t.Config = known.Config
 	}
@@ -192,8 +193,8 @@ func (m *Mirror) describePurge(p purge, last *Description) (map[string][]byte, e
 	contents := map[string]any{
 		layout.MirrorFile: m.store.Choices(),
 		layout.MarkerFile: layout.StoreMetadata{Version: layout.MarkerVersion, Topics: map[string]layout.Topic{p.name: record}},
-		layout.ClusterFile: Description{
-			ClusterID: m.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]TopicDescription{p.name: t},
+		layout.ClusterFile: backup.Description{
+			ClusterID: m.cluster.ID(), Settings: cluster.Settings{Features: last.Features}, Topics: map[string]backup.TopicDescription{p.name: t},
 		},
 		layout.MirrorStatusFile: status.Status{Summary: summary, Partitions: map[string]status.Partition{}},
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"klogfs/batch"
@@ -18,15 +17,6 @@ import (
 
 // A leader doesn't say why its log start offset has risen. A deletion is early if one of the retentions that the topic had
 // in the last 7 days explains it neither by the age of the records nor by the size of what is left.
-
-// isPurgedRoutinely reports whether Kafka or Kafka Streams deletes the records of a topic as soon as it is done with them.
-func isPurgedRoutinely(topic string) bool {
-	switch topic {
-	case layout.GroupsTopic, layout.TransactionsTopic, layout.SharesTopic:
-		return true
-	}
-	return strings.HasSuffix(topic, "-repartition")
-}
 
 // withLongestRetention returns the settings for records that were deleted early. If retention.ms was shortened, they have the
 // former one, or a restore would bring the mistake back, too. The first of the retentions is the present one.

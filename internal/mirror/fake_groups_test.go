@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/test/fixture"
@@ -183,7 +184,7 @@ func (w *world) checkHistory(dir, group, want string) {
 func (w *world) checkPolled(want bool) {
 	w.t.Helper()
 	w.read(dir, layout.GroupsTopic+"-1", func(p *logstore.Partition) {
-		if id := p.Files().TopicID(); strings.HasPrefix(id, PolledPrefix) != want || layout.FormatUUID(layout.ParseUUID(id)) != id {
+		if id := p.Files().TopicID(); strings.HasPrefix(id, backup.PolledPrefix) != want || layout.FormatUUID(layout.ParseUUID(id)) != id {
 			w.t.Errorf("%s has the ID %s", p.Name(), id)
 		}
 	})

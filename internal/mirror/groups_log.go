@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
@@ -15,22 +15,15 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// PolledPrefix begins the ID of a __consumer_offsets that a mirror has written itself.
-const PolledPrefix = "polledGr"
-
-// HistorySetting is the setting of such a topic that keeps the history of the offsets. The cluster's topic doesn't have it.
-const HistorySetting = "min.compaction.lag.ms"
-
 const (
 	// polledPartitions is Kafka's default for offsets.topic.num.partitions.
 	polledPartitions = 50
 	leastHistory     = 7 * 24 * time.Hour
 )
 
-// polledID returns the ID of a store's __consumer_offsets if a mirror has written records to it itself, else "". A cluster
-// that was restored from a mirror has such an ID, too, but the copy of its topic is an ordinary one.
+// polledID returns the ID of a store's __consumer_offsets if a mirror has written records to it itself, else "".
 func polledID(store *logstore.Mirror) string {
-	if id := store.TopicIDs()[layout.GroupsTopic]; strings.HasPrefix(id, PolledPrefix) && id != store.GroupsTopicID() {
+	if id := store.TopicIDs()[layout.GroupsTopic]; backup.IsPolled(id, store.GroupsTopicID()) {
 		return id
 	}
 	return ""
@@ -52,8 +45,8 @@ func (g *groupsLog) open(partitions int) error {
 		return nil
 	}
 	settings := groups.TopicConfig(nil)
-	settings[HistorySetting] = strconv.FormatInt(leastHistory.Milliseconds(), 10) // the store raises it to Keep
-	id := cmp.Or(polledID(g.store), PolledPrefix+layout.NewUUID()[len(PolledPrefix):])
+	settings[backup.HistorySetting] = strconv.FormatInt(leastHistory.Milliseconds(), 10) // the store raises it to Keep
+	id := cmp.Or(polledID(g.store), backup.PolledPrefix+layout.NewUUID()[len(backup.PolledPrefix):])
 	logs, err := g.store.Logs(name), g.store.CheckRoom(0)
 	switch {
 	case err != nil:

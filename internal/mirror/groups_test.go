@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/test/fixture"
@@ -329,7 +330,7 @@ func TestCrashWhileCopyIsContinued(t *testing.T) {
 func TestMirrorOfRestoredCluster(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.create("a")
-		w.createGroupsTopic().id = PolledPrefix + layout.NewUUID()[len(PolledPrefix):]
+		w.createGroupsTopic().id = backup.PolledPrefix + layout.NewUUID()[len(backup.PolledPrefix):]
 		for offset := range int64(2) {
 			w.commit("g", "a", offset)
 			w.must(w.once())

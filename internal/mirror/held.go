@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/layout"
@@ -63,7 +64,7 @@ func (s *topicSet) replicaOf(to committedTo) *replica {
 		return nil
 	}
 	r := t.replicas[to.Partition]
-	if to.topicID != [16]byte{} && to.topicID != r.id.TopicID && !IsMadeUp(t.ID) {
+	if to.topicID != [16]byte{} && to.topicID != r.id.TopicID && !backup.IsMadeUp(t.ID) {
 		return nil
 	}
 	return r

@@ -25,6 +25,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/cluster"
@@ -51,7 +52,7 @@ type Cluster interface {
 
 // Options configure a mirror.
 type Options struct {
-	Topics Selection
+	Topics status.Selection
 	// Once ends Run when the mirror has caught up, or when it has made no progress for Timeout.
 	Once    bool
 	Timeout time.Duration

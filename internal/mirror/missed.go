@@ -6,9 +6,6 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// MayMiss reports whether a good backup may have missed offsets of a topic, because they were no longer needed.
-func MayMiss(topic string) bool { return isPurgedRoutinely(topic) }
-
 // initialPartitions returns the partitions in the first metadata of a run whose copy has yet to begin: the mirror is new,
 // no run has got as far as them, or they weren't selected. Other empty logs were created since the last complete run.
 func initialPartitions(last *status.Status, meta cluster.Metadata) map[layout.TopicPartition]bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
 )
@@ -49,7 +50,7 @@ func (d *describer) warn(failed map[string]error) {
 	}
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(failed)), slices.Collect(maps.Keys(d.last.Outdated))) {
 		cause := failed[name]
-		if cause != nil && name == topicsField && d.settingsProblem() != nil {
+		if cause != nil && name == backup.TopicsField && d.settingsProblem() != nil {
 			continue
 		}
 		if !cluster.IsTemporary(cause) || d.opts.Once || d.last.Outdated[name] != "" {
@@ -61,7 +62,7 @@ func (d *describer) warn(failed map[string]error) {
 // logFor returns the log for a field that can't be read. A refusal is routine, unless the field could be read until now.
 func (d *describer) logFor(field string, cause error) *slog.Logger {
 	isNew := d.last.ClusterID != "" && d.last.Outdated[field] == ""
-	if field == topicsField || isRefusal(cause) && !isNew {
+	if field == backup.TopicsField || isRefusal(cause) && !isNew {
 		return d.opts.notices()
 	}
 	return d.opts.Log

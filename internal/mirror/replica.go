@@ -3,11 +3,11 @@ package mirror
 import (
 	"cmp"
 	"math"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
@@ -84,7 +84,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 		progress: progress{highWatermark: -1, goal: math.MaxInt64, complete: complete},
 		pauses:   cluster.Backoff{First: firstPause, Most: 30 * time.Second},
 	}
-	r.err = m.advise(log.CheckHistory(), strings.HasPrefix(topicID, madeUp))
+	r.err = m.advise(log.CheckHistory(), backup.IsMadeUp(topicID))
 	r.stopped = r.err != nil
 	return r
 }

@@ -248,7 +248,7 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 	sum := status.Summary{
 		ClusterID: m.cluster.ID(), Keep: m.store.Keep(), Running: true, Updated: time.Now().Truncate(time.Millisecond), CaughtUp: m.hasCaughtUp(),
 		CopiedBytes: m.copiedBytes.Load(), MissedOffsets: m.missed.Load(), TruncatedOffsets: m.truncated.Load(), Problems: []string{},
-		Quotas: m.cluster.Quotas(), Selection: new(status.Selection(m.opts.Topics)), PollsGroups: m.poller.current().on,
+		Quotas: m.cluster.Quotas(), Selection: new(m.opts.Topics), PollsGroups: m.poller.current().on,
 		AllowsMissingSettings: m.opts.AllowMissingSettings,
 	}
 	sum.UpToDate = m.upToDate.get()

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/backup"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/layout"
@@ -132,7 +134,7 @@ func (f *topicFollower) update(ctx context.Context) error {
 	if err := cmp.Or(groupsErr, f.groupsTopicProblem()); err != nil {
 		f.next.failed[layout.GroupsTopic] = err
 	}
-	for _, pattern := range f.opts.Topics.Unmatched(listed) {
+	for _, pattern := range backup.Unmatched(f.opts.Topics.Include, listed) {
 		if f.next.failed[pattern] == nil {
 			f.next.failed[pattern] = errNoTopic
 		}
@@ -188,7 +190,7 @@ func (f *topicFollower) checkNotRebuilt(ctx context.Context, meta cluster.Metada
 // removeDeleted finds out why the metadata lacks topics, and sets aside those that were deleted.
 func (f *topicFollower) removeDeleted(ctx context.Context, meta cluster.Metadata) {
 	missing := map[string]string{} // topic IDs by name; empty for topics that were never copied
-	for _, name := range f.opts.Topics.names() {
+	for _, name := range selectedByName(f.opts.Topics) {
 		if _, ok := meta.Topics[name]; !ok && f.copies(name) {
 			missing[name] = ""
 		}
@@ -379,4 +381,12 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 func (f *topicFollower) expectsCommitsSoon() bool {
 	replicas := f.next.byName[layout.GroupsTopic].replicas
 	return f.poller.isWorthWaitingFor() || slices.ContainsFunc(replicas, (*replica).isWorthWaitingFor)
+}
+
+// selectedByName returns the selected topics that aren't given by a pattern. Only for these can the cluster be asked why it
+// doesn't list them.
+func selectedByName(s status.Selection) []string {
+	return slices.DeleteFunc(slices.Clone(s.Include), func(name string) bool {
+		return layout.ValidateTopic(name) != nil || !s.Has(name)
+	})
 }

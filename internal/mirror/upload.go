@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
+	"klogfs/internal/bucket/spool"
 	"klogfs/logstore/layout"
 )
 
@@ -79,7 +80,7 @@ func (u *Upload) Run(ctx context.Context, b *Bucket) (wasDone bool, err error) {
 	detach := b.AbortWith(ctx)
 	defer detach()
 	var guarding sync.WaitGroup
-	guarding.Go(u.guard)
+	guarding.Go(func() { u.bucket.guard(u, u.opts.Log) })
 	wasDone, err = u.checkTarget()
 	if err == nil && !wasDone {
 		err = u.upload()
@@ -180,20 +181,14 @@ func (u *Upload) commitUnfinished() {
 	})
 }
 
-// guard reports outages, and aborts the bucket after the timeout.
-func (u *Upload) guard() {
-	b := u.bucket
-	var stall stall
-	outage := outageLog{log: u.opts.Log}
-	for sleep(b.alive, guardPause, nil) {
-		now := b.spool.Status()
-		switch stalled := stall.update(now, u.committing.Load()); {
-		case stalled > u.opts.Timeout:
-			b.abort(fmt.Errorf("no progress for %v: %w: the same command continues", u.opts.Timeout, cmp.Or(now.Err, errNoAnswer)))
-		case now.Err != nil && stalled > grace:
-			outage.begin(now.Err, now.Full)
-		case stalled == 0:
-			outage.end()
-		}
+func (u *Upload) awaitsBucket() bool { return u.committing.Load() }
+
+func (u *Upload) giveUp(now spool.Status, stalled time.Duration) error {
+	if stalled <= u.opts.Timeout {
+		return nil
 	}
+	return fmt.Errorf("no progress for %v: %w: the same command continues", u.opts.Timeout, cmp.Or(now.Err, errNoAnswer))
 }
+
+// noteOutage does nothing, because an upload has no status.
+func (*Upload) noteOutage(error) {}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/mirror"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/teststore"
@@ -42,13 +42,13 @@ func TestDeletedTopic(t *testing.T) {
 		}
 		s.must(os.Rename(s.closed(), filepath.Join(root, layout.AsideName(layout.TopicPartition{Topic: "a"}, time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)))))
 	}
-	opts := restore.Options{Topics: mirror.Selection{Include: []string{"a"}}}
+	opts := restore.Options{Topics: status.Selection{Include: []string{"a"}}}
 	r := run(t, root, opts)
 	if r.says("topic a was deleted: restoring the copy in"); values(t, r.open(), "a-0") != "1 2" {
 		t.Error("another copy was restored")
 	}
 
-	if r := try(t, root, restore.Options{Topics: mirror.Selection{Include: []string{"a*"}}}); r.err == nil || !strings.Contains(r.err.Error(), "has set aside a: ") {
+	if r := try(t, root, restore.Options{Topics: status.Selection{Include: []string{"a*"}}}); r.err == nil || !strings.Contains(r.err.Error(), "has set aside a: ") {
 		t.Errorf("got %v", r.err)
 	}
 	fixture.WriteFile(t, filepath.Join(root, "a-0.20260103T000000Z-stray", layout.ClusterFile), []byte("{}"))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/bucket/strict"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
@@ -89,7 +90,7 @@ func TestLargeBucketWithDamage(t *testing.T) {
 				t.Fatalf("from the directory: %v", r.err)
 			}
 			for _, opts := range targets(t) {
-				opts.Disk = asBucket(t, dir)
+				opts.Medium.FS = asBucket(t, dir)
 				opts.Until = test.until
 				if r := try(t, inBucket, opts); !errors.Is(r.err, restore.ErrDamaged) && !batch.IsCorruption(r.err) {
 					t.Errorf("existing %v: got %v, want damage\n%s", opts.Existing, r.err, r.messages)
@@ -104,7 +105,7 @@ func TestLargeBucketWithDoubtfulGap(t *testing.T) {
 	dir := withSegments(t, "a-0", map[int64][]byte{0: testbatch.Log(t, 0, 1, "v"), 2: testbatch.Log(t, 2, 3, "v")})
 	fixture.WriteFile(t, filepath.Join(dir, layout.CleanerFile), []byte("0\n1\na 0 0\n"))
 	for _, opts := range targets(t) {
-		opts.Disk = asBucket(t, dir)
+		opts.Medium.FS = asBucket(t, dir)
 		run(t, inBucket, opts).says("can't tell whether the logs are complete", "1 to 1 of a-0")
 	}
 }
@@ -119,7 +120,7 @@ func TestLargeBucketWithoutTxnIndex(t *testing.T) {
 	dir := s.closed()
 	s.must(os.Remove(filepath.Join(dir, "a-0", layout.SegmentFile(0, layout.SuffixTxn))))
 	for _, opts := range targets(t) {
-		opts.Disk = asBucket(t, dir)
+		opts.Medium.FS = asBucket(t, dir)
 		if got := values(t, run(t, inBucket, opts).open(), "a-0"); got != "kept" {
 			t.Errorf("existing %v: got %q", opts.Existing, got)
 		}
@@ -133,7 +134,7 @@ func TestFinalDoubtsStalledMirror(t *testing.T) {
 	b.count("a-0", 3)
 	asMirror(t, b.closed(), "")
 	b.setUpToDate(`"finished":true`, time.Now())
-	a := attempt{Options: restore.Options{Disk: asBucket(t, b.dir)}}
+	a := attempt{Options: restore.Options{Medium: backup.Medium{FS: asBucket(t, b.dir)}}}
 	a.running.HoldBack = true
 	move := s.restore(inBucket, a).Move
 	if got := doubtsOf(t, move); got != "" {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/backup"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
 )
@@ -31,7 +31,7 @@ func catchUp(ctx context.Context, opts Options, running RunningOptions, journal 
 	if err := journal.Continue(); err != nil {
 		return nil, err
 	}
-	if opts.newMedium().hasDeletedEarly(journal.Backup[0]) { // the next deletion may add records before its end
+	if opts.Medium.HasDeletedEarly(journal.Backup[0]) { // the next deletion may add records before its end
 		return nil, replay.Refuse("--catch-up needs a mirror, but %s has records that were set aside: restore it without that flag",
 			shellDirs(journal.Backup[0]))
 	}
@@ -51,7 +51,7 @@ func finishRound(ctx context.Context, opts Options, running RunningOptions, jour
 	if err := journal.Finish(); err != nil {
 		return nil, err
 	}
-	return report, opts.newMedium().renew(ctx)
+	return report, opts.Medium.Renew(ctx)
 }
 
 // add adds the records of an earlier round.
@@ -73,7 +73,7 @@ func (r *round) openNewest(ctx context.Context) (err error) {
 	if err := r.awaitNewMirror(ctx); err != nil {
 		return err
 	}
-	r.backup, err = describeBackup(ctx, r.Options, false)
+	r.input, err = describeBackup(ctx, r.Options, false)
 	if err != nil {
 		return err
 	}
@@ -86,27 +86,13 @@ func (r *round) openNewest(ctx context.Context) (err error) {
 
 // awaitNewMirror sets mirror. If a mirror runs, and isn't far behind, it waits until that has what the cluster had when the round
 // began.
-func (r *round) awaitNewMirror(ctx context.Context) error {
-	// A large mirror writes its status every 15 seconds.
-	const mostLag, timeout, pause = 30 * time.Second, time.Minute, 100 * time.Millisecond
-	m := r.newMedium()
-	isWorthWaiting := func() bool {
-		r.mirror, _ = status.Read(m.disk, r.Backup[0]) // without one, the age is unknown
-		s := r.mirror
-		isBehind := s != nil && s.Running && s.UpToDate.Before(r.begun)
-		return isBehind && !r.opts.Interim && len(s.Problems) == 0 && s.Duration() <= mostLag && time.Since(r.begun) < timeout+m.commitDelay()
+func (r *round) awaitNewMirror(ctx context.Context) (err error) {
+	wait := backup.Wait{Until: r.begun, MostLag: 30 * time.Second, UnlessProblems: true, Waiting: r.showWaiting}
+	if r.opts.Interim { // the next round waits
+		wait.Until = time.Time{}
 	}
-	if !isWorthWaiting() {
-		return nil
-	}
-	_, end := r.Progress(StepWait)
-	defer end()
-	for isWorthWaiting() {
-		if err := m.pause(ctx, pause); err != nil {
-			return err
-		}
-	}
-	return nil
+	r.mirror, _, err = r.Medium.AwaitMirror(ctx, r.Backup[0], wait)
+	return err
 }
 
 // checkSequels refuses topics that aren't those of the journal any more.

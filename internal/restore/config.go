@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/properties"
 )
 
 // retentionKeys are set to −1 in restored topics. Otherwise a broker would delete old records a few minutes after its start.
 var retentionKeys = []string{"retention.bytes", "retention.ms"}
 
 // adaptConfigs changes what Kafka 4 doesn't accept in the configurations of the topics and groups.
-func (b *backup) adaptConfigs() {
+func (b *input) adaptConfigs() {
 	changed := changes{}
 	for name, t := range b.topics {
 		t.tiered = t.tiered || t.isTiered()
@@ -48,7 +49,7 @@ func (c changes) adapt(name string, config map[string]string, adapt func(key, va
 	return adapted
 }
 
-func (t *topic) compacted() bool { return strings.Contains(t.config["cleanup.policy"], "compact") }
+func (t *topic) compacted() bool { return properties.Compacts(t.config["cleanup.policy"]) }
 
 // hasRetention reports whether a broker may delete old segments of the topic.
 func (t *topic) hasRetention() bool {

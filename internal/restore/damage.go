@@ -47,7 +47,7 @@ func (r *restore) checkBesideCopies(ctx context.Context) error {
 // verifiesCopies reports whether the batches are verified in the copies instead, so that they are downloaded only once.
 // A small backup stays in the bucket's cache, and gets the full check.
 func (r *restore) verifiesCopies() bool {
-	return r.bucket != nil && !r.DryRun && !r.Verify && !r.SkipDamage && r.report.Bytes > min(alwaysVerified, r.CacheBytes/2)
+	return r.Medium.IsBucket() && !r.DryRun && !r.Verify && !r.SkipDamage && r.report.Bytes > min(alwaysVerified, r.CacheBytes/2)
 }
 
 // check reports the damage of the backup. Unless all is set, it reads only the ends of the segments.
@@ -70,7 +70,7 @@ func (r *restore) find(ctx context.Context, checks []check.Options) (findings []
 	defer end()
 	seen := map[check.Finding]bool{}
 	for _, opts := range checks {
-		opts.Disk = r.disk
+		opts.Disk = r.Medium.Disk()
 		opts.Progress = progress
 		opts.Found = func(f check.Finding) {
 			if !seen[f] {
@@ -88,7 +88,7 @@ func (r *restore) find(ctx context.Context, checks []check.Options) (findings []
 // runChecks reports the damage that some checks find.
 func (r *restore) runChecks(ctx context.Context, checks ...check.Options) error {
 	findings, err := r.find(ctx, checks)
-	if err := cmp.Or(r.failure(), err); err != nil {
+	if err := cmp.Or(r.Medium.Failure(), err); err != nil {
 		return err
 	}
 	r.checked = true
@@ -110,7 +110,7 @@ func (r *restore) runChecks(ctx context.Context, checks ...check.Options) error 
 // checkMarkers returns ErrDamaged if the file with the topics of a store can't be parsed. No store opens then.
 func checkMarkers(opts Options) error {
 	for _, dir := range opts.Backup {
-		file, err := layout.ReadFile(opts.newMedium().disk, filepath.Join(dir, layout.MarkerFile))
+		file, err := layout.ReadFile(opts.Medium.Disk(), filepath.Join(dir, layout.MarkerFile))
 		if err != nil {
 			continue // there needn't be one, and the store reports other errors
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"klogfs/internal/mirror"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/restore"
 )
 
@@ -21,6 +21,6 @@ func TestDefaultSettings(t *testing.T) {
 	}
 	slices.Sort(topics)
 	dir := asMirror(t, s.closed(), `,"topics":{`+strings.Join(topics, ",")+`}`)
-	r := run(t, dir, restore.Options{Topics: mirror.Selection{Exclude: []string{"other"}}})
+	r := run(t, dir, restore.Options{Topics: status.Selection{Exclude: []string{"other"}}})
 	r.says("12 records behind", "couldn't save the settings of denied, so the cluster's defaults apply")
 }

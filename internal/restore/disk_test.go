@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/verdict"
 	"klogfs/internal/restore"
 	"klogfs/internal/search"
@@ -62,13 +63,13 @@ func TestOnAnotherDisk(t *testing.T) {
 	if sum, err := check.Run(t.Context(), dirs, check.Options{Disk: d}); err != nil || sum.Findings > 0 || sum.Records != 2 {
 		t.Errorf("check: %+v, %v", sum, err)
 	}
-	if v, err := verdict.Reach(t.Context(), dirs, verdict.Options{Disk: d}); err != nil || v.Topics != 1 || v.Groups != 1 || len(v.Problems) > 0 {
+	if v, err := verdict.Reach(t.Context(), dirs, verdict.Options{Medium: backup.Medium{FS: d}}); err != nil || v.Topics != 1 || v.Groups != 1 || len(v.Problems) > 0 {
 		t.Errorf("verdict: %+v, %v", v, err)
 	}
 
 	restored := filepath.Join(t.TempDir(), "restored")
 	report, err := restore.Run(t.Context(), restore.Options{
-		Disk: d, Backup: dirs, Brokers: []restore.Node{{ID: 1, Dir: restored}},
+		Medium: backup.Medium{FS: d}, Backup: dirs, Brokers: []restore.Node{{ID: 1, Dir: restored}},
 		Warn:     func(message string) { t.Error(message) },
 		Damaged:  func(f check.Finding) { t.Error(f) },
 		Progress: func(string) (func(int64, int64), func()) { return nil, func() {} },
@@ -77,7 +78,7 @@ func TestOnAnotherDisk(t *testing.T) {
 		t.Fatalf("restore: %+v, %v", report, err)
 	}
 	cat("restore", open.Address{LogDirs: []string{restored}}, sources.Options{Options: logstore.Options{ReadOnly: true}})
-	target.restore(dirs[0], attempt{Options: restore.Options{Disk: d}})
+	target.restore(dirs[0], attempt{Options: restore.Options{Medium: backup.Medium{FS: d}}})
 	if got := teststore.Text(t, teststore.Partition(t, target.store, "t-0"), format.Values); got != line+"\n" {
 		t.Errorf("restore into a cluster: got %d bytes", len(got))
 	}

@@ -24,9 +24,9 @@ type earlyRecords struct {
 
 // readEarlyEnds must be called before the logs are opened, so that these have all records below the ends.
 func (r *round) readEarlyEnds() (err error) {
-	m := r.newMedium()
-	if len(r.Backup) == 1 && r.Until == nil && m.hasDeletedEarly(r.Backup[0]) {
-		r.early.ends, err = aside.Ends(m.disk, r.Backup[0])
+	m := r.Medium
+	if len(r.Backup) == 1 && r.Until == nil && m.HasDeletedEarly(r.Backup[0]) {
+		r.early.ends, err = aside.Ends(m.Disk(), r.Backup[0])
 	}
 	return err
 }

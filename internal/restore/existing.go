@@ -285,5 +285,5 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 	for _, f := range b.damagedObjects() {
 		b.warn(fmt.Sprintf("the commands may be incomplete: %s: %s", location.Show(f.Path()), f.Problem))
 	}
-	return usertext.Script(script.String()), b.failure()
+	return usertext.Script(script.String()), b.medium.Failure()
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"klogfs/internal/backup/status"
+	"klogfs/internal/backup"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
@@ -47,7 +47,7 @@ func (r *round) describeTaken() taken {
 // seconds. It returns the reasons to doubt it. Without any, Time is when the move is known to have been exact.
 func (m *MoveReport) Confirm(ctx context.Context) ([]string, error) {
 	doubts, err := m.findDoubts(ctx)
-	return doubts, cmp.Or(m.taken.opts.newMedium().failure(), err)
+	return doubts, cmp.Or(m.taken.opts.Medium.Failure(), err)
 }
 
 func (m *MoveReport) findDoubts(ctx context.Context) (doubts []string, _ error) {
@@ -82,12 +82,11 @@ func (m *MoveReport) findDoubts(ctx context.Context) (doubts []string, _ error) 
 // watch waits until a backup in use has what came in the quiet time after the round, and sets Time. It returns false if a
 // mirror doesn't get there.
 func (m *MoveReport) watch(ctx context.Context) (bool, error) {
-	const timeout, pause = time.Minute, 100 * time.Millisecond
-	from := m.taken.opts.newMedium()
-	if err := from.renew(ctx); err != nil { // the round may have taken long
+	from := m.taken.opts.Medium
+	if err := from.Renew(ctx); err != nil { // the round may have taken long
 		return false, err
 	}
-	m.taken.inUse = m.taken.inUse || from.mayBeStalled(m.taken.opts.Backup[0])
+	m.taken.inUse = m.taken.inUse || from.MayBeStalled(m.taken.opts.Backup[0])
 	if !m.taken.inUse {
 		return true, nil
 	}
@@ -96,24 +95,15 @@ func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 		m.Time = goal
 		return true, timelimit.Sleep(ctx, time.Until(goal))
 	}
-	for time.Since(goal) < timeout+from.commitDelay() {
-		s, _ := status.Read(from.disk, m.taken.opts.Backup[0]) // without one, nothing is known
-		if s == nil || !s.Running {
-			break
-		}
-		if !s.UpToDate.Before(goal) {
-			m.Time = s.UpToDate
-			return true, nil
-		}
-		if err := from.pause(ctx, pause); err != nil {
-			return false, err
-		}
+	s, upToDate, err := from.AwaitMirror(ctx, m.taken.opts.Backup[0], backup.Wait{Until: goal})
+	if upToDate {
+		m.Time = s.UpToDate
 	}
-	return false, nil
+	return upToDate, err
 }
 
 // doubtsOfLastRun returns a reason if a mirror that doesn't run has seen no quiet time at its end.
-func (m *MoveReport) doubtsOfLastRun(b *backup) ([]string, error) {
+func (m *MoveReport) doubtsOfLastRun(b *input) ([]string, error) {
 	newest := m.taken.lastCommit
 	for _, p := range b.parts {
 		if isInternal(p.Topic) {
@@ -133,7 +123,7 @@ func (m *MoveReport) doubtsOfLastRun(b *backup) ([]string, error) {
 }
 
 // changesIn describes the records and commits that a backup has got since it was taken.
-func (t *taken) changesIn(ctx context.Context, b *backup) (changes []string, _ error) {
+func (t *taken) changesIn(ctx context.Context, b *input) (changes []string, _ error) {
 	var growing []string
 	for _, p := range b.parts {
 		end, known := t.ends[p.origin()]
@@ -152,7 +142,7 @@ func (t *taken) changesIn(ctx context.Context, b *backup) (changes []string, _ e
 }
 
 // committersIn returns the groups with new commits for the restored topics, as words of a shell.
-func (t *taken) committersIn(ctx context.Context, b *backup) ([]string, error) {
+func (t *taken) committersIn(ctx context.Context, b *input) ([]string, error) {
 	groups := map[string]bool{}
 	add := func(record logcopy.Record) {
 		c, ok := coordinator.ParseOffsetCommit(record.Key, record.Value)

@@ -138,7 +138,7 @@ func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*pa
 	return nil
 }
 
-func (b *backup) partsOf(topic string) []*part {
+func (b *input) partsOf(topic string) []*part {
 	if t := b.topics[topic]; t != nil {
 		return t.parts
 	}

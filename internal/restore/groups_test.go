@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore/layout"
@@ -70,7 +70,7 @@ func TestGroups(t *testing.T) {
 			s := newSource(t, "a-0", "b-0", "__consumer_offsets-0", "__transaction_state-0")
 			s.count("a-0", 9)
 			test.write(s)
-			opts := restore.Options{Topics: mirror.Selection{Include: []string{"a"}}}
+			opts := restore.Options{Topics: status.Selection{Include: []string{"a"}}}
 			if got := teststore.Committed(t, run(t, s.closed(), opts).open()); got != test.all {
 				t.Errorf("got %q, want %q", got, test.all)
 			}

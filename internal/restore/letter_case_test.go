@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"klogfs/internal/mirror"
+	"klogfs/internal/backup"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk"
@@ -34,7 +35,7 @@ func TestDeletedTopicInOtherCase(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(s.dir, layout.ClusterFile), []byte("{}"))
 	name := layout.AsideName(layout.TopicPartition{Topic: "A"}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	s.must(os.Rename(s.closed(), filepath.Join(root, name)))
-	r := run(t, root, restore.Options{Disk: anyCase{}, Topics: mirror.Selection{Include: []string{"A"}}})
+	r := run(t, root, restore.Options{Medium: backup.Medium{FS: anyCase{}}, Topics: status.Selection{Include: []string{"A"}}})
 	if got := values(t, r.open(), "A-0"); got != "1 2" {
 		t.Errorf("A has %q", got)
 	}

@@ -16,9 +16,9 @@ import (
 // cluster that has gone on without the backup, or is dead. They are left out, so new members needn't wait for their timeouts.
 
 // isStore reports whether the backup is a store with groups.
-func (b *backup) isStore() bool {
+func (b *input) isStore() bool {
 	isMarked := func(p *part) bool { return p.source != nil && p.source.Dir.Marked() }
-	return !b.store.IsMirror() && b.bucket == nil && slices.ContainsFunc(b.partsOf(layout.GroupsTopic), isMarked)
+	return !b.store.IsMirror() && !b.medium.IsBucket() && slices.ContainsFunc(b.partsOf(layout.GroupsTopic), isMarked)
 }
 
 // keptGroups returns the records of the groups that go on as they were, from a partition of __consumer_offsets and its commits.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"klogfs/batch"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
 	"klogfs/internal/source/grouplog"
 	"klogfs/internal/test/fixture"
@@ -58,8 +58,8 @@ func TestMembers(t *testing.T) {
 		want, warning string
 	}{
 		"whole":         {prepare: stop, want: "5g 3g 5h 3h " + commits},
-		"all selected":  {prepare: stop, opts: restore.Options{Topics: mirror.Selection{Include: []string{"a", "b"}}}, want: "5g 3g 5h 3h " + commits},
-		"some selected": {stop, restore.Options{Topics: mirror.Selection{Exclude: []string{"b"}}}, commits, "some topics are left out: g, h"},
+		"all selected":  {prepare: stop, opts: restore.Options{Topics: status.Selection{Include: []string{"a", "b"}}}, want: "5g 3g 5h 3h " + commits},
+		"some selected": {stop, restore.Options{Topics: status.Selection{Exclude: []string{"b"}}}, commits, "some topics are left out: g, h"},
 		"until":         {stop, restore.Options{Until: new(int64(5))}, commits, "back in time: g, h"},
 		"renamed":       {stop, restore.Options{Rename: map[string]string{"b": "c"}}, commits, "renamed: g, h"},
 		"damaged":       {damage, restore.Options{SkipDamage: true}, commits, "damaged: g, h"},

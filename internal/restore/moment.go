@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/serve/transactions"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -36,9 +37,9 @@ type moment struct {
 }
 
 // chooseMoment decides where the logs end.
-func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
+func (b *input) chooseMoment(ctx context.Context, opts Options) (err error) {
 	b.until, b.committing = opts.Until, sync.OnceValues(b.readCommitting)
-	if b.inUse && transactions.IsUsed(b.disk, b.store) && len(b.transactionLogs()) > 0 {
+	if b.inUse && txnstate.IsUsed(b.medium.Disk(), b.store.LogDirs()) && len(b.transactionLogs()) > 0 {
 		// The logs of a store aren't behind anything, but they are taken one after the other.
 		pause := time.Millisecond
 		return b.takeMoment(func() (bool, error) {
@@ -57,7 +58,7 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 	}
 	b.warnOfLag(s)
 	if !s.Updated.IsZero() {
-		b.complete = upToDateAt(s)
+		b.complete = backup.RecordsUpTo(s)
 	}
 	if s.Selection != nil && s.UpToDate.IsZero() { // the lag is a guess then
 		b.complete = time.Time{}
@@ -74,7 +75,7 @@ func (b *backup) chooseMoment(ctx context.Context, opts Options) (err error) {
 // its records in another. After a first wait, __transaction_state has the decision for each marker that was there. Its
 // newest timestamp is the moment, by the brokers' clocks. Once the coordinators have written the markers of those
 // decisions, a last wait brings them into the mirror. Whatever the clocks say, nothing is cut that the mirror had at the start.
-func (b *backup) takeMoment(await func() (complete bool, _ error)) error {
+func (b *input) takeMoment(await func() (complete bool, _ error)) error {
 	ends := map[layout.TopicPartition]int64{}
 	for _, p := range b.store.Partitions() {
 		ends[p.TopicPartition()] = p.EndOffset()
@@ -105,22 +106,13 @@ func (b *backup) takeMoment(await func() (complete bool, _ error)) error {
 	return nil
 }
 
-func (b *backup) mirrorStatus() *status.Status {
-	return (&status.Reader{Disk: b.disk, Dir: b.store.LogDirs()[0]}).Read()
-}
-
-// upToDateAt returns the last time at which a mirror is known to have had everything of its cluster.
-func upToDateAt(s *status.Status) time.Time {
-	lag := s.Duration()
-	if !s.Running {
-		lag -= time.Since(s.Updated) // which the reader has added
-	}
-	return s.Updated.Add(-max(lag, time.Second)) // a lag of less is shown as 0
+func (b *input) mirrorStatus() *status.Status {
+	return (&status.Reader{Disk: b.medium.Disk(), Dir: b.store.LogDirs()[0]}).Read()
 }
 
 // awaitNewerLogs is like awaitMirror. In a bucket, it also opens the store again, in the newest state.
-func (b *backup) awaitNewerLogs(ctx context.Context, opts Options) (bool, error) {
-	if b.bucket == nil {
+func (b *input) awaitNewerLogs(ctx context.Context, opts Options) (bool, error) {
+	if !b.medium.IsBucket() {
 		return b.awaitMirror(ctx, opts)
 	}
 	_ = b.store.Close() // it was only read
@@ -128,7 +120,7 @@ func (b *backup) awaitNewerLogs(ctx context.Context, opts Options) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	store, err := b.openReadOnly(opts.Backup)
+	store, err := b.medium.OpenStore(opts.Backup, nil)
 	if err != nil {
 		return false, err
 	}
@@ -138,29 +130,25 @@ func (b *backup) awaitNewerLogs(ctx context.Context, opts Options) (bool, error)
 
 // awaitMirror waits until a mirror has copied what the cluster has now. It returns false if the mirror doesn't run, or is
 // too far behind.
-func (b *backup) awaitMirror(ctx context.Context, opts Options) (bool, error) {
-	// A large mirror writes its status every 15 seconds.
-	const mostLag, timeout, pause = 10 * time.Second, 45 * time.Second, 200 * time.Millisecond
-	_, end := opts.Progress(StepWait)
-	defer end()
-	for begun := time.Now(); time.Since(begun) < timeout+b.commitDelay(); {
-		s := b.mirrorStatus()
-		if !s.Running || s.Duration() > mostLag {
-			break
-		}
-		if upToDateAt(s).After(begun) {
-			return true, nil
-		}
-		if err := b.pause(ctx, pause); err != nil {
-			return false, err
-		}
+func (b *input) awaitMirror(ctx context.Context, opts Options) (bool, error) {
+	done := opts.showWaiting()
+	defer done()
+	wait := backup.Wait{Until: time.Now(), OnlyRecords: true, MostLag: 10 * time.Second}
+	_, upToDate, err := b.medium.AwaitMirror(ctx, opts.Backup[0], wait)
+	if err == nil && !upToDate {
+		b.warn("the mirror doesn't catch up, so it is restored as it is")
 	}
-	b.warn("the mirror doesn't catch up, so it is restored as it is")
-	return false, nil
+	return upToDate, err
+}
+
+// showWaiting begins StepWait.
+func (o *Options) showWaiting() (done func()) {
+	_, done = o.Progress(StepWait)
+	return done
 }
 
 // warnOfLag says if a mirror is known to lack records of its cluster.
-func (b *backup) warnOfLag(s *status.Status) {
+func (b *input) warnOfLag(s *status.Status) {
 	if s.Records > 0 && !s.Running {
 		b.warn(fmt.Sprintf("the mirror was %d records behind its cluster at %s", s.Records, s.Updated.Format(time.RFC3339)))
 	}
@@ -173,7 +161,7 @@ func (b *backup) warnOfLag(s *status.Status) {
 }
 
 // transactionLogs returns the partitions of __transaction_state.
-func (b *backup) transactionLogs() (logs []*partition.Log) {
+func (b *input) transactionLogs() (logs []*partition.Log) {
 	for number := int32(0); ; number++ {
 		p, err := b.store.Partition(layout.TopicPartition{Topic: layout.TransactionsTopic, Partition: number})
 		if err != nil {
@@ -184,7 +172,7 @@ func (b *backup) transactionLogs() (logs []*partition.Log) {
 }
 
 // newestTransaction returns the newest timestamp in __transaction_state, or −1.
-func (b *backup) newestTransaction() (newest int64, err error) {
+func (b *input) newestTransaction() (newest int64, err error) {
 	newest = -1
 	for _, log := range b.transactionLogs() {
 		t, err := partition.Retry(log, func() (newest int64, err error) {
@@ -205,14 +193,14 @@ func (b *backup) newestTransaction() (newest int64, err error) {
 }
 
 // readCommitting implements moment.committing.
-func (b *backup) readCommitting() (map[int64]int64, error) {
+func (b *input) readCommitting() (map[int64]int64, error) {
 	all, damaged, err := b.commitsAt(*b.until)
 	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	return all, err
 }
 
 // commitsAt is like moment.committing, for any time. It also returns the names of damaged logs.
-func (b *backup) commitsAt(until int64) (all map[int64]int64, damaged []string, _ error) {
+func (b *input) commitsAt(until int64) (all map[int64]int64, damaged []string, _ error) {
 	all = map[int64]int64{}
 	for _, log := range b.transactionLogs() {
 		committing, err := readCommitting(log, until, func(error) { damaged = append(damaged, log.Name()) })

@@ -10,9 +10,9 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/internal/serve/transactions"
 	"klogfs/logstore/layout"
 )
 
@@ -176,6 +176,6 @@ func (r *round) mayBeOutdated(p *part) bool {
 	if r.store.IsMirror() {
 		return true
 	}
-	isCopiedStore := transactions.IsUsed(r.disk, r.store) && transactions.IsCopy(r.disk, p.source.LogDir())
+	isCopiedStore := txnstate.IsUsed(r.Medium.Disk(), r.store.LogDirs()) && txnstate.IsCopy(r.Medium.Disk(), p.source.LogDir())
 	return !r.inUse && (!p.source.Dir.Marked() || isCopiedStore)
 }

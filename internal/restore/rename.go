@@ -9,7 +9,7 @@ import (
 )
 
 // rename gives the selected topics the names that they get in the target.
-func (b *backup) rename(names map[string]string) error {
+func (b *input) rename(names map[string]string) error {
 	b.byOldName, b.topics = b.topics, map[string]*topic{}
 	for _, old := range slices.Sorted(maps.Keys(names)) {
 		t, name := b.byOldName[old], names[old]
@@ -47,7 +47,7 @@ func (p *part) origin() layout.TopicPartition {
 }
 
 // partFrom is like part, for the name that the topic has in the backup.
-func (b *backup) partFrom(oldName string, number int32) *part {
+func (b *input) partFrom(oldName string, number int32) *part {
 	if t := b.byOldName[oldName]; t != nil {
 		return b.part(t.name, number)
 	}

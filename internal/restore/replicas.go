@@ -9,7 +9,7 @@ import (
 
 // avoidJump returns the replica to restore. That is the one of the first log directory, unless its last batch follows a
 // gap that nothing confirms, and another directory has the records before that gap without such a doubt.
-func (b *backup) avoidJump(first *partition.Log) (*partition.Log, error) {
+func (b *input) avoidJump(first *partition.Log) (*partition.Log, error) {
 	if first == nil || first.ConfirmedEnd() == first.EndOffset() {
 		return first, nil
 	}
@@ -36,17 +36,13 @@ func beatsJump(other, doubtful *partition.Log) bool {
 }
 
 // openAlone opens one log directory of the backup, so that no other one hides its replicas.
-func (b *backup) openAlone(dir string) (*logstore.Store, error) {
+func (b *input) openAlone(dir string) (*logstore.Store, error) {
 	if store := b.alone[dir]; store != nil {
 		return store, nil
 	}
-	store, err := b.openReadOnly([]string{dir})
+	store, err := b.medium.OpenStore([]string{dir}, nil)
 	if err == nil {
 		b.alone[dir] = store
 	}
 	return store, err
-}
-
-func (m medium) openReadOnly(dirs []string) (*logstore.Store, error) {
-	return logstore.Open(dirs, logstore.Options{Disk: m.disk, ReadOnly: true, MustExist: true, ByHand: true})
 }

@@ -2,7 +2,7 @@
 //
 // A backup is any log directory: a mirror, a store of klogfs, or a broker's. Run
 //
-//  1. takes its logs as they are at one moment, and cuts them (backup.go, moment.go),
+//  1. takes its logs as they are at one moment, and cuts them (input.go, moment.go),
 //  2. checks them for damage (damage.go, bucket.go),
 //  3. copies them to a staging directory in each target, and ends open transactions (package logcopy),
 //  4. writes the state of the groups anew (groups.go, members.go, shares.go),
@@ -39,12 +39,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/internal/backup"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/check"
-	"klogfs/logstore/disk"
 )
 
 // Node is a node of the new cluster, and its log directory.
@@ -57,18 +57,16 @@ type Node struct {
 type Options struct {
 	// Backup has the log directories to restore.
 	Backup []string
-	// Disk has the backup. Nil means the machine's file system. For a bucket, it is a *strict.Disk.
-	Disk disk.FS
+	// Medium has the backup.
+	Medium backup.Medium
 	// CacheBytes is how much of a bucket can be read again without a download.
 	CacheBytes int64
-	// SourceFlags is what printed commands need to open the same backup. Unless it is empty, it begins with a space.
-	SourceFlags string
 	// Brokers get the partitions. Without Controllers, each of them is also a controller.
 	Brokers, Controllers []Node
 	// Existing means that the directories of Brokers belong to stopped brokers that have the topics, without records.
 	Existing bool
 	// Topics selects the topics. Kafka's internal ones are restored unless they are excluded.
-	Topics mirror.Selection
+	Topics status.Selection
 	// Rename has new names for some of the selected topics, by their names in the backup.
 	Rename map[string]string
 	// Until, if not nil, is the time of the newest batches to restore, in milliseconds since 1970.
@@ -140,7 +138,7 @@ type TopicCopy struct {
 // restore is one call of Run.
 type restore struct {
 	Options
-	*backup
+	*input
 	targets []*target // the brokers, then the controllers
 	report  Report
 	// groups has the commits that were restored.
@@ -168,7 +166,7 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	}
 	defer func() {
 		if err != nil {
-			err = cmp.Or(opts.newMedium().failure(), err)
+			err = cmp.Or(opts.Medium.Failure(), err)
 		}
 		var closing error
 		for _, t := range slices.Backward(r.targets) {
@@ -184,7 +182,7 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	if r.Backup, _, err = findSetAside(opts); err != nil {
 		return nil, err
 	}
-	if r.backup, err = openBackup(ctx, r.Options); err != nil {
+	if r.input, err = openBackup(ctx, r.Options); err != nil {
 		return nil, err
 	}
 	defer r.close()
@@ -254,7 +252,7 @@ func (r *restore) prepare(context.Context) error {
 	}
 	for _, p := range r.copied() {
 		for _, t := range p.targets {
-			shared, err := t.reserve(p, !r.Existing && r.bucket == nil)
+			shared, err := t.reserve(p, !r.Existing && !r.Medium.IsBucket())
 			if err != nil {
 				return err
 			}
@@ -319,7 +317,7 @@ func (r *restore) summarize(parts []*part) {
 }
 
 // each calls a function for some partitions, several at a time.
-func (b *backup) each(ctx context.Context, parts []*part, f func(context.Context, *part) error) error {
+func (b *input) each(ctx context.Context, parts []*part, f func(context.Context, *part) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(b.atOnce())
 	for _, p := range parts {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
@@ -124,7 +124,7 @@ func TestConfigurationOfMirror(t *testing.T) {
 	dir := asMirror(t, s.closed(), `,"features":{"metadata.version":14,"kraft.version":1},"outdated":{"acls":"denied"},
 		"scramUsers":[{"name":"u","mechanism":"SCRAM-SHA-256","iterations":4096}],
 		"topics":{"a":{"topicId":"`+a.ID+`","config":{"retention.bytes":"7","remote.storage.enable":"true","new.key":"v"}}}`)
-	r := run(t, dir, restore.Options{Topics: mirror.Selection{Exclude: []string{"o*"}}})
+	r := run(t, dir, restore.Options{Topics: status.Selection{Exclude: []string{"o*"}}})
 	r.says("12 records behind", "acls in cluster.json may be outdated or missing: denied", "leaving out remote.storage.enable for the new cluster in a", "can't log in: u", "leaving out new.key")
 	if want := time.Date(2026, 1, 2, 3, 4, 4, 0, time.UTC); !r.Complete.Equal(want) {
 		t.Errorf("the mirror was up to date at %v, want %v", r.Complete, want)

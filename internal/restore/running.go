@@ -61,7 +61,7 @@ func IntoCluster(ctx context.Context, opts Options, running RunningOptions, jour
 		return nil, replay.Refuse("a catch-up of this restore is unfinished: add --catch-up")
 	}
 	report, err := run(ctx, opts, running, journal)
-	return report, cmp.Or(opts.newMedium().failure(), err)
+	return report, cmp.Or(opts.Medium.Failure(), err)
 }
 
 func runRound(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
@@ -114,8 +114,8 @@ func (r *round) open(ctx context.Context) (err error) {
 	if r.opts.HoldBack {
 		return r.openNewest(ctx)
 	}
-	r.mirror, _ = status.Read(r.newMedium().disk, r.Backup[0]) // only a mirror has one, and chooseMoment warns if it lacks it
-	r.backup, err = openBackup(ctx, r.Options)
+	r.mirror, _ = status.Read(r.Medium.Disk(), r.Backup[0]) // only a mirror has one, and chooseMoment warns if it lacks it
+	r.input, err = openBackup(ctx, r.Options)
 	return err
 }
 
@@ -208,8 +208,8 @@ func (r *round) summarizeSelections(parts []*part) {
 
 // toReplay returns the selected records, and the groups that read them.
 func (r *round) toReplay() replay.Backup {
-	b := replay.Backup{SourceFlags: r.flags, Warn: r.Warn, Progress: r.Progress}
-	deletedEarly := r.findDeletedEarly(r.Backup)
+	b := replay.Backup{SourceFlags: r.Medium.Flags, Warn: r.Warn, Progress: r.Progress}
+	deletedEarly := findDeletedEarly(r.Medium, r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {
 			continue

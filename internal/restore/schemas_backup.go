@@ -18,7 +18,7 @@ import (
 )
 
 // findSchemasTopic turns the name that the user has given for the registry's topic into its name in the backup.
-func (b *backup) findSchemasTopic() {
+func (b *input) findSchemasTopic() {
 	has := func(name string) bool { return b.byOldName[name] != nil || b.unselected[name] }
 	if t := b.topics[b.schemasTopic]; t != nil {
 		b.schemasTopic = t.oldName
@@ -29,7 +29,7 @@ func (b *backup) findSchemasTopic() {
 
 // fitSchemasTopic makes the topic with the schemas one on which a registry starts. Confluent's demands one partition and
 // exactly this policy.
-func (b *backup) fitSchemasTopic(logs map[layout.TopicPartition]*partition.Log) {
+func (b *input) fitSchemasTopic(logs map[layout.TopicPartition]*partition.Log) {
 	t := b.byOldName[b.schemasTopic]
 	if t == nil {
 		return
@@ -88,11 +88,11 @@ func (c *schemaCheck) readLog(ctx context.Context, log *logcopy.Log) error {
 
 // readUnselected reads the schemas of the backup, or else of the mirror that has set the backup aside.
 func (c *schemaCheck) readUnselected(ctx context.Context) error {
-	root, isAside := aside.Parent(c.r.disk, c.r.store.LogDirs()[0])
+	root, isAside := aside.Parent(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
 	if !isAside || c.r.unselected[c.r.schemasTopic] {
 		return c.readStore(ctx, c.r.store, c.r.schemasTopic)
 	}
-	mirror, err := c.r.openReadOnly([]string{root})
+	mirror, err := c.r.Medium.OpenStore([]string{root}, nil)
 	if err != nil {
 		return err
 	}

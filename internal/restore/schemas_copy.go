@@ -65,7 +65,7 @@ func (c *schemaCheck) copyCommand(all findings, name string) string {
 
 // catArguments returns the arguments with which klogfs cat reads what the restore has selected.
 func (c *schemaCheck) catArguments() string {
-	from := shellDirs(c.r.store.LogDirs()...) + c.r.flags
+	from := shellDirs(c.r.store.LogDirs()...) + c.r.Medium.Flags
 	if c.r.schemasTopic != registry.DefaultTopic {
 		from = "--schemas-topic " + c.r.schemasTopic + " " + from
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"klogfs/batch"
-	"klogfs/internal/mirror"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -82,7 +82,7 @@ func serverWith(t *testing.T, all ...registration) *server {
 }
 
 func onlyPay() (a attempt) {
-	a.Topics = mirror.Selection{Include: []string{"pay"}}
+	a.Topics = status.Selection{Include: []string{"pay"}}
 	return a
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/restore/schemas"
 )
@@ -124,8 +124,8 @@ func (c *schemaCheck) adviseOfUnselected() string {
 	}
 	switch {
 	case c.mirror != "":
-		return fmt.Sprintf("restore them from %s with %s", shellDirs(c.mirror)+c.r.flags, flags)
-	case !(mirror.Selection{Exclude: c.r.Topics.Exclude}).Has(c.r.schemasTopic):
+		return fmt.Sprintf("restore them from %s with %s", shellDirs(c.mirror)+c.r.Medium.Flags, flags)
+	case !(status.Selection{Exclude: c.r.Topics.Exclude}).Has(c.r.schemasTopic):
 		return "restore them with " + flags
 	}
 	return "add " + flags

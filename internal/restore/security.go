@@ -5,13 +5,13 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 )
 
 // addACLs adds the ACLs of a mirror. They have no effect unless the new nodes have an authorizer.class.name.
-func (b *backup) addACLs(d *mirror.Description) {
+func (b *input) addACLs(d *backup.Description) {
 	var incomplete, newer []string
 	for _, a := range d.ACLs {
 		r := &coordinator.ACLRecord{ID: layout.NewUUID(), ResourceName: a.ResourceName, Principal: a.Principal, Host: a.Host}
@@ -34,7 +34,7 @@ func (b *backup) addACLs(d *mirror.Description) {
 }
 
 // addQuotas adds the quotas of a mirror.
-func (b *backup) addQuotas(d *mirror.Description) {
+func (b *input) addQuotas(d *backup.Description) {
 	for _, q := range d.Quotas {
 		var entity []coordinator.QuotaEntity
 		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
@@ -47,7 +47,7 @@ func (b *backup) addQuotas(d *mirror.Description) {
 }
 
 // addUsers adds the SCRAM users of a mirror.
-func (b *backup) addUsers(d *mirror.Description) {
+func (b *input) addUsers(d *backup.Description) {
 	var incomplete []string
 	for _, u := range d.SCRAMUsers {
 		switch mechanism, err := u.Code(); {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
@@ -83,7 +83,7 @@ func TestDiskWithTieredStorage(t *testing.T) {
 	}
 	fixture.WriteFile(t, filepath.Join(dir, "a-0", layout.SegmentFile(7, layout.SuffixLog)), testbatch.Values(t, 7, 1, "local"))
 	fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), []byte("0\n1\na 0 2\n"))
-	r := run(t, dir, restore.Options{Topics: mirror.Selection{Include: []string{"a"}}})
+	r := run(t, dir, restore.Options{Topics: status.Selection{Include: []string{"a"}}})
 	r.says("only in tiered storage: 2 to 6 of a-0;")
 	if start := teststore.Partition(t, r.open(), "a-0").LogStartOffset(); start != 7 {
 		t.Errorf("the log starts at %d, want 7", start)

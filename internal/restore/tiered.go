@@ -11,7 +11,7 @@ import (
 const remoteMetadataTopic = "__remote_log_metadata"
 
 // leaveOutRemoteMetadata removes remoteMetadataTopic from the selected topics.
-func (b *backup) leaveOutRemoteMetadata() {
+func (b *input) leaveOutRemoteMetadata() {
 	if b.topics[remoteMetadataTopic] != nil {
 		delete(b.topics, remoteMetadataTopic)
 		b.warn("leaving out " + remoteMetadataTopic + ": it describes the tiered storage of the old cluster")
@@ -23,7 +23,7 @@ func (t *topic) isTiered() bool {
 }
 
 // warnOfTiered names the records that a broker had moved from its disk to tiered storage. A mirror has fetched those.
-func (b *backup) warnOfTiered() {
+func (b *input) warnOfTiered() {
 	if b.store.IsMirror() {
 		return
 	}

@@ -2,32 +2,32 @@ package restore
 
 import (
 	"fmt"
-	"log/slog"
 	"maps"
 	"math"
 	"slices"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/restore/logcopy"
-	"klogfs/internal/serve/transactions"
 	"klogfs/logstore/layout"
 )
 
 // readTransactions reads what the coordinator of a store has left. If it was killed, a transaction may be committed in
 // __transaction_state, and still lack its marker in some partitions.
-func (b *backup) readTransactions() {
-	if !transactions.IsUsed(b.disk, b.store) {
+func (b *input) readTransactions() {
+	if !txnstate.IsUsed(b.medium.Disk(), b.store.LogDirs()) {
 		return
 	}
-	next := transactions.NextProducerID(b.disk, b.store.LogDirs(), slog.New(slog.DiscardHandler)) // verify reports a damaged file
-	if b.cluster.NextProducerID = max(b.cluster.NextProducerID, next); b.inUse {
+	next := txnstate.NextProducerID(b.medium.Disk(), b.store.LogDirs())
+	b.cluster.NextProducerID = max(b.cluster.NextProducerID, next)
+	if b.inUse {
 		return // the states would be outdated at once
 	}
 	b.transactions, b.unmarked = map[string]coordinator.TransactionState{}, map[int64]logcopy.Outcome{}
 	var damaged []string
 	for _, log := range b.transactionLogs() {
 		intact := true
-		states, err := transactions.ReadStates(log, func(error) { intact = false })
+		states, err := txnstate.ReadStates(log, func(error) { intact = false })
 		if err != nil || !intact { // its states may be outdated
 			damaged = append(damaged, log.Name())
 			continue
@@ -37,7 +37,7 @@ func (b *backup) readTransactions() {
 	warnOf(b.warn, damaged, "a transaction may be committed in some partitions only, because of damage in %s")
 	// A copy of a store that was in use has each log from another moment.
 	_, err := b.store.RootFile(layout.CleanShutdownFile)
-	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool { return transactions.IsCopy(b.disk, dir) })
+	staggered := err != nil && slices.ContainsFunc(b.store.LogDirs(), func(dir string) bool { return txnstate.IsCopy(b.medium.Disk(), dir) })
 	for _, s := range b.transactions {
 		switch s.Status {
 		case coordinator.Ongoing, coordinator.PrepareAbort:

@@ -55,13 +55,5 @@ func (s *Search) reportFailures(factor int64) {
 		return
 	}
 	s.reportedFailures = f.count
-	s.notify(fmt.Errorf("--where failed on %s, first on %s at offset %d: %s", records(f.count), f.first.TopicPartition, f.first.offset, f.first.cause))
-}
-
-// records returns a number of records in words.
-func records(n int64) string {
-	if n == 1 {
-		return "1 record"
-	}
-	return fmt.Sprintf("%d records", n)
+	s.notify(fmt.Errorf("--where failed on %s, first on %s at offset %d: %s", usertext.Count(f.count, "record", "records"), f.first.TopicPartition, f.first.offset, f.first.cause))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dchest/siphash"
 
 	"klogfs/batch"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
 	"klogfs/logstore/produce"
 )
@@ -139,7 +140,8 @@ func (j *job) scanLatest(ctx context.Context, part source.Part) {
 		to = j.only.To
 	}
 	if gone := j.s.latest.countBetween(from, to) - seen; gone > 0 {
-		j.notes = append(j.notes, fmt.Errorf("%s: --latest lacks %s that compaction has removed meanwhile: run it again", j.s.TopicPartition, records(int64(gone))))
+		lacking := usertext.Count(gone, "record", "records")
+		j.notes = append(j.notes, fmt.Errorf("%s: --latest lacks %s that compaction has removed meanwhile: run it again", j.s.TopicPartition, lacking))
 	}
 }
 
@@ -149,6 +151,6 @@ func (s *Search) reportLatest() {
 		s.notify(warning)
 	}
 	if s.keyless > 0 {
-		s.notify(fmt.Errorf("--latest left out %s without a key", records(s.keyless)))
+		s.notify(fmt.Errorf("--latest left out %s without a key", usertext.Count(s.keyless, "record", "records")))
 	}
 }

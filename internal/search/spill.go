@@ -28,10 +28,7 @@ type spill struct {
 
 // open creates the file. /tmp is often in memory, and /var/tmp is not.
 func (s *spill) open() (err error) {
-	if s.file, err = os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "klogfs-cat-"); err != nil {
-		return err
-	}
-	if err := os.Remove(s.file.Name()); err != nil {
+	if s.file, err = system.CreateUnlinked(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "klogfs-cat-"); err != nil {
 		return err
 	}
 	space, err := system.SpaceOf(filepath.Dir(s.file.Name()))

@@ -12,6 +12,8 @@ import (
 	"charm.land/lipgloss/v2"
 	"github.com/charmbracelet/x/ansi"
 	"github.com/dustin/go-humanize"
+
+	"klogfs/internal/base/usertext"
 )
 
 // The colors have a medium brightness, so that they can be read on a light and on a dark background.
@@ -117,8 +119,5 @@ func longBytes(v float64) string {
 }
 
 func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return humanize.Comma(int64(n)) + " " + many
+	return humanize.Comma(int64(n)) + " " + usertext.Noun(n, one, many)
 }

@@ -4,6 +4,7 @@ package cache
 import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
+	"klogfs/internal/base/lru"
 	"klogfs/logstore/locks"
 )
 
@@ -12,15 +13,11 @@ import (
 type Cache[K comparable, V any] struct {
 	limit int64
 
-	mu locks.Mutex[locks.SizedCacheMu]
+	mu     locks.Mutex[locks.SizedCacheMu]
+	values *lru.Cache[K, V]
 	// Lru holds the entries. Size is their total size in bytes, with overhead.
-	Lru  *simplelru.LRU[K, entry[V]]
+	Lru  *simplelru.LRU[K, lru.Entry[V]]
 	Size int64
-}
-
-type entry[V any] struct {
-	value V
-	size  int64
 }
 
 // overhead is the estimated size in bytes of an entry without its value.
@@ -28,9 +25,9 @@ const overhead = 256
 
 // New returns an empty cache for up to limit bytes.
 func New[K comparable, V any](limit int64) *Cache[K, V] {
-	c := &Cache[K, V]{limit: limit}
-	const noLimit = 1 << 30 // for the number of entries
-	c.Lru, _ = simplelru.NewLRU(noLimit, func(_ K, e entry[V]) { c.Size -= e.size })
+	c := &Cache[K, V]{limit: limit, values: lru.New[K, V](limit, nil)}
+	c.Lru = c.values.Entries
+	c.values.Size = &c.Size
 	return c
 }
 
@@ -38,8 +35,7 @@ func New[K comparable, V any](limit int64) *Cache[K, V] {
 func (c *Cache[K, V]) Get(key K) (V, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e, ok := c.Lru.Get(key)
-	return e.value, ok
+	return c.values.Get(key)
 }
 
 // Add adds a value with its size in bytes, or replaces the key's value. A value that exceeds the
@@ -48,14 +44,11 @@ func (c *Cache[K, V]) Add(key K, value V, size int64) {
 	size += overhead
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.Lru.Remove(key)
 	if size > c.limit {
+		c.Lru.Remove(key)
 		return
 	}
-	c.Lru.Add(key, entry[V]{value, size})
-	for c.Size += size; c.Size > c.limit; {
-		c.Lru.RemoveOldest()
-	}
+	c.values.Add(key, value, size)
 }
 
 // Len returns the number of values.

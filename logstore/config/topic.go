@@ -181,7 +181,7 @@ func NewTopic(server Server, topic map[string]string, codec batch.Codec) Topic {
 		FileDeleteDelayMs:  number("file.delete.delay.ms"),
 		Recompress:         values["compression.type"] != "producer",
 		Preallocate:        values["preallocate"] == "true",
-		Compact:            strings.Contains(values["cleanup.policy"], "compact"),
+		Compact:            properties.Compacts(values["cleanup.policy"]),
 		Delete:             strings.Contains(values["cleanup.policy"], "delete"),
 		DeleteRetentionMs:  number("delete.retention.ms"),
 		MinCompactionLagMs: number("min.compaction.lag.ms"),

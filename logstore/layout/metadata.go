@@ -3,7 +3,6 @@ package layout
 import (
 	"bytes"
 	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -124,12 +123,7 @@ func NewUUID() string {
 func FormatUUID(id [16]byte) string { return naming.FormatUUID(id) }
 
 // ParseUUID parses a UUID in Kafka's text form. It returns the zero UUID for any other text.
-func ParseUUID(s string) (id [16]byte) {
-	if b, err := base64.RawURLEncoding.DecodeString(s); err == nil && len(b) == len(id) {
-		copy(id[:], b)
-	}
-	return id
-}
+func ParseUUID(s string) (id [16]byte) { return naming.ParseUUID(s) }
 
 // markerDocument is a document of MarkerFile. A topic without a record was deleted.
 type markerDocument struct {

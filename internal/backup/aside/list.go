@@ -19,7 +19,7 @@ import (
 // Reason says why a directory was set aside.
 type Reason string
 
-// The reasons.
+// The reasons. Programs get these values in JSON, so they must not change.
 const (
 	// DeletedEarly is for records that a request or a shortened retention has deleted.
 	DeletedEarly Reason = "deleted early"

@@ -14,11 +14,8 @@ const AnyCluster = "kafka://HOST:PORT"
 // String says in one line what the directory has, why, and for how long.
 func (e Entry) String() string {
 	what := e.Topic
-	switch {
-	case e.Offsets == 1:
-		what = "1 offset of " + e.Topic
-	case e.Offsets > 1:
-		what = fmt.Sprintf("%d offsets of %s", e.Offsets, e.Topic)
+	if e.Offsets > 0 {
+		what = usertext.Count(e.Offsets, "offset", "offsets") + " of " + e.Topic
 	}
 	until := "for ever"
 	if !e.Until.IsZero() {

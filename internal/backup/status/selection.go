@@ -20,7 +20,7 @@ func (s Selection) Has(topic string) bool {
 
 func matches(topic string, patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		ok, _ := path.Match(pattern, topic) // the mirror has validated it
+		ok, _ := path.Match(pattern, topic) // the command has validated it
 		return ok
 	})
 }

@@ -18,6 +18,8 @@ type Status struct {
 	// UnsavedSettings has the reasons why the settings of topics are missing or outdated, by topic. They are Problems,
 	// unless AllowsMissingSettings is set.
 	UnsavedSettings map[string]string `json:"unsavedSettings,omitempty"`
+	// GroupsMayBeAhead is set in a state of a bucket that hasn't waited for the records of some commits. It is a problem, too.
+	GroupsMayBeAhead bool `json:"groupsMayBeAhead,omitempty"`
 }
 
 // Summary describes the whole mirror.

@@ -1,11 +1,10 @@
 package verdict
 
 import (
-	"bytes"
 	"context"
-	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
 )
@@ -136,7 +135,7 @@ func (m *matcher) matchRecords(h *batch.Header) (mismatch, error) {
 		switch {
 		case err != nil:
 			return mismatch{}, err
-		case own != nil && !isSame(own, &theirs):
+		case own != nil && !backup.IsSameRecord(own, &theirs):
 			return mismatch{other: differencef("the backup has another record at offset %d than the cluster", theirs.Offset)}, nil
 		case own != nil:
 			m.absent.replace(h, &theirs)
@@ -162,11 +161,3 @@ func (m *matcher) gapAt(offset int64) (mismatch, error) {
 
 // mayBeCleaned reports whether a cleaner may have worked on the backup's log. The policy may have changed since.
 func (p *pair) mayBeCleaned() bool { return p.compacted || p.log.EverCleaned() }
-
-func isSame(a, b *batch.Record) bool {
-	sameHeader := func(a, b batch.RecordHeader) bool { return bytes.Equal(a.Key, b.Key) && isSameField(a.Value, b.Value) }
-	return a.Timestamp == b.Timestamp && isSameField(a.Key, b.Key) && isSameField(a.Value, b.Value) &&
-		slices.EqualFunc(a.AppendHeaders(nil), b.AppendHeaders(nil), sameHeader)
-}
-
-func isSameField(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }

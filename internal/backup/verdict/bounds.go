@@ -14,13 +14,12 @@ import (
 // stays unknown.
 func (r *remote) readBounds(ctx context.Context, pairs []*pair) {
 	pending := slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return p.err != nil })
-	err := r.retry(ctx, func(ctx context.Context) error {
-		r.askLeaders(ctx, pending)
+	err := r.withMetadata(ctx, func(ctx context.Context, meta *cluster.Metadata) error {
+		r.askLeaders(ctx, meta, pending)
 		pending = slices.DeleteFunc(pending, func(p *pair) bool { return p.err == nil || !cluster.IsTemporary(p.err) })
 		if len(pending) == 0 {
 			return nil
 		}
-		r.refresh(ctx)
 		return pending[0].err
 	})
 	for _, p := range pending {
@@ -29,11 +28,11 @@ func (r *remote) readBounds(ctx context.Context, pairs []*pair) {
 }
 
 // askLeaders makes one attempt for some pairs, with all leaders at once.
-func (r *remote) askLeaders(ctx context.Context, pairs []*pair) {
+func (r *remote) askLeaders(ctx context.Context, meta *cluster.Metadata, pairs []*pair) {
 	led := map[cluster.Broker][]*pair{}
 	leaders := map[cluster.Broker][]cluster.Replica{}
 	for _, p := range pairs {
-		leader, err := r.leader(p.TopicPartition, p.topicID)
+		leader, err := p.leader(meta)
 		p.err = err
 		if err == nil {
 			led[leader.Broker] = append(led[leader.Broker], p)
@@ -52,8 +51,8 @@ func (r *remote) askBroker(ctx context.Context, b cluster.Broker, pairs []*pair,
 	ends, endsErr := r.Ends(ctx, b, leaders, cluster.Latest)
 	shorter := map[layout.TopicPartition]int32{}
 	for i, p := range pairs {
-		start, startErr := endOf(starts, p, startsErr)
-		end, endErr := endOf(ends, p, endsErr)
+		start, startErr := cluster.EndOf(p.TopicPartition, starts, startsErr)
+		end, endErr := cluster.EndOf(p.TopicPartition, ends, endsErr)
 		p.err = cmp.Or(startErr, endErr)
 		p.cluster = layout.OffsetRange{From: start, To: end}
 		p.leaderEnd = end

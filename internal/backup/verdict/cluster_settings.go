@@ -12,19 +12,19 @@ import (
 
 // compareClusterSettings compares what a mirror has saved besides its topics.
 func (c *comparison) compareClusterSettings(ctx context.Context, f *findings) {
-	m := c.backup.mirror
-	if m == nil || m.descriptionErr != nil {
+	m := c.backup.Mirror
+	if m == nil || m.DescriptionErr != nil {
 		return
 	}
 	theirs, failed := c.readSettings(ctx)
-	own := entriesOf(&m.description.Settings)
+	own := entriesOf(&m.Description.Settings)
 	var unreadable []string
 	all := entriesOf(&theirs)
 	for _, field := range slices.Sorted(maps.Keys(all)) {
 		switch cause := failed[field]; {
 		case cause == nil:
 			f.compareEntries(field, own[field], all[field])
-		case m.description.Outdated[field] != "" && (cluster.LacksACL(cause) || errors.Is(cause, cluster.ErrUnsupported)):
+		case m.Description.Outdated[field] != "" && (cluster.LacksACL(cause) || errors.Is(cause, cluster.ErrUnsupported)):
 			unreadable = append(unreadable, field)
 		default:
 			f.notCompared(field, cause)

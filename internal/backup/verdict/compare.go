@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/mirror"
 	"klogfs/logstore/layout"
 )
 
@@ -25,7 +25,7 @@ const fetchMemory = 32 << 20
 type comparison struct {
 	*remote
 	*findings
-	backup *backup
+	backup *examined
 	opts   Options
 	result *Comparison
 	// common has the topics that are the same on both sides, as the cluster has them.
@@ -33,18 +33,21 @@ type comparison struct {
 	// memory has fetchMemory, and readers a place for each goroutine that may read the backup.
 	memory  *semaphore.Weighted
 	readers chan struct{}
+	// isInUse looks at the backup at its first call.
+	isInUse func() bool
 }
 
 // compare adds the differences to a verdict. only is as for look.
-func compare(ctx context.Context, b *backup, v *Verdict, opts Options, only map[string]bool) error {
-	if id := opts.Cluster.ID(); len(b.clusterIDs) > 0 && !slices.Contains(b.clusterIDs, id) {
+func compare(ctx context.Context, b *examined, v *Verdict, opts Options, only map[string]bool) error {
+	if id := opts.Cluster.ID(); len(b.ClusterIDs) > 0 && !slices.Contains(b.ClusterIDs, id) {
 		v.add(Problem{Kind: Differs, Text: fmt.Sprintf("the backup is of cluster %s, but this is cluster %s: check the address", v.ClusterID, id), key: "cluster"})
 		return nil
 	}
 	c := &comparison{
-		remote: &remote{Cluster: opts.Cluster, timeout: opts.Timeout}, findings: &v.findings, backup: b, opts: opts,
+		remote: newRemote(opts.Cluster, opts.Timeout), findings: &v.findings, backup: b, opts: opts,
 		result: &Comparison{LeftOut: []string{}}, common: map[string]cluster.Topic{},
 		memory: semaphore.NewWeighted(fetchMemory), readers: make(chan struct{}, runtime.GOMAXPROCS(0)),
+		isInUse: sync.OnceValue(b.isInUse),
 	}
 	meta, err := c.readMetadata(ctx)
 	if err != nil {
@@ -54,14 +57,14 @@ func compare(ctx context.Context, b *backup, v *Verdict, opts Options, only map[
 	c.explainUnlisted(ctx, meta)
 	var groups, settings findings
 	var others sync.WaitGroup
-	if b.kind != SetAside { // it has only a part of these
+	if b.Kind != backup.KindSetAside { // it has only a part of these
 		others.Go(func() { c.compareGroups(ctx, &groups) })
 	}
-	if b.kind != SetAside && len(b.only) == 0 {
+	if b.Kind != backup.KindSetAside && len(b.only) == 0 {
 		others.Go(func() { c.compareClusterSettings(ctx, &settings) })
 	}
 	compacted := c.compareTopicSettings(ctx)
-	if hasDeletedRecords(b.disk, b.store.LogDirs()[0]) {
+	if b.HasDeletedEarly(b.store.LogDirs()[0]) {
 		c.note("the records aren't compared, because the cluster has deleted them")
 	} else {
 		c.comparePartitions(ctx, c.pairs(compacted, only))
@@ -92,7 +95,7 @@ func (c *comparison) compareTopics(meta *cluster.Metadata) {
 			c.note("the backup has no %s yet", name)
 		case own == nil:
 			c.differs("topic "+name, "topic", "the backup lacks it%s", c.adviseOfNewTopic())
-		case own.LogID != "" && theirs.ID != "" && own.LogID != theirs.ID && !mirror.IsMadeUp(own.LogID):
+		case own.LogID != "" && theirs.ID != "" && own.LogID != theirs.ID && !backup.IsMadeUp(own.LogID):
 			c.differs("topic "+name, "topic", "it was created again: the backup has the one with ID %s, the cluster %s", own.LogID, theirs.ID)
 		default:
 			c.common[name] = theirs
@@ -103,21 +106,21 @@ func (c *comparison) compareTopics(meta *cluster.Metadata) {
 }
 
 func (c *comparison) leaveOut(topic string) {
-	if c.backup.kind == Mirror {
+	if c.backup.Kind == backup.KindMirror {
 		c.result.LeftOut = append(c.result.LeftOut, topic)
 	}
 }
 
 // adviseOfNew returns what to do about something that only the cluster has. The cluster doesn't tell since when.
 func (c *comparison) adviseOfNew() string {
-	if c.backup.kind == Mirror {
+	if c.backup.Kind == backup.KindMirror {
 		return "; if it is newer than the backup, run the mirror again"
 	}
 	return "; if it is newer than the backup, make a new one"
 }
 
 func (c *comparison) adviseOfNewTopic() string {
-	if m := c.backup.mirror; m != nil && m.status != nil && m.status.Selection == nil {
+	if m := c.backup.Mirror; m != nil && m.Status != nil && m.Status.Selection == nil {
 		return "; if it is newer than the backup, or you have left it out, run the mirror again, which also records --topic and --exclude"
 	}
 	return c.adviseOfNew()
@@ -132,7 +135,7 @@ func (c *comparison) comparePartitionNumbers(name string) {
 			lacking = append(lacking, layout.TopicPartition{Topic: name, Partition: number}.String())
 		}
 	}
-	if lacking != nil && c.backup.kind != SetAside { // the topic may have grown since
+	if lacking != nil && c.backup.Kind != backup.KindSetAside { // the topic may have grown since
 		c.differs("topic "+name, "partitions", "the backup lacks %s", usertext.Summary(lacking))
 	}
 	if own.Partitions > partitions {
@@ -165,7 +168,7 @@ func (c *comparison) explainUnlisted(ctx context.Context, meta *cluster.Metadata
 func (r *remote) findTopics(ctx context.Context, names []string) (found map[string]cluster.Topic, _ error) {
 	err := r.retry(ctx, func(ctx context.Context) error {
 		err := cluster.ErrNoLeader
-		for _, b := range r.meta.Load().Brokers {
+		for _, b := range r.leaders.Last().Brokers {
 			if found, err = r.FindTopics(ctx, b, names); err == nil {
 				break
 			}

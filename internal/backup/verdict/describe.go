@@ -6,38 +6,40 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
 // describe returns what the backup itself tells.
-func (b *backup) describe() *Verdict {
-	v := &Verdict{Kind: b.kind, Groups: b.countGroups(), OnlyTopics: b.only, InUse: b.isInUse(), SetAside: []Aside{}}
+func (b *examined) describe() *Verdict {
+	v := &Verdict{Kind: b.Kind, Groups: b.countGroups(), OnlyTopics: b.only, InUse: b.isInUse(), SetAside: []Aside{}}
 	v.Problems = append([]Problem{}, b.Problems...)
 	v.Notes = []string{}
-	v.Topics = len(slices.DeleteFunc(b.topicNames(), isInternal))
-	if n := len(b.clusterIDs); n > 0 {
-		v.ClusterID = b.clusterIDs[n-1] // as for klogfs serve
+	v.Topics = len(slices.DeleteFunc(b.topicNames(), coordinator.IsStateTopic))
+	if n := len(b.ClusterIDs); n > 0 {
+		v.ClusterID = b.ClusterIDs[n-1] // as for klogfs serve
 	}
-	if b.kind == Broker && len(b.clusterIDs) > 1 {
-		v.incomplete("", "clusters", "the directories belong to several clusters: %s", usertext.Summary(b.clusterIDs))
+	if b.Kind == backup.KindBroker && len(b.ClusterIDs) > 1 {
+		v.incomplete("", "clusters", "the directories belong to several clusters: %s", usertext.Summary(b.ClusterIDs))
 	}
 	b.findMissingLogs(v)
-	if b.mirror != nil {
+	if b.Mirror != nil {
 		b.describeMirror(v)
 	}
-	if b.kind != Mirror && v.UpToDate.IsZero() {
+	if b.Kind != backup.KindMirror && v.UpToDate.IsZero() {
 		b.findNewestRecord(v)
 	}
 	return v
 }
 
 // findMissingLogs reports the partitions that the backup knows of, but doesn't have.
-func (b *backup) findMissingLogs(v *Verdict) {
+func (b *examined) findMissingLogs(v *Verdict) {
 	needed := map[string]*inventory.Topic{}
 	maps.Copy(needed, b.topics)
 	if b.groupsTopic != nil {
@@ -54,7 +56,7 @@ func (b *backup) findMissingLogs(v *Verdict) {
 	}
 	switch {
 	case missing == nil:
-	case b.kind == Broker:
+	case b.Kind == backup.KindBroker:
 		v.incomplete("", "logs", "other disks have %s", usertext.Summary(missing))
 	default:
 		v.incomplete("", "logs", "there is no directory for %s", usertext.Summary(missing))
@@ -62,8 +64,8 @@ func (b *backup) findMissingLogs(v *Verdict) {
 }
 
 // findNewestRecord sets the age of a backup without a status. The times of its files would be those of the last copy.
-func (b *backup) findNewestRecord(v *Verdict) {
-	if b.kind == Broker && b.nodes > 1 {
+func (b *examined) findNewestRecord(v *Verdict) {
+	if b.Kind == backup.KindBroker && b.Nodes > 1 {
 		b.whyAgeless = "the disks of several brokers have no common age: check each broker's on their own"
 		return
 	}
@@ -104,7 +106,7 @@ func (v *Verdict) judgeAge(most time.Duration, whyAgeless string) {
 	switch {
 	case most == 0:
 	case v.AgeSeconds == nil:
-		v.add(Problem{Kind: Old, Text: "the age of the backup is unknown: " + whyAgeless, key: "age", mayPass: v.Kind == Mirror})
+		v.add(Problem{Kind: Old, Text: "the age of the backup is unknown: " + whyAgeless, key: "age", mayPass: v.Kind == backup.KindMirror})
 	case v.age() > most:
 		v.add(Problem{Kind: Old, Text: fmt.Sprintf("%s, but --max-age is %s", v.ageText(), durationText(most)), key: "age"})
 	}

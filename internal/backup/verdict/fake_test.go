@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/mirror"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore"
@@ -109,10 +109,10 @@ func (m testMirror) open(t *testing.T, dir string) *logstore.Mirror {
 	must(t, err)
 	now := time.Now()
 	s := status.Status{Summary: status.Summary{Updated: now, UpToDate: now, Selection: &status.Selection{}, PollsGroups: true}}
-	d := mirror.Description{Settings: m.settings, Topics: map[string]mirror.TopicDescription{}}
+	d := backup.Description{Settings: m.settings, Topics: map[string]backup.TopicDescription{}}
 	for name, topic := range m.topics {
 		addTopic(t, store, name, topic)
-		d.Topics[name] = mirror.TopicDescription{ID: topic.id, Partitions: 1, Config: topic.settings}
+		d.Topics[name] = backup.TopicDescription{ID: topic.id, Partitions: 1, Config: topic.settings}
 	}
 	commits := topicOf()
 	for group, offset := range m.groups {

@@ -4,103 +4,67 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
-	"strings"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/mirror"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
-// mirrorFiles has the files at the root of a mirror.
-type mirrorFiles struct {
-	layout.Mirror
-	missTimes
-	dir string
-	// status is nil if there is a statusErr.
-	status    *status.Status
-	statusErr error
-	// description is empty if there is a descriptionErr.
-	description    mirror.Description
-	descriptionErr error
-}
-
-func readMirrorFiles(d disk.FS, dir string) (*mirrorFiles, error) {
-	m := &mirrorFiles{dir: dir}
-	file, err := layout.ReadFile(d, filepath.Join(dir, layout.MirrorFile))
-	if err == nil {
-		m.Mirror, err = layout.ParseMirror(file)
-	}
-	if err == nil {
-		err = usertext.ParseJSON(file, &m.missTimes)
-	}
-	if err != nil {
-		return nil, err
-	}
-	m.status, m.statusErr = status.Read(d, dir)
-	file, m.descriptionErr = layout.ReadFile(d, filepath.Join(dir, layout.ClusterFile))
-	if m.descriptionErr == nil {
-		m.descriptionErr = usertext.ParseJSON(file, &m.description)
-	}
-	return m, nil
-}
-
 // describeMirror adds what the files of a mirror tell.
-func (b *backup) describeMirror(v *Verdict) {
-	m := b.mirror
+func (b *examined) describeMirror(v *Verdict) {
+	m := b.Mirror
 	b.findMissed(v)
 	b.findSetAside(v)
-	if m.status != nil {
+	if m.Status != nil {
 		b.takeAge(v)
 	}
-	if b.kind == SetAside {
+	if b.Kind == backup.KindSetAside {
 		return
 	}
 	if v.AgeSeconds == nil {
-		b.whyAgeless = m.whyAgeless()
+		b.whyAgeless = whyAgeless(m)
 		v.incomplete("", "caught up", "%s", b.whyAgeless)
 	}
-	if m.descriptionErr != nil {
-		v.incomplete(layout.ClusterFile, "file", "the settings of the cluster and its topics are unknown: %v", m.descriptionErr)
+	if m.DescriptionErr != nil {
+		v.incomplete(layout.ClusterFile, "file", "the settings of the cluster and its topics are unknown: %v", m.DescriptionErr)
 	}
-	if m.status != nil {
+	if m.Status != nil {
 		b.reportStatus(v)
 	}
 }
 
-func (b *backup) takeAge(v *Verdict) {
+func (b *examined) takeAge(v *Verdict) {
 	logs := make(map[string]status.Log, len(b.logs))
 	for _, log := range b.logs {
 		logs[log.Name()] = log
 	}
-	s := b.mirror.status
+	s := b.Mirror.Status
 	short := s.LimitTo(func(name string, _ int64) (status.Log, bool) { return logs[name], b.needsPartition(name) })
 	v.noteNames("the logs of %s end before "+layout.MirrorStatusFile+" says, as in a copy of a running mirror: the age is that of their files", short)
 	v.UpToDate = s.UpToDate.UTC()
 	v.AgeSeconds = s.AgeSeconds
 }
 
-func (m *mirrorFiles) whyAgeless() string {
+func whyAgeless(m *backup.Mirror) string {
 	const advice = ": run klogfs mirror until it has caught up"
 	switch {
-	case errors.Is(m.statusErr, fs.ErrNotExist):
+	case errors.Is(m.StatusErr, fs.ErrNotExist):
 		return "the mirror has no " + layout.MirrorStatusFile + advice
-	case m.statusErr != nil:
-		return m.statusErr.Error() + advice
-	case m.status.Running:
+	case m.StatusErr != nil:
+		return m.StatusErr.Error() + advice
+	case m.Status.Running:
 		return "the mirror hasn't caught up yet"
 	}
 	return "the mirror isn't known to have ever had all its topics" + advice
 }
 
 // reportStatus adds the problems of the last run, and what it was told to do without.
-func (b *backup) reportStatus(v *Verdict) {
-	s := b.mirror.status
+func (b *examined) reportStatus(v *Verdict) {
+	s := b.Mirror.Status
 	for _, problem := range s.Problems {
 		v.incomplete("", "status", "%s", problem)
 	}
@@ -109,10 +73,9 @@ func (b *backup) reportStatus(v *Verdict) {
 	}
 	var unfollowed, unset []string
 	for _, name := range b.topicNames() {
-		described, ok := b.mirror.description.Topics[name]
 		if !b.follows(name) {
 			unfollowed = append(unfollowed, name)
-		} else if ok && described.Config == nil && !isInternal(name) {
+		} else if b.contents.LacksSettings(b.topics[name]) {
 			unset = append(unset, name)
 		}
 	}
@@ -124,7 +87,7 @@ func (b *backup) reportStatus(v *Verdict) {
 }
 
 // groupsAheadOf returns the groups with an offset beyond the end of a log of some topics, whose names must be sorted.
-func (b *backup) groupsAheadOf(topics []string) (groups []string) {
+func (b *examined) groupsAheadOf(topics []string) (groups []string) {
 	ends := map[layout.TopicPartition]int64{}
 	for _, log := range b.logs {
 		if _, ok := slices.BinarySearch(topics, log.TopicPartition().Topic); ok {
@@ -143,8 +106,8 @@ func (b *backup) groupsAheadOf(topics []string) (groups []string) {
 	return groups
 }
 
-func (b *backup) findSetAside(v *Verdict) {
-	entries, err := aside.List(b.disk, b.mirror.dir)
+func (b *examined) findSetAside(v *Verdict) {
+	entries, err := aside.List(b.Disk(), b.Mirror.Dir)
 	if err != nil {
 		v.note("can't tell all that was set aside: %v", err)
 	}
@@ -152,17 +115,16 @@ func (b *backup) findSetAside(v *Verdict) {
 		if !b.selects(e.Topic) {
 			continue
 		}
-		e.Flags = b.flags
+		e.Flags = b.Flags
 		v.SetAside = append(v.SetAside, Aside{Dir: location.Show(e.Dir), Topic: e.Topic, Reason: string(e.Reason), Offsets: e.Offsets, Until: e.Until, entry: e})
 	}
 }
 
 // pollsGroups reports whether the backup's __consumer_offsets is the mirror's own, and no copy.
-func (b *backup) pollsGroups() bool {
-	if b.mirror == nil {
+func (b *examined) pollsGroups() bool {
+	if b.Mirror == nil {
 		return false
 	}
-	t := b.groupsTopic
-	hasOwn := t != nil && strings.HasPrefix(t.ID, mirror.PolledPrefix) && t.ID != b.mirror.GroupsTopicID
-	return hasOwn || b.mirror.status != nil && b.mirror.status.PollsGroups
+	hasOwn := b.groupsTopic != nil && b.contents.IsPolled(b.groupsTopic)
+	return hasOwn || b.Mirror.Status != nil && b.Mirror.Status.PollsGroups
 }

@@ -4,22 +4,17 @@ import (
 	"fmt"
 	"time"
 
-	"klogfs/internal/mirror"
+	"klogfs/internal/backup"
+	"klogfs/internal/base/usertext"
 	"klogfs/logstore/layout"
 )
 
 const avoidMisses = "mirror more often, raise the retention, or exclude the topic"
 
-// missTimes is the part of layout.MirrorFile that layout.Mirror lacks.
-type missTimes struct {
-	// LastMissed has when the mirror last found that it had missed offsets, by topic ID.
-	LastMissed map[string]time.Time `json:"lastMissed"`
-}
-
-func (b *backup) findMissed(v *Verdict) {
+func (b *examined) findMissed(v *Verdict) {
 	var partitions []string
 	for name, t := range b.topics {
-		for number, ranges := range b.mirror.Missed[t.ID] {
+		for number, ranges := range b.Mirror.File.Missed[t.ID] {
 			for _, r := range ranges {
 				v.MissedOffsets += r.To - r.From
 			}
@@ -31,13 +26,13 @@ func (b *backup) findMissed(v *Verdict) {
 
 // judgeMissed adds a problem for each topic of which offsets were missed lately. Nothing brings them back, so an older
 // miss doesn't count: the backup would fail for ever.
-func (b *backup) judgeMissed(v *Verdict, maxAge time.Duration) {
-	if b.kind != Mirror || maxAge == 0 {
+func (b *examined) judgeMissed(v *Verdict, maxAge time.Duration) {
+	if b.Kind != backup.KindMirror || maxAge == 0 {
 		return
 	}
 	for _, name := range b.topicNames() {
-		at, ok := b.mirror.LastMissed[b.topics[name].ID]
-		if !ok || time.Since(at) > maxAge || !b.follows(name) || mirror.MayMiss(name) {
+		at, ok := b.Mirror.File.LastMissed[b.topics[name].ID]
+		if !ok || time.Since(at) > maxAge || !b.follows(name) || backup.IsPurgedRoutinely(name) {
 			continue
 		}
 		text := fmt.Sprintf("the cluster has deleted records before they were copied, as the mirror found at %s: %s; "+
@@ -47,10 +42,10 @@ func (b *backup) judgeMissed(v *Verdict, maxAge time.Duration) {
 }
 
 // accountedFor returns the offset up to which the backup has the records of a partition, or lists them as missed.
-func (b *backup) accountedFor(p *pair) int64 {
+func (b *examined) accountedFor(p *pair) int64 {
 	end := p.backupEnd
-	if b.mirror != nil {
-		for _, r := range b.mirror.Missed[b.topics[p.Topic].ID][p.Partition] {
+	if b.Mirror != nil {
+		for _, r := range b.Mirror.File.Missed[b.topics[p.Topic].ID][p.Partition] {
 			end = max(end, r.To)
 		}
 	}
@@ -59,8 +54,8 @@ func (b *backup) accountedFor(p *pair) int64 {
 
 // judgeOvertaken is judgeMissed for offsets that the next run will miss. A mirror that runs may have copied them by now.
 func (c *comparison) judgeOvertaken(p *pair, offsets int64) {
-	if c.backup.kind != Mirror || c.opts.MaxAge == 0 || mirror.MayMiss(p.Topic) || c.backup.isInUse() {
+	if c.backup.Kind != backup.KindMirror || c.opts.MaxAge == 0 || backup.IsPurgedRoutinely(p.Topic) || c.isInUse() {
 		return
 	}
-	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s", count(offsets, "offset", "offsets"), avoidMisses)
+	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s", usertext.Count(offsets, "offset", "offsets"), avoidMisses)
 }

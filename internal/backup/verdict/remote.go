@@ -1,12 +1,10 @@
 package verdict
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"klogfs/internal/base/timelimit"
@@ -35,13 +33,13 @@ var errTopicGone = errors.New("the topic was deleted")
 type remote struct {
 	Cluster
 	timeout time.Duration
-	meta    atomic.Pointer[cluster.Metadata]
+	leaders *cluster.Leaders
 	// silent has the errors of the brokers that haven't answered in time, so that their other partitions don't wait again.
 	silent sync.Map
+}
 
-	// mu is held while the metadata is refreshed, and guards refreshed.
-	mu        sync.Mutex
-	refreshed time.Time
+func newRemote(c Cluster, timeout time.Duration) *remote {
+	return &remote{Cluster: c, timeout: timeout, leaders: cluster.NewLeaders(c.Metadata, 100*time.Millisecond)}
 }
 
 // retry calls attempt until it succeeds, fails for good, or the time is up. Waiting for a quota doesn't count.
@@ -49,29 +47,23 @@ func (r *remote) retry(ctx context.Context, attempt func(context.Context) error)
 	ctx, cancel := timelimit.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	pauses := cluster.Backoff{First: 50 * time.Millisecond, Most: time.Second}
-	var cause error
-	for {
-		err := attempt(ctx)
-		if err == nil || ctx.Err() == nil && !cluster.IsTemporary(err) {
-			return err
-		}
-		if cause == nil || ctx.Err() == nil {
-			cause = err
-		}
-		if pauses.Wait(ctx) != nil {
-			return fmt.Errorf("gave up after %v: %w", r.timeout, cause)
-		}
+	gaveUp, err := pauses.Retry(ctx, func() error { return attempt(ctx) })
+	if gaveUp {
+		return fmt.Errorf("gave up after %v: %w", r.timeout, err)
 	}
+	return err
+}
+
+// withMetadata is like retry, and passes each attempt the metadata.
+func (r *remote) withMetadata(ctx context.Context, attempt func(context.Context, *cluster.Metadata) error) error {
+	return r.retry(ctx, func(ctx context.Context) error {
+		return r.leaders.Try(ctx, func(v *cluster.View) error { return attempt(ctx, &v.Metadata) })
+	})
 }
 
 // readMetadata reads the metadata for the first time. It waits for topics that are just being created.
 func (r *remote) readMetadata(ctx context.Context) (*cluster.Metadata, error) {
-	err := r.retry(ctx, func(ctx context.Context) error {
-		meta, err := r.Metadata(ctx)
-		if err != nil {
-			return err
-		}
-		r.meta.Store(&meta)
+	err := r.withMetadata(ctx, func(_ context.Context, meta *cluster.Metadata) error {
 		for _, t := range meta.Topics {
 			if t.Err != nil && cluster.IsTemporary(t.Err) {
 				return t.Err
@@ -79,64 +71,31 @@ func (r *remote) readMetadata(ctx context.Context) (*cluster.Metadata, error) {
 		}
 		return nil
 	})
-	if meta := r.meta.Load(); meta != nil {
+	if meta := r.leaders.Last(); meta != nil {
 		return meta, nil // the topics have their own errors
 	}
 	return nil, err
 }
 
-// refresh reads the metadata again, unless another goroutine has just done that.
-func (r *remote) refresh(ctx context.Context) {
-	const recent = 100 * time.Millisecond
-	if !r.mu.TryLock() {
-		return
-	}
-	defer r.mu.Unlock()
-	if time.Since(r.refreshed) < recent {
-		return
-	}
-	if meta, err := r.Metadata(ctx); err == nil { // otherwise the request that needs it fails again
-		r.meta.Store(&meta)
-	}
-	r.refreshed = time.Now()
-}
-
-// leader returns the leader of a partition whose topic has an ID.
-func (r *remote) leader(tp layout.TopicPartition, topicID string) (cluster.Replica, error) {
-	meta := r.meta.Load()
-	t, ok := meta.Topics[tp.Topic]
-	switch {
-	case t.Err != nil:
-		return cluster.Replica{}, t.Err
-	case !ok || t.ID != topicID:
+// leader returns the leader of the partition, if the cluster still has its topic.
+func (p *pair) leader(meta *cluster.Metadata) (cluster.Replica, error) {
+	if t, ok := meta.Topics[p.Topic]; !ok || t.Err == nil && t.ID != p.topicID {
 		return cluster.Replica{}, errTopicGone
-	case int(tp.Partition) >= len(t.Leaders):
-		return cluster.Replica{}, cluster.ErrNoLeader
 	}
-	leader := t.Leaders[tp.Partition]
-	broker, ok := meta.Brokers[leader.ID]
-	if !ok {
-		return cluster.Replica{}, cluster.ErrNoLeader
-	}
-	id := cluster.Partition{TopicID: layout.ParseUUID(t.ID), Number: tp.Partition}
-	return cluster.Replica{Partition: id, Topic: tp.Topic, Broker: broker, LeaderEpoch: leader.Epoch}, nil
+	return meta.Leader(p.TopicPartition)
 }
 
 // askLeader is like retry, for a request to whichever broker leads a partition.
 func (r *remote) askLeader(ctx context.Context, p *pair, ask func(context.Context, cluster.Replica) error) error {
-	leader, _ := r.leader(p.TopicPartition, p.topicID) // the attempt returns the error
+	leader, _ := p.leader(r.leaders.Last()) // the attempt returns the error
 	if err, ok := r.silent.Load(leader.Broker); ok {
 		return err.(error)
 	}
-	err := r.retry(ctx, func(ctx context.Context) (err error) {
-		leader, err = r.leader(p.TopicPartition, p.topicID)
-		if err == nil {
-			err = ask(ctx, leader)
+	err := r.withMetadata(ctx, func(ctx context.Context, meta *cluster.Metadata) (err error) {
+		if leader, err = p.leader(meta); err != nil {
+			return err
 		}
-		if err != nil {
-			r.refresh(ctx)
-		}
-		return err
+		return ask(ctx, leader)
 	})
 	if cluster.IsUnanswered(err) || errors.Is(err, cluster.ErrNoLeader) {
 		r.silent.Store(leader.Broker, err)
@@ -155,14 +114,5 @@ func (r *remote) logStart(ctx context.Context, p *pair) (start int64, _ error) {
 
 func (r *remote) logStartAt(ctx context.Context, p *pair, leader cluster.Replica) (int64, error) {
 	ends, err := r.Ends(ctx, leader.Broker, []cluster.Replica{leader}, cluster.Earliest)
-	return endOf(ends, p, err)
-}
-
-// endOf returns the offset of a partition from the results of Cluster.Ends.
-func endOf(ends map[layout.TopicPartition]cluster.End, p *pair, err error) (int64, error) {
-	end, ok := ends[p.TopicPartition]
-	if !ok {
-		return 0, cmp.Or(err, cluster.ErrNoLeader)
-	}
-	return end.Offset, end.Err
+	return cluster.EndOf(p.TopicPartition, ends, err)
 }

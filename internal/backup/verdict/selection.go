@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
@@ -11,30 +12,25 @@ import (
 )
 
 // selects reports whether the verdict is about a topic.
-func (b *backup) selects(topic string) bool { return len(b.only) == 0 || b.only.Has(topic) }
+func (b *examined) selects(topic string) bool { return len(b.only) == 0 || b.only.Has(topic) }
 
 // needs reports whether a restore of the selected topics reads a topic.
-func (b *backup) needs(topic string) bool { return b.selects(topic) || DescribesOthers(topic) }
+func (b *examined) needs(topic string) bool { return b.selects(topic) || backup.DescribesOthers(topic) }
 
 // needsPartition is like needs, for a name such as orders-0.
-func (b *backup) needsPartition(name string) bool {
+func (b *examined) needsPartition(name string) bool {
 	tp, err := layout.ParseTopicPartition(name)
 	return err != nil || b.needs(tp.Topic)
 }
 
-// DescribesOthers reports whether a topic has the groups or the settings of other topics.
-func DescribesOthers(topic string) bool {
-	return topic == layout.GroupsTopic || topic == layout.MetadataTopic
-}
-
 // dropUnselected forgets the topics that the verdict isn't about, and the logs that it doesn't need.
-func (b *backup) dropUnselected() {
+func (b *examined) dropUnselected() {
 	maps.DeleteFunc(b.topics, func(name string, _ *inventory.Topic) bool { return !b.selects(name) })
 	b.logs = slices.DeleteFunc(slices.Clone(b.logs), func(log *partition.Log) bool { return !b.needs(log.TopicPartition().Topic) })
 }
 
 // countGroups counts the groups. If only some topics are selected, it counts the groups that read those.
-func (b *backup) countGroups() (n int) {
+func (b *examined) countGroups() (n int) {
 	if len(b.only) == 0 {
 		return len(b.groups)
 	}
@@ -50,7 +46,7 @@ func (b *backup) countGroups() (n int) {
 }
 
 // judgeUnmatched adds a problem for each name or pattern about which the age of the backup says nothing.
-func (b *backup) judgeUnmatched(v *Verdict) {
+func (b *examined) judgeUnmatched(v *Verdict) {
 	names := b.topicNames()
 	for _, pattern := range b.only {
 		matched := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !source.Topics{pattern}.Has(name) })

@@ -10,14 +10,16 @@ import (
 	"strconv"
 	"strings"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/logstore/inventory"
+	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/kafka/properties"
 	"klogfs/logstore/config"
 )
 
 // compareTopicSettings compares the settings of the common topics, and returns which are compacted on either side.
 func (c *comparison) compareTopicSettings(ctx context.Context) (compacted map[string]bool) {
-	const atOnce = 500
+	const atOnce, policyKey = 500, "cleanup.policy"
 	compacted = map[string]bool{}
 	var silent error
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(c.common)), atOnce) {
@@ -30,16 +32,12 @@ func (c *comparison) compareTopicSettings(ctx context.Context) (compacted map[st
 			if !ok {
 				theirs.Err = cmp.Or(silent, errors.New("the cluster has sent none"))
 			}
-			compacted[name] = isCompacted(theirs.Own) || isCompacted(c.backup.topics[name].Config) ||
-				theirs.Own["cleanup.policy"] == "" && isCompacted(theirs.Inherited)
+			theirPolicy := cmp.Or(theirs.Own[policyKey], theirs.Inherited[policyKey])
+			compacted[name] = properties.Compacts(theirPolicy) || properties.Compacts(c.backup.topics[name].Config[policyKey])
 			c.compareSettingsOf(name, theirs)
 		}
 	}
 	return compacted
-}
-
-func isCompacted(settings map[string]string) bool {
-	return strings.Contains(settings["cleanup.policy"], "compact")
 }
 
 func (r *remote) readConfigs(ctx context.Context, names []string) (map[string]cluster.TopicConfig, error) {
@@ -67,9 +65,9 @@ func (c *comparison) compareSettingsOf(name string, theirs cluster.TopicConfig) 
 		c.notCompared("topic "+name, fmt.Errorf("its settings: %w", theirs.Err))
 		return
 	}
-	own := c.backup.settings(name)
+	own := c.backup.contents.Settings(c.backup.topics[name])
 	wanted := map[string]string{}
-	if c.backup.mirror != nil { // it also saves what the topic gets from its brokers
+	if c.backup.Mirror != nil { // it also saves what the topic gets from its brokers
 		wanted = config.FromCluster(theirs.Own, theirs.Inherited)
 	}
 	maps.Copy(wanted, theirs.Own)
@@ -107,27 +105,14 @@ func valueText(value string, isSet bool) string {
 	return cmp.Or(value, "empty")
 }
 
-// settings returns the settings that a restore would give a topic.
-func (b *backup) settings(name string) map[string]string {
-	t := b.topics[name]
-	if t.Origin == inventory.FromLogs {
-		return nil // they are guesses
-	}
-	settings := maps.Clone(t.Config)
-	if b.mirror != nil && b.mirror.description.Topics[name].ID == t.ID {
-		maps.Copy(settings, b.mirror.description.Topics[name].Config)
-	}
-	return settings
-}
-
 // doesWithoutSettings reports whether the backup isn't meant to have the settings of a topic.
-func (b *backup) doesWithoutSettings(name string) bool {
-	if b.kind == SetAside {
+func (b *examined) doesWithoutSettings(name string) bool {
+	if b.Kind == backup.KindSetAside {
 		return true // it has those of an earlier time
 	}
-	if b.mirror == nil {
+	if b.Mirror == nil {
 		return false
 	}
-	s := b.mirror.status
-	return s != nil && s.AllowsMissingSettings && (s.UnsavedSettings[name] != "" || isInternal(name))
+	s := b.Mirror.Status
+	return s != nil && s.AllowsMissingSettings && (s.UnsavedSettings[name] != "" || coordinator.IsStateTopic(name))
 }

@@ -2,10 +2,10 @@ package verdict
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/usertext"
 )
@@ -29,18 +29,18 @@ func (v *Verdict) Lines() []string {
 }
 
 func (v *Verdict) summary() string {
-	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(), count(v.Topics, "topic", "topics"), count(v.Groups, "group", "groups"), v.ageText())
+	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(), usertext.Count(v.Topics, "topic", "topics"), usertext.Count(v.Groups, "group", "groups"), v.ageText())
 	missed := v.MissedOffsets
 	if v.Comparison != nil && !v.InUse {
 		missed += v.Comparison.GoneOffsets
 	}
 	switch {
-	case v.Kind != Mirror:
+	case v.Kind != backup.KindMirror:
 		return text
 	case missed == 0 && len(v.SetAside) == 0:
 		return text + "; nothing missed or set aside"
 	}
-	return fmt.Sprintf("%s; %s missed, %s set aside", text, count(missed, "offset", "offsets"), count(len(v.SetAside), "directory", "directories"))
+	return fmt.Sprintf("%s; %s missed, %s set aside", text, usertext.Count(missed, "offset", "offsets"), usertext.Count(len(v.SetAside), "directory", "directories"))
 }
 
 func (v *Verdict) originText() string {
@@ -49,15 +49,15 @@ func (v *Verdict) originText() string {
 		cluster = "cluster " + v.ClusterID
 	}
 	switch {
-	case v.Kind == Mirror && v.InUse:
+	case v.Kind == backup.KindMirror && v.InUse:
 		return "a running mirror of " + cluster
-	case v.Kind == Mirror:
+	case v.Kind == backup.KindMirror:
 		return "a mirror of " + cluster
-	case v.Kind == SetAside:
+	case v.Kind == backup.KindSetAside:
 		return "a copy that was set aside from " + cluster
-	case v.Kind == Store:
+	case v.Kind == backup.KindStore:
 		return "a store, served as " + cluster + ","
-	case v.Kind == Broker:
+	case v.Kind == backup.KindBroker:
 		return "a broker's logs of " + cluster
 	}
 	return "logs of " + cluster
@@ -65,7 +65,7 @@ func (v *Verdict) originText() string {
 
 func (v *Verdict) ageText() string {
 	switch {
-	case v.AgeSeconds == nil && v.Kind == Mirror:
+	case v.AgeSeconds == nil && v.Kind == backup.KindMirror:
 		return "not known to have ever been up to date"
 	case v.AgeSeconds == nil:
 		return "its age is unknown"
@@ -92,16 +92,16 @@ func (v *Verdict) asideLines() (lines []string) {
 
 func (v *Verdict) comparisonText() string {
 	c := v.Comparison
-	text := fmt.Sprintf("compared %s of %s with the cluster", count(c.Batches, "batch", "batches"), count(c.Partitions, "partition", "partitions"))
+	text := fmt.Sprintf("compared %s of %s with the cluster", usertext.Count(c.Batches, "batch", "batches"), usertext.Count(c.Partitions, "partition", "partitions"))
 	var behind []string
 	if c.BehindRecords > 0 {
-		behind = append(behind, count(c.BehindRecords, "record", "records")+" in "+count(c.BehindPartitions, "partition", "partitions"))
+		behind = append(behind, usertext.Count(c.BehindRecords, "record", "records")+" in "+usertext.Count(c.BehindPartitions, "partition", "partitions"))
 	}
 	if c.GoneOffsets > 0 {
-		behind = append(behind, count(c.GoneOffsets, "deleted offset", "deleted offsets"))
+		behind = append(behind, usertext.Count(c.GoneOffsets, "deleted offset", "deleted offsets"))
 	}
 	if c.BehindGroups > 0 {
-		behind = append(behind, "the commits of "+count(c.BehindGroups, "group", "groups"))
+		behind = append(behind, "the commits of "+usertext.Count(c.BehindGroups, "group", "groups"))
 	}
 	switch {
 	case behind == nil && len(v.Problems) > 0:
@@ -114,13 +114,6 @@ func (v *Verdict) comparisonText() string {
 		text += ", from the last " + durationText(v.age())
 	}
 	return text
-}
-
-func count[T int | int64](n T, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.FormatInt(int64(n), 10) + " " + many
 }
 
 // durationText returns a duration as --max-age takes it, without units that are 0.

@@ -1,4 +1,4 @@
-// Package verdict tells what a backup is, and whether it is good: complete, young enough, and the same as its cluster.
+// Package verdict tells whether a backup is good: complete, young enough, and the same as its cluster.
 // It only reads. Damage in the files is the job of package check.
 //
 // The backup is always read before the cluster is asked, so new records and commits can only make it seem behind. If a
@@ -11,21 +11,17 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/partition"
 )
 
 // Options say what a good backup is.
 type Options struct {
-	// Disk is the file system, nil for the machine's.
-	Disk disk.FS
-	// Renew is set for a bucket, whose Disk shows one state. It goes on to the newest one.
-	Renew func(context.Context) error
-	// SourceFlags is what printed commands need to open the same backup. Unless it is empty, it begins with a space.
-	SourceFlags string
+	// Medium has the backup. With LookAgain, a bucket goes on to newer states.
+	Medium backup.Medium
 	// Topics, unless it is empty, limits the verdict to these topics and their groups.
 	Topics source.Topics
 	// MaxAge, unless it is 0, is the age above which the backup is old.
@@ -43,22 +39,9 @@ type Options struct {
 	Logs func() []*partition.Log
 }
 
-// Kind is the kind of a backup.
-type Kind string
-
-// The kinds. A copy of raw/ has the kind of its original.
-const (
-	Mirror   Kind = "mirror"
-	SetAside Kind = "set aside"
-	Store    Kind = "store"
-	Broker   Kind = "broker"
-	// Logs is a directory of partitions, and nothing says where they are from.
-	Logs Kind = "logs"
-)
-
 // Verdict describes a backup.
 type Verdict struct {
-	Kind Kind `json:"kind"`
+	Kind backup.Kind `json:"kind"`
 	// ClusterID is empty if it is unknown.
 	ClusterID string `json:"clusterId,omitempty"`
 	// Topics leaves out those of Kafka's coordinators. Groups counts those with offsets.
@@ -112,15 +95,12 @@ type Comparison struct {
 // Reach returns the verdict on the backup in some log directories. With an error from the cluster, it still returns what the
 // backup itself tells.
 func Reach(ctx context.Context, dirs []string, opts Options) (*Verdict, error) {
-	if opts.Disk == nil {
-		opts.Disk = disk.OS{} //nolint:forbidigo // the default
-	}
 	v, err := look(ctx, dirs, opts, nil)
 	if err != nil || !opts.LookAgain || !v.InUse {
 		return v, err
 	}
 	most := v.timeToFollow()
-	if opts.Renew != nil {
+	if opts.Medium.IsBucket() {
 		most += timeToCommit
 	}
 	deadline := time.Now().Add(most)
@@ -155,10 +135,8 @@ const timeToCommit = 30 * time.Second
 
 // lookAgain is like look, for the backup as it is now.
 func lookAgain(ctx context.Context, dirs []string, opts Options, only map[string]bool) (*Verdict, error) {
-	if opts.Renew != nil {
-		if err := opts.Renew(ctx); err != nil {
-			return nil, err
-		}
+	if err := opts.Medium.Renew(ctx); err != nil {
+		return nil, err
 	}
 	return look(ctx, dirs, opts, only)
 }

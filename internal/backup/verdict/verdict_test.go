@@ -11,14 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
-	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/logstore/check"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -182,7 +181,7 @@ func (d *failsOnce) List(dir string) ([]disk.Info, error) {
 func TestLogIsOpenedAgain(t *testing.T) {
 	topics := onlyT(topicOf(records(t, 0, "a=1")))
 	d := &failsOnce{}
-	v := expect(t, testMirror{topics: topics}.write(t), Options{Disk: d, Cluster: &fakeCluster{topics: topics}})
+	v := expect(t, testMirror{topics: topics}.write(t), Options{Medium: backup.Medium{FS: d}, Cluster: &fakeCluster{topics: topics}})
 	if !d.failed.Load() || v.Comparison.Batches != 1 {
 		t.Errorf("the listing has failed: %t, compared %d batches", d.failed.Load(), v.Comparison.Batches)
 	}
@@ -210,24 +209,12 @@ func TestBorrowedLogs(t *testing.T) {
 		var got *Verdict
 		d := &failsOnce{}
 		_, err := check.Run(t.Context(), []string{dir}, check.Options{Checked: func(logs []*partition.Log) {
-			got = expect(t, dir, Options{Disk: d, Logs: func() []*partition.Log { return logs }})
+			got = expect(t, dir, Options{Medium: backup.Medium{FS: d}, Logs: func() []*partition.Log { return logs }})
 		}})
 		must(t, err)
 		got.AgeSeconds = want.AgeSeconds
 		if !reflect.DeepEqual(got, want) || d.failed.Load() {
 			t.Errorf("got %+v, want %+v; t-0 was listed: %t", got, want, d.failed.Load())
-		}
-	}
-}
-
-func TestRequireLogDirs(t *testing.T) {
-	backup := testMirror{}.write(t)
-	unmounted := t.TempDir()
-	fixture.MkdirAll(t, filepath.Join(unmounted, "lost+found"))
-	must(t, RequireLogDirs(disk.OS{}, []string{backup}))
-	for want, dirs := range map[string][]string{"it is empty": {backup, unmounted}, "give " + backup + " instead": {filepath.Dir(backup)}} {
-		if err := RequireLogDirs(disk.OS{}, dirs); !errors.Is(err, logdir.ErrNotLogDir) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", dirs, err, want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 
+	"klogfs/internal/base/system"
 	"klogfs/internal/bucket/format"
 )
 
@@ -72,14 +73,11 @@ func (s *spill) add(b format.Block, stored []byte) {
 
 func (s *spill) write(stored []byte, position int64) error {
 	if s.file == nil {
-		file, err := os.CreateTemp(s.dir, "klogfs-blocks-")
+		file, err := system.CreateUnlinked(s.dir, "klogfs-blocks-")
 		if err != nil {
 			return err
 		}
 		s.file = file
-		if err := os.Remove(file.Name()); err != nil {
-			return err
-		}
 	}
 	_, err := s.file.WriteAt(stored, position)
 	return err

@@ -1,11 +1,11 @@
 package spool
 
 import (
-	"errors"
 	"os"
 	"sort"
 	"time"
 
+	"klogfs/internal/base/system"
 	"klogfs/internal/bucket/format"
 )
 
@@ -37,12 +37,9 @@ type span struct{ position, size, start int64 }
 
 // newBatch creates a file without a name, which no crash leaves behind.
 func newBatch(dir string) (*batch, error) {
-	f, err := os.CreateTemp(dir, ".klogfs-spool-")
+	f, err := system.CreateUnlinked(dir, ".klogfs-spool-")
 	if err != nil {
 		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
 	}
 	return &batch{file: f, uploaded: make(chan struct{})}, nil
 }

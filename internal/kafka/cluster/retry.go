@@ -46,6 +46,24 @@ func (b *Backoff) Next() time.Duration {
 // Wait makes the next pause. It returns the error of the context if that ends first.
 func (b *Backoff) Wait(ctx context.Context) error { return timelimit.Sleep(ctx, b.Next()) }
 
+// Retry calls attempt, with pauses, until it succeeds or fails for good. If the context ends first, gaveUp is set, and the error is
+// the last one that the context hasn't caused, if there was any.
+func (b *Backoff) Retry(ctx context.Context, attempt func() error) (gaveUp bool, _ error) {
+	var cause error
+	for {
+		err := attempt()
+		if err == nil || ctx.Err() == nil && !IsTemporary(err) {
+			return false, err
+		}
+		if cause == nil || ctx.Err() == nil {
+			cause = err
+		}
+		if ctx.Err() != nil || b.Wait(ctx) != nil {
+			return true, cause
+		}
+	}
+}
+
 // Reset is called after progress. The next pause is First again.
 func (b *Backoff) Reset() { b.last = 0 }
 

@@ -4,6 +4,7 @@ package naming
 import (
 	"encoding/base64"
 	"strconv"
+	"strings"
 )
 
 // TopicPartition identifies a partition by its topic and number.
@@ -50,6 +51,17 @@ const (
 	TransactionsTopic = "__transaction_state"
 	SharesTopic       = "__share_group_state"
 )
+
+// IsRepartitionTopic reports whether a topic is one whose records Kafka Streams deletes as soon as it has read them.
+func IsRepartitionTopic(topic string) bool { return strings.HasSuffix(topic, "-repartition") }
+
+// ParseUUID is the reverse of FormatUUID. It returns zeros for another text.
+func ParseUUID(s string) (id [16]byte) {
+	if b, err := base64.RawURLEncoding.DecodeString(s); err == nil && len(b) == len(id) {
+		copy(id[:], b)
+	}
+	return id
+}
 
 // FormatUUID returns a UUID in Kafka's text form.
 func FormatUUID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }

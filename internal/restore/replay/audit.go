@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 )
 
 // An audit compares a compacted log with the backup. Each restored record that the log has must be the backup's one, at the offset
@@ -102,7 +103,7 @@ func (a *audit) add(got *batch.Record, restored bool) error {
 	switch {
 	case a.err != nil:
 		return a.err
-	case expected && !isEqual(got, a.want):
+	case expected && !backup.IsSameRecord(got, a.want):
 		return a.p.differs(got.Offset, a.want.Offset)
 	case expected:
 		a.advance()

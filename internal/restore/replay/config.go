@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/kafka/properties"
 )
 
 // Keys of a topic's configuration.
@@ -60,7 +61,7 @@ func (c config) number(key string, otherwise int64) int64 {
 	return otherwise
 }
 
-func (c config) compacts() bool { return strings.Contains(c[policyKey], "compact") }
+func (c config) compacts() bool { return properties.Compacts(c[policyKey]) }
 
 func (c config) deletes() bool {
 	policy, ok := c[policyKey]

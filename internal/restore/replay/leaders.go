@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/cluster"
-	"klogfs/logstore/layout"
 )
 
 // A pass is one attempt to work on partitions, with the leaders that one answer of the cluster names.
@@ -93,24 +92,14 @@ func (r *replay) onLeaders(ctx context.Context, parts []*partition, pending func
 
 // findLeader sets leader.
 func (p *partition) findLeader(m cluster.Metadata) error {
-	t, ok := m.Topics[p.Topic]
-	switch {
-	case !ok || t.Err == nil && int(p.Partition) >= len(t.Leaders):
-		return cluster.ErrUnknownTopic
-	case t.Err != nil:
-		return t.Err
-	case p.topic.Begun && t.ID != p.topic.ID:
+	if t, ok := m.Topics[p.Topic]; ok && t.Err == nil && p.topic.Begun && t.ID != p.topic.ID {
 		return errors.New("the topic was deleted and created again")
 	}
-	leader := t.Leaders[p.Partition]
-	broker, ok := m.Brokers[leader.ID]
-	if !ok {
-		return cluster.ErrNoLeader
+	leader, err := m.Leader(p.TopicPartition)
+	if err != nil {
+		return err
 	}
-	next := cluster.Replica{
-		Partition: cluster.Partition{TopicID: layout.ParseUUID(t.ID), Number: p.Partition}, Topic: p.Topic, Broker: broker, LeaderEpoch: leader.Epoch,
-	}
-	p.leader = next
+	p.leader = leader
 	return nil
 }
 
@@ -122,13 +111,10 @@ func (r *replay) ends(ctx context.Context, s share, at int64) map[*partition]int
 	}
 	ends, err := r.Cluster.Ends(ctx, s.broker, replicas, at)
 	for _, p := range s.parts {
-		switch end, ok := ends[p.TopicPartition]; {
-		case !ok:
-			s.fail(p, cmp.Or(err, cluster.ErrNoLeader))
-		case end.Err != nil:
-			s.fail(p, end.Err)
-		default:
-			offsets[p] = end.Offset
+		if offset, err := cluster.EndOf(p.TopicPartition, ends, err); err != nil {
+			s.fail(p, err)
+		} else {
+			offsets[p] = offset
 		}
 	}
 	return offsets

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/kafka/naming"
 	storeconfig "klogfs/logstore/config"
 	"klogfs/logstore/layout"
 )
@@ -47,7 +47,7 @@ func (t *topic) mayBeCompacted() bool {
 }
 
 // isPurgedByDesign reports whether Kafka Streams deletes the records of the topic as soon as it has read them.
-func (t *topic) isPurgedByDesign() bool { return strings.HasSuffix(t.OldName, "-repartition") }
+func (t *topic) isPurgedByDesign() bool { return naming.IsRepartitionTopic(t.OldName) }
 
 // keepsTombstonesSince reports whether the backup still has the tombstones that it lacked at a time, in milliseconds since 1970.
 // A cleaner keeps each one for delete.retention.ms after it has first seen it.
@@ -84,7 +84,7 @@ func (r *replay) checkHistories(topics []*topic) error {
 	var errs []error
 	if gone.total > 0 {
 		what := fmt.Sprintf("since the last run, the backup has lost or missed up to %s that the target lacks: %s",
-			records(gone.total), gone.describe())
+			usertext.Count(gone.total, "record", "records"), gone.describe())
 		errs = append(errs, r.lose(what, ""))
 	}
 	if len(outdated) > 0 {
@@ -130,7 +130,7 @@ func (r *replay) checkComplete(context.Context) error {
 		return nil
 	}
 	return r.lose(fmt.Sprintf("the restore is incomplete: retention, compaction or a deletion has taken %s from the backup that it had yet to send: %s",
-		records(gone.total), gone.describe()), repair)
+		usertext.Count(gone.total, "record", "records"), gone.describe()), repair)
 }
 
 // losses counts missing records.
@@ -157,11 +157,4 @@ func (l *losses) describe() string {
 		text += "; the mirror has set aside deleted records in " + usertext.Summary(dirs) + ", which you can restore with --rename"
 	}
 	return text
-}
-
-func records(n int64) string {
-	if n == 1 {
-		return "1 record"
-	}
-	return fmt.Sprintf("%d records", n)
 }

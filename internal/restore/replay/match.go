@@ -1,14 +1,13 @@
 package replay
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"iter"
 	"math"
-	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/restore/logcopy"
 )
 
@@ -24,7 +23,7 @@ func (p *partition) match(ctx context.Context, bytes []byte, next int64) (rows [
 	has, same := d.Records.Next(&got), true
 	err := p.source.Each(ctx, next, func(b *logcopy.Batch) (bool, error) {
 		err := b.Records(func(want *batch.Record) bool {
-			for same = isEqual(&got, want); !same && has && p.hasShrunk(); same = has && isEqual(&got, want) {
+			for same = backup.IsSameRecord(&got, want); !same && has && p.hasShrunk(); same = has && backup.IsSameRecord(&got, want) {
 				has = d.Records.Next(&got)
 			}
 			if same {
@@ -90,7 +89,7 @@ func (p *partition) markAfterCleaned(ctx context.Context, h *batch.Header, bytes
 			return m, nil, err
 		}
 		if has && got.Offset == offset {
-			if !isEqual(&got, want) {
+			if !backup.IsSameRecord(&got, want) {
 				break
 			}
 			has = d.Records.Next(&got)
@@ -125,11 +124,4 @@ func (p *partition) records(ctx context.Context, from int64) iter.Seq2[*batch.Re
 			yield(nil, err)
 		}
 	}
-}
-
-// isEqual reports whether two records differ only in their offsets.
-func isEqual(a, b *batch.Record) bool {
-	same := func(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
-	return a.Timestamp == b.Timestamp && same(a.Key, b.Key) && same(a.Value, b.Value) &&
-		slices.EqualFunc(a.AppendHeaders(nil), b.AppendHeaders(nil), func(a, b batch.RecordHeader) bool { return same(a.Key, b.Key) && same(a.Value, b.Value) })
 }

@@ -23,7 +23,7 @@ type Peeked struct {
 
 // Peek describes a topic, and calls visit for each of its records unless that is nil. warn is as in Backup.
 func Peek(ctx context.Context, opts Options, warn func(string), name string, visit func(*batch.Record)) (found Peeked, _ error) {
-	r := &replay{Options: opts, Backup: Backup{Warn: warn}}
+	r := newReplay(opts, Backup{Warn: warn}, nil)
 	err := r.watch(ctx, func(ctx context.Context) error {
 		err := r.describeTopic(ctx, name, &found)
 		for number := 0; err == nil && number < found.Partitions; number++ {

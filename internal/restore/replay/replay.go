@@ -20,7 +20,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -76,7 +75,7 @@ type Backup struct {
 	// Topics must be sorted by name.
 	Topics  []Topic
 	Commits []Commit
-	// SourceFlags is as in restore.Options.
+	// SourceFlags is backup.Medium.Flags.
 	SourceFlags string
 	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.
 	Warn     func(string)
@@ -144,15 +143,20 @@ type replay struct {
 	topics               []*topic
 	parts                []*partition
 	sendLimit, readLimit byterate.Limit
-	// view is nil if the metadata must be read again. viewing guards it.
-	view    *view
-	viewing sync.Mutex
+	leaders              *cluster.Leaders
 	// steps grows with all progress. failure is the error of the last attempt, or nil.
 	steps   atomic.Int64
 	failure atomic.Pointer[error]
 	report  Report
 	// gaveWay is set if the restore has left its unfilled topics to somebody else, and holds none of them.
 	gaveWay bool
+}
+
+func newReplay(opts Options, backup Backup, journal *Journal) *replay {
+	return &replay{
+		Options: opts, Backup: backup, journal: journal, leaders: cluster.NewLeaders(opts.Cluster.Metadata, 0),
+		sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}},
+	}
 }
 
 // topic is a topic that is being restored.
@@ -208,10 +212,7 @@ type partition struct {
 // Run restores a backup, or goes on with the restore in the journal. If only some groups have failed, it returns both a
 // report and an error.
 func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*Report, error) {
-	r := &replay{
-		Options: opts, Backup: backup, journal: journal, sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate),
-		report: Report{Left: map[string]error{}},
-	}
+	r := newReplay(opts, backup, journal)
 	if err := r.watch(ctx, r.plan); err != nil {
 		return nil, err
 	}

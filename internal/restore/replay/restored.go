@@ -59,7 +59,7 @@ func FindRestored(ctx context.Context, opts Options, journal *Journal, name stri
 	if t == nil {
 		return nil, nil
 	}
-	r := &replay{Options: opts, journal: journal}
+	r := newReplay(opts, Backup{}, journal)
 	err = r.watch(ctx, func(ctx context.Context) (err error) {
 		found, err = r.findRestored(ctx, &topic{topicState: t})
 		return err

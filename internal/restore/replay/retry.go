@@ -16,25 +16,35 @@ import (
 func (r *replay) retry(ctx context.Context, attempt func() error) error {
 	// The work of an attempt grows with the partitions.
 	pauses := cluster.Backoff{First: 10*time.Millisecond + time.Duration(len(r.parts))*100*time.Microsecond, Most: time.Second}
-	for ctx.Err() == nil {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	gaveUp, err := pauses.Retry(ctx, func() error {
 		steps := r.steps.Load()
-		switch err := attempt(); {
-		case err == nil:
-			r.progress()
-			r.failure.Store(nil)
-			return nil
-		case ctx.Err() != nil:
-		case !cluster.IsTemporary(err):
-			return err
-		default:
+		err := attempt()
+		if err != nil && ctx.Err() == nil && cluster.IsTemporary(err) {
 			r.failure.Store(&err)
 		}
 		if r.steps.Load() != steps {
 			pauses.Reset()
 		}
-		_ = pauses.Wait(ctx) // the loop ends with the context
+		return err
+	})
+	if gaveUp {
+		return ctx.Err()
 	}
-	return ctx.Err()
+	if err == nil {
+		r.progress()
+		r.failure.Store(nil)
+	}
+	return err
+}
+
+// withMetadata is like retry, and passes each attempt the metadata and any broker.
+func (r *replay) withMetadata(ctx context.Context, attempt func(cluster.Metadata, cluster.Broker) error) error {
+	return r.retry(ctx, func() error {
+		return r.leaders.Try(ctx, func(v *cluster.View) error { return attempt(v.Metadata, v.Any) })
+	})
 }
 
 // watch calls a function, and ends its context after Timeout without progress. Before that, it says why it waits. Waiting

@@ -90,7 +90,7 @@ func (j *Journal) Sequels(topic string) (sequels []*logcopy.Sequel) {
 // ForgetDeleted removes the topics that the cluster doesn't have, so that a new round sends them whole. It
 // must be called before their records are selected.
 func ForgetDeleted(ctx context.Context, opts Options, journal *Journal, warn func(string)) error {
-	r := &replay{Options: opts, Backup: Backup{Warn: warn}, journal: journal}
+	r := newReplay(opts, Backup{Warn: warn}, journal)
 	return r.watch(ctx, func(ctx context.Context) error {
 		return r.withMetadata(ctx, func(m cluster.Metadata, _ cluster.Broker) error { return r.forgetDeleted(m) })
 	})

@@ -55,7 +55,7 @@ func (r *replay) checkStillUntouched(ctx context.Context) error {
 	if r.journal.Round == 0 {
 		return nil
 	}
-	r.forgetView() // it may lack the new partitions
+	r.leaders.Forget() // it may lack the new partitions
 	var m cluster.Metadata
 	err := r.withMetadata(ctx, func(current cluster.Metadata, _ cluster.Broker) error {
 		m = current

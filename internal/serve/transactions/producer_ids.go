@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/internal/base/system"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -28,13 +29,10 @@ type producerIDs struct {
 	distrusted bool
 }
 
-// farID is where IDs begin that counting never reaches. Clients can send any ID, and must not be able to use up the rest.
-const farID = 1 << 61
-
 func (ids *producerIDs) read(dirs []string, log *slog.Logger) {
 	ids.sameBoot = true
 	for _, dir := range dirs {
-		f, err := readFile(ids.disk, dir)
+		f, err := txnstate.ReadProducers(ids.disk, dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Warn("can't read "+layout.ProducersFile+", so new producer IDs follow the clock and the logs", slog.String("log-dir", dir), slog.Any("cause", err))
 		}
@@ -45,7 +43,7 @@ func (ids *producerIDs) read(dirs []string, log *slog.Logger) {
 
 // passOver makes sure that an ID is never given out.
 func (ids *producerIDs) passOver(id int64) {
-	if id < farID {
+	if id < txnstate.FarID {
 		ids.next = max(ids.next, id+1)
 	}
 }
@@ -57,9 +55,9 @@ func (ids *producerIDs) take(store *logstore.Store) (int64, error) {
 	if ids.next >= ids.reserved {
 		ids.passOver(time.Now().UnixMicro())
 		for _, p := range store.Partitions() {
-			ids.passOver(p.Files().HighestProducerID(farID))
+			ids.passOver(p.Files().HighestProducerID(txnstate.FarID))
 		}
-		if err := writeFiles(ids.disk, store.LogDirs(), ids.next+block, ids.sameBoot); err != nil {
+		if err := txnstate.WriteProducers(ids.disk, store.LogDirs(), ids.next+block, ids.sameBoot); err != nil {
 			return -1, err
 		}
 		ids.reserved = ids.next + block
@@ -75,7 +73,7 @@ func (ids *producerIDs) recordBoot(dirs []string) error {
 	if ids.sameBoot || ids.distrusted {
 		return nil
 	}
-	err := writeFiles(ids.disk, dirs, max(ids.next, ids.reserved), true)
+	err := txnstate.WriteProducers(ids.disk, dirs, max(ids.next, ids.reserved), true)
 	ids.sameBoot = err == nil
 	return err
 }
@@ -88,5 +86,5 @@ func (ids *producerIDs) distrustBoot(dirs []string) error {
 	if ids.sameBoot, ids.distrusted = false, true; !recorded {
 		return nil
 	}
-	return writeFiles(ids.disk, dirs, max(ids.next, ids.reserved), false)
+	return txnstate.WriteProducers(ids.disk, dirs, max(ids.next, ids.reserved), false)
 }

@@ -8,6 +8,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -51,7 +52,7 @@ func (c *Coordinator) recover() {
 
 // load reads a partition of __transaction_state.
 func (c *Coordinator) load(log *partition.Log) {
-	states, err := ReadStates(log, func(err error) {
+	states, err := txnstate.ReadStates(log, func(err error) {
 		c.log.Error("the state of a transaction is damaged, so it may be committed in some partitions only", slog.Any("cause", err))
 	})
 	if err != nil {

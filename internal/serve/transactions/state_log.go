@@ -1,19 +1,15 @@
 package transactions
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/partition"
 )
 
 // write appends a new state to __transaction_state, without a sync. With an error, the transaction is unchanged.
@@ -110,30 +106,4 @@ func (t *transaction) stateLog() (*logstore.Partition, error) {
 	}
 	t.home = coordinator.PartitionFor(t.id, int32(len(topic.Partitions)))
 	return t.c.store.FindPartition(logstore.TopicPartition{Topic: name, Partition: t.home})
-}
-
-// ReadStates returns the newest state of each transactional ID in a partition of __transaction_state. It calls damaged for
-// what it can't read, and goes on.
-func ReadStates(log *partition.Log, damaged func(error)) (map[string]coordinator.TransactionState, error) {
-	values := map[string][]byte{} // decoding all of them would take far longer
-	c := partition.Cursor{Log: log, Offset: log.LogStartOffset(), End: log.EndOffset(), Damaged: damaged}
-	defer c.Close()
-	for c.Next(func(r *batch.Record) {
-		if r.Value == nil {
-			delete(values, string(r.Key))
-		} else {
-			values[string(r.Key)] = append(values[string(r.Key)][:0], r.Value...)
-		}
-	}) {
-	}
-	states := make(map[string]coordinator.TransactionState, len(values))
-	for key, value := range values {
-		id, isID := coordinator.ParseTransactionalID([]byte(key))
-		if s, ok := coordinator.ParseTransactionState([]byte(key), value); ok && isID && s.ProducerID >= 0 {
-			states[id] = s
-		} else {
-			damaged(fmt.Errorf("%s: the record with the key %.100q is not the state of a transaction", log.Name(), key))
-		}
-	}
-	return states, cmp.Or(c.Err, log.Offline())
 }

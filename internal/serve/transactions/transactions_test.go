@@ -10,6 +10,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -196,11 +197,11 @@ func TestProducerIDsAreNew(t *testing.T) {
 	checkAbove := func(least int64) {
 		t.Helper()
 		id, err := s.NewProducerID()
-		if last = id; err != nil || id <= least || id >= farID {
+		if last = id; err != nil || id <= least || id >= txnstate.FarID {
 			t.Fatalf("got %d, want more than %d: %v", id, least, err)
 		}
 	}
-	if IsUsed(disk.OS{}, s.store) {
+	if txnstate.IsUsed(disk.OS{}, s.store.LogDirs()) {
 		t.Error("a new store counts as used")
 	}
 	checkAbove(time.Now().UnixMicro() - 1)
@@ -213,7 +214,7 @@ func TestProducerIDsAreNew(t *testing.T) {
 	checkAbove(inLog)
 	s.must(s.store.DeleteTopic("a"))
 	s = s.kill()
-	if checkAbove(last); !IsUsed(disk.OS{}, s.store) || NextProducerID(disk.OS{}, s.store.LogDirs(), s.log.Logger()) <= last {
+	if checkAbove(last); !txnstate.IsUsed(disk.OS{}, s.store.LogDirs()) || txnstate.NextProducerID(disk.OS{}, s.store.LogDirs()) <= last {
 		t.Error("the file doesn't cover the last ID")
 	}
 	// Later releases must read this text, too.

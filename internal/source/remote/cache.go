@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/system"
 	"klogfs/logstore"
 )
 
@@ -53,13 +53,10 @@ func newRing(dir string, limit int64) (*ring, error) {
 	err := os.MkdirAll(dir, 0o700)
 	var file *os.File
 	if err == nil {
-		file, err = os.CreateTemp(dir, "klogfs-cache-")
+		file, err = system.CreateUnlinked(dir, "klogfs-cache-")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", logstore.ErrCacheDir, err)
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		return nil, errors.Join(err, file.Close())
 	}
 	return &ring{file: file, limit: limit}, nil
 }

@@ -3,9 +3,9 @@ package replicas
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"klogfs/batch"
+	"klogfs/internal/kafka/properties"
 	"klogfs/internal/source"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
@@ -96,7 +96,7 @@ func (g *getter) mayBeCompacted() bool {
 	file, err := layout.ReadFile(g.set.disk, filepath.Join(g.log.LogDir(), layout.CleanerFile)) // a broker may have changed it
 	offsets, malformed := layout.ParseOffsets(file)
 	_, may := offsets[tp]
-	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || strings.Contains(g.set.TopicConfig(t)["cleanup.policy"].Value, "compact") {
+	if t := g.set.Catalog(false).ByName[tp.Topic]; t == nil || properties.Compacts(g.set.TopicConfig(t)["cleanup.policy"].Value) {
 		may = true
 	} else if err != nil || malformed != nil {
 		may = !g.log.Dir.Marked() && !g.log.Dir.Mirror

@@ -18,7 +18,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/serve/transactions"
+	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/test/console"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
@@ -76,7 +76,7 @@ func commitHalf(t *testing.T, dir, id string) {
 	store := teststore.Open(t, dir, logstore.Options{})
 	defer teststore.Close(t, store)
 	log := teststore.Partition(t, store, layout.TransactionsTopic+"-0")
-	states, err := transactions.ReadStates(log.Files(), func(err error) { t.Error(err) })
+	states, err := txnstate.ReadStates(log.Files(), func(err error) { t.Error(err) })
 	s := states[id]
 	s.Status = coordinator.PrepareCommit
 	value, invalid := s.Value()

@@ -1,4 +1,4 @@
-package verdict
+package backup
 
 import (
 	"cmp"
@@ -13,13 +13,13 @@ import (
 
 // RequireOneBackup returns an error unless some directories are the disks of brokers or of one store. Otherwise the age of
 // one would pass for that of the others.
-func RequireOneBackup(d disk.FS, dirs []string) error {
+func (m Medium) RequireOneBackup(dirs []string) error {
 	if len(dirs) == 1 {
 		return nil
 	}
 	var earlier []part
 	for _, dir := range dirs {
-		p := readPart(d, dir)
+		p := readPart(m.Disk(), dir)
 		for _, other := range earlier {
 			if !p.goesWith(other) {
 				return fmt.Errorf("%s and %s aren't parts of one backup: check each by itself", other.dir, dir)
@@ -79,4 +79,9 @@ func (p part) goesWith(other part) bool {
 }
 
 // overlap reports whether two sorted lists have a common entry.
-func overlap(a, b []string) bool { return len(without(a, b)) < len(a) }
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(entry string) bool {
+		_, found := slices.BinarySearch(b, entry)
+		return found
+	})
+}

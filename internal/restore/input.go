@@ -11,23 +11,25 @@ import (
 	"strings"
 	"syscall"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
-	"klogfs/internal/mirror"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 	"klogfs/logstore/metalog"
 	"klogfs/logstore/partition"
 )
 
-// backup is what is restored.
-type backup struct {
-	medium
-	store *logstore.Store
+// input is the part of a backup that is restored.
+type input struct {
+	medium backup.Medium
+	store  *logstore.Store
+	// contents has all topics of the backup. mirrorFiles is nil unless it is a mirror.
+	contents    *backup.Contents
+	mirrorFiles *backup.Mirror
 	// alone has single log directories of store, if replicas that it doesn't show are needed.
 	alone map[string]*logstore.Store
 	warn  func(string)
@@ -116,7 +118,7 @@ func (t *topic) indexInterval() int {
 }
 
 // part returns a partition, or nil if it isn't restored.
-func (b *backup) part(topic string, number int32) *part {
+func (b *input) part(topic string, number int32) *part {
 	if t := b.topics[topic]; t != nil && number >= 0 && number < t.partitions {
 		return t.parts[number]
 	}
@@ -124,7 +126,7 @@ func (b *backup) part(topic string, number int32) *part {
 }
 
 // openBackup opens a backup, and takes the logs of the selected topics as they are.
-func openBackup(ctx context.Context, opts Options) (*backup, error) {
+func openBackup(ctx context.Context, opts Options) (*input, error) {
 	b, err := describeBackup(ctx, opts, true)
 	if err != nil {
 		return nil, err
@@ -138,7 +140,7 @@ func openBackup(ctx context.Context, opts Options) (*backup, error) {
 }
 
 // freezeLogs takes the logs of the selected topics as they are.
-func (b *backup) freezeLogs(ctx context.Context) error {
+func (b *input) freezeLogs(ctx context.Context) error {
 	if file, err := b.store.RootFile(layout.RecoveryPointFile); err == nil {
 		b.recoveryPoints, _ = layout.ParseOffsets(file.Content) // verify reports errors of the file
 	}
@@ -154,45 +156,35 @@ func (b *backup) freezeLogs(ctx context.Context) error {
 }
 
 // describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.
-func describeBackup(ctx context.Context, opts Options, wait bool) (_ *backup, err error) {
+func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err error) {
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &backup{medium: opts.newMedium(), warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
-	if b.store, err = b.openReadOnly(opts.Backup); err != nil {
+	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
+	if b.store, err = b.medium.OpenStore(opts.Backup, nil); err != nil {
 		return nil, err
 	}
 	for _, warning := range b.store.AdoptionWarnings() {
 		b.warn(warning)
 	}
-	b.inUse = slices.ContainsFunc(b.store.LogDirs(), b.hasWriter)
+	b.inUse = b.medium.InUse(b.store.LogDirs())
 	if wait {
 		err = b.chooseMoment(ctx, opts)
 	}
 	if err == nil {
 		err = b.findTopics(opts.Topics, opts.Rename)
 	}
-	if err := cmp.Or(b.failure(), err); err != nil {
+	if err := cmp.Or(b.medium.Failure(), err); err != nil {
 		b.close()
 		return nil, err
 	}
 	return b, nil
 }
 
-// hasWriter reports whether another process may write to a log directory.
-func (m medium) hasWriter(dir string) bool {
-	if m.bucket != nil {
-		s, err := status.Read(m.disk, m.lockedDir(dir))
-		return err == nil && s.Running
-	}
-	locked, err := m.disk.Locked(filepath.Join(m.lockedDir(dir), logdir.LockFile))
-	return locked || err != nil
-}
-
 // changes reports whether the files may change while they are read. Those of a bucket's state never do.
-func (b *backup) changes() bool { return b.inUse && b.bucket == nil }
+func (b *input) changes() bool { return b.inUse && !b.medium.IsBucket() }
 
-func (b *backup) close() {
+func (b *input) close() {
 	for _, p := range b.parts {
 		if p.log != nil {
 			p.log.Close()
@@ -204,7 +196,7 @@ func (b *backup) close() {
 	}
 }
 
-func (b *backup) freeze(_ context.Context, p *part) (err error) {
+func (b *input) freeze(_ context.Context, p *part) (err error) {
 	switch {
 	case p.Topic == layout.TransactionsTopic:
 		p.log = logcopy.Empty(0)
@@ -222,23 +214,23 @@ func (b *backup) freeze(_ context.Context, p *part) (err error) {
 }
 
 // findTopics finds the selected topics and their partitions.
-func (b *backup) findTopics(selection mirror.Selection, names map[string]string) error {
+func (b *input) findTopics(selection status.Selection, names map[string]string) error {
 	logs := map[layout.TopicPartition]*partition.Log{}
 	for _, p := range b.store.Partitions() {
 		logs[p.TopicPartition()] = p.Files()
 	}
-	if err := b.describe(logs); err != nil {
+	if err := b.describe(); err != nil {
 		return err
 	}
-	if unmatched := selection.Unmatched(slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
+	if unmatched := backup.Unmatched(selection.Include, slices.Collect(maps.Keys(b.topics))); len(unmatched) > 0 {
 		return fmt.Errorf("the backup has no topic %s: klogfs topic list --log-dirs %s%s lists its topics%s",
-			strings.Join(unmatched, ", "), shellDirs(b.store.LogDirs()...), b.flags, b.adviseOfDeleted(b.store.LogDirs()[0], unmatched))
+			strings.Join(unmatched, ", "), shellDirs(b.store.LogDirs()...), b.medium.Flags, adviseOfDeleted(b.medium, b.store.LogDirs()[0], unmatched))
 	}
-	warnOf(b.warn, mirror.Selection{Include: selection.Exclude}.Unmatched(slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
+	warnOf(b.warn, backup.Unmatched(selection.Exclude, slices.Collect(maps.Keys(b.topics))), "--exclude %s matches no topic")
 	b.unselected = map[string]bool{}
 	maps.DeleteFunc(b.topics, func(name string, _ *topic) bool {
 		if isInternal(name) {
-			return !mirror.Selection{Exclude: selection.Exclude}.Has(name)
+			return !status.Selection{Exclude: selection.Exclude}.Has(name)
 		}
 		b.unselected[name] = !selection.Has(name)
 		return b.unselected[name]
@@ -246,7 +238,7 @@ func (b *backup) findTopics(selection mirror.Selection, names map[string]string)
 	b.leaveOutRemoteMetadata()
 	b.warnOfDefaultSettings()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(b.topics)), func(name string) bool { return !isInternal(name) }) {
-		return fmt.Errorf("%s has no topics to restore%s", shellDirs(b.store.LogDirs()...), b.adviseOfDeleted(b.store.LogDirs()[0], nil))
+		return fmt.Errorf("%s has no topics to restore%s", shellDirs(b.store.LogDirs()...), adviseOfDeleted(b.medium, b.store.LogDirs()[0], nil))
 	}
 	if err := b.rename(names); err != nil {
 		return err

@@ -1,4 +1,4 @@
-package verdict
+package backup
 
 import (
 	"errors"
@@ -9,14 +9,14 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/logstore/inventory"
-	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/logdir"
 )
 
 // RequireLogDirs returns an error unless each directory is a log directory. An empty one isn't: it may be the mount
 // point of a disk that isn't mounted. A store or a mirror without topics is.
-func RequireLogDirs(d disk.FS, dirs []string) error {
+func (m Medium) RequireLogDirs(dirs []string) error {
+	d := m.Disk()
 	for _, dir := range dirs {
 		path, err := location.Abs(dir)
 		if err != nil {
@@ -38,7 +38,8 @@ func RequireLogDirs(d disk.FS, dirs []string) error {
 
 // RequireUnmerged returns an error if a copy to a file system that ignores case has merged topics, and warnings if it may
 // have. The files can be intact nonetheless. topics selects the topics.
-func RequireUnmerged(d disk.FS, dirs []string, topics func(name string) bool) (warnings []string, _ error) {
+func (m Medium) RequireUnmerged(dirs []string, topics func(name string) bool) (warnings []string, _ error) {
+	d := m.Disk()
 	for _, dir := range dirs {
 		entries, err := d.ListDirs(dir)
 		if err != nil {
@@ -51,7 +52,7 @@ func RequireUnmerged(d disk.FS, dirs []string, topics func(name string) bool) (w
 		if !ignores {
 			continue
 		}
-		store, err := logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true, Topics: topics})
+		store, err := m.OpenStore(dirs, topics)
 		if err != nil {
 			return nil, err
 		}

@@ -1,16 +1,17 @@
-package verdict
+package backup_test
 
 import (
 	"os"
 	"path/filepath"
 	"testing"
 
+	"klogfs/internal/backup"
 	"klogfs/internal/test/fixture"
-	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
 func TestRequireOneBackup(t *testing.T) {
+	topicID, otherID := layout.NewUUID(), layout.NewUUID()
 	broker := func(node, partition string) string {
 		dir := t.TempDir()
 		fixture.MkdirAll(t, filepath.Join(dir, partition))
@@ -34,9 +35,9 @@ func TestRequireOneBackup(t *testing.T) {
 		"copies of a store":  {store(topicID, "t-0"), store(topicID, "t-0"), false},
 		"two stores":         {store(topicID, "t-0"), store(otherID, "t-1"), false},
 		"store and broker":   {store(topicID, "t-0"), broker("1", "t-1"), false},
-		"two mirrors":        {testMirror{}.write(t), testMirror{}.write(t), false},
+		"two mirrors":        {openMirror(t).Dir(), openMirror(t).Dir(), false},
 	} {
-		if err := RequireOneBackup(disk.OS{}, []string{tt.a, tt.b}); (err == nil) != tt.one {
+		if err := (backup.Medium{}).RequireOneBackup([]string{tt.a, tt.b}); (err == nil) != tt.one {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}

@@ -1,0 +1,6 @@
+package properties
+
+import "strings"
+
+// Compacts reports whether a value of cleanup.policy turns on compaction.
+func Compacts(policy string) bool { return strings.Contains(policy, "compact") }
