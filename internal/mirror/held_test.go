@@ -196,16 +196,16 @@ func TestStatesWaitForRefill(t *testing.T) {
 		}
 		for _, number := range w.states()[before-1:] {
 			w.readState(number, func(s *state) {
-				if !strings.Contains(strings.Join(s.status.Problems, "\n"), "a-0: groups may be ahead") {
-					t.Errorf("after a restart, state %d has the problems %q", number, s.status.Problems)
+				if !s.status.GroupsMayBeAhead || !strings.Contains(strings.Join(s.status.Problems, "\n"), "a-0: groups may be ahead") {
+					t.Errorf("after a restart, state %d has the status %+v", number, s.status)
 				}
 			})
 		}
 		w.do(func() { l.mute = false })
 		w.pass(2 * time.Minute)
 		w.readNewest(func(s *state) {
-			if w.checkState(s); len(s.status.Problems) > 0 {
-				t.Errorf("in the end, the problems are %q", s.status.Problems)
+			if w.checkState(s); len(s.status.Problems) > 0 || s.status.GroupsMayBeAhead {
+				t.Errorf("in the end, the status is %+v", s.status)
 			}
 		})
 	})

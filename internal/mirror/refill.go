@@ -34,14 +34,15 @@ type refill struct {
 // unknownOffset is the offset for a log without a history in this run, until narrowRefills has read the groups.
 const unknownOffset = math.MaxInt64
 
-// mayBeAhead ends the problem of a state that hasn't waited for some logs. The next run looks for it.
-const mayBeAhead = "groups may be ahead of the records until these have been copied"
+// aheadInOldStatus ends a problem in the statuses of releases without status.Status.GroupsMayBeAhead. It is stored data: never
+// change it.
+const aheadInOldStatus = "groups may be ahead of the records until these have been copied"
 
 // logsWithAllRecords returns the names of the logs that a status vouches for: no group is ahead of them. That of an
-// uploaded directory vouches for none. Nor does one with the problem mayBeAhead, because that names only some.
+// uploaded directory vouches for none. Nor does one whose groups may be ahead, because it doesn't say of which logs.
 func logsWithAllRecords(last *status.Status) map[string]bool {
-	flagged := slices.ContainsFunc(last.Problems, func(problem string) bool { return strings.HasSuffix(problem, mayBeAhead) })
-	if last.Bucket == nil || flagged {
+	saysAhead := func(problem string) bool { return strings.HasSuffix(problem, aheadInOldStatus) }
+	if last.Bucket == nil || last.GroupsMayBeAhead || slices.ContainsFunc(last.Problems, saysAhead) {
 		return nil
 	}
 	names := make(map[string]bool, len(last.Partitions))
