@@ -64,17 +64,19 @@ test-portable:
 	@$(GOTEST) -tags portable $(filter-out ./logstore/,$(PORTABLE))
 	@$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore
 
-# Tests of packages and of brokers run only if they are for this tier, or have random kills and reads.
-soak: NOT_SOAKED = TestInstall|TestLintScripts|TestRelease/(Static|Darwin|Lintian|Debian|RPMAndArchive|Compose|Cluster)
+# The containers of internal/dist have a copy of each mount, so they don't run beside other tests.
+soak: export KLOGFS_SEED := $(or $(KLOGFS_SEED),$(shell date +%s))
 soak:
-	@set -eu; seed=$${KLOGFS_SEED:-$$(date +%s)}; echo "To repeat this input: make soak KLOGFS_SEED=$$seed"; \
-	pkgs=$$($(GO) list $(PACKAGES)); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 3h -skip '$(NOT_SOAKED)' $$(echo "$$pkgs" | grep -vx klogfs/internal/test/interop); \
-	KLOGFS_SOAK=1 KLOGFS_SEED=$$seed $(GOTEST) -timeout 1h -run 'TestLiveBroker|TestMirrorOfCluster/Kills|TestEverydayPrograms' ./internal/test/interop
-	@$(MAKE) --no-print-directory fuzz
+	@echo "To repeat this input: make soak KLOGFS_SEED=$$KLOGFS_SEED"
+	@set -eu; pkgs=$$($(GO) list $(PACKAGES)); \
+	for some in "$$(echo "$$pkgs" | grep -vx klogfs/internal/dist)" "$$(echo "$$pkgs" | grep -x klogfs/internal/dist)"; do \
+		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) -timeout 3h $$some; \
+	done
+	@$(MAKE) --no-print-directory race fuzz
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
 # runs the long tests, too.
+race: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 race:
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
 
@@ -147,5 +149,6 @@ bench:
 demo: build
 	@PATH="$(CURDIR)/bin:$$PATH" examples/quickstart.sh --stay
 
+# Also removes the test programs that toolexec.sh keeps. Downloads stay.
 clean:
-	rm -rf bin dist
+	rm -rf bin dist "$${XDG_CACHE_HOME:-$$HOME/.cache}/klogfs-test/linked"

@@ -49,6 +49,7 @@ func testBucketService(t *testing.T, s *system, addresses []string) {
 
 // testContainers runs the section on containers of docs/service.md and the example of a pod, with a Podman that shares nothing with the user's.
 func testContainers(t *testing.T, source string, broker *kafkatest.Broker) {
+	fixture.Soak(t)
 	fixture.Require(t, "/dev/fuse", "root", "podman", "runc", "catatonit", "busybox", "ldd")
 	dir := t.TempDir()
 	isolatePodman(t, dir)

@@ -12,6 +12,7 @@ import (
 // testCompose runs examples/compose.yaml, with one client in another container and one on the host. That host has namespaces
 // of its own. So its port 9092 is free, Podman's bridge doesn't change this machine's network, and no process is left.
 func testCompose(t *testing.T, dist string) {
+	fixture.Soak(t)
 	fixture.Require(t, "root", "podman", "podman-compose", "runc", "iptables", "ip", "unshare", "kcat", "jq",
 		"/usr/lib/podman/netavark", "/usr/lib/podman/aardvark-dns")
 	dir := t.TempDir()

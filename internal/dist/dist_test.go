@@ -18,17 +18,28 @@ import (
 // --daemon --syslog --wait-for-lock, and report success only with -v. Their exit code is 1 for a wrong option, and 32 for
 // other errors. --syslog logs to /dev/log with the severity of each message; if nothing listens there, klogfs says so and
 // mounts anyway. umount(8) may return before the store is closed, but systemd waits for that.
+//
+// Other platforms than linux/amd64, emulators and Podman are left to make soak.
 func TestRelease(t *testing.T) {
 	fixture.Long(t)
 	fixture.Require(t, "make", "bash", "tar", "gzip", "sha256sum")
-	source := copySource(t, "linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64")
+	platforms := []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
+	t.Setenv("SYSTEMS", "")
+	t.Setenv("ARCHES", "")
+	if !fixture.Soaking() {
+		platforms = platforms[:1]
+		t.Setenv("SYSTEMS", "linux")
+		t.Setenv("ARCHES", "amd64")
+	}
+	source := copySource(t, platforms...)
 	host(t, source, "go tool -modfile=internal/tools/nfpm.mod -n nfpm")
 	shell := console.NewShell(t, source, append(os.Environ(), "LC_ALL=C"))
 	shell.MustRun(t, console.Load(t, "docs/install.md", "Build the packages")...)
 	dist := filepath.Join(source, "dist")
 
 	t.Run("Reproducible", func(t *testing.T) { testReproducible(t, dist) })
-	t.Run("Static", func(t *testing.T) { testStatic(t, dist) })
+	t.Run("Static", func(t *testing.T) { testStatic(t, dist, "amd64", elf.EM_X86_64) })
+	t.Run("ARM64", func(t *testing.T) { testARM64(t, dist) })
 	t.Run("Darwin", func(t *testing.T) { testDarwin(t, dist) })
 	t.Run("Lintian", func(t *testing.T) {
 		fixture.Require(t, "lintian")
@@ -69,33 +80,35 @@ func testReproducible(t *testing.T, dist string) {
 	host(t, dist, `diff -r . "$0"`, again)
 }
 
-func testStatic(t *testing.T, dist string) {
-	for arch, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
-		names, _ := filepath.Glob(filepath.Join(dist, "klogfs-*-linux-"+arch))
-		if len(names) != 1 {
-			t.Fatalf("binaries for %s: %q", arch, names)
-		}
-		f, err := elf.Open(names[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if f.Machine != machine || f.Section(".interp") != nil || f.Section(".dynamic") != nil {
-			t.Errorf("%s is for %v, or is not static", names[0], f.Machine)
-		}
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
+func testStatic(t *testing.T, dist, arch string, machine elf.Machine) {
+	names, _ := filepath.Glob(filepath.Join(dist, "klogfs-*-linux-"+arch))
+	if len(names) != 1 {
+		t.Fatalf("binaries for %s: %q", arch, names)
 	}
-	t.Run("RunARM64", func(t *testing.T) {
-		fixture.Require(t, "/dev/fuse", "root", "qemu-aarch64-static")
-		host(t, t.TempDir(), `qemu-aarch64-static "$0"/klogfs-*-linux-arm64 mount data mnt & trap 'kill $!; wait $!' EXIT
-			until [ -e mnt/README ]; do kill -0 $!; sleep 0.05; done
-			mkdir mnt/t-0; seq 1000 > mnt/t-0/write; seq 1000 | cmp - mnt/t-0/values`, dist)
-	})
+	f, err := elf.Open(names[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f.Machine != machine || f.Section(".interp") != nil || f.Section(".dynamic") != nil {
+		t.Errorf("%s is for %v, or is not static", names[0], f.Machine)
+	}
+	if err := f.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func testARM64(t *testing.T, dist string) {
+	fixture.Soak(t)
+	testStatic(t, dist, "arm64", elf.EM_AARCH64)
+	fixture.Require(t, "/dev/fuse", "root", "qemu-aarch64-static")
+	host(t, t.TempDir(), `qemu-aarch64-static "$0"/klogfs-*-linux-arm64 mount data mnt & trap 'kill $!; wait $!' EXIT
+		until [ -e mnt/README ]; do kill -0 $!; sleep 0.05; done
+		mkdir mnt/t-0; seq 1000 > mnt/t-0/write; seq 1000 | cmp - mnt/t-0/values`, dist)
 }
 
 // testDarwin checks what can be checked without a Mac. The archives have no files for systemd or mount(8).
 func testDarwin(t *testing.T, dist string) {
+	fixture.Soak(t)
 	for arch, cpu := range map[string]macho.Cpu{"amd64": macho.CpuAmd64, "arm64": macho.CpuArm64} {
 		name := host(t, dist, `ls klogfs-*-darwin-$0`, arch)
 		f, err := macho.Open(filepath.Join(dist, name))

@@ -10,7 +10,7 @@ import (
 
 // TestNEON runs the tests of the scan for arm64 in an emulator.
 func TestNEON(t *testing.T) {
-	fixture.Long(t)
+	fixture.Soak(t)
 	const emulator = "qemu-aarch64-static"
 	fixture.Require(t, "go", emulator)
 	// With -trimpath, the test shares the compiled standard library with make dist.

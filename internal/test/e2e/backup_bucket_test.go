@@ -24,6 +24,7 @@ const fillOld = `klogfs topic create $OLD --topic big; klogfs topic create $OLD 
 
 // TestBackupInBucket checks that check, serve and each kind of restore read a bucket, also an earlier state of it.
 func TestBackupInBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(fillOld + `mirror --once $OLD $B; sleep 1.1; date +%FT%T.%3NZ -u > then; sleep 1.1
@@ -81,6 +82,7 @@ func TestIntoExistingFromBucket(t *testing.T) {
 
 // TestResumeAsOf checks that a relative time doesn't take an unfinished restore to a later state.
 func TestResumeAsOf(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must("klogfs topic create $OLD --topic t; seq 3000 | klogfs produce $OLD t; mirror --once $OLD $B; sleep 1.1")
@@ -100,6 +102,7 @@ func TestResumeAsOf(t *testing.T) {
 
 // TestSchemasFromBucket checks that the schemas of a backup are compared with the cluster's, and restored.
 func TestSchemasFromBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(`klogfs topic create $OLD --topic _schemas --config cleanup.policy=compact; klogfs topic create $OLD --topic payments
@@ -124,6 +127,7 @@ func examplesOfSchemas(t *testing.T) string {
 
 // TestSetAsideInBucket checks that the printed command brings back what the cluster has deleted early.
 func TestSetAsideInBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(`klogfs topic create $OLD --topic ledger; klogfs topic create $OLD --topic gone
@@ -208,6 +212,7 @@ func TestFailingBucket(t *testing.T) {
 
 // TestServeDuringOutage checks that clients get errors that they retry.
 func TestServeDuringOutage(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(fillOld + "mirror --once $OLD $B")
@@ -232,6 +237,7 @@ func TestServeDuringOutage(t *testing.T) {
 
 // TestInterruptedWaitForBucket checks that Ctrl-C ends a command whose first or a later request hangs.
 func TestInterruptedWaitForBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(fillOld + "mirror --once $OLD $B")

@@ -14,6 +14,7 @@ import (
 // broker's log directory, except preallocated space, files that are being deleted, and the lock
 // file.
 func TestCopyOfABroker(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "rsync")
 	logs := fixture.Unpack(t, "logs")

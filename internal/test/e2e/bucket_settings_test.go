@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 	"klogfs/internal/test/s3test"
 )
@@ -70,6 +71,7 @@ func (s *bucketSite) refuses(t *testing.T, env []string, script, want string) {
 
 // TestBucketBadSettings: a mirror that would run for ever ends with the cause and the remedy, and leaves the bucket as it was.
 func TestBucketBadSettings(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	site := newBucketSite(t, s3test.Start(t))
 	refuse := func(fault s3test.Fault) func(*s3test.Server) {

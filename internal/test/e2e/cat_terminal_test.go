@@ -23,6 +23,7 @@ func startCat(t *testing.T, env, args string) *terminal {
 // turns off that default. On a terminal or with --color always, control characters other than tabs and newlines are shown as
 // \xHH.
 func TestCatInTerminal(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()
 	point := mount(t, "-c", "log.retention.ms=-1", t.TempDir())
@@ -52,6 +53,7 @@ func TestCatInTerminal(t *testing.T) {
 // TestCatProgress makes searches slow, first by a mount that hangs, and then by an expression that takes minutes. A search
 // that takes over a second shows its progress if standard error is a terminal, and erases it at the end.
 func TestCatProgress(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "tmux", "bash")
 	t.Parallel()
 	dir := t.TempDir()

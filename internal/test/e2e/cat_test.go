@@ -139,6 +139,7 @@ func TestCatOutOfOrder(t *testing.T) {
 // TestCatAsOtherUser searches without root: a directory that the user can only read, and a mount whose directory the user
 // can't read at all. klogfs then reads the mount's raw/, which is slower. So does --follow.
 func TestCatAsOtherUser(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()

@@ -114,10 +114,11 @@ func checkCat(t *testing.T, partitions [][]consumed, keep func(consumed) bool, a
 // TestCatBrokerTruth compares klogfs cat on a broker's directories with what consumers got from that broker. Records of
 // message format 0 have no timestamps, so --since leaves them out, and --until doesn't.
 func TestCatBrokerTruth(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	truth, logs, killed := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs"), fixture.Unpack(t, "killed")
 	before, beforeKilled := fixture.States(t, logs), fixture.States(t, killed)
-	for _, isolation := range fixture.Sample([]string{"read_uncommitted", "read_committed"}, 2) {
+	for _, isolation := range []string{"read_uncommitted", "read_committed"} {
 		partitions := readTruth(t, truth, isolation)
 		check := func(keep func(consumed) bool, args ...string) {
 			t.Helper()

@@ -20,6 +20,7 @@ import (
 // during recovery. They must get no error. Each acknowledged record must be there once, and each transaction whole, with its
 // offset, or not at all.
 func TestKillWithClients(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	rng := fixture.Rand(4)
 	const killsPerStore = 50
@@ -75,6 +76,7 @@ func (c *clients) awaitTransaction() {
 // TestPowerCutWithClients is like TestPowerCut, for the producers of TestKillWithClients. Only the topic of the idempotent
 // ones has flush.messages=1. After each power failure, the transactional ones try to commit what they had open.
 func TestPowerCutWithClients(t *testing.T) {
+	fixture.Long(t)
 	require(t, append(powercut.Needs, "bash")...)
 	const cutsPerRecording, recordingsPerDisk = 10, 5
 	rng := fixture.Rand(5)
@@ -151,6 +153,7 @@ func (c *clients) startAfterCut(moment int64, content *os.File) (map[string]acke
 // TestRestoreUnderClients restores a store while its producers work, and after its daemon was killed. Each result must
 // have what was acknowledged before, and only whole transactions with their offsets.
 func TestRestoreUnderClients(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	rng, c, store, point := fixture.Rand(6), newClients(t), t.TempDir(), t.TempDir()
 	flags := append(c.mountFlags(), "-c", "log.cleaner.enable=false") // it could remove the commits of the moment, which gets a warning

@@ -25,6 +25,7 @@ const (
 // GNU, busybox and uutils coreutils. The cp of uutils opens write.blob twice, and changes its mode while it is open. That
 // stores one value, and the mode stays.
 func TestCookbook(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "jq")
 	for _, kind := range toolKinds {
 		t.Run(kind, func(t *testing.T) {

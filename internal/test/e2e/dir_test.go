@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/test/fixture"
 )
 
 // dirEntry is an entry that getdents(2) has returned. After a seek to its position, getdents
@@ -48,6 +50,7 @@ func seekDir(t *testing.T, fd int, position int64) {
 // TestSeekInDirectories checks that all kinds of directories can be read again, from the start and
 // from the position of any entry.
 func TestSeekInDirectories(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")

@@ -33,6 +33,7 @@ func mustRun(t *testing.T, dir, line string) string {
 // EROFS from a disk, all partitions of its log directory are offline in status.json and metrics until a write succeeds again.
 // After a failed sync, closing the store returns an error, and doesn't count as a clean stop.
 func TestFailingDisk(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "root", "mkfs.ext4", "bash", "jq")
 	if out, err := run(t, ".", "losetup -f"); err != nil {
 		fixture.Missing(t, "loop device", out)

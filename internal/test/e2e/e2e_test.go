@@ -77,18 +77,10 @@ func (f *bugDetector) Write(b []byte) (int, error) {
 // Fd lets klogfs find out whether standard error is a terminal.
 func (*bugDetector) Fd() uintptr { return uintptr(syscall.Stderr) }
 
-func TestScripts(t *testing.T) {
-	require(t, "/dev/fuse", "bash")
-	params := scriptParams(t)
-	params.Dir = "testdata/script"
-	testscript.Run(t, params)
-}
-
 // scriptParams has the commands and the environment of all scripts.
 func scriptParams(t *testing.T) testscript.Params {
 	return testscript.Params{
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"long":     long,
 			"require":  requireInScript,
 			"mounted":  mounted,
 			"ended":    ended,
@@ -128,11 +120,6 @@ type scriptTest struct{}
 // requireInScript is the script command "require NEED…". It is like require.
 func requireInScript(ts *testscript.TestScript, _ bool, args []string) {
 	fixture.Require(ts.Value(scriptTest{}).(testing.TB), args...)
-}
-
-// long is the script command "long". It leaves the script to make test-all.
-func long(ts *testscript.TestScript, _ bool, _ []string) {
-	fixture.Long(ts.Value(scriptTest{}).(testing.TB))
 }
 
 // mounted is the script command "mounted DIR". It waits until a mount has opened all logs. "! mounted DIR"

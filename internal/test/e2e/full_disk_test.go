@@ -117,6 +117,7 @@ var waysToFree = map[string]string{
 
 // TestFreeFullDisk frees a full disk through the files of a mount, again and again, also after a start on it.
 func TestFreeFullDisk(t *testing.T) {
+	fixture.Long(t)
 	for disk, attach := range map[string]string{"tmpfs": smallTmpfs, "ext4": smallExt4} {
 		for cause, fill := range map[string]string{"records": fillByRecords, "others": fillByOthers} {
 			t.Run(disk+" filled by "+cause, func(t *testing.T) {
@@ -125,7 +126,7 @@ func TestFreeFullDisk(t *testing.T) {
 					fixture.Long(t)
 				}
 				d := newSmallDisk(t, attach)
-				for round := range fixture.Size(1, 4) {
+				for round := range 4 {
 					for i, way := range []string{"records", "topic", "retention"} {
 						d.fill(fill)
 						if (round+i)%2 == 1 {
@@ -178,6 +179,7 @@ func TestUnmountFullDisk(t *testing.T) {
 // TestFreeWithoutInodes: a disk without free inodes is full, too. Records can still be deleted in all partitions, although
 // each needs a new segment for that.
 func TestFreeWithoutInodes(t *testing.T) {
+	fixture.Long(t)
 	for disk, attach := range map[string]string{"tmpfs": smallTmpfs, "ext4": smallExt4} {
 		for way, line := range waysToFree {
 			t.Run(disk+" "+way, func(t *testing.T) {

@@ -93,6 +93,7 @@ func cleanUpKilled(t *testing.T, daemon *exec.Cmd, point string) {
 // TestKillAtStart kills the daemon as soon as it has mounted. If the daemon accessed its own mount
 // at that moment, it would wait for itself and never exit.
 func TestKillAtStart(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse")
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")
@@ -116,6 +117,7 @@ func TestKillAtStart(t *testing.T) {
 // must not wait in the kernel for the lock of a directory, because the process that has the lock
 // may be waiting for the daemon.
 func TestKillDuringDeletions(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
@@ -144,6 +146,7 @@ func TestKillDuringDeletions(t *testing.T) {
 // TestTerm stops the daemon with SIGTERM during mixed work. It must stop cleanly, and the store
 // must have all acknowledged records.
 func TestTerm(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse")
 	dir := t.TempDir()
 	store, point := filepath.Join(dir, "store"), filepath.Join(dir, "mnt")

@@ -128,6 +128,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 
 // TestPromtool checks the metrics, the rules and all queries of the dashboard with promtool.
 func TestPromtool(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash", "promtool")
 	for _, text := range [][]byte{scrape(t), scrapeServe(t)} {
 		cmd := exec.Command("promtool", "check", "metrics")
@@ -154,6 +155,7 @@ func TestPromtool(t *testing.T) {
 
 // TestMonitoringPage runs the commands in docs/monitoring.md.
 func TestMonitoringPage(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "bash", "curl")
 	dir := t.TempDir()

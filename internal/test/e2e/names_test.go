@@ -98,6 +98,7 @@ func (s namesSite) removals(t *testing.T) []removal {
 // TestRemovedNames checks that no program finds a name once the change that removes it has returned, although the
 // kernel has just cached it.
 func TestRemovedNames(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	t.Run("private", func(t *testing.T) { checkRemovals(t, newNamesSite(t)) })
 	t.Run("allow-other", func(t *testing.T) { // the kernel checks permissions, and asks klogfs less
@@ -114,7 +115,7 @@ func checkRemovals(t *testing.T, s namesSite) {
 	for _, r := range s.removals(t) {
 		for how, use := range uses {
 			// The first use that fails makes the kernel drop the names above it, so each name gets a topic of its own.
-			for _, name := range fixture.Sample(strings.Fields(r.gone), 4) {
+			for _, name := range strings.Fields(r.gone) {
 				topics++
 				topic := fmt.Sprint("t", topics)
 				mustRun(t, s.store, strings.ReplaceAll(create, "@", topic))

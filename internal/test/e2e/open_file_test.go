@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"klogfs/internal/test/fixture"
 )
 
 // openedFile is an open file with its original content.
@@ -78,6 +80,7 @@ func (f *openedFile) check() (err error) {
 // open returns the new content, with the same inode number. So a lock (flock, fcntl) on such a file doesn't affect programs
 // that open it after a change.
 func TestOpenFilesKeepTheirContent(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()
 	point := filepath.Join(dir, "mnt")

@@ -33,6 +33,7 @@ func checkSegmentReads(t *testing.T, point, store, passthrough string) {
 // TestStackedLogDir reads segments on overlayfs, where the kernel can't read them directly. The
 // content must be the same.
 func TestStackedLogDir(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash", "jq")
 	dir := t.TempDir()
@@ -59,6 +60,7 @@ const nobody = 65534
 // TestNotRoot mounts as a user who isn't root. klogfs then uses fusermount, and the kernel can't
 // read segments directly. The content must be the same.
 func TestNotRoot(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "root", "bash", "jq", "fusermount3", "unshare", "setpriv")
 	dir := t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir

@@ -13,6 +13,7 @@ import (
 )
 
 func TestReadBucketFollows(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	h := newHandMirror(t)
 	log := h.addTopic("a", 1)[0]
@@ -48,6 +49,7 @@ func TestReadBucketFollows(t *testing.T) {
 }
 
 func TestReadBucketRefusals(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	h := newHandMirror(t)
 	h.add(h.addTopic("a", 1)[0], "x")
@@ -96,6 +98,7 @@ func refuseAll(s3test.Request) s3test.Fault {
 }
 
 func TestReadBucketOutage(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	h := newHandMirror(t)
 	fixture.WriteFile(t, h.dir+"/want", []byte(h.addLines(h.addTopic("a", 1)[0], 100)))
@@ -134,10 +137,11 @@ func TestReadBucketOutage(t *testing.T) {
 }
 
 func TestReadBucketRequests(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
-	partitions := fixture.Size(500, 5000)
+	const partitions = 5000
 	h := newHandMirror(t)
-	logs := h.addTopic("a", int32(partitions))
+	logs := h.addTopic("a", partitions)
 	h.addLines(logs[321], 400)
 	for round := range 2 {
 		for i, log := range logs {

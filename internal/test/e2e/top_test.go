@@ -110,6 +110,7 @@ func stopProcess(t *testing.T, pid int) (resume func()) {
 
 // TestTopInTerminal uses klogfs top on a mount that gets records, is killed, comes back, and hangs.
 func TestTopInTerminal(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "tmux")
 	store, point := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "mnt")
@@ -158,6 +159,7 @@ func TestTopInTerminal(t *testing.T) {
 
 // TestTopOfBrokerDisk shows the directories of a stopped and of a killed broker, without colors and UTF-8.
 func TestTopOfBrokerDisk(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	for archive, test := range map[string]struct{ filter, row, details string }{
 		"logs":   {"codec-none-0", `codec-none-0 +0 +0 +0 +- +\d+K +[1-9]\d* +ok$`, `^billing +[1-9](?s:.*)^PART +OFFSET.*\n +0 +\d+ `},

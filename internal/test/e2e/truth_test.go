@@ -50,10 +50,11 @@ func mount(t *testing.T, args ...string) string {
 // consumers got from the same broker, in both isolation levels. It also compares the results of
 // lookups by time and the offsets of groups.
 func TestBrokerTruth(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse")
 	truth, logs, killed := fixture.Unpack(t, "truth"), fixture.Unpack(t, "logs"), fixture.Unpack(t, "killed")
 	before := fixture.States(t, logs)
-	for _, isolation := range fixture.Sample([]string{"read_uncommitted", "read_committed"}, 2) {
+	for _, isolation := range []string{"read_uncommitted", "read_committed"} {
 		mounts := map[string]string{"logs": mount(t, "--isolation", isolation, logs), "killed": mount(t, "--isolation", isolation, killed)}
 		suffix := "." + isolation + ".jsonl"
 		files, err := filepath.Glob(filepath.Join(truth, "*"+suffix))

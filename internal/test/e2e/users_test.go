@@ -112,6 +112,7 @@ if grep "$PWD/mnt" /proc/self/mounts; then ./klogfs umount mnt; fi`
 
 // TestUserErrors checks the error messages for a user who isn't root.
 func TestUserErrors(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse", "root", "bash", "fusermount3", "unshare", "setpriv")
 	dir, roots := t.TempDir(), t.TempDir()
 	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // so that the other user can reach dir

@@ -78,6 +78,7 @@ var eagerRetention = map[string]string{
 // TestRestoreOfStore starts a broker on a copy of raw/ of a store. It is the test to run with each release of Kafka. The copy
 // needs klogfs restore, because a broker looks up its topics in the metadata log, which a store doesn't have.
 func TestRestoreOfStore(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "rsync")
 	backup, m := filepath.Join(t.TempDir(), "backup"), newMount(t, oldStore(t), "--read-only")
@@ -216,6 +217,7 @@ func TestRestoreIntoExistingCluster(t *testing.T) {
 
 // TestRestoreWithDamage: consumers get past what was left out, and its offsets aren't used again.
 func TestRestoreWithDamage(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	backup := oldStore(t)
 	for _, segment := range []int{100, 250} { // the second is the last one with records

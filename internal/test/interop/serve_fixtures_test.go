@@ -39,10 +39,11 @@ func brokersAnswers(t *testing.T, isolation string) (all []answer) {
 // TestServedFixtures compares what clients get from klogfs serve with what the broker has sent. The tests of package
 // serve do that for franz-go.
 func TestServedFixtures(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	dir := fixture.Unpack(t, "logs")
 	before, e := fixture.States(t, dir), newEndpoint(t, dir, fixture.Unpack(t, "killed"))
-	for _, isolation := range fixture.Sample([]string{"read_committed", "read_uncommitted"}, 2) {
+	for _, isolation := range []string{"read_committed", "read_uncommitted"} {
 		want := brokersAnswers(t, isolation)
 		for name, check := range map[string]func(*testing.T, string, string, []answer){
 			"kcat": checkKcat, "console consumer": checkConsoleConsumer, "kafka-python": checkKafkaPython, "mount": checkMountOfEndpoint, "mirror": checkMirrorOfEndpoint,

@@ -102,15 +102,18 @@ func unpack(t *testing.T, archive string) string {
 	return fixture.Unpack(t, "promises/"+archive)
 }
 
-// forEach runs a subtest for each archive of a format, with a directory that has its content.
+// forEach runs a subtest for each archive of a format, with a directory that has its content. make test has only the first.
 func (f format) forEach(t *testing.T, test func(t *testing.T, dir string)) {
 	t.Helper()
 	all := archives(t, f.name+"-*")
 	if len(all) == 0 {
 		t.Fatalf("there is no archive %s-*", f.name)
 	}
-	for _, archive := range all {
+	for i, archive := range all {
 		t.Run(archive, func(t *testing.T) {
+			if i > 0 {
+				fixture.Long(t)
+			}
 			dir := unpack(t, archive)
 			if prefix := f.prefix(t, dir); !strings.HasPrefix(archive, prefix) {
 				t.Fatalf("by its %s, the name of the archive must begin with %s", f.marker, prefix)

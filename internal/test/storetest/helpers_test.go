@@ -1,7 +1,6 @@
 package storetest
 
 import (
-	"runtime/debug"
 	"testing"
 	"time"
 
@@ -12,10 +11,7 @@ import (
 	"klogfs/logstore/view"
 )
 
-func TestMain(m *testing.M) {
-	debug.SetGCPercent(400) // otherwise, garbage collection takes half of the time
-	fixture.Main(m)
-}
+func TestMain(m *testing.M) { fixture.Main(m) }
 
 // mustOpen opens a store that the caller must close. By default, its disk is a faultDisk.
 func mustOpen(t testing.TB, dir string, opts logstore.Options) *logstore.Store {
