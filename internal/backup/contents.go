@@ -110,7 +110,7 @@ func (c *Contents) LacksSettings(t *inventory.Topic) bool {
 	if c.mirror == nil || coordinator.IsStateTopic(t.Name) {
 		return false
 	}
-	described, hasTried := c.Described(t)
+	described, hasTried := c.mirror.Description.Topics[t.Name]
 	if s := c.mirror.Status; s != nil && s.UnsavedSettings[t.Name] != "" {
 		hasTried = true
 	}

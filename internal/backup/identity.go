@@ -42,9 +42,9 @@ func (m Medium) Identify(dirs []string) (id Identity, _ error) {
 	switch kind {
 	case logdir.Mirror:
 		id.Kind = KindMirror
-		id.Mirror, err = m.ReadMirror(dirs[0])
-		if err != nil {
-			return id, err
+		id.Mirror = m.ReadMirror(dirs[0])
+		if id.Mirror.FileErr != nil {
+			return id, id.Mirror.FileErr
 		}
 		id.ClusterIDs = []string{id.Mirror.File.ClusterID}
 	case logdir.Own:

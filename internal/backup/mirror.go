@@ -11,8 +11,10 @@ import (
 
 // Mirror has the files at the root of a mirror.
 type Mirror struct {
-	Dir  string
-	File MirrorFile
+	Dir string
+	// File is empty if there is a FileErr.
+	File    MirrorFile
+	FileErr error
 	// Status is nil if there is a StatusErr.
 	Status    *status.Status
 	StatusErr error
@@ -28,24 +30,29 @@ type MirrorFile struct {
 	LastMissed map[string]time.Time `json:"lastMissed"`
 }
 
-// ReadMirror reads the files of the mirror in a directory. It fails only for layout.MirrorFile.
-func (m Medium) ReadMirror(dir string) (*Mirror, error) {
-	file, err := layout.ReadFile(m.Disk(), filepath.Join(dir, layout.MirrorFile))
-	if err != nil {
-		return nil, err
-	}
+// ReadMirror reads the files of the mirror in a directory. Its records can be restored without any of them.
+func (m Medium) ReadMirror(dir string) *Mirror {
 	mirror := &Mirror{Dir: dir}
-	checked, err := layout.ParseMirror(file)
-	if err != nil {
-		return nil, err
-	}
-	if err := usertext.ParseJSON(file, &mirror.File); err != nil {
-		return nil, err
-	}
-	mirror.File.Mirror = checked
+	mirror.File, mirror.FileErr = m.readMirrorFile(dir)
 	mirror.Status, mirror.StatusErr = status.Read(m.Disk(), dir)
 	mirror.Description, mirror.DescriptionErr = m.readDescription(dir)
-	return mirror, nil
+	return mirror
+}
+
+func (m Medium) readMirrorFile(dir string) (f MirrorFile, _ error) {
+	file, err := layout.ReadFile(m.Disk(), filepath.Join(dir, layout.MirrorFile))
+	if err != nil {
+		return MirrorFile{}, err
+	}
+	checked, err := layout.ParseMirror(file)
+	if err != nil {
+		return MirrorFile{}, err
+	}
+	if err := usertext.ParseJSON(file, &f); err != nil {
+		return MirrorFile{}, err
+	}
+	f.Mirror = checked
+	return f, nil
 }
 
 func (m Medium) readDescription(dir string) (d Description, _ error) {

@@ -3,7 +3,6 @@ package backup
 import (
 	"encoding/json"
 	"path/filepath"
-	"slices"
 
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
@@ -11,27 +10,26 @@ import (
 	"klogfs/logstore/logdir"
 )
 
-// InUse reports whether another process writes to one of some log directories.
-//
-// The directory's lock decides. A bucket has none, and a user may not be allowed to read it. Then a mirror's status decides.
-// Any other directory with an unreadable lock counts as in use, because nothing says that it is at rest.
-func (m Medium) InUse(dirs []string) bool { return slices.ContainsFunc(dirs, m.hasWriter) }
+// InUse reports whether another process may write to one of some log directories. A directory's lock decides, and in a bucket the
+// mirror's status. If a lock can't be read, the backup counts as in use, and doubt is the reason.
+func (m Medium) InUse(dirs []string) (inUse bool, doubt error) {
+	for _, dir := range dirs {
+		has, err := m.hasWriter(m.writersDir(dir))
+		if err != nil {
+			doubt = err
+		} else if has {
+			return true, nil
+		}
+	}
+	return doubt != nil, doubt
+}
 
-func (m Medium) hasWriter(dir string) bool {
-	dir = m.writersDir(dir)
-	if m.IsBucket() {
-		s, err := status.Read(m.Disk(), dir)
-		return err == nil && s.Running
+func (m Medium) hasWriter(dir string) (bool, error) {
+	if !m.IsBucket() {
+		return m.Disk().Locked(filepath.Join(dir, logdir.LockFile))
 	}
-	locked, err := m.Disk().Locked(filepath.Join(dir, logdir.LockFile))
-	if err == nil {
-		return locked
-	}
-	if kind, _ := logdir.Identify(m.Disk(), dir); kind != logdir.Mirror { // a store may have the status of its time as a mirror
-		return true
-	}
-	s, err := status.Read(m.Disk(), dir)
-	return err != nil || s.Running
+	s, err := status.Read(m.Disk(), dir) // without one, no mirror has run
+	return err == nil && s.Running, nil
 }
 
 // writersDir returns the directory that the writer of a log directory has opened. A mirror adds to the records that it has

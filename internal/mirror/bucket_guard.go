@@ -26,7 +26,7 @@ const uploadTask = "write to the bucket"
 
 var errNoAnswer = errors.New("the bucket doesn't answer")
 
-// stall measures for how long the bucket has taken nothing, although the mirror has something for it.
+// stall measures for how long the bucket has taken nothing, although its writer has something for it.
 type stall struct {
 	since           time.Time
 	state, uploaded int64

@@ -17,9 +17,7 @@ import (
 // describe finds out what the backup knows besides its logs.
 func (b *input) describe() (err error) {
 	if b.store.IsMirror() {
-		if b.mirrorFiles, err = b.medium.ReadMirror(b.store.LogDirs()[0]); err != nil {
-			return err
-		}
+		b.mirrorFiles = b.medium.ReadMirror(b.store.LogDirs()[0]) // verify reports its FileErr
 	}
 	b.contents, err = backup.ReadContents(b.store, b.mirrorFiles, func() []*partition.Log { return backup.Logs(b.store) })
 	if err != nil {

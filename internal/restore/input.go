@@ -167,7 +167,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 	for _, warning := range b.store.AdoptionWarnings() {
 		b.warn(warning)
 	}
-	b.inUse = b.medium.InUse(b.store.LogDirs())
+	b.inUse, _ = b.medium.InUse(b.store.LogDirs()) // in doubt, the logs are read as if they changed
 	if wait {
 		err = b.chooseMoment(ctx, opts)
 	}

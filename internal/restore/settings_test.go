@@ -1,6 +1,7 @@
 package restore_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -102,6 +103,20 @@ func TestGroupConfigsInScript(t *testing.T) {
 	out, err := exec.Command("sh", filepath.Join(run(t, dir, opts).dir, "commit-offsets.sh"), "-x").CombinedOutput()
 	if want := "-x|--alter|--group=it's $(odd)|--add-config|share.auto.offset.reset=earliest,streams.rack.aware.assignment.tags=[x,y]|"; string(out) != want || err == nil {
 		t.Errorf("got %q, %v, want %q and an error", out, err, want)
+	}
+}
+
+// TestDamagedMirrorFile: the records don't depend on mirror.json, so its damage can be skipped.
+func TestDamagedMirrorFile(t *testing.T) {
+	s := newSource(t, "a-0")
+	s.value("a-0", 1, noProducer, "kept")
+	dir := asMirror(t, s.closed(), "")
+	fixture.WriteFile(t, filepath.Join(dir, layout.MirrorFile), nil)
+	if r := try(t, dir, restore.Options{}); !errors.Is(r.err, restore.ErrDamaged) {
+		t.Errorf("got %v", r.err)
+	}
+	if got := values(t, run(t, dir, restore.Options{SkipDamage: true}).open(), "a-0"); got != "kept" {
+		t.Errorf("got %q", got)
 	}
 }
 

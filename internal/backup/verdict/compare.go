@@ -33,8 +33,8 @@ type comparison struct {
 	// memory has fetchMemory, and readers a place for each goroutine that may read the backup.
 	memory  *semaphore.Weighted
 	readers chan struct{}
-	// isInUse looks at the backup at its first call.
-	isInUse func() bool
+	// mirrorRuns looks at the backup at its first call.
+	mirrorRuns func() bool
 }
 
 // compare adds the differences to a verdict. only is as for look.
@@ -47,7 +47,7 @@ func compare(ctx context.Context, b *examined, v *Verdict, opts Options, only ma
 		remote: newRemote(opts.Cluster, opts.Timeout), findings: &v.findings, backup: b, opts: opts,
 		result: &Comparison{LeftOut: []string{}}, common: map[string]cluster.Topic{},
 		memory: semaphore.NewWeighted(fetchMemory), readers: make(chan struct{}, runtime.GOMAXPROCS(0)),
-		isInUse: sync.OnceValue(b.isInUse),
+		mirrorRuns: sync.OnceValue(b.mirrorRuns),
 	}
 	meta, err := c.readMetadata(ctx)
 	if err != nil {
@@ -168,7 +168,7 @@ func (c *comparison) explainUnlisted(ctx context.Context, meta *cluster.Metadata
 func (r *remote) findTopics(ctx context.Context, names []string) (found map[string]cluster.Topic, _ error) {
 	err := r.retry(ctx, func(ctx context.Context) error {
 		err := cluster.ErrNoLeader
-		for _, b := range r.leaders.Last().Brokers {
+		for _, b := range r.leaders.Known().Brokers {
 			if found, err = r.FindTopics(ctx, b, names); err == nil {
 				break
 			}

@@ -18,9 +18,10 @@ import (
 
 // describe returns what the backup itself tells.
 func (b *examined) describe() *Verdict {
-	v := &Verdict{Kind: b.Kind, Groups: b.countGroups(), OnlyTopics: b.only, InUse: b.isInUse(), SetAside: []Aside{}}
+	v := &Verdict{Kind: b.Kind, Groups: b.countGroups(), OnlyTopics: b.only, SetAside: []Aside{}}
 	v.Problems = append([]Problem{}, b.Problems...)
 	v.Notes = []string{}
+	b.noteUse(v)
 	v.Topics = len(slices.DeleteFunc(b.topicNames(), coordinator.IsStateTopic))
 	if n := len(b.ClusterIDs); n > 0 {
 		v.ClusterID = b.ClusterIDs[n-1] // as for klogfs serve

@@ -88,7 +88,27 @@ func (b *examined) read(borrow func() []*partition.Log) (err error) {
 	return nil
 }
 
-func (b *examined) isInUse() bool { return b.InUse(b.store.LogDirs()) }
+// noteUse adds to a verdict whether the backup is in use now.
+func (b *examined) noteUse(v *Verdict) {
+	inUse, doubt := b.InUse(b.store.LogDirs())
+	if doubt != nil && !v.InUse {
+		v.note("it counts as in use, because its lock can't be read: %v", doubt)
+	}
+	v.InUse = v.InUse || inUse
+	v.mirrorRuns = v.mirrorRuns || b.mirrorRuns()
+}
+
+// mirrorRuns reports whether a mirror is known to write to the backup. A doubt excuses no missing records.
+func (b *examined) mirrorRuns() bool {
+	if b.Mirror == nil {
+		return false
+	}
+	inUse, doubt := b.InUse(b.store.LogDirs())
+	if doubt != nil {
+		return b.Mirror.Status != nil && b.Mirror.Status.Running
+	}
+	return inUse
+}
 
 // follows reports whether a topic is meant to be in the backup, and up to date.
 func (b *examined) follows(topic string) bool {

@@ -54,7 +54,7 @@ func (b *examined) accountedFor(p *pair) int64 {
 
 // judgeOvertaken is judgeMissed for offsets that the next run will miss. A mirror that runs may have copied them by now.
 func (c *comparison) judgeOvertaken(p *pair, offsets int64) {
-	if c.backup.Kind != backup.KindMirror || c.opts.MaxAge == 0 || backup.IsPurgedRoutinely(p.Topic) || c.isInUse() {
+	if c.backup.Kind != backup.KindMirror || c.opts.MaxAge == 0 || backup.IsPurgedRoutinely(p.Topic) || c.mirrorRuns() {
 		return
 	}
 	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s", usertext.Count(offsets, "offset", "offsets"), avoidMisses)

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/test/testbatch"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
 
@@ -110,7 +112,20 @@ func TestOvertaken(t *testing.T) {
 		t.Error(text)
 	}
 	expect(t, dir, Options{Cluster: c, MaxAge: time.Hour}, "incomplete: t-0: the cluster has deleted 3 offsets")
+
+	// An unreadable lock counts as in use, but excuses nothing.
+	opts := Options{Medium: backup.Medium{FS: hiddenLocks{}}, Cluster: c, MaxAge: time.Hour}
+	v := expect(t, dir, opts, "incomplete: t-0: the cluster has deleted 3 offsets")
+	text = strings.Join(v.Lines(), "\n")
+	if !v.InUse || strings.Count(text, "its lock can't be read") != 1 || strings.Contains(text, "running") {
+		t.Errorf("in use: %t\n%s", v.InUse, text)
+	}
 }
+
+// hiddenLocks is the disk of a user who may not read lock files.
+type hiddenLocks struct{ disk.OS }
+
+func (hiddenLocks) Locked(string) (bool, error) { return false, os.ErrPermission }
 
 // The files of a compacted log can't tell that a segment is missing. A sample looks where one may be.
 func TestMissingSegment(t *testing.T) {

@@ -39,7 +39,7 @@ type remote struct {
 }
 
 func newRemote(c Cluster, timeout time.Duration) *remote {
-	return &remote{Cluster: c, timeout: timeout, leaders: cluster.NewLeaders(c.Metadata, 100*time.Millisecond)}
+	return &remote{Cluster: c, timeout: timeout, leaders: cluster.NewLeaders(c.Metadata)}
 }
 
 // retry calls attempt until it succeeds, fails for good, or the time is up. Waiting for a quota doesn't count.
@@ -57,7 +57,7 @@ func (r *remote) retry(ctx context.Context, attempt func(context.Context) error)
 // withMetadata is like retry, and passes each attempt the metadata.
 func (r *remote) withMetadata(ctx context.Context, attempt func(context.Context, *cluster.Metadata) error) error {
 	return r.retry(ctx, func(ctx context.Context) error {
-		return r.leaders.Try(ctx, func(v *cluster.View) error { return attempt(ctx, &v.Metadata) })
+		return r.leaders.TryAlongside(ctx, func(v *cluster.View) error { return attempt(ctx, &v.Metadata) })
 	})
 }
 
@@ -71,8 +71,8 @@ func (r *remote) readMetadata(ctx context.Context) (*cluster.Metadata, error) {
 		}
 		return nil
 	})
-	if meta := r.leaders.Last(); meta != nil {
-		return meta, nil // the topics have their own errors
+	if v := r.leaders.Known(); v != nil {
+		return &v.Metadata, nil // the topics have their own errors
 	}
 	return nil, err
 }
@@ -87,7 +87,7 @@ func (p *pair) leader(meta *cluster.Metadata) (cluster.Replica, error) {
 
 // askLeader is like retry, for a request to whichever broker leads a partition.
 func (r *remote) askLeader(ctx context.Context, p *pair, ask func(context.Context, cluster.Replica) error) error {
-	leader, _ := p.leader(r.leaders.Last()) // the attempt returns the error
+	leader, _ := p.leader(&r.leaders.Known().Metadata) // the attempt returns the error
 	if err, ok := r.silent.Load(leader.Broker); ok {
 		return err.(error)
 	}

@@ -31,7 +31,7 @@ func (v *Verdict) Lines() []string {
 func (v *Verdict) summary() string {
 	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(), usertext.Count(v.Topics, "topic", "topics"), usertext.Count(v.Groups, "group", "groups"), v.ageText())
 	missed := v.MissedOffsets
-	if v.Comparison != nil && !v.InUse {
+	if v.Comparison != nil && !v.mirrorRuns {
 		missed += v.Comparison.GoneOffsets
 	}
 	switch {
@@ -49,7 +49,7 @@ func (v *Verdict) originText() string {
 		cluster = "cluster " + v.ClusterID
 	}
 	switch {
-	case v.Kind == backup.KindMirror && v.InUse:
+	case v.Kind == backup.KindMirror && v.mirrorRuns:
 		return "a running mirror of " + cluster
 	case v.Kind == backup.KindMirror:
 		return "a mirror of " + cluster

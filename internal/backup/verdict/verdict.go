@@ -49,7 +49,7 @@ type Verdict struct {
 	Groups int `json:"groups"`
 	// OnlyTopics is Options.Topics.
 	OnlyTopics []string `json:"onlyTopics,omitempty"`
-	// InUse is set if a process writes to the backup.
+	// InUse is set if a process writes to the backup, or its lock can't be read.
 	InUse bool `json:"inUse"`
 	// UpToDate is when a mirror last had all records. A backup without a status has the time of its NewestRecord instead.
 	UpToDate     time.Time `json:"upToDate,omitzero"`
@@ -62,6 +62,9 @@ type Verdict struct {
 	// Comparison is nil if the backup wasn't compared with a cluster.
 	Comparison *Comparison `json:"comparison,omitempty"`
 	findings
+
+	// mirrorRuns is set if InUse is known to be because of a mirror.
+	mirrorRuns bool
 }
 
 // Aside is a directory with records that a mirror has set aside.
@@ -159,7 +162,7 @@ func look(ctx context.Context, dirs []string, opts Options, only map[string]bool
 	} else if opts.MaxAge > 0 && v.Topics == 0 && len(opts.Topics) == 0 {
 		v.incomplete("", "topics", "it has no topics: check the address and the ACLs of what makes it; if the cluster has none, give --against")
 	}
-	v.InUse = v.InUse || b.isInUse() // a run may have begun meanwhile
+	b.noteUse(v) // a run may have begun meanwhile
 	return v, err
 }
 

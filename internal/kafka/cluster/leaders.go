@@ -38,33 +38,27 @@ func EndOf(tp naming.TopicPartition, ends map[naming.TopicPartition]End, err err
 	return end.Offset, end.Err
 }
 
-// Leaders keeps the metadata of a cluster until a request fails that has relied on it. It is safe for concurrent use.
-type Leaders struct {
-	read    func(context.Context) (Metadata, error)
-	keepFor time.Duration
-
-	// mu is held while the metadata is read, so that callers share one request.
-	mu   sync.Mutex
-	last atomic.Pointer[View]
-}
-
-// View is one answer of the cluster.
+// View is one answer of the cluster. Nobody may change it.
 type View struct {
 	Metadata
 	// Any is the broker to ask if any will do. It is a random one, in case one is down.
 	Any Broker
-
-	at       time.Time
-	outdated atomic.Bool
 }
 
-// NewLeaders returns Leaders that get the metadata from a function, such as Client.Metadata. Even after a failure, they use
-// an answer for the time keepFor, so that many failing requests don't flood the cluster.
-func NewLeaders(read func(context.Context) (Metadata, error), keepFor time.Duration) *Leaders {
-	return &Leaders{read: read, keepFor: keepFor}
+// Leaders keeps the metadata of a cluster until a request fails that has relied on it. It is safe for concurrent use.
+type Leaders struct {
+	read func(context.Context) (Metadata, error)
+	view atomic.Pointer[View]
+
+	// mu is held while the metadata is read, so that callers share one request. It guards readAt, the end of the last one.
+	mu     sync.Mutex
+	readAt time.Time
 }
 
-// Try calls attempt with the metadata, which it must not change. If attempt fails, the next one gets new metadata.
+// NewLeaders returns Leaders that get the metadata from a function, such as Client.Metadata.
+func NewLeaders(read func(context.Context) (Metadata, error)) *Leaders { return &Leaders{read: read} }
+
+// Try calls attempt with the metadata. If attempt fails, the next one waits for new metadata.
 func (l *Leaders) Try(ctx context.Context, attempt func(*View) error) error {
 	v, err := l.current(ctx)
 	if err != nil {
@@ -72,39 +66,69 @@ func (l *Leaders) Try(ctx context.Context, attempt func(*View) error) error {
 	}
 	err = attempt(v)
 	if err != nil {
-		v.outdated.Store(true)
+		l.view.CompareAndSwap(v, nil)
 	}
 	return err
 }
 
-// Last returns the newest metadata, even if it is outdated, or nil if there is none.
-func (l *Leaders) Last() *Metadata {
-	if v := l.last.Load(); v != nil {
-		return &v.Metadata
+// TryAlongside is like Try, for many attempts at once. After one has failed, the others go on with the old metadata until there
+// is new one.
+func (l *Leaders) TryAlongside(ctx context.Context, attempt func(*View) error) error {
+	v, err := l.current(ctx)
+	if err != nil {
+		return err
 	}
-	return nil
+	err = attempt(v)
+	if err != nil {
+		l.refresh(ctx)
+	}
+	return err
 }
 
-// Forget makes the next attempt get new metadata.
+// Known returns the metadata that the next attempt would get without a request, or nil.
+func (l *Leaders) Known() *View { return l.view.Load() }
+
+// Forget makes the next attempt wait for new metadata.
 func (l *Leaders) Forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.last.Store(nil)
+	l.view.Store(nil)
 }
 
 func (l *Leaders) current(ctx context.Context) (*View, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if v := l.last.Load(); v != nil && (!v.outdated.Load() || time.Since(v.at) < l.keepFor) {
+	if v := l.view.Load(); v != nil {
 		return v, nil
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if v := l.view.Load(); v != nil {
+		return v, nil
+	}
+	return l.load(ctx)
+}
+
+// refresh reads the metadata again, unless another goroutine does that, or has just done it.
+func (l *Leaders) refresh(ctx context.Context) {
+	const recent = 100 * time.Millisecond
+	if !l.mu.TryLock() {
+		return
+	}
+	defer l.mu.Unlock()
+	if time.Since(l.readAt) >= recent {
+		_, _ = l.load(ctx) // the request that needs the metadata fails again
+	}
+}
+
+// load reads the metadata. The caller must hold mu.
+func (l *Leaders) load(ctx context.Context) (*View, error) {
 	m, err := l.read(ctx)
+	l.readAt = time.Now()
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range m.Brokers {
-		v := &View{Metadata: m, Any: b, at: time.Now()}
-		l.last.Store(v)
+		v := &View{Metadata: m, Any: b}
+		l.view.Store(v)
 		return v, nil
 	}
 	return nil, Again(errors.New("the cluster has no brokers"))

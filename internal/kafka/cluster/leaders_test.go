@@ -29,29 +29,34 @@ func TestLeaderInMetadata(t *testing.T) {
 	}
 }
 
-// TestLeadersAreKept: the metadata is read again only after a failure, and not too often.
+// TestLeadersAreKept: the metadata is read again only after a failure. Attempts alongside others never fail because of that.
 func TestLeadersAreKept(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
-		reads := 0
+		var reads int
+		var outage error
 		leaders := NewLeaders(func(context.Context) (Metadata, error) {
 			reads++
-			return Metadata{Brokers: map[int32]Broker{1: {ID: 1}}}, nil
-		}, time.Second)
-		try := func(when string, result error, want int) {
+			return Metadata{Brokers: map[int32]Broker{1: {ID: 1}}}, outage
+		})
+		try := leaders.Try
+		check := func(when string, result error, want int) {
 			t.Helper()
-			if err := leaders.Try(t.Context(), func(*View) error { return result }); !errors.Is(err, result) || reads != want {
+			if err := try(t.Context(), func(*View) error { return result }); !errors.Is(err, result) || reads != want {
 				t.Errorf("%s: got %v and %d reads, want %d", when, err, reads, want)
 			}
 		}
-		try("at first", nil, 1)
-		time.Sleep(time.Hour)
-		try("after a success", ErrNoLeader, 1)
-		try("after a failure", ErrNoLeader, 2)
-		try("soon after another one", nil, 2)
-		time.Sleep(time.Second)
-		try("later", nil, 3)
+		check("at first", nil, 1)
+		check("after a success", ErrNoLeader, 1)
+		check("after a failure", nil, 2)
 		leaders.Forget()
-		try("after Forget", nil, 4)
+		check("after Forget", nil, 3)
+
+		try = leaders.TryAlongside
+		check("a failure soon after a read", ErrNoLeader, 3)
+		time.Sleep(time.Second)
+		outage = ErrThrottled
+		check("a later failure", ErrNoLeader, 4)
+		check("after a read has failed", nil, 4)
 	})
 }
 

@@ -154,7 +154,7 @@ type replay struct {
 
 func newReplay(opts Options, backup Backup, journal *Journal) *replay {
 	return &replay{
-		Options: opts, Backup: backup, journal: journal, leaders: cluster.NewLeaders(opts.Cluster.Metadata, 0),
+		Options: opts, Backup: backup, journal: journal, leaders: cluster.NewLeaders(opts.Cluster.Metadata),
 		sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}},
 	}
 }
