@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"regexp"
 	"runtime"
 	"syscall"
@@ -32,8 +31,7 @@ func execTests(args []string) (int, error) {
 	}
 	fmt.Printf("gotest: started as process %d\n", os.Getpid())
 
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT)
+	signals := catchSignals(os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT)
 	runtime.LockOSThread() // Pdeathsig is sent when the thread ends
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -41,11 +39,7 @@ func execTests(args []string) (int, error) {
 	if err := cmd.Start(); err != nil {
 		return 1, err
 	}
-	go func() {
-		for s := range signals {
-			_ = cmd.Process.Signal(s) // it may have exited
-		}
-	}()
+	go forward(signals, cmd.Process)
 	status, err := reapUntil(cmd.Process.Pid)
 	if err != nil {
 		return 1, err

@@ -48,10 +48,8 @@ func run(out io.Writer, args []string) (int, error) {
 	cmd.Env = append(os.Environ(), "TMPDIR="+temp)
 	p := newPrinter(out)
 	cmd.Stdout, cmd.Stderr = p, os.Stderr
-	// These signals go to the whole process group. Wait until go test has exited, and then clean up.
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	stopSampling := p.cpu.sampleRegularly()
-	err = cmd.Run()
+	err = runThroughSignals(cmd)
 	stopSampling()
 	p.cpu.print(out, slowest)
 	p.summary.print(out)
@@ -64,6 +62,33 @@ func run(out io.Writer, args []string) (int, error) {
 		return 1, err
 	}
 	return 0, nil
+}
+
+// runThroughSignals runs a command and passes signals on to it, so that this process lives to clean up.
+func runThroughSignals(cmd *exec.Cmd) error {
+	signals := catchSignals(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go forward(signals, cmd.Process)
+	return cmd.Wait()
+}
+
+// catchSignals catches those of some signals that aren't ignored, as by nohup.
+func catchSignals(all ...os.Signal) <-chan os.Signal {
+	caught := make(chan os.Signal, 1)
+	for _, s := range all {
+		if !signal.Ignored(s) {
+			signal.Notify(caught, s)
+		}
+	}
+	return caught
+}
+
+func forward(signals <-chan os.Signal, to *os.Process) {
+	for s := range signals {
+		_ = to.Signal(s) // it may have exited
+	}
 }
 
 // slowestToList returns how many tests the summary lists.
