@@ -6,7 +6,13 @@
 //	follow.go   moves on to newer states
 //	errors.go   tells an expired state from damage
 //
-// Below it, format encodes the objects, blocks reads them, history knows the series of states, and spool writes them.
+// These packages are below it:
+//
+//   - spool is the disk that a mirror writes to. It uploads continuously, and commits a state while logstore.Mirror.Freeze
+//     pauses the writes.
+//   - blocks downloads, verifies and caches the content of a state.
+//   - history finds, checks, locks and deletes states. format encodes them, and s3 talks to the server.
+//   - strict remembers failed reads, so that check and restore never mistake an outage for damage.
 package bucket
 
 import (

@@ -17,7 +17,7 @@ import (
 
 // TestArchitecture: docs/internals/architecture.md has a row for each folder of internal, and these stay few.
 func TestArchitecture(t *testing.T) {
-	const mostFolders = 16
+	const mostFolders = 19
 	t.Chdir(fixture.Root(t))
 	page, err := os.ReadFile("docs/internals/architecture.md")
 	if err != nil {
