@@ -20,7 +20,7 @@ func TestBrokerRecords(t *testing.T) {
 	if err != nil || len(files) < 25 {
 		t.Fatalf("%d files with expected records, %v", len(files), err)
 	}
-	for _, file := range files {
+	for _, file := range fixture.Sample(files, 3) {
 		name := strings.TrimSuffix(filepath.Base(file), ".read_uncommitted.jsonl")
 		t.Run(name, func(t *testing.T) {
 			from := dirs["logs"]

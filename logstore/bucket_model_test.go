@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/disk/memdisk"
@@ -23,7 +24,7 @@ import (
 // it shows is compared with a reader that knows nothing of buckets.
 func TestBucketStates(t *testing.T) {
 	const beginIsDeleted = 80 // of a transaction that stays open
-	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, beginIsDeleted} {
+	for _, seed := range fixture.Sample([]uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, beginIsDeleted}, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runBucketModel(t, seed) })
 	}
 }

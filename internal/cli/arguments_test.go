@@ -67,7 +67,7 @@ func TestFlagsAnywhere(t *testing.T) {
 	arguments := []string{"help", "h"}
 	eachCommand(func(path []string, command *cli.Command) {
 		words := slices.Concat(path, arguments)
-		for _, flag := range fixture.Sample(command.Flags, 4) {
+		for _, flag := range fixture.Sample(command.Flags, 12) {
 			name, given, want := flag.Names()[0], []string{dashed(flag.Names()[0])}, "true"
 			if _, isDuration := flag.(*cli.DurationFlag); isDuration {
 				want = "-7s"

@@ -29,7 +29,7 @@ var histories = flag.Int("histories", 100, "the number of random histories")
 func TestHistories(t *testing.T) {
 	n := *histories
 	if testing.Short() {
-		n /= 10
+		n /= 25
 	}
 	for seed := range uint64(n) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -28,7 +28,7 @@ import (
 // TestDisksOfBroker restores what a real broker has left after a clean stop, and after it was killed.
 func TestDisksOfBroker(t *testing.T) {
 	for _, name := range []string{"logs", "killed"} {
-		for _, skip := range []bool{false, true} {
+		for _, skip := range fixture.Sample([]bool{false, true}, 2) {
 			t.Run(fmt.Sprint(name, " ", skip), func(t *testing.T) {
 				dir := fixture.Unpack(t, name)
 				before := fixture.States(t, dir)

@@ -200,7 +200,7 @@ func TestIntoClusterSelects(t *testing.T) {
 // TestIntoClusterSurvives loses requests and answers, and ends runs with a journal that is behind, as kill -9 does.
 func TestIntoClusterSurvives(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range fixture.Size[uint64](1, 3) {
 		m, s := newModel(t, seed, []int{300, 300, 3000}[seed]), newServer(t) // the last one merges batches
 		var mu sync.Mutex
 		var kill context.CancelFunc

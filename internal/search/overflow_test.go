@@ -12,6 +12,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/search"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 )
 
@@ -39,7 +40,8 @@ func interleaved(t *testing.T, partitions, batches, perBatch int) (logs []testLo
 
 // The first batch of a partition is decoded once more, to find out when it is its turn.
 func TestDecodesPerBatch(t *testing.T) {
-	for _, c := range []struct{ partitions, batches, perBatch int }{{20, 3, 2000}, {200, 2, 300}, {2000, 2, 30}} {
+	cases := []struct{ partitions, batches, perBatch int }{{20, 3, 2000}, {200, 2, 300}, {2000, 2, 30}}
+	for _, c := range fixture.Sample(cases, 3) {
 		t.Run(fmt.Sprint(c.partitions), func(t *testing.T) {
 			dir := t.TempDir()
 			t.Setenv("TMPDIR", dir)

@@ -64,7 +64,7 @@ func TestFranzGoGetsWhatTheBrokerSent(t *testing.T) {
 		isolation kgo.IsolationLevel
 		bytes     int32
 	}{{"read_committed", kgo.ReadCommitted(), 1 << 20}, {"read_uncommitted", kgo.ReadUncommitted(), 1 << 20}, {"read_committed", kgo.ReadCommitted(), 700}} {
-		for _, file := range truthFiles(t, truth, "*."+c.name+".jsonl", "legacy-*.jsonl") {
+		for _, file := range fixture.Sample(truthFiles(t, truth, "*."+c.name+".jsonl", "legacy-*.jsonl"), 4) {
 			tp, want := partitionOf(t, file), fixture.Lines[fixture.Record](t, file)
 			client := s.client(kgo.FetchIsolationLevel(c.isolation), kgo.FetchMaxPartitionBytes(c.bytes),
 				kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tp.Topic: {tp.Partition: kgo.NewOffset().AtStart()}}))

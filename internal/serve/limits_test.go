@@ -66,7 +66,8 @@ func TestDecodingStaysInItsMemory(t *testing.T) {
 	s := start(t, Options{}, testbatch.Broker(t, map[int64][]byte{0: nil}))
 	c, measured := &conn{Server: s.Server, ctx: t.Context(), login: login{done: true}}, 0
 	for key := range int16(kmsg.MaxKey + 1) {
-		for version := range kmsg.RequestForKey(key).MaxVersion() + 1 {
+		newest := kmsg.RequestForKey(key).MaxVersion()
+		for version := fixture.Size(newest, 0); version <= newest; version++ {
 			h := header{key: key, version: version}
 			for _, name := range arrays(reflect.TypeOf(h.request()).Elem(), "") {
 				body := filled(h.request(), name, 2000, true).AppendTo(nil)

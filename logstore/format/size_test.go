@@ -111,7 +111,7 @@ func TestSizesOfLogs(t *testing.T) {
 	if err != nil || len(logs) < 50 {
 		t.Fatalf("%d logs, %v", len(logs), err)
 	}
-	for _, name := range logs {
+	for _, name := range fixture.Sample(logs, 4) {
 		tp, err := layout.ParseTopicPartition(filepath.Base(filepath.Dir(name)))
 		if err != nil {
 			t.Fatal(err)

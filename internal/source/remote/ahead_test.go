@@ -3,6 +3,7 @@ package remote
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -72,7 +73,8 @@ func checkNothingHeld(t *testing.T, s *Store, decodeRoom int64) {
 // TestFetchesInFlight reads 64 MB, for which one fetch after the other would take over 16 round trips. Little may be
 // fetched twice.
 func TestFetchesInFlight(t *testing.T) {
-	for name, read := range readers {
+	for _, name := range fixture.Sample(slices.Sorted(maps.Keys(readers)), len(readers)) {
+		read := readers[name]
 		for _, lines := range fixture.Sample([]int{150, 9000}, 2) {
 			fixture.Synctest(t, func(t *testing.T) {
 				c := newFakeCluster()
@@ -121,7 +123,7 @@ func TestIrregularLogs(t *testing.T) {
 
 // TestSlowNetwork checks that fetches don't take so much from each other that they run out of time.
 func TestSlowNetwork(t *testing.T) {
-	for _, perSecond := range []time.Duration{1e6, 5e6} {
+	for _, perSecond := range fixture.Sample([]time.Duration{1e6, 5e6}, 2) {
 		fixture.Synctest(t, func(t *testing.T) {
 			c := newFakeCluster()
 			want := c.fill(3000, 150)

@@ -34,7 +34,7 @@ func TestFlippedBits(t *testing.T) {
 	for bit := range 8 * 5 * size {
 		bits = append(bits, bit)
 	}
-	for _, bit := range fixture.Sample(bits, 7) {
+	for _, bit := range fixture.Sample(bits, 23) {
 		log, hit := slices.Clone(whole), bit/8/size
 		log[bit/8] ^= 1 << (bit % 8)
 		b.Write(0, log[:3*size])

@@ -69,6 +69,7 @@ func TestBackupInBucket(t *testing.T) {
 
 // TestIntoExistingFromBucket fills an empty topic, with a check before the copy and with one during it.
 func TestIntoExistingFromBucket(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	s := newBackupSite(t)
 	s.must(`klogfs topic create $OLD --topic t --config segment.bytes=1048576; mirror --once $OLD empty

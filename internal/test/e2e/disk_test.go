@@ -85,6 +85,7 @@ func TestFailingDisk(t *testing.T) {
 // is space again. klogfs must also start on a full disk. write.blob and keys/<key> are stored when they are closed,
 // but write(2) already fails if there is no space for them, because a shell would not notice an error of close(2).
 func TestFullDisk(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash", "jq")
 	dir := t.TempDir()
@@ -131,6 +132,7 @@ func TestFullDisk(t *testing.T) {
 // TestRetentionMakesRoom checks that retention deletes segments even if the disk is completely
 // full, and that the new log start offset survives a crash.
 func TestRetentionMakesRoom(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()

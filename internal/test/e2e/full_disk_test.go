@@ -158,6 +158,7 @@ func (d *smallDisk) awaitFreed(way string) {
 
 // TestUnmountFullDisk: a mount ends without an error if it lacks only the room for indexes and checkpoints.
 func TestUnmountFullDisk(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	d := newSmallDisk(t, smallTmpfs)
 	d.fill(fillByRecords)

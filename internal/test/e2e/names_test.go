@@ -134,6 +134,7 @@ func checkRemovals(t *testing.T, s namesSite) {
 // TestRemovedWhileLookedUp deletes and creates a topic again and again, while other threads look up its partition.
 // After each change, the name must lead to the partition that it has now.
 func TestRemovedWhileLookedUp(t *testing.T) {
+	fixture.Long(t)
 	require(t, "/dev/fuse")
 	point := mount(t, "--allow-delete", filepath.Join(t.TempDir(), "data"))
 	done := make(chan struct{})
@@ -152,7 +153,7 @@ func TestRemovedWhileLookedUp(t *testing.T) {
 			}
 		})
 	}
-	for i := range fixture.Size(30, 300) {
+	for i := range 300 {
 		value := fmt.Sprintln(i)
 		if err := errors.Join(os.Mkdir(point+"/topics/t", 0o755), os.WriteFile(point+"/t-0/write", []byte(value), 0o644)); err != nil {
 			t.Fatal(err)

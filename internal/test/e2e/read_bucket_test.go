@@ -72,6 +72,7 @@ func TestReadBucketRefusals(t *testing.T) {
 }
 
 func TestReadBucketDamage(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	h := newHandMirror(t)
 	fixture.WriteFile(t, h.dir+"/want", []byte(h.addLines(h.addTopic("a", 1)[0], 300)))

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"klogfs/internal/test/console"
+	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/kafkatest"
 )
 
 // TestRestorePageDeletedTopic restores a deleted topic as docs/restore.md says. Its group goes on with its next record.
 func TestRestorePageDeletedTopic(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "bash")
 	dir := t.TempDir()

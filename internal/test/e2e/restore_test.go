@@ -11,6 +11,7 @@ import (
 )
 
 func TestRestoreWithoutRoom(t *testing.T) {
+	fixture.Long(t)
 	t.Parallel()
 	require(t, "/dev/fuse", "root", "bash")
 	dir := t.TempDir()

@@ -87,6 +87,7 @@ klogfs clean --log-dirs d1,d2`
 
 // TestExitCodes holds the exit codes of some command lines.
 func TestExitCodes(t *testing.T) {
+	fixture.Long(t)
 	dir, now := workDir(t), facts{}
 	fixture.WriteFile(t, filepath.Join(dir, "delete.json"), []byte(`{"version":1,"partitions":[{"topic":"gzip","partition":0,"offset":20}]}`))
 	for line := range strings.SplitSeq(commandLines, "\n") {

@@ -19,7 +19,7 @@ import (
 // others look at its size. Readers get each record that the log keeps, once, complete and in order.
 func TestConcurrentReaders(t *testing.T) {
 	for _, batches := range []int{100, 10} { // small segments are cleaned while readers are at their end
-		for seed := range uint64(2) {
+		for seed := range fixture.Size[uint64](1, 2) {
 			t.Run(fmt.Sprintf("batches=%d/seed=%d", batches, seed), func(t *testing.T) { readConcurrently(t, batches, seed) })
 		}
 	}
