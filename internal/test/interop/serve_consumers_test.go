@@ -97,9 +97,14 @@ func TestConsumersThroughKills(t *testing.T) {
 	server.createTopic("jobs", partitions, 1, nil)
 	stopProducing := server.keepProducing("jobs", partitions)
 	g := server.newWatchedGroup("workers", "group.protocol=consumer")
+	// The members join one by one. Like Kafka, the server takes a partition back at once from a member that says it doesn't own it.
+	// Java's consumer says that until it has taken up its assignment, and then has the partition for a moment.
 	g.start(programs.java, "java", "jobs")
+	g.awaitShares(partitions)
 	g.start(programs.java, "static-java", "^job.*", "group.instance.id=j")
+	g.awaitShares(partitions / 2)
 	g.start(programs.python, "python", "jobs")
+	g.awaitShares(partitions / 3)
 	g.start(programs.python, "static-python", "^job.*", "group.instance.id=p")
 	g.awaitShares(partitions / 4)
 	if assignor := g.describeStable().AssignorName; assignor != "uniform" {
@@ -198,6 +203,7 @@ func TestConsumersOfReadOnlySource(t *testing.T) {
 	server := newRestartable(t, slices.Concat(quickHeartbeats, []string{"--read-only", dir})...)
 	g := server.newWatchedGroup("workers", "group.protocol=consumer", "group.remote.assignor=range")
 	g.start(programs.java, "java", "^job.*")
+	g.awaitShares(partitions) // see TestConsumersThroughKills
 	g.start(programs.python, "python", "^job.*")
 	g.awaitShares(partitions / 2)
 	create("jobs2")

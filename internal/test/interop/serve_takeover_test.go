@@ -63,10 +63,13 @@ func prepareHandover(c *kafkaClient) *handover {
 		for partition, first := range map[int32]memberProgram{rewrittenPartition: programs.java, verbatimPartition: programs.python} {
 			g := c.newWatchedGroup(groupIn(partition, protocol), append(settings, "group.protocol="+protocol)...)
 			g.start(first, "static", "jobs", "group.instance.id=static")
-			g.start(programs.python, "matching", "^job.*")
 			h.running = append(h.running, g)
 			h.listed[g.name] = protocol + " Stable"
 		}
+	}
+	for _, g := range h.running {
+		g.awaitShares(jobPartitions) // see TestConsumersThroughKills
+		g.start(programs.python, "matching", "^job.*")
 	}
 	h.addIdleGroups(c, rewrittenPartition)
 	h.addIdleGroups(c, verbatimPartition)
