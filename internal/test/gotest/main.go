@@ -93,13 +93,13 @@ func forward(signals <-chan os.Signal, to *os.Process) {
 
 // slowestToList returns how many tests the summary lists.
 func slowestToList() (int, error) {
-	text := os.Getenv("KLOGFS_SLOWEST")
+	text := os.Getenv("SLOWEST_TESTS")
 	if text == "" {
 		return 15, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("KLOGFS_SLOWEST is %q: set it to a number of tests, or unset it", text)
+		return 0, fmt.Errorf("SLOWEST_TESTS is %q: set it to a number of tests, or unset it", text)
 	}
 	return n, nil
 }

@@ -61,7 +61,7 @@ func TestRun(t *testing.T) {
 	t.Chdir(t.TempDir())
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
-	t.Setenv("KLOGFS_SLOWEST", "")
+	t.Setenv("SLOWEST_TESTS", "")
 	for file, text := range module {
 		if dir, _, ok := strings.Cut(file, "/"); ok {
 			if err := os.Mkdir(dir, 0o755); err != nil {

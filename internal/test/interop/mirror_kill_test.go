@@ -45,7 +45,7 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	for _, size := range []int{100, largeBatchSize, 100} {
 		c.produce(randomRecords("large", 1, 1, size), kgo.ProducerBatchMaxBytes(2*largeBatchSize))
 	}
-	for _, topic := range []string{"txn", "trimmed"} {
+	for _, topic := range fixture.SoakSize([]string{"txn"}, []string{"txn", "trimmed"}) {
 		load.advance()
 		c.Start() // waits until other replicas can take over
 		load.resume()

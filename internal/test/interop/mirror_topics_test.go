@@ -118,10 +118,11 @@ func testMirrorDeletedTopics(t *testing.T, c *testCluster) {
 	}
 }
 
-// testMirrorManyPartitions copies 5,000 partitions. Then it starts the mirror again, which must
+// testMirrorManyPartitions copies 300 partitions, and in make soak 5,000. Then it starts the mirror again, which must
 // notice new records in a few of them.
 func testMirrorManyPartitions(t *testing.T, c *testCluster) {
-	const topics, partitions = 10, 500
+	const topics = 10
+	partitions := fixture.SoakSize(30, 500)
 	var names []string
 	for i := range topics {
 		names = append(names, fmt.Sprintf("many.%d", i))
@@ -139,7 +140,7 @@ func testMirrorManyPartitions(t *testing.T, c *testCluster) {
 		for _, p := range s.Partitions {
 			records += p.LogEndOffset
 		}
-		return records == topics*(partitions+3)
+		return records == int64(topics*(partitions+3))
 	})
 	m.stop()
 	for _, topic := range names {

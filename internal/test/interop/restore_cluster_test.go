@@ -118,7 +118,7 @@ func loseCluster(t *testing.T) *lostCluster {
 	tools.shell("seq 150 199 | kcat -b $SERVER -P -t jobs")
 	c.leaveTransactionOpen()
 
-	for range 3 {
+	for range fixture.SoakSize(1, 3) {
 		retry(t, func(context.Context) error {
 			load.resume()
 			r := runRestore(t, 1, m.dir)

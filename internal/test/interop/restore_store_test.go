@@ -268,6 +268,7 @@ func TestRestoreWithController(t *testing.T) {
 
 // TestRestoreManyPartitions has more records in the bootstrap file than a controller appends at once.
 func TestRestoreManyPartitions(t *testing.T) {
+	fixture.Soak(t)
 	kafkatest.Require(t)
 	const topics, partitions = 2500, 2
 	backup := t.TempDir()

@@ -35,9 +35,6 @@ type sourceSet struct {
 	sources        []*source
 }
 
-// shortScripts are the scripts that also run in make test.
-var shortScripts = []string{"values"}
-
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
 // of a running broker, on mirrors of that broker in a directory and a bucket, and on a mount of kafka://. The scripts are in
 // testdata/sources, and its README explains their format. Each script has its own topics.
@@ -54,9 +51,6 @@ func TestFourSources(t *testing.T) {
 	for _, script := range scripts {
 		name := strings.TrimSuffix(filepath.Base(script), ".txt")
 		t.Run(name, func(t *testing.T) {
-			if !slices.Contains(shortScripts, name) {
-				fixture.Long(t)
-			}
 			t.Parallel()
 			set.runScript(t, script)
 		})
@@ -66,7 +60,6 @@ func TestFourSources(t *testing.T) {
 		"cat_table": testCatOfTable,
 	} {
 		t.Run(name, func(t *testing.T) {
-			fixture.Long(t)
 			t.Parallel()
 			test(t, set)
 		})
@@ -93,7 +86,7 @@ func TestFourSources(t *testing.T) {
 
 func startSources(t *testing.T) *sourceSet {
 	t.Helper()
-	b := kafkatest.RequireInShort(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
+	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
 		"log.cleaner.backoff.ms": "100",
 		// The broker's disk shows a new log start offset only after the broker has saved it.
 		"log.initial.task.delay.ms":                     "100",

@@ -56,23 +56,6 @@ func Require(tb testing.TB) *Kafka {
 	return (&Kafka{dir: dir}).withArchive(tb)
 }
 
-// RequireInShort is like Require, but also lets a test run in make test, if Kafka was downloaded before.
-func RequireInShort(tb testing.TB) *Kafka {
-	tb.Helper()
-	if !testing.Short() {
-		return Require(tb)
-	}
-	dir, err := cacheDir()
-	if err == nil {
-		_, err = os.Stat(filepath.Join(dir, mainJar))
-	}
-	if err != nil {
-		fixture.Long(tb)
-	}
-	fixture.Require(tb, "java", "kcat")
-	return &Kafka{dir: dir}
-}
-
 // Run runs the main method of a class and returns its standard output. If the exit code is
 // not 0, the test fails.
 func (k *Kafka) Run(tb testing.TB, class string, args ...string) []byte {
