@@ -72,6 +72,12 @@ linters:
             - {pkg: "klogfs/internal/restore", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/search", desc: "features stand above the sources"}
             - {pkg: "klogfs/internal/serve", desc: "features stand above the sources"}
+        backups:
+          list-mode: lax
+          files: ["**/internal/backup/**", "**/internal/restore/**", "!$test"]
+          deny:
+            - {pkg: "klogfs/internal/mirror", desc: "package backup reads what a mirror writes"}
+            - {pkg: "klogfs/internal/serve", desc: "package txnstate reads what a server writes"}
         commands:
           list-mode: lax
           files: ["$all", "!**/main.go", "!**/internal/cli/**", "!**/internal/test/**", "!$test"]
