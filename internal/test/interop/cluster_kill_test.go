@@ -46,7 +46,7 @@ func testClusterKills(t *testing.T, c *testCluster) {
 		file := []string{"kills-0/write", "topics/kills/write"}[i%2]
 		writers = append(writers, m.startJob(":", appendScript, fmt.Sprint(i), file, stop, fmt.Sprint(tails, i), slow))
 	}
-	for range fixture.SoakSize(1, 2) {
+	for range 2 {
 		waitForAppends(writers)
 		c.Node(c.leaderOf(topic)).Kill()
 		waitForAppends(writers)
