@@ -93,7 +93,7 @@ func (c *Contents) Settings(t *inventory.Topic) map[string]string {
 	return settings
 }
 
-// Described returns a mirror's description of a topic. ok is false if there is none, or only that of another topic with its name.
+// Described returns a mirror's description of a topic. ok is false unless the mirror has described a topic with this name and ID.
 func (c *Contents) Described(t *inventory.Topic) (_ TopicDescription, ok bool) {
 	if c.mirror == nil {
 		return TopicDescription{}, false
