@@ -103,7 +103,8 @@ func progressText(now status.Summary, rate float64) string {
 func caughtUpText(m *mirror.Mirror, started time.Time) string {
 	s := m.Summary()
 	text := fmt.Sprintf("klogfs: caught up with %s, copied %s in %v",
-		usertext.Count(m.Partitions(), "partition", "partitions"), humanize.Bytes(uint64(s.CopiedBytes)), time.Since(started).Round(10*time.Millisecond))
+		usertext.Count(m.Partitions(), "partition", "partitions"), humanize.Bytes(uint64(s.CopiedBytes)),
+		time.Since(started).Round(10*time.Millisecond))
 	if s.MissedOffsets > 0 {
 		text += fmt.Sprintf("; missed %s that the cluster had deleted (see status.json)", usertext.Count(s.MissedOffsets, "offset", "offsets"))
 	}
@@ -111,7 +112,8 @@ func caughtUpText(m *mirror.Mirror, started time.Time) string {
 		text += fmt.Sprintf("; set aside %s that the cluster had deleted early", usertext.Count(s.SetAsideOffsets, "offset", "offsets"))
 	}
 	if s.DeletedEarlyOffsets > 0 {
-		text += fmt.Sprintf("; deleted %s that the cluster had deleted early (see --set-aside)", usertext.Count(s.DeletedEarlyOffsets, "offset", "offsets"))
+		text += fmt.Sprintf("; deleted %s that the cluster had deleted early (see --set-aside)",
+			usertext.Count(s.DeletedEarlyOffsets, "offset", "offsets"))
 	}
 	return text
 }

@@ -73,7 +73,8 @@ func (o *produceOutput) finish(r load.Result, err error) error {
 	case err != nil:
 		return fmt.Errorf("%s; %v", strings.ReplaceAll(plainText(err), "\n", "; "), r) // errors.Join makes lines
 	case r.BadLines > 0:
-		return fmt.Errorf("found %s; of the others, %s would be stored in %s", usertext.Count(r.BadLines, "bad line", "bad lines"), records, o.opts.Topic)
+		return fmt.Errorf("found %s; of the others, %s would be stored in %s",
+			usertext.Count(r.BadLines, "bad line", "bad lines"), records, o.opts.Topic)
 	case o.opts.DryRun:
 		_, err = fmt.Fprintf(o.stdout, "%s would be stored in %s\n", records, o.opts.Topic)
 		o.note("this was a dry run: nothing was stored")

@@ -91,7 +91,8 @@ func recoverStore(ctx context.Context, c *cli.Context, dirs []string, log *slog.
 	if report.Discarded+report.Corrected > 0 {
 		again, err := recoverOnce(ctx, c, dirs, log, false)
 		note(c, "discarded %s, corrected the headers of %s",
-			usertext.Count(report.Discarded, "damaged section", "damaged sections"), usertext.Count(report.Corrected, "record batch", "record batches"))
+			usertext.Count(report.Discarded, "damaged section", "damaged sections"),
+			usertext.Count(report.Corrected, "record batch", "record batches"))
 		if err != nil {
 			return report, err
 		}

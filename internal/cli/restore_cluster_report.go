@@ -74,7 +74,8 @@ func printRestorePlan(w io.Writer, r *replay.Report) error {
 			replicas = "the default number of replicas"
 		}
 		printLine(&out, "%s topic %s: %s, %s, %s, %s", action, renamedTopic(t.Name, t.OldName),
-			usertext.Count(t.Partitions, "partition", "partitions"), replicas, usertext.Count(t.Records, "record", "records"), humanize.Bytes(uint64(t.Bytes)))
+			usertext.Count(t.Partitions, "partition", "partitions"), replicas,
+			usertext.Count(t.Records, "record", "records"), humanize.Bytes(uint64(t.Bytes)))
 		if t.Restored > 0 {
 			printLine(&out, "  restored so far: at least %s", usertext.Count(t.Restored, "record", "records"))
 		}
@@ -114,8 +115,8 @@ func printReplayed(w io.Writer, r *restore.RunningReport, until *int64, argument
 		partitions, records, bytes = partitions+int64(t.Partitions), records+t.Restored, bytes+t.Bytes
 	}
 	printLine(w, "klogfs: restored %s, %s and %s, and verified %s, %s, in %v", usertext.Count(len(r.Topics), "topic", "topics"),
-		usertext.Count(partitions, "partition", "partitions"), usertext.Count(len(r.Groups), "group", "groups"), usertext.Count(records, "record", "records"),
-		humanize.Bytes(uint64(bytes)), took.Round(10*time.Millisecond))
+		usertext.Count(partitions, "partition", "partitions"), usertext.Count(len(r.Groups), "group", "groups"),
+		usertext.Count(records, "record", "records"), humanize.Bytes(uint64(bytes)), took.Round(10*time.Millisecond))
 	printIfNothingToSend(w, r.Report)
 	if r.Move != nil {
 		printMove(w, r)

@@ -77,7 +77,8 @@ func unfinishedMove(r *restore.RunningReport) (lines []string) {
 			usertext.Count(m.Held.Transactions, "open transaction", "open transactions"), usertext.Summary(m.HeldIn)))
 	}
 	if m.PendingCommits > 0 {
-		lines = append(lines, fmt.Sprintf("held back %s in open transactions", usertext.Count(m.PendingCommits, "offset of a group", "offsets of groups")))
+		offsets := usertext.Count(m.PendingCommits, "offset of a group", "offsets of groups")
+		lines = append(lines, fmt.Sprintf("held back %s in open transactions", offsets))
 	}
 	if len(r.Ahead) > 0 {
 		lines = append(lines, "these groups are ahead of the restored records, and would read some twice: "+summarizeGroups(r.Ahead))

@@ -26,7 +26,8 @@ func printDirectoryPlan(w io.Writer, opts *restore.Options, r *restore.Report) e
 	action, _ := directoryActions(opts)
 	for _, t := range r.Copies {
 		printLine(&out, "%s topic %s: %s, %s, %s", action, renamedTopic(t.Name, t.OldName),
-			usertext.Count(t.Partitions, "partition", "partitions"), usertext.Count(t.Replicas, "replica", "replicas"), humanize.Bytes(uint64(t.Bytes)))
+			usertext.Count(t.Partitions, "partition", "partitions"), usertext.Count(t.Replicas, "replica", "replicas"),
+			humanize.Bytes(uint64(t.Bytes)))
 	}
 	for _, name := range r.GroupNames {
 		if opts.Existing {

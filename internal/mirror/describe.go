@@ -84,7 +84,12 @@ func (d *describer) noteTried(ctx context.Context) {
 
 func (d *describer) update(ctx context.Context) error {
 	defer d.noteTried(ctx)
-	next := backup.Description{ClusterID: d.cluster.ID(), Settings: d.last.Settings, Topics: map[string]backup.TopicDescription{}, Outdated: map[string]string{}}
+	next := backup.Description{
+		ClusterID: d.cluster.ID(),
+		Settings:  d.last.Settings,
+		Topics:    map[string]backup.TopicDescription{},
+		Outdated:  map[string]string{},
+	}
 	failed := d.readSettings(ctx, &next.Settings)
 	unsaved := map[string]error{}
 	settings, err := d.readTopics(ctx, next.Topics, unsaved)
@@ -157,7 +162,9 @@ func (d *describer) readSettings(ctx context.Context, s *cluster.Settings) map[s
 
 // readTopics describes the topics of the store, and returns the configurations for their copies. If one can't be
 // read, it adds the reason to unsaved.
-func (d *describer) readTopics(ctx context.Context, topics map[string]backup.TopicDescription, unsaved map[string]error) (map[string]map[string]string, error) {
+func (d *describer) readTopics(
+	ctx context.Context, topics map[string]backup.TopicDescription, unsaved map[string]error,
+) (map[string]map[string]string, error) {
 	for name, id := range d.store.TopicIDs() {
 		if d.last.Topics[name].ID == id {
 			topics[name] = d.last.Topics[name] // it may no longer be selected

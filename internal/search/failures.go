@@ -55,5 +55,6 @@ func (s *Search) reportFailures(factor int64) {
 		return
 	}
 	s.reportedFailures = f.count
-	s.notify(fmt.Errorf("--where failed on %s, first on %s at offset %d: %s", usertext.Count(f.count, "record", "records"), f.first.TopicPartition, f.first.offset, f.first.cause))
+	s.notify(fmt.Errorf("--where failed on %s, first on %s at offset %d: %s",
+		usertext.Count(f.count, "record", "records"), f.first.TopicPartition, f.first.offset, f.first.cause))
 }

@@ -57,5 +57,6 @@ func (c *comparison) judgeOvertaken(p *pair, offsets int64) {
 	if c.backup.Kind != backup.KindMirror || c.opts.MaxAge == 0 || backup.IsPurgedRoutinely(p.Topic) || c.mirrorRuns() {
 		return
 	}
-	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s", usertext.Count(offsets, "offset", "offsets"), avoidMisses)
+	c.incomplete(p.String(), "missed", "the cluster has deleted %s that the backup lacks: %s",
+		usertext.Count(offsets, "offset", "offsets"), avoidMisses)
 }

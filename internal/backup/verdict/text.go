@@ -29,7 +29,8 @@ func (v *Verdict) Lines() []string {
 }
 
 func (v *Verdict) summary() string {
-	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(), usertext.Count(v.Topics, "topic", "topics"), usertext.Count(v.Groups, "group", "groups"), v.ageText())
+	text := fmt.Sprintf("%s with %s and %s; %s", v.originText(),
+		usertext.Count(v.Topics, "topic", "topics"), usertext.Count(v.Groups, "group", "groups"), v.ageText())
 	missed := v.MissedOffsets
 	if v.Comparison != nil && !v.mirrorRuns {
 		missed += v.Comparison.GoneOffsets
@@ -40,7 +41,8 @@ func (v *Verdict) summary() string {
 	case missed == 0 && len(v.SetAside) == 0:
 		return text + "; nothing missed or set aside"
 	}
-	return fmt.Sprintf("%s; %s missed, %s set aside", text, usertext.Count(missed, "offset", "offsets"), usertext.Count(len(v.SetAside), "directory", "directories"))
+	return fmt.Sprintf("%s; %s missed, %s set aside", text,
+		usertext.Count(missed, "offset", "offsets"), usertext.Count(len(v.SetAside), "directory", "directories"))
 }
 
 func (v *Verdict) originText() string {
@@ -92,10 +94,12 @@ func (v *Verdict) asideLines() (lines []string) {
 
 func (v *Verdict) comparisonText() string {
 	c := v.Comparison
-	text := fmt.Sprintf("compared %s of %s with the cluster", usertext.Count(c.Batches, "batch", "batches"), usertext.Count(c.Partitions, "partition", "partitions"))
+	text := fmt.Sprintf("compared %s of %s with the cluster",
+		usertext.Count(c.Batches, "batch", "batches"), usertext.Count(c.Partitions, "partition", "partitions"))
 	var behind []string
 	if c.BehindRecords > 0 {
-		behind = append(behind, usertext.Count(c.BehindRecords, "record", "records")+" in "+usertext.Count(c.BehindPartitions, "partition", "partitions"))
+		records := usertext.Count(c.BehindRecords, "record", "records")
+		behind = append(behind, records+" in "+usertext.Count(c.BehindPartitions, "partition", "partitions"))
 	}
 	if c.GoneOffsets > 0 {
 		behind = append(behind, usertext.Count(c.GoneOffsets, "deleted offset", "deleted offsets"))
