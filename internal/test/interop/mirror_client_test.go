@@ -28,16 +28,14 @@ const (
 // retry is like fixture.Until, for conditions that send requests or are expensive.
 func retry(t *testing.T, attempt func(context.Context) error) {
 	t.Helper()
-	tick := time.Tick(attemptInterval)
-	fixture.Until(t, func() error {
+	err := fixture.WaitEvery(attemptInterval, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout)
 		defer cancel()
-		err := attempt(ctx)
-		if err != nil {
-			<-tick
-		}
-		return err
+		return attempt(ctx)
 	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // ignoreError returns nil if err is target. A repeated request can fail because an earlier
