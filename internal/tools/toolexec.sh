@@ -9,7 +9,10 @@ export GOGC=400
 program='' id='' previous=''
 for arg; do
 	[ "$previous" != -o ] || program=$arg
-	case $arg in -buildid=*) id=${arg#*=} ;; esac
+	case $arg in
+	-buildid=*) id=${arg#*=} ;;
+	-race) exec "$@" ;; # it would replace the program that the next make test needs
+	esac
 	previous=$arg
 done
 [ -n "$id" ] || exec "$@"
