@@ -64,15 +64,16 @@ test-portable:
 	@$(GOTEST) -tags portable $(filter-out ./logstore/,$(PORTABLE))
 	@$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore
 
-# The containers of internal/dist have a copy of each mount, so they don't run beside other tests.
+# A step that fails doesn't stop the others, because they take long. The containers of internal/dist have a copy of each mount,
+# so they don't run beside other tests.
 soak: export KLOGFS_SEED := $(or $(KLOGFS_SEED),$(shell date +%s))
 soak:
 	@echo "To repeat this input: make soak KLOGFS_SEED=$$KLOGFS_SEED"
-	@set -eu; pkgs=$$($(GO) list $(PACKAGES)); \
+	@set -eu; code=0; pkgs=$$($(GO) list $(PACKAGES)); \
 	for some in "$$(echo "$$pkgs" | grep -vx klogfs/internal/dist)" "$$(echo "$$pkgs" | grep -x klogfs/internal/dist)"; do \
-		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) -timeout 3h $$some; \
-	done
-	@$(MAKE) --no-print-directory race fuzz
+		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) -p $$(($$(nproc) + 1)) -timeout 3h $$some || code=1; \
+	done; \
+	$(MAKE) --no-print-directory --keep-going race fuzz; exit $$code
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
 # runs the long tests, too.
@@ -80,16 +81,13 @@ race: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 race:
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -short -timeout 2h $(RACEFLAGS) $(PACKAGES)
 
-# Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number
-# of inputs: with a duration, go test may report a failure if the time ends while it
-# minimizes an input. The lists are stored in variables, so that the target fails if a
-# package doesn't compile.
+# Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number of inputs: with a duration, go test
+# may report a failure if the time ends while it minimizes an input.
 fuzz:
 	@set -eu; pkgs=$$($(GO) list $(PACKAGES)); for pkg in $$pkgs; do \
-		list=$$($(GO) test -list '^Fuzz' $$pkg) || { echo "$$list"; exit 1; }; \
-		for target in $$(echo "$$list" | grep '^Fuzz' || true); do \
+		for target in $$(grep -shoP '^func \KFuzz\w*' .$${pkg#klogfs}/*_test.go); do \
 			echo "fuzz $$pkg $$target"; \
-			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg; \
+			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg; \
 		done; \
 	done
 
