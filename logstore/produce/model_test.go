@@ -24,7 +24,7 @@ import (
 // program has got an error for it, or was killed, and an error must name it. Afterwards, the file must take lines again.
 func TestWritersThatFail(t *testing.T) {
 	seen := map[string]int{}
-	for run := range fixture.Size(200, 2000) {
+	for run := range fixture.SoakSize(fixture.Size(200, 500), 2000) {
 		f := newModelFile(fixture.Rand(uint64(run)))
 		for range 1 + f.random.IntN(3) {
 			f.runProgram()

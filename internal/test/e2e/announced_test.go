@@ -87,7 +87,7 @@ var (
 )
 
 // TestAnnouncedSizes runs ordinary programs on large logs of a broker. klogfs doesn't know the length of
-// their text, and announces a size that is larger. The programs must not notice. Short tests run few commands.
+// their text, and announces a size that is larger. The programs must not notice.
 func TestAnnouncedSizes(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
@@ -97,23 +97,25 @@ func TestAnnouncedSizes(t *testing.T) {
 			for name := range largeLogs() {
 				t.Run(kind+"/"+name, func(t *testing.T) {
 					t.Parallel()
-					if kind != "gnu" && name != "plain-0" {
-						fixture.Soak(t)
+					lines := linesFor(name)
+					if kind != "gnu" {
+						if name != "plain-0" {
+							fixture.Soak(t)
+						}
+						lines = fixture.SoakSize(someLines, lines)
 					}
-					compareCommands(t, toolPath(t, kind, fileTools+" sed"), logs, name, filepath.Join(texts, name), linesFor(name))
+					compareCommands(t, toolPath(t, kind, fileTools+" sed"), logs, name, filepath.Join(texts, name), lines)
 				})
 			}
 		}
 		t.Run("others", func(t *testing.T) {
 			t.Parallel()
-			fixture.Long(t)
 			require(t, "busybox", "jq", "less", "perl", "python3", "script")
 			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), otherLines)
 		})
 	})
 	t.Run("reads", func(t *testing.T) { checkReads(t, logs) })
 	t.Run("follow", func(t *testing.T) {
-		fixture.Long(t) // the tail of busybox looks only once a second
 		require(t, "busybox")
 		checkFollowers(t, filepath.Join(logs, "plain-0"), filepath.Join(mount(t, logs), "plain-0"), filepath.Join(texts, "plain-0"))
 	})

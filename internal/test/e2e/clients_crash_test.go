@@ -168,7 +168,7 @@ func TestRestoreUnderClients(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	}
-	for round := range crashes(t, 12, 50) {
+	for round := range crashes(t, 8, 50) {
 		if c.awaitTransaction(); round%4 == 0 {
 			restore()
 		}

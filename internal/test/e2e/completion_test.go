@@ -76,9 +76,6 @@ func TestCompletionInShells(t *testing.T) {
 		{"fish installed", "fish", "fish -N", `function fish_prompt; echo 'ready> '; end; set fish_complete_path ~/.scripts`, true},
 	} {
 		t.Run(shell.name, func(t *testing.T) {
-			if shell.name != "bash" {
-				fixture.Long(t)
-			}
 			require(t, shell.needs)
 			term := startShell(t, dir, shell.start)
 			term.typeText(shell.setup + "\n")

@@ -122,11 +122,8 @@ func TestFreeFullDisk(t *testing.T) {
 		for cause, fill := range map[string]string{"records": fillByRecords, "others": fillByOthers} {
 			t.Run(disk+" filled by "+cause, func(t *testing.T) {
 				t.Parallel()
-				if cause == "others" || disk == "ext4" {
-					fixture.Long(t)
-				}
 				d := newSmallDisk(t, attach)
-				for round := range 4 {
+				for round := range fixture.SoakSize(2, 4) {
 					for i, way := range []string{"records", "topic", "retention"} {
 						d.fill(fill)
 						if (round+i)%2 == 1 {
@@ -185,9 +182,6 @@ func TestFreeWithoutInodes(t *testing.T) {
 		for way, line := range waysToFree {
 			t.Run(disk+" "+way, func(t *testing.T) {
 				t.Parallel()
-				if disk == "ext4" {
-					fixture.Long(t)
-				}
 				d := newSmallDisk(t, attach)
 				d.fill(fillInodes)
 				d.run(line + " && echo clean > mnt/control")

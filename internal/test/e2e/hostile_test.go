@@ -95,7 +95,7 @@ func TestBombs(t *testing.T) {
 // TestDecodeMemory reads batches that each need nearly all of --decode-memory, or more. The buffers of earlier batches and
 // attempts must not add to that.
 func TestDecodeMemory(t *testing.T) {
-	fixture.Long(t)
+	fixture.Soak(t) // TestBombs tests a smaller budget
 	require(t, "/dev/fuse")
 	const budget, others = 256 << 20, 80 << 20
 	var log []byte

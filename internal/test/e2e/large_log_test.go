@@ -29,15 +29,14 @@ type batches = iter.Seq2[batch.Codec, []byte]
 // plainRecords is the number of records in plain-0.
 const plainRecords = 750_000
 
-// largeLogs returns logs of more than 64 MB on disk, by the name of their partition. Short tests use only one.
+// largeLogs returns logs of more than 64 MB on disk, by the name of their partition.
 func largeLogs() map[string]batches {
-	all := map[string]batches{"plain-0": jsonLines(batch.CodecNone, plainRecords, 30, 0)}
-	if !testing.Short() {
-		all["compressed-0"] = jsonLines(batch.CodecZstd, 900_000, 75, 200)
-		all["few-0"] = randomLines(290, 1, 260_000)
-		all["misled-0"] = withBomb(randomLines(750, 100, 1000), 375)
+	return map[string]batches{
+		"plain-0":      jsonLines(batch.CodecNone, plainRecords, 30, 0),
+		"compressed-0": jsonLines(batch.CodecZstd, 900_000, 75, 200),
+		"few-0":        randomLines(290, 1, 260_000),
+		"misled-0":     withBomb(randomLines(750, 100, 1000), 375),
 	}
-	return all
 }
 
 // jsonLines returns JSON objects with random bytes in hexadecimal, and text that is the same in all.

@@ -172,7 +172,7 @@ func TestRemovedWhileLookedUp(t *testing.T) {
 
 // TestMemoryOfWalk checks that the memory of a mount doesn't grow with the number of files that programs have looked at.
 func TestMemoryOfWalk(t *testing.T) {
-	fixture.Long(t)
+	fixture.Soak(t) // TestNodesAreBounded tests the same limit with few files
 	require(t, "/dev/fuse", "bash", "find")
 	point := filepath.Join(t.TempDir(), "mnt")
 	daemon := startCommand(t, exec.Command("klogfs", "mount", "--list-limit", "0", filepath.Join(t.TempDir(), "data"), point), point)

@@ -29,12 +29,12 @@ type View struct {
 	Mount func(t *testing.T, use func(path string))
 }
 
-// Compare runs each command on one of the views, in turn. make soak runs each on all of them, and make test only a few.
-func Compare(t *testing.T, views []View) {
+// Compare runs the first of every step commands of each section on one of the views, in turn. make soak runs each command on all views.
+func Compare(t *testing.T, views []View, step int) {
 	here := filepath.Join(fixture.Root(t), "internal", "test", "everyday", "testdata")
 	first, each := 0, 1
 	if fixture.Soaking() {
-		each = len(views)
+		each, step = len(views), 1
 	}
 	for section := range strings.SplitSeq(commands, "\n\n[") {
 		needs, text, ok := strings.Cut(strings.TrimSpace(section), "]\n")
@@ -42,16 +42,13 @@ func Compare(t *testing.T, views []View) {
 			continue // the comment
 		}
 		lines, turn := strings.Split(text, "\n"), first
-		first += len(lines)
+		first += (len(lines) + step - 1) / step
 		t.Run(needs, func(t *testing.T) {
 			t.Parallel()
-			if turn > 0 {
-				fixture.Long(t)
-			}
 			env := append(environment(t, here, strings.Fields(needs)), "HERE="+here)
-			for i, command := range lines {
+			for i := 0; i < len(lines); i += step {
 				for j := range each {
-					compare(t, env, command, views[(turn+i+j)%len(views)])
+					compare(t, env, lines[i], views[(turn+i/step+j)%len(views)])
 				}
 			}
 		})

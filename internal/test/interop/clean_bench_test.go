@@ -31,7 +31,10 @@ func BenchmarkCleaners(b *testing.B) {
 	if err := s.Close(); err != nil {
 		b.Fatal(err)
 	}
-	broker := k.NewBroker(b, filepath.Join(b.TempDir(), "logs"), map[string]string{"log.cleaner.backoff.ms": "10"})
+	broker := k.NewBroker(b, filepath.Join(b.TempDir(), "logs"), map[string]string{
+		"log.cleaner.backoff.ms":         "10",
+		"log.cleaner.dedupe.buffer.size": "", // Kafka's default
+	})
 	broker.Start()
 	broker.CreateTopic("c", 1, config)
 

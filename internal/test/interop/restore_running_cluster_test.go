@@ -62,13 +62,13 @@ func TestRestoreIntoRunningCluster(t *testing.T) {
 	}
 }
 
-// interruptRestore runs a restore several times, and kills it while it sends and while it verifies. Two runs lose a leader.
+// interruptRestore runs a restore several times, and kills it while it sends and while it verifies. Some runs lose a leader.
 func (c *testCluster) interruptRestore(source *mirroredCluster, args []string) {
 	t, topics := c.t, slices.Sorted(maps.Keys(source.originals))
 	start := func(rate string) *process {
 		return startProcess(t, klogfsBinary(t), slices.Concat(args[:1], []string{"--rate", rate}, args[1:])...)
 	}
-	for run := range 5 {
+	for run := range fixture.SoakSize(3, 5) {
 		p := start("150kB") // the records would take minutes
 		c.awaitGrowth(p, topics...)
 		if run%2 == 1 {

@@ -33,7 +33,7 @@ const tableKeys, tableRecords = 20, 400
 func TestRestoreUnderPolicies(t *testing.T) {
 	t.Parallel()
 	broker := kafkatest.Require(t).WithPlugin(t, "testdata/hosted/CleanupPolicies.java").NewBroker(t, t.TempDir(), map[string]string{
-		"alter.config.policy.class.name": "CleanupPolicies", "log.cleaner.backoff.ms": "100", "log.cleaner.dedupe.buffer.size": "8388608",
+		"alter.config.policy.class.name": "CleanupPolicies", "log.cleaner.backoff.ms": "100",
 	})
 	broker.Start()
 	c := newKafkaClient(t, broker.Addr())

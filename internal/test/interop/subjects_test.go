@@ -19,5 +19,8 @@ func TestSubjects(t *testing.T) {
 	}
 	fixture.Long(t)
 	t.Run("StandIn", func(t *testing.T) { compare(t) })
-	t.Run("Apicurio", func(t *testing.T) { compare(t, kafkatest.StartApicurio(t)+"/apis/ccompat/v6") })
+	t.Run("Apicurio", func(t *testing.T) {
+		fixture.Soak(t) // TestSerializers has Apicurio, too
+		compare(t, kafkatest.StartApicurio(t)+"/apis/ccompat/v6")
+	})
 }

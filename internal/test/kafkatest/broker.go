@@ -126,6 +126,7 @@ func (b *Broker) writeProperties(controller string, props map[string]string) {
 		"share.coordinator.state.topic.min.isr":            "1",
 		"group.initial.rebalance.delay.ms":                 "0",
 		"auto.create.topics.enable":                        "false",
+		"log.cleaner.dedupe.buffer.size":                   "8388608", // each start would clear 128 MB
 	}
 	maps.Copy(all, props)
 	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })

@@ -27,7 +27,6 @@ var clusterProperties = map[string]string{
 	"replica.fetch.backoff.ms":               "100",
 	"replica.fetch.wait.max.ms":              "200",
 	"auto.leader.rebalance.enable":           "false",
-	"log.cleaner.dedupe.buffer.size":         "8388608",
 }
 
 // Cluster is a Kafka cluster. Each node is a broker and a controller, so it elects leaders only
