@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,21 +31,19 @@ func TestRestoreWithoutRoom(t *testing.T) {
 
 // TestRestoreWithReflinks restores three replicas of a backup that takes most of its disk.
 func TestRestoreWithReflinks(t *testing.T) {
-	fixture.Long(t)
+	fixture.Long(t) // it writes 1 GB
 	require(t, "/dev/fuse", "root", "bash", "mkfs.xfs")
 	dir := t.TempDir()
 	t.Cleanup(func() { detachAll(t, dir) })
-	scale := fixture.SoakSize(1, 4)
-	segmentBytes := scale * 25_000_000
-	out, err := run(t, dir, "truncate -s "+fmt.Sprint(scale*512)+"M image && mkfs.xfs -q image && mkdir disk && mount -o loop image disk")
+	out, err := run(t, dir, "truncate -s 2G image && mkfs.xfs -q image && mkdir disk && mount -o loop image disk")
 	if strings.Contains(out, "unknown filesystem type") || strings.Contains(out, "loop device") {
 		fixture.Missing(t, "xfs", "the kernel can't mount it from a file")
 	} else if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() { _, _ = run(t, dir, "umount -l disk") })
-	mustRun(t, dir, fmt.Sprintf(`klogfs mount --daemon --log-file log -c log.segment.bytes=%d disk/data mnt && mkdir mnt/topics/t &&
-		head -c %dM /dev/zero | tr '\0' x | fold -w 10000 > mnt/t-0/write && klogfs umount mnt`, segmentBytes, scale*275))
+	mustRun(t, dir, `klogfs mount --daemon --log-file log -c log.segment.bytes=100000000 disk/data mnt && mkdir mnt/topics/t &&
+		head -c 1100M /dev/zero | tr '\0' x | fold -w 10000 > mnt/t-0/write && klogfs umount mnt`)
 	before, free := fixture.States(t, filepath.Join(dir, "disk/data")), disk.OS{}.Free(dir+"/disk")
 	out = mustRun(t, dir, "klogfs restore disk/data disk/a disk/b disk/c")
 	if used := free - (disk.OS{}).Free(dir+"/disk"); used > 50<<20 || !strings.Contains(out, "as reflinks") || !strings.Contains(out, "only the ends of the segments were checked") {
@@ -64,11 +61,11 @@ func TestRestoreWithReflinks(t *testing.T) {
 
 	// Without reading the records, a restore finds a segment that is too short. With --verify, it finds all damage.
 	segments, _ := filepath.Glob(dir + "/disk/data/t-0/*.log")
-	mustRun(t, dir, fmt.Sprintf("echo y | dd of=%s bs=1 seek=%d conv=notrunc", segments[2], segmentBytes/2))
+	mustRun(t, dir, "echo y | dd of="+segments[2]+" bs=1 seek=50000000 conv=notrunc")
 	if out, err := run(t, dir, "klogfs restore --verify disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[2]) {
 		t.Errorf("with --verify: %q, %v", out, err)
 	}
-	if err := os.Truncate(segments[1], int64(segmentBytes)*9/10); err != nil {
+	if err := os.Truncate(segments[1], 90_000_000); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := run(t, dir, "klogfs restore disk/data disk/d"); err == nil || !strings.Contains(out, "damage: "+segments[1]) {
