@@ -92,6 +92,9 @@ func (d *decompressors) appendZstd(dst, src []byte) ([]byte, error) {
 		d.zstd = z
 	}
 	out, err := d.zstd.DecodeAll(src, dst)
+	if out == nil { // for a frame that needs a dictionary
+		out = dst
+	}
 	// If the room ends within a block, the decoder may return the same error as for a damaged one. More room tells.
 	const blockRoom = 128<<10 + 64
 	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && cap(dst)-len(out) < blockRoom {

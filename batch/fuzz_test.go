@@ -167,6 +167,7 @@ func FuzzDecompress(f *testing.F) {
 		}
 		f.Add(int8(h.Attributes.Codec()), b[HeaderSize:])
 	}
+	f.Add(int8(CodecZstd), []byte("\x28\xb5\x2f\xfd\x61\x01\x00\x00")) // a frame that needs a dictionary
 	f.Fuzz(func(t *testing.T, codec int8, b []byte) {
 		const limit = 1 << 16
 		var d decompressors
