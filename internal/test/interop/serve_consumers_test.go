@@ -218,10 +218,15 @@ func TestConsumersOfReadOnlySource(t *testing.T) {
 	}
 	g.awaitCommits("jobs", "jobs2")
 
+	// Java's member must join first again. And it must have its positions before records come: it sets a committed offset twice,
+	// in a thread of its own, and repeats what it has read in between.
+	g.signal("python", syscall.SIGSTOP)
 	server.kill()
 	g.release("java")
 	g.release("python")
 	server.killAndRestart()
+	g.await(func(h *groupHistory) error { return h.checkShare("java", 2*partitions) })
+	g.signal("python", syscall.SIGCONT)
 	g.awaitShares(partitions)
 	fill("jobs")
 	fill("jobs2")

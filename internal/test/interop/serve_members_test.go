@@ -55,6 +55,13 @@ func (g *watchedGroup) start(program memberProgram, name, topics string, setting
 	g.members[name] = startCommand(g.t, program(args...))
 }
 
+func (g *watchedGroup) signal(name string, signal syscall.Signal) {
+	g.t.Helper()
+	if err := g.members[name].Process.Signal(signal); err != nil {
+		g.t.Fatal(err)
+	}
+}
+
 // end ends a member with a signal.
 func (g *watchedGroup) end(name string, signal syscall.Signal) {
 	g.t.Helper()
@@ -102,8 +109,8 @@ func (g *watchedGroup) awaitShares(partitions int) *groupHistory {
 	g.t.Helper()
 	return g.await(func(h *groupHistory) error {
 		for name := range g.members {
-			if len(h.ownedBy(name)) != partitions {
-				return fmt.Errorf("%s doesn't have %d partitions: %v", name, partitions, h.owners)
+			if err := h.checkShare(name, partitions); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -204,6 +211,13 @@ func (h *groupHistory) addRead(member, partition string, offset int64) error {
 		return errors.New("records were skipped")
 	}
 	h.read[partition] = max(h.read[partition], offset+1)
+	return nil
+}
+
+func (h *groupHistory) checkShare(member string, partitions int) error {
+	if len(h.ownedBy(member)) != partitions {
+		return fmt.Errorf("%s doesn't have %d partitions: %v", member, partitions, h.owners)
+	}
 	return nil
 }
 
