@@ -104,14 +104,14 @@ func TestAnnouncedSizes(t *testing.T) {
 						}
 						lines = fixture.SoakSize(someLines, lines)
 					}
-					compareCommands(t, toolPath(t, kind, fileTools+" sed"), logs, name, filepath.Join(texts, name), lines)
+					compareCommands(t, toolPath(t, kind, fileTools+" sed"), logs, name, filepath.Join(texts, name), fixture.SoakSample(lines, 3))
 				})
 			}
 		}
 		t.Run("others", func(t *testing.T) {
 			t.Parallel()
 			require(t, "busybox", "jq", "less", "perl", "python3", "script")
-			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), otherLines)
+			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), fixture.SoakSample(otherLines, 3))
 		})
 	})
 	t.Run("reads", func(t *testing.T) { checkReads(t, logs) })

@@ -30,7 +30,7 @@ func TestCookbook(t *testing.T) {
 	for _, kind := range toolKinds {
 		t.Run(kind, func(t *testing.T) {
 			if kind != "gnu" {
-				fixture.Long(t)
+				fixture.Soak(t)
 			}
 			first := toolPath(t, kind, fileTools)
 			testscript.Run(t, testscript.Params{

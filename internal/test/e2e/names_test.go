@@ -153,7 +153,7 @@ func TestRemovedWhileLookedUp(t *testing.T) {
 			}
 		})
 	}
-	for i := range 300 {
+	for i := range fixture.SoakSize(60, 300) {
 		value := fmt.Sprintln(i)
 		if err := errors.Join(os.Mkdir(point+"/topics/t", 0o755), os.WriteFile(point+"/t-0/write", []byte(value), 0o644)); err != nil {
 			t.Fatal(err)

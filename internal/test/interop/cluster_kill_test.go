@@ -46,7 +46,8 @@ func testClusterKills(t *testing.T, c *testCluster) {
 		file := []string{"kills-0/write", "topics/kills/write"}[i%2]
 		writers = append(writers, m.startJob(":", appendScript, fmt.Sprint(i), file, stop, fmt.Sprint(tails, i), slow))
 	}
-	for range 2 {
+	kills := fixture.SoakSize(1, 2)
+	for range kills {
 		waitForAppends(writers)
 		c.Node(c.leaderOf(topic)).Kill()
 		waitForAppends(writers)
@@ -79,7 +80,7 @@ func testClusterKills(t *testing.T, c *testCluster) {
 	for i := range writers {
 		checkTails(t, readFile(t, fmt.Sprint(tails, i)), logs[0])
 	}
-	c.checkSharedBatches(m, topic, logs)
+	c.checkSharedBatches(m, topic, logs, kills+1)
 }
 
 // waitForAppends waits until each shell has appended more lines, and has read in between.
@@ -141,7 +142,7 @@ func checkTails(t *testing.T, tails, log []byte) {
 }
 
 // checkSharedBatches checks that there are fewer batches than lines, and that the leader has changed.
-func (c *testCluster) checkSharedBatches(m *mount, topic string, logs [][]byte) {
+func (c *testCluster) checkSharedBatches(m *mount, topic string, logs [][]byte, leaders int) {
 	c.t.Helper()
 	lines := bytes.Count(slices.Concat(logs...), []byte("\n"))
 	batches := m.counters().ProducedBatches
@@ -149,11 +150,11 @@ func (c *testCluster) checkSharedBatches(m *mount, topic string, logs [][]byte) 
 	if batches == 0 || batches >= int64(lines) {
 		c.t.Errorf("got %d batches for %d lines, want fewer", batches, lines)
 	}
-	waitForReplica(c.t, c.Node(c.leaderOf(topic)).LogDir(), topic+"-0", "shared batches of three leaders", func(r *replica) bool {
+	waitForReplica(c.t, c.Node(c.leaderOf(topic)).LogDir(), topic+"-0", "shared batches of each leader", func(r *replica) bool {
 		epochs := map[int32]bool{}
 		for _, h := range r.batches {
 			epochs[h.PartitionLeaderEpoch] = true
 		}
-		return len(epochs) >= 3 && len(r.batches) < bytes.Count(logs[0], []byte("\n"))
+		return len(epochs) >= leaders && len(r.batches) < bytes.Count(logs[0], []byte("\n"))
 	})
 }

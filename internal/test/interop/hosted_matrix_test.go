@@ -70,16 +70,20 @@ var hostedConditions = []hostedCondition{
 // TestHostedMatrix runs each command under each quota, limit and policy of hosted clusters, and behind a proxy that limits
 // logins or loses answers. Each record must arrive once and in order. The conditions state their other rules.
 //
-// Run one cell with -run TestHostedMatrix/few-logins/cat.
+// restore sends the most kinds of requests, so it always runs under each condition. Two of three other cells are left to make soak.
+// Run one cell with KLOGFS_SOAK=1 and -run TestHostedMatrix/few-logins/cat.
 func TestHostedMatrix(t *testing.T) {
 	t.Parallel()
 	fixture.Require(t, "/dev/fuse", "sh", "cat", "mkdir")
 	brokers := startHostedBrokers(t)
 	cells := hostedRunner{t: t, working: make(chan struct{}, 3)}
 	defer cells.all.Wait()
-	for _, condition := range hostedConditions {
-		for _, command := range condition.commands {
+	for row, condition := range hostedConditions {
+		for column, command := range condition.commands {
 			cells.start(condition.name+"/"+command.name, func(t *testing.T, rest func()) {
+				if command.name != "restore" && (row+column)%3 != 0 {
+					fixture.Soak(t)
+				}
 				c := newHostedCell(t, brokers, condition.name+"."+command.name, condition.sizes)
 				c.needs = command.needs
 				c.rest = rest

@@ -33,11 +33,13 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	mounted := newMount(t, steady.dir, "--isolation", readCommitted)
 
 	load := c.newWorkload()
+	killEvery, kills := fixture.SoakSize[int64](3, 1), 0
 	load.repeat("kill the mirror", func(_ context.Context, n int64) error {
-		if !t.Failed() {
-			if err := killed.runAndKill(n); err != nil {
-				t.Errorf("run %d: %v", n, err)
+		if !t.Failed() && n%killEvery == 0 {
+			if err := killed.runAndKill(n / killEvery); err != nil {
+				t.Errorf("run %d: %v", n/killEvery, err)
 			}
+			kills++
 		}
 		return nil
 	})
@@ -59,7 +61,7 @@ func testMirrorKills(t *testing.T, c *testCluster) {
 	c.waitForRetention("short", end)
 	waitForReplica(t, c.Node(c.leaderOf("table")).LogDir(), "table-0", "a compacted log", (*replica).compacted)
 	load.stop()
-	t.Logf("the mirror was killed %d times", load.workers["kill the mirror"].steps.Load())
+	t.Logf("the mirror was killed %d times", kills)
 	c.waitForMarkers("txn")
 	c.trimWithinBatch("trimmed")
 

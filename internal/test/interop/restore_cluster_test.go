@@ -54,7 +54,11 @@ func TestRestoreOfCluster(t *testing.T) {
 	t.Run("OneBroker", func(t *testing.T) {
 		r := runRestore(t, 1, "--scram-passwords", passwords, lost.mirror)
 		r.startWithSCRAM(t)
-		r.checkCluster(lost)
+		if fixture.Soaking() {
+			r.checkCluster(lost)
+		} else {
+			r.checkMetadata(lost) // ThreeBrokers checks the rest
+		}
 	})
 	t.Run("ThreeBrokers", func(t *testing.T) {
 		r := runRestore(t, 3, lost.mirror).start(t, restoreProperties)

@@ -68,7 +68,7 @@ func (c *testCluster) interruptRestore(source *mirroredCluster, args []string) {
 	start := func(rate string) *process {
 		return startProcess(t, klogfsBinary(t), slices.Concat(args[:1], []string{"--rate", rate}, args[1:])...)
 	}
-	for run := range fixture.SoakSize(3, 5) {
+	for run := range fixture.SoakSize(2, 5) {
 		p := start("150kB") // the records would take minutes
 		c.awaitGrowth(p, topics...)
 		if run%2 == 1 {

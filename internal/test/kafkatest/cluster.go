@@ -27,6 +27,7 @@ var clusterProperties = map[string]string{
 	"replica.fetch.backoff.ms":               "100",
 	"replica.fetch.wait.max.ms":              "200",
 	"auto.leader.rebalance.enable":           "false",
+	"metadata.max.idle.interval.ms":          "5000", // each empty record is work for all nodes
 }
 
 // Cluster is a Kafka cluster. Each node is a broker and a controller, so it elects leaders only
