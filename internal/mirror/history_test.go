@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -22,16 +23,12 @@ import (
 	"klogfs/logstore/layout"
 )
 
-var histories = flag.Int("histories", 100, "the number of random histories")
+var histories = flag.Int("histories", 0, "the number of random histories, instead of that of the tier")
 
 // TestHistories lets random things happen to a cluster, to the mirror and to its disk. Whenever they end, the copy
 // must be the leader's log.
 func TestHistories(t *testing.T) {
-	n := *histories
-	if testing.Short() {
-		n /= 25
-	}
-	for seed := range uint64(n) {
+	for seed := range uint64(cmp.Or(*histories, fixture.Size(4, fixture.SoakSize(40, 100)))) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(w *world) {
 				h := history{w, rand.New(rand.NewPCG(seed, fixture.Seed()))}

@@ -12,8 +12,12 @@ import (
 	"time"
 )
 
-// sampleInterval is the time between two looks at the processes.
-const sampleInterval = 250 * time.Millisecond
+// sampleInterval returns the time until the next look at the processes. A look takes several milliseconds of CPU time, and only
+// a short run needs many.
+func sampleInterval(elapsed time.Duration) time.Duration {
+	const shortest, longest = 250 * time.Millisecond, 1500 * time.Millisecond
+	return min(max(shortest, elapsed/200), longest)
+}
 
 // cpuTimes measures the CPU time of packages and tests, with that of the mounts and brokers that they start. A package's time is
 // exact. A test's time is sampled, and tests that run at the same time share it equally. It is safe for concurrent use.
@@ -65,12 +69,13 @@ func (c *cpuTimes) add(e event) string {
 // sampleRegularly takes samples until stop is called.
 func (c *cpuTimes) sampleRegularly() (stop func()) {
 	stopped := make(chan struct{})
+	begun := time.Now()
 	go func() {
 		for {
 			select {
 			case <-stopped:
 				return
-			case <-time.After(sampleInterval):
+			case <-time.After(sampleInterval(time.Since(begun))):
 				c.sample(readProcesses())
 			}
 		}

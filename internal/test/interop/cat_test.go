@@ -141,13 +141,14 @@ func (set *sourceSet) brokerSources(t *testing.T, topic string, count int) (name
 func (set *sourceSet) checkCat(t *testing.T, topic string, logs [][]catRecord, cases ...catCase) {
 	t.Helper()
 	sources := set.brokerSources(t, topic, len(slices.Concat(logs...)))
-	for _, c := range cases {
+	for i, c := range cases {
 		want := c.want(logs)
 		if len(want) == 0 {
 			t.Fatalf("%q selects nothing of %s", c.flags, topic)
 		}
 		var first string
-		for _, name := range sources {
+		other := sources[1+i%(len(sources)-1)] // outside make soak, they take turns
+		for _, name := range fixture.SoakSize([]string{sources[0], other}, sources) {
 			cat := func(flags string) string {
 				out, messages := runProgram(t, 0, klogfsBinary(t), append(strings.Fields("cat "+flags+" "+c.flags), name, topic)...)
 				return out + messages
