@@ -32,23 +32,20 @@ type View struct {
 // Compare runs the first of every step commands of each section on one of the views, in turn. make soak runs each command on all views.
 func Compare(t *testing.T, views []View, step int) {
 	here := filepath.Join(fixture.Root(t), "internal", "test", "everyday", "testdata")
-	first, each := 0, 1
-	if fixture.Soaking() {
-		each, step = len(views), 1
-	}
+	first, each := 0, fixture.SoakSize(1, len(views))
 	for section := range strings.SplitSeq(commands, "\n\n[") {
 		needs, text, ok := strings.Cut(strings.TrimSpace(section), "]\n")
 		if !ok {
 			continue // the comment
 		}
-		lines, turn := strings.Split(text, "\n"), first
-		first += (len(lines) + step - 1) / step
+		lines, turn := fixture.SoakSample(strings.Split(text, "\n"), step), first
+		first += len(lines)
 		t.Run(needs, func(t *testing.T) {
 			t.Parallel()
 			env := append(environment(t, here, strings.Fields(needs)), "HERE="+here)
-			for i := 0; i < len(lines); i += step {
+			for i, line := range lines {
 				for j := range each {
-					compare(t, env, lines[i], views[(turn+i/step+j)%len(views)])
+					compare(t, env, line, views[(turn+i+j)%len(views)])
 				}
 			}
 		})

@@ -82,7 +82,7 @@ func TestFourSources(t *testing.T) {
 			}
 		}
 	})
-	t.Run("schemas", func(t *testing.T) { testSchemas(t, fixture.SoakSize(set.withOneFollower(0), set)) })
+	t.Run("schemas", func(t *testing.T) { testSchemas(t, set) })
 	for _, s := range set.sources {
 		if slices.Contains(sourcePrompts["write"], s.name) {
 			t.Run("signals/"+s.name, func(t *testing.T) { testSourceSignals(t, s.mount.in(t)) })
