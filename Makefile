@@ -147,6 +147,7 @@ bench:
 demo: build
 	@PATH="$(CURDIR)/bin:$$PATH" examples/quickstart.sh --stay
 
-# Also removes the test programs that toolexec.sh keeps. Downloads stay.
+# Also removes the test programs that toolexec.sh keeps, and the stores that failed tests have saved. Downloads stay.
+clean: KEPT = $${XDG_CACHE_HOME:-$$HOME/.cache}/klogfs-test
 clean:
-	rm -rf bin dist "$${XDG_CACHE_HOME:-$$HOME/.cache}/klogfs-test/linked"
+	rm -rf bin dist "$(KEPT)/linked" "$(KEPT)/failed"

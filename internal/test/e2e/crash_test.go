@@ -70,11 +70,17 @@ func (m *model) verify(t *testing.T, point string, moment int64) *foundStore {
 	return found
 }
 
-// saveCopy copies a file or directory to a path that isn't deleted after the test, and returns this
-// path.
+// saveCopy keeps a copy of a file or directory until make clean, and returns its path. It can't be in $TMPDIR, which is removed
+// after each run.
 func saveCopy(t *testing.T, name string) string {
 	t.Helper()
-	kept := filepath.Join(os.TempDir(), fmt.Sprintf("%s-%d", t.Name(), time.Now().Unix()))
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(cache, "klogfs-test", "failed")
+	fixture.MkdirAll(t, dir)
+	kept := filepath.Join(dir, fmt.Sprintf("%s-%d", t.Name(), time.Now().Unix()))
 	if out, err := exec.Command("cp", "-RL", "--sparse=always", name, kept).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
