@@ -4,17 +4,16 @@ import (
 	"encoding/json"
 	"path/filepath"
 
-	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
+	"klogfs/internal/logstore/owner"
 	"klogfs/logstore/layout"
-	"klogfs/logstore/logdir"
 )
 
 // InUse reports whether another process may write to one of some log directories. A directory's lock decides, and in a bucket the
 // mirror's status. If a lock can't be read, the backup counts as in use, and doubt is the reason.
 func (m Medium) InUse(dirs []string) (inUse bool, doubt error) {
 	for _, dir := range dirs {
-		has, err := m.hasWriter(m.writersDir(dir))
+		has, err := m.hasWriter(dir)
 		if err != nil {
 			doubt = err
 		} else if has {
@@ -26,19 +25,10 @@ func (m Medium) InUse(dirs []string) (inUse bool, doubt error) {
 
 func (m Medium) hasWriter(dir string) (bool, error) {
 	if !m.IsBucket() {
-		return m.Disk().Locked(filepath.Join(dir, logdir.LockFile))
+		return owner.HasLock(m.Disk(), dir)
 	}
-	s, err := status.Read(m.Disk(), dir) // without one, no mirror has run
+	s, err := status.Read(m.Disk(), owner.Dir(m.Disk(), dir)) // without one, no mirror has run
 	return err == nil && s.Running, nil
-}
-
-// writersDir returns the directory that the writer of a log directory has opened. A mirror adds to the records that it has
-// set aside.
-func (m Medium) writersDir(dir string) string {
-	if root, ok := aside.Parent(m.Disk(), dir); ok && m.HasDeletedEarly(dir) {
-		return root
-	}
-	return dir
 }
 
 // MayBeStalled reports whether the mirror of a bucket hasn't said that it has stopped, however long ago that was. No lock
@@ -48,7 +38,7 @@ func (m Medium) MayBeStalled(dir string) bool {
 		return false
 	}
 	var written status.Status
-	file, err := layout.ReadFile(m.Disk(), filepath.Join(m.writersDir(dir), layout.MirrorStatusFile))
+	file, err := layout.ReadFile(m.Disk(), filepath.Join(owner.Dir(m.Disk(), dir), layout.MirrorStatusFile))
 	if err == nil {
 		err = json.Unmarshal(file, &written)
 	}

@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/logstore/owner"
 	"klogfs/internal/schema/registry"
 	"klogfs/internal/search"
 	"klogfs/internal/source"
@@ -128,7 +129,7 @@ func mirrorWithSchemas(d disk.FS, dirs []string, topic string) (root string, ok 
 	if len(dirs) != 1 {
 		return "", false
 	}
-	if root, ok = aside.Parent(d, dirs[0]); !ok {
+	if root, ok = owner.Mirror(d, dirs[0]); !ok {
 		return "", false
 	}
 	_, err := d.Stat(filepath.Join(dirs[0], layout.TopicPartition{Topic: topic}.String()))

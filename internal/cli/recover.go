@@ -144,7 +144,7 @@ func recoverOnce(ctx context.Context, c *cli.Context, dirs []string, log *slog.L
 		return recovered{}, hint(err)
 	}
 	if !s.Writable() {
-		return recovered{}, errors.Join(usage("%s belongs to %s, which recovers its logs when it starts: use klogfs check to find damage", dirs[0], owner(s)), s.Close())
+		return recovered{}, errors.Join(usage("%s belongs to %s, which recovers its logs when it starts: use klogfs check to find damage", dirs[0], ownerName(s)), s.Close())
 	}
 	report := waitRecovered(ctx, c, s)
 	if ctx.Err() != nil {

@@ -220,7 +220,7 @@ func withSource(c *cli.Context, from open.Address, opts source.Options, action f
 	}
 	if dirs, ok := s.(*local.Store); ok {
 		if !opts.ReadOnly && !dirs.Writable() {
-			return errors.Join(fmt.Errorf("%s belongs to %s: klogfs can only read it", from, owner(dirs.Store)), s.Close())
+			return errors.Join(fmt.Errorf("%s belongs to %s: klogfs can only read it", from, ownerName(dirs.Store)), s.Close())
 		}
 		announceNew(c.App.ErrWriter, dirs.Store)
 	}
@@ -236,8 +236,8 @@ func closeSource(s source.Source, log *slog.Logger) error {
 	return err
 }
 
-// owner names the writer of a read-only store, for error messages.
-func owner(store *logstore.Store) string {
+// ownerName names the writer of a read-only store, for error messages.
+func ownerName(store *logstore.Store) string {
 	if store.IsMirror() {
 		return "the mirror of a cluster"
 	}

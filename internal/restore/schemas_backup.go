@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
-	"klogfs/internal/backup/aside"
+	"klogfs/internal/logstore/owner"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/schemas"
 	"klogfs/internal/schema/registry"
@@ -88,7 +88,7 @@ func (c *schemaCheck) readLog(ctx context.Context, log *logcopy.Log) error {
 
 // readUnselected reads the schemas of the backup, or else of the mirror that has set the backup aside.
 func (c *schemaCheck) readUnselected(ctx context.Context) error {
-	root, isAside := aside.Parent(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
+	root, isAside := owner.Mirror(c.r.Medium.Disk(), c.r.store.LogDirs()[0])
 	if !isAside || c.r.unselected[c.r.schemasTopic] {
 		return c.readStore(ctx, c.r.store, c.r.schemasTopic)
 	}

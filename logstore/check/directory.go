@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/logstore/owner"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
@@ -106,11 +107,11 @@ func (d *directory) isUnfinished(tp layout.TopicPartition) bool {
 	return err == nil && log.Size == 0 || !logdir.HoldsLog(d.disk, d.Path, disk.Info{Name: tp.String(), Kind: disk.KindDir})
 }
 
-// inUse reports whether another process has locked the directory since the check began. The state of a bucket
+// inUse reports whether a writer of the directory has held its lock since the check began. The state of a bucket
 // doesn't change while it is read.
 func (d *directory) inUse() bool {
 	if !d.used.Load() && !inbucket.Is(d.disk, d.Path) {
-		locked, err := d.disk.Locked(filepath.Join(d.Path, logdir.LockFile))
+		locked, err := owner.HasLock(d.disk, d.Path)
 		if locked || err != nil {
 			d.used.Store(true)
 		}

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"encoding/binary"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
+	"klogfs/logstore/partition"
 )
 
 // watchedDisk calls beforeOpen each time a transaction index is opened, with the number of the call.
@@ -89,5 +91,32 @@ func TestCheckLooksAgain(t *testing.T) {
 				t.Errorf("opened %d times", d.opened.Load())
 			}
 		})
+	}
+}
+
+// A mirror adds to the records that it has set aside, and holds only its own lock.
+func TestCheckLooksAgainAtSetAside(t *testing.T) {
+	mirror := t.TempDir()
+	fixture.WriteFile(t, filepath.Join(mirror, layout.MirrorFile), nil)
+	lock, err := disk.OS{}.Lock(filepath.Join(mirror, logdir.LockFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+
+	whole := append(testbatch.Values(t, 0, 1000, "a"), testbatch.Values(t, 1, 1000, "b")...)
+	logs := map[int64][]byte{0: whole[:len(whole)-1], 2: testbatch.Values(t, 2, 1000, "c")}
+	early := filepath.Join(mirror, "p-0.20261231T120000Z-stray")
+	if err := os.Rename(testbatch.Broker(t, logs), early); err != nil {
+		t.Fatal(err)
+	}
+	fixture.WriteFile(t, filepath.Join(early, layout.DeletedRecordsFile), nil)
+
+	finishWrite := func([]*partition.Log) {
+		fixture.WriteFile(t, filepath.Join(early, "p-0", layout.SegmentFile(0, layout.SuffixLog)), whole)
+	}
+	summary, err := Run(t.Context(), []string{early}, Options{Checked: finishWrite, Found: func(f Finding) { t.Log(f) }})
+	if err != nil || summary.Damage != 0 {
+		t.Errorf("%+v, %v", summary, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"klogfs/internal/base/location"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 )
@@ -152,18 +151,6 @@ func checkpointedOffsets(d disk.FS, dir, topic string) (sum int64) {
 		}
 	}
 	return sum
-}
-
-// Parent returns the mirror that has set a directory aside. It has the schemas, and may have set aside more of the
-// topic. ok is false for any other directory, and for one that was moved out of its mirror.
-func Parent(d disk.FS, dir string) (root string, ok bool) {
-	dir, err := location.Abs(dir)
-	if _, aside := layout.ParseAsideName(filepath.Base(dir)); err != nil || !aside {
-		return "", false
-	}
-	root = filepath.Dir(dir)
-	_, err = d.Stat(filepath.Join(root, layout.MirrorFile))
-	return root, err == nil
 }
 
 // Ends returns the offset at which the last deletion has ended in each partition of a directory with early deletions. The logs may
