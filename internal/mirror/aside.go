@@ -25,9 +25,14 @@ func (f *topicFollower) setAside(name string, copyOffsets offsetCopier) (dir str
 	f.gate.Lock()
 	defer f.gate.Unlock()
 	dir, err = f.store.SetBackupAside(name, func(backup *logstore.Mirror) error {
-		err := cmp.Or(copyOffsets(name, backup), f.describeBackup(name, last, backup))
-		if err != nil || !f.poller.current().on { // Kafka writes the tombstones of a topic that is copied
+		if err := copyOffsets(name, backup); err != nil {
 			return err
+		}
+		if err := f.describeBackup(name, last, backup); err != nil {
+			return err
+		}
+		if !f.poller.current().on { // Kafka writes the tombstones of a topic that is copied
+			return nil
 		}
 		return f.poller.log.deleteTopic(name)
 	})
@@ -78,7 +83,10 @@ func (f *topicFollower) describeBackup(name string, seen topic, to *logstore.Mir
 	}
 	d := backup.Description{ClusterID: f.cluster.ID(), Settings: cluster.Settings{Features: last.Features}}
 	d.Topics = map[string]backup.TopicDescription{name: t}
-	return cmp.Or(writeJSON(to, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)), writeJSON(to, layout.ClusterFile, d))
+	if err := writeJSON(to, layout.MirrorStatusFile, f.backupStatus(name, seen.replicas)); err != nil {
+		return err
+	}
+	return writeJSON(to, layout.ClusterFile, d)
 }
 
 // backupStatus returns the status of a stopped mirror that has only one topic, so that a restore can tell what it lacks.
