@@ -64,14 +64,28 @@ func run(out io.Writer, args []string) (int, error) {
 	return 0, nil
 }
 
-// runThroughSignals runs a command and passes signals on to it, so that this process lives to clean up.
+// runThroughSignals runs go test, and stops it after a signal, so that this process lives to clean up.
 func runThroughSignals(cmd *exec.Cmd) error {
 	signals := catchSignals(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	go forward(signals, cmd.Process)
+	go func() {
+		for range signals {
+			interrupt(cmd.Process)
+		}
+	}()
 	return cmd.Wait()
+}
+
+// interrupt stops go test and its tests. go test waits for them only after SIGINT, and passes no signal on.
+func interrupt(goTest *os.Process) {
+	if goTest.Signal(os.Interrupt) != nil {
+		return // it has exited
+	}
+	for _, child := range readProcesses().children[goTest.Pid] {
+		_ = syscall.Kill(child, syscall.SIGTERM) // it may have exited
+	}
 }
 
 // catchSignals catches those of some signals that aren't ignored, as by nohup.

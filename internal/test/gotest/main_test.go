@@ -43,6 +43,9 @@ func TestLitter(t *testing.T) {
 	os.WriteFile(dir+"/file", nil, 0o400)
 	os.Chmod(dir, 0o500)
 }`,
+	"signal/m_test.go": `package m
+import ("os/exec"; "testing")
+func TestSignal(t *testing.T) { t.TempDir(); exec.Command("sh", "-c", "kill $RUNNER").Run(); select {} }`,
 	"broken/m_test.go": `package m
 func TestBroken(t *testing.T) {}`,
 }
@@ -62,6 +65,7 @@ func TestRun(t *testing.T) {
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	t.Setenv("SLOWEST_TESTS", "")
+	t.Setenv("RUNNER", fmt.Sprint(os.Getpid()))
 	for file, text := range module {
 		if dir, _, ok := strings.Cut(file, "/"); ok {
 			if err := os.Mkdir(dir, 0o755); err != nil {
@@ -119,6 +123,8 @@ panic: test timed out after 1s
 (?s:.*)
 0 passed, 1 failed, 0 skipped
 `},
+		{"./signal", 1, `gotest: the tests got the signal "terminated"
+(?s:.*)`},
 		{"./broken", 1, `# m/broken .*
 broken/m_test.go:2:20: undefined: testing
 FAIL\tm/broken \[build failed\]
