@@ -16,7 +16,7 @@ PREFIX   ?= /usr/local
 export GOFLAGS := $(filter-out -mod=% -trimpath,$(GOFLAGS)) -mod=readonly -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: all build install uninstall dist deps test test-all test-portable soak race fuzz fmt fmt-check lint vet vet-darwin tidy-check vuln check bench demo clean
+.PHONY: all build install uninstall dist deps test test-all test-portable soak soak-tests race fuzz fmt fmt-check lint vet vet-darwin tidy-check vuln check bench demo clean
 
 all: build
 
@@ -49,8 +49,8 @@ dist:
 deps:
 	@internal/tools/deps.sh
 
-# The three tiers of tests; see docs/internals/testing.md. Each skips tests whose requirements are missing on this machine, and
-# lists these at the end. Many short tests wait, so make test runs more of them at once than there are cores.
+# The three tiers of tests; see docs/internals/testing.md. The first two skip tests whose requirements are missing, and
+# list these at the end. Many short tests wait, so make test runs more of them at once than there are cores.
 test: export TMPDIR ?= $(shell internal/tools/tmpdir.sh)
 test:
 	@echo "Compiling and running the short tests. The first results take a minute or two."
@@ -64,16 +64,19 @@ test-portable:
 	@$(GOTEST) -tags portable $(filter-out ./logstore/,$(PORTABLE))
 	@$(GOTEST) -tags portable -run 'TestCase|TestPortable' ./logstore
 
-# A step that fails doesn't stop the others, because they take long. The containers of internal/dist have a copy of each mount,
-# so they don't run beside other tests.
+# Some tests run only here, so a missing tool is a failure. A step that fails doesn't stop the others, because they take long.
+soak: export KLOGFS_REQUIRE ?= all
 soak: export KLOGFS_SEED := $(or $(KLOGFS_SEED),$(shell date +%s))
 soak:
 	@echo "To repeat this input: make soak KLOGFS_SEED=$$KLOGFS_SEED"
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 soak-tests race fuzz
+
+# The containers of internal/dist have a copy of each mount, so they don't run beside other tests.
+soak-tests:
 	@set -eu; code=0; pkgs=$$($(GO) list $(PACKAGES)); \
 	for some in "$$(echo "$$pkgs" | grep -vx klogfs/internal/dist)" "$$(echo "$$pkgs" | grep -x klogfs/internal/dist)"; do \
 		[ -z "$$some" ] || KLOGFS_SOAK=1 $(GOTEST) -p $$(($$(nproc) + 1)) -timeout 3h $$some || code=1; \
-	done; \
-	$(MAKE) --no-print-directory --keep-going race fuzz; exit $$code
+	done; exit $$code
 
 # By default, each klogfs command of the tests would sleep for a second before it exits. RACEFLAGS=-short=false
 # runs the long tests, too.
