@@ -111,7 +111,7 @@ func TestAnnouncedSizes(t *testing.T) {
 		t.Run("others", func(t *testing.T) {
 			t.Parallel()
 			require(t, "busybox", "jq", "less", "perl", "python3", "script")
-			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), fixture.SoakSample(otherLines, 3))
+			compareCommands(t, "", logs, "plain-0", filepath.Join(texts, "plain-0"), otherLines)
 		})
 	})
 	t.Run("reads", func(t *testing.T) { checkReads(t, logs) })

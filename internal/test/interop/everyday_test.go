@@ -59,5 +59,5 @@ func TestEverydayPrograms(t *testing.T) {
 		view(mirror.dir, fixed("long-0/values")),
 		view(c.sourceURL(), fixed("zstd-0/offset/1000..99000")),
 		view(c.sourceURL(), func() string { return fmt.Sprintf("groups/g%d/plain-0/values", groups.Add(1)) }),
-	}, 3)
+	}, 1)
 }

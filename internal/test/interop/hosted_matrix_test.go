@@ -47,6 +47,18 @@ var allCommands = slices.Concat([]hostedCommand{
 	{"mkdir", []kmsg.Key{kmsg.CreateTopics}, (*hostedCell).makeTopics},
 }, writingCommands)
 
+// affectedRequests has the conditions that affect only one kind of request.
+var affectedRequests = map[string]kmsg.Key{
+	"consumer_byte_rate":       kmsg.Fetch,
+	"producer_byte_rate":       kmsg.Produce,
+	"controller_mutation_rate": kmsg.CreateTopics,
+	"event-hubs-limit":         kmsg.Produce,
+	"max.request.size":         kmsg.Produce,
+	"fixed-policy":             kmsg.CreateTopics,
+	"no-step-to-both":          kmsg.CreateTopics,
+	"lost-answers-old":         kmsg.Produce, // for the others, it is the same as lost-answers
+}
+
 // The quotas come first, so that the other cells run while those wait.
 var hostedConditions = []hostedCondition{
 	{"request_percentage", allCommands, fewRecords, underRequestQuota},
@@ -70,7 +82,7 @@ var hostedConditions = []hostedCondition{
 // TestHostedMatrix runs each command under each quota, limit and policy of hosted clusters, and behind a proxy that limits
 // logins or loses answers. Each record must arrive once and in order. The conditions state their other rules.
 //
-// restore sends the most kinds of requests, so it always runs under each condition. Two of three other cells are left to make soak.
+// If a command doesn't need the requests that a condition affects, the cell is left to make soak.
 // Run one cell with KLOGFS_SOAK=1 and -run TestHostedMatrix/few-logins/cat.
 func TestHostedMatrix(t *testing.T) {
 	t.Parallel()
@@ -78,10 +90,10 @@ func TestHostedMatrix(t *testing.T) {
 	brokers := startHostedBrokers(t)
 	cells := hostedRunner{t: t, working: make(chan struct{}, 3)}
 	defer cells.all.Wait()
-	for row, condition := range hostedConditions {
-		for column, command := range condition.commands {
+	for _, condition := range hostedConditions {
+		for _, command := range condition.commands {
 			cells.start(condition.name+"/"+command.name, func(t *testing.T, rest func()) {
-				if command.name != "restore" && (row+column)%3 != 0 {
+				if key, ok := affectedRequests[condition.name]; ok && !slices.Contains(command.needs, key) {
 					fixture.Soak(t)
 				}
 				c := newHostedCell(t, brokers, condition.name+"."+command.name, condition.sizes)
