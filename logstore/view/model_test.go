@@ -34,7 +34,7 @@ func TestReadersShareMemory(t *testing.T) {
 	var logs []*modelLog
 	for _, codec := range []string{"zstd", "lz4", "gzip", "uncompressed"} {
 		logs = append(logs, &modelLog{testLog: s.open(t, codec, true, map[string]string{
-			"compression.type": codec, "max.message.bytes": "16777216", "segment.bytes": "2000000",
+			"compression.type": codec, "max.message.bytes": "16777216", "segment.bytes": "2200000",
 		})})
 	}
 	const each = 3
@@ -55,7 +55,7 @@ func TestReadersShareMemory(t *testing.T) {
 
 const modelRecords = 40
 
-// modelValue returns a compressible value of a few bytes to 3 MB.
+// modelValue returns a compressible value of a few bytes to 2.1 MB. It must fit into a segment.
 func modelValue(random *rand.Rand) []byte {
 	unit := make([]byte, 1+random.IntN(100))
 	for i := range unit {
