@@ -30,6 +30,8 @@ type fakeGroups struct {
 	// polls counts the lists, and afterAnswer is called after each answer with offsets.
 	polls       int
 	afterAnswer func()
+	// listDelay is how long a list takes. It can't change while the mirror runs.
+	listDelay time.Duration
 }
 
 type fakeGroup struct {
@@ -41,6 +43,7 @@ type fakeGroup struct {
 func (*fakeCluster) AllGroupsACL() string { return "allow Describe on all groups" }
 
 func (c *fakeCluster) VisibleGroups(context.Context) ([]string, error) {
+	time.Sleep(c.listDelay) // in simulated time
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.polls++; c.listErr != nil {

@@ -128,6 +128,9 @@ func (p *poller) report(before pollState, poll *poll) {
 	stored := p.storedPoll(poll.mark)
 	held := p.heldProblem()
 	p.change(func(s *pollState) {
+		if !s.on { // the copy has begun during the poll, so no later poll would clear an error
+			return
+		}
 		s.holds = len(p.held) > 0
 		s.held = held
 		s.err = poll.failed

@@ -102,6 +102,25 @@ func TestNoOffsetsNoTopic(t *testing.T) {
 	})
 }
 
+// TestPollEndsAfterCopyBegins: the error of that poll is no problem, because no later poll would end it.
+func TestPollEndsAfterCopyBegins(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.create("a")
+		w.listDelay = 20 * time.Second
+		w.listErr = cluster.ErrNoLeader
+		w.start()
+		w.pass(time.Second)
+		w.do(func() {
+			w.createGroupsTopic()
+			w.commit("g", "a", 1)
+		})
+		w.checkGroups(dir, "g:a=1")
+		if s := w.m.Summary(); len(s.Problems) > 0 || !s.CaughtUp {
+			w.t.Errorf("caught up: %t, problems: %q", s.CaughtUp, s.Problems)
+		}
+	})
+}
+
 // TestUnlistedGroupsTopic: some hosted clusters have groups, but neither that topic nor topic IDs.
 func TestUnlistedGroupsTopic(t *testing.T) {
 	simulate(t, func(w *world) {
