@@ -39,7 +39,7 @@ func TestPortable(t *testing.T) {
 	}
 	t.Run("shared", func(t *testing.T) {
 		params := portableParams(t, program, portableVariable+"="+program)
-		for _, name := range fixture.SoakSample(sharedScripts, 3) {
+		for _, name := range sharedScripts {
 			params.Files = append(params.Files, "testdata/script/"+name+".txtar")
 		}
 		testscript.Run(t, params)

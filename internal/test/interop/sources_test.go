@@ -35,12 +35,6 @@ type sourceSet struct {
 	sources        []*source
 }
 
-// withOneFollower returns the store, the cluster, and the one of the other sources whose turn it is.
-func (set *sourceSet) withOneFollower(turn int) *sourceSet {
-	writable, followers := set.sources[:2:2], set.sources[2:]
-	return &sourceSet{set.server, set.logDir, append(writable, followers[turn%len(followers)])}
-}
-
 // TestFourSources checks that the same shell commands give the same answers on a klogfs store, on the disk
 // of a running broker, on mirrors of that broker in a directory and a bucket, and on a mount of kafka://. The scripts are in
 // testdata/sources, and its README explains their format. Each script has its own topics.
@@ -54,11 +48,11 @@ func TestFourSources(t *testing.T) {
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("found %d scripts: %v", len(scripts), err)
 	}
-	for i, script := range scripts {
+	for _, script := range scripts {
 		name := strings.TrimSuffix(filepath.Base(script), ".txt")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fixture.SoakSize(set.withOneFollower(i), set).runScript(t, script)
+			set.runScript(t, script)
 		})
 	}
 	for name, test := range map[string]func(*testing.T, *sourceSet){
