@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"text/scanner"
+	"unicode/utf8"
 
 	"github.com/bufbuild/protocompile/ast"
 	protoparser "github.com/bufbuild/protocompile/parser"
@@ -65,6 +66,10 @@ func (p *parser) parseDescriptor(b []byte) (*descriptorpb.FileDescriptorProto, e
 func (p *parser) parseText(text string) (*descriptorpb.FileDescriptorProto, error) {
 	if err := p.measure(text); err != nil {
 		return nil, err
+	}
+	// After a BOM, the parser refuses a bad byte. Otherwise it reads U+FFFD, but miscounts the position of an error, and may panic.
+	if !utf8.ValidString(text) && !strings.HasPrefix(text, "\ufeff") {
+		text = string([]rune(text))
 	}
 	handler := reporter.NewHandler(nil)
 	tree, err := protoparser.Parse("", strings.NewReader(text), handler)

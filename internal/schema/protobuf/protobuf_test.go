@@ -244,6 +244,19 @@ func TestIndexes(t *testing.T) {
 	}
 }
 
+// TestSchemaInLatin1: such bytes do no harm in a comment, and an error at one names its line.
+func TestSchemaInLatin1(t *testing.T) {
+	for text, want := range map[string]string{
+		proto3 + "message M {} // caf\xe9": "{}",
+		"\"\\\xbb\"":                       "line 1: invalid escape sequence",
+		"\"\\\xbb":                         "line 1: ",
+	} {
+		if got := run(t, newSchema(text), schema.Payload{Data: []byte{0}}); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	for _, test := range renderings {
 		_, encode := compileStrictly(f, test.schema)
