@@ -87,12 +87,12 @@ race:
 # Runs each fuzz target separately, because go test can't run several. FUZZTIME is a number of inputs: with a duration, go test
 # may report a failure if the time ends while it minimizes an input.
 fuzz:
-	@set -eu; pkgs=$$($(GO) list $(PACKAGES)); for pkg in $$pkgs; do \
+	@set -eu; code=0; pkgs=$$($(GO) list $(PACKAGES)); for pkg in $$pkgs; do \
 		for target in $$(grep -shoP '^func \KFuzz\w*' .$${pkg#klogfs}/*_test.go); do \
 			echo "fuzz $$pkg $$target"; \
-			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg; \
+			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$pkg || code=1; \
 		done; \
-	done
+	done; exit $$code
 
 fmt:
 	$(LINT) fmt
