@@ -50,8 +50,11 @@ func warnOfDeletedEarly(opts Options) {
 		if err != nil {
 			opts.Warn(fmt.Sprintf("can't tell what the mirror has set aside: %v", err))
 		}
-		for i := range entries {
+		for i, e := range entries {
 			entries[i].Flags = opts.Medium.Flags
+			if name := opts.Rename[e.Topic]; name != "" && !e.Compacted {
+				entries[i].Flags += " " + usertext.ShellWord("--rename="+e.Topic+"="+name)
+			}
 		}
 		entries = slices.DeleteFunc(entries, func(e aside.Entry) bool { return !opts.Topics.Has(e.Topic) })
 		for _, line := range aside.Advise(entries) {

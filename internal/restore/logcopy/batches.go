@@ -40,6 +40,21 @@ func (c *Selection) Each(ctx context.Context, from int64, visit func(*Batch) (mo
 	return cmp.Or(c.log.checkUnchanged(), err)
 }
 
+// HasBetween reports whether a record is selected whose offset is at least from, and below to.
+func (c *Selection) HasBetween(ctx context.Context, from, to int64) (found bool, _ error) {
+	part := *c
+	part.End = min(c.End, to)
+	if max(from, c.first()) >= part.End {
+		return false, nil
+	}
+	err := part.Each(ctx, from, func(b *Batch) (bool, error) {
+		n, err := b.count()
+		found = n > 0
+		return !found, err
+	})
+	return found, err
+}
+
 // isWithin reports whether Count is the number of the records that count.
 func (b *Batch) isWithin() bool {
 	return b.Magic == batch.Magic && b.BaseOffset >= b.from && b.NextOffset() <= b.to

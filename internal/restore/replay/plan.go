@@ -86,6 +86,9 @@ func (r *replay) planTopics(ctx context.Context, m cluster.Metadata, topics []*t
 	if err != nil {
 		return err
 	}
+	if err := r.checkRepeats(ctx, m, topics); err != nil {
+		return err
+	}
 	return r.planSettings(ctx, topics, current)
 }
 

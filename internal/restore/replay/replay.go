@@ -2,7 +2,7 @@
 //
 // Run
 //
-//  1. looks at the cluster, and decides the settings of each topic (plan.go, settings.go, holding.go, policy.go),
+//  1. looks at the cluster, and decides the settings of each topic (plan.go, repeats.go, settings.go, holding.go, policy.go),
 //  2. creates the topics, with settings that keep all records as they are (topics.go, claim.go),
 //  3. sends the records (send.go, window.go, pack.go), and notes their new offsets (offsets.go),
 //  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
@@ -75,6 +75,8 @@ type Backup struct {
 	// Topics must be sorted by name.
 	Topics  []Topic
 	Commits []Commit
+	// IsDeletedEarly is set for records that a mirror has set aside, of which the user wants those that the cluster lacks.
+	IsDeletedEarly bool
 	// SourceFlags is backup.Medium.Flags.
 	SourceFlags string
 	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.

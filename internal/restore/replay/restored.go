@@ -29,9 +29,7 @@ type Restored struct {
 // FollowMove sets Finished to a later restore of some topics into the cluster from a directory with the backup's name, if there
 // is one. It is for a backup whose name is unique, and which the user may have moved.
 func (j *Journal) FollowMove(topics []string) {
-	files, _ := fs.Glob(os.DirFS(j.stateDir), "*/"+finishedFile) // the pattern is valid
-	for _, file := range files {
-		dir := filepath.Join(j.stateDir, filepath.Dir(file))
+	for _, dir := range j.finishedDirs() {
 		if dir <= j.Finished {
 			continue
 		}
@@ -46,6 +44,17 @@ func (j *Journal) FollowMove(topics []string) {
 			j.Finished = dir
 		}
 	}
+}
+
+// finishedDirs returns the directories of the other restores that have finished, the oldest first.
+func (j *Journal) finishedDirs() (dirs []string) {
+	files, _ := fs.Glob(os.DirFS(j.stateDir), "*/"+finishedFile) // the pattern is valid
+	for _, file := range files {
+		if dir := filepath.Join(j.stateDir, filepath.Dir(file)); dir != j.Dir {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // FindRestored returns what the last restore that has finished has sent to a topic, by partition. It returns nothing if that

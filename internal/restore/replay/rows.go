@@ -106,17 +106,23 @@ func (j *Journal) checkRows() error {
 
 // rowReader reads rowsFile.
 type rowReader struct {
-	*replay
-	byID map[int64]*partition
-	buf  []byte
+	journal  *Journal
+	progress func()
+	byID     map[int64]*partition
+	buf      []byte
 }
 
 func (r *replay) newRowReader() *rowReader {
-	in := &rowReader{replay: r, byID: map[int64]*partition{}, buf: make([]byte, blockSize)}
+	byID := map[int64]*partition{}
 	for _, p := range r.parts {
-		in.byID[int64(p.Row)] = p
+		byID[int64(p.Row)] = p
 	}
-	return in
+	return r.rowReaderOf(r.journal, byID)
+}
+
+// rowReaderOf returns a reader of the rows of some partitions, which are given by their partitionState.Row in a journal.
+func (r *replay) rowReaderOf(j *Journal, byID map[int64]*partition) *rowReader {
+	return &rowReader{journal: j, progress: r.progress, byID: byID, buf: make([]byte, blockSize)}
 }
 
 // placedRow is a row, with its partition and its position in rowsFile.
@@ -134,7 +140,7 @@ func (in *rowReader) read(rows []placedRow, block int64) ([]placedRow, error) {
 		field := func(i int) int64 { return int64(binary.BigEndian.Uint64(bytes[at+8*i:])) }
 		p := in.byID[field(0)]
 		pos := block*blockSize + int64(at)
-		if p != nil && pos >= p.topic.FirstRow {
+		if p != nil && pos >= in.journal.Topics[p.Topic].FirstRow {
 			rows = append(rows, placedRow{row{field(1), field(2), field(3)}, p, pos})
 		}
 	}
