@@ -144,7 +144,8 @@ func recoverOnce(ctx context.Context, c *cli.Context, dirs []string, log *slog.L
 		return recovered{}, hint(err)
 	}
 	if !s.Writable() {
-		return recovered{}, errors.Join(usage("%s belongs to %s, which recovers its logs when it starts: use klogfs check to find damage", dirs[0], ownerName(s)), s.Close())
+		err := usage("%s belongs to %s, which recovers its logs when it starts: use klogfs check to find damage", dirs[0], ownerName(s))
+		return recovered{}, errors.Join(err, s.Close())
 	}
 	report := waitRecovered(ctx, c, s)
 	if ctx.Err() != nil {
