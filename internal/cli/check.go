@@ -137,6 +137,9 @@ func checkUnmerged(c *cli.Context, from *backupSource, topics *checkedTopics) er
 // checkFiles prints the findings in the files, and their summary. checked is as in check.Options.
 func checkFiles(ctx context.Context, c *cli.Context, from *backupSource, printer *findingPrinter, checked func([]*partition.Log)) error {
 	summary, err := runCheck(ctx, c, from, printer, checked)
+	if err == nil {
+		err = checkSetAside(ctx, c, from, printer)
+	}
 	if err := cmp.Or(from.Failure(), err, printer.err); err != nil || c.Bool("quiet") {
 		return err
 	}
