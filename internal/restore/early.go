@@ -22,11 +22,14 @@ type earlyRecords struct {
 	sequels map[*part]*logcopy.Sequel
 }
 
+func (r *round) isDeletedEarly() bool {
+	return len(r.Backup) == 1 && r.Medium.HasDeletedEarly(r.Backup[0])
+}
+
 // readEarlyEnds must be called before the logs are opened, so that these have all records below the ends.
 func (r *round) readEarlyEnds() (err error) {
-	m := r.Medium
-	if len(r.Backup) == 1 && r.Until == nil && m.HasDeletedEarly(r.Backup[0]) {
-		r.early.ends, err = aside.Ends(m.Disk(), r.Backup[0])
+	if r.isDeletedEarly() && r.Until == nil {
+		r.early.ends, err = aside.Ends(r.Medium.Disk(), r.Backup[0])
 	}
 	return err
 }

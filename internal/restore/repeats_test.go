@@ -40,9 +40,12 @@ func TestEarlyDeletionsAfterRestoreOfMirror(t *testing.T) {
 	const repeated = "some of these records are already in a-0, from the restore in "
 	t.Run("are refused if the cluster has one", func(t *testing.T) {
 		p, target, journal := newRestoredMirror(t)
-		target.restore(p.purge(1), appendAside()).fearsNoRepeats()
+		target.restore(p.purge(1), appendAside())
 		dir := p.purge(2)
 		target.refuses(dir, appendAside(), repeated+journal)
+		limited := appendAside()
+		limited.Until = new(time.Now().UnixMilli())
+		target.refuses(dir, limited, repeated+journal)
 		target.has("a-0", "2 3 4 1")
 		renamed := attempt{command: "renamed"}
 		renamed.Rename = map[string]string{"a": "b"}
@@ -62,7 +65,7 @@ func TestEarlyDeletionsAfterRestoreOfMirror(t *testing.T) {
 		p, target, _ := newRestoredMirror(t)
 		_, err := teststore.Partition(t, target.store, "a-0").DeleteRecords(1)
 		target.must(err)
-		target.restore(p.purge(2), appendAside()).fearsNoRepeats()
+		target.restore(p.purge(2), appendAside())
 		target.has("a-0", "3 4 1 2")
 	})
 	t.Run("are sent to their own topic", func(t *testing.T) {
@@ -70,6 +73,15 @@ func TestEarlyDeletionsAfterRestoreOfMirror(t *testing.T) {
 		p.stateDir = target.stateDir
 		p.restore(p.purge(2), appendAside()).fearsNoRepeats()
 		p.has("a-0", "3 4 1 2")
+	})
+	t.Run("get a warning if the mirror has them under new offsets", func(t *testing.T) {
+		p, _, _ := newRestoredMirror(t)
+		dir := p.purge(1)
+		p.restore(dir, appendAside())
+		p.mirror()
+		target := newServer(t)
+		target.restore(p.root, attempt{})
+		target.restore(dir, appendAside()).says("after they were brought back, it gets them twice")
 	})
 	t.Run("get a warning without the journal", func(t *testing.T) {
 		p, target, journal := newRestoredMirror(t)

@@ -208,7 +208,7 @@ func (r *round) summarizeSelections(parts []*part) {
 
 // toReplay returns the selected records, and the groups that read them.
 func (r *round) toReplay() replay.Backup {
-	b := replay.Backup{IsDeletedEarly: r.early.ends != nil, SourceFlags: r.Medium.Flags, Warn: r.Warn, Progress: r.Progress}
+	b := replay.Backup{IsDeletedEarly: r.isDeletedEarly(), SourceFlags: r.Medium.Flags, Warn: r.Warn, Progress: r.Progress}
 	deletedEarly := findDeletedEarly(r.Medium, r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
@@ -18,7 +19,7 @@ type repeatSearch struct {
 	// appended has the topics that have records, and get more. starts has their log start offsets in the cluster.
 	appended []*topic
 	starts   map[*partition]int64
-	// known is set for the topics that were empty before a restore whose journal was searched.
+	// known is set for the topics that were empty before a restore of this backup.
 	known map[*topic]bool
 }
 
@@ -26,7 +27,8 @@ type repeatSearch struct {
 func (r *replay) checkRepeats(ctx context.Context, m cluster.Metadata, topics []*topic) (err error) {
 	s := &repeatSearch{replay: r, metadata: m, known: map[*topic]bool{}}
 	s.appended = filter(topics, func(t *topic) bool { return t.Append && t.totals.Records > 0 })
-	if len(s.appended) == 0 || r.journal.Finished != "" { // findRecords warns of the same command
+	warned := r.journal.Finished != "" && !r.IsDeletedEarly // by findRecords
+	if len(s.appended) == 0 || warned {
 		return nil
 	}
 	var parts []*partition
@@ -75,7 +77,7 @@ func (s *repeatSearch) searchJournal(ctx context.Context, dir string) ([]string,
 		if o == nil || o.ID != s.metadata.Topics[t.Name].ID || o.OldName != t.OldName || o.OldID != t.OldID {
 			continue
 		}
-		s.known[t] = s.known[t] || !o.Append
+		s.known[t] = s.known[t] || !o.Append && slices.Equal(other.Backup, s.journal.Backup)
 		for number := range min(len(t.parts), len(o.Partitions)) {
 			byRow[int64(o.Partitions[number].Row)] = t.parts[number]
 		}
@@ -123,7 +125,8 @@ func (s *repeatSearch) repeats(ctx context.Context, p *partition, w row) (bool, 
 	return p.source.HasBetween(ctx, from+shift, to+shift)
 }
 
-// warnOfUnknown names the topics that may have got records without a journal, before these were deleted early.
+// warnOfUnknown names the topics that may have the records although no journal shows it. Once records are back in their own
+// topic, a mirror has them under new offsets.
 func (s *repeatSearch) warnOfUnknown(ctx context.Context) error {
 	if !s.IsDeletedEarly {
 		return nil
@@ -139,7 +142,7 @@ func (s *repeatSearch) warnOfUnknown(ctx context.Context) error {
 		}
 	}
 	s.warnOf(unknown, "these records were deleted from another topic than the cluster's %s: "+
-		"if that is a copy from before their deletion, it gets them twice")
+		"if that is a copy from before their deletion, or from after they were brought back, it gets them twice")
 	return nil
 }
 
