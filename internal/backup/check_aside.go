@@ -4,11 +4,37 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"time"
 
 	"klogfs/internal/backup/aside"
 	"klogfs/logstore/check"
+	"klogfs/logstore/layout"
 )
+
+// UnfinishedSetAside returns the directories into which a mirror has yet to move a deleted topic. A mirror notes them before it
+// creates them, so all others in an earlier listing are finished.
+func (m Medium) UnfinishedSetAside(root string) (dirs []string, _ error) {
+	file, err := layout.ReadFile(m.Disk(), filepath.Join(root, layout.MarkerFile))
+	if err != nil {
+		return nil, layout.IgnoreMissing(err)
+	}
+	metadata, err := layout.ParseStoreMetadata(file)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range metadata.Topics {
+		if t.Aside != "" {
+			dirs = append(dirs, filepath.Join(root, t.Aside))
+		}
+	}
+	return dirs, nil
+}
+
+// IsFragment reports whether a directory has only logs that were lost or copied again. Their damage may be the reason for that.
+func (m Medium) IsFragment(e aside.Entry) bool {
+	return e.Reason == aside.Lost && !m.has(filepath.Join(e.Dir, layout.MirrorFile))
+}
 
 // CheckSetAside checks a directory that the mirror in root has set aside. If that is deleted meanwhile, its missing files are no
 // damage: then nothing is reported or counted.
@@ -34,7 +60,7 @@ func (m Medium) isDeleting(root string, e aside.Entry) bool {
 	if _, err := m.Disk().Stat(e.Dir); errors.Is(err, fs.ErrNotExist) {
 		return true
 	}
-	expired := e.Reason == aside.DeletedTopic && !e.Until.IsZero() && time.Now().After(e.Until)
+	expired := e.Reason != aside.DeletedEarly && !e.Until.IsZero() && time.Now().After(e.Until)
 	inUse, _ := m.InUse([]string{root})
 	return expired && inUse
 }

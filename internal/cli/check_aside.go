@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -40,39 +41,53 @@ func checkSetAside(ctx context.Context, c *cli.Context, from *backupSource, prin
 }
 
 func (a *asideCheck) checkMirror(ctx context.Context, root string) error {
+	root, err := location.Abs(root)
+	if err != nil {
+		return err
+	}
 	entries, err := aside.List(a.from.Disk(), root)
 	a.reportUnread(root, err)
+	if len(entries) == 0 {
+		return nil
+	}
+	unfinished, err := a.from.UnfinishedSetAside(root)
+	a.reportUnread(root, err)
 	for _, e := range entries {
-		if !a.printer.topics.has(e.Topic) {
-			continue
-		}
-		if e.Reason == aside.Lost { // it is no whole log directory, and may have been replaced because of its damage
+		switch {
+		case !a.printer.topics.has(e.Topic):
+		case slices.Contains(unfinished, e.Dir):
+			warn(a.c, "can't check %s until the mirror has finished setting it aside", usertext.ShellPath(location.Show(e.Dir)))
+		case a.from.IsFragment(e):
 			a.skipped++
-			continue
+		default:
+			if err := a.checkEntry(ctx, root, e); err != nil {
+				return err
+			}
 		}
-		err := a.checkEntry(ctx, root, e)
-		if err := cmp.Or(ctx.Err(), a.from.Failure()); err != nil {
-			return err
-		}
-		a.reportUnread(e.Dir, err)
 	}
 	return nil
 }
 
+// checkEntry returns an error only if the check can't go on.
 func (a *asideCheck) checkEntry(ctx context.Context, root string, e aside.Entry) error {
 	progress, done := progressLineOf(a.c).showStep("check what was set aside")
-	defer done()
 	opts := check.Options{Disk: a.from.Disk(), Quick: a.c.Bool("quick"), Progress: progress, Found: a.report}
 	summary, err := a.from.CheckSetAside(ctx, root, e, opts)
+	done()
+	if err := cmp.Or(ctx.Err(), a.from.Failure()); err != nil {
+		return err
+	}
+	a.reportUnread(e.Dir, err)
 	if summary.Partitions > 0 {
 		a.checked++
 	}
-	return err
+	return nil
 }
 
 // report leaves out harmless notes, because nothing starts on these directories.
 func (a *asideCheck) report(f check.Finding) {
 	if a.from.Failure() == nil && (f.Damage || f.Uncertain()) {
+		f.Recovery = "no repair of what was set aside"
 		a.printer.print(f)
 	}
 }
@@ -84,6 +99,6 @@ func (a *asideCheck) reportUnread(dir string, err error) {
 	case errors.Is(err, fs.ErrPermission), a.printer.Damage > 0:
 		warn(a.c, "can't check all that was set aside: %s", location.ShowIn(err.Error()))
 	default:
-		a.report(check.Finding{LogDir: dir, Segment: -1, Position: -1, Problem: err.Error(), Recovery: "no repair", Damage: true})
+		a.report(check.Finding{LogDir: dir, Segment: -1, Position: -1, Problem: err.Error(), Damage: true})
 	}
 }

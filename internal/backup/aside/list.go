@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -131,10 +132,20 @@ func (e *Entry) describeLogs(d disk.FS) error {
 			e.Topic = tp.Topic
 		}
 	}
-	if e.Reason == DeletedTopic {
-		e.Offsets = checkpointedOffsets(d, e.Dir, e.Topic)
+	if e.Reason != DeletedTopic {
+		return err
 	}
+	if e.Topic == "" || e.Topic == layout.GroupsTopic { // its partitions are missing
+		e.Topic = topicInName(filepath.Base(e.Dir))
+	}
+	e.Offsets = checkpointedOffsets(d, e.Dir, e.Topic)
 	return err
+}
+
+// topicInName returns the topic in a valid layout.AsideName.
+func topicInName(name string) string {
+	tp, _ := layout.ParseTopicPartition(strings.TrimSuffix(name, filepath.Ext(name)))
+	return tp.Topic
 }
 
 // checkpointedOffsets returns the number of offsets that a topic has according to the checkpoints, or 0 if they can't be read.
