@@ -76,8 +76,8 @@ func (r *round) skipRestored(ctx context.Context) error {
 	}
 	r.journal.Finished = "" // nothing is doubled, so there is no reason for a warning of that
 	if len(r.early.sequels) > 0 {
-		r.Warn(fmt.Sprintf("leaving out the records that were restored before, see %s: to send them again, give another --state-dir",
-			usertext.ShellPath(last)))
+		r.Warn(fmt.Sprintf("leaving out the records that were restored before, and any that were then skipped as damaged, see %s: "+
+			"to send them again, give another --state-dir", usertext.ShellPath(last)))
 	}
 	return nil
 }
