@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"time"
@@ -43,6 +44,9 @@ func (m Medium) CheckSetAside(ctx context.Context, root string, e aside.Entry, o
 	var findings []check.Finding
 	opts.Found = func(f check.Finding) { findings = append(findings, f) }
 	summary, err := check.Run(ctx, []string{e.Dir}, opts)
+	if err == nil && summary.Damage == 0 {
+		err = m.checkDescription(e.Dir)
+	}
 	if m.isDeleting(root, e) {
 		return check.Summary{}, ctx.Err()
 	}
@@ -50,6 +54,15 @@ func (m Medium) CheckSetAside(ctx context.Context, root string, e aside.Entry, o
 		report(f)
 	}
 	return summary, err
+}
+
+// checkDescription reads the files that a restore needs besides the logs.
+func (m Medium) checkDescription(dir string) error {
+	if err := m.ReadMirror(dir).DescriptionErr; err != nil {
+		return fmt.Errorf("read %s: %w", layout.ClusterFile, err)
+	}
+	_, err := m.Disk().Stat(filepath.Join(dir, layout.MarkerFile))
+	return err
 }
 
 // isDeleting reports whether a directory is gone, or may be going. A mirror removes an expired topic file by file.

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -147,4 +148,31 @@ func TestShortenedRetentionIsNotRestored(t *testing.T) {
 	fileHas(t, elsewhere.restore(dir, attempt{}).RunningReport.RetentionFile, "--topic=a --delete-config retention.bytes ||")
 
 	p.restore(dir, attempt{}).says("the cluster has a shorter retention.ms for a than the backup, which would delete restored records")
+}
+
+func TestSetAsideWithoutFirstSegment(t *testing.T) {
+	t.Parallel()
+	deletions := map[string]func(*purged){
+		"records": func(p *purged) { p.purge(6) },
+		"topic":   func(p *purged) { p.deleteTopic("a") },
+	}
+	for name, remove := range deletions {
+		t.Run(name, func(t *testing.T) {
+			p := newPurged(t)
+			p.alter("segment.bytes", "1500000")
+			for range 6 {
+				p.batch(strings.Repeat("x", 300_000))
+			}
+			p.mirror()
+			remove(p)
+			p.mirror()
+			segments, _ := filepath.Glob(filepath.Join(p.root, "*-stray/a-0/*.log"))
+			if len(segments) < 2 {
+				t.Fatalf("the mirror has set aside %v", segments)
+			}
+			p.must(os.Remove(segments[0]))
+			dir := filepath.Dir(filepath.Dir(segments[0]))
+			newServer(t).refuses(dir, attempt{}, "damage")
+		})
+	}
 }

@@ -45,6 +45,9 @@ func (l *logCheck) checkMissing(files []disk.Info) {
 func (l *logCheck) checkFirstSegment(first *segment.Segment) {
 	start, ok := l.dir.Checkpoints().LogStarts[l.Env.TopicPartition]
 	damage := !ok && l.dir.Clean.Load()
+	if ok && start < first.Base && l.hasExactStart() {
+		damage = true
+	}
 	source := "log start"
 	if epochs, err := l.ReadEpochs(); err == nil && len(epochs) > 0 && (!ok || epochs[0].StartOffset < start) {
 		start, ok, source = epochs[0].StartOffset, true, "leader epochs"
