@@ -2,9 +2,8 @@ package replay
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"klogfs/internal/base/usertext"
@@ -85,12 +84,12 @@ func (s *repeatSearch) searchJournal(ctx context.Context, dir string) ([]string,
 	if len(byRow) == 0 {
 		return nil, nil
 	}
-	file, err := os.Open(filepath.Join(dir, rowsFile))
+	journal, err := openFinished(dir, other)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	return s.searchRows(ctx, s.rowReaderOf(&Journal{state: *other, rows: file}, byRow))
+	repeated, err := s.searchRows(ctx, s.rowReaderOf(journal, byRow))
+	return repeated, errors.Join(err, journal.Close())
 }
 
 func (s *repeatSearch) searchRows(ctx context.Context, in *rowReader) (repeated []string, err error) {

@@ -57,6 +57,15 @@ func (j *Journal) finishedDirs() (dirs []string) {
 	return dirs
 }
 
+// openFinished opens the rows of a restore that has finished, for reading.
+func openFinished(dir string, s *state) (*Journal, error) {
+	rows, err := os.Open(filepath.Join(dir, rowsFile))
+	if err != nil {
+		return nil, err
+	}
+	return &Journal{state: *s, Dir: dir, rows: rows}, nil
+}
+
 // FindRestored returns what the last restore that has finished has sent to a topic, by partition. It returns nothing if that
 // topic was deleted since.
 func FindRestored(ctx context.Context, opts Options, journal *Journal, name string) (found map[int32]Restored, _ error) {
