@@ -2,149 +2,79 @@ package replicas
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
-	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"klogfs/batch"
 	"klogfs/index"
-	"klogfs/logstore/partition"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
-	"klogfs/logstore/txn"
 )
-
-// windows finds the aborted transactions of a log. It doesn't trust the .txnindex files: a missing one looks like a
-// segment without aborts. And it doesn't read the log from its beginning, which takes longer the longer the log is.
-type windows struct {
-	mu sync.Mutex
-	of map[*segment.Segment]*window
-}
-
-// windowLife is how long a window is kept after its last use. Building it reads the headers of its segments.
-const windowLife = time.Minute
-
-// A window is a segment, and as many later ones as it takes to see the transactions of the segment end. It is a txn.Log
-// that begins there. A transaction that began earlier begins with its first batch in the window.
-type window struct {
-	log   *partition.Log
-	first *segment.Segment
-	// shortened is TimesShortened of the log.
-	shortened int64
-	used      time.Time // guarded by windows.mu
-
-	mu   sync.Mutex
-	last int64 // the base offset of the last segment
-	txns txn.Transactions
-}
 
 // abortedIn returns the aborted transactions that have batches in the result, which is from a segment. If damage hides the
 // end of a transaction there, the error is a *batch.CorruptionError.
 func (g *getter) abortedIn(s *segment.Segment) ([]index.AbortedTxn, error) {
-	w := g.windows.window(g.log, s)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := g.widen(w); err != nil {
-		return nil, err
-	}
-	return w.txns.AbortedBetween(g.Offset, g.result.Next)
+	return g.findAborted(s, g.abortedInWindow)
 }
 
 // abortOfFirst is like abortedIn, for a result with one batch. Damage to the transactions of other producers doesn't matter.
 func (g *getter) abortOfFirst(s *segment.Segment) ([]index.AbortedTxn, error) {
-	w, h := g.windows.window(g.log, s), &g.first
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	err := g.widen(w)
-	if first, open := w.txns.Open()[h.ProducerID]; err != nil && (!batch.IsCorruption(err) || open && first <= h.BaseOffset) {
-		return nil, err
-	}
-	if aborted, err := w.txns.Hides(h); err != nil || !aborted {
-		return nil, err
-	}
-	return []index.AbortedTxn{{ProducerID: h.ProducerID, FirstOffset: h.BaseOffset}}, nil
+	return g.findAborted(s, g.abortOfFirstInWindow)
 }
 
-// widen adds segments to a window until it has the ends of the transactions in the result.
-func (g *getter) widen(w *window) error {
-	for {
-		open, err := w.txns.FirstOpen()
-		if err != nil || open >= g.result.Next {
-			return err
-		}
-		segments := g.log.Segments()
-		i := slices.IndexFunc(segments, func(s *segment.Segment) bool { return s.Base > w.last })
-		if i < 1 {
-			return w.first.Corruption(0, fmt.Errorf("offset %d: %w", open, errNoMarker))
-		}
-		if err := g.missingAfter(segments[i-1]); err != nil { // the producer's next marker may be for another transaction
-			return err
-		}
-		w.last = segments[i].Base
+func (g *getter) findAborted(s *segment.Segment, find func(*segment.Segment) ([]index.AbortedTxn, error)) ([]index.AbortedTxn, error) {
+	if g.set.inBucket {
+		find = g.abortedInLog
 	}
+	aborted, err := find(s)
+	// The segments that a cleaner has made meanwhile don't tell what became of this one's transactions.
+	if !slices.Contains(g.log.Segments(), s) {
+		return nil, layout.ErrDeleted
+	}
+	return aborted, err
 }
 
-var errNoMarker = errors.New("its transaction has ended, but the log lacks the marker")
-
-// missingAfter is like missing, for the end of a segment.
-func (g *getter) missingAfter(s *segment.Segment) error {
-	pos, err := s.SeekOffset(s.Next())
-	if err != nil {
+// abortedInLog asks the log about each transaction of the result. The log also remembers transactions that a cleaner has
+// removed with their markers. A consumer that is told of one of those would hide its producer's later records.
+func (g *getter) abortedInLog(s *segment.Segment) (aborted []index.AbortedTxn, _ error) {
+	begun := map[int64]bool{}
+	err := g.eachHeader(s, func(h *batch.Header) error {
+		if h.Attributes.Control() {
+			delete(begun, h.ProducerID)
+			return nil
+		}
+		if !h.Attributes.Transactional() || begun[h.ProducerID] {
+			return nil
+		}
+		begun[h.ProducerID] = true
+		hidden, err := g.log.Txns.Hides(h)
+		if hidden {
+			aborted = append(aborted, index.AbortedTxn{ProducerID: h.ProducerID, FirstOffset: h.BaseOffset})
+		}
 		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	w := s.Walk(pos)
+	return aborted, nil
+}
+
+// eachHeader calls a function for each batch of the result, which is from a segment.
+func (g *getter) eachHeader(s *segment.Segment, use func(*batch.Header) error) error {
+	for h := range batch.All(g.result.Bytes) {
+		if err := use(h); err != nil {
+			return err
+		}
+	}
+	file := g.result.File
+	if file.Size == 0 {
+		return nil
+	}
+	w := s.WalkTo(file.Pos, file.Pos+file.Size, 0)
 	defer w.Close()
-	for w.Next() {
-	}
-	return cmp.Or(w.IOErr, g.missing(w))
-}
-
-func (ws *windows) window(log *partition.Log, s *segment.Segment) *window {
-	ws.mu.Lock()
-	defer ws.mu.Unlock()
-	w, shortened := ws.of[s], log.TimesShortened()
-	if w == nil || w.shortened != shortened {
-		if ws.of == nil {
-			ws.of = map[*segment.Segment]*window{}
-		}
-		maps.DeleteFunc(ws.of, func(_ *segment.Segment, w *window) bool { return time.Since(w.used) > windowLife })
-		w = &window{log: log, first: s, shortened: shortened, last: s.Base}
-		w.txns.Log, ws.of[s] = w, w
-		w.txns.Track(txn.NewProducers(nil, s.Base))
-	}
-	w.used = time.Now()
-	return w
-}
-
-// Writable implements txn.Log. No append updates a window.
-func (*window) Writable() bool { return false }
-
-// LiveSegments implements txn.Log.
-func (w *window) LiveSegments() []*segment.Segment {
-	live := []*segment.Segment{w.first}
-	if w.last > w.first.Base {
-		for _, s := range w.log.Segments() {
-			if s.Base > w.first.Base && s.Base <= w.last {
-				live = append(live, s)
-			}
+	for w.Next() && w.Err == nil {
+		if err := use(&w.Header); err != nil {
+			return err
 		}
 	}
-	return live
+	return cmp.Or(w.IOErr, w.Err)
 }
-
-// LogStartOffset implements txn.Log.
-func (w *window) LogStartOffset() int64 { return w.first.Base }
-
-// EndOffset implements txn.Log.
-func (w *window) EndOffset() int64 {
-	live := w.LiveSegments()
-	return live[len(live)-1].Next()
-}
-
-// NewestSnapshot implements txn.Log. A snapshot would hide the transactions that ended before it.
-func (*window) NewestSnapshot([]*segment.Segment) ([]index.ProducerEntry, int) { return nil, 0 }
-
-// CountCorruption implements txn.Log.
-func (w *window) CountCorruption(err error) { w.log.CountCorruption(err) }

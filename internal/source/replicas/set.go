@@ -53,6 +53,7 @@ type Set struct {
 	// verifying has an element for each fetch that reads batches, which takes memory.
 	verifying chan struct{}
 
+	inBucket bool
 	// patience is nil unless the logs are in a bucket.
 	patience *patience
 
@@ -175,7 +176,8 @@ func (s *Set) start(stateDir string) (err error) {
 		return nil
 	}
 	s.Catalog(true)
-	if location.IsBucket(s.info.LogDirs[0]) {
+	s.inBucket = location.IsBucket(s.info.LogDirs[0])
+	if s.inBucket {
 		s.patience = &patience{limit: timelimit.Of(bucketPatience)}
 	}
 	if i := slices.IndexFunc(s.stores, (*logstore.Store).IsMirror); i >= 0 && !s.borrowed {
