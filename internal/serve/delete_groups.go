@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,7 +24,7 @@ func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 	for _, name := range whileWanted(c, distinct(req.Groups, itself)) {
 		err := c.mayDeleteOffsets()
 		if err == nil {
-			err = c.WithoutMembers(name, func() error { return c.writer.DeleteOffsets(name) })
+			err = c.WithoutMembers(name, func() error { return c.deleteGroup(name) })
 		}
 		code, message := c.outcome(req, err)
 		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: code, ErrorMessage: message})
@@ -31,11 +32,23 @@ func (c *conn) deleteGroups(req *kmsg.DeleteGroupsRequest) kmsg.Response {
 	return resp
 }
 
+// deleteGroup deletes the commits of a group without members, which may have none.
+func (c *conn) deleteGroup(name string) error {
+	err := c.writer.DeleteOffsets(name)
+	if _, kept := c.groups.Kept(name); kept && errors.Is(err, logstore.ErrUnknownGroup) {
+		return nil
+	}
+	return err
+}
+
 // offsetDelete deletes commits of a group, except for the topics that its members read.
 func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	resp, err := kmsg.NewPtrOffsetDeleteResponse(), c.mayDeleteOffsets()
 	if err == nil && req.Group == "" { // as on a broker, only DeleteGroups deletes the commits of that group
 		err = kerr.InvalidGroupID
+	}
+	if err == nil {
+		err = c.keepIfCommitted(req.Group)
 	}
 	if err == nil {
 		c.groups.WithSubscriptions(req.Group, func(topics map[string]bool, members, known bool) {
@@ -50,9 +63,19 @@ func (c *conn) offsetDelete(req *kmsg.OffsetDeleteRequest) kmsg.Response {
 	return resp
 }
 
+// keepIfCommitted lets a group outlast its commits.
+func (c *conn) keepIfCommitted(group string) error {
+	commits, err := c.source.Group(group)
+	if len(commits) > 0 {
+		c.groups.Keep(group)
+	}
+	return err
+}
+
 func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[string]bool, members bool) (answers []kmsg.OffsetDeleteResponseTopic, _ error) {
 	commits, err := c.source.Group(req.Group)
-	if err == nil && len(commits) == 0 && !members {
+	_, kept := c.groups.Kept(req.Group)
+	if err == nil && len(commits) == 0 && !members && !kept {
 		err = kerr.GroupIDNotFound
 	}
 	if err != nil {
@@ -80,7 +103,7 @@ func (c *conn) deleteOffsets(req *kmsg.OffsetDeleteRequest, subscribed map[strin
 	return answers, c.writer.DeleteOffsets(req.Group, distinct(deleted, itself)...)
 }
 
-// WithoutMembers implements source.Endpoint.
+// WithoutMembers implements source.Endpoint. A group that the change leaves without commits is deleted.
 func (s *Server) WithoutMembers(group string, change func() error) (err error) {
 	s.groups.WithSubscriptions(group, func(_ map[string]bool, members, _ bool) {
 		if members {
@@ -88,6 +111,9 @@ func (s *Server) WithoutMembers(group string, change func() error) (err error) {
 			return
 		}
 		err = change()
+		if err == nil {
+			s.groups.Forget(group)
+		}
 		s.journal.Prune(group)
 	})
 	return err

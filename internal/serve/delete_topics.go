@@ -40,6 +40,10 @@ func (c *conn) deleteTopic(answer *kmsg.DeleteTopicsResponseTopic) error {
 		return err
 	}
 	answer.TopicID = t.ID
+	groups, _ := c.writer.GroupCoordinator().ListFor(t.Name) // the deletion logs this error, and leaves such commits
+	for _, name := range groups {
+		c.groups.Keep(name)
+	}
 	return c.writer.DeleteTopic(t.Name)
 }
 

@@ -47,15 +47,24 @@ func (c *conn) consumerGroupDescribe(req *kmsg.ConsumerGroupDescribeRequest) kms
 	return resp
 }
 
-// checkDescribed returns an error code and a message unless a group has the wanted type, and has members or commits.
+// emptyGroupExists reports whether a group without members has commits, or hasn't expired yet.
+func (c *conn) emptyGroupExists(name string) (bool, error) {
+	if _, kept := c.groups.Kept(name); kept {
+		return true, nil
+	}
+	commits, err := c.source.Group(name)
+	return len(commits) > 0, err
+}
+
+// checkDescribed returns an error code and a message unless a group exists, and has the wanted type.
 func (c *conn) checkDescribed(name string, members int, hasType bool, wanted string) (int16, *string) {
 	exists := hasType && members > 0
 	if hasType && !exists {
-		commits, err := c.source.Group(name)
+		var err error
+		exists, err = c.emptyGroupExists(name)
 		if err != nil {
 			return c.groupCode(err), nil
 		}
-		exists = len(commits) > 0
 	}
 	if exists {
 		return 0, nil

@@ -119,6 +119,9 @@ func (c *conn) commitInTransaction(req *kmsg.TxnOffsetCommitRequest, commits new
 	code := c.groups.CommitInTransaction(req, func() {
 		stored = c.transactionCode(req, func() error { return c.storeInTransaction(req, producer, commits) })
 	})
+	if code == 0 && stored == 0 && len(commits.valid) > 0 { // the group exists, whatever becomes of the transaction
+		c.groups.Keep(req.Group)
+	}
 	if stored == kerr.MessageTooLarge.Code {
 		stored = kerr.InvalidCommitOffsetSize.Code
 	}

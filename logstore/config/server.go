@@ -64,6 +64,7 @@ var storeKeys = map[string]struct {
 	TransactionsPartitions:    {"50", between(1, math.MaxInt32)},
 	TransactionsSegmentBytes:  {"104857600", between(1, math.MaxInt32)},
 
+	properties.OffsetsRetentionCheck:     {"600000", between(1, math.MaxInt64)},
 	properties.GroupMinSessionTimeout:    {"6000", between(0, math.MaxInt32)},
 	properties.GroupMaxSessionTimeout:    {"1800000", between(1, math.MaxInt32)},
 	properties.ConsumerSessionTimeout:    {"45000", between(1, math.MaxInt32)},

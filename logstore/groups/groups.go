@@ -85,6 +85,21 @@ func (g *Groups) List() ([]string, error) {
 	return slices.Compact(names), err
 }
 
+// ListFor is like List, for the groups that have commits for a topic, also negative ones. It doesn't look at other groups.
+func (g *Groups) ListFor(topic string) ([]string, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	err := g.refresh(g.env.Partitions(layout.GroupsTopic))
+	var names []string
+	for _, l := range g.logs {
+		for group := range l.byTopic[topic] {
+			names = append(names, group.name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
 // Offsets returns the offsets that all groups have committed, by group. If some commits can't be read, it returns
 // an error and the others.
 func (g *Groups) Offsets() (map[string]map[layout.TopicPartition]int64, error) {

@@ -6,6 +6,7 @@ import "strings"
 
 // Server properties for groups. Package config has their defaults, and checks their values.
 const (
+	OffsetsRetentionCheck  = "offsets.retention.check.interval.ms"
 	GroupMinSessionTimeout = "group.min.session.timeout.ms"
 	GroupMaxSessionTimeout = "group.max.session.timeout.ms"
 

@@ -51,7 +51,7 @@ var harmless = []string{
 	"transaction.state.log.", "offsets.commit.",
 	// Threads, buffers and the timing of work in the background.
 	"num.", "background.", "socket.", "queued.max.requests", "log.cleaner.io.", "log.flush.", "log.initial.", "offsets.load.",
-	"offsets.topic.compression.", "offsets.retention.check.", "group.coordinator.", "max.incremental.", "add.partitions.",
+	"offsets.topic.compression.", "group.coordinator.", "max.incremental.", "add.partitions.",
 	"fetch.purgatory.", "producer.purgatory.", "delete.records.purgatory.", "transaction.abort.", "transaction.remove.",
 	"group.consumer.assignment.", "group.consumer.assignor.", "group.consumer.regex.",
 	// Bounds for the settings of single groups, which klogfs lacks.

@@ -48,6 +48,9 @@ func (g *group) refuseClassic() int16 {
 
 // retiredEpoch returns the epoch of a group whose last members were of KIP-848, and false for other groups.
 func (c *Coordinator) retiredEpoch(name string) (int32, bool) {
+	if s, kept := c.Kept(name); kept && s.Type == ConsumerType {
+		return s.Generation, true
+	}
 	saved, err := coordinator.ParseConsumerGroup(c.journal.Remains(name))
 	if err != nil || saved == nil { // the next member replaces what can't be read
 		return 0, false

@@ -9,10 +9,11 @@
 //	PreparingRebalance ──► CompletingRebalance ────────────────────► Stable
 //	          all have joined           the leader has sent the assignment
 //
-// A group without members doesn't exist here.
+// Of a group without members, only a summary is kept, until it expires.
 package group
 
 import (
+	"container/list"
 	"log/slog"
 	"sync"
 	"time"
@@ -43,6 +44,7 @@ type Coordinator struct {
 
 	mu     sync.Mutex // locked after that of a group, if both are held
 	groups map[string]*group
+	empty  emptyGroups
 }
 
 // mostBytes limits the memory of all members, with their subscriptions and assignments.
@@ -51,6 +53,7 @@ const mostBytes = 128 << 20
 // New returns a coordinator, which loads the groups of a journal in the background. The journal may be nil.
 func New(log *slog.Logger, saved *journal.Journal, p config.Server, topics func() *source.Catalog) *Coordinator {
 	c := &Coordinator{log: log, journal: saved, room: room.New(mostBytes, log), groups: map[string]*group{}}
+	c.empty = emptyGroups{lifetime: p.Duration(properties.OffsetsRetentionCheck), byName: map[string]*list.Element{}}
 	c.leastSession = p.Duration(properties.GroupMinSessionTimeout)
 	c.mostSession = p.Duration(properties.GroupMaxSessionTimeout)
 	c.shared = kip848.Shared{Catalog: topics, Journal: saved, Room: c.room, Log: log}
@@ -101,14 +104,25 @@ func (g *group) locked(use func()) bool {
 	if g.dropped {
 		return false
 	}
+	hadMembers := g.hasMembers()
 	use()
-	g.dropped = g.size() == 0 && (g.consumers == nil || g.consumers.Size() == 0)
+	g.dropped = !g.hasMembers()
+	switch {
+	case hadMembers && g.dropped:
+		g.coordinator.keep(g.ownSummary())
+	case !hadMembers && !g.dropped:
+		g.coordinator.Forget(g.name)
+	}
 	if g.dropped {
 		g.coordinator.mu.Lock()
 		delete(g.coordinator.groups, g.name)
 		g.coordinator.mu.Unlock()
 	}
 	return true
+}
+
+func (g *group) hasMembers() bool {
+	return g.size() > 0 || g.consumers != nil && g.consumers.Size() > 0
 }
 
 // Heartbeat keeps a member alive, and returns an error code.

@@ -25,18 +25,26 @@ type Summary struct {
 	Members    int
 }
 
-// Summarize describes a group, which may have no members. Then it has the type of its last ones, if the journal knows that.
+// Summarize describes a group, which may have no members. Then it has the type of its last ones, if that is known.
 func (c *Coordinator) Summarize(name string) (s Summary) {
 	c.with(name, func(g *group) { s = g.summary() })
 	return s
 }
 
-func (g *group) summary() Summary {
-	switch {
-	case g.consumers != nil:
+// ownSummary describes a group that has members, or has just lost them.
+func (g *group) ownSummary() Summary {
+	if g.consumers != nil {
 		return Summary{g.name, ConsumerType, g.consumers.State(), consumerProtocol, g.consumers.Epoch(), g.consumers.Size()}
-	case g.size() > 0:
-		return Summary{g.name, ClassicType, g.state, g.protocolType, g.generation, g.size()}
+	}
+	return Summary{g.name, ClassicType, g.state, g.protocolType, g.generation, g.size()}
+}
+
+func (g *group) summary() Summary {
+	if g.hasMembers() {
+		return g.ownSummary()
+	}
+	if s, kept := g.coordinator.Kept(g.name); kept {
+		return s
 	}
 	epoch, wasConsumer := g.coordinator.retiredEpoch(g.name)
 	if wasConsumer {
@@ -45,13 +53,25 @@ func (g *group) summary() Summary {
 	return Summary{g.name, ClassicType, Empty, consumerProtocol, 0, 0}
 }
 
-// List returns the groups that have members, sorted by name.
-func (c *Coordinator) List() []Summary {
+// List returns the groups that have members or are kept, sorted by name.
+func (c *Coordinator) List() (all []Summary) {
 	c.journal.AwaitAll()
-	return c.ListLoaded()
+	c.mu.Lock()
+	names := slices.Collect(maps.Keys(c.groups))
+	names = slices.AppendSeq(names, maps.Keys(c.empty.byName))
+	c.mu.Unlock()
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		c.withLoaded(name, func(g *group) {
+			if _, kept := c.Kept(name); kept || g.hasMembers() {
+				all = append(all, g.summary())
+			}
+		})
+	}
+	return all
 }
 
-// ListLoaded is like List, but leaves out the groups that aren't loaded yet. So it doesn't wait for the recovery of the logs.
+// ListLoaded returns the groups that have members and are loaded, sorted by name. It doesn't wait for the recovery of the logs.
 func (c *Coordinator) ListLoaded() (all []Summary) {
 	c.mu.Lock()
 	names := slices.Sorted(maps.Keys(c.groups))

@@ -75,6 +75,9 @@ func (g *group) retire() {
 
 // resume lets a group without members go on from the generation at which it was retired.
 func (g *group) resume() {
+	if s, kept := g.coordinator.Kept(g.name); kept && s.Type == ClassicType {
+		g.generation = s.Generation
+	}
 	for _, r := range g.coordinator.journal.Remains(g.name) {
 		former, isClassic := coordinator.ParseClassicGroup(r)
 		if isClassic {

@@ -189,7 +189,7 @@ func TestClosedConnectionsMakeRoom(t *testing.T) {
 		}
 		synctest.Wait()
 		honest.heartbeat(nil)
-		if groups := honest.c.List(); len(groups) != 1+8 {
+		if groups := honest.c.ListLoaded(); len(groups) != 1+8 {
 			t.Errorf("%d groups are left", len(groups))
 		}
 	})
