@@ -9,6 +9,7 @@ import (
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/groups"
+	"klogfs/logstore/layout"
 )
 
 func (c *conn) offsetFetch(req *kmsg.OffsetFetchRequest) kmsg.Response {
@@ -97,7 +98,7 @@ func (c *conn) fetchCommits(req *kmsg.OffsetFetchRequest, want *kmsg.OffsetFetch
 		topic := findTopic(topics, t.Topic, t.TopicID, byID)
 		answeredTopic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, partition := range distinct(t.Partitions, itself) {
-			answeredTopic.Partitions = append(answeredTopic.Partitions, commits.answer(topic, partition))
+			answeredTopic.Partitions = append(answeredTopic.Partitions, c.answerCommit(commits, topic, partition))
 		}
 		answered.Topics = append(answered.Topics, answeredTopic)
 	}
@@ -155,7 +156,7 @@ func (g groupCommits) topics(topics *source.Catalog, byID bool) (all []kmsg.Offs
 	return all
 }
 
-func (g groupCommits) answer(topic namedTopic, partition int32) kmsg.OffsetFetchResponseGroupTopicPartition {
+func (c *conn) answerCommit(g groupCommits, topic namedTopic, partition int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.OffsetFetchResponseGroupTopicPartition{Partition: partition, Offset: -1, LeaderEpoch: -1, Metadata: new("")}
 	tp := logstore.TopicPartition{Topic: topic.name, Partition: partition}
 	commit, committed := g.stored[tp]
@@ -167,13 +168,33 @@ func (g groupCommits) answer(topic namedTopic, partition int32) kmsg.OffsetFetch
 	case committed:
 		p.Offset = commit.Offset
 		p.Metadata = &commit.Metadata
-		// The disk may have an older replica than the group has read. With a later epoch than the log's, Java's consumer
-		// would take all metadata for outdated, and wait forever.
-		log, _ := topic.findLog(partition)
-		state, err := stateOf(log, -1, false)
-		if err == nil && commit.LeaderEpoch <= state.Epoch {
-			p.LeaderEpoch = commit.LeaderEpoch
-		}
+		p.LeaderEpoch = c.committedEpoch(topic, partition, commit)
 	}
 	return p
+}
+
+// committedEpoch returns the leader epoch of a commit, or −1 if the disk has an older replica than the group has read. With a
+// later epoch than the log's, Java's consumer takes all metadata for outdated, and waits forever.
+func (c *conn) committedEpoch(topic namedTopic, partition int32, commit groups.Committed) int32 {
+	log, _ := topic.findLog(partition)
+	state, err := stateOf(log, -1, false)
+	reached := err == nil && commit.LeaderEpoch <= state.Epoch
+	if reached || !c.mayBeForOtherReplica(logstore.TopicPartition{Topic: topic.name, Partition: partition}, commit) {
+		return commit.LeaderEpoch
+	}
+	return -1
+}
+
+// mayBeForOtherReplica reports whether a commit may come from reading another copy of its partition. A store has such
+// commits only if it has adopted them with a broker's logs.
+func (c *conn) mayBeForOtherReplica(tp logstore.TopicPartition, commit groups.Committed) bool {
+	if c.writer == nil {
+		return true
+	}
+	p, err := c.writer.FindPartition(tp)
+	if err != nil {
+		return true
+	}
+	topic, _ := p.Files().Shared.Topic(layout.GroupsTopic)
+	return topic.Adopted && commit.Timestamp < c.started.UnixMilli()
 }
