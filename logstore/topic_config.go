@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"strings"
 
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -80,7 +81,7 @@ func (s *Store) AlterTopic(name string, settings map[string]string) error {
 }
 
 // AlterTopicConfig is like AlterTopic, but changes only some keys. An empty value removes a key from
-// the topic's configuration, so that the store's value applies.
+// the topic's configuration, so that the store's value applies. A space makes cleanup.policy empty.
 func (s *Store) AlterTopicConfig(name string, changes map[string]string) error {
 	if err := config.ValidateTopicChanges(changes); err != nil {
 		return err
@@ -88,8 +89,13 @@ func (s *Store) AlterTopicConfig(name string, changes map[string]string) error {
 	return s.alterTopic(name, func(old map[string]string) map[string]string {
 		settings := map[string]string{}
 		maps.Copy(settings, old)
-		maps.Copy(settings, changes)
-		maps.DeleteFunc(settings, func(_, value string) bool { return value == "" })
+		for key, value := range changes {
+			if value == "" {
+				delete(settings, key)
+			} else {
+				settings[key] = strings.TrimSpace(value)
+			}
+		}
 		return settings
 	})
 }

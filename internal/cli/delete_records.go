@@ -165,7 +165,8 @@ func (d deletion) run(c *cli.Context, s source.Source) deletionResult {
 // hasDeletePolicy reports whether the cleanup.policy of a topic is known to allow deleting records.
 func hasDeletePolicy(c *cli.Context, s source.Source, topic string) bool {
 	effective, err := s.EffectiveConfig(c.Context, topic)
-	return err == nil && strings.Contains(effective["cleanup.policy"].Value, "delete")
+	policy, known := effective["cleanup.policy"]
+	return err == nil && known && (policy.Value == "" || strings.Contains(policy.Value, "delete"))
 }
 
 // deleteRecords deletes records and prints the same output as Kafka's tool

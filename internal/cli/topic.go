@@ -232,7 +232,7 @@ func hasConfig(c *cli.Context, s source.Source, name string, values map[string]s
 		return false
 	}
 	for key, value := range values {
-		if own[key] != value {
+		if old, set := own[key]; old != value || set && value == "" { // an empty value removes its key
 			return false
 		}
 	}

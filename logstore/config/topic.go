@@ -97,7 +97,7 @@ type topicKey struct {
 // topicKeys are all keys except for properties.InertKeys, with the defaults of Kafka 4
 // (org.apache.kafka.storage.internals.log.LogConfig, ServerTopicConfigSynonyms).
 var topicKeys = []topicKey{
-	{"cleanup.policy", "log.cleanup.policy", "delete", listOf("delete", "compact")},
+	{"cleanup.policy", "log.cleanup.policy", "delete", cleanupPolicy},
 	{"compression.gzip.level", "compression.gzip.level", "-1", between(-1, 9)},
 	{"compression.lz4.level", "compression.lz4.level", "9", between(1, 17)},
 	{"compression.type", "compression.type", "producer", oneOf("producer", "uncompressed", "none", "gzip", "snappy", "lz4", "zstd")},
@@ -252,6 +252,14 @@ func oneOf(words ...string) func(string) error {
 		}
 		return nil
 	}
+}
+
+// cleanupPolicy checks cleanup.policy. With an empty list, a topic keeps all its records.
+func cleanupPolicy(v string) error {
+	if strings.TrimSpace(v) == "" {
+		return nil
+	}
+	return listOf("delete", "compact")(v)
 }
 
 // listOf returns a check for a comma-separated list of the words.

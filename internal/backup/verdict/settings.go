@@ -17,9 +17,11 @@ import (
 	"klogfs/logstore/config"
 )
 
+const policyKey = "cleanup.policy"
+
 // compareTopicSettings compares the settings of the common topics, and returns which are compacted on either side.
 func (c *comparison) compareTopicSettings(ctx context.Context) (compacted map[string]bool) {
-	const atOnce, policyKey = 500, "cleanup.policy"
+	const atOnce = 500
 	compacted = map[string]bool{}
 	var silent error
 	for names := range slices.Chunk(slices.Sorted(maps.Keys(c.common)), atOnce) {
@@ -76,10 +78,13 @@ func (c *comparison) compareSettingsOf(name string, theirs cluster.TopicConfig) 
 	for _, key := range slices.Compact(keys) {
 		value, isSet := own[key]
 		effective := cmp.Or(wanted[key], theirs.Inherited[key])
-		if isThrottle(key) || canonical(value) == canonical(effective) {
+		_, isWanted := wanted[key]
+		lacksPolicy := key == policyKey && isWanted && !isSet // an empty policy is not the default one
+		if isThrottle(key) || canonical(value) == canonical(effective) && !lacksPolicy {
 			continue
 		}
-		c.differs("topic "+name, key+"="+value, "%s is %s in the backup, but %s in the cluster", key, valueText(value, isSet), valueText(effective, effective != ""))
+		c.differs("topic "+name, key+"="+value, "%s is %s in the backup, but %s in the cluster",
+			key, valueText(value, isSet), valueText(effective, isWanted || effective != ""))
 	}
 }
 

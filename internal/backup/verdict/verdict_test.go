@@ -44,6 +44,7 @@ func TestTopicsGroupsAndSettings(t *testing.T) {
 		"a transaction":     {func(c *fakeCluster) { c.topics[layout.TransactionsTopic] = topicOf() }, "", "no __transaction_state yet"},
 		"a changed setting": {set("min.cleanable.dirty.ratio", "0.2"), "differs: topic t: min.cleanable.dirty.ratio is 0.10 in the backup, but 0.2 in the cluster", ""},
 		"a new setting":     {set("retention.ms", "1"), "differs: topic t: retention.ms is not set in the backup, but 1 in the cluster", ""},
+		"an empty policy":   {set("cleanup.policy", ""), "differs: topic t: cleanup.policy is not set in the backup, but empty", ""},
 		"a throttle":        {set("leader.replication.throttled.replicas", "*"), "", ""},
 		"a new user":        {func(c *fakeCluster) { c.settings.SCRAMUsers = []cluster.SCRAMUser{{Name: "ana"}} }, `differs: scramUsers: the backup lacks {"name":"ana"`, ""},
 		"a new group":       {func(c *fakeCluster) { c.groups["h\n\x1b"] = 0 }, `differs: group h\x0A\x1B: the backup lacks it`, ""},
