@@ -20,6 +20,6 @@ var (
 	// ErrOffsetOutOfRange is returned for an offset below 0 or beyond the end of the log, when it
 	// is committed, or records below it are deleted.
 	ErrOffsetOutOfRange = errors.New("offset is out of range")
-	// ErrNotDeletable is returned if the cleanup.policy of a topic doesn't include delete.
+	// ErrNotDeletable is returned if the cleanup.policy of a topic is only compact.
 	ErrNotDeletable = errors.New("records can't be deleted by the topic's cleanup.policy")
 )

@@ -214,8 +214,8 @@ func (p *Log) DeleteRecords(before int64) (int64, error) {
 	if err := p.CheckUsable(); err != nil {
 		return 0, err
 	}
-	switch {
-	case !p.Env.Config.Load().Delete:
+	switch c := p.Env.Config.Load(); {
+	case c.Compact && !c.Delete:
 		return 0, fmt.Errorf("%s: %w", p.Name(), ErrNotDeletable)
 	case before == HighWatermark:
 		before = p.EndOffset()
