@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/properties"
 	"klogfs/internal/source"
 	"klogfs/logstore/config"
 )
@@ -26,15 +24,7 @@ func (c *conn) topicToConfigure(kind kmsg.ConfigResourceType, name string) (*sou
 func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	for _, want := range whileWanted(c, req.Resources) {
-		settings := map[string]string{}
-		for _, key := range want.Configs {
-			if key.Value != nil {
-				settings[key.Name] = *key.Value
-			}
-		}
-		settings = config.Normalize(settings)
-		_, err := c.topicToConfigure(want.ResourceType, want.ResourceName)
-		err = cmp.Or(err, config.ValidateTopic(settings))
+		settings, err := c.planSettings(&want)
 		if err == nil && !req.ValidateOnly {
 			err = c.writer.AlterTopic(want.ResourceName, settings)
 		}
@@ -43,6 +33,25 @@ func (c *conn) alterConfigs(req *kmsg.AlterConfigsRequest) kmsg.Response {
 		resp.Resources = append(resp.Resources, r)
 	}
 	return resp
+}
+
+// planSettings checks a topic's new configuration, and returns it.
+func (c *conn) planSettings(want *kmsg.AlterConfigsRequestResource) (map[string]string, error) {
+	t, err := c.topicToConfigure(want.ResourceType, want.ResourceName)
+	if err != nil {
+		return nil, err
+	}
+	settings := map[string]string{}
+	for _, key := range want.Configs {
+		if _, twice := settings[key.Name]; twice {
+			return nil, refuse(kerr.InvalidRequest, "the request changes %s twice", key.Name)
+		}
+		if key.Value == nil {
+			return nil, refuse(kerr.InvalidRequest, "%s has no value", key.Name)
+		}
+		settings[key.Name] = *key.Value
+	}
+	return c.checkSettings(settings, c.source.TopicConfig(t))
 }
 
 func (c *conn) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
@@ -65,40 +74,61 @@ func (c *conn) planChanges(want *kmsg.IncrementalAlterConfigsRequestResource) (m
 	if err != nil {
 		return nil, err
 	}
+	old := c.source.TopicConfig(t)
+	settings := map[string]string{}
+	for key, v := range old {
+		if v.Source == config.SourceTopic {
+			settings[key] = v.Value
+		}
+	}
 	changes := map[string]string{}
-	now := c.source.TopicConfig(t)
 	for _, key := range want.Configs {
 		if _, twice := changes[key.Name]; twice {
 			return nil, refuse(kerr.InvalidRequest, "the request changes %s twice", key.Name)
 		}
-		changes[key.Name], err = changedValue(&key, now[key.Name].Value)
-		if err != nil {
+		changes[key.Name] = ""
+		if err := applyChange(settings, &key, old[key.Name].Value); err != nil {
 			return nil, err
 		}
+	}
+	settings, err = c.checkSettings(settings, old)
+	if err != nil {
+		return nil, err
+	}
+	for key := range changes {
+		value, set := settings[key]
+		if key == policyKey && set && value == "" {
+			value = " " // the empty list, as AlterTopicConfig takes it
+		}
+		changes[key] = value
 	}
 	return changes, config.ValidateTopicChanges(changes)
 }
 
-// changedValue returns the value of a key after a change, or "" for its default.
-func changedValue(key *kmsg.IncrementalAlterConfigsRequestResourceConfig, old string) (string, error) {
-	value := config.Normalize(map[string]string{key.Name: text(key.Value)})[key.Name]
-	switch key.Op {
-	case kmsg.IncrementalAlterConfigOpSet:
-	case kmsg.IncrementalAlterConfigOpDelete:
-		return "", nil
-	case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-		if configType(key.Name, "") != kmsg.ConfigTypeList {
-			return "", refuse(kerr.InvalidConfig, "%s is not a list, so it can only be set or deleted", key.Name)
-		}
-		value = changeList(old, value, key.Op == kmsg.IncrementalAlterConfigOpAppend)
+// applyChange changes one of the keys that are set for a topic. old is the value that applies so far.
+func applyChange(settings map[string]string, key *kmsg.IncrementalAlterConfigsRequestResourceConfig, old string) error {
+	switch {
+	case key.Op == kmsg.IncrementalAlterConfigOpDelete:
+		delete(settings, key.Name)
+	case key.Value == nil:
+		return refuse(kerr.InvalidRequest, "%s has no value", key.Name)
+	case key.Op == kmsg.IncrementalAlterConfigOpSet:
+		settings[key.Name] = *key.Value
+	case key.Op != kmsg.IncrementalAlterConfigOpAppend && key.Op != kmsg.IncrementalAlterConfigOpSubtract:
+		return refuse(kerr.InvalidRequest, "%d is not an operation on %s", key.Op, key.Name)
+	case configType(key.Name, "") != kmsg.ConfigTypeList:
+		return refuse(kerr.InvalidConfig, "%s is not a list, so it can only be set or deleted", key.Name)
+	case key.Name == policyKey && key.Op == kmsg.IncrementalAlterConfigOpAppend && hasEmptyWord(*key.Value):
+		return refuse(kerr.InvalidConfig, "%s can't get an empty word: append delete or compact", key.Name)
 	default:
-		return "", refuse(kerr.InvalidRequest, "%d is not an operation on %s", key.Op, key.Name)
+		settings[key.Name] = changeList(old, *key.Value, key.Op == kmsg.IncrementalAlterConfigOpAppend)
 	}
-	inert := properties.FindInertKey(key.Name)
-	if value == "" && (inert == nil || inert.Default != "") {
-		return "", refuse(kerr.InvalidConfig, "%s can't be empty: delete the key to get its default", key.Name)
-	}
-	return value, nil
+	return nil
+}
+
+// hasEmptyWord reports whether a list has an empty element. As for Kafka, commas at its end don't count.
+func hasEmptyWord(list string) bool {
+	return len(usertext.SplitList(list)) <= strings.Count(strings.TrimRight(list, ","), ",")
 }
 
 // changeList adds the words of one list to another, or removes them.

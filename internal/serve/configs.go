@@ -76,7 +76,7 @@ var intKeys = []string{
 func configType(key, value string) kmsg.ConfigType {
 	_, notInteger := strconv.ParseInt(value, 10, 64)
 	switch {
-	case key == "cleanup.policy", key == properties.ConsumerAssignors, strings.HasSuffix(key, ".throttled.replicas"):
+	case key == policyKey, key == properties.ConsumerAssignors, strings.HasSuffix(key, ".throttled.replicas"):
 		return kmsg.ConfigTypeList
 	case key == "min.cleanable.dirty.ratio":
 		return kmsg.ConfigTypeDouble

@@ -78,11 +78,14 @@ func (c *conn) planTopic(want *kmsg.CreateTopicsRequestTopic) (partitions int32,
 			return 0, nil, refuse(kerr.InvalidConfig, "%s has no value", key.Name)
 		}
 	}
-	settings = config.Normalize(settings)
-	if err := c.writer.CheckNewTopic(want.Topic, settings); err != nil {
+	if err := c.writer.CheckNewTopic(want.Topic, nil); err != nil {
 		return 0, nil, err
 	}
-	partitions, err := c.plannedPartitions(want)
+	settings, err := c.checkSettings(settings, config.Effective(c.writer.TopicDefaults(), nil))
+	if err != nil {
+		return 0, nil, err
+	}
+	partitions, err = c.plannedPartitions(want)
 	return partitions, settings, err
 }
 

@@ -48,7 +48,7 @@ func TestCreateTopics(t *testing.T) {
 	}{
 		{plain("default", -1, -1), nil},
 		{plain("two", 2, 1), nil},
-		{with("compact", "cleanup.policy", new(" Compact")), nil},
+		{with("compact", "cleanup.policy", new(" compact")), nil},
 		{assigned("assigned", 0, 1), nil},
 		{plain("a.b", 1, 1), kerr.TopicAlreadyExists},
 		{plain("a_b", 1, 1), kerr.InvalidTopicException},
@@ -167,7 +167,8 @@ func TestConfigureTopics(t *testing.T) {
 		{admin.AlterTopicConfigs, change(kadm.SetConfig, "retention.ms", "soon"), kerr.InvalidConfig, "segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.SetConfig, "segment.ms", ""), kerr.InvalidConfig, "segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.AppendConfig, "segment.ms", "1"), kerr.InvalidConfig, "segment.ms=5000"},
-		{admin.AlterTopicConfigs, change(kadm.AppendConfig, "cleanup.policy", "COMPACT"), nil, "cleanup.policy=delete,compact segment.ms=5000"},
+		{admin.AlterTopicConfigs, change(kadm.AppendConfig, "cleanup.policy", "COMPACT"), kerr.InvalidConfig, "segment.ms=5000"},
+		{admin.AlterTopicConfigs, change(kadm.AppendConfig, "cleanup.policy", "compact"), nil, "cleanup.policy=delete,compact segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.SubtractConfig, "cleanup.policy", "delete"), nil, "cleanup.policy=compact segment.ms=5000"},
 		{admin.AlterTopicConfigs, change(kadm.DeleteConfig, "segment.ms", ""), nil, "cleanup.policy=compact"},
 		{admin.AlterTopicConfigs, change(kadm.SetConfig, "remote.storage.enable", "true"), kerr.InvalidConfig, "cleanup.policy=compact"},

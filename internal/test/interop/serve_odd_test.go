@@ -18,6 +18,9 @@ func checkOddInput(t *testing.T, addr string) {
 	t.Run("odd batches", broker.CheckBatches)
 	t.Run("odd names", broker.CheckNames)
 	t.Run("odd settings", broker.CheckSettings)
+	t.Run("all settings", func(t *testing.T) {
+		oddinput.Server{Addr: newEndpoint(t, "--create", t.TempDir()).addr}.CompareSettings(t, broker)
+	})
 	t.Run("copy of a topic", func(t *testing.T) {
 		oddinput.Server{Addr: newEndpoint(t, "--create", t.TempDir()).addr}.CheckCopyOfTopic(t, broker)
 	})

@@ -56,6 +56,11 @@ func (s Server) CheckCopyOfTopic(t *testing.T, from Server) {
 const invalidConfig = "INVALID_CONFIG"
 
 var settingCases = []struct{ key, value, klogfs, broker string }{
+	{"cleanup.policy", "", taken, same},
+	{"cleanup.policy", "Compact", invalidConfig, same},
+	{"compression.type", "none", invalidConfig, same},
+	{"compression.gzip.level", "0", invalidConfig, same},
+	{"segment.bytes", "1000", taken, invalidConfig},
 	{"min.insync.replicas", "2", taken, same},
 	{"local.retention.ms", "1000", taken, same},
 	{"local.retention.ms", "-3", invalidConfig, same},
@@ -72,7 +77,7 @@ var settingCases = []struct{ key, value, klogfs, broker string }{
 	{"message.format.version", "3.0", invalidConfig, same},
 }
 
-// CheckSettings creates topics with values for features that one node lacks. A topic must show its value, and take records.
+// CheckSettings creates topics with unusual values. A topic must show its value, and take records.
 func (s Server) CheckSettings(t *testing.T) {
 	for i, c := range settingCases {
 		topic := fmt.Sprint("odd-setting-", i)
