@@ -3,6 +3,7 @@ package restore
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"klogfs/internal/base/usertext"
@@ -20,6 +21,7 @@ func (b *input) adaptConfigs() {
 		if t.config = changed.adapt(name, t.config, adaptForTopic); isInternal(name) && t.config["cleanup.policy"] == "" {
 			t.config["cleanup.policy"] = "compact" // so that retention deletes no state
 		}
+		changed.alignLags(name, t.config)
 	}
 	if b.onlyTopics {
 		clear(b.cluster.GroupConfigs)
@@ -47,6 +49,19 @@ func (c changes) adapt(name string, config map[string]string, adapt func(key, va
 		}
 	}
 	return adapted
+}
+
+// alignLags raises the longest delay of compaction to the shortest one. A store takes a lower one, but Kafka doesn't.
+func (c changes) alignLags(name string, config map[string]string) {
+	const minKey, maxKey = "min.compaction.lag.ms", "max.compaction.lag.ms"
+	least, _ := strconv.ParseInt(config[minKey], 10, 64) // the default is 0
+	most, err := strconv.ParseInt(config[maxKey], 10, 64)
+	if err != nil || least <= most {
+		return
+	}
+	config[maxKey] = config[minKey]
+	change := "setting " + maxKey + " to " + config[maxKey]
+	c[change] = append(c[change], name)
 }
 
 func (t *topic) compacted() bool { return properties.Compacts(t.config["cleanup.policy"]) }

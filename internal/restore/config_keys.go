@@ -49,7 +49,7 @@ func adaptForTopic(key, value string) (string, bool) {
 	case slices.Contains(retentionKeys, key) && n < -1:
 		return "-1", true
 	// Kafka accepts these, but a store of klogfs doesn't.
-	case key == "segment.index.bytes" && n >= leastIndex && n == int64(int32(n)), key == "cleanup.policy" && strings.TrimSpace(value) == "":
+	case key == "segment.index.bytes" && n >= leastIndex && n == int64(int32(n)):
 		return value, true
 	case key == "internal.segment.bytes", key == "max.decompressed.message.bytes":
 		return value, err == nil

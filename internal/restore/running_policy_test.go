@@ -369,3 +369,27 @@ func TestIntoClusterThatWantsPartitions(t *testing.T) {
 	s.restore(source.closed(), via(picky{s})).says("using the cluster's default replication factor for a")
 	s.has("a-0", "1 2 3")
 }
+
+func TestIntoClusterWithEmptyPolicy(t *testing.T) {
+	t.Parallel()
+	backup := counted(t, 3, map[string]string{"cleanup.policy": ""}).closed()
+	s := newServer(t)
+	s.restore(backup, via(serverless(s)))
+	s.hasConfig("a", "[cleanup.policy:]")
+	s.has("a-0", "1 2 3")
+}
+
+// Settings that only a store takes hold up no restore, neither in the backup nor in the target.
+func TestIntoClusterWithSettingsOfAStore(t *testing.T) {
+	t.Parallel()
+	settings := map[string]string{"cleanup.policy": "compact", "compression.type": "none", "min.compaction.lag.ms": "9", "max.compaction.lag.ms": "5"}
+	backup := counted(t, 3, settings).closed()
+	s := newServer(t)
+	s.restore(backup, attempt{}).says("setting max.compaction.lag.ms to 9")
+	s.hasConfig("a", "[cleanup.policy:compact compression.type:uncompressed max.compaction.lag.ms:9 min.compaction.lag.ms:9]")
+
+	s = newServer(t)
+	teststore.NewTopic(t, s.store, "a", settings)
+	s.restore(backup, attempt{})
+	s.hasConfig("a", "[cleanup.policy:compact compression.type:none max.compaction.lag.ms:5 min.compaction.lag.ms:9]")
+}

@@ -95,7 +95,7 @@ func (c *schemaCheck) checkDestination(restored *schemas.Topic) error {
 	case d.Partitions > int(c.source.partitions):
 		return c.refuse(fmt.Sprintf("the cluster's %s has %d partitions, but a schema registry needs exactly one", d.name, d.Partitions),
 			"delete that topic if it has no schemas")
-	case d.Policy != "" && d.Policy != "compact" && (d.HasRecords || d.OwnsPolicy):
+	case d.Policy != "compact" && (d.OwnsPolicy || d.Policy != "" && d.HasRecords):
 		return c.refuse(fmt.Sprintf("the cluster's %s has cleanup.policy=%s, but a schema registry needs compact", d.name, d.Policy),
 			fmt.Sprintf("first run: klogfs topic alter %s --topic %s --config cleanup.policy=compact", c.r.Schemas.Cluster, d.name))
 	}

@@ -61,6 +61,12 @@ func (c config) number(key string, otherwise int64) int64 {
 	return otherwise
 }
 
+// has reports whether a key is set. An empty cleanup.policy is not the default one.
+func (c config) has(key string) bool {
+	_, set := c[key]
+	return set
+}
+
 func (c config) compacts() bool { return properties.Compacts(c[policyKey]) }
 
 func (c config) deletes() bool {

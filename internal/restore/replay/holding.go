@@ -17,7 +17,7 @@ import (
 func (d *draft) holding(t *topic, claim string) config {
 	effective := d.effective()
 	held := config{timestampTypeKey: "CreateTime", beforeKey: anyTime, afterKey: claim}
-	if d.keyless != "" || d.startsCompaction(t) || t.Create && effective[policyKey] == "" {
+	if d.keyless != "" || d.startsCompaction(t) || t.Create && !effective.has(policyKey) {
 		held[policyKey] = "delete"
 	}
 	during := effective.with(held)
@@ -27,7 +27,8 @@ func (d *draft) holding(t *topic, claim string) config {
 	}
 	if during.compacts() && !t.unalterable {
 		held[minLagKey] = anyTime
-		if effective.number(maxLagKey, math.MaxInt64) < math.MaxInt64 {
+		// A store may have one below the other already. That stays, because no client could put it back.
+		if most := effective.number(maxLagKey, math.MaxInt64); most < math.MaxInt64 && most >= effective.number(minLagKey, 0) {
 			held[maxLagKey] = anyTime // it can't be below the other
 		}
 	}

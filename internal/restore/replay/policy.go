@@ -47,8 +47,9 @@ func (r *replay) checkOwnPolicies(topics []*topic, current map[string]cluster.To
 		own := config(current[t.Name].Own)
 		policy, set := own[policyKey]
 		if set && !own.hasPolicyOf(t.source.Config) {
+			wanted := config{policyKey: "delete"}.with(t.source.Config)[policyKey]
 			return fmt.Errorf("topic %s has %s=%s, but the backup has %s: delete the empty topic, change its policy, or keep it with --append",
-				t.Name, policyKey, policy, cmp.Or(t.source.Config[policyKey], "delete"))
+				t.Name, policyKey, policy, cmp.Or(wanted, "an empty one"))
 		}
 	}
 	return nil

@@ -130,7 +130,7 @@ func (t *topic) backupSettings(current cluster.TopicConfig, note func(*topic, st
 			note(t, "the topic exists, and doesn't get the backup's "+key)
 		}
 	}
-	if !t.Append && config(current.Inherited).compacts() && added.with(current.Own)[policyKey] == "" {
+	if !t.Append && config(current.Inherited).compacts() && !added.with(current.Own).has(policyKey) {
 		added[policyKey] = "delete" // as in the backup
 	}
 	if !config(current.Inherited).with(added).with(current.Own).hasPolicyOf(t.source.Config) {

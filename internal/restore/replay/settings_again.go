@@ -58,7 +58,7 @@ func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
 		value, set := wanted[key]
 		_, isOff := t.Retention[key]
 		switch {
-		case t.Config[key] == value:
+		case t.Config[key] == value && t.Config.has(key) == set:
 		case isOff && set:
 			t.Retention[key] = &value
 			t.Config[key] = value
@@ -80,6 +80,9 @@ func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
 	}
 	what := fmt.Sprintf("the settings of topic %s have changed in the backup", t.OldName)
 	repair := fmt.Sprintf("run klogfs topic alter on the target with --topic %s %s", usertext.ShellWord(t.Name), strings.Join(flags, " "))
+	if slices.Contains(flags, "--config "+usertext.ShellWord(policyKey+"=")) { // that flag would remove the key
+		repair = fmt.Sprintf("run kafka-configs.sh on the target with --alter --topic %s --add-config 'cleanup.policy=[]'", t.Name)
+	}
 	if !t.Config.hasPolicyOf(wanted) && !effective.hasPolicyOf(wanted) {
 		return r.lose(what+", and with the old "+policyKey+" the target may keep other records", repair)
 	}
