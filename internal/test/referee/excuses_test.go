@@ -1,0 +1,94 @@
+package referee
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"klogfs/batch"
+)
+
+// noOffsetForTime is the error of each reader if a search by time finds nothing.
+const noOffsetForTime = "no offset for that time"
+
+// excuse returns why a fault is the client's or Kafka's, or "" if klogfs is to blame.
+func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expectation, got *result, f *fault) string {
+	t.Helper()
+	read := readID{q, rd, x.log}
+	kafkaFindsNone := o.isKafka && got.Error == noOffsetForTime
+	switch {
+	case rd.mixesUpAborts && q.committed && x.log.abortsOverlap && !o.isRenumbered():
+		return "aborted transactions overlap"
+	case kafkaFindsNone && (o == r.original || r.unfound[read]):
+		r.unfound[read] = true
+		return "the original broker finds no record by that time"
+	case (kafkaFindsNone || rd.failsAtEmptyBatches) && x.log.compacted && !o.isRenumbered():
+		headers, err := fetchHeaders(t.Context(), o.client, x.log)
+		check(t, err)
+		if isAtKeptBatch(headers, f.at) {
+			return "an empty batch that Kafka would keep"
+		}
+		isInCleaned := func(h batch.Header) bool {
+			return h.BaseOffset < f.at && f.at < h.NextOffset() && h.Count > 0 && h.Count <= h.LastOffsetDelta
+		}
+		if rd.hangsInCleanedBatches && strings.Contains(got.Error, "again and again") && slices.ContainsFunc(headers, isInCleaned) {
+			return "a batch without its last records"
+		}
+	}
+	return ""
+}
+
+// A readID names the same read on all routes.
+type readID struct {
+	question *question
+	reader   *reader
+	log      *log
+}
+
+// isAtKeptBatch reports whether empty batches are next from an offset on, and Kafka's cleaner would keep each of them.
+func isAtKeptBatch(headers []batch.Header, offset int64) bool {
+	cleaned := cleanedPart(headers)
+	found := false
+	for i, h := range cleaned {
+		if h.NextOffset() <= offset {
+			continue
+		}
+		if h.Count > 0 {
+			if h.BaseOffset >= offset && !h.Attributes.Control() {
+				break
+			}
+			continue
+		}
+		later := cleaned[i+1:]
+		isNewerData := func(l batch.Header) bool { return l.ProducerID == h.ProducerID && !l.Attributes.Control() }
+		endsRound := len(later) == 0
+		isProducersLast := h.ProducerID >= 0 && !slices.ContainsFunc(later, isNewerData)
+		if !endsRound && !isProducersLast {
+			return false
+		}
+		found = true
+	}
+	return found
+}
+
+// cleanedPart returns the batches up to the last one in or before which a cleaner has removed something.
+func cleanedPart(headers []batch.Header) []batch.Header {
+	for i, h := range slices.Backward(headers) {
+		if h.Count <= h.LastOffsetDelta || i > 0 && headers[i-1].NextOffset() < h.BaseOffset {
+			return headers[:i+1]
+		}
+	}
+	return nil
+}
+
+func TestKeptBatches(t *testing.T) {
+	one := func(offset, producer int64, records int32) batch.Header {
+		return batch.Header{BaseOffset: offset, ProducerID: producer, Count: records}
+	}
+	headers := []batch.Header{one(1, -1, 0), one(2, -1, 1), one(3, 7, 0), one(4, 7, 1), one(5, 8, 0), one(6, -1, 1), one(8, -1, 0), one(9, 8, 1)}
+	for offset, want := range map[int64]bool{0: false, 2: false, 3: false, 5: true, 6: false, 7: true, 9: false} {
+		if got := isAtKeptBatch(headers, offset); got != want {
+			t.Errorf("at offset %d: got %v, want %v", offset, got, want)
+		}
+	}
+}

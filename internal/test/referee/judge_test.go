@@ -1,0 +1,172 @@
+package referee
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+// A demand is what a reader must do with an offset.
+type demand int
+
+const (
+	forbidden demand = iota
+	allowed
+	required
+)
+
+// An expectation is what one read of one log must give.
+type expectation struct {
+	log     *log
+	demands []demand // by the offsets of the history
+	// first is where the read begins at the earliest, and last is its last required record, or -1.
+	first, last int64
+	// translate gives the offset that a record has on the route.
+	translate func(offset int64) int64
+}
+
+// expect returns what a reader must get from a log on a route.
+func expect(l *log, q *question, r *reader, o *outlet) *expectation {
+	x := &expectation{log: l, demands: make([]demand, l.end()), last: -1}
+	x.translate = func(offset int64) int64 { return o.translate(l, offset) }
+	removable := l.removable()
+	exists := func(e entry) bool { return l.isCommitted(e) || !o.isRenumbered() }
+	end := l.end()
+	if q.committed && !o.abortsOpen {
+		end = l.stable()
+	}
+	x.first = q.offsetIn(l)
+	for q.from == fromTime && x.first < end && l.entries[x.first].time < q.time {
+		x.first++
+	}
+	// A search by time can end at any entry up to the first one that is surely there.
+	begun := q.from != fromTime
+	for offset := x.first; offset < end; offset++ {
+		e := l.entries[offset]
+		if !begun && r.searchesStable && offset >= l.stable() {
+			break
+		}
+		begun = begun || e.time >= q.time && exists(e) && !removable[offset]
+		switch {
+		case e.marker, !exists(e):
+		case q.committed && !l.isCommitted(e) && !r.showsAborted:
+		case q.from == fromTime && e.time < q.time && r.filtersByTime:
+		case removable[offset], !begun:
+			x.demands[offset] = allowed
+		default:
+			x.demands[offset] = required
+			x.last = offset
+		}
+	}
+	return x
+}
+
+// A fault is the first thing that is wrong in a read.
+type fault struct {
+	// at is the offset in the history up to which the read was right.
+	at   int64
+	text string
+}
+
+// judge returns nil if a read is right.
+func (x *expectation) judge(got *result, clock clock) *fault {
+	next := x.first
+	fail := func(format string, args ...any) *fault { return &fault{next, fmt.Sprintf(format, args...)} }
+	for _, r := range got.Records {
+		if r.Key != nil && *r.Key == fillerKey {
+			continue
+		}
+		offset := r.offsetInHistory()
+		if offset < 0 || offset >= x.log.end() {
+			return fail("got %s, which isn't in the history", r)
+		}
+		if x.demands[offset] == forbidden {
+			return fail("got offset %d, which %s", offset, x.whyForbidden(offset))
+		}
+		if offset < next {
+			return fail("got offset %d after %d", offset, next-1)
+		}
+		if skipped := slices.Index(x.demands[next:offset], required); skipped >= 0 {
+			return fail("skipped offset %d, and went on at %d", next+int64(skipped), offset)
+		}
+		if want := x.record(offset, clock); !reflect.DeepEqual(r, want) {
+			return fail("got %s, want %s", r, want)
+		}
+		next = offset + 1
+	}
+	if got.Error != "" {
+		return fail("failed at offset %d of %d: %s", next, x.last, got.Error)
+	}
+	if next <= x.last {
+		return fail("ended at offset %d of %d, without an error", next, x.last)
+	}
+	return nil
+}
+
+func (x *expectation) whyForbidden(offset int64) string {
+	switch e := x.log.entries[offset]; {
+	case offset < x.first:
+		return fmt.Sprint("is before the start at ", x.first)
+	case x.log.isAborted(e):
+		return "was aborted"
+	case offset >= x.log.stable():
+		return "isn't stable"
+	}
+	return "is too old"
+}
+
+func (x *expectation) record(offset int64, clock clock) record {
+	e := x.log.entries[offset]
+	headers := [][2]string{{offsetHeader, strconv.FormatInt(offset, 10)}}
+	return record{Offset: x.translate(offset), Timestamp: clock[e.time], Key: e.key, Value: e.value, Headers: headers}
+}
+
+// offsetInHistory returns -1 if the record doesn't say.
+func (r record) offsetInHistory() int64 {
+	if len(r.Headers) != 1 {
+		return -1
+	}
+	offset, err := strconv.ParseInt(r.Headers[0][1], 10, 64)
+	if err != nil {
+		return -1
+	}
+	return offset
+}
+
+func (r record) String() string {
+	text, _ := json.Marshal(r) // it has only numbers and strings
+	return string(text)
+}
+
+// TestJudge shows that the judge can fail.
+func TestJudge(t *testing.T) {
+	aborted, open := &transaction{aborts: true}, &transaction{end: never}
+	a, b := new("a"), new("b")
+	l := &log{topic: &topic{compacted: true}, now: 1, entries: []entry{
+		{key: a}, {key: b}, {key: b, txn: aborted}, {marker: true, txn: aborted}, {key: a}, {key: a, txn: open}, {key: b},
+	}}
+	x := expect(l, &question{from: fromStart, committed: true}, &reader{}, &outlet{})
+	read := func(offsets ...int64) *result {
+		var got result
+		for _, offset := range offsets {
+			got.Records = append(got.Records, x.record(offset, clock{1}))
+		}
+		return &got
+	}
+	for _, right := range []*result{read(0, 1, 4), read(1, 4)} {
+		if f := x.judge(right, clock{1}); f != nil {
+			t.Errorf("%v: %s", right, f.text)
+		}
+	}
+	changed, failed := read(1, 4), read(1, 4)
+	changed.Records[1].Value = new("")
+	failed.Error = "an error"
+	for _, wrong := range []*result{read(), read(0, 1), read(0, 4), read(1, 1, 4), read(1, 0, 4), read(1, 2, 4), read(1, 4, 6), changed, failed} {
+		if x.judge(wrong, clock{1}) == nil {
+			t.Errorf("%v has passed", wrong)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package referee
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"klogfs/internal/test/fixture"
+	"klogfs/internal/test/kafkatest"
+)
+
+// klogfs is the program that is judged.
+var klogfs string
+
+var endsWithTest = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+
+func findKlogfs(t *testing.T) string {
+	t.Helper()
+	if name := os.Getenv("REFEREE_BINARY"); name != "" {
+		return name
+	}
+	name := filepath.Join(t.TempDir(), "klogfs")
+	execute(t, "go", "build", "-ldflags=-s -w", "-o", name, "klogfs")
+	return name
+}
+
+func execute(t *testing.T, program string, args ...string) {
+	t.Helper()
+	cmd := exec.Command(program, args...)
+	cmd.SysProcAttr = endsWithTest
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+}
+
+// A process runs until its test ends.
+type process struct {
+	*exec.Cmd
+	log    fixture.Buffer
+	exited chan struct{}
+}
+
+func start(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{Cmd: cmd, exited: make(chan struct{})}
+	p.Stderr = &p.log
+	p.SysProcAttr = endsWithTest
+	check(t, p.Start())
+	go func() {
+		p.Wait()
+		close(p.exited)
+	}()
+	t.Cleanup(func() { p.end(syscall.SIGTERM) })
+	return p
+}
+
+func (p *process) end(signal syscall.Signal) {
+	p.Process.Signal(signal)
+	<-p.exited
+}
+
+func (p *process) endOfLog() string {
+	log := p.log.String()
+	return log[max(0, len(log)-3000):]
+}
+
+// startKlogfs starts a command, and waits until it prints that it is ready.
+func startKlogfs(t *testing.T, ready string, args ...string) *process {
+	t.Helper()
+	p := start(t, exec.Command(klogfs, args...))
+	t.Cleanup(func() {
+		// A client may retry such an error in silence.
+		for line := range strings.Lines(p.log.String()) {
+			if strings.Contains(line, "bug in klogfs") || strings.Contains(line, "corrupt") || strings.Contains(line, "damage") {
+				t.Errorf("%s has logged: %s", p, line)
+			}
+		}
+		if t.Failed() {
+			t.Logf("end of the log of %s:\n%s", p, p.endOfLog())
+		}
+	})
+	fixture.Eventually(t, func() bool {
+		select {
+		case <-p.exited:
+			t.Fatalf("%s has exited: %v", p, p.ProcessState)
+		default:
+		}
+		return p.log.Count(ready) > 0
+	})
+	return p
+}
+
+// startServe returns the process of klogfs serve, and its address.
+func startServe(t *testing.T, args ...string) (*process, string) {
+	t.Helper()
+	addr := kafkatest.ReserveAddr(t)
+	return startKlogfs(t, "serving on", slices.Concat([]string{"serve", "--listen", addr, "-c", "group.initial.rebalance.delay.ms=0"}, args)...), addr
+}

@@ -1,0 +1,69 @@
+package referee
+
+import (
+	"cmp"
+	"os"
+	"regexp"
+	"testing"
+
+	"klogfs/internal/test/fixture"
+)
+
+// A route leads from the original broker to readers.
+type route struct {
+	place *place
+	// followed is set if the place is read while it is written.
+	followed bool
+	way      *way
+
+	site *site
+	// outlet is set while the route follows its site.
+	outlet *outlet
+}
+
+func (rt *route) String() string {
+	if rt.followed {
+		return rt.place.name + "/followed/" + rt.way.name
+	}
+	return rt.place.name + "/resting/" + rt.way.name
+}
+
+// make soak takes all routes. make test-all meets each choice, but starts few brokers.
+const (
+	shortRoutes = `store/followed|resting/serve|bucket/resting`
+	usualRoutes = `serve|(disk|bucket)/followed/mount|(store|mirror)/resting/mount|mirror/followed/cat|resting/cat|` +
+		`(mirror/resting|disk/followed)/restore-to-disks|(bucket/resting|store/followed)/restore-to-broker`
+)
+
+func routePattern() string {
+	return cmp.Or(os.Getenv("REFEREE_ROUTE"), fixture.Size(shortRoutes, fixture.SoakSize(usualRoutes, ".")))
+}
+
+// chooseRoutes returns the routes of this run whose needs are met. It skips a subtest for each of the others.
+func chooseRoutes(t *testing.T, hasKafka bool) (chosen []*route) {
+	t.Helper()
+	pattern, err := regexp.Compile(routePattern())
+	check(t, err)
+	var all []*route
+	for _, place := range places {
+		for _, way := range ways {
+			if hasKafka || !place.needsKafka && !way.copies {
+				all = append(all, &route{place: place, way: way}, &route{place: place, way: way, followed: true})
+			}
+		}
+	}
+	matching := filter(all, func(rt *route) bool { return pattern.MatchString(rt.String()) })
+	if len(matching) == 0 {
+		t.Fatalf("REFEREE_ROUTE matches none of %v", all)
+	}
+	return filter(matching, func(rt *route) bool {
+		met := len(rt.way.needs) == 0
+		if !met {
+			t.Run(rt.String()+"/needs", func(t *testing.T) {
+				fixture.Require(t, rt.way.needs...)
+				met = true
+			})
+		}
+		return met
+	})
+}
