@@ -43,13 +43,14 @@ func TestInstall(t *testing.T) {
 // TestLintScripts checks that make lint finds a fault in each kind of new script.
 func TestLintScripts(t *testing.T) {
 	fixture.Long(t)
-	fixture.Require(t, "bash", "git", "shellcheck", "flake8", "mypy")
+	fixture.Require(t, "bash", "git", "shellcheck", "flake8", "mypy", "npx")
 	for _, tt := range []struct{ name, text, want string }{
 		{"good.py", "def f(n: int) -> int:\n    return n\n", ""},
 		{"examples/common.sh", "#!/bin/sh\nrm $1\n", ""}, // in unlinted.txt
 		{"new.sh", "#!/bin/sh\nrm $1\n", "SC2086"},
 		{"no extension", "#!/usr/bin/env bash\nrm $1\n", "SC2086"},
 		{"unused.py", "import os\n", "F401"},
+		{"unused.js", "const n = 1\n", "no-unused-vars"},
 		{"untyped", "#!/usr/bin/python3\ndef f(n):\n    return n\n", "missing a type annotation"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

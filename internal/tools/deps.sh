@@ -17,6 +17,8 @@ packages=(
 	# Systems and containers for the packages.
 	aardvark-dns catatonit iptables lintian mmdebstrap netavark podman podman-compose qemu-system-x86 qemu-user-static runc systemd-container
 )
+# Other packages of Node.js have npm, and conflict with Debian's.
+command -v npm >/dev/null || packages+=(npm)
 
 # Debian has no package of DuckDB. Its makers publish the program in the Python package duckdb-cli.
 duckdb_version=2.0.1

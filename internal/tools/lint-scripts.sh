@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# Lints the shell scripts and Python programs of the repository in the working directory, also those that git doesn't have
+# Lints the programs in shell, Python and JavaScript of the repository in the working directory, also those that git doesn't have
 # yet. Python needs type annotations. The files in unlinted.txt are left out.
 set -euo pipefail
 
-for tool in git shellcheck flake8 mypy; do
+for tool in git shellcheck flake8 mypy npx; do
 	command -v "$tool" > /dev/null || { echo "$tool is not installed: run make deps" >&2; exit 1; }
 done
 
-# language FILE prints shell, python or nothing, by the name or else by the first line.
+# language FILE prints shell, python, javascript or nothing, by the name or else by the first line.
 language() {
 	local first
 	case $1 in
 	*.sh | *.bash) echo shell ;;
 	*.py) echo python ;;
+	*.js) echo javascript ;;
 	*)
 		first=$(head -c 100 -- "$1" | tr -d '\0' | sed -n 1p)
 		if [[ $first =~ ^#!.*[/\ ](ba|da)?sh([[:space:]]|$) ]]; then echo shell; fi
@@ -35,6 +36,7 @@ for file in "${names[@]}"; do
 		flake8 --max-line-length 130 "./$file" || status=1
 		mypy --strict --no-error-summary --follow-imports silent --ignore-missing-imports --cache-dir /dev/null "./$file" || status=1
 		;;
+	javascript) npx --yes --ignore-scripts eslint@8.57.1 --no-eslintrc --config "$(dirname "$0")/eslint.json" "./$file" || status=1 ;;
 	*) continue ;;
 	esac
 	linted=$((linted + 1))
