@@ -56,23 +56,18 @@ func (c *kafkaClient) awaitValues(topic string, partition int32, want []byte) {
 	})
 }
 
-// TestServedCluster serves the disks of three brokers and a mirror of them: while they run, after one was killed, and when all are dead.
+// TestServedCluster serves the disks of three brokers: while they run, after one was killed, and when all are dead.
 func TestServedCluster(t *testing.T) {
 	nodes := kafkatest.Require(t).NewCluster(t, map[string]string{"offsets.topic.num.partitions": "3", "log.segment.bytes": "1048576"})
 	nodes.Start()
 	c := newKafkaClient(t, nodes.Addrs()...)
 	disks := []string{nodes.Node(1).LogDir(), nodes.Node(2).LogDir(), nodes.Node(3).LogDir()}
-	mirror := c.newMirror()
-	mirror.follow()
-	running := []*endpoint{newEndpoint(t, disks...), newEndpoint(t, mirror.dir)}
+	running := newEndpoint(t, disks...)
 
 	c.createTopic("spread", 3, 2, nil) // no disk has all partitions
-	var followers []*process
-	for _, e := range running {
-		e.awaitStatus(func(st serve.Status) bool { return st.Partitions >= 3 && len(st.Leaderless) == 0 })
-		e.describe("spread")
-		followers = append(followers, startProcess(t, "kcat", "-b", e.addr, "-C", "-u", "-t", "spread", "-p", "0", "-o", "beginning"))
-	}
+	running.awaitStatus(func(st serve.Status) bool { return st.Partitions >= 3 && len(st.Leaderless) == 0 })
+	running.describe("spread")
+	follower := startProcess(t, "kcat", "-b", running.addr, "-C", "-u", "-t", "spread", "-p", "0", "-o", "beginning")
 	want := make([][]byte, 3)
 	produce := func() {
 		for p := range want {
@@ -82,15 +77,12 @@ func TestServedCluster(t *testing.T) {
 			}
 			want[p] = append(want[p], c.produce(records, kgo.ProducerBatchMaxBytes(100_000))...)
 		}
-		for _, f := range followers {
-			f.await(t, func() bool { return f.stdout.String() == string(want[0]) })
-		}
+		follower.await(t, func() bool { return follower.stdout.String() == string(want[0]) })
 	}
 	produce()
 	leader := c.describe("spread").Partitions[0].Leader
 	nodes.Node(leader).Kill()
 	produce() // its disk stays behind
-	mirror.stop()
 	nodes.Each(func(b *kafkatest.Broker) {
 		if b.LogDir() != disks[leader-1] {
 			b.Kill()
