@@ -52,6 +52,7 @@ type act struct {
 // A planner makes a history. It depends on nothing but the seed.
 type planner struct {
 	*rand.Rand
+	seed  uint64
 	now   tick
 	steps []func(*player)
 	logs  []*log
@@ -61,7 +62,7 @@ type planner struct {
 
 // planHistory returns acts with about so many batches each.
 func planHistory(seed uint64, batches int) []*act {
-	p := &planner{Rand: rand.New(rand.NewPCG(seed, 1))}
+	p := &planner{Rand: rand.New(rand.NewPCG(seed, 1)), seed: seed}
 	for _, topic := range topics {
 		p.create(topic, topic.partitions)
 	}
@@ -103,9 +104,13 @@ func (p *planner) create(topic *topic, partitions int32) {
 		config["segment.index.bytes"] = "60"
 		config["index.interval.bytes"] = "1"
 	}
+	losesTombstones := topic.compacted && !topic.cleanedLast && p.seed%4 >= 2
+	if losesTombstones {
+		config["delete.retention.ms"] = "5000"
+	}
 	p.step(func(pl *player) { pl.create(topic.name, partitions, config) })
 	for partition := range partitions {
-		p.logs = append(p.logs, &log{topic: topic, partition: partition})
+		p.logs = append(p.logs, &log{topic: topic, partition: partition, losesTombstones: losesTombstones})
 	}
 }
 

@@ -74,6 +74,7 @@ type fault struct {
 // judge returns nil if a read is right.
 func (x *expectation) judge(got *result, clock clock) *fault {
 	next := x.first
+	demands := slices.Clone(x.demands)
 	fail := func(format string, args ...any) *fault { return &fault{next, fmt.Sprintf(format, args...)} }
 	for _, r := range got.Records {
 		if r.Key != nil && *r.Key == fillerKey {
@@ -89,11 +90,14 @@ func (x *expectation) judge(got *result, clock clock) *fault {
 		if offset < next {
 			return fail("got offset %d after %d", offset, next-1)
 		}
-		if skipped := slices.Index(x.demands[next:offset], required); skipped >= 0 {
+		if skipped := slices.Index(demands[next:offset], required); skipped >= 0 {
 			return fail("skipped offset %d, and went on at %d", next+int64(skipped), offset)
 		}
 		if want := x.record(offset, clock); !reflect.DeepEqual(r, want) {
 			return fail("got %s, want %s", r, want)
+		}
+		if newest := x.log.newestOfKey(offset); newest > offset && demands[newest] == allowed {
+			demands[newest] = required // a tombstone may only go after the values before it
 		}
 		next = offset + 1
 	}
@@ -168,5 +172,13 @@ func TestJudge(t *testing.T) {
 		if x.judge(wrong, clock{1}) == nil {
 			t.Errorf("%v has passed", wrong)
 		}
+	}
+
+	l.losesTombstones = true
+	l.entries[5].txn = nil
+	l.entries[6].value = b
+	expired := expect(l, &question{from: fromStart}, &reader{}, &outlet{})
+	if expired.judge(read(6), clock{1}) != nil || expired.judge(read(0, 6), clock{1}) == nil {
+		t.Error("a tombstone may be missing exactly if the earlier records of its key are")
 	}
 }

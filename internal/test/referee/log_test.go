@@ -34,6 +34,8 @@ type log struct {
 	start     int64
 	// commits has the offset of each of the groups.
 	commits [len(groups)]int64
+	// losesTombstones is set if a cleaner removes tombstones and markers after some seconds, not after a day.
+	losesTombstones bool
 	// now is when this copy of the log was taken.
 	now tick
 }
@@ -56,7 +58,7 @@ func (l *log) stable() int64 {
 	return l.end()
 }
 
-// removable reports for each offset whether a cleaner may have removed it. Tombstones stay for a day.
+// removable reports for each offset whether a cleaner may have removed it.
 func (l *log) removable() []bool {
 	removable := make([]bool, l.end())
 	if !l.compacted {
@@ -64,10 +66,23 @@ func (l *log) removable() []bool {
 	}
 	replaced := map[string]bool{}
 	for offset, e := range slices.Backward(l.entries[:l.stable()]) {
-		removable[offset] = !l.isCommitted(e) || replaced[*e.key]
+		removable[offset] = !l.isCommitted(e) || replaced[*e.key] || l.losesTombstones && e.value == nil
 		if l.isCommitted(e) {
 			replaced[*e.key] = true
 		}
 	}
 	return removable
+}
+
+// newestOfKey returns the last stable record with the key of a committed record in a compacted log. For others, it returns -1.
+func (l *log) newestOfKey(offset int64) int64 {
+	if !l.compacted || !l.isCommitted(l.entries[offset]) {
+		return -1
+	}
+	for newest, e := range slices.Backward(l.entries[:l.stable()]) {
+		if l.isCommitted(e) && *e.key == *l.entries[offset].key {
+			return int64(newest)
+		}
+	}
+	return -1
 }

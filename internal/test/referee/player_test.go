@@ -165,7 +165,9 @@ func (p *player) commit(logs []*log) {
 	}
 	ctx := p.t.Context()
 	fixture.Until(p.t, func() error { return p.admin.CommitAllOffsets(ctx, groups[0], offsets) })
-	fixture.Until(p.t, func() error { return p.commitInTransaction(ctx, logs, func(l *log) int64 { return l.commits[1] }, true) })
+	fixture.Until(p.t, func() error {
+		return p.commitInTransaction(ctx, logs, func(l *log) int64 { return l.commits[1] }, true)
+	})
 	fixture.Until(p.t, func() error { return p.commitInTransaction(ctx, logs, (*log).end, false) })
 }
 

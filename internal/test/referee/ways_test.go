@@ -25,7 +25,9 @@ type way struct {
 }
 
 var ways = []*way{
-	{name: "cat", open: func(_ *run, _ *testing.T, s *site) *outlet { return &outlet{address: s.source, readers: []*reader{cat}} }},
+	{name: "cat", open: func(_ *run, _ *testing.T, s *site) *outlet {
+		return &outlet{address: s.source, readers: []*reader{cat}}
+	}},
 	{name: "mount", needs: []string{"/dev/fuse"}, open: (*run).mount},
 	{name: "restore-to-disks", copies: true, open: (*run).restoreToDisks},
 	{name: "restore-to-broker", copies: true, open: (*run).restoreToBroker},
