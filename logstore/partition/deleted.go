@@ -121,7 +121,7 @@ func (p *Log) removeLeftovers(files []disk.Info, segments []segment.File) error 
 	}
 	for _, info := range files {
 		if base, suffix, ok := layout.ParseSegmentFile(info.Name); ok && suffix == layout.SuffixLog+layout.SuffixSwap {
-			swaps[base] = true
+			swaps[base] = info.Size > 0 // a damaged one may have the only copy of some records
 		}
 	}
 	split := unfinishedSplit(files)

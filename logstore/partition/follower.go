@@ -103,6 +103,9 @@ func (p *Log) KeptFrom(leaderStart, keepSince int64) (int64, error) {
 		if s.Base >= leaderStart {
 			break
 		}
+		if s.Size() == 0 {
+			continue
+		}
 		if newest, err := s.LargestTimestamp(); err != nil || newest > keepSince {
 			return s.Base, err
 		}

@@ -28,6 +28,9 @@ func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func()
 	if _, ok := findNeighbors(p.Segments(), old); !ok || outdated() {
 		return errors.Join(ErrReplaced, with.discard())
 	}
+	if err := with.keepAge(old); err != nil {
+		p.Env.Log.Warn("can't set the time of a cleaned segment, its retention begins again", slog.Int64("segment", old[0].Base), slog.Any("cause", err))
+	}
 	if err := with.commit(); err != nil {
 		left := with.discard()
 		if left != nil {
@@ -42,10 +45,26 @@ func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func()
 			p.Env.Log.Debug("can't close a replaced segment", slog.Int64("segment", s.Base), slog.Any("cause", err))
 		}
 	}
-	if err := p.deleteSegments(old, old[0].Base); err != nil {
+	if err := p.deleteReplaced(old, with.next); err != nil {
 		return err
 	}
 	return p.removeSwapSuffixes(segs)
+}
+
+// deleteReplaced deletes segments whose replacement has batches up to an offset. After a crash, those from that offset on
+// stay in the log until the next pass. So they go one by one, oldest first: a record must not outlast its tombstone.
+func (p *Log) deleteReplaced(old []*segment.Segment, next int64) error {
+	from := 0
+	for i, s := range old {
+		if s.Base < next && i < len(old)-1 {
+			continue
+		}
+		if err := p.deleteSegments(old[from:i+1], old[0].Base); err != nil {
+			return err
+		}
+		from = i + 1
+	}
+	return nil
 }
 
 // findNeighbors returns the index of the first segment of a group in the log. It returns false if

@@ -19,6 +19,8 @@ import (
 type Replacement struct {
 	Log  *Log
 	segs []*cleanedSegment
+	// next is the offset after the last batch, or 0.
+	next int64
 }
 
 // Begin creates the next segment. It returns ErrDeleted if the partition was deleted.
@@ -47,6 +49,7 @@ func (l *Replacement) Append(b []byte) error {
 			continue
 		}
 		s.builder.Add(h.LastOffset(), h.MaxTimestamp, s.size+int64(len(s.buf)+at), h.Size())
+		l.next = h.NextOffset()
 		at += h.Size()
 	}
 	return l.segs[len(l.segs)-1].append(b)
@@ -143,8 +146,7 @@ type cleanedSegment struct {
 	files   []string
 }
 
-// createCleaned creates a segment with SuffixCleaned. Starts delete such files. It keeps its new modification time when it
-// replaces the old segment, so rsync copies it again.
+// createCleaned creates a segment with SuffixCleaned. Starts delete such files.
 func (p *Log) createCleaned(base int64) (*cleanedSegment, error) {
 	s := &cleanedSegment{p: p, base: base, builder: index.NewBuilder(base, p.Env.IndexInterval())}
 	var err error

@@ -54,6 +54,9 @@ func (p *Log) retainedFrom(now int64) (int64, error) {
 		if i == len(segs)-1 && size == 0 {
 			return max(start, s.Base), nil
 		}
+		if size == 0 {
+			continue // it has no age, and goes with the next segment
+		}
 		// deleteRetentionSizeBreachedSegments, deleteRetentionMsBreachedSegments
 		breached := c.RetentionBytes >= 0 && excess >= size
 		if !breached && c.RetentionMs >= 0 {
@@ -64,9 +67,10 @@ func (p *Log) retainedFrom(now int64) (int64, error) {
 			breached = config.SubMs(now, newest) > c.RetentionMs
 		}
 		if !breached {
-			return max(start, s.Base), nil
+			return start, nil
 		}
 		excess -= size
+		start = max(start, s.Next())
 	}
 	return p.rollToDelete(end)
 }

@@ -1,12 +1,14 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math"
 	"slices"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -90,27 +92,78 @@ func (p *Log) listFiles() ([]disk.Info, error) {
 	return infos, err
 }
 
-// applySwaps replaces the segments that complete swap files cover by these files.
+// applySwaps lets each complete swap file replace the segments up to its last batch. The cleaner may have meant to replace
+// later ones, of which it has kept nothing. These stay until its next pass.
 func (p *Log) applySwaps(segs, swaps []segment.File) ([]segment.File, error) {
-	first, next := int64(math.MaxInt64), int64(-1)
-	var whole []segment.File
-	for _, s := range swaps {
-		end, err := p.swapEnd(s)
+	for _, swap := range swaps {
+		end, err := p.swapEnd(swap)
 		if err != nil {
 			return nil, err
 		}
-		if end > s.Base {
-			whole = append(whole, s)
-			first, next = min(first, s.Base), max(next, end)
+		if end <= swap.Base {
+			continue
 		}
+		from, named := findFile(segs, swap.Base)
+		to, _ := findFile(segs, end)
+		if !named && from > 0 && segs[from-1].Base >= swaps[0].Base && !hasBytes(swaps, segs[from-1].Base) {
+			split, err := p.reaches(segs[from-1], swap.Base)
+			if err != nil {
+				return nil, err
+			}
+			if split {
+				from-- // the cleaner has split that segment, and kept nothing of its first part
+			}
+		}
+		segs = slices.Replace(segs, from, to, swap)
 	}
-	if len(whole) == 0 {
-		return segs, nil
+	return p.addEmptySwaps(segs, swaps)
+}
+
+// addEmptySwaps adds the empty swap files whose old segments are gone, because the log may start with one. An empty file
+// doesn't show that it is complete, so it replaces nothing.
+func (p *Log) addEmptySwaps(segs, swaps []segment.File) ([]segment.File, error) {
+	for _, swap := range swaps {
+		i, named := findFile(segs, swap.Base)
+		if swap.Info.Size > 0 || named || i == len(segs) {
+			continue
+		}
+		if i > 0 {
+			// Earlier releases left such a file in place, and may have merged its segment with the previous one.
+			merged, err := p.reaches(segs[i-1], swap.Base)
+			if err != nil {
+				return nil, err
+			}
+			if merged {
+				continue
+			}
+		}
+		segs = slices.Insert(segs, i, swap)
 	}
-	kept := slices.DeleteFunc(segs, func(s segment.File) bool { return s.Base >= first && s.Base < next })
-	kept = append(kept, whole...)
-	slices.SortFunc(kept, func(a, b segment.File) int { return int(min(1, max(-1, a.Base-b.Base))) })
-	return kept, nil
+	return segs, nil
+}
+
+// findFile returns the index of the first file that begins at or after an offset, and whether it begins there.
+func findFile(files []segment.File, base int64) (int, bool) {
+	return slices.BinarySearchFunc(files, base, func(f segment.File, base int64) int { return cmp.Compare(f.Base, base) })
+}
+
+// hasBytes reports whether a file begins at an offset, and isn't empty.
+func hasBytes(files []segment.File, base int64) bool {
+	i, found := findFile(files, base)
+	return found && files[i].Info.Size > 0
+}
+
+// reaches reports whether a file has a batch that ends at or after an offset.
+func (p *Log) reaches(info segment.File, offset int64) (found bool, err error) {
+	s := segment.New(p.Env, info)
+	batches := batch.NewScanner(s, 0, info.Info.Size)
+	for !found && batches.Next() {
+		found = batches.Header().LastOffset() >= offset
+	}
+	if !found && batches.Stop() == batch.Unreadable {
+		err = batches.Err()
+	}
+	return found, errors.Join(err, s.File.Retire(layout.ErrDeleted))
 }
 
 // swapEnd returns the offset after the last batch of a swap file, or its base offset if the file is

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,6 +20,15 @@ func OpenQuietly(name string, flags int) (*os.File, error) {
 	}
 	return f, err
 }
+
+// SetModTime sets the modification time and the access time of an open file.
+func SetModTime(fd int, modified time.Time) error {
+	t := unix.NsecToTimeval(modified.UnixNano())
+	return os.NewSyscallError("futimes", unix.Futimes(fd, []unix.Timeval{t, t}))
+}
+
+// LongAgo returns a time for a file that must be older than all others. It isn't 0, which can mean that there is none.
+func LongAgo() time.Time { return time.UnixMicro(1) }
 
 // Space describes a file system, in bytes.
 type Space struct {

@@ -53,6 +53,16 @@ func Values(tb testing.TB, base, timestamp int64, values ...string) []byte {
 	})
 }
 
+// Emptied returns a batch as a cleaner keeps it without its records.
+func Emptied(tb testing.TB, b []byte) []byte {
+	tb.Helper()
+	h, err := batch.ParseHeader(b)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return batch.AppendEmpty(nil, &h)
+}
+
 // Cleaned is like Values, but the batch has lost records at its end, so that its last offset delta is
 // lastDelta.
 func Cleaned(tb testing.TB, base, timestamp int64, lastDelta int32, values ...string) []byte {
