@@ -182,5 +182,6 @@ func (l *logCheck) cleanedTo() (offset int64, ever bool) {
 	file, _ := layout.ReadRegular(l.Env.Disk, filepath.Join(l.dir.Path, layout.CleanerFile)) // fileProblem returns the error
 	cleaned, _ := layout.ParseOffsets(file)
 	offset, ever = cleaned[l.Env.TopicPartition]
-	return offset, ever
+	topic := l.dir.topics[l.Env.TopicPartition.Topic] // a store doesn't need the checkpoint
+	return offset, ever || topic.WasCleaned(l.Env.TopicPartition.Partition)
 }
