@@ -7,11 +7,9 @@ import (
 
 // chunk has some consecutive batches of a segment, and what becomes of them.
 type chunk struct {
-	seg *segment.Segment
-	pos int64 // position of raw in the segment
-	raw []byte
-	// last reports whether there are no batches behind the chunk in its segment.
-	last  bool
+	seg   *segment.Segment
+	pos   int64 // position of raw in the segment
+	raw   []byte
 	plans []batchPlan
 	done  chan struct{} // closed when a worker has finished the chunk
 
@@ -37,9 +35,6 @@ type batchPlan struct {
 
 // bytes returns the bytes of a batch.
 func (c *chunk) bytes(b *batchPlan) []byte { return c.raw[b.at : b.at+b.header.Size()] }
-
-// endsWith reports whether a batch is the last one of the segment.
-func (c *chunk) endsWith(b *batchPlan) bool { return c.last && b == &c.plans[len(c.plans)-1] }
 
 // corruption returns an error for damage in a batch.
 func (c *chunk) corruption(b *batchPlan, cause error) error {

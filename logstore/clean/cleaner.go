@@ -17,6 +17,7 @@ import (
 	"klogfs/logstore/config"
 	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/partition"
 )
 
@@ -85,6 +86,7 @@ func (c *Cleaner) CompactOnly(ctx context.Context, some []*Compactor) (Summary, 
 		})
 	}
 	_ = g.Wait() // the errors are in errs
+	c.writeCheckpoints(logs)
 	for i, l := range logs {
 		sum.add(results[i].Counts)
 		active := int64(0)
@@ -137,6 +139,20 @@ func (c *Cleaner) CleanDirtyOf(ctx context.Context, some []*Compactor) {
 		})
 	}
 	_ = g.Wait()
+	c.writeCheckpoints(logs)
+}
+
+// writeCheckpoints saves how far some logs are clean. Until then, other processes can't tell the new gaps between their
+// segments from losses. In a bucket, each commit does that.
+func (c *Cleaner) writeCheckpoints(logs []*Compactor) {
+	written := map[*logdir.Dir]bool{}
+	for _, l := range logs {
+		if written[l.Dir] || !l.Env.Own || inbucket.Of(l.Env) != nil || c.store.Env.Closed.Load() {
+			continue
+		}
+		written[l.Dir] = true
+		_ = l.Dir.WriteCleaned() // the store tries again with its other checkpoints, and reports the error
+	}
 }
 
 // prepareAll prepares all logs at once, because that writes files that describe the whole store. Each pass
@@ -189,11 +205,11 @@ func (c *Cleaner) clean(ctx context.Context, l *Compactor) (Result, error) {
 	l.running.Store(true)
 	defer l.running.Store(false)
 	total := Result{From: l.FirstDirty()}
-	for careful := false; ; {
+	for careful, frugal := false, false; ; {
 		if err := l.CheckUsable(); err != nil {
 			return total, err
 		}
-		p := pass{log: l.Log, cleaner: c, pace: c.pace, now: c.store.Env.Now(), careful: careful}
+		p := pass{log: l.Log, cleaner: c, pace: c.pace, now: c.store.Env.Now(), careful: careful, frugal: frugal}
 		err := p.run(ctx)
 		total.add(&p.result)
 		careful = false
@@ -206,6 +222,8 @@ func (c *Cleaner) clean(ctx context.Context, l *Compactor) (Result, error) {
 			return total, context.Cause(ctx)
 		case batch.IsCorruption(err) && !p.careful:
 			careful = true
+		case partition.IsFull(err) && p.joined:
+			frugal = true
 		default:
 			l.finish(&p.result, err)
 			if err != nil || p.result.To >= p.dirty.until {

@@ -37,27 +37,42 @@ func (p *pass) groups() [][]*segment.Segment {
 	return groups
 }
 
-// cleanGroup replaces a group of segments by one without the older records of each key
-// (Cleaner.cleanSegments).
-func (p *pass) cleanGroup(ctx context.Context, group []*segment.Segment, txns *transactions) error {
+// cleanGroups replaces the first of some groups of segments by one segment without the older records of each key
+// (Cleaner.cleanSegments). As long as that has no record, it adds the next group, because a segment without records
+// hides later ones from a broker's search by time. It returns the remaining groups.
+func (p *pass) cleanGroups(ctx context.Context, groups [][]*segment.Segment, txns *transactions) ([][]*segment.Segment, error) {
 	out := partition.Replacement{Log: p.log}
 	txns.index = nil
-	err := out.Begin(group[0].Base)
-	if err == nil {
-		err = p.filter(ctx, group, txns, &out)
+	base, before := groups[0][0].Base, p.result.Counts
+	var old []*segment.Segment
+	err := out.Begin(base)
+	for more := true; more && err == nil; {
+		p.joined = len(old) > 0
+		err = p.filter(ctx, groups[0], txns, &out)
+		old = append(old, groups[0]...)
+		groups = groups[1:]
+		noRecords := p.result.KeptRecords == before.KeptRecords
+		more = noRecords && !p.frugal && len(groups) > 0 && fitsAfter(groups[0], base, p.result.KeptBytes-before.KeptBytes)
 	}
 	if err == nil {
 		err = out.Finish(txns.index)
 	}
 	if err != nil {
-		return errors.Join(err, out.Discard())
+		return nil, errors.Join(err, out.Discard())
 	}
-	return p.log.Replace(group, &out, p.dirty.outdated)
+	return groups, p.log.Replace(old, &out, p.dirty.outdated)
+}
+
+// fitsAfter reports whether the indexes of a segment with a base offset and some bytes can also address a group.
+func fitsAfter(group []*segment.Segment, base, bytes int64) bool {
+	for _, s := range group {
+		bytes += s.Size()
+	}
+	return bytes <= math.MaxInt32 && group[len(group)-1].Next()-1-base <= math.MaxInt32
 }
 
 // filter copies the records to keep.
 func (p *pass) filter(ctx context.Context, group []*segment.Segment, txns *transactions, out *partition.Replacement) error {
-	last := group[len(group)-1]
 	return p.process(ctx, &reader{segs: group, careful: p.careful}, steps{
 		plan: func(c *chunk, b *batchPlan) error {
 			unused, err := txns.add(c, b)
@@ -65,9 +80,8 @@ func (p *pass) filter(ctx context.Context, group []*segment.Segment, txns *trans
 			if b.header.Attributes.Control() {
 				b.marker, b.drop = unused, unused && p.expired(&b.header)
 			}
-			// The last batch of a group stays, even if it is empty. After a crash, it shows which
-			// segments the new one replaces.
-			b.keepEmpty = p.isLastOfProducer(&b.header) || c.seg == last && c.endsWith(b)
+			// The last batch that can be cleaned may be the last one of the log, which leads consumers to the end offset.
+			b.keepEmpty = p.isLastOfProducer(&b.header) || b.header.NextOffset() == p.dirty.until
 			return err
 		},
 		work: p.filterChunk,

@@ -22,6 +22,9 @@ type pass struct {
 	// careful is set if the pass before met damage. A careful pass corrects what readers correct,
 	// and returns an error for other damage. It reads each batch twice.
 	careful bool
+	// joined is set if the newest segment replaces several groups. If the disk is too full for it, the next pass is
+	// frugal: it replaces each group on its own, which frees the room of those without records first.
+	joined, frugal bool
 
 	dirty dirtyLog
 	keys  *offsetMap
@@ -53,9 +56,10 @@ func (p *pass) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, group := range p.groups() {
-		if err := p.cleanGroup(ctx, group, txns); err != nil {
-			return fmt.Errorf("clean segment %d: %w", group[0].Base, err)
+	for groups := p.groups(); len(groups) > 0; {
+		base := groups[0][0].Base
+		if groups, err = p.cleanGroups(ctx, groups, txns); err != nil {
+			return fmt.Errorf("clean segment %d: %w", base, err)
 		}
 	}
 	return p.log.EndCleaning(p.result.To, p.dirty.outdated)

@@ -42,7 +42,6 @@ func (r *reader) next(c *chunk) (bool, error) {
 		read = r.readBatch
 	}
 	err := read(c)
-	c.last = r.pos >= c.seg.Size()
 	return err == nil, err
 }
 

@@ -214,6 +214,30 @@ func (m *cleanedModel) compact(rt *rapid.T, p *logstore.Partition, now int64) {
 	}
 	m.clean(until, now)
 	m.verify(rt, p)
+	verifyEmpty(rt, p, until)
+}
+
+// verifyEmpty checks what is left without records after a pass up to an offset: only the last batch of a producer or of
+// the pass, and no segment but the last one of the pass.
+func verifyEmpty(rt *rapid.T, p *logstore.Partition, until int64) {
+	producers := p.Views.Log.LastRecords()
+	for _, s := range p.Views.Log.Segments() {
+		records := int32(0)
+		w := s.Walk(0)
+		for w.Next() {
+			h := &w.Header
+			records += h.Count
+			last, active := producers[h.ProducerID]
+			needed := h.NextOffset() == until || active && last.DataOffset == h.LastOffset()
+			if h.Count == 0 && !needed {
+				rt.Fatalf("an empty batch is left at offset %d", h.BaseOffset)
+			}
+		}
+		w.Close()
+		if records == 0 && s.Next() < until {
+			rt.Fatalf("segment %d has no records", s.Base)
+		}
+	}
 }
 
 func (m *cleanedModel) verify(rt *rapid.T, p *logstore.Partition) {
