@@ -102,36 +102,54 @@ type getter struct {
 	first batch.Header
 	// transactional is false if no batch of the result belongs to a transaction.
 	transactional bool
+	// hasRecords is false if all batches of the result are empty.
+	hasRecords bool
 	// tooLarge is set if there is a batch, but it exceeds MaxBytes.
 	tooLarge bool
 }
 
+// get finds the batches. It passes over a result without records if others follow, because some clients would ask for
+// that result for ever.
 func (g *getter) get() error {
 	if g.Offset < g.log.LogStartOffset() { // retention has just deleted it
 		return fmt.Errorf("%d of %s: %w", g.Offset, g.log.Name(), logstore.ErrOffsetOutOfRange)
 	}
+	asked := g.Offset
 	segments := g.log.Segments()
-	first := sort.Search(len(segments), func(i int) bool { return segments[i].Next() > g.Offset })
+	i := sort.Search(len(segments), func(i int) bool { return segments[i].Next() > g.Offset })
 	end := g.Offset
-	for _, s := range segments[first:] {
-		if s.Base >= g.to {
-			break
-		}
+	for i < len(segments) && segments[i].Base < g.to {
+		s := segments[i]
 		end = min(s.Next(), g.to)
 		if err := g.getFrom(s); err != nil || g.tooLarge {
 			return err
 		}
-		if g.result.Size() > 0 {
+		if g.result.Size() == 0 {
+			i++
+			continue
+		}
+		if g.hasRecords || g.result.Next >= g.to {
 			return g.addAborted(s)
+		}
+		g.Offset = g.result.Next
+		g.dropResult(asked)
+		if g.Offset >= end {
+			i++
 		}
 	}
 	g.passOver(end) // the cleaner has removed the last records, or they are damaged and skipped
 	return nil
 }
 
+// dropResult removes the batches from the result, which then continues at an offset.
+func (g *getter) dropResult(next int64) {
+	g.result.File, g.result.Bytes, g.result.Next = source.FileRange{}, nil, next
+	g.transactional, g.hasRecords = false, false
+}
+
 // passOver makes the result a batch without records that ends at an offset. Clients then continue there.
 func (g *getter) passOver(next int64) {
-	g.result.File, g.result.Bytes, g.result.Next = source.FileRange{}, nil, g.Offset
+	g.dropResult(g.Offset)
 	if n := min(next-g.Offset, math.MaxInt32); n > 0 {
 		g.result.Next += n
 		g.result.Bytes = batch.AppendEmpty(nil, &batch.Header{
@@ -151,8 +169,8 @@ func (g *getter) addAborted(s *segment.Segment) (err error) {
 			return err
 		}
 		// Only the batches of a transaction whose end is damaged must fail.
-		g.MaxBytes, g.AtLeastOne, g.transactional = 0, true, false
-		g.result.File, g.result.Bytes = source.FileRange{}, nil
+		g.MaxBytes, g.AtLeastOne = 0, true
+		g.dropResult(g.Offset)
 		return g.get()
 	}
 	if g.result.Aborted, err = g.abortOfFirst(s); g.skip && batch.IsCorruption(err) {
@@ -221,7 +239,23 @@ func (g *getter) takeVerified(s *segment.Segment, pos int64, known span) error {
 	}
 	g.result.File, g.result.Next = source.FileRange{Segment: segmentFile{s}, Pos: first, Size: stop - first}, next
 	g.first, g.transactional = h, known.transactional
-	return nil
+	g.hasRecords = h.Count > 0
+	if !g.hasRecords {
+		g.hasRecords, err = anyRecords(s, least, stop)
+	}
+	return err
+}
+
+// anyRecords reports whether a batch between two verified positions has records.
+func anyRecords(s *segment.Segment, pos, end int64) (bool, error) {
+	w := s.WalkTo(pos, end, 0)
+	defer w.Close()
+	for w.Next() && w.Err == nil {
+		if w.Header.Count > 0 {
+			return true, nil
+		}
+	}
+	return false, cmp.Or(w.IOErr, w.Err)
 }
 
 // findHeader returns the first batch between two verified positions that ends after an offset, or end if there is none.

@@ -57,7 +57,7 @@ func consume(log source.StoredLog, from, maxBytes int64, committed bool) (got []
 		if err != nil || len(f.Bytes) == 0 {
 			return got, err
 		}
-		aborting := map[int64]bool{}
+		aborting, records := map[int64]bool{}, 0
 		for h, b := range batch.All(f.Bytes) {
 			if h.NextOffset() <= from || !batch.VerifyCRC(b, h) || int64(len(f.Bytes)) > max(maxBytes, int64(len(b))) {
 				return got, fmt.Errorf("offset %d: got %+v in %d bytes", from, h, len(f.Bytes))
@@ -70,11 +70,15 @@ func consume(log source.StoredLog, from, maxBytes int64, committed bool) (got []
 				aborting[f.Aborted[i].ProducerID] = true
 				f.Aborted = slices.Delete(f.Aborted, i, i+1)
 			}
+			records += int(h.Count)
 			if h.Attributes.Control() {
 				delete(aborting, h.ProducerID)
 			} else if h.Count > 0 && !aborting[h.ProducerID] {
 				got = append(got, b...)
 			}
+		}
+		if records == 0 && f.File.Size > 0 && from < f.Stable {
+			return got, fmt.Errorf("only empty batches up to offset %d", from)
 		}
 		if from != f.Next {
 			return got, fmt.Errorf("the batches end at %d, but Next is %d", from, f.Next)
@@ -83,6 +87,7 @@ func consume(log source.StoredLog, from, maxBytes int64, committed bool) (got []
 }
 
 // TestTransactions compares read_committed from any offset with a model, for transactions that cross segments.
+// Before the end, no fetch has only batches that a cleaner has emptied.
 func TestTransactions(t *testing.T) {
 	fixture.Check(t, func(r *rapid.T) {
 		segments, base, offset := map[int64][]byte{0: nil}, int64(0), int64(0)
@@ -110,6 +115,9 @@ func TestTransactions(t *testing.T) {
 					first[producer] = offset
 				}
 				open[producer] = append(open[producer], offset)
+			}
+			if shown && rapid.Bool().Draw(r, "emptied") {
+				b, shown = testbatch.Emptied(t, b), false
 			}
 			if segments[base], batches = append(segments[base], b...), append(batches, nil); shown {
 				batches[len(batches)-1] = b

@@ -144,6 +144,7 @@ func (g *getter) take(w *segment.Walker) (more bool, err error) {
 		r.File.Size = w.Stop - r.File.Pos
 	}
 	r.Next, g.transactional = h.NextOffset(), g.transactional || h.Attributes.Transactional()
+	g.hasRecords = g.hasRecords || h.Count > 0 || h.Wrapper()
 	return true, nil
 }
 
