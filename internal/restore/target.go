@@ -215,7 +215,7 @@ func (p *part) firstDirty() int64 {
 	if cleaned > p.source.EndOffset() { // the log was truncated, and nothing is known to be clean
 		return p.written.Start
 	}
-	return max(min(cleaned, p.log.LastBase()), p.written.Start)
+	return max(min(cleaned, p.log.LastBase(), p.written.LastBase), p.written.Start)
 }
 
 var checkpointFiles = []string{layout.RecoveryPointFile, layout.HighWatermarkFile, layout.LogStartFile, layout.CleanerFile}

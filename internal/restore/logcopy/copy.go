@@ -61,7 +61,22 @@ func (l *Log) Copy(ctx context.Context, opts Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if err := c.endSegments(ctx); err != nil {
+		return Result{}, err
+	}
 	return c.finish(l.Start)
+}
+
+// endSegments ends the last segment, and makes all fit for a broker's fetches and searches.
+func (c *copier) endSegments(ctx context.Context) error {
+	if err := c.end(); err != nil {
+		return err
+	}
+	if err := c.removeEmpty(ctx, c.source != nil && c.source.EverCleaned()); err != nil {
+		return err
+	}
+	c.result.LastBase = c.written[len(c.written)-1].base
+	return c.keepAges()
 }
 
 func newCopier(l *Log, opts Options) *copier {
@@ -124,6 +139,11 @@ func (c *copier) copySegments(ctx context.Context) error {
 		if err := copySegment(ctx, i); err != nil {
 			return err
 		}
+		info, err := s.stat()
+		if err != nil {
+			return err
+		}
+		c.modified = info.ModTime
 	}
 	return nil
 }

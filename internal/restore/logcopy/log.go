@@ -16,6 +16,7 @@ import (
 	"slices"
 
 	"klogfs/index"
+	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 	"klogfs/logstore/segment"
@@ -53,6 +54,16 @@ type Log struct {
 type frozenSegment struct {
 	*segment.Segment
 	aborted []index.AbortedTxn // the entries of its transaction index
+}
+
+// stat describes the log file, even if it was deleted while it is held.
+func (s frozenSegment) stat() (disk.Info, error) {
+	f, err := s.File.Acquire()
+	if err != nil {
+		return disk.Info{}, err
+	}
+	defer s.File.Release()
+	return f.Stat()
 }
 
 // place is a position in one of Log.segs.
@@ -270,12 +281,7 @@ func (l *Log) checkUnchanged() error {
 		return nil
 	}
 	for _, s := range l.kept() {
-		f, err := s.File.Acquire()
-		if err != nil {
-			return err
-		}
-		info, err := f.Stat()
-		s.File.Release()
+		info, err := s.stat()
 		if err != nil {
 			return err
 		}

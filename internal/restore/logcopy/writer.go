@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"klogfs/batch"
 	"klogfs/index"
@@ -30,6 +31,8 @@ type Destination struct {
 type Result struct {
 	// Start and End are the log start offset and the log end offset.
 	Start, End int64
+	// LastBase is the base offset of the last segment that Copy has written.
+	LastBase int64
 	// LeaderEpoch and ProducerID are the highest that were seen. Producer IDs from Unassigned on don't count.
 	LeaderEpoch int32
 	ProducerID  int64
@@ -54,6 +57,7 @@ type writer struct {
 	producers *txn.Producers
 	epochs    []layout.Epoch
 	next      int64 // the offset after the last batch
+	written   []writtenSegment
 
 	// The current segment. It has no files before begin and after end.
 	base, size int64
@@ -61,6 +65,7 @@ type writer struct {
 	out        *bufio.Writer // nil until a batch is appended
 	index      *index.Builder
 	aborted    []byte
+	modified   time.Time // of its source, if it has one
 }
 
 func newWriter(dest Destination, producers *txn.Producers, next int64) *writer {
@@ -84,11 +89,12 @@ func (w *writer) begin(base int64) error {
 	}
 	w.base, w.size, w.next = base, 0, max(w.next, base)
 	w.index, w.aborted = index.NewBuilder(base, w.IndexInterval), nil
+	w.modified = time.Time{}
 	for _, dir := range w.Dirs {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		f, err := os.OpenFile(filepath.Join(dir, layout.SegmentFile(base, layout.SuffixLog)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		f, err := os.OpenFile(segmentPath(dir, base, layout.SuffixLog), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 		if err != nil {
 			return err
 		}
@@ -115,13 +121,24 @@ func (w *writer) end() (err error) {
 	if err == nil && len(w.aborted) > 0 {
 		err = w.writeFile(layout.SegmentFile(w.base, layout.SuffixTxn), w.aborted)
 	}
-	if err == nil {
-		err = w.writeFile(layout.SegmentFile(w.base, layout.SuffixOffset), w.index.Offsets())
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = w.writeFile(layout.SegmentFile(w.base, layout.SuffixTime), w.index.Times())
+	info, err := os.Stat(segmentPath(w.Dirs[0], w.base, layout.SuffixLog)) // size lacks the batches that weren't read
+	if err != nil {
+		return err
 	}
-	return err
+	s := writtenSegment{base: w.base, size: info.Size(), modified: w.modified}
+	s.describe(w.index)
+	w.written = append(w.written, s)
+	return w.writeIndexes(w.base, w.index)
+}
+
+func (w *writer) writeIndexes(base int64, b *index.Builder) error {
+	if err := w.writeFile(layout.SegmentFile(base, layout.SuffixOffset), b.Offsets()); err != nil {
+		return err
+	}
+	return w.writeFile(layout.SegmentFile(base, layout.SuffixTime), b.Times())
 }
 
 // abandon closes the files that an error has left open.
