@@ -1,4 +1,10 @@
-# make test is for every change, make check for before you push, and make soak for before a release.
+# make test is for every change, make check for before you push, and make soak for before a release. Tests take these variables:
+#
+#   KLOGFS_REQUIRE=all          fails tests whose tools are missing
+#   KLOGFS_CRASHES=100          sets the number of kills and power failures
+#   KLOGFS_SEED=7               chooses the random input, for example to repeat make soak
+#   KLOGFS_KAFKA_VERSION=4.3.2  uses another release of Kafka
+#   SLOWEST_TESTS=50            lists that many slow tests
 
 GO       ?= go
 TOOL     := $(GO) tool -modfile=internal/tools/go.mod
@@ -6,7 +12,7 @@ LINT     := $(TOOL) golangci-lint
 # Without -count, go test would reuse a result after a program that the test runs has changed. make lint runs vet.
 GOTEST   := $(GO) run ./internal/test/gotest -count=1 -vet=off -toolexec '"$(CURDIR)/internal/tools/toolexec.sh"'
 # The slowest packages come first, so that the others run beside them.
-PACKAGES ?= ./internal/test/interop ./internal/test/e2e ./...
+PACKAGES ?= ./internal/test/interop ./internal/test/e2e ./internal/test/referee ./...
 # The packages that have other files with the tag portable, which selects on Linux what macOS runs.
 PORTABLE  = $(sort $(dir $(shell grep -rl --include='*.go' '^//go:build.*portable' .)))
 FUZZTIME ?= 20000x

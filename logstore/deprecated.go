@@ -32,6 +32,9 @@ import (
 //     clean.Counts{ReadRecords: n}. Reading and assigning these fields works as before.
 //   - errors.Is(err, logstore.ErrMissingDir) for Options.MustExist becomes errors.Is(err, logstore.ErrNotLogDir).
 //   - The keys File, Bytes and Records in the JSON of a logstore.Cut become file, bytes and records.
+//
+// One value has another meaning, and no error says so. A Timestamp of 0 in a ProducerRecord meant 1970-01-01, and now means the time
+// of the append. If a time can be 0, as in copied records, write Timestamp: logstore.TimestampAt(ms). Only Produce keeps the old meaning.
 
 // This file keeps older programs working. The rest of klogfs must not use its names.
 
