@@ -23,6 +23,8 @@ type logCheck struct {
 	*partition.Log
 	pass *pass
 	dir  *directory
+	// found has the findings of a task. Each task has its own copy of the logCheck.
+	found []Finding
 }
 
 // report reports a problem with a file that belongs to no segment.
@@ -30,10 +32,10 @@ func (l *logCheck) report(file, problem, recovery string, damage bool) {
 	if l.dir.isUsual(recovery) {
 		return
 	}
-	l.pass.found <- Finding{
+	l.found = append(l.found, Finding{
 		LogDir: l.dir.Path, TopicPartition: l.Name(), File: file, Segment: -1, Position: -1,
 		Problem: problem, Recovery: recovery, Damage: damage,
-	}
+	})
 }
 
 // run checks everything except the segments and their offset and time indexes.

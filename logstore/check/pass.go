@@ -138,19 +138,52 @@ func (p *pass) check(ctx context.Context) error {
 		p.checkRecoveryPoints(d, exists)
 	}
 	p.checkTopics(exists)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(p.atOnce(runtime.GOMAXPROCS(0)))
-	run := func(check func(context.Context) error) {
-		g.Go(func() error { return ignoreGone(check(ctx)) })
-	}
+	var segments, logs []task
 	for _, l := range p.logs {
 		for _, s := range l.Segments() {
 			if p.selected(l, s.Base) {
-				run((&segmentCheck{logCheck: l, seg: s}).run)
+				segments = append(segments, task{l, func(ctx context.Context, own *logCheck) error {
+					return (&segmentCheck{logCheck: own, seg: s}).run(ctx)
+				}})
 			}
 		}
 		if p.selected(l, -1) {
-			run(l.run)
+			logs = append(logs, task{l, func(ctx context.Context, own *logCheck) error { return own.run(ctx) }})
+		}
+	}
+	if err := p.runTasks(ctx, segments); err != nil {
+		return err
+	}
+	return p.runTasks(ctx, logs) // last, because they refresh the logs, which can retire segments
+}
+
+// A task checks a part of a log.
+type task struct {
+	log *logCheck
+	run func(context.Context, *logCheck) error
+}
+
+// runTasks runs several tasks at a time, and reports their findings in the order of the tasks.
+func (p *pass) runTasks(ctx context.Context, tasks []task) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(p.atOnce(runtime.GOMAXPROCS(0)))
+	results := make(chan chan []Finding, len(tasks))
+	go func() {
+		defer close(results)
+		for _, t := range tasks {
+			result := make(chan []Finding, 1)
+			results <- result
+			g.Go(func() error {
+				own := *t.log
+				err := t.run(ctx, &own)
+				result <- own.found
+				return ignoreGone(err)
+			})
+		}
+	}()
+	for result := range results {
+		for _, f := range <-result {
+			p.found <- f
 		}
 	}
 	return g.Wait()

@@ -32,10 +32,10 @@ func (c *segmentCheck) report(suffix string, position int64, problem, recovery s
 	if c.dir.isUsual(recovery) {
 		return
 	}
-	c.pass.found <- Finding{
+	c.found = append(c.found, Finding{
 		LogDir: c.dir.Path, TopicPartition: c.Name(), File: c.seg.FileName(suffix), Segment: c.seg.Base,
 		Position: position, Problem: problem, Recovery: recovery, Damage: damage,
-	}
+	})
 }
 
 // run checks the segment and its offset and time indexes.
