@@ -25,11 +25,20 @@ type source struct {
 	tail    logdir.Listing
 	tailOf  *segment.Segment
 	tailEnd int64
+	// opened is the last segment as it was opened, if its next bytes seemed to disprove its last batch even then. To open it
+	// again would change nothing, and readers would begin again for ever.
+	opened tailState
 	// polled is the last call of Poll that has refreshed the log.
 	polled logdir.Listing
 	// summary is that of a log in a bucket, or nil if none matches its files. summaryFile is its encoding.
 	summary     *inbucket.Summary
 	summaryFile []byte
+}
+
+// tailState is a segment with the size of its batches and that of its file.
+type tailState struct {
+	segment         *segment.Segment
+	published, size int64
 }
 
 // Refresh reads what a broker has appended, rolled and deleted since the last call. It returns the
@@ -162,7 +171,7 @@ func (p *Log) refreshTail(s *segment.Segment) error {
 	} else if err != nil || batch.AllZeros(head[:]) {
 		return err
 	}
-	if disprovesJump(s, info.Size) {
+	if p.source.opened != (tailState{s, s.Size(), info.Size}) && disprovesJump(s, info.Size) {
 		return p.reopen()
 	}
 	begun := time.Now()

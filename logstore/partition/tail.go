@@ -114,7 +114,11 @@ func (p *Log) openTail(s *segment.Segment, trust bool, durable int64) (batch.Sto
 	if err != nil {
 		return batch.Unreadable, err
 	}
-	return s.OpenTail(info.Size, trust, p.tailRules(s, durable))
+	stop, err := s.OpenTail(info.Size, trust, p.tailRules(s, durable))
+	if err == nil && !p.Env.Own && disprovesJump(s, info.Size) {
+		p.source.opened = tailState{s, s.Size(), info.Size}
+	}
+	return stop, err
 }
 
 // tailRules returns what is known about records beyond the end of a segment.
