@@ -188,6 +188,7 @@ func (c *Cursor) openSegment() bool {
 		pos, err := s.SeekOffset(c.Offset)
 		if err == nil {
 			c.w = s.Walk(pos)
+			c.w.Want(c.Offset)
 			c.w.Expect(s.PositionAfter(c.End - 1))
 			return true
 		}

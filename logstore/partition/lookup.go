@@ -61,13 +61,14 @@ func (p *Log) locate(offset int64) (record.Location, error) {
 // locateIn walks to the record with an offset. If it finds damage instead, it returns that error.
 func (p *Log) locateIn(w *segment.Walker, offset int64) (record.Location, error) {
 	var damage error
-	var below, above batchAt
+	var above batchAt
+	w.Want(offset)
 	for above.header.Length == 0 && w.Next() {
 		switch {
 		case w.Err != nil:
 			damage = w.Err
 		case w.Header.LastOffset() < offset && (!w.Header.Wrapper() || w.Header.BaseOffset != 0): // see batch/legacy.go
-			damage, below = nil, batchAt{w.Pos, w.Header}
+			damage = nil
 		case w.Header.LeastOffset() > offset:
 			above = batchAt{w.Pos, w.Header}
 		default:
@@ -87,7 +88,7 @@ func (p *Log) locateIn(w *segment.Walker, offset int64) (record.Location, error)
 		return record.Location{}, w.IOErr
 	}
 	if damage == nil {
-		damage = errors.Join(below.verify(w.Segment), above.verify(w.Segment))
+		damage = above.verify(w.Segment)
 	}
 	if damage == nil && above.header.Length == 0 && offset >= w.NextOffset {
 		damage = p.Missing(w)

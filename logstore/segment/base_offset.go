@@ -32,7 +32,7 @@ func (m *misplaced) cause() error {
 
 // checkBaseOffset turns the current step into damage if its batch is misplaced.
 func (w *Walker) checkBaseOffset() {
-	if m := w.Segment.misplacedAt(w.Pos); m != nil && m.header == w.Header {
+	if m := w.knownMisplaced(&w.Header); m != nil {
 		w.markMisplaced(m)
 		return
 	}
@@ -60,47 +60,73 @@ func (w *Walker) checkFirst() {
 		w.judge(false)
 		return
 	}
-	from := int64(0)
-	if i := w.hints.offset - 1; w.entryMatches(i) {
-		from = int64(w.hints.ix.offsets.At(i).Position)
-	}
-	earlier := w.Segment.WalkTo(from, w.limit(), math.MaxInt64)
+	earlier := w.Segment.WalkTo(w.earlierStart(), w.limit(), math.MaxInt64)
 	defer earlier.Close()
 	earlier.hints.ix, earlier.looksBack = w.hints.ix, true
 	const mostSteps = 1024 // without an index, the start can be far away
 	for steps := 0; steps < mostSteps && earlier.Pos < w.Pos && earlier.Next(); {
 		steps++
+		if earlier.Err != nil && earlier.Stop > w.Pos {
+			break
+		}
 	}
 	switch {
 	case earlier.IOErr != nil:
 		w.IOErr = earlier.IOErr
+	case earlier.Err != nil && earlier.misplaced == nil && earlier.Pos <= w.Pos && w.Pos < earlier.Stop:
+		w.setDamage(min(earlier.Stop, w.End), earlier.Err)
 	case earlier.Pos != w.Pos:
 		w.judge(false)
 	case earlier.misplaced != nil:
+		w.Stop = min(earlier.Stop, w.End)
 		w.markMisplaced(earlier.misplaced)
 	}
 }
 
-// judge asks the witnesses about the current batch, if it overlaps with the next one, is the last one of the log, or is
-// disputed already.
+// judge asks the witnesses about the current batch, if it overlaps with the next one, is the last one of the log, is near
+// other damage, or is disputed already.
 func (w *Walker) judge(disputed bool) {
 	next, ok := w.following()
 	overlaps := ok && next.BaseOffset < w.Header.NextOffset()
-	if !overlaps && !disputed && !w.endsTail(w.Stop, &next) {
+	beforeDamage := w.Stop < w.limit() && (!ok || !w.offsetsPossible(&next) || int64(next.Size()) > w.limit()-w.Stop)
+	gap := w.Header.LeastOffset() > w.Before
+	returns := gap && (overlaps || beforeDamage || w.surprisingGap()) && w.logReturns()
+	w.passedGap = w.passedGap || gap && w.exact && !returns
+	last := w.endsTail(w.Stop, &next)
+	if !overlaps && !disputed && !last && !beforeDamage && !returns && !w.Restored {
 		return
 	}
-	h, ok := w.decodedHeader(w.Pos)
+	if !w.checksumRight(w.Pos, &w.Header) { // then its length may be wrong, and what follows is no witness
+		if w.IOErr == nil && !w.Restored {
+			w.markDamaged()
+		}
+		return
+	}
+	h, ok := w.Header, true
+	if h.Wrapper() {
+		h, ok = w.decodedHeader(w.Pos)
+	}
 	if !ok || h.BaseOffset == w.Before && !disputed { // a compressed message only seemed to follow a gap
 		return
 	}
 	this := w.suspect(w.Pos, h, w.Before, w.exact)
+	nearDamage := overlaps || beforeDamage || w.afterDamage()
+	needsWitness := w.lengthOverwritten() || w.gapOverflows() || nearDamage && w.endedInGap()
 	var wrong, both bool
-	if overlaps && w.checksumRight(w.Stop, &next) {
+	switch {
+	case returns, needsWitness && this.count(h.BaseOffset) == 0:
+		wrong = true
+	case overlaps && w.checksumRight(w.Stop, &next):
 		wrong, both = w.blame(this)
-	} else {
-		wrong = w.exact && this.outvoted()
+	case w.exact:
+		wrong = this.outvoted()
+	case last && w.skipped > 0:
+		this = w.suspect(w.Pos, h, w.Before+w.skipped, true)
+		wrong = this.outvoted()
+	case last && w.afterDamage():
+		wrong = this.onlyContradicted()
 	}
-	if !wrong || !w.checksumRight(w.Pos, &w.Header) { // a wrong checksum shows when the batch is read
+	if !wrong {
 		return
 	}
 	end := w.NextOffset
@@ -173,9 +199,8 @@ func (w *Walker) stepOverMisplaced() bool {
 		return false
 	}
 	h.BaseOffset = stated
-	exact := w.Err == nil && (w.Pos >= 0 || !w.offsetUnknown)
 	w.Pos, w.Stop, w.Before = w.Stop, w.Stop+int64(h.Size()), w.NextOffset
-	w.markMisplaced(&misplaced{header: h, base: w.suspect(w.Pos, h, w.Before, exact).likelyBase()})
+	w.markMisplaced(&misplaced{header: h, base: w.suspect(w.Pos, h, w.Before, w.exact).likelyBase()})
 	return true
 }
 
@@ -184,8 +209,14 @@ func (w *Walker) markMisplaced(m *misplaced) {
 	if !w.pastPublished() { // otherwise, recovery may cut it off
 		w.Segment.rememberMisplaced(w.Pos, m)
 	}
-	w.misplaced, w.NextOffset = m, w.Before
-	w.Err, w.Restored = w.Segment.Corruption(w.Pos, m.cause()), false
+	w.setDamage(w.Stop, m.cause())
+	w.misplaced = m
+}
+
+// setDamage turns the current step into damage that ends at a position.
+func (w *Walker) setDamage(stop int64, cause error) {
+	w.Stop, w.NextOffset = stop, w.Before
+	w.Err, w.Restored = w.Segment.Corruption(w.Pos, cause), false
 	if w.Before >= w.skipBelow {
 		w.Stop = w.End
 	}
@@ -200,6 +231,14 @@ func (w *Walker) original() (batch.Header, bool) {
 		return w.misplaced.original()
 	}
 	return w.Header, w.Err == nil
+}
+
+// knownMisplaced returns the misplaced batch with this header that a walk has found at the current position, or nil.
+func (w *Walker) knownMisplaced(h *batch.Header) *misplaced {
+	if m := w.Segment.misplacedAt(w.Pos); m != nil && m.header == *h {
+		return m
+	}
+	return nil
 }
 
 // misplacedAt returns the misplaced batch that a walk has found at a position, or nil. Later walks may lack its witnesses.

@@ -29,13 +29,16 @@ func (w *Walker) stopCause() error {
 func (w *Walker) stepOverDamage(cause error) {
 	afterBatch := w.Err == nil && w.Pos >= 0
 	outOfOrder := errors.Is(cause, batch.ErrOffsetOrder)
-	switch {
-	case afterBatch && !w.checksumRight(w.Pos, &w.Header):
+	if afterBatch && !w.checksumRight(w.Pos, &w.Header) {
 		if w.IOErr == nil {
 			w.skipDamage(w.Pos, w.Pos+1, w.Before, batch.ErrCRC)
 		}
+		return
+	}
+	w.leaveStep()
+	switch {
 	case outOfOrder && w.stepOverMisplaced(), w.IOErr != nil:
-	case outOfOrder && afterBatch && w.Header.BaseOffset != w.Before:
+	case outOfOrder && afterBatch && w.Header.BaseOffset != w.Before && w.validBatchAt(w.Stop):
 		// Either batch may be the wrong one: the header of a compressed message doesn't tell its first offset.
 		w.skipDamage(w.Stop, w.Stop, w.Before, cause)
 	default:
@@ -45,14 +48,50 @@ func (w *Walker) stepOverDamage(cause error) {
 
 // markDamaged turns the current step, whose batch has a wrong checksum, into a step of damage.
 func (w *Walker) markDamaged() {
-	w.NextOffset = w.Before
-	if w.Before < w.skipBelow && w.validBatchAt(w.Stop) {
-		w.Err = w.Segment.Corruption(w.Pos, batch.ErrCRC)
-		w.scanner.ContinueAt(w.Before) // its last offset may be what is damaged
-		w.restoreHeader()
+	stated := w.Stop
+	w.skipDamage(w.Pos, w.Pos+1, w.Before, batch.ErrCRC)
+	if w.Stop >= stated || w.Err == nil || w.misplaced != nil || !w.validBatchAt(stated) || w.leadsTo(w.Stop, stated) {
 		return
 	}
-	w.skipDamage(w.Pos, w.Pos+1, w.Before, batch.ErrCRC)
+	// The length is right, and the search has found a batch within a record.
+	w.Stop = stated
+	w.scanner.Reset(w.Segment, w.Stop, w.End)
+	w.restoreHeader()
+}
+
+// leadsTo reports whether only whole batches are between two positions. After a batch within a record, the record goes on.
+func (w *Walker) leadsTo(pos, end int64) bool {
+	for pos < end {
+		h, ok := w.headerAt(pos)
+		if !ok || h.Magic < batch.Magic { // a message of an old format ends with its value
+			return false
+		}
+		pos += int64(h.Size())
+	}
+	return pos == end
+}
+
+// hidesWanted reports whether the wanted offset seems to lie in a gap after the current batch, which has a wrong checksum.
+// more is true if the scanner has another batch.
+func (w *Walker) hidesWanted(more bool) bool {
+	if w.wanted < w.NextOffset || w.Pos < 0 || w.Err != nil {
+		return false
+	}
+	next := w.Segment.Next()
+	if more {
+		next = w.scanner.Header().BaseOffset
+	}
+	return w.wanted < next && !w.checksumRight(w.Pos, &w.Header) && w.IOErr == nil
+}
+
+// claimsWanted reports whether the current batch has the wanted offset only because its last offset is damaged.
+func (w *Walker) claimsWanted() bool {
+	if w.wanted <= w.Header.BaseOffset || w.wanted >= w.NextOffset {
+		return false
+	}
+	next, ok := w.following()
+	confirmed := ok && next.BaseOffset >= w.NextOffset && w.offsetsPossible(&next) || w.Stop >= w.End
+	return !confirmed && !w.checksumRight(w.Pos, &w.Header) && w.IOErr == nil
 }
 
 // validBatchAt reports whether a valid batch starts at pos.
@@ -104,7 +143,8 @@ func (w *Walker) restoreWithSize(b []byte, size int64) bool {
 		return false
 	}
 	h, err := batch.RestoreHeader(b, size)
-	if err != nil || h.BaseOffset < w.Before || h.NextOffset() > w.maxNextOffset() {
+	inRange := h.BaseOffset >= w.Before && h.NextOffset() <= w.maxNextOffset()
+	if err != nil || !inRange && w.knownMisplaced(&h) == nil {
 		return false
 	}
 	valid, err := batch.CheckCRC(w.Segment, w.Pos, &h)
@@ -113,9 +153,13 @@ func (w *Walker) restoreWithSize(b []byte, size int64) bool {
 		w.Restored, w.oldFormat = true, false
 		w.Stop = w.Pos + size
 		w.scanner.Take(w.Pos, h)
+		w.checkBaseOffset()
 	}
 	return valid
 }
+
+// search is a search for the next valid batch from a position on, with offsets from least up to below.
+type search struct{ pos, least, below int64 }
 
 // searchResult is the result of a search for the next valid batch: its position, or end if there
 // is none below end.
@@ -128,21 +172,22 @@ const maxSearches = 1 << 16
 // returns w.End. The segment remembers the result.
 func (w *Walker) findBatch(pos, least int64) (int64, error) {
 	s, end := w.Segment, w.End
+	key := search{pos, least, w.maxNextOffset()}
 	s.mu.RLock()
-	known, ok := s.searches[pos]
+	known, ok := s.searches[key]
 	s.mu.RUnlock()
 	if ok && (known.found < known.end && known.found < end || known.end == end) {
 		return known.found, nil
 	}
-	found, err := batch.Find(s, pos, end, least, w.maxNextOffset())
+	found, err := batch.Find(s, pos, end, least, key.below)
 	if err != nil {
 		return end, err
 	}
 	s.mu.Lock()
 	if s.searches == nil || len(s.searches) == maxSearches {
-		s.searches = map[int64]searchResult{}
+		s.searches = map[search]searchResult{}
 	}
-	s.searches[pos] = searchResult{found, end}
+	s.searches[key] = searchResult{found, end}
 	s.mu.Unlock()
 	return found, nil
 }

@@ -121,6 +121,8 @@ type tail struct {
 	pos, next int64
 	// damage is the damage after pos.
 	damage error
+	// unplacedEnd is the end of the last misplaced batch whose offsets are unknown, in a log that another process writes.
+	unplacedEnd int64
 	// endsMisplaced is true if the last batch to publish has a wrong base offset.
 	endsMisplaced bool
 	// lastAfter is the offset after which the last batch was expected. added is true if there is such a batch.
@@ -132,6 +134,10 @@ type tail struct {
 func (t *tail) add() {
 	s := t.Segment
 	h, ok := t.original()
+	if !ok && t.misplaced != nil && !s.Env.Own {
+		s.rememberMisplaced(t.Pos, t.misplaced)
+		t.unplacedEnd = t.Stop
+	}
 	if !ok || t.Err != nil && t.Before >= t.skipBelow {
 		t.damage = t.Err
 		return
@@ -166,7 +172,11 @@ func (t *tail) finish() (batch.StopReason, error) {
 			t.next, t.Segment.endsInDamage = durable, true
 		}
 		return t.scanner.Stop(), nil
-	case errors.Is(t.damage, batch.ErrTruncated): // the file ends within a batch, as in an older copy
+	case t.unplacedEnd > t.pos: // no write is in progress there, and readers need an offset at which they fail
+		t.rules.Damaged(t.damage)
+		t.next, t.pos, t.endsMisplaced = max(t.next+1, durable), t.unplacedEnd, true
+		return batch.Damaged, nil
+	case errors.Is(t.damage, batch.ErrTruncated) && (t.next >= durable || t.cutShort()): // the file ends within a batch, as in an older copy
 		return batch.TornTail, nil
 	case t.next >= durable:
 		return batch.Damaged, nil
@@ -174,6 +184,19 @@ func (t *tail) finish() (batch.StopReason, error) {
 	t.rules.Damaged(t.damage)
 	t.next, t.pos, t.Segment.endsInDamage = durable, t.End, true
 	return batch.EndOfData, nil
+}
+
+// cutShort reports whether the bytes after the last batch begin like the next durable one. If not, the file only seems to end
+// within a batch, because its header is damaged.
+func (t *tail) cutShort() bool {
+	h, err := t.Segment.HeaderBelow(t.Pos, t.End)
+	if err != nil {
+		return true
+	}
+	if epoch := t.rules.EpochAt(h.BaseOffset); epoch >= 0 && (h.PartitionLeaderEpoch < 0 || h.PartitionLeaderEpoch > epoch) {
+		return false
+	}
+	return h.BaseOffset >= t.next && h.BaseOffset < t.rules.Durable
 }
 
 // publish makes the batches visible.

@@ -137,6 +137,19 @@ func (w *Walker) namesNewestRecord(h *batch.Header, pos, offset int64) bool {
 	return true
 }
 
+// earlierStart returns the position of a batch shortly before the start of the walk that the offset index confirms, or 0.
+func (w *Walker) earlierStart() int64 {
+	const mostEntries = 3 // if these are wrong, the index is
+	offsets := w.hints.ix.offsets
+	nearest := offsets.SearchPosition(w.start - 1)
+	for i := nearest; i > nearest-mostEntries; i-- {
+		if w.entryMatches(i) {
+			return int64(offsets.At(i).Position)
+		}
+	}
+	return 0
+}
+
 // entryMatches reports whether the offset index has an entry with this number, and the log has its batch.
 func (w *Walker) entryMatches(i int) bool {
 	offsets := w.hints.ix.offsets

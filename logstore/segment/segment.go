@@ -55,8 +55,8 @@ type Segment struct {
 	builder *index.Builder
 	// unreadOffsets and unreadTimes are the sizes of the entries before those that the builder began with.
 	unreadOffsets, unreadTimes int
-	// searches remembers where damage ends. The key is the position where a search began.
-	searches map[int64]searchResult
+	// searches remembers where damage ends.
+	searches map[search]searchResult
 	// misplaced has the batches with a wrong base offset that were found, by position.
 	misplaced    map[int64]*misplaced
 	hasMisplaced atomic.Bool

@@ -3,6 +3,7 @@ package segment
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"klogfs/batch"
 )
@@ -82,6 +83,16 @@ func (s *suspect) outvoted() bool {
 		}
 	}
 	return false
+}
+
+// onlyContradicted is like outvoted, for a last batch that has no neighbor to vote, because it follows damage. It reports
+// whether witnesses have a lower base offset, and none has the start or the end in the header.
+func (s *suspect) onlyContradicted() bool {
+	stated := s.header.BaseOffset
+	if s.count(stated) > 0 || s.count(stated-s.offsets()) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(s.votes, func(v vote) bool { return v.base > s.from && v.base < stated })
 }
 
 // proven reports whether more witnesses than the two neighbors agree on another base offset.

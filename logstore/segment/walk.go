@@ -19,10 +19,14 @@ import (
 type Walker struct {
 	Segment *Segment
 	scanner *batch.Scanner
+	// start is the position where the walk has begun.
+	start int64
 	// End is the position where the walk ends.
 	End int64
 	// skipBelow is the offset from which on damage ends the walk. The Walker skips earlier damage.
 	skipBelow int64
+	// wanted is the offset of Want, or −1.
+	wanted int64
 	// rules is set if the walk searches for the end of the log.
 	rules *TailRules
 	// gaps is true if the log is likely to have gaps. Then the indexes are compared with every batch.
@@ -42,8 +46,12 @@ type Walker struct {
 	offsetUnknown bool
 	// looksBack is true for the walk of checkFirst, which must not start another one.
 	looksBack bool
+	// passedGap is true once the walk has taken a gap as real.
+	passedGap bool
 	// exact is true if the previous batch is valid, and ends at Before.
 	exact bool
+	// skipped is the number of offsets in the previous batch, if that is misplaced and follows a valid one.
+	skipped int64
 	// misplaced is set if the current step is a batch with a wrong base offset.
 	misplaced *misplaced
 	// Restored is true if the length or the format version in the file is wrong. Header contains
@@ -67,6 +75,7 @@ func (s *Segment) Walk(pos int64) *Walker {
 // is below skipBelow.
 func (s *Segment) WalkTo(pos, end, skipBelow int64) *Walker {
 	w := &Walker{Segment: s, End: end, skipBelow: skipBelow, Stop: pos, Pos: -1, NextOffset: s.Base, Before: s.Base, offsetUnknown: pos > 0}
+	w.start, w.wanted = pos, -1
 	w.gaps = s.Env.HasGaps != nil && s.Env.HasGaps()
 	w.scanner = scanners.Get().(*batch.Scanner)
 	w.scanner.Reset(s, pos, end)
@@ -83,6 +92,10 @@ func (w *Walker) ContinueAt(next int64) {
 // Expect tells the Walker that its caller will probably stop at a position.
 func (w *Walker) Expect(end int64) { w.scanner.Expect(end) }
 
+// Want tells the Walker that its caller passes the batches below an offset without verifying them. If the offset seems to
+// lie in a gap, the Walker verifies the batch before it: a wrong length or last offset looks like a gap, too.
+func (w *Walker) Want(offset int64) { w.wanted = offset }
+
 // Close releases the Walker's buffers. The Walker must not be used any more.
 func (w *Walker) Close() {
 	w.scanner.Reset(nil, 0, 0)
@@ -95,16 +108,22 @@ func (w *Walker) Close() {
 // is set.
 func (w *Walker) Next() bool {
 	for w.IOErr == nil {
-		if w.scanner.Next() && w.offsetsPossible(w.scanner.Header()) {
+		last := w.Pos
+		more := w.scanner.Next() && w.offsetsPossible(w.scanner.Header())
+		switch {
+		case w.hidesWanted(more):
+			w.markDamaged()
+		case w.IOErr != nil:
+		case more:
 			w.step()
 			return w.IOErr == nil
+		default:
+			cause := w.stopCause()
+			if cause == nil || w.Stop >= w.End {
+				return false
+			}
+			w.stepOverDamage(cause)
 		}
-		cause := w.stopCause()
-		if cause == nil || w.Stop >= w.End {
-			return false
-		}
-		last := w.Pos
-		w.stepOverDamage(cause)
 		known := w.Restored && w.Pos == last // the previous step was this batch
 		if w.IOErr == nil && w.Stop > w.Pos && !known {
 			return true
@@ -115,12 +134,10 @@ func (w *Walker) Next() bool {
 
 // step makes the scanner's batch the current one.
 func (w *Walker) step() {
-	first := w.Pos < 0
+	w.leaveStep()
 	w.Header, w.Pos = *w.scanner.Header(), w.scanner.Pos()
 	w.Stop = w.Pos + int64(w.Header.Size())
-	w.offsetUnknown = w.offsetUnknown && (first || w.Err != nil)
 	w.Before, w.NextOffset = w.NextOffset, w.Header.NextOffset()
-	w.exact = w.Err == nil && !w.offsetUnknown
 	old := w.oldFormat
 	w.Err, w.misplaced = nil, nil
 	w.Restored, w.oldFormat = false, w.Header.Magic < batch.Magic
@@ -130,6 +147,22 @@ func (w *Walker) step() {
 	if w.IOErr == nil && w.Err == nil {
 		w.checkBaseOffset()
 	}
+	if w.IOErr == nil && w.Err == nil && w.claimsWanted() {
+		w.markDamaged()
+	}
+	if w.IOErr != nil {
+		w.NextOffset = w.Before // the caller doesn't get this batch, and may go on in another segment
+	}
+}
+
+// leaveStep notes what the current step tells about the first offset of the next one.
+func (w *Walker) leaveStep() {
+	w.skipped = 0
+	if w.misplaced != nil && w.exact && !w.misplaced.header.Wrapper() {
+		w.skipped = int64(w.misplaced.header.LastOffsetDelta) + 1
+	}
+	w.offsetUnknown = w.offsetUnknown && (w.Pos < 0 || w.Err != nil)
+	w.exact = w.Err == nil && !w.offsetUnknown
 }
 
 // Complete reports whether the walk has ended after the last batch of a sealed segment.

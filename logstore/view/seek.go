@@ -33,11 +33,14 @@ func seekBatch(s *segment.Segment, offset int64) (int64, error) {
 	}
 	w := s.Walk(pos)
 	defer w.Close()
+	w.Want(offset)
 	damage := int64(-1)
 	for w.Next() {
 		switch {
 		case w.Err != nil:
-			damage = w.Pos
+			if damage < 0 {
+				damage = w.Pos
+			}
 		case w.Header.LastOffset() < offset:
 			damage = -1
 		case damage >= 0 && w.Header.LeastOffset() > offset:

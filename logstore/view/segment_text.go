@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -65,6 +66,11 @@ func (t *segmentText) skip(w *segment.Walker) bool {
 	if t.selection == nil || !t.selection.ExcludesBatch(&w.Header) {
 		return false
 	}
+	if h := &w.Header; h.LastOffset() < t.selection.From || h.MaxTimestamp < t.selection.Since {
+		if valid, _ := w.Verify(); !valid { // a damaged header must not hide records, and decode returns the error
+			return false
+		}
+	}
 	w.AddTimestamps(nil)
 	return true
 }
@@ -72,6 +78,9 @@ func (t *segmentText) skip(w *segment.Walker) bool {
 // decode decodes the walker's batch. Selections by time need the smallest timestamp of the segment, and the
 // first one that reads all of it finds it for the others.
 func (t *segmentText) decode(w *segment.Walker, d *batch.Decoding) error {
+	if err := cmp.Or(w.IOErr, w.Err); err != nil {
+		return err
+	}
 	err := w.Decode(&d.Decoder, &d.Records)
 	if err == nil && t.selection != nil && t.selection.byTime() {
 		w.AddTimestamps(&d.Records)

@@ -387,8 +387,9 @@ func TestWrongIndexIsNoDamageOfTheLog(t *testing.T) {
 // and after it has written checkpoints, and after a clean stop.
 func newPlacedStore(t *testing.T, segments ...[][2]int64) (killed, synced, clean *placedLog) {
 	d, batches := memdisk.New(), newPlacedLog(t, segments...).batches
-	s := mustOpen(t, "/logs", logstore.Options{Disk: d})
-	p := teststore.NewTopic(t, s, "p", nil)
+	c := clock{1_700_000_000_000} // so that the files are always the same
+	s := mustOpen(t, "/logs", logstore.Options{Disk: d, Clock: c.now})
+	p := teststore.NewTopic(t, s, "p", map[string]string{"retention.ms": "-1"})
 	for i := range batches {
 		b := &batches[i]
 		if b.pos == 0 {
@@ -445,32 +446,47 @@ func TestFlippedBaseOffsetInStore(t *testing.T) {
 	}
 }
 
-// A mirror has the leader's gaps. When it starts, damage below the recovery point stays, and it fetches the rest again.
-func TestFlippedBaseOffsetInMirror(t *testing.T) {
-	t.Parallel()
-	open := func(l *placedLog) (*logstore.Mirror, *partition.Log) {
-		m, err := logstore.OpenMirror("/logs", logstore.MirrorOptions{Disk: l.disk, ClusterID: "c"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		logs, err := m.AddTopic("p", "PQosm9YERRCKZBcUN54Gyg", 1, map[string]string{"index.interval.bytes": "1"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return m, logs[0]
+func openPlacedMirror(t *testing.T, l *placedLog) (*logstore.Mirror, *partition.Log) {
+	m, err := logstore.OpenMirror("/logs", logstore.MirrorOptions{Disk: l.disk, ClusterID: "c"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	stopped := &placedLog{memdisk.New(), newPlacedLog(t, slices.Concat(withGaps...)).batches}
-	m, log := open(stopped)
+	logs, err := m.AddTopic("p", "PQosm9YERRCKZBcUN54Gyg", 1, map[string]string{"index.interval.bytes": "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m, logs[0]
+}
+
+// startMirror opens and closes a mirror.
+func startMirror(t *testing.T, l *placedLog) {
+	m, _ := openPlacedMirror(t, l)
+	if err := m.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newPlacedMirror writes batches to a mirror. It returns the mirror as it is when its process is killed, and after a clean stop.
+func newPlacedMirror(t *testing.T, batches [][2]int64) (killed, stopped *placedLog) {
+	stopped = &placedLog{memdisk.New(), newPlacedLog(t, batches).batches}
+	m, log := openPlacedMirror(t, stopped)
 	for _, b := range stopped.batches {
 		var f partition.Fetched
 		if err := cmp.Or(f.Parse(placedBatch(t, b)), log.AppendFetched(&f)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	killed := &placedLog{stopped.disk.Kill(), stopped.batches}
+	killed = &placedLog{stopped.disk.Kill(), stopped.batches}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
+	return killed, stopped
+}
+
+// A mirror has the leader's gaps. When it starts, damage below the recovery point stays, and it fetches the rest again.
+func TestFlippedBaseOffsetInMirror(t *testing.T) {
+	t.Parallel()
+	killed, stopped := newPlacedMirror(t, slices.Concat(withGaps...))
 	killed.expect(t, "killed", placed{}, true)
 	for i, b := range stopped.batches[1:] {
 		for _, base := range fixture.Sample(flips(b), 2) {
@@ -478,9 +494,7 @@ func TestFlippedBaseOffsetInMirror(t *testing.T) {
 				name := fmt.Sprintf("killed %t, %d at %d", whole == killed, b.base, base)
 				l, left := whole.moved(t, b, base), b
 				l.expect(t, name, b, true)
-				if m, _ := open(l); m.Close() != nil {
-					t.Fatalf("%s: the mirror can't be closed", name)
-				}
+				startMirror(t, l)
 				if whole == killed {
 					l.batches, left = l.batches[:i+1], placed{}
 				}
