@@ -18,9 +18,9 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// TestFlippedBits flips each bit of a log before its last batch. A consumer must get the right batches
+// TestWrongBytes flips each bit, and overwrites runs of bytes, in a log before its last batch. A consumer must get the right batches
 // until it gets an error, and with SkipCorrupt all that are intact. No checksum covers the leader epoch.
-func TestFlippedBits(t *testing.T) {
+func TestWrongBytes(t *testing.T) {
 	whole := testbatch.Log(t, 0, 6, "v")
 	size := len(whole) / 6
 	withoutEpochs := func(b []byte) []byte {
@@ -30,13 +30,24 @@ func TestFlippedBits(t *testing.T) {
 		return b
 	}
 	b, whole := teststore.NewBroker(t, nil), withoutEpochs(whole)
-	var bits []int
-	for bit := range 8 * 5 * size {
-		bits = append(bits, bit)
+	type run struct {
+		at    int
+		bytes []byte
 	}
-	for _, bit := range fixture.Sample(bits, 23) {
-		log, hit := slices.Clone(whole), bit/8/size
-		log[bit/8] ^= 1 << (bit % 8)
+	var runs []run
+	for at := range 5 * size {
+		for bit := range 8 {
+			runs = append(runs, run{at, []byte{whole[at] ^ 1<<bit}})
+		}
+		for _, wrong := range []string{"\x01\x01", "1BSd", "\xff\xff\xff\xff", "\x00\x00\x00\x00\x00\x00\x00\x00"} {
+			if at%size < batch.HeaderSize && at/size >= 2 { // the end of the older segment, and the active one
+				runs = append(runs, run{at, []byte(wrong)})
+			}
+		}
+	}
+	for _, r := range fixture.Sample(runs, 23) {
+		log, hit := slices.Clone(whole), r.at/size
+		copy(log[r.at:], r.bytes)
 		b.Write(0, log[:3*size])
 		b.Write(3, log[3*size:])
 		for _, skip := range []bool{false, true} {
@@ -47,7 +58,7 @@ func TestFlippedBits(t *testing.T) {
 				intact := slices.Concat(whole[min(from, hit)*size:hit*size], whole[(hit+1)*size:])
 				if all := err == nil && bytes.Equal(got, want); !all &&
 					(skip && (err != nil || !bytes.Equal(got, intact)) || !skip && (!batch.IsCorruption(err) || !bytes.HasPrefix(want, got))) {
-					t.Errorf("batch %d, byte %d, bit %d, skip %v, from %d: got %d batches, %v", hit, bit/8%size, bit%8, skip, from, len(got)/size, err)
+					t.Errorf("batch %d, %x at byte %d, skip %v, from %d: got %d batches, %v", hit, r.bytes, r.at%size, skip, from, len(got)/size, err)
 				}
 			}
 			s.Close()
