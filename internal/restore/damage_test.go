@@ -47,7 +47,7 @@ func TestDamage(t *testing.T) {
 		"a timestamp":                  {edit(0, fixture.Flip(36)), "00000000000000000000.log", "2 3 4 5 6 7 8 9"},
 		"a length":                     {edit(3, fixture.Flip(10)), "wrong length", "1 2 3 4 5 6 7 8 9"},
 		"an offset":                    {edit(3, fixture.Flip(batchSize+5)), "00000000000000000003.log", "1 2 3 4 6 7 8 9"},
-		"an offset and a length":       {edit(6, overwrite), "instead of 7", "1 2 3 4 5 6 7 9"},
+		"an offset and a length":       {edit(6, overwrite), "70 bytes of a damaged record batch", "1 2 3 4 5 6 7 9"},
 		"the last offset":              {edit(6, fixture.Flip(2*batchSize+5)), "instead of 8", "1 2 3 4 5 6 7 8"},
 		"the last offset of a segment": {edit(3, fixture.Flip(2*batchSize+7)), "base offset 21 instead of 5", "1 2 3 4 5 7 8 9"},
 		"the last batch":               {edit(6, fixture.Flip(3*batchSize-2)), "00000000000000000006.log", "1 2 3 4 5 6 7 8"},

@@ -32,7 +32,7 @@ func (m *misplaced) cause() error {
 
 // checkBaseOffset turns the current step into damage if its batch is misplaced.
 func (w *Walker) checkBaseOffset() {
-	if m := w.knownMisplaced(&w.Header); m != nil {
+	if m := w.Segment.misplacedAt(w.Pos); m != nil && m.header == w.Header {
 		w.markMisplaced(m)
 		return
 	}
@@ -231,14 +231,6 @@ func (w *Walker) original() (batch.Header, bool) {
 		return w.misplaced.original()
 	}
 	return w.Header, w.Err == nil
-}
-
-// knownMisplaced returns the misplaced batch with this header that a walk has found at the current position, or nil.
-func (w *Walker) knownMisplaced(h *batch.Header) *misplaced {
-	if m := w.Segment.misplacedAt(w.Pos); m != nil && m.header == *h {
-		return m
-	}
-	return nil
 }
 
 // misplacedAt returns the misplaced batch that a walk has found at a position, or nil. Later walks may lack its witnesses.

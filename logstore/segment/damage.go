@@ -113,6 +113,9 @@ func (w *Walker) skipDamage(pos, from, least int64, cause error) {
 	if w.NextOffset < w.skipBelow {
 		w.Stop, w.IOErr = w.findBatch(from, least)
 	}
+	if w.Stop < w.End && errors.Is(cause, batch.ErrTruncated) { // the file goes on
+		w.Err = w.Segment.Corruption(pos, batch.ErrLength)
+	}
 	w.scanner.Reset(w.Segment, w.Stop, w.End)
 	if w.IOErr == nil && !errors.Is(cause, batch.ErrOffsetOrder) {
 		w.restoreHeader()
@@ -143,8 +146,7 @@ func (w *Walker) restoreWithSize(b []byte, size int64) bool {
 		return false
 	}
 	h, err := batch.RestoreHeader(b, size)
-	inRange := h.BaseOffset >= w.Before && h.NextOffset() <= w.maxNextOffset()
-	if err != nil || !inRange && w.knownMisplaced(&h) == nil {
+	if err != nil || h.BaseOffset < w.Before || h.NextOffset() > w.maxNextOffset() {
 		return false
 	}
 	valid, err := batch.CheckCRC(w.Segment, w.Pos, &h)

@@ -211,7 +211,8 @@ func (s site) try(t *testing.T, runs ...wrongRun) {
 	if again := l.findings(t); !slices.Equal(found, again) {
 		t.Errorf("%v: check finds %v, and then %v", runs, found, again)
 	}
-	if shows && !slices.ContainsFunc(found, func(f check.Finding) bool { return f.Damage || s.unsynced && strings.Contains(f.Problem, "incomplete") }) {
+	warns := func(f check.Finding) bool { return f.Damage || s.unsynced && strings.Contains(f.Problem, "incomplete") }
+	if shows && !slices.ContainsFunc(found, warns) {
 		t.Errorf("%v: check finds only %v", runs, found)
 	}
 	leastEnd := l.end()
