@@ -182,7 +182,7 @@ linters:
         text: a log directory may be in a bucket
       - path: _test\.go
         text: a log directory may be in a bucket
-      - path: internal/restore/(target|dry_run|existing|logcopy/(writer|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
+      - path: internal/restore/(target|dry_run|existing|logcopy/(writer|written|verify)|replay/(journal|notes|offsets|restored|rounds|scripts|state))\.go
         text: a log directory may be in a bucket
       - path: internal/(serve/status_file|source/replicas/overlay)\.go
         text: a log directory may be in a bucket

@@ -171,7 +171,7 @@ func TestWrongTimestampInSelection(t *testing.T) {
 	p := teststore.Partition(t, openStore(t, "/logs", logstore.Options{Disk: l.disk, ReadOnly: true}), "p-0")
 	since := view.Everything()
 	since.Since = 1001
-	if got, err := viewValues(p.Views.Select(format.Values, since)); !batch.IsCorruption(err) {
+	if got, err := viewValues(p.Select(format.Values, since)); !batch.IsCorruption(err) {
 		t.Errorf("the values are %v, %v", got, err)
 	}
 }
@@ -341,7 +341,7 @@ func decodeRange(p *logstore.Partition, from, to int64) (values []string, err er
 func viewRange(p *logstore.Partition, from, to int64) ([]string, error) {
 	v := p.View(format.Values)
 	if from > 0 || to < p.EndOffset() {
-		v = p.Views.Select(format.Values, view.Selection{From: from, To: to, Since: math.MinInt64, Before: math.MaxInt64})
+		v = p.Select(format.Values, view.Selection{From: from, To: to, Since: math.MinInt64, Before: math.MaxInt64})
 	}
 	return viewValues(v)
 }
