@@ -41,10 +41,14 @@ func (c *conn) fetch(req *kmsg.FetchRequest) kmsg.Response {
 	}
 	c.memory.release(c, trim(req))
 	all := c.poll(req)
+	files := heldFiles{turns: c.holding}
+	defer files.release()
 	r, err := build(c, func() (*fetchResponse, int) {
 		if all == nil {
+			files.release()
 			all, _ = c.collect(req, nil)
 		}
+		files.hold(all)
 		r := encodeFetched(c.head, req, all)
 		r.traffic, all = traffic(all), nil
 		return r, cap(r.b)

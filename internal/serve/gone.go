@@ -39,6 +39,16 @@ func (t turns) await(ctx context.Context) bool {
 	}
 }
 
+// try is like await, but doesn't wait.
+func (t turns) try() bool {
+	select {
+	case t <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 func (t turns) end() { <-t }
 
 // errGone is the cause of conn.ctx if the client has closed the connection during a request.

@@ -19,7 +19,7 @@ const leastSendfile = 16 << 10
 
 var buffers = sync.Pool{New: func() any { return new([64 << 10]byte) }}
 
-// sendFetched sends the response to a fetch. It keeps only one file open at a time.
+// sendFetched sends the response to a fetch.
 func (c *conn) sendFetched(r *fetchResponse) error {
 	if len(r.files) == 0 {
 		return c.write(r.b)

@@ -75,6 +75,8 @@ type Server struct {
 	syncing turns
 	// searching has an element for each lookup of a time, and hashing for each step of a login.
 	searching, hashing turns
+	// holding has an element for each segment that a response keeps open.
+	holding turns
 
 	mu    sync.Mutex
 	conns map[*conn]struct{}
@@ -88,6 +90,7 @@ func New(from source.Stored, opts Options) *Server {
 	}
 	s.searching = make(turns, 8*runtime.GOMAXPROCS(0))
 	s.hashing = make(turns, runtime.GOMAXPROCS(0))
+	s.holding = make(turns, min(mostHeld, opts.Connections)) // the limit of open files may have lowered that number
 	if s.writer != nil {
 		store, d := s.writer.Opened()
 		s.transactions = transactions.Start(d, store, opts.Log)

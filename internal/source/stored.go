@@ -159,7 +159,8 @@ type Fetched struct {
 	Stable int64
 	// Next is the offset after the batches.
 	Next int64
-	// The batches are either in Bytes or in File. They are in Bytes if the file doesn't have them in format 2.
+	// The batches are in File, or in Bytes if the file doesn't have them in format 2. If both are set, Bytes has empty batches
+	// that come first.
 	Bytes []byte
 	File  FileRange
 	// Aborted has the aborted transactions with records in the batches.
@@ -180,4 +181,6 @@ type SegmentFile interface {
 	ReadFull(b []byte, pos int64) error
 	// WithFd calls a function with the descriptor of the open file. It returns errors.ErrUnsupported for a file without a descriptor.
 	WithFd(use func(fd int) error) error
+	// Hold returns the same file, whose methods work until release is called, even if the segment is deleted or replaced.
+	Hold() (held SegmentFile, release func(), err error)
 }

@@ -83,12 +83,15 @@ func (g getter) from(r *replica) (source.Fetched, error) {
 	return partition.Retry(r.log, func() (source.Fetched, error) {
 		attempt := g
 		err := attempt.get()
+		if err == nil && len(attempt.passed) > 0 && attempt.result.Size() > 0 {
+			attempt.result.Bytes = append(attempt.passed, attempt.result.Bytes...)
+		}
 		r.log.CountCorruption(err)
 		return attempt.result, err
 	})
 }
 
-// A getter finds the batches for one fetch. They are all from one segment.
+// A getter finds the batches for one fetch. Those with records are all from one segment.
 type getter struct {
 	*Log
 	log *partition.Log
@@ -104,6 +107,8 @@ type getter struct {
 	transactional bool
 	// hasRecords is false if all batches of the result are empty.
 	hasRecords bool
+	// passed has the empty batches that are sent before the result.
+	passed []byte
 	// tooLarge is set if there is a batch, but it exceeds MaxBytes.
 	tooLarge bool
 }
@@ -131,6 +136,9 @@ func (g *getter) get() error {
 		if g.hasRecords || g.result.Next >= g.to {
 			return g.addAborted(s)
 		}
+		if err := g.keepPassed(s); err != nil {
+			return err
+		}
 		g.Offset = g.result.Next
 		g.dropResult(asked)
 		if g.Offset >= end {
@@ -139,6 +147,19 @@ func (g *getter) get() error {
 	}
 	g.passOver(end) // the cleaner has removed the last records, or they are damaged and skipped
 	return nil
+}
+
+// keepPassed keeps the batches of a result without records, unless the log may have gaps. They stand for discarded damage.
+// Without them, a mirror of the log would have gaps, and could no longer tell that it has lost a segment.
+func (g *getter) keepPassed(s *segment.Segment) error {
+	if g.mayBeCompacted() {
+		return nil
+	}
+	g.MaxBytes = max(g.MaxBytes-g.result.Size(), 0)
+	return g.eachHeader(s, func(h *batch.Header) error {
+		g.passed = batch.AppendEmpty(g.passed, h)
+		return nil
+	})
 }
 
 // dropResult removes the batches from the result, which then continues at an offset.
@@ -237,7 +258,7 @@ func (g *getter) takeVerified(s *segment.Segment, pos int64, known span) error {
 		}
 		next = g.to
 	}
-	g.result.File, g.result.Next = source.FileRange{Segment: segmentFile{s}, Pos: first, Size: stop - first}, next
+	g.result.File, g.result.Next = source.FileRange{Segment: segmentFile{s, g.log}, Pos: first, Size: stop - first}, next
 	g.first, g.transactional = h, known.transactional
 	g.hasRecords = h.Count > 0
 	if !g.hasRecords {
@@ -280,19 +301,4 @@ func lastFitting(s *segment.Segment, pos, limit int64, known span) (stop, next i
 		}
 	}
 	return known.stop, known.next, cmp.Or(w.IOErr, w.Err)
-}
-
-// segmentFile is a source.SegmentFile.
-type segmentFile struct{ *segment.Segment }
-
-func (s segmentFile) WithFd(use func(fd int) error) error {
-	f, err := s.File.Acquire()
-	if err != nil {
-		return err
-	}
-	defer s.File.Release()
-	if f.Fd() < 0 {
-		return errors.ErrUnsupported
-	}
-	return use(f.Fd())
 }

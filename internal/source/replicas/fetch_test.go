@@ -44,8 +44,9 @@ func firstLog(s *Set) source.StoredLog { return s.Catalog(true).ByName["p"].Logs
 func fetchOnce(log source.StoredLog, r source.FetchRange) (source.Fetched, error) {
 	f, err := log.Fetch(r)
 	if err == nil && f.File.Size > 0 {
-		f.Bytes = make([]byte, f.File.Size)
-		err = f.File.Segment.ReadFull(f.Bytes, f.File.Pos)
+		stored := make([]byte, f.File.Size)
+		err = f.File.Segment.ReadFull(stored, f.File.Pos)
+		f.Bytes = append(f.Bytes, stored...)
 	}
 	return f, err
 }
@@ -151,6 +152,17 @@ func TestGaps(t *testing.T) {
 	}
 	if f, err := log.Fetch(source.FetchRange{Offset: 9, MaxBytes: 1 << 20}); err != nil || f.Next != 20 {
 		t.Errorf("after the last record: continues at %d, %v", f.Next, err)
+	}
+}
+
+// TestDiscardedDamageIsSent: a log without gaps has none for clients either, and empty batches still don't come alone.
+func TestDiscardedDamageIsSent(t *testing.T) {
+	empty, records := testbatch.Emptied(t, testbatch.Values(t, 0, 1, "v")), testbatch.Log(t, 1, 3, "v")
+	dir := testbatch.Broker(t, map[int64][]byte{0: empty, 1: records})
+	fixture.WriteFile(t, filepath.Join(dir, "cleaner-offset-checkpoint"), []byte("0\n0\n"))
+	f, err := fetchOnce(firstLog(openSet(t, "", logstore.Options{}, dir)), source.FetchRange{MaxBytes: 1 << 20})
+	if want := slices.Concat(empty, records); err != nil || !bytes.Equal(f.Bytes, want) {
+		t.Errorf("got %d bytes, want %d: %v", len(f.Bytes), len(want), err)
 	}
 }
 

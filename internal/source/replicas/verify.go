@@ -139,7 +139,7 @@ func (g *getter) take(w *segment.Walker) (more bool, err error) {
 		}
 		r.Bytes = converted
 	case r.File.Size == 0:
-		r.File = source.FileRange{Segment: segmentFile{w.Segment}, Pos: w.Pos, Size: w.Stop - w.Pos}
+		r.File = source.FileRange{Segment: segmentFile{w.Segment, g.log}, Pos: w.Pos, Size: w.Stop - w.Pos}
 	default:
 		r.File.Size = w.Stop - r.File.Pos
 	}
