@@ -3,6 +3,7 @@ package segment
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"klogfs/batch"
 )
@@ -173,10 +174,17 @@ func (w *Walker) suspect(pos int64, h batch.Header, from int64, exact bool) *sus
 		if w.checksumRight(stop, &next) {
 			s.to = min(s.to, next.BaseOffset)
 		}
-	} else if !w.pastPublished() {
-		s.votes = append(s.votes, vote{base: s.to - s.offsets(), weight: 1})
 	}
+	neighbors := len(s.votes)
 	w.addIndexVotes(s, pos)
+	if !ok && !w.pastPublished() {
+		// A cleaned segment may end in a gap, so its end doesn't speak for the header against an index.
+		atEnd := vote{base: s.to - s.offsets(), weight: 1}
+		disputed := slices.ContainsFunc(s.votes[neighbors:], func(v vote) bool { return v.base != h.BaseOffset && v.weight > 0 })
+		if !w.gaps || !disputed || atEnd.base != h.BaseOffset {
+			s.votes = slices.Insert(s.votes, neighbors, atEnd)
+		}
+	}
 	if w.endsTail(stop, &next) && w.rules.Witnesses != nil {
 		for _, base := range w.rules.Witnesses(&s.header, from) {
 			s.votes = append(s.votes, vote{base: base, weight: 1, weak: base > h.BaseOffset})

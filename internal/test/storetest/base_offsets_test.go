@@ -322,6 +322,15 @@ func TestFlippedBaseOffsetBetweenGaps(t *testing.T) {
 	}
 }
 
+// A cleaned segment may end in a gap. A batch that has moved to its end isn't confirmed by that.
+func TestFlippedBaseOffsetClosesGap(t *testing.T) {
+	t.Parallel()
+	l := newPlacedLog(t, [][2]int64{{0, 2}, {2, 3}}, [][2]int64{{4, 5}})
+	l.index(t, layout.SuffixTime)
+	l.checkpoint(t, layout.CleanerFile, 4)
+	l.moved(t, l.batches[1], 3).expect(t, "2 at 3", l.batches[1], true)
+}
+
 // Real gaps are no damage, whichever files the log has, and however stale its checkpoints are.
 func TestRealGapsAreNoDamage(t *testing.T) {
 	t.Parallel()
