@@ -180,7 +180,27 @@ func (p *Log) replacement(s *segment.Segment, log disk.File, d *damagedStretch) 
 	if d.kept, err = p.saveTail(s, log, d.pos, d.stop); err != nil {
 		return nil, err
 	}
-	return emptyBatch(d.first, d.next, max(EpochAt(p.epochs, d.first), 0))
+	return emptyBatches(d.first, d.next, p.epochs)
+}
+
+// emptyBatches is like emptyBatch, with a batch for each leader epoch. A mirror would take a batch that goes on after the
+// end of its epoch for lost records, and fetch it again for ever.
+func emptyBatches(first, next int64, epochs []layout.Epoch) (all []byte, _ error) {
+	for first < next {
+		end := next
+		for _, e := range epochs {
+			if e.StartOffset > first {
+				end = min(end, e.StartOffset)
+			}
+		}
+		b, err := emptyBatch(first, end, max(EpochAt(epochs, first), 0))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, b...)
+		first = end
+	}
+	return all, nil
 }
 
 // emptyBatch returns a batch without records that has the offsets from first up to, but not
