@@ -145,7 +145,7 @@ func (r *round) forgetTopic(name string) error {
 }
 
 func (r *round) checkSequel(ctx context.Context, p *part, s *logcopy.Sequel) error {
-	compacted := p.topic.compacted() || p.source != nil && p.source.EverCleaned()
+	compacted := p.topic.compacted() || p.source != nil && logcopy.WasCleaned(p.source)
 	err := p.log.CheckSequel(ctx, s, compacted)
 	shorter := errors.Is(err, logcopy.ErrShorter)
 	switch {

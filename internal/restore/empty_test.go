@@ -14,6 +14,7 @@ import (
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 	"klogfs/logstore/layout"
 )
 
@@ -95,5 +96,26 @@ func TestAgeOfSegments(t *testing.T) {
 		if got, err := segments[i].LargestTimestamp(); err != nil || got != want {
 			t.Errorf("segment %d has the time %d, want %d: %v", segments[i].Base, got, want, err)
 		}
+	}
+}
+
+// TestStoreWithoutCleanerCheckpoint: the gaps between its segments are no damage, in the copy either.
+func TestStoreWithoutCleanerCheckpoint(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := teststore.Open(t, dir, logstore.Options{})
+	p := teststore.NewTopic(t, s, "p", teststore.Compacted("segment.bytes", "150"))
+	for _, key := range strings.Fields("a x b x c x d") {
+		teststore.Put(t, p, key, key)
+	}
+	if _, err := p.Compact(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	teststore.Close(t, s)
+	if err := os.Remove(filepath.Join(dir, layout.CleanerFile)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := batchesOf(run(t, dir, restore.Options{})), "0[0] 2[2] 4[4 5] 6[6]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

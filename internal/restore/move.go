@@ -164,7 +164,7 @@ func (r *round) historyOf(p *part) replay.History {
 	case p.source != nil && r.mayBeOutdated(p):
 		h.Seen = p.source.ModTime()
 	}
-	h.Cleaned = !r.store.IsMirror() && p.source != nil && p.source.EverCleaned() // a mirror also marks the gaps of missed offsets so
+	h.Cleaned = !r.store.IsMirror() && p.source != nil && logcopy.WasCleaned(p.source) // a mirror also marks the gaps of missed offsets so
 	if r.mirror != nil {
 		h.Missed = r.mirror.Partitions[p.origin().String()].Missed
 	}

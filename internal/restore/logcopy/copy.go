@@ -72,7 +72,7 @@ func (c *copier) endSegments(ctx context.Context) error {
 	if err := c.end(); err != nil {
 		return err
 	}
-	if err := c.removeEmpty(ctx, c.source != nil && c.source.EverCleaned()); err != nil {
+	if err := c.removeEmpty(ctx, c.source != nil && WasCleaned(c.source)); err != nil {
 		return err
 	}
 	c.result.LastBase = c.written[len(c.written)-1].base

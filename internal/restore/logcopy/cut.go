@@ -132,7 +132,7 @@ func (l *Log) outcomes(ctx context.Context, open []int64, decided Decided) (all 
 	d := batch.NewDecoding()
 	defer d.Release()
 	err := l.walk(ctx, *l.cut, len(l.segs), func(at place, w *segment.Walker) (_ bool, err error) {
-		if lost = !intact(w) || at.pos == 0 && next < w.Segment.Base && !l.source.EverCleaned(); lost {
+		if lost = !intact(w) || at.pos == 0 && next < w.Segment.Base && !WasCleaned(l.source); lost {
 			return false, nil // what is lost may have had a marker
 		}
 		h, marker := &w.Header, txn.ReadMarker(w, d)

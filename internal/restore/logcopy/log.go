@@ -66,6 +66,13 @@ func (s frozenSegment) stat() (disk.Info, error) {
 	return f.Stat()
 }
 
+// WasCleaned reports whether a cleaner may have left gaps in a log. A store knows that even without the cleaner's checkpoint.
+func WasCleaned(log *partition.Log) bool {
+	tp := log.TopicPartition()
+	topic, _ := log.Shared.Topic(tp.Topic)
+	return log.EverCleaned() || topic.WasCleaned(tp.Partition)
+}
+
 // place is a position in one of Log.segs.
 type place struct {
 	segment int

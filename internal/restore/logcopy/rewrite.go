@@ -50,7 +50,7 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 	if last {
 		end = c.End
 	}
-	c.noteLoss(end, damaged || c.rewrite && !c.source.EverCleaned())
+	c.noteLoss(end, damaged || c.rewrite && !WasCleaned(c.source))
 	if err = c.replaceAborts(s, end); err == nil && c.rewrite && !last {
 		err = c.abortEndedIn(end)
 	}
@@ -106,7 +106,7 @@ func (c *copier) abortEndedIn(end int64) error {
 		return nil
 	}
 	entries, err := c.source.ReadSnapshot(end)
-	if unknown := err != nil; unknown && c.source.EverCleaned() {
+	if unknown := err != nil; unknown && WasCleaned(c.source) {
 		return nil // a gap that the cleaner has left says nothing
 	}
 	ended := slices.DeleteFunc(c.openProducers(), func(producer int64) bool {

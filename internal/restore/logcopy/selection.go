@@ -193,7 +193,7 @@ func (c *Selection) scan(ctx context.Context, d *batch.Decoding, progress func(i
 			err = c.observe(w, d)
 		}
 		damaged := c.log.rewrite && batch.IsCorruption(err)
-		if damaged || c.log.rewrite && w.Pos == 0 && next < w.Segment.Base && !c.log.source.EverCleaned() {
+		if damaged || c.log.rewrite && w.Pos == 0 && next < w.Segment.Base && !WasCleaned(c.log.source) {
 			for _, t := range open {
 				if !t.damaged {
 					c.Ended[Aborted]++

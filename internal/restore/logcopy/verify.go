@@ -116,8 +116,8 @@ func (c *copier) verifyEnd(i int, offsets sequence) error {
 	if i == len(c.segs)-1 || !c.Includes(s.Base, size) || offsets.hasGaps || max(offsets.next, c.Start) >= s.Next() {
 		return nil
 	}
-	cleaned, ever := c.source.Dir.Cleaned(c.source.TopicPartition())
-	if !ever {
+	cleaned, _ := c.source.Dir.Cleaned(c.source.TopicPartition())
+	if !WasCleaned(c.source) {
 		return s.Corruption(size, fmt.Errorf("offsets %d to %d are missing after it", offsets.next, s.Next()-1))
 	}
 	if offsets.next >= cleaned {
