@@ -186,6 +186,9 @@ func topicAlter(c *cli.Context, s source.Source) error {
 	if err != nil {
 		return err
 	}
+	if err := checkEmptyPolicy(c, s, changes); err != nil {
+		return err
+	}
 	for _, key := range trimmedValues(c, "delete-config") {
 		if _, ok := changes[key]; ok {
 			return usage("%s is in both --config and --delete-config", key)
@@ -222,6 +225,20 @@ func topicAlter(c *cli.Context, s source.Source) error {
 		note(c, "nothing has changed: the topic %q already had this configuration", name)
 	}
 	fmt.Fprintf(c.App.Writer, "Altered topic %s.\n", name)
+	return nil
+}
+
+// checkEmptyPolicy guards against --config cleanup.policy=. That removes the key, whereas an empty policy keeps all records.
+func checkEmptyPolicy(c *cli.Context, s source.Source, changes map[string]string) error {
+	const key = "cleanup.policy"
+	if value, given := changes[key]; !given || value != "" {
+		return nil
+	}
+	own, _ := s.TopicConfig(c.Context, c.String("topic")) // the user may still be allowed to change it
+	if value, set := own[key]; set && value == "" {
+		return usage("the topic's %s is empty already: to let the default apply and delete records, give --delete-config %[1]s", key)
+	}
+	warn(c, "--config %s= lets the default apply, which may delete records; retention.ms=-1 keeps them", key)
 	return nil
 }
 
