@@ -16,22 +16,27 @@ func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expect
 	t.Helper()
 	read := readID{q, rd, x.log}
 	kafkaFindsNone := o.isKafka && got.Error == noOffsetForTime
+	misjudges := f.kind == wrongOutcome || f.kind == stopped && x.lacksOnlyTransactions(f.at)
+	stumbles := f.kind == stopped || f.kind == wentBack
 	switch {
-	case rd.mixesUpAborts && q.committed && x.log.abortsOverlap && !o.isRenumbered():
+	case o.isRenumbered():
+	case rd.mixesUpAborts && q.committed && x.log.abortsOverlap && misjudges:
 		return "aborted transactions overlap"
 	case kafkaFindsNone && (o == r.original || r.unfound[read]):
 		r.unfound[read] = true
 		return "the original broker finds no record by that time"
-	case (kafkaFindsNone || rd.failsAtEmptyBatches) && x.log.compacted && !o.isRenumbered():
+	case rd.failsAtEmptyBatches && x.log.compacted && stumbles:
 		headers, err := fetchHeaders(t.Context(), o.client, x.log)
 		check(t, err)
-		if isAtKeptBatch(headers, f.at) {
+		// Neither klogfs nor a broker on a restore sends an empty batch alone, which is enough for KafkaJS.
+		mayFail := o.isKafka && o == r.original || rd.failsInCleanedBatches
+		if mayFail && isAtKeptBatch(headers, f.at) {
 			return "an empty batch that Kafka would keep"
 		}
 		isInCleaned := func(h batch.Header) bool {
 			return h.BaseOffset < f.at && f.at < h.NextOffset() && h.Count > 0 && h.Count <= h.LastOffsetDelta
 		}
-		if rd.hangsInCleanedBatches && strings.Contains(got.Error, "again and again") && slices.ContainsFunc(headers, isInCleaned) {
+		if rd.failsInCleanedBatches && strings.Contains(got.Error, "again and again") && slices.ContainsFunc(headers, isInCleaned) {
 			return "a batch without its last records"
 		}
 	}

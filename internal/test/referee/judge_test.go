@@ -69,32 +69,46 @@ type fault struct {
 	// at is the offset in the history up to which the read was right.
 	at   int64
 	text string
+	kind faultKind
 }
+
+type faultKind int
+
+const (
+	wrongRecord faultKind = iota
+	// wrongOutcome: the reader got an aborted record, or lacks one of a committed transaction.
+	wrongOutcome
+	wentBack
+	stopped
+)
 
 // judge returns nil if a read is right.
 func (x *expectation) judge(got *result, clock clock) *fault {
 	next := x.first
 	demands := slices.Clone(x.demands)
-	fail := func(format string, args ...any) *fault { return &fault{next, fmt.Sprintf(format, args...)} }
+	fail := func(kind faultKind, format string, args ...any) *fault {
+		return &fault{next, fmt.Sprintf(format, args...), kind}
+	}
 	for _, r := range got.Records {
 		if r.Key != nil && *r.Key == fillerKey {
 			continue
 		}
 		offset := r.offsetInHistory()
 		if offset < 0 || offset >= x.log.end() {
-			return fail("got %s, which isn't in the history", r)
-		}
-		if x.demands[offset] == forbidden {
-			return fail("got offset %d, which %s", offset, x.whyForbidden(offset))
+			return fail(wrongRecord, "got %s, which isn't in the history", r)
 		}
 		if offset < next {
-			return fail("got offset %d after %d", offset, next-1)
+			return fail(wentBack, "got offset %d, but was at %d", offset, next)
 		}
-		if skipped := slices.Index(demands[next:offset], required); skipped >= 0 {
-			return fail("skipped offset %d, and went on at %d", next+int64(skipped), offset)
+		if demands[offset] == forbidden {
+			return fail(x.kindAt(offset), "got offset %d, which %s", offset, x.whyForbidden(offset))
+		}
+		if i := slices.Index(demands[next:offset], required); i >= 0 {
+			skipped := next + int64(i)
+			return fail(x.kindAt(skipped), "skipped offset %d, and went on at %d", skipped, offset)
 		}
 		if want := x.record(offset, clock); !reflect.DeepEqual(r, want) {
-			return fail("got %s, want %s", r, want)
+			return fail(wrongRecord, "got %s, want %s", r, want)
 		}
 		if newest := x.log.newestOfKey(offset); newest > offset && demands[newest] == allowed {
 			demands[newest] = required // a tombstone may only go after the values before it
@@ -102,18 +116,33 @@ func (x *expectation) judge(got *result, clock clock) *fault {
 		next = offset + 1
 	}
 	if got.Error != "" {
-		return fail("failed at offset %d of %d: %s", next, x.last, got.Error)
+		return fail(stopped, "failed at offset %d of %d: %s", next, x.last, got.Error)
 	}
 	if next <= x.last {
-		return fail("ended at offset %d of %d, without an error", next, x.last)
+		return fail(stopped, "ended at offset %d of %d, without an error", next, x.last)
 	}
 	return nil
 }
 
+func (x *expectation) kindAt(offset int64) faultKind {
+	if x.log.entries[offset].txn != nil {
+		return wrongOutcome
+	}
+	return wrongRecord
+}
+
+// lacksOnlyTransactions reports whether all required records from an offset on are in transactions.
+func (x *expectation) lacksOnlyTransactions(from int64) bool {
+	for offset := from; offset <= x.last; offset++ {
+		if x.demands[offset] == required && x.log.entries[offset].txn == nil {
+			return false
+		}
+	}
+	return true
+}
+
 func (x *expectation) whyForbidden(offset int64) string {
 	switch e := x.log.entries[offset]; {
-	case offset < x.first:
-		return fmt.Sprint("is before the start at ", x.first)
 	case x.log.isAborted(e):
 		return "was aborted"
 	case offset >= x.log.stable():

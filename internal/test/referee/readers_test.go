@@ -64,8 +64,8 @@ type reader struct {
 	// mixesUpAborts: it takes one aborted transaction from a fetch's list for each record, so the borders of fetches decide what it gets.
 	mixesUpAborts       bool
 	failsAtEmptyBatches bool
-	// hangsInCleanedBatches: it may not get past a batch whose last records a cleaner has removed.
-	hangsInCleanedBatches bool
+	// failsInCleanedBatches: it may not get past a batch whose last records a cleaner has removed, whatever follows.
+	failsInCleanedBatches bool
 	// searchesStable: it searches by time only below the last stable offset.
 	searchesStable bool
 	// filtersByTime: it leaves out older records after the first one that is new enough.
@@ -79,7 +79,7 @@ func startClients(t *testing.T, kafka *kafkatest.Kafka) []*reader {
 	clients := []*reader{
 		{name: "franz-go", read: readWithFranz},
 		{name: "Sarama", read: readWithSarama},
-		{name: "kafka-go", read: eachPart(readWithKafkaGo), showsAborted: true, failsAtEmptyBatches: true, hangsInCleanedBatches: true},
+		{name: "kafka-go", read: eachPart(readWithKafkaGo), showsAborted: true, failsAtEmptyBatches: true, failsInCleanedBatches: true},
 	}
 	if kafka == nil {
 		return clients

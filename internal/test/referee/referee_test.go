@@ -207,6 +207,9 @@ func (r *run) readOnce(questions []*question, selects func(*route) bool) {
 	for _, rt := range filter(r.routes, selects) {
 		r.onRoute(rt, "at-the-end", func(t *testing.T) {
 			o := rt.way.open(r, t, rt.site)
+			if o.client != nil && !o.isRenumbered() {
+				check(t, hasCompacted(t.Context(), o.client, r.lastAct().logs))
+			}
 			r.ask(t, o, o.readers, questions)
 		})
 	}

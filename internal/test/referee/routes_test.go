@@ -30,7 +30,7 @@ func (rt *route) String() string {
 
 // make soak takes all routes. make test-all meets each choice, but starts few brokers.
 const (
-	shortRoutes = `store/followed|resting/serve|bucket/resting`
+	shortRoutes = `store/followed/(serve|mount)|(mirror|bucket)/resting/serve|bucket/resting/cat`
 	usualRoutes = `serve|(disk|bucket)/followed/mount|(store|mirror)/resting/mount|mirror/followed/cat|resting/cat|` +
 		`(mirror/resting|disk/followed)/restore-to-disks|(bucket/resting|store/followed)/restore-to-broker`
 )
