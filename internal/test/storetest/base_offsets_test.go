@@ -325,10 +325,17 @@ func TestFlippedBaseOffsetBetweenGaps(t *testing.T) {
 // A cleaned segment may end in a gap. A batch that has moved to its end isn't confirmed by that.
 func TestFlippedBaseOffsetClosesGap(t *testing.T) {
 	t.Parallel()
-	l := newPlacedLog(t, [][2]int64{{0, 2}, {2, 3}}, [][2]int64{{4, 5}})
-	l.index(t, layout.SuffixTime)
-	l.checkpoint(t, layout.CleanerFile, 4)
-	l.moved(t, l.batches[1], 3).expect(t, "2 at 3", l.batches[1], true)
+	l := &placedLog{disk: memdisk.New()}
+	s := mustOpen(t, "/logs", logstore.Options{Disk: l.disk})
+	p := teststore.NewTopic(t, s, "p", teststore.Compacted("segment.bytes", "150"))
+	for _, key := range strings.Fields("a x b x c x d") {
+		teststore.Put(t, p, key, key)
+	}
+	compact(t, p)
+	teststore.Close(t, s)
+	if found := l.moved(t, placed{segment: 2}, 3).damageFound(t); !slices.Equal(found, [][2]int64{{2, 0}}) {
+		t.Errorf("check finds damage at %v", found)
+	}
 }
 
 // Real gaps are no damage, whichever files the log has, and however stale its checkpoints are.
