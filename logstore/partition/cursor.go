@@ -101,9 +101,9 @@ func (c *Cursor) skipBatch() {
 
 // shows reports whether the current batch has records for readers. If not, it passes the batch.
 func (c *Cursor) shows(h *batch.Header) bool {
-	hidden, err := c.Log.Hidden(h)
+	hidden, err := c.Log.HiddenIn(c.w.Segment, h)
 	if c.Committed && !hidden {
-		hidden, err = c.Log.Txns.Hides(h)
+		hidden, err = c.Log.abortedIn(c.w.Segment, h)
 	}
 	if c.Pending == nil && c.isOpen(h) {
 		hidden = true

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sort"
 
 	"klogfs/batch"
 	"klogfs/logstore/internal/inbucket"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 	"klogfs/logstore/txn"
 )
@@ -81,6 +83,29 @@ func (p *Log) Hidden(h *batch.Header) (bool, error) {
 		return h.Attributes.Control(), nil
 	}
 	return p.Txns.Hides(h)
+}
+
+// HiddenIn is like Hidden, for a batch from a segment. It returns true and ErrDeleted if the reader must begin again.
+func (p *Log) HiddenIn(s *segment.Segment, h *batch.Header) (bool, error) {
+	if !p.ReadsCommitted() || h.Attributes.Control() {
+		return h.Attributes.Control(), nil
+	}
+	return p.abortedIn(s, h)
+}
+
+// abortedIn is like Txns.Hides. The log forgets the transactions of segments that have left it, but a reader may still have
+// their batches. For those, abortedIn returns true and ErrDeleted.
+func (p *Log) abortedIn(s *segment.Segment, h *batch.Header) (bool, error) {
+	hidden, err := p.Txns.Hides(h)
+	if hidden || !h.Attributes.Transactional() {
+		return hidden, err
+	}
+	live := p.LiveSegments()
+	i := sort.Search(len(live), func(i int) bool { return live[i].Base >= s.Base })
+	if i == len(live) || live[i] != s {
+		return true, layout.ErrDeleted
+	}
+	return false, nil
 }
 
 // DecidedStart returns the log start offset, or where the first open transaction began if that is

@@ -121,7 +121,7 @@ func (p *Log) locateAt(s *segment.Segment, pos int64, h *batch.Header, offset in
 	if err := s.ReadBatch(d, pos, h.Size()); err != nil {
 		return record.Location{}, err
 	}
-	hidden, err := p.Hidden(h)
+	hidden, err := p.HiddenIn(s, h)
 	if err != nil {
 		return record.Location{}, err
 	}

@@ -103,7 +103,7 @@ func (p *Log) firstSince(s *segment.Segment, pos int64, size int, timestamp, sta
 		return record.Location{}, false, err
 	}
 	if p.ReadsCommitted() {
-		if hidden, err := p.Hidden(&d.Records.Header); hidden {
+		if hidden, err := p.HiddenIn(s, &d.Records.Header); hidden {
 			return record.Location{}, false, err
 		}
 	}

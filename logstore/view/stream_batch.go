@@ -36,7 +36,7 @@ func (s *stream) decodeBatch(b []byte) (int, error) {
 	hidden := false
 	ahead, err := s.decodeRecords()
 	if err == nil {
-		hidden, err = s.view.views.Log.Hidden(&recs.Header)
+		hidden, err = s.isHidden(&recs.Header)
 	}
 	if err != nil {
 		return 0, s.notRead(err)
@@ -87,6 +87,14 @@ func (s *stream) notRead(err error) error {
 	}
 	s.walker.IOErr, s.walker.NextOffset = err, s.walker.Header.LeastOffset()
 	return s.leavePiece()
+}
+
+// isHidden reports whether the walker's batch has no text.
+func (s *stream) isHidden(h *batch.Header) (bool, error) {
+	if h.NextOffset() <= s.piece.start { // its text is only measured, so its segment may be below the log start
+		return s.view.views.Log.Hidden(h)
+	}
+	return s.view.views.Log.HiddenIn(s.walker.Segment, h)
 }
 
 // decodeRecords decodes the walker's batch. If that was done ahead, it returns the text, and only sets the

@@ -27,7 +27,7 @@ func (g *getter) findAborted(s *segment.Segment, find func(*segment.Segment) ([]
 	}
 	aborted, err := find(s)
 	// The segments that a cleaner has made meanwhile don't tell what became of this one's transactions.
-	if !slices.Contains(g.log.Segments(), s) {
+	if !slices.Contains(g.log.LiveSegments(), s) {
 		return nil, layout.ErrDeleted
 	}
 	return aborted, err
