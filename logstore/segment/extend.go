@@ -174,7 +174,9 @@ func (t *tail) finish() (batch.StopReason, error) {
 		return t.scanner.Stop(), nil
 	case t.unplacedEnd > t.pos: // no write is in progress there, and readers need an offset at which they fail
 		t.rules.Damaged(t.damage)
-		t.next, t.pos, t.endsMisplaced = max(t.next+1, durable), t.unplacedEnd, true
+		t.next = max(t.next+1, durable)
+		t.pos = t.unplacedEnd
+		t.endsMisplaced = true
 		return batch.Damaged, nil
 	case errors.Is(t.damage, batch.ErrTruncated) && (t.next >= durable || t.cutShort()): // the file ends within a batch, as in an older copy
 		return batch.TornTail, nil

@@ -81,7 +81,9 @@ func (w *writer) moveSnapshot(from, to int64) error {
 	for i := range entries {
 		e := &entries[i]
 		if e.LastOffset >= to {
-			e.LastOffset, e.LastSequence, e.OffsetDelta = -1, -1, 0
+			e.LastOffset = -1
+			e.LastSequence = -1
+			e.OffsetDelta = 0
 		}
 		if e.CurrentTxnFirstOffset >= to {
 			e.CurrentTxnFirstOffset = -1

@@ -34,7 +34,7 @@ func (g *getter) findAborted(s *segment.Segment, find func(*segment.Segment) ([]
 }
 
 // abortedInLog asks the log about each transaction of the result. The log also remembers transactions that a cleaner has
-// removed with their markers. A consumer that is told of one of those would hide its producer's later records.
+// removed with their markers. If a fetch named such a transaction, the consumer would hide the producer's later records.
 func (g *getter) abortedInLog(s *segment.Segment) (aborted []index.AbortedTxn, _ error) {
 	begun := map[int64]bool{}
 	err := g.eachHeader(s, func(h *batch.Header) error {

@@ -164,7 +164,9 @@ func (g *getter) keepPassed(s *segment.Segment) error {
 
 // dropResult removes the batches from the result, which then continues at an offset.
 func (g *getter) dropResult(next int64) {
-	g.result.File, g.result.Bytes, g.result.Next = source.FileRange{}, nil, next
+	g.result.File = source.FileRange{}
+	g.result.Bytes = nil
+	g.result.Next = next
 	g.transactional, g.hasRecords = false, false
 }
 

@@ -12,6 +12,7 @@ func (k *Kafka) WithPlugin(tb testing.TB, source string) *Kafka {
 	tb.Helper()
 	fixture.Require(tb, "javac")
 	classes := tb.TempDir()
-	output(tb, "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-path", "-Werror", "-cp", filepath.Join(k.dir, "*"), "-d", classes, source)
+	output(tb, "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-path", "-Werror",
+		"-cp", filepath.Join(k.dir, "*"), "-d", classes, source)
 	return &Kafka{k.dir, k.options, k.more + ":" + classes}
 }
