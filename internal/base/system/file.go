@@ -27,7 +27,7 @@ func SetModTime(fd int, modified time.Time) error {
 	return os.NewSyscallError("futimes", unix.Futimes(fd, []unix.Timeval{t, t}))
 }
 
-// LongAgo returns a time for a file that must be older than all others. It isn't 0, which can mean that there is none.
+// LongAgo returns a modification time before that of any other file. It avoids 0, which can stand for a missing time.
 func LongAgo() time.Time { return time.UnixMicro(1) }
 
 // Space describes a file system, in bytes.
