@@ -33,9 +33,11 @@ import "testing"
 func TestHang(t *testing.T) { t.Log("logged"); select {} }`,
 	"busy/m_test.go": `package m
 import ("os"; "os/exec"; "testing")
-// The shell has left its parent, like a daemon. It ends after a second of CPU time.
+// spin ends after a second of CPU time. "ulimit -t" can't do that: it counts timer ticks, which are far off on a busy machine.
+const spin = "while read -r stat < /proc/self/stat; set -- $stat; [ $((${14} + ${15})) -lt 100 ]; do :; done"
+// The shell has left its parent, like a daemon.
 func TestBusy(t *testing.T) {
-	t.Run("daemon", func(t *testing.T) { exec.Command("sh", "-c", "(ulimit -t 1; while :; do :; done) &").Output() })
+	t.Run("daemon", func(t *testing.T) { exec.Command("sh", "-c", "("+spin+") &").Output() })
 	t.Run("after", func(t *testing.T) { exec.Command("sleep", "1").Run() })
 }
 func TestLitter(t *testing.T) {
@@ -103,7 +105,7 @@ Longer tests that "make test-all" runs \(see docs/internals/testing.md\): 1
 		{"./busy", 0, `ok  \tm/busy\t[0-9.]+s
 
 CPU time of the packages, [0-9.]+ s in all:
- +(0\.9|[1-9]\.\d) s  m/busy
+ +[1-9]\.\d s  m/busy
 
 CPU time of the slowest tests:
 (?s:.*) s  m/busy TestBusy/daemon
