@@ -11,7 +11,7 @@ type Retention struct {
 	// and its producer are not lost.
 	KeepEmpty bool
 	// Horizon is the delete horizon for batches with tombstones that don't have one yet, in
-	// milliseconds since 1970.
+	// milliseconds since 1970. With −1, they get none.
 	Horizon int64
 	// Marker makes Filter also set Horizon in a batch without tombstones: a marker of a
 	// transaction that has no records left.
@@ -58,7 +58,7 @@ func (f *Filter) Append(dst, b []byte, r *Retention) ([]byte, Filtered, error) {
 	}
 	n.Kept = len(f.kept)
 	h := &f.recs.Header
-	setHorizon := (tombstones || r.Marker) && !h.Attributes.HasDeleteHorizon()
+	setHorizon := (tombstones || r.Marker) && !h.Attributes.HasDeleteHorizon() && r.Horizon != -1
 	switch {
 	case n.Kept == 0 && r.KeepEmpty:
 		return AppendEmpty(dst, h), n, nil
