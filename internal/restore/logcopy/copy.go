@@ -72,8 +72,16 @@ func (c *copier) endSegments(ctx context.Context) error {
 	if err := c.end(); err != nil {
 		return err
 	}
+	if err := c.removeDeleted(); err != nil {
+		return err
+	}
 	if err := c.removeEmpty(ctx, c.source != nil && WasCleaned(c.source)); err != nil {
 		return err
+	}
+	for i := range len(c.written) - 1 {
+		if err := c.backdateEmpty(&c.written[i]); err != nil {
+			return err
+		}
 	}
 	c.result.LastBase = c.written[len(c.written)-1].base
 	return c.keepAges()

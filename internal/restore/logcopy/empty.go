@@ -13,6 +13,8 @@ import (
 // some clients never get past them. If the time of such a batch or of an empty segment makes a search choose that
 // segment, the search finds nothing. So only the last segment of a copy that has batches may end without a record.
 
+func isEmpty(h *batch.Header) bool { return h.Magic == batch.Magic && h.Count == 0 }
+
 // emptyTail is what follows the last batch with records in a segment.
 type emptyTail struct {
 	pos, offset int64 // where it begins
@@ -69,7 +71,7 @@ func (w *writer) findEmptyTail(s *writtenSegment) (emptyTail, error) {
 	for from := s.lastIndexed; ; from = 0 {
 		tail := emptyTail{offset: s.base}
 		err := w.scan(s, from, func(pos int64, h *batch.Header) {
-			if h.Magic == batch.Magic && h.Count == 0 {
+			if isEmpty(h) {
 				tail.batches = append(tail.batches, *h)
 			} else {
 				tail = emptyTail{pos: pos + int64(h.Size()), offset: h.NextOffset()}
@@ -108,7 +110,7 @@ func (w *writer) moveTail(i int, tail emptyTail, first bool) (removed bool, _ er
 		err = w.truncate(s, tail.pos)
 	}
 	if err == nil && extends {
-		err = w.prepend(next, tail.offset, moved)
+		err = w.replaceHead(next, newHead{base: tail.offset, batches: moved})
 	}
 	return tail.pos == 0, err
 }

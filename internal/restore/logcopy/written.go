@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -19,19 +20,42 @@ type writtenSegment struct {
 	base, size int64
 	// lastIndexed is the position of the last batch in the offset index, or 0.
 	lastIndexed int64
-	// hasTimestamps is false if a broker goes by the modification time. modified is that of the source, if there is one.
-	hasTimestamps bool
-	modified      time.Time
+	// newest is the largest timestamp. No batch below the position beforeNewest has it.
+	newest, beforeNewest int64
+	// modified is the modification time of the source, if there is one. A broker goes by it if newest is negative.
+	modified time.Time
 }
 
 // describe updates the fields that depend on the indexes.
 func (s *writtenSegment) describe(b *index.Builder) {
-	newest, _ := b.MaxTimestamp()
-	s.hasTimestamps = newest >= 0
-	s.lastIndexed = 0
-	if offsets := b.Offsets(); offsets.Len() > 0 {
-		s.lastIndexed = int64(offsets.At(offsets.Len() - 1).Position)
+	newest, offset := b.MaxTimestamp()
+	s.newest = newest
+	s.beforeNewest = indexedUpTo(b.Offsets(), offset-s.base)
+	s.lastIndexed = indexedUpTo(b.Offsets(), math.MaxInt32)
+}
+
+// indexedUpTo returns the position of the last batch in an index that doesn't end after a relative offset, or 0.
+func indexedUpTo(offsets index.Offsets, relative int64) int64 {
+	i := offsets.Search(relative)
+	if i < 0 {
+		return 0
 	}
+	return int64(offsets.At(i).Position)
+}
+
+// overwrite changes some bytes of a segment.
+func (w *writer) overwrite(s *writtenSegment, pos int64, b []byte) error {
+	for _, dir := range w.Dirs {
+		f, err := os.OpenFile(segmentPath(dir, s.base, layout.SuffixLog), os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		_, err = f.WriteAt(b, pos)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // truncate shortens a segment.
@@ -45,26 +69,54 @@ func (w *writer) truncate(s *writtenSegment, size int64) error {
 	return w.reindex(s)
 }
 
-// prepend gives a segment a lower base offset, and puts some batches before its own.
-func (w *writer) prepend(s *writtenSegment, base int64, batches []byte) error {
+// newHead is another beginning for a segment.
+type newHead struct {
+	base    int64
+	batches []byte
+	// replaces is the number of bytes that the segment loses.
+	replaces int64
+}
+
+func (w *writer) replaceHead(s *writtenSegment, head newHead) error {
 	for _, dir := range w.Dirs {
-		if err := moveBehind(batches, segmentPath(dir, s.base, layout.SuffixLog), segmentPath(dir, base, layout.SuffixLog)); err != nil {
+		if err := moveBehind(head, segmentPath(dir, s.base, layout.SuffixLog), segmentPath(dir, head.base, layout.SuffixLog)); err != nil {
 			return err
 		}
-		err := os.Rename(segmentPath(dir, s.base, layout.SuffixTxn), segmentPath(dir, base, layout.SuffixTxn))
+		err := os.Rename(segmentPath(dir, s.base, layout.SuffixTxn), segmentPath(dir, head.base, layout.SuffixTxn))
 		if err := layout.IgnoreMissing(err); err != nil {
 			return err
 		}
 	}
-	if err := w.removeSegment(s.base); err != nil {
+	if err := w.removeFiles(s.base, layout.SuffixOffset, layout.SuffixTime); err != nil {
 		return err
 	}
-	if err := w.moveSnapshot(s.base, base); err != nil {
+	if err := w.moveSnapshot(s.base, head.base); err != nil {
 		return err
 	}
-	s.base = base
-	s.size += int64(len(batches))
+	s.base = head.base
+	s.size += int64(len(head.batches)) - head.replaces
 	return w.reindex(s)
+}
+
+// forgetBelow removes the snapshot at the start of a segment, and the aborted transactions that have ended below an offset.
+func (w *writer) forgetBelow(s *writtenSegment, offset int64) error {
+	aborted, err := os.ReadFile(segmentPath(w.Dirs[0], s.base, layout.SuffixTxn))
+	if err := layout.IgnoreMissing(err); err != nil {
+		return err
+	}
+	if err := w.removeFiles(s.base, layout.SuffixProducers, layout.SuffixTxn); err != nil {
+		return err
+	}
+	for ; len(aborted) > 0; aborted = aborted[index.AbortedTxnSize:] {
+		first, err := index.ParseAbortedTxn(aborted)
+		if err != nil {
+			return err
+		}
+		if first.LastOffset >= offset {
+			return w.writeFile(layout.SegmentFile(s.base, layout.SuffixTxn), aborted)
+		}
+	}
+	return nil
 }
 
 // moveSnapshot moves a snapshot of the producers, if there is one, back over batches without records. It leaves out what
@@ -95,9 +147,9 @@ func (w *writer) moveSnapshot(from, to int64) error {
 	return w.writeSnapshot(to, entries)
 }
 
-// moveBehind creates a file with a prefix and the content of another file, which may be gone afterwards.
-func moveBehind(prefix []byte, from, to string) (err error) {
-	if len(prefix) == 0 {
+// moveBehind moves the content of a log file behind a new head. The two names may be the same.
+func moveBehind(head newHead, from, to string) (err error) {
+	if len(head.batches) == 0 && head.replaces == 0 {
 		return os.Rename(from, to)
 	}
 	in, err := os.Open(from)
@@ -105,11 +157,17 @@ func moveBehind(prefix []byte, from, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
+	if _, err := in.Seek(head.replaces, io.SeekStart); err != nil {
+		return err
+	}
+	if err := os.Remove(from); err != nil {
+		return err
+	}
 	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
-	if _, err = out.Write(prefix); err == nil {
+	if _, err = out.Write(head.batches); err == nil {
 		_, err = io.Copy(out, in)
 	}
 	return errors.Join(err, out.Close())
@@ -144,29 +202,57 @@ func (w *writer) reindex(s *writtenSegment) error {
 
 // scan calls visit for the batches of a segment from a position on.
 func (w *writer) scan(s *writtenSegment, from int64, visit func(pos int64, h *batch.Header)) error {
+	return w.scanWhile(s, from, func(batches *batch.Scanner) (bool, error) {
+		visit(batches.Pos(), batches.Header())
+		return true, nil
+	})
+}
+
+// scanWhile is like scan, but visit can read the batch, and end the scan.
+func (w *writer) scanWhile(s *writtenSegment, from int64, visit func(*batch.Scanner) (more bool, _ error)) error {
 	f, err := os.Open(segmentPath(w.Dirs[0], s.base, layout.SuffixLog))
 	if err != nil {
 		return err
 	}
-	batches := batch.NewScanner(f, from, s.size)
-	for batches.Next() {
-		visit(batches.Pos(), batches.Header())
-	}
-	err = batches.Err()
-	if err == nil && batches.End() < s.size && batches.Stop() != batch.ZeroTail {
-		err = batch.ErrTruncated
-	}
+	err = visitBatches(batch.NewScanner(f, from, s.size), s.size, visit)
 	if err != nil {
-		err = fmt.Errorf("read the copy of segment %d: %w", s.base, err)
+		err = fmt.Errorf("finish the copy of segment %d: %w", s.base, err)
 	}
 	return errors.Join(err, f.Close())
+}
+
+func visitBatches(batches *batch.Scanner, end int64, visit func(*batch.Scanner) (more bool, _ error)) error {
+	for batches.Next() {
+		if err := verifyEmpty(batches); err != nil {
+			return err
+		}
+		if more, err := visit(batches); err != nil || !more {
+			return err
+		}
+	}
+	if batches.Err() == nil && batches.End() < end && batches.Stop() != batch.ZeroTail {
+		return batch.ErrTruncated
+	}
+	return batches.Err()
+}
+
+// verifyEmpty verifies the checksum of a batch that seems to have no records. Dropping or rewriting it must not hide damage.
+func verifyEmpty(batches *batch.Scanner) error {
+	if !isEmpty(batches.Header()) {
+		return nil
+	}
+	b, err := batches.Batch()
+	if err == nil && !batch.VerifyCRC(b, batches.Header()) {
+		return &batch.CorruptionError{Segment: -1, Position: batches.Pos(), Cause: batch.ErrCRC}
+	}
+	return err
 }
 
 // keepAges sets the modification times of the segments without timestamps. With the time of the copy, their retention
 // would begin again, and they would hide later segments from a search.
 func (w *writer) keepAges() error {
 	for i, s := range w.written {
-		if s.hasTimestamps || s.size == 0 && i == len(w.written)-1 {
+		if s.newest >= 0 || s.size == 0 && i == len(w.written)-1 {
 			continue
 		}
 		if s.size == 0 {
