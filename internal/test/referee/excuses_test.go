@@ -14,22 +14,20 @@ const noOffsetForTime = "no offset for that time"
 // excuse returns why a fault is the client's or Kafka's, or "" if klogfs is to blame.
 func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expectation, got *result, f *fault) string {
 	t.Helper()
-	read := readID{q, rd, x.log}
-	kafkaFindsNone := o.isKafka && got.Error == noOffsetForTime
+	isOriginalBroker := o.isKafka && o == r.original
 	misjudges := f.kind == wrongOutcome || f.kind == stopped && x.lacksOnlyTransactions(f.at)
 	stumbles := f.kind == stopped || f.kind == wentBack
 	switch {
 	case o.isRenumbered():
 	case rd.mixesUpAborts && q.committed && x.log.abortsOverlap && misjudges:
 		return "aborted transactions overlap"
-	case kafkaFindsNone && (o == r.original || r.unfound[read]):
-		r.unfound[read] = true
+	case isOriginalBroker && got.Error == noOffsetForTime:
 		return "the original broker finds no record by that time"
 	case rd.failsAtEmptyBatches && x.log.compacted && stumbles:
 		headers, err := fetchHeaders(t.Context(), o.client, x.log)
 		check(t, err)
 		// Neither klogfs nor a broker on a restore sends an empty batch alone, which is enough for KafkaJS.
-		mayFail := o.isKafka && o == r.original || rd.failsInCleanedBatches
+		mayFail := isOriginalBroker || rd.failsInCleanedBatches
 		if mayFail && isAtKeptBatch(headers, f.at) {
 			return "an empty batch that Kafka would keep"
 		}
@@ -41,13 +39,6 @@ func (r *run) excuse(t *testing.T, o *outlet, rd *reader, q *question, x *expect
 		}
 	}
 	return ""
-}
-
-// A readID names the same read on all routes.
-type readID struct {
-	question *question
-	reader   *reader
-	log      *log
 }
 
 // isAtKeptBatch reports whether empty batches are next from an offset on, and Kafka's cleaner would keep each of them.

@@ -44,8 +44,6 @@ type run struct {
 	target   *kafkatest.Broker
 	restores int
 
-	// unfound has the searches by time in which the original broker has found nothing.
-	unfound map[readID]bool
 	// verdicts counts the reads of partitions, by reader and outcome.
 	verdicts map[string]map[string]int
 }
@@ -65,7 +63,7 @@ func TestReferee(t *testing.T) {
 	for i := range histories {
 		seed := fixture.Seed() + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			r := &run{tools: shared, t: t, seed: seed, unfound: map[readID]bool{}, verdicts: map[string]map[string]int{}}
+			r := &run{tools: shared, t: t, seed: seed, verdicts: map[string]map[string]int{}}
 			r.sayHowToRepeat(t, routePattern())
 			r.acts = planHistory(seed, fixture.Size(120, 300))
 			r.routes = chooseRoutes(t, r.kafka != nil)
@@ -209,6 +207,7 @@ func (r *run) readOnce(questions []*question, selects func(*route) bool) {
 			o := rt.way.open(r, t, rt.site)
 			if o.client != nil && !o.isRenumbered() {
 				check(t, hasCompacted(t.Context(), o.client, r.lastAct().logs))
+				check(t, r.findsAllTimes(t.Context(), o))
 			}
 			r.ask(t, o, o.readers, questions)
 		})

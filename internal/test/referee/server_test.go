@@ -75,6 +75,31 @@ func hasCompacted(ctx context.Context, client *kgo.Client, logs []*log) error {
 	return nil
 }
 
+// findsAllTimes returns an error if a search for any time of the history misses a record. The readers try only two times, and a
+// segment may hide just a few.
+func (r *run) findsAllTimes(ctx context.Context, o *outlet) error {
+	admin := kadm.NewClient(o.client)
+	var names []string
+	for _, topic := range topics {
+		names = append(names, topic.name)
+	}
+	for at, timestamp := range r.clock {
+		found, err := admin.ListOffsetsAfterMilli(ctx, timestamp, names...)
+		if err != nil {
+			return err
+		}
+		for _, l := range r.lastAct().logs {
+			x := expect(l, &question{from: fromTime, time: tick(at)}, &reader{}, o)
+			first := int64(slices.Index(x.demands, required))
+			got, ok := found.Lookup(l.name, l.partition)
+			if first >= 0 && (!ok || got.Offset < l.start || got.Offset > first) {
+				return fmt.Errorf("%s: a search for the time of step %d misses offset %d: got %+v", l, at, first, got)
+			}
+		}
+	}
+	return nil
+}
+
 // fetchHeaders returns the headers of all batches that a server sends for a log.
 func fetchHeaders(ctx context.Context, client *kgo.Client, l *log) (headers []batch.Header, _ error) {
 	described, err := kadm.NewClient(client).ListTopics(ctx, l.name)
