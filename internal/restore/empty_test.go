@@ -11,7 +11,6 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/restore"
-	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -80,24 +79,6 @@ func TestEmptyBatchesAndSegments(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// TestDamageIsNotTakenForAnEmptyBatch: with reflinks, nothing else reads such a batch before it would be dropped.
-func TestDamageIsNotTakenForAnEmptyBatch(t *testing.T) {
-	t.Parallel()
-	damaged := testbatch.Log(t, 1, 2, "v")
-	damaged[batch.HeaderSize-1] = 0 // its number of records
-	dir := testbatch.Broker(t, map[int64][]byte{0: slices.Concat(testbatch.Log(t, 0, 1, "v"), damaged), 2: testbatch.Log(t, 2, 3, "v")})
-	markCleaned(t, dir)
-	log, err := logcopy.Freeze(teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "p-0").Files(), false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	_, err = log.Copy(t.Context(), logcopy.Options{Destination: logcopy.Destination{Dirs: []string{filepath.Join(t.TempDir(), "p-0")}}})
-	if !batch.IsCorruption(err) {
-		t.Errorf("got %v, want damage", err)
 	}
 }
 

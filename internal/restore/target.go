@@ -16,7 +16,6 @@ import (
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
-	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -201,7 +200,7 @@ func (t *target) checkpoints(old map[string]map[layout.TopicPartition]int64) map
 				offsets[p.TopicPartition] = p.written.End
 			case name == layout.LogStartFile:
 				offsets[p.TopicPartition] = p.written.Start
-			case !isInternal(p.Topic) && p.source != nil && logcopy.WasCleaned(p.source):
+			case !isInternal(p.Topic) && p.written.Cleaned:
 				offsets[p.TopicPartition] = p.firstDirty()
 			}
 		}

@@ -1,14 +1,17 @@
 package restore_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"klogfs/batch"
 	"klogfs/internal/restore"
+	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/testbatch"
 	"klogfs/internal/test/teststore"
@@ -98,8 +101,7 @@ func TestNoSegmentHidesLaterOnes(t *testing.T) {
 		segments, end := unorderedLog(t, random, cleaned)
 		for start := range end + 1 {
 			t.Run(fmt.Sprintf("log %d from %d", round, start), func(t *testing.T) {
-				dir := testbatch.Broker(t, segments)
-				fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), fmt.Appendf(nil, "0\n1\np 0 %d\n", start))
+				dir := startingAt(t, start, segments)
 				if cleaned {
 					markCleaned(t, dir)
 				}
@@ -117,5 +119,94 @@ func TestNoSegmentHidesLaterOnes(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// startingAt returns a broker's directory in which p-0 has a log start offset.
+func startingAt(t *testing.T, start int64, segments map[int64][]byte) string {
+	t.Helper()
+	dir := testbatch.Broker(t, segments)
+	fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), fmt.Appendf(nil, "0\n1\np 0 %d\n", start))
+	return dir
+}
+
+// timed returns a batch with a record for each timestamp.
+func timed(t *testing.T, base int64, timestamps ...int64) []byte {
+	t.Helper()
+	return testbatch.At(t, base, batch.BuilderOptions{}, func(b *batch.Builder) {
+		for _, timestamp := range timestamps {
+			b.AppendValue(timestamp, []byte("v"))
+		}
+	})
+}
+
+func TestFirstSegmentWithDeletedRecords(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name  string
+		first []byte
+		want  string
+		time  int64
+	}{
+		{"it hides nothing", slices.Concat(timed(t, 0, 10, 10, 10), timed(t, 3, 10, 10)), "0[0 3] 5[5]", 10},
+		{"it has nothing else", timed(t, 2, 10), "3[5]", 15},
+		{"only they show compaction", slices.Concat(timed(t, 0, 20), timed(t, 2, 10), timed(t, 3, 10)), "3[3] 5[5]", 10},
+		{"a batch has nothing else", slices.Concat(testbatch.Cleaned(t, 0, 20, 3, "v"), timed(t, 4, 10)), "3[4] 5[5]", 10},
+		{"the others have no timestamps", timed(t, 0, 10, 10, 10, -1, -1), "0[0] 5[5]", 10},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			r := run(t, startingAt(t, 3, map[int64][]byte{0: tc.first, 5: timed(t, 5, 15)}), restore.Options{})
+			if got := batchesOf(r); got != tc.want {
+				t.Errorf("got %s, want %s", got, tc.want)
+			}
+			first := teststore.Partition(t, r.open(), "p-0").Views.Log.Segments()[0]
+			if got, err := first.LargestTimestamp(); err != nil || got != tc.time {
+				t.Errorf("it has the time %d, want %d: %v", got, tc.time, err)
+			}
+		})
+	}
+}
+
+// copyUnchecked copies p-0 without the check that a restore makes of a small backup.
+func copyUnchecked(t *testing.T, dir string, opts logcopy.Options) error {
+	t.Helper()
+	log, err := logcopy.Freeze(teststore.Partition(t, teststore.Open(t, dir, logstore.Options{}), "p-0").Files(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	opts.Dirs = []string{filepath.Join(t.TempDir(), "p-0")}
+	_, err = log.Copy(t.Context(), opts)
+	return err
+}
+
+// TestDamagedBatchIsNotDropped: with reflinks, nothing else reads a batch that seems to be empty or deleted.
+func TestDamagedBatchIsNotDropped(t *testing.T) {
+	t.Parallel()
+	for field, tc := range map[string]struct{ pos, start int64 }{"count": {60, 0}, "last offset delta": {26, 2}} {
+		damaged := timed(t, 1, 10, 10, 10)
+		damaged[tc.pos] = 0
+		dir := startingAt(t, tc.start, map[int64][]byte{0: slices.Concat(timed(t, 0, 20), damaged), 4: timed(t, 4, 15)})
+		markCleaned(t, dir)
+		if err := copyUnchecked(t, dir, logcopy.Options{}); !batch.IsCorruption(err) {
+			t.Errorf("with a wrong %s: got %v, want damage", field, err)
+		}
+	}
+}
+
+// TestSegmentMissingInCopy: a batch without its deleted records doesn't pass for a cleaner's work.
+func TestSegmentMissingInCopy(t *testing.T) {
+	t.Parallel()
+	r := run(t, startingAt(t, 1, map[int64][]byte{0: timed(t, 0, 20, 10), 2: timed(t, 2, 15), 3: timed(t, 3, 16)}), restore.Options{})
+	for _, suffix := range []string{layout.SuffixLog, layout.SuffixOffset, layout.SuffixTime} {
+		if err := os.Remove(filepath.Join(r.dir, "p-0", layout.SegmentFile(2, suffix))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := try(t, r.dir, restore.Options{}).err; !errors.Is(err, restore.ErrDamaged) {
+		t.Errorf("the restore: got %v, want damage", err)
+	}
+	if err := copyUnchecked(t, r.dir, logcopy.Options{Verify: true}); !batch.IsCorruption(err) {
+		t.Errorf("the copy: got %v, want damage", err)
 	}
 }

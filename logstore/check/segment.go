@@ -115,12 +115,18 @@ func (c *segmentCheck) checkBatches(ctx context.Context) error {
 		if w.Restored {
 			c.report(layout.SuffixLog, from, "a record batch with a correct checksum has a wrong length or format version", "no repair: klogfs can read it, a broker can't", true)
 		}
-		c.gaps = c.gaps || h.LeastOffset() > c.next || h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
+		c.gaps = c.gaps || h.LeastOffset() > c.next || c.wasCompacted(h)
 		c.next = max(c.next, h.NextOffset())
 		c.checkOffsetEntries(w)
 		c.checkTimeEntries(h)
 	}
 	return w.IOErr
+}
+
+// wasCompacted reports whether a batch lacks other records than the deleted ones, which a restore may remove.
+func (c *segmentCheck) wasCompacted(h *batch.Header) bool {
+	lacksRecords := h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
+	return lacksRecords && h.NextOffset()-int64(h.Count) != c.LogStartOffset()
 }
 
 // decode decodes a batch and its records.

@@ -72,10 +72,11 @@ func (c *copier) endSegments(ctx context.Context) error {
 	if err := c.end(); err != nil {
 		return err
 	}
+	c.result.Cleaned = c.source != nil && WasCleaned(c.source)
 	if err := c.removeDeleted(); err != nil {
 		return err
 	}
-	if err := c.removeEmpty(ctx, c.source != nil && WasCleaned(c.source)); err != nil {
+	if err := c.removeEmpty(ctx, c.result.Cleaned); err != nil {
 		return err
 	}
 	for i := range len(c.written) - 1 {

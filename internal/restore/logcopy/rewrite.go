@@ -16,7 +16,7 @@ import (
 // rewriteSegment copies the intact batches of a segment.
 func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 	s, d, damaged := &c.segs[i], c.decoding, false
-	offsets := sequence{next: s.Base}
+	offsets := sequence{next: s.Base, start: c.Start}
 	err := c.eachBatch(ctx, i, 0, func(w *segment.Walker) error {
 		c.progress(w.Stop - w.Pos)
 		err := w.Err

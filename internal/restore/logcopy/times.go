@@ -1,12 +1,15 @@
 package logcopy
 
 import (
+	"time"
+
 	"klogfs/batch"
 	"klogfs/index"
 )
 
 // A broker searches by time only in the first segment that is new enough. If that segment has its newest timestamp from a
-// deleted record or from an empty batch, the search can find nothing, although later segments have newer records.
+// deleted record or from an empty batch, the search can find nothing, although later segments have newer records. So each
+// segment of a copy gets the time of its newest live record, by which retention then goes, too.
 
 // hidesLater reports whether no record from the log start offset on has the newest timestamp of a segment. It usually reads
 // only a few headers.
@@ -67,11 +70,26 @@ func (c *copier) removeDeleted() error {
 		c.written = c.written[1:]
 		return c.removeSegment(s.base)
 	}
+	head, err := c.findLiveHead(s)
+	if err != nil {
+		return err
+	}
+	s.modified = time.UnixMilli(s.newest) // its age stays if only records without timestamps are left
+	return c.replaceHead(s, head)
+}
+
+// findLiveHead returns the head that makes a segment begin at the log start offset.
+func (c *copier) findLiveHead(s *writtenSegment) (newHead, error) {
 	head := newHead{base: c.Start, replaces: s.size}
+	offsets := sequence{next: s.base}
 	err := c.scanWhile(s, 0, func(batches *batch.Scanner) (bool, error) {
 		h := batches.Header()
+		if err := offsets.add(h); err != nil {
+			return false, err
+		}
+		c.result.Cleaned = c.result.Cleaned || offsets.hasGaps // the rest of the segment may not show that
 		if h.LastOffset() < c.Start {
-			return true, nil
+			return true, verifyChecksum(batches)
 		}
 		head.replaces = batches.Pos()
 		if !c.beginsBeforeStart(s, h) {
@@ -79,14 +97,14 @@ func (c *copier) removeDeleted() error {
 		}
 		head.replaces += int64(h.Size())
 		live, header, err := c.withoutDeleted(batches)
-		head.batches = live
-		head.base = min(header.BaseOffset, c.Start)
+		isNeedless := isEmpty(&header) && c.result.Cleaned && !isLastOfProducer(c.producers.LastRecords(), &header)
+		if !isNeedless || head.replaces == s.size { // the last batch may be the end of the log
+			head.batches = live
+			head.base = min(header.BaseOffset, c.Start)
+		}
 		return false, err
 	})
-	if err != nil {
-		return err
-	}
-	return c.replaceHead(s, head)
+	return head, err
 }
 
 // backdateEmpty gives empty batches the time of the newest record in their segment, if they would hide later segments.

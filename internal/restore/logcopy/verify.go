@@ -14,6 +14,7 @@ import (
 
 // sequence follows the offsets of a segment's batches.
 type sequence struct {
+	start   int64 // the log start offset
 	next    int64 // the offset after the last batch
 	hasGaps bool  // whether offsets are missing between the batches
 }
@@ -23,7 +24,9 @@ func (q *sequence) add(h *batch.Header) error {
 	if h.BaseOffset < q.next {
 		return batch.ErrOffsetOrder
 	}
-	q.hasGaps = q.hasGaps || h.LeastOffset() > q.next || h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
+	lacksRecords := h.Magic == batch.Magic && h.Count <= h.LastOffsetDelta
+	lacksOnlyDeleted := h.NextOffset()-int64(h.Count) == q.start // as after an earlier restore
+	q.hasGaps = q.hasGaps || h.LeastOffset() > q.next || lacksRecords && !lacksOnlyDeleted
 	q.next = h.NextOffset()
 	return nil
 }
@@ -49,7 +52,7 @@ func (c *copier) verifyCopy(ctx context.Context, i int) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	batches := batch.NewScanner(f, 0, size)
-	offsets := sequence{next: from.Base}
+	offsets := sequence{next: from.Base, start: c.Start}
 	for batches.Next() {
 		bytes, err := batches.Batch()
 		if err := errors.Join(err, ctx.Err()); err != nil {

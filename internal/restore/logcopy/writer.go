@@ -33,6 +33,8 @@ type Result struct {
 	Start, End int64
 	// LastBase is the base offset of the last segment that Copy has written.
 	LastBase int64
+	// Cleaned is set if a cleaner may have left gaps in a log that Copy has written.
+	Cleaned bool
 	// LeaderEpoch and ProducerID are the highest that were seen. Producer IDs from Unassigned on don't count.
 	LeaderEpoch int32
 	ProducerID  int64

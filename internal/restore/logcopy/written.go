@@ -223,8 +223,10 @@ func (w *writer) scanWhile(s *writtenSegment, from int64, visit func(*batch.Scan
 
 func visitBatches(batches *batch.Scanner, end int64, visit func(*batch.Scanner) (more bool, _ error)) error {
 	for batches.Next() {
-		if err := verifyEmpty(batches); err != nil {
-			return err
+		if isEmpty(batches.Header()) {
+			if err := verifyChecksum(batches); err != nil {
+				return err
+			}
 		}
 		if more, err := visit(batches); err != nil || !more {
 			return err
@@ -236,11 +238,8 @@ func visitBatches(batches *batch.Scanner, end int64, visit func(*batch.Scanner) 
 	return batches.Err()
 }
 
-// verifyEmpty verifies the checksum of a batch that seems to have no records. Dropping or rewriting it must not hide damage.
-func verifyEmpty(batches *batch.Scanner) error {
-	if !isEmpty(batches.Header()) {
-		return nil
-	}
+// verifyChecksum is for a batch that may be dropped or rewritten because of its header. That must not hide damage.
+func verifyChecksum(batches *batch.Scanner) error {
 	b, err := batches.Batch()
 	if err == nil && !batch.VerifyCRC(b, batches.Header()) {
 		return &batch.CorruptionError{Segment: -1, Position: batches.Pos(), Cause: batch.ErrCRC}
