@@ -46,7 +46,9 @@ func (c *copier) withoutDeleted(batches *batch.Scanner) ([]byte, batch.Header, e
 		return nil, batch.Header{}, err
 	}
 	isLive := func(r *batch.Record) bool { return r.Offset >= c.Start }
-	b, _, err = new(batch.Filter).Append(nil, b, &batch.Retention{Keep: isLive, KeepEmpty: true, Horizon: index.NoTimestamp})
+	retention := batch.Retention{Keep: isLive, KeepEmpty: true, Horizon: index.NoTimestamp}
+	var filter batch.Filter
+	b, _, err = filter.Append(nil, b, &retention)
 	if err != nil {
 		return nil, batch.Header{}, err
 	}
