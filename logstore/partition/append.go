@@ -22,7 +22,18 @@ func (p *Log) AppendBatches(data []byte, batches []segment.Batch, now int64) (in
 		done, err = p.appendLocked(data, batches, now, func() {})
 		return err
 	})
+	if done > 0 {
+		p.noteRecord()
+	}
 	return done, err
+}
+
+// noteRecord is called after records were appended.
+func (p *Log) noteRecord() {
+	if !p.gotRecord.Load() && p.Shared.AfterFirstRecord != nil {
+		p.Shared.AfterFirstRecord(p)
+		p.gotRecord.Store(true)
+	}
 }
 
 // appending calls a function with mu held, and then syncs the log if flush.messages says so. Others append during that

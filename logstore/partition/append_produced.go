@@ -31,6 +31,9 @@ func (p *Log) AppendProduced(h *batch.Header, marker *txn.Marker, data []byte, b
 		info, err = p.appendProducedLocked(h, marker, data, batches, now)
 		return err
 	})
+	if err == nil && !info.Duplicate && !h.Attributes.Control() {
+		p.noteRecord()
+	}
 	return info, err
 }
 

@@ -30,6 +30,9 @@ type Env struct {
 	// BeforeAppend, if not nil, is called before each append to a log, until it has succeeded for that log. No lock of
 	// the log is held. Its error is that of the append.
 	BeforeAppend func(*Log) error
+	// AfterFirstRecord, if not nil, is called when a log has got its first record since it was opened. The markers of
+	// transactions don't count. No lock of the log is held.
+	AfterFirstRecord func(*Log)
 	// WentOffline, if not nil, is called when one of our own logs goes offline.
 	WentOffline func()
 

@@ -112,6 +112,8 @@ type opening struct {
 	openedEnd              int64 // the end offset then
 	// admitted is set once Env.BeforeAppend has succeeded.
 	admitted atomic.Bool
+	// gotRecord is set once Env.AfterFirstRecord has returned.
+	gotRecord atomic.Bool
 	// lost has the offsets that were missing at the end.
 	lost atomic.Pointer[OffsetRange]
 }
