@@ -87,7 +87,9 @@ func (c *catalog) describe(name string) (t Topic, ok bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	record, parts := c.topics[name], c.partitions[name]
-	return Topic{Name: name, ID: record.ID, Partitions: slices.Sorted(maps.Keys(parts)), Config: maps.Clone(record.Config)}, len(parts) > 0
+	t = Topic{Name: name, ID: record.ID, Partitions: slices.Sorted(maps.Keys(parts)), Config: maps.Clone(record.Config)}
+	t.CleanupWaits = record.CleanupWaits
+	return t, len(parts) > 0
 }
 
 // partition returns a partition, or nil.

@@ -16,12 +16,9 @@ func (s *Store) Cleaner() *clean.Counters { return s.cleaner.Counters() }
 
 // Compact cleans the logs of all compacted topics now, each as Partition.Compact does. It returns
 // ErrReadOnly if the store can't be written. If some logs can't be cleaned, it cleans the others
-// and returns the errors.
+// and returns the errors. It ends Topic.CleanupWaits.
 func (s *Store) Compact(ctx context.Context) (clean.Summary, error) {
-	if err := s.checkWritable(); err != nil {
-		return clean.Summary{}, err
-	}
-	return s.cleaner.Compact(ctx)
+	return s.CompactTopics(ctx, func(string) bool { return true })
 }
 
 // CompactTopics is like Compact, for the topics that has selects.
@@ -29,11 +26,16 @@ func (s *Store) CompactTopics(ctx context.Context, has func(topic string) bool) 
 	if err := s.checkWritable(); err != nil {
 		return clean.Summary{}, err
 	}
-	var logs []*clean.Compactor
+	s.endWaitsOf(has)
+	return s.cleaner.CompactOnly(ctx, s.compactors(has))
+}
+
+// compactors returns those of the topics that has selects.
+func (s *Store) compactors(has func(topic string) bool) (logs []*clean.Compactor) {
 	for _, p := range s.selectPartitions(has) {
 		logs = append(logs, p.Compactor)
 	}
-	return s.cleaner.CompactOnly(ctx, logs)
+	return logs
 }
 
 // LastCompaction returns the result of the last call of Compact, or nil.
@@ -41,19 +43,14 @@ func (s *Store) LastCompaction() *clean.Summary { return s.cleaner.Last() }
 
 // newCleaner returns the store's cleaner.
 func (s *Store) newCleaner() *clean.Cleaner {
-	return clean.New(clean.Store{Env: s.logs, Logs: func() []*clean.Compactor {
-		var logs []*clean.Compactor
-		for _, p := range s.Partitions() {
-			logs = append(logs, p.Compactor)
-		}
-		return logs
-	}}, s.opts.Config)
+	logs := func() []*clean.Compactor { return s.compactors(func(string) bool { return true }) }
+	return clean.New(clean.Store{Env: s.logs, Logs: logs}, s.opts.Config)
 }
 
 // startCleaner starts cleaning dirty logs in the background, unless the configuration disables it.
 func (s *Store) startCleaner() {
-	if c := s.opts.Config; c.Get(config.CleanerEnable) == "true" && c.Number(config.CleanerThreads) > 0 {
-		s.removeEvery(config.CleanerBackoff, func() { s.cleaner.CleanDirty(context.Background()) })
+	if c := s.serverConfig(); c.Get(config.CleanerEnable) == "true" && c.Number(config.CleanerThreads) > 0 {
+		s.removeEvery(config.CleanerBackoff, func() { s.cleaner.CleanDirtyOf(context.Background(), s.compactors(s.mayCleanUp)) })
 	}
 }
 

@@ -107,7 +107,9 @@ func (s *Store) openDirs() error {
 	if err := s.recordAdopted(); err != nil {
 		return fmt.Errorf("adopt: %w", err)
 	}
-	marker, err := encodeMarker(s.catalog.records())
+	s.beginWaits()
+	s.limitSavedPolicy()
+	marker, err := s.encodeMarker(s.catalog.records())
 	for _, d := range s.dirs {
 		if err == nil {
 			err = d.Claim(marker)
@@ -139,8 +141,10 @@ func (s *Store) lockDirs(isNew bool) error {
 		if d.New != isNew {
 			continue
 		}
-		s.noteRestored(d)
-		err := d.Lock()
+		err := s.noteRestored(d)
+		if err == nil {
+			err = d.Lock()
+		}
 		if err == nil {
 			err = s.readDir(d)
 		}
@@ -153,12 +157,18 @@ func (s *Store) lockDirs(isNew bool) error {
 
 // readDir reads the marker and checkpoint files of a log directory.
 func (s *Store) readDir(d *logdir.Dir) error {
-	topics, err := d.ReadTopics()
+	marker, err := d.ReadMarker()
 	if d.Own && err != nil {
 		return err
 	}
 	s.conditions.Report(s.log, slog.LevelWarn, "the topics' configuration in "+location.Show(d.Path)+" can't be read", err)
-	for name, record := range topics {
+	if err == nil {
+		s.recallProperties(d, marker.Properties)
+	}
+	if err := s.recognizeCopy(d, &marker); err != nil {
+		return err
+	}
+	for name, record := range marker.Topics {
 		old, _ := s.catalog.record(name)
 		if d.Own && old.Deleting {
 			record.Deleting = true // a crash came before all directories had recorded the deletion
@@ -270,17 +280,21 @@ func createCacheDir(d disk.FS, cache string) error {
 }
 
 // encodeMarker returns the content of the marker file for topics.
-func encodeMarker(topics map[string]layout.Topic) ([]byte, error) {
-	return (&layout.StoreMetadata{Version: layout.MarkerVersion, Topics: topics}).Encode()
+func (s *Store) encodeMarker(topics map[string]layout.Topic) ([]byte, error) {
+	marker := layout.StoreMetadata{Version: layout.MarkerVersion, Topics: topics, Properties: s.properties.Load().toSave, WasCopy: s.wasCopy}
+	return marker.Encode()
 }
 
 // writeMarkers writes the marker files of all log directories.
 func (s *Store) writeMarkers(topics map[string]layout.Topic) error {
-	marker, err := encodeMarker(topics)
+	marker, err := s.encodeMarker(topics)
 	for _, d := range s.dirs {
 		if err == nil {
 			err = d.WriteMarker(marker)
 		}
+	}
+	if err == nil {
+		s.markersOutdated.Store(false)
 	}
 	return err
 }

@@ -23,7 +23,7 @@ func (s *Store) recentlyFull() bool { return slices.ContainsFunc(s.dirs, (*logdi
 // retainIfFull applies retention in the background if a disk is full, because writers can't wait for the next check.
 func (s *Store) retainIfFull() {
 	if !s.opts.ByHand && s.recentlyFull() {
-		s.background.Go(func() { _, _ = s.ApplyRetention() }) // which logs errors
+		s.background.Go(s.retainUnasked)
 	}
 }
 

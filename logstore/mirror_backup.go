@@ -89,7 +89,7 @@ func (m *Mirror) prepareBackup(name, dir string, fill func(*Mirror) error) error
 	record.Aside, record.Dirs = "", nil
 	topics := backup.s.catalog.records()
 	topics[name] = record
-	marker, err := encodeMarker(topics)
+	marker, err := m.s.encodeMarker(topics)
 	if err != nil {
 		return err
 	}

@@ -40,11 +40,11 @@ type Options struct {
 	// recover them. Partition.Ready tells when a partition can be used.
 	Background bool
 	// ByHand disables the store's periodic tasks, such as retention and compaction. Only calls of
-	// ApplyRetention and Compact delete records. Set it if a program opens a store briefly and without its
-	// usual Config. The defaults might delete records that Config keeps.
+	// ApplyRetention and Compact delete records. Set it if a program opens a store briefly.
 	ByHand bool
 
 	// Config has settings of Kafka's server.properties. Open returns ErrInvalidConfig if one is invalid.
+	// The store remembers those that keep records longer than the defaults do, until they are given again.
 	Config config.Server
 	// Compression compresses new batches in topics whose compression.type is producer.
 	Compression batch.Codec

@@ -54,8 +54,10 @@ type RootContent struct {
 // directories, it merges their checkpoints.
 func (s *Store) RootFile(name string) (f RootContent, err error) {
 	switch {
-	case name == layout.MarkerFile && len(s.dirs) > 1:
-		return s.mergedMarker()
+	case name == layout.MarkerFile && !s.IsMirror():
+		f, err = s.mergedMarker()
+		f.Content = markAsCopy(f.Content)
+		return f, err
 	case name == layout.MarkerFile, name == layout.MetaPropertiesFile, name == layout.MirrorFile, name == layout.ClusterFile, name == layout.MirrorStatusFile,
 		name == layout.ProducersFile:
 		return s.readRootFile(s.dirs[0], name)
@@ -147,7 +149,7 @@ func (s *Store) mergedCheckpoint(name string) (RootContent, error) {
 // where a copy of the mounted files has them.
 func (s *Store) mergedMarker() (RootContent, error) {
 	f, err := s.readRootFile(s.dirs[0], layout.MarkerFile)
-	if err != nil || !s.Writable() {
+	if err != nil || !s.Writable() || len(s.dirs) == 1 && !s.markersOutdated.Load() {
 		return f, err
 	}
 	topics := s.catalog.records()
@@ -156,7 +158,7 @@ func (s *Store) mergedMarker() (RootContent, error) {
 		record.Removing, record.Dirs = 0, slices.Repeat([]string{s.dirs[0].ID}, int(record.Partitions))
 		topics[name] = record
 	}
-	f.Content, err = encodeMarker(topics)
+	f.Content, err = s.encodeMarker(topics)
 	return f, err
 }
 

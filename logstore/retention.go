@@ -49,13 +49,23 @@ func (s *Store) LastRetention() *RetentionPass { return s.lastRetention.Load() }
 // ApplyRetention deletes the segments that the topics' configuration no longer keeps. The store also
 // does that every log.retention.check.interval.ms (LogManager.cleanupLogs). ApplyRetention returns
 // ErrReadOnly if the store can't be written. If it fails for some logs, it continues with the others and
-// returns the errors.
+// returns the errors. It ends Topic.CleanupWaits.
 func (s *Store) ApplyRetention() (RetentionPass, error) {
 	return s.ApplyRetentionToTopics(func(string) bool { return true })
 }
 
 // ApplyRetentionToTopics is like ApplyRetention, for the topics that has selects.
 func (s *Store) ApplyRetentionToTopics(has func(topic string) bool) (RetentionPass, error) {
+	s.endWaitsOf(has)
+	return s.retain(has)
+}
+
+// retainUnasked applies retention to the topics that don't wait.
+func (s *Store) retainUnasked() {
+	_, _ = s.retain(s.mayCleanUp) // which logs errors
+}
+
+func (s *Store) retain(has func(topic string) bool) (RetentionPass, error) {
 	if err := s.checkWritable(); err != nil {
 		return RetentionPass{}, err
 	}

@@ -38,7 +38,8 @@ func (s *Store) load() error {
 		if err := s.repairTopics(); err != nil {
 			return err
 		}
-		if err := s.renumberRestored(); err != nil {
+		s.renumberRestored()
+		if err := s.finishCopies(); err != nil {
 			return err
 		}
 	} else {
@@ -127,12 +128,14 @@ func (s *Store) repairTopics() error {
 			s.drop([]*Partition{p})
 		}
 	}
+	s.beginWaits() // also for the topics that the marker file of a copy lacks
 	err := s.writeMarkers(s.catalog.records())
+	s.markersOutdated.Store(err != nil && s.mirror == nil)
 	for _, d := range s.dirs {
 		err = errors.Join(err, d.WriteCleaned())
 	}
 	if partition.IsFull(err) {
-		s.log.Warn("topics that were found can't be recorded yet, the next change of a topic will record them", slog.Any("cause", err))
+		s.log.Warn("topics that were found and server properties can't be recorded yet, trying again later", slog.Any("cause", err))
 		return nil
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -41,6 +42,14 @@ type Store struct {
 	dirs    []*logdir.Dir // either all are our own, or none
 	catalog *catalog
 	mirror  *Mirror // nil unless OpenMirror has opened the store
+
+	// properties adds the remembered server properties to opts.Config, which has only the given ones.
+	properties atomic.Pointer[serverProperties]
+	// copies has the log directories that Open has found to be new copies. wasCopy is set if one ever lacked its lock file.
+	copies  []*logdir.Dir
+	wasCopy bool
+	// markersOutdated is set while the store goes on with something that it couldn't write to the marker files.
+	markersOutdated atomic.Bool
 
 	// numbering is held while a partition is added to a topic or deleted from it, and the offsets
 	// committed for it are deleted. Otherwise, they might apply to a later partition with that number.
@@ -84,13 +93,13 @@ func Open(dirs []string, opts Options) (*Store, error) {
 	if err := config.ValidateServer(opts.Config); err != nil {
 		return nil, err
 	}
-	opts.Config = opts.Config.InMilliseconds()
 	s := newStore(opts)
 	if err := s.open(dirs); err != nil {
 		return nil, err
 	}
 	if s.Writable() {
-		s.removeEvery(config.RetentionCheck, func() { _, _ = s.ApplyRetention() }) // which logs errors
+		s.removeEvery(config.RetentionCheck, s.retainUnasked)
+		s.every(config.FlushCheckpoint, s.retryMarkers)
 		s.startCleaner()
 	}
 	return s, nil
@@ -112,6 +121,9 @@ func (s *Store) open(dirs []string) error {
 	}
 	for _, warning := range s.AdoptionWarnings() {
 		s.log.Warn(warning)
+	}
+	for _, notice := range s.Notices() {
+		s.log.Info(notice)
 	}
 	s.background.Go(s.syncRolled)
 	if s.Writable() {
@@ -136,12 +148,15 @@ func newStore(opts Options) *Store {
 	if opts.KeyMemory == 0 {
 		opts.KeyMemory = 64 << 20
 	}
+	given := maps.Clone(opts.Config)
+	opts.Config = given.InMilliseconds()
 	s := &Store{
 		opts: opts, log: opts.Log, catalog: newCatalog(), doubts: map[string][]string{},
 		views:  view.NewOptions(),
 		rolled: newRolledLogs(), offline: make(chan struct{}),
 		tasks: locks.NewTurn[locks.StoreMeasuring](),
 	}
+	s.properties.Store(newProperties(given, nil))
 	s.logs = &partition.Env{
 		Segments: segment.NewShared(opts.Disk, opts.Clock, segment.Limits{
 			Files: opts.MaxOpenFiles, Indexes: opts.IndexMemory, Decoded: opts.DecodedMemory, Budget: opts.DecodeBudget,
@@ -158,6 +173,7 @@ func newStore(opts Options) *Store {
 	s.cleaner = s.newCleaner()
 	s.groups = newGroups(s)
 	s.logs.BeforeAppend = s.groups.BeforeAppend
+	s.logs.AfterFirstRecord = s.afterFirstRecord
 	return s
 }
 

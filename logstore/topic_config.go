@@ -13,7 +13,7 @@ import (
 
 // configure makes partitions of a topic use the topic's own configuration and the store's.
 func (s *Store) configure(settings map[string]string, parts ...*Partition) {
-	effective := config.NewTopic(s.opts.Config, settings, s.opts.Compression)
+	effective := config.NewTopic(s.serverConfig(), settings, s.opts.Compression)
 	effective.Partitioner = s.opts.Partitioner
 	if s.mirror != nil {
 		s.mirror.adjust(&effective)
@@ -64,11 +64,11 @@ func (s *Store) EffectiveConfig(topic string) (map[string]config.Value, error) {
 	if !s.dirs[0].Marked() {
 		return nil, nil
 	}
-	return config.Effective(s.opts.Config, record.Config), nil
+	return config.Effective(s.serverConfig(), record.Config), nil
 }
 
 // TopicDefaults returns the store's configuration, which applies to the keys that a topic doesn't set.
-func (s *Store) TopicDefaults() config.Server { return maps.Clone(s.opts.Config) }
+func (s *Store) TopicDefaults() config.Server { return maps.Clone(s.serverConfig()) }
 
 // AlterTopic replaces the configuration that was set for a topic and makes it durable. The new
 // configuration applies to later appends. AlterTopic returns ErrUnknownTopic, ErrInvalidConfig,
@@ -118,6 +118,9 @@ func (s *Store) alterTopic(name string, change func(map[string]string) map[strin
 	s.configure(record.Config, s.catalog.partitionsOf(name)...)
 	s.catalog.afterChange.Call()
 	s.log.Info("topic configured", slog.String("topic", name), slog.Any("config", record.Config))
+	if record.CleanupWaits {
+		s.log.Warn("the store is a copy, so the topic's retention and compaction wait for a record or for klogfs clean", slog.String("topic", name))
+	}
 	s.retainIfFull()
 	return nil
 }

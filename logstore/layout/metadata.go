@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"klogfs/internal/kafka/naming"
+	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore/config"
 	"klogfs/logstore/disk"
 )
@@ -39,6 +40,12 @@ const (
 type StoreMetadata struct {
 	Version int              `json:"version"`
 	Topics  map[string]Topic `json:"topics"`
+	// Properties has the server properties that keep records longer than the defaults do.
+	Properties config.Server `json:"properties,omitempty"`
+	// Copy is set in a copy of a mount's raw/, until a store has opened it and set CleanupWaits for all topics.
+	Copy bool `json:"copy,omitempty"`
+	// WasCopy is set by a store whose directory began as a copy.
+	WasCopy bool `json:"wasCopy,omitempty"`
 }
 
 // Topic is the metadata of a topic.
@@ -53,6 +60,8 @@ type Topic struct {
 	Config map[string]string `json:"config,omitempty"`
 	// FormerRetention has what the topic of a mirror had instead of the retention in Config, in the last days.
 	FormerRetention []Retention `json:"formerRetention,omitempty"`
+	// CleanupWaits is set while retention and compaction leave the topic alone, because it is in a copy of a store.
+	CleanupWaits bool `json:"cleanupWaits,omitempty"`
 	// Deleting is set while the topic is being deleted, until its directories are gone.
 	Deleting bool `json:"deleting,omitempty"`
 	// Removing is the number of partitions being deleted. Their numbers follow those of the
@@ -129,12 +138,17 @@ func ParseUUID(s string) (id [16]byte) { return naming.ParseUUID(s) }
 type markerDocument struct {
 	Version int               `json:"version"`
 	Topics  map[string]*Topic `json:"topics"`
+	// Only the first document has the other fields.
+	Properties config.Server `json:"properties,omitempty"`
+	Copy       bool          `json:"copy,omitempty"`
+	WasCopy    bool          `json:"wasCopy,omitempty"`
 }
 
 // ParseStoreMetadata decodes and validates the content of MarkerFile. It ignores a last line that a
 // crash has left incomplete.
 func ParseStoreMetadata(file []byte) (*StoreMetadata, error) {
 	m := &StoreMetadata{Version: MarkerVersion, Topics: map[string]Topic{}}
+	file = bytes.TrimPrefix(file, []byte("\ufeff")) // from an editor
 	documents := json.NewDecoder(bytes.NewReader(file))
 	for {
 		read := documents.InputOffset()
@@ -147,6 +161,14 @@ func ParseStoreMetadata(file []byte) (*StoreMetadata, error) {
 			return nil, fmt.Errorf("parse %s: %w", MarkerFile, err)
 		case next.Version != MarkerVersion:
 			return nil, fmt.Errorf("%s has version %d, this klogfs knows %d", MarkerFile, next.Version, MarkerVersion)
+		}
+		if read == 0 {
+			if err := remembered.Validate(next.Properties); err != nil {
+				return nil, fmt.Errorf("%s: %w: correct or remove that property in the file", MarkerFile, err)
+			}
+			m.Properties = next.Properties
+			m.Copy = next.Copy
+			m.WasCopy = next.WasCopy
 		}
 		if err := m.apply(next.Topics); err != nil {
 			return nil, fmt.Errorf("%s: %w", MarkerFile, err)
@@ -204,7 +226,7 @@ func (m *StoreMetadata) Encode() ([]byte, error) {
 // EncodeChanges returns the line to append to MarkerFile when the records of topics change. The record of
 // a deleted topic is nil.
 func EncodeChanges(changed map[string]*Topic) ([]byte, error) {
-	line, err := json.Marshal(markerDocument{MarkerVersion, changed})
+	line, err := json.Marshal(markerDocument{Version: MarkerVersion, Topics: changed})
 	return append(line, '\n'), err
 }
 

@@ -90,17 +90,23 @@ func (d *Dir) Unlock() error {
 // ReadTopics returns the topics in the marker file. A broker's directory has no such file and no
 // topics.
 func (d *Dir) ReadTopics() (map[string]layout.Topic, error) {
+	marker, err := d.ReadMarker()
+	return marker.Topics, err
+}
+
+// ReadMarker is like ReadTopics, but returns all that the marker file has.
+func (d *Dir) ReadMarker() (layout.StoreMetadata, error) {
 	file, err := layout.ReadFile(d.disk, filepath.Join(d.Path, layout.MarkerFile))
 	if err != nil {
-		return nil, layout.IgnoreMissing(err)
+		return layout.StoreMetadata{}, layout.IgnoreMissing(err)
 	}
 	m, err := layout.ParseStoreMetadata(file)
 	if err != nil {
-		return nil, err
+		return layout.StoreMetadata{}, err
 	}
 	d.marked.Store(true)
 	d.reserve.markerBytes.Store(int64(len(file)))
-	return m.Topics, nil
+	return *m, nil
 }
 
 // WriteMarker replaces the marker file.

@@ -1,0 +1,99 @@
+package logstore
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+
+	"klogfs/internal/kafka/properties"
+	"klogfs/internal/logstore/remembered"
+	"klogfs/logstore/config"
+	"klogfs/logstore/logdir"
+)
+
+// serverProperties are those that a store was opened with, and those that its marker files remember. They are immutable:
+// new ones replace them.
+type serverProperties struct {
+	// given is Options.Config in the user's units.
+	given config.Server
+	// found has what each log directory remembered. They differ after a crash during a start, or if one is new.
+	found map[*logdir.Dir]config.Server
+	// saved is what they remembered together, and toSave what they must remember from now on.
+	saved, toSave config.Server
+	// effective is what applies, in milliseconds.
+	effective config.Server
+}
+
+func newProperties(given config.Server, found map[*logdir.Dir]config.Server) *serverProperties {
+	saved := remembered.Longest(slices.Collect(maps.Values(found))...)
+	all := remembered.Without(saved, given)
+	maps.Copy(all, given)
+	return &serverProperties{given: given, found: found, saved: saved, toSave: remembered.Longest(all), effective: all.InMilliseconds()}
+}
+
+// serverConfig returns the server properties that apply. The caller must not change them.
+func (s *Store) serverConfig() config.Server { return s.properties.Load().effective }
+
+// recallProperties applies the properties in the marker file of a log directory.
+func (s *Store) recallProperties(d *logdir.Dir, saved config.Server) {
+	old := s.properties.Load()
+	if maps.Equal(old.found[d], saved) {
+		return
+	}
+	found := map[*logdir.Dir]config.Server{}
+	maps.Copy(found, old.found)
+	found[d] = saved
+	s.properties.Store(newProperties(old.given, found))
+	if d.Own { // no log is open yet
+		s.logs.Expiration = s.serverConfig().Number(config.ProducerIDExpiration)
+	}
+	for name, record := range s.catalog.records() {
+		s.configure(record.Config, s.catalog.partitionsOf(name)...)
+	}
+}
+
+// limitSavedPolicy keeps a single command from turning on compaction for good. It may be meant for one topic, and at the
+// next start, the cleaner would delete records of the others. So the store remembers only that the policy lacks delete.
+func (s *Store) limitSavedPolicy() {
+	const key = "log.cleanup.policy"
+	p := *s.properties.Load()
+	if !s.opts.ByHand || !properties.Compacts(p.toSave[key]) || properties.Compacts(p.saved[key]) {
+		return
+	}
+	for _, record := range s.catalog.records() {
+		if _, hasOwn := record.Config["cleanup.policy"]; !hasOwn {
+			p.toSave = maps.Clone(p.toSave)
+			p.toSave[key] = ""
+			s.properties.Store(&p)
+			return
+		}
+	}
+}
+
+// propertyNotices tells which properties apply although they weren't given, and which no longer do.
+func (s *Store) propertyNotices() (notices []string) {
+	p := s.properties.Load()
+	if recalled := remembered.Without(p.saved, p.given); len(recalled) > 0 {
+		notices = append(notices, "remembered from an earlier start, until given again: "+remembered.Text(recalled))
+	}
+	if !s.Writable() {
+		return notices
+	}
+	if forgotten := remembered.Without(p.saved, p.toSave); len(forgotten) > 0 {
+		notices = append(notices, "replaced by a value that keeps less, and no longer remembered: "+remembered.Text(forgotten))
+	}
+	if s.markersOutdated.Load() && !maps.Equal(p.saved, p.toSave) {
+		notices = append(notices, "warning: the disk is too full to remember the server properties: give them again at the next start")
+	}
+	return notices
+}
+
+// retryMarkers writes the marker files if they lack the server properties or the end of a wait.
+func (s *Store) retryMarkers() {
+	if !s.markersOutdated.Load() {
+		return
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.conditions.Report(s.log, slog.LevelWarn, "the store's settings can't be saved", s.writeMarkers(s.catalog.records()))
+}
