@@ -5,6 +5,7 @@ import (
 
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
+	"klogfs/internal/logstore/remembered"
 	"klogfs/logstore"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/metalog"
@@ -50,6 +51,7 @@ func Logs(store *logstore.Store) (logs []*partition.Log) {
 	return logs
 }
 
+// readMarker returns the recorded topics. Their settings include what a store remembers for all topics.
 func readMarker(store *logstore.Store) (map[string]layout.Topic, error) {
 	file, err := store.RootFile(layout.MarkerFile)
 	if err != nil {
@@ -58,6 +60,12 @@ func readMarker(store *logstore.Store) (map[string]layout.Topic, error) {
 	marker, err := layout.ParseStoreMetadata(file.Content)
 	if err != nil {
 		return nil, err
+	}
+	for name, record := range marker.Topics {
+		if len(marker.Properties) > 0 && !coordinator.IsStateTopic(name) {
+			record.Config = remembered.ForTopic(marker.Properties, record.Config)
+			marker.Topics[name] = record
+		}
 	}
 	return marker.Topics, nil
 }
