@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/source"
+	"klogfs/internal/source/local"
 	"klogfs/internal/source/tree"
 	"klogfs/logstore"
 	"klogfs/logstore/clean"
@@ -112,6 +113,9 @@ func (p pass) action(c *cli.Context) error {
 	opts := source.Options{Options: logstore.Options{Config: config, MustExist: true}}
 	err = withSource(c, from, opts, func(s source.Source) (err error) {
 		done, err = runPass(c, s, topics)
+		if dirs, ok := s.(*local.Store); ok {
+			announceNotices(c, dirs.Store)
+		}
 		return err
 	})
 	if err != nil {

@@ -83,6 +83,7 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, err
 	}
 	store := opened.(*local.Store).Store
+	announceNotices(c, store)
 	announceNew(c.App.ErrWriter, store)
 	announceStopped(c, opened.(*local.Store).Can.Mirror)
 	if c.String("log-file") != "" || c.Bool("syslog") { // otherwise the log has shown them
@@ -104,6 +105,13 @@ func openLogDirsToMount(c *cli.Context, from open.Address, opts logstore.Options
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
+}
+
+// announceNotices tells what a store remembers, and whether it is a copy.
+func announceNotices(c *cli.Context, store *logstore.Store) {
+	for _, notice := range store.Notices() {
+		note(c, "%s", notice)
+	}
 }
 
 // announceStopped tells the age of a mirror that doesn't run. read is nil for other log directories.

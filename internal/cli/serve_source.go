@@ -59,7 +59,14 @@ func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (sourc
 		return nil, err
 	}
 	stored, err := open.Stored(dirs, c.String("state-dir"), opts)
-	return stored, hintCreate(err, dirs)
+	if err != nil {
+		return nil, hintCreate(err, dirs)
+	}
+	if writer := stored.Writer(); writer != nil {
+		store, _ := writer.Opened()
+		announceNotices(c, store)
+	}
+	return stored, nil
 }
 
 // openStoredBucket opens a backup in a bucket, and follows its mirror.

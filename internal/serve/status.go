@@ -87,6 +87,8 @@ type Status struct {
 	Offline []string `json:"offline,omitzero"`
 	// DiskFull lists the log directories whose disks have no room for records.
 	DiskFull []string `json:"diskFull,omitzero"`
+	// CleanupWaits is as in the status of a mount.
+	CleanupWaits *tree.CleanupWaits `json:"cleanupWaits,omitzero"`
 	// CorruptBatches is the number of damaged batches that were found since the start.
 	CorruptBatches int `json:"corruptBatches"`
 	activity.Endpoint
@@ -101,6 +103,10 @@ func (s *Server) Status() Status {
 	}
 	st.Addresses = s.Addresses()
 	st.Registry = s.RegistryURL()
+	if s.writer != nil {
+		store, _ := s.writer.Opened()
+		st.CleanupWaits = tree.CleanupWaitsOf(store)
+	}
 	for _, t := range topics {
 		st.Partitions += len(t.Logs)
 		for i, log := range t.Logs {

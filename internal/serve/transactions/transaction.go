@@ -19,6 +19,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
+	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
 
@@ -96,7 +97,18 @@ func (t *transaction) due() time.Time {
 	case t.isDecided():
 		return time.Time{}
 	}
-	return time.UnixMilli(t.state.Updated + t.c.config.Number(config.TransactionalIDExpiration))
+	expiry := time.UnixMilli(t.state.Updated + t.c.config.Number(config.TransactionalIDExpiration))
+	if now := time.Now(); !now.Before(expiry) && t.c.keepsIdleIDs() {
+		const recheck = 10 * time.Minute
+		return now.Add(recheck)
+	}
+	return expiry
+}
+
+// keepsIdleIDs reports whether the store is a copy that has only been read. All IDs of an old backup are idle.
+func (c *Coordinator) keepsIdleIDs() bool {
+	topic, err := c.store.Topic(layout.TransactionsTopic)
+	return err == nil && topic.CleanupWaits
 }
 
 // fire aborts a transaction that has timed out, completes one that is decided, or forgets an idle ID.

@@ -181,6 +181,27 @@ func TestIdleIDsExpire(t *testing.T) {
 	}
 }
 
+// A copy keeps its idle IDs until it is used.
+func TestCopyKeepsIdleIDs(t *testing.T) {
+	s := open(t, t.TempDir(), config.Server{})
+	s.must(s.End(s.begin("idle"), true))
+	s.halt()
+	s.must(os.Remove(filepath.Join(s.dir, ".lock")))
+	s = open(t, s.dir, config.Server{config.TransactionalIDExpiration: "1"})
+	for _, want := range []int{1, 0} {
+		for _, idle := range s.all() {
+			idle.mu.Lock()
+			idle.state.Updated = 0
+			idle.mu.Unlock()
+			idle.fire()
+		}
+		if len(s.IDs()) != want {
+			t.Fatalf("the IDs are %v, want %d", s.IDs(), want)
+		}
+		teststore.Produce(t, teststore.Partition(t, s.store, "a-0"), "new")
+	}
+}
+
 func TestMemoryIsLimited(t *testing.T) {
 	s := open(t, t.TempDir(), config.Server{})
 	p := s.begin("p")

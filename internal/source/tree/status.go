@@ -42,6 +42,8 @@ type Status struct {
 	Measuring []Measurement `json:"measuring,omitempty"`
 	// Ignored lists the entries of the log directories that the mount doesn't show.
 	Ignored []logstore.Ignored `json:"ignored"`
+	// CleanupWaits is set in a copy of a store, while some topics have no retention and compaction.
+	CleanupWaits *CleanupWaits `json:"cleanupWaits,omitempty"`
 	// Retention is the last retention pass.
 	Retention *logstore.RetentionPass `json:"retention,omitempty"`
 	// Compaction is the last compaction that was requested.
@@ -52,6 +54,25 @@ type Status struct {
 	Cluster *Cluster `json:"cluster,omitempty"`
 	// Listen is set if the mount also serves Kafka's clients.
 	Listen *Listening `json:"listen,omitempty"`
+}
+
+// CleanupWaits describes the topics whose retention and compaction wait.
+type CleanupWaits struct {
+	// Count is their number, and Topics has the first ten.
+	Count  int      `json:"count"`
+	Topics []string `json:"topics"`
+	Reason string   `json:"reason"`
+}
+
+// CleanupWaitsOf returns the waits of a store, or nil if it has none.
+func CleanupWaitsOf(store *logstore.Store) *CleanupWaits {
+	const most = 10
+	const reason = "this store is a copy: retention and compaction wait until a topic gets a record, or until klogfs clean or compact"
+	topics := store.WaitingTopics()
+	if len(topics) == 0 {
+		return nil
+	}
+	return &CleanupWaits{Count: len(topics), Topics: topics[:min(len(topics), most)], Reason: reason}
 }
 
 // Listening describes where Kafka's clients connect, and those that have.
