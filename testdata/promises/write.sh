@@ -10,9 +10,10 @@ case $#:${1:-} in
 2:transactions) test=TestTransactionsGoOn ;;
 2:groups) test=TestMembersGoOn ;;
 2:serve) test=TestServedGroupsGoOn ;;
+2:copy) test=TestCopiesKeepRecords ;;
 2:restore) test=TestRestoresGoOn ;;
 *)
-	echo "usage: $0 store|mirror|bucket|aside|transactions|groups|serve|restore COMMIT" >&2
+	echo "usage: $0 store|mirror|bucket|aside|transactions|groups|serve|copy|restore COMMIT" >&2
 	exit 2
 	;;
 esac

@@ -52,6 +52,8 @@ var (
 	groupsFormat = format{"groups", "data/klogfs.json", layout.MarkerVersion}
 	// serveFormat is the state directory of klogfs serve.
 	serveFormat = format{"serve", "state/*/klogfs.json", layout.MarkerVersion}
+	// copyFormat is a store that remembers server properties, a copy of its raw/, and a copy that was opened.
+	copyFormat = format{"copy", "data/klogfs.json", layout.MarkerVersion}
 	// restoreFormat is an interrupted restore into a running cluster.
 	restoreFormat = format{"restore", journalPattern, replay.JournalVersion}
 )
@@ -68,7 +70,8 @@ var longAgo = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // TestEveryFormatVersionHasArchives fails if a version was raised without new archives.
 func TestEveryFormatVersionHasArchives(t *testing.T) {
-	for _, f := range []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, serveFormat, restoreFormat} {
+	all := []format{storeFormat, mirrorFormat, bucketFormat, asideFormat, transactionsFormat, groupsFormat, serveFormat, copyFormat, restoreFormat}
+	for _, f := range all {
 		for version := 1; version <= f.version; version++ {
 			for ending := range endings {
 				if pattern := fmt.Sprintf("%s-%d-*-%s", f.name, version, ending); len(archives(t, pattern)) == 0 {
