@@ -35,6 +35,10 @@ func (h *writeHandle) checkPlacement() {
 	opts := h.n.m.routerOptions(reader, topic, h.n.Path(nil), func() context.Context { return h.request })
 	opts.HasPartition = isPartition
 	opts.Insists = isPartition
+	opts.IsCompacted = func() bool {
+		to, isKnown := h.n.to.(produce.Target)
+		return isKnown && to.Config().Compact
+	}
 	opts.Later = h.look.Check
 	lines.SetRouter(placement.New(opts))
 }

@@ -18,14 +18,15 @@ var placementAdvice = placement.Advice{
 }
 
 // newRouter returns the router for a load.
-func newRouter(ctx context.Context, s source.Source, newest *recent.Reader, look *recent.Look, opts *Options) *placement.Router {
+func newRouter(ctx context.Context, s source.Source, newest *recent.Reader, to *topic, opts *Options) *placement.Router {
 	return placement.New(placement.Options{
 		Topic:         opts.Topic,
 		Partitioner:   s.Info().Partitioner,
 		KeepPartition: opts.KeepPartition,
 		HasPartition:  opts.Partition != nil,
 		Insists:       opts.Force,
-		Later:         look.Check,
+		IsCompacted:   func() bool { return to.config.Compact },
+		Later:         to.look.Check,
 		Advice:        placementAdvice,
 		Warn:          func(message, detail string) { opts.Warn(message + ": " + detail) },
 		Recent:        func(since time.Time) ([]recent.Record, error) { return newest.Records(ctx, opts.Topic, since) },

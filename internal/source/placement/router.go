@@ -30,6 +30,8 @@ type Options struct {
 	HasPartition bool
 	// Insists takes a tombstone with a warning, although its key lacks the schema ID of the topic's keys.
 	Insists bool
+	// IsCompacted reports whether the topic is known to be compacted.
+	IsCompacted func() bool
 	// Later calls a function with the newest records in the background, as recent.Look does.
 	Later func(check func([]recent.Record))
 	// Recent returns the newest records of the topic, as recent.Reader does.
@@ -134,10 +136,10 @@ func (r *Router) checkMove(key, named []byte, chosen, partitions int) {
 }
 
 // CheckKey must be called before a record with a key goes to the partition that the partitioner chooses. It warns if the
-// topic's newest records contradict that, and returns ErrMissesKey for a tombstone, unless the user has chosen the partitioner.
+// topic's records contradict that. It returns ErrMissesKey for a tombstone in a compacted topic whose keys another
+// partitioner has placed, unless the user has chosen the partitioner.
 func (r *Router) CheckKey(isTombstone bool, partitions int) error {
-	isChosen := r.opts.Partitioner != partitioner.Partitioner{}
-	if isTombstone && !isChosen {
+	if isTombstone {
 		return r.checkTombstone(partitions)
 	}
 	if r.keyChecked.Load() {
@@ -146,21 +148,27 @@ func (r *Router) CheckKey(isTombstone bool, partitions int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.keyChecked.Load() {
-		r.checkFirstKey(partitions, isChosen)
+		r.checkFirstKey(partitions)
 		r.keyChecked.Store(true)
 	}
 	return nil
 }
 
 // checkFirstKey only warns. The caller must hold mu.
-func (r *Router) checkFirstKey(partitions int, isChosen bool) {
+func (r *Router) checkFirstKey(partitions int) {
 	records, err := r.opts.Recent(time.Time{})
 	r.found = judge(records, r.opts.Partitioner, partitions)
 	switch {
 	case r.found.misplaced > 0:
-		r.opts.Warn("keys go to other partitions than before", r.found.explain(&r.opts))
-	case errors.Is(err, recent.ErrNoAnswer) && r.found.keys == 0 && !isChosen: // a slow cluster may still take the records
-		r.opts.Warn("the partitioner is not checked", fmt.Sprintf("can't read the newest records of %s: %v; if its other producers don't use %s, %s NAME",
-			r.opts.Topic, err, r.opts.Partitioner, r.opts.Advice.Partitioner))
+		r.opts.Warn("keys go to other partitions than before", r.found.explain(&r.opts, "newest"))
+	case errors.Is(err, recent.ErrNoAnswer) && r.found.keys == 0 && !r.hasChosenPartitioner(): // a slow cluster may still take the records
+		r.opts.Warn("the partitioner is not checked", r.explainUnread(err))
 	}
+}
+
+func (r *Router) hasChosenPartitioner() bool { return r.opts.Partitioner != partitioner.Partitioner{} }
+
+func (r *Router) explainUnread(cause error) string {
+	return fmt.Sprintf("can't read the newest records of %s: %v; if its other producers don't use %s, %s NAME",
+		r.opts.Topic, cause, r.opts.Partitioner, r.opts.Advice.Partitioner)
 }

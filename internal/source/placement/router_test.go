@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,10 +41,12 @@ func erased(records []recent.Record) []recent.Record {
 
 // fakeTopic counts how often a router reads it, and keeps the warnings.
 type fakeTopic struct {
-	records  []recent.Record
-	oldest   []recent.Record
-	err      error
-	reads    int
+	records []recent.Record
+	oldest  []recent.Record
+	err     error
+	reads   int
+	// deletes is set if the topic isn't compacted.
+	deletes  bool
 	warnings []string
 }
 
@@ -56,32 +59,52 @@ func (f *fakeTopic) router(p partitioner.Partitioner) *Router {
 			f.reads++
 			return f.records, f.err
 		},
-		Oldest: func() []recent.Record { return f.oldest },
+		Oldest:      func() []recent.Record { return f.oldest },
+		IsCompacted: func() bool { return !f.deletes },
 	})
 }
 
-// A tombstone is refused if any of the newest keys is misplaced, with the most likely cause.
+// A tombstone is refused only in a compacted topic whose keys nearly all fit another partitioner. Other misplaced keys
+// cause a warning. Both name the most likely cause.
 func TestVerdicts(t *testing.T) {
 	java := written(t, "murmur2", 50, partitions)
+	kcat := written(t, "consistent", 50, partitions)
+	var heartbeats []recent.Record
+	for n := range partitions {
+		heartbeats = append(heartbeats, recent.Record{Key: []byte("heartbeat"), Partition: n})
+	}
 	for name, test := range map[string]struct {
-		records []recent.Record
-		want    string
+		records   []recent.Record
+		isForeign bool
+		want      string
 	}{
-		"empty":                   {nil, ""},
-		"no keys":                 {[]recent.Record{{Partition: 1}, {Partition: 2}}, ""},
-		"Java":                    {java, ""},
-		"librdkafka":              {written(t, "consistent", 50, partitions), "fits: use consistent_random"},
-		"Sarama":                  {written(t, "fnv1a", 50, partitions), "fits: use fnv1a_random"},
-		"two clients":             {slices.Concat(java, written(t, "fnv1a", 20, partitions)), "fits: use fnv1a_random"},
-		"grown":                   {written(t, "murmur2", 50, 4), "probably had 4 partitions"},
-		"round robin":             {written(t, "random", 50, partitions), "no known partitioner fits"},
-		"only tombstones":         {erased(written(t, "consistent", 50, partitions)), "fits: use consistent_random"},
-		"tombstones to mend keys": {slices.Concat(java, erased(written(t, "random", 50, partitions))), ""},
+		"empty":                     {nil, false, ""},
+		"no keys":                   {[]recent.Record{{Partition: 1}, {Partition: 2}}, false, ""},
+		"Java":                      {java, false, ""},
+		"Java and heartbeats":       {slices.Concat(java, heartbeats), false, "no known partitioner fits"},
+		"librdkafka":                {kcat, true, "fits: use consistent_random"},
+		"librdkafka and heartbeats": {slices.Concat(kcat, heartbeats), true, "fits: use consistent_random"},
+		"few keys":                  {kcat[:3], false, "fits: use consistent_random"},
+		"Sarama":                    {written(t, "fnv1a", 50, partitions), true, "fits: use fnv1a_random"},
+		"two clients":               {slices.Concat(java, written(t, "fnv1a", 20, partitions)), false, "fits: use fnv1a_random"},
+		"grown":                     {written(t, "murmur2", 50, 4), false, "probably had 4 partitions"},
+		"round robin":               {written(t, "random", 50, partitions), false, "no known partitioner fits"},
+		"only tombstones":           {erased(slices.Clone(kcat)), true, "fits: use consistent_random"},
+		"tombstones to mend keys":   {slices.Concat(java, erased(written(t, "random", 50, partitions))), false, ""},
 	} {
-		topic := &fakeTopic{records: test.records}
-		err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
-		if errors.Is(err, ErrMissesKey) != (test.want != "") || !strings.Contains(fmt.Sprint(err), test.want) {
-			t.Errorf("%s: got %v, want %q", name, err, test.want)
+		for _, deletes := range []bool{false, true} {
+			topic := &fakeTopic{records: test.records, deletes: deletes}
+			err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
+			if errors.Is(err, ErrMissesKey) != (test.isForeign && !deletes) {
+				t.Errorf("%s, compacted %v: got %v", name, !deletes, err)
+			}
+			said := strings.Join(topic.warnings, "")
+			if err != nil {
+				said = err.Error()
+			}
+			if !strings.Contains(said, test.want) || test.want == "" && said != "" {
+				t.Errorf("%s, compacted %v: got %q, want %q", name, !deletes, said, test.want)
+			}
 		}
 	}
 }
@@ -102,41 +125,37 @@ func TestVerdictLasts(t *testing.T) {
 	}
 }
 
-// If the topic can't be read, a tombstone has to wait until it can, unless the user has chosen a partitioner.
+// If the topic can't be read, a tombstone gets a warning. An interrupted check is made again.
 func TestTopicCantBeRead(t *testing.T) {
-	topic := &fakeTopic{err: errors.New("no answer")}
+	topic := &fakeTopic{err: context.Canceled}
+	r := topic.router(partitioner.Partitioner{})
+	if err := r.CheckKey(true, partitions); !errors.Is(err, context.Canceled) {
+		t.Errorf("at a signal: %v", err)
+	}
+	topic.err = recent.ErrNoAnswer
+	if err := r.CheckKey(true, partitions); err != nil || len(topic.warnings) != 1 {
+		t.Errorf("got %v and the warnings %q", err, topic.warnings)
+	}
+}
+
+// Misplaced old keys cause a warning, also if the user has chosen the partitioner.
+func TestOldestKeys(t *testing.T) {
 	chosen, err := partitioner.Parse("murmur2_random")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := topic.router(partitioner.Partitioner{})
-	if err := errors.Join(r.CheckKey(false, partitions), topic.router(chosen).CheckKey(true, partitions)); err != nil {
-		t.Error(err)
-	}
-	if err := r.CheckKey(true, partitions); !errors.Is(err, ErrMissesKey) {
-		t.Errorf("during the outage: %v", err)
-	}
-	topic.err = nil
-	if err := r.CheckKey(true, partitions); err != nil {
-		t.Errorf("after the outage: %v", err)
-	}
-}
-
-// The oldest keys cause a warning only if another family of clients wrote them.
-func TestOldestKeys(t *testing.T) {
-	for name, test := range map[string]struct {
-		oldest   []recent.Record
-		warnings int
-	}{
-		"Java":        {written(t, "murmur2", 50, partitions), 0},
-		"grown":       {written(t, "murmur2", 50, 4), 0},
-		"round robin": {written(t, "random", 50, partitions), 0},
-		"librdkafka":  {written(t, "consistent", 50, partitions), 1},
+	for want, oldest := range map[string][]recent.Record{
+		"[]":                          written(t, "murmur2", 50, partitions),
+		"probably had 4 partitions":   written(t, "murmur2", 50, 4),
+		"has got more partitions":     written(t, "murmur2", 20, 1),
+		"fits: use consistent_random": written(t, "consistent", 50, partitions),
 	} {
-		topic := &fakeTopic{records: written(t, "murmur2", 50, partitions), oldest: test.oldest}
-		err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
-		if err != nil || len(topic.warnings) != test.warnings {
-			t.Errorf("%s: got %v and the warnings %q", name, err, topic.warnings)
+		for _, p := range []partitioner.Partitioner{{}, chosen} {
+			topic := &fakeTopic{records: written(t, "murmur2", 50, partitions), oldest: oldest}
+			err := topic.router(p).CheckKey(true, partitions)
+			if err != nil || !strings.Contains(fmt.Sprint(topic.warnings), want) {
+				t.Errorf("got %v and the warnings %q, want %q", err, topic.warnings, want)
+			}
 		}
 	}
 }

@@ -1,8 +1,13 @@
 package placement
 
-import "fmt"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
 
-// checkTombstone returns ErrMissesKey unless the topic's newest keys are where the default partitioner puts them.
+// checkTombstone judges the first tombstone, and gives the later ones the same answer.
 func (r *Router) checkTombstone(partitions int) error {
 	if r.tombstoneChecked.Load() {
 		return r.refusal
@@ -14,37 +19,45 @@ func (r *Router) checkTombstone(partitions int) error {
 	}
 	found, err := r.judgeAgain(partitions)
 	switch {
+	case errors.Is(err, context.Canceled): // an interrupted write may be repeated
+		return err
+	case found.isForeign && !r.hasChosenPartitioner() && r.opts.IsCompacted():
+		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts, "newest"))
 	case found.misplaced > 0:
-		r.refusal = fmt.Errorf("%w: %s", ErrMissesKey, found.explain(&r.opts))
-	case err != nil && found.keys == 0: // the next write tries again
-		return fmt.Errorf("%w: can't read the newest records of %s to check the partitioner: %s; try again, or %s %s",
-			ErrMissesKey, r.opts.Topic, err.Error(), r.opts.Advice.Partitioner, r.opts.Partitioner)
+		r.opts.Warn(ErrMissesKey.Error(), found.explain(&r.opts, "newest")+findRest)
 	case found.keys > 0:
 		r.checkOldest(partitions)
+	case err != nil:
+		r.opts.Warn(ErrMissesKey.Error(), r.explainUnread(err))
 	}
 	r.tombstoneChecked.Store(true)
 	return r.refusal
 }
 
-// judgeAgain doesn't go by what a mount remembers, which may be from before another client wrote the keys.
+const findRest = "; klogfs cat --latest names the keys that stay"
+
+// judgeAgain doesn't go by what a mount remembers, which may be from before another client wrote the keys. But the
+// writer's own values must not hide what it has found at its first key.
 func (r *Router) judgeAgain(partitions int) (verdict, error) {
-	if r.found.misplaced > 0 {
+	if r.found.isForeign {
 		return r.found, nil
 	}
-	records, err := r.opts.Recent(r.begun)
-	return judge(records, r.opts.Partitioner, partitions), err
+	since := r.begun
+	if r.hasChosenPartitioner() { // nothing is refused then, so no writer has to wait long
+		since = time.Time{}
+	}
+	records, err := r.opts.Recent(since)
+	found := judge(records, r.opts.Partitioner, partitions)
+	if found.misplaced == 0 && r.found.misplaced > 0 {
+		return r.found, err
+	}
+	return found, err
 }
 
-// checkOldest warns if another family of clients wrote the oldest keys. The newest ones may be klogfs's own, from an earlier run.
+// checkOldest warns if the oldest keys were written before the topic grew, or by another family of clients.
 func (r *Router) checkOldest(partitions int) {
-	const enough = 8
 	old := judge(r.opts.Oldest(), r.opts.Partitioner, partitions)
-	if old.misplaced < enough || old.fitting == nil {
-		return
+	if old.misplaced > 0 {
+		r.opts.Warn("a tombstone may miss an old key", old.explain(&r.opts, "oldest")+findRest)
 	}
-	other := families[old.fitting[0]]
-	r.opts.Warn("a tombstone may miss an old key", fmt.Sprintf("the newest keys of %s are where %s puts them, "+
-		"but the oldest fit %s, the default of %s; "+
-		"klogfs cat --latest names the keys that stay; to erase those too, %s %[3]s",
-		r.opts.Topic, r.opts.Partitioner, other.name, other.clients, r.opts.Advice.Partitioner))
 }

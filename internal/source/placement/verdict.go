@@ -16,30 +16,38 @@ var families = []struct{ name, clients string }{
 	{"fnv1a_random", "Sarama"},
 }
 
+// Fewer keys than these can fit a partitioner by chance.
+const (
+	enoughKeys      = 8
+	enoughMisplaced = 4
+)
+
 // A verdict tells whether the keys of some records are where a partitioner puts them.
 type verdict struct {
 	keys, misplaced int
 	// fitting has the indexes of the families that explain the keys.
 	fitting []int
+	// isForeign is set if one of these explains nearly all keys, and they are too many for chance.
+	isForeign bool
 	// formerPartitions is a smaller number of partitions with which the partitioner explains them, or 0.
 	formerPartitions int
 }
 
 func judge(records []recent.Record, p partitioner.Partitioner, partitions int) verdict {
 	keys := witnesses(records)
-	misplaced := slices.DeleteFunc(slices.Clone(keys), func(r recent.Record) bool { return fits(r, p, partitions) })
+	misplaced := misplacedBy(p, keys, partitions)
 	v := verdict{keys: len(keys), misplaced: len(misplaced)}
 	if v.misplaced == 0 {
 		return v
 	}
-	v.fitting = fittingFamilies(keys, partitions)
+	v.fitting = fittingFamilies(keys, partitions, v.misplaced)
+	v.isForeign = v.fitting != nil && v.keys >= enoughKeys && v.misplaced >= enoughMisplaced
 	if v.fitting == nil {
 		v.formerPartitions = formerPartitions(misplaced, p, partitions)
 	}
-	// With two partitioners at work, the other one explains the misplaced keys. A few of these could be chance.
-	const enough = 4
-	if v.fitting == nil && v.formerPartitions == 0 && v.misplaced >= enough {
-		v.fitting = fittingFamilies(misplaced, partitions)
+	// With two partitioners at work, the other one explains the misplaced keys.
+	if v.fitting == nil && v.formerPartitions == 0 && v.misplaced >= enoughMisplaced {
+		v.fitting = fittingFamilies(misplaced, partitions, v.misplaced)
 	}
 	return v
 }
@@ -73,10 +81,16 @@ func allFit(keys []recent.Record, p partitioner.Partitioner, partitions int) boo
 	return !slices.ContainsFunc(keys, func(r recent.Record) bool { return !fits(r, p, partitions) })
 }
 
-func fittingFamilies(keys []recent.Record, partitions int) (fitting []int) {
+func misplacedBy(p partitioner.Partitioner, keys []recent.Record, partitions int) []recent.Record {
+	return slices.DeleteFunc(slices.Clone(keys), func(r recent.Record) bool { return fits(r, p, partitions) })
+}
+
+// fittingFamilies returns the families that explain nine of ten keys, and misplace fewer than the writer's partitioner.
+func fittingFamilies(keys []recent.Record, partitions, misplaced int) (fitting []int) {
+	most := min(len(keys)/10, misplaced-1)
 	for i, family := range families {
 		p, err := partitioner.Parse(family.name)
-		if err == nil && allFit(keys, p, partitions) {
+		if err == nil && len(misplacedBy(p, keys, partitions)) <= most {
 			fitting = append(fitting, i)
 		}
 	}
@@ -86,8 +100,7 @@ func fittingFamilies(keys []recent.Record, partitions int) (fitting []int) {
 // formerPartitions returns the number of partitions that a topic probably had before it grew, or 0. With one partition,
 // all partitioners agree, so that is no evidence.
 func formerPartitions(keys []recent.Record, p partitioner.Partitioner, partitions int) int {
-	const enough = 8
-	for n := partitions - 1; n > 1 && len(keys) >= enough; n-- {
+	for n := partitions - 1; n > 1 && len(keys) >= enoughKeys; n-- {
 		if allFit(keys, p, n) {
 			return n
 		}
@@ -95,11 +108,11 @@ func formerPartitions(keys []recent.Record, p partitioner.Partitioner, partition
 	return 0
 }
 
-// explain says what is wrong, and what to do.
-func (v verdict) explain(opts *Options) string {
-	fact := fmt.Sprintf("%d of the %d newest keys of %s are not where %s puts them", v.misplaced, v.keys, opts.Topic, opts.Partitioner)
+// explain says what is wrong, and what to do. age is "newest" or "oldest".
+func (v verdict) explain(opts *Options, age string) string {
+	fact := fmt.Sprintf("%d of the %d %s keys of %s are not where %s puts them", v.misplaced, v.keys, age, opts.Topic, opts.Partitioner)
 	if v.keys == 1 {
-		fact = fmt.Sprintf("the newest key of %s is not where %s puts it", opts.Topic, opts.Partitioner)
+		fact = fmt.Sprintf("the %s key of %s is not where %s puts it", age, opts.Topic, opts.Partitioner)
 	}
 	if v.fitting != nil {
 		var names []string
@@ -108,9 +121,9 @@ func (v verdict) explain(opts *Options) string {
 		}
 		return fmt.Sprintf("%s; %s fits: %s %s", fact, strings.Join(names, " or "), opts.Advice.Partitioner, families[v.fitting[0]].name)
 	}
-	cause := "no known partitioner fits, so the topic has grown, or its producers choose the partitions"
+	cause := "no known partitioner fits, so the topic has got more partitions, or its producers choose them"
 	if v.formerPartitions > 0 {
 		cause = fmt.Sprintf("it probably had %d partitions when they were written", v.formerPartitions)
 	}
-	return fmt.Sprintf("%s; %s: %s, or to insist, %s %s", fact, cause, opts.Advice.Partition, opts.Advice.Partitioner, opts.Partitioner)
+	return fmt.Sprintf("%s; %s: %s", fact, cause, opts.Advice.Partition)
 }

@@ -36,13 +36,13 @@ func (r *logReader) start(ctx context.Context) (int64, error) {
 	return r.log.LogStartOffset(ctx)
 }
 
-// readStart reads the first records of the log.
+// readStart reads the first keys of the log. After compaction, they may be far from its start offset.
 func (r *logReader) readStart(ctx context.Context) error {
 	start, err := r.start(ctx)
 	if err != nil {
 		return err
 	}
-	_, err = r.read(ctx, start, min(start+firstOffsets, r.log.End))
+	_, err = r.read(ctx, start, r.log.End, &picked{keepsFirst: true})
 	return err
 }
 
@@ -56,17 +56,17 @@ func (r *logReader) readBack(ctx context.Context, depth int64) error {
 		return err
 	}
 	from := max(start, r.log.End-depth)
-	isWhole, err := r.read(ctx, from, r.log.End-r.depth)
+	isWhole, err := r.read(ctx, from, r.log.End-r.depth, &picked{keepsAll: r.depth == 0})
 	r.depth = depth
 	r.hasMore = isWhole && from > start && depth < mostOffsets
 	return err
 }
 
-// read keeps the last records between two offsets. It gives up if they are large.
-func (r *logReader) read(ctx context.Context, from, to int64) (isWhole bool, _ error) {
+// read keeps some records between two offsets. It gives up if they are large.
+func (r *logReader) read(ctx context.Context, from, to int64, kept *picked) (isWhole bool, _ error) {
 	d := batch.NewDecodingFor(ctx)
 	defer d.Release()
-	kept := &tail{partition: int(r.log.Partition), keepsAll: r.depth == 0}
+	kept.partition = int(r.log.Partition)
 	defer r.keep(kept)
 	only := logstore.Everything()
 	only.From = from
@@ -80,7 +80,7 @@ func (r *logReader) read(ctx context.Context, from, to int64) (isWhole bool, _ e
 			if err == nil {
 				err = kept.add(records, only)
 			}
-			if err != nil {
+			if err != nil || kept.isComplete() {
 				return false, err
 			}
 		}
@@ -90,7 +90,7 @@ func (r *logReader) read(ctx context.Context, from, to int64) (isWhole bool, _ e
 	return only.From >= only.To, nil
 }
 
-func (r *logReader) keep(t *tail) {
+func (r *logReader) keep(t *picked) {
 	if r.keys == nil {
 		r.keys = map[string]bool{}
 	}
@@ -102,18 +102,28 @@ func (r *logReader) keep(t *tail) {
 	r.records = append(t.records, r.records...)
 }
 
-// tail has the last records of one step.
-type tail struct {
+// picked has the records that one step keeps.
+type picked struct {
 	partition int
 	// keepsAll is set for the first step. The others look only for different keys with values.
 	keepsAll bool
-	records  []Record
-	keyBytes int
+	// keepsFirst keeps the first records instead of the last.
+	keepsFirst bool
+	seen       int
+	records    []Record
+	keyBytes   int
 }
 
-func (t *tail) add(records *batch.Records, only logstore.Selection) error {
+// isComplete reports whether a step that keeps the first records has read enough.
+func (t *picked) isComplete() bool {
+	const mostSeen = 1024
+	return t.keepsFirst && (len(t.records) == firstOffsets || t.seen == mostSeen)
+}
+
+func (t *picked) add(records *batch.Records, only logstore.Selection) error {
 	var r batch.Record
-	for more := records.Find(only.From, &r); more && r.Offset < only.To; more = records.Next(&r) {
+	for more := records.Find(only.From, &r); more && r.Offset < only.To && !t.isComplete(); more = records.Next(&r) {
+		t.seen++
 		if !t.keepsAll && (r.Key == nil || r.Value == nil || t.has(r.Key)) {
 			continue
 		}
@@ -139,6 +149,6 @@ func hasKeyHeader(r *batch.Record) bool {
 	return false
 }
 
-func (t *tail) has(key []byte) bool {
+func (t *picked) has(key []byte) bool {
 	return slices.ContainsFunc(t.records, func(r Record) bool { return bytes.Equal(r.Key, key) })
 }

@@ -74,7 +74,7 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 	return r.find(ctx, name, since, search{needsKeys: true})
 }
 
-// Oldest is like Records, for the first records of a topic. It returns those that it can read in a short time.
+// Oldest is like Records, for the first keys of a topic. It returns those that it can read in a short time.
 func (r *Reader) Oldest(ctx context.Context, name string) []Record {
 	records, _ := r.find(ctx, name, time.Time{}, search{wantsOldest: true})
 	return records

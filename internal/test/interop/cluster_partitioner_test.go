@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,8 +12,8 @@ import (
 	"klogfs/internal/test/fixture"
 )
 
-// checksPartitioner gives a topic keys in the wrong partition. A user who may read it is stopped from sending a tombstone. One
-// who may only write gets neither an error nor a warning.
+// checksPartitioner gives a topic keys in the wrong partition. A user who may read it gets a warning for a tombstone. One
+// who may only write gets none.
 func (s *secureBroker) checksPartitioner(t *testing.T) {
 	const topic = "misplaced"
 	c := newKafkaClient(t, s.Addr())
@@ -29,24 +28,20 @@ func (s *secureBroker) checksPartitioner(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tombstone")
 	fixture.WriteFile(t, file, []byte(tombstone))
 
-	for user, code := range map[string]int{"application": 1, "only-writes": 0} {
+	for user, mayRead := range map[string]bool{"application": true, "only-writes": false} {
 		m := s.newMount(t, "SASL_PLAINTEXT", securePlain(user))
 		direct := []string{"--command-config", s.configFile(t, securePlain(user)), "kafka://" + s.addrs["SASL_PLAINTEXT"]}
 		for _, source := range [][]string{direct, {m.point}} {
-			_, messages := runProgram(t, code, klogfsBinary(t), slices.Concat([]string{"produce", "--format", "tsv"}, source, []string{topic, file})...)
-			if code == 0 {
+			_, messages := runProgram(t, 0, klogfsBinary(t), slices.Concat([]string{"produce", "--format", "tsv"}, source, []string{topic, file})...)
+			if !mayRead {
 				checkEqual(t, "messages", []byte(messages), nil)
 			} else {
 				secureCheckLine(t, messages, "a tombstone may miss its key", "no known partitioner fits")
 			}
 		}
-		if name := "topics/" + topic + "/write.tsv"; code == 0 {
-			m.mustEcho(name, tombstone)
-		} else {
-			m.checkRefused(m.echo(name, tombstone), syscall.EINVAL, "a tombstone may miss its key")
-		}
+		m.mustEcho("topics/"+topic+"/write.tsv", tombstone)
 	}
-	if got, err := c.sumOfEnds(topic); err != nil || got != int64(len(records))+3 {
-		t.Errorf("the topic has %d records, want the 3 tombstones of one user more than %d: %v", got, len(records), err)
+	if got, err := c.sumOfEnds(topic); err != nil || got != int64(len(records))+6 {
+		t.Errorf("the topic has %d records, want 6 tombstones more than %d: %v", got, len(records), err)
 	}
 }
