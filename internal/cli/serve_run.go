@@ -87,7 +87,7 @@ func (s *serving) run() error {
 		return err
 	}
 	err = s.listenAndServe(ctx)
-	if err != nil && s.logOutput != s.c.App.ErrWriter {
+	if err != nil && !daemon.ShowsErrors(s.c.App.ErrWriter, s.logOutput) {
 		s.log.Error("stopped with errors", slog.Any("cause", err))
 	}
 	daemon.FlushLog(s.log)

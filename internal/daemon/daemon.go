@@ -21,6 +21,9 @@ import (
 // MountedPrefix starts the line that a mount prints to standard error once it is mounted.
 const MountedPrefix = "klogfs: mounted on "
 
+// NoSyslog is the line that a daemon without a log file prints on a machine without syslog.
+const NoSyslog = "klogfs: syslog isn't running, so errors will not be logged from now on: use --log-file FILE to log them"
+
 // daemonVariable is in the environment of the process that Start starts. Names that begin with KLOGFS_ stand for flags.
 const daemonVariable = "_KLOGFS_IN_BACKGROUND"
 
@@ -67,8 +70,13 @@ func Detach(stderr, out io.Writer, log *slog.Logger) {
 	if _, err := unix.Setsid(); err != nil {
 		log.Warn("process not detached from its terminal", slog.Any("cause", err))
 	}
-	if out == stderr {
-		fmt.Fprintln(stderr, "klogfs: errors will not be logged from now on: use --log-file FILE to log them")
+	background, ok := out.(*backgroundLog)
+	if !ok {
+		return
+	}
+	background.detached.Store(true)
+	if background.syslog == io.Discard {
+		fmt.Fprintln(stderr, NoSyslog)
 	}
 }
 

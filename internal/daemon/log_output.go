@@ -4,14 +4,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"log/syslog"
 	"os"
 	"runtime/debug"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
-
-	"klogfs/internal/base/lazy"
 )
 
 // logFile is the file of --log-file. If logrotate renames it, the next message creates a new one.
@@ -66,16 +63,49 @@ func (l *logFile) reopenLocked() error {
 	return old.Close()
 }
 
-// OpenLog returns the output for a log: a file if it has a name, else syslog or stderr.
-func OpenLog(name string, syslog bool, stderr io.Writer) (io.Writer, error) {
-	switch {
-	case name != "":
+// OpenLog returns the output for a log: a file if it has a name, else syslog if that is wanted or the process is in the
+// background, else stderr. A missing syslog is no reason to refuse a mount at boot.
+func OpenLog(name string, wantsSyslog bool, stderr io.Writer) (io.Writer, error) {
+	if name != "" {
 		file := &logFile{name: name}
 		return file, file.reopen()
-	case syslog:
-		return openSyslog(stderr), nil
 	}
+	if !wantsSyslog && !InBackground() {
+		return stderr, nil
+	}
+	system, err := openSyslog()
+	switch {
+	case err == nil && wantsSyslog:
+		return system, nil
+	case err == nil:
+		return &backgroundLog{terminal: stderr, syslog: system}, nil
+	case InBackground(): // Detach tells the user
+		return &backgroundLog{terminal: stderr, syslog: io.Discard}, nil
+	}
+	fmt.Fprintln(stderr, "klogfs: can't log to syslog: nothing listens on /dev/log")
 	return stderr, nil
+}
+
+// backgroundLog is the default output of a daemon. Until Detach, the terminal gets the warnings and errors, too.
+type backgroundLog struct {
+	terminal, syslog io.Writer
+	detached         atomic.Bool
+}
+
+// Write writes one message.
+func (l *backgroundLog) Write(b []byte) (int, error) {
+	if !l.detached.Load() && slices.Contains([]string{"WARN", "ERROR"}, levelOf(string(b))) {
+		fmt.Fprintf(l.terminal, "%s", b)
+	}
+	return l.syslog.Write(b)
+}
+
+// ShowsErrors reports whether stderr gets the errors that are logged to out.
+func ShowsErrors(stderr, out io.Writer) bool {
+	if l, ok := out.(*backgroundLog); ok {
+		return !l.detached.Load()
+	}
+	return out == stderr
 }
 
 // LogEnd logs how the mount ended.
@@ -88,39 +118,4 @@ func LogEnd(log *slog.Logger, out io.Writer, point string, err error) {
 		file.ended.Store(true)
 	}
 	log.Info("unmounted", slog.String("mountPoint", point))
-}
-
-// openSyslog returns a writer to the system's log. If no such log is running, it says so and returns stderr: that is no
-// reason to refuse a mount at boot.
-func openSyslog(stderr io.Writer) io.Writer {
-	w, err := syslog.New(syslog.LOG_DAEMON|syslog.LOG_INFO, "klogfs")
-	if err != nil {
-		fmt.Fprintln(stderr, "klogfs: can't log to syslog: nothing listens on /dev/log")
-		return stderr
-	}
-	return syslogWriter{w}
-}
-
-// syslogWriter sends each line as a message, with the severity of its level.
-type syslogWriter struct{ to *syslog.Writer }
-
-// levelOfLine matches the start of a line in both formats of --log-format.
-var levelOfLine = lazy.Regexp(`^(?:time=\S+ level=|{"time":"[^"]+","level":")(\w+)`)
-
-// Write sends whole lines.
-func (w syslogWriter) Write(b []byte) (int, error) {
-	for line := range strings.Lines(string(b)) {
-		send := w.to.Info
-		switch m := levelOfLine().FindStringSubmatch(line); {
-		case m == nil:
-		case m[1] == "ERROR":
-			send = w.to.Err
-		case m[1] == "WARN":
-			send = w.to.Warning
-		}
-		if err := send(line); err != nil {
-			return 0, err
-		}
-	}
-	return len(b), nil
 }

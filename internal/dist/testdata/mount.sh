@@ -42,6 +42,12 @@ await logged 'cut off' -t klogfs -p warning
 [ -z "$(logged 'topic created' -t klogfs -p warning)" ]
 umount /mnt/events
 
+# A daemon logs to syslog by default, and says nothing about that.
+klogfs mount --daemon /srv/events /mnt/events 2>&1 | sed '/^klogfs: mounted on/d' | diff /dev/null -
+mkdir /mnt/events/topics/by-daemon
+await logged 'topic created.*by-daemon' -t klogfs
+klogfs umount /mnt/events
+
 refused 1 'bogus: unknown mount option' mount -o bogus /mnt/events
 refused 32 'does not exist' mount -t fuse.klogfs /missing/store /mnt/bound
 
