@@ -32,21 +32,22 @@ func usage(format string, a ...any) error {
 func newApp(stdout, stderr io.Writer) *cli.App {
 	return &cli.App{
 		Name:      "klogfs",
-		Usage:     "look into Apache Kafka, back it up, or stand in for it",
+		Usage:     "Apache Kafka's log as a file system",
 		Version:   version(),
 		Writer:    stdout,
 		ErrWriter: stderr,
 		Commands: slices.Concat(
-			commandGroup("Look into Kafka", catCommand(), produceCommand(), topCommand(), mountCommand(), umountCommand(), followCommand()),
+			commandGroup("Topics as files", mountCommand(), umountCommand(), followCommand()),
+			commandGroup("Look into Kafka", catCommand(), produceCommand(), topCommand()),
 			commandGroup("Back it up", mirrorCommand(), checkCommand(), restoreCommand()),
 			commandGroup("Stand in for it", serveCommand(), healthCommand()),
 			commandGroup("Administer", topicCommand(), groupsCommand(), deleteRecordsCommand(), logDirsCommand()),
 			commandGroup("Maintain log directories", dumpLogCommand(), recoverCommand(), cleanCommand(), compactCommand(), warmCommand()),
 			commandGroup("Set up", completionCommand(), completeCommand(), manCommand(), versionCommand(), helpCommand()),
 		),
-		Description: `  klogfs cat kafka://broker:9092 orders --since -1h --grep tea
-  klogfs mirror --once kafka://broker:9092 /backup/kafka
-  klogfs serve --temporary -- make test
+		Description: `  klogfs mount --daemon /srv/klogfs /mnt/log && mkdir /mnt/log/topics/orders
+  echo tea >> /mnt/log/orders-0/write
+  grep tea /mnt/log/orders-0/time/-1h..
 
 Results go to standard output, and messages to standard error. Each command has its own --help.`,
 		Flags:                     []cli.Flag{cli.HelpFlag}, // the library adds it only with its own help command

@@ -31,7 +31,7 @@ import (
 func mountCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "mount",
-		Usage:     "mount a cluster, log directories or a backup as files",
+		Usage:     "mount log directories, a cluster or a backup as files",
 		ArgsUsage: "LOGDIR[,LOGDIR...]|kafka://HOST:PORT|" + bucketForm + " MOUNTPOINT",
 		Description: `  klogfs mount --daemon kafka://broker:9092 /mnt/kafka
   klogfs mount --read-only /var/lib/kafka/data /mnt/kafka

@@ -59,7 +59,7 @@ func monitoringFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "metrics-listen", Usage: "serve Prometheus metrics on `ADDRESS`, such as localhost:9308"},
 		&cli.StringFlag{Name: "log-file", Usage: "append log messages to `FILE`"},
-		boolFlag("syslog", "send log messages to syslog, as --daemon does, unless --log-file is given"),
+		boolFlag("syslog", "without --log-file, log to syslog, as --daemon does"),
 		&cli.StringFlag{Name: "log-level", Value: "info", Usage: "log from `LEVEL` up: debug, info, warn or error"},
 		&cli.StringFlag{Name: "log-format", Value: "text", Usage: "log in `FORMAT`: text or json"},
 	}

@@ -55,6 +55,7 @@ import (
 	"strings"
 	"testing"
 
+	"klogfs/internal/daemon"
 	"klogfs/internal/test/fixture"
 )
 
@@ -134,11 +135,14 @@ func (e Example) Check(stdout, stderr string) error {
 	if got == "" && e.Want != "" {
 		got = stderr
 	}
-	if !e.matches(got) {
+	if !e.matches(WithSyslog(got)) {
 		return fmt.Errorf("%s\nprints\n%.4000swant\n%s", e.Command, got, e.Want)
 	}
 	return nil
 }
+
+// WithSyslog returns an output as it is on a machine with syslog, which the pages assume.
+func WithSyslog(output string) string { return strings.ReplaceAll(output, daemon.NoSyslog+"\n", "") }
 
 func (e Example) matches(output string) bool {
 	var pattern strings.Builder

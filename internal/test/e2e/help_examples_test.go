@@ -44,7 +44,7 @@ var exampleNeeds = []struct{ pattern, command string }{
 	{`broker:9092|/backup/kafka|s3://`, "klogfs serve --daemon --pid-file cluster.pid --allow-delete --listen broker:9092 cluster"},
 	{`new:9092`, "klogfs serve --daemon --pid-file new.pid --create --listen new:9092 new"},
 	{`klogfs health`, "klogfs serve --daemon --pid-file health.pid data"},
-	{`/mnt/log`, "klogfs mount --daemon --allow-delete mounted /mnt/log"},
+	{`^(?:[^k]|klogfs [^m]).*/mnt/log`, "klogfs mount --daemon --allow-delete mounted /mnt/log"},
 	{`/backup/kafka`, "klogfs mirror --once kafka://broker:9092 /backup/kafka"},
 	{`^klogfs (?:[^m]|mount).*s3://backups/prod`, "klogfs mirror --once kafka://broker:9092 s3://backups/prod"},
 }
@@ -197,11 +197,15 @@ func TestHelpExamples(t *testing.T) {
 	}
 }
 
-// TestThreeJobs runs the commands on the first screen of README.md.
+// varying matches the ports, sizes and durations in the README, which differ from run to run.
+var varying = regexp.MustCompile(`127\.0\.0\.1:\d+|[\d.]+ \w?B in \S+`)
+
+// TestThreeJobs runs the commands without a mount in README.md.
 func TestThreeJobs(t *testing.T) {
 	t.Parallel()
 	files := writeExampleFiles(t)
-	for _, example := range console.Load(t, "README.md", "klogfs") {
+	for _, example := range console.Load(t, "README.md", "Three jobs without a mount") {
+		example.Want = varying.ReplaceAllString(example.Want, "…")
 		site := newExampleSite(t, files, example.Command)
 		if err := example.Check(site.run(example.Command), ""); err != nil {
 			t.Errorf("%s: %v", example.Command, err)

@@ -17,13 +17,6 @@ import (
 
 var update = flag.Bool("update", false, "rewrite docs/images/session.svg")
 
-// TestFirstSession runs the commands with a mount in README.md.
-func TestFirstSession(t *testing.T) {
-	t.Parallel()
-	require(t, "/dev/fuse", "bash", "jq")
-	runSession(t, ":", console.Load(t, "README.md", "Topics as files"))
-}
-
 // makeBrokerDir writes the log directory broker. Without its marker, a store is a broker's directory. TestPages in
 // internal/test/interop runs the recorded commands on the disk of a real broker, too.
 const makeBrokerDir = `klogfs mount --daemon broker log
@@ -79,7 +72,7 @@ func runSession(t *testing.T, setup string, examples []console.Example) []record
 		if err := example.Check(string(out), ""); err != nil {
 			t.Fatal(err)
 		}
-		steps = append(steps, recording.Step{Command: example.Command, Output: strings.ReplaceAll(string(out), dir, "/tmp")})
+		steps = append(steps, recording.Step{Command: example.Command, Output: strings.ReplaceAll(console.WithSyslog(string(out)), dir, "/tmp")})
 	}
 	return steps
 }
