@@ -28,6 +28,9 @@ func (p *Log) Replace(old []*segment.Segment, with *Replacement, outdated func()
 	if _, ok := findNeighbors(p.Segments(), old); !ok || outdated() {
 		return errors.Join(ErrReplaced, with.discard())
 	}
+	if err := with.advanceTimes(); err != nil {
+		p.Env.Log.Warn("can't set the time of a cleaned segment, rsync may skip it", slog.Int64("segment", old[0].Base), slog.Any("cause", err))
+	}
 	if err := with.keepAge(old); err != nil {
 		p.Env.Log.Warn("can't set the time of a cleaned segment, its retention begins again", slog.Int64("segment", old[0].Base), slog.Any("cause", err))
 	}

@@ -5,9 +5,37 @@ import (
 	"time"
 
 	"klogfs/internal/base/system"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/segment"
 )
+
+// advanceTimes gives each new file a later second than the file whose name it gets. Both may have the same size, and then rsync
+// would never copy the new one. The caller must hold the log's replaceMu.
+func (l *Replacement) advanceTimes() error {
+	if inbucket.Of(l.Log.Env) != nil {
+		return nil // passes are rare there
+	}
+	first := l.segs[0]
+	for _, suffix := range first.files {
+		if err := first.advanceTime(suffix); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *cleanedSegment) advanceTime(suffix string) error {
+	old, err := s.p.Env.Disk.Stat(s.path(suffix))
+	if err != nil {
+		return layout.IgnoreMissing(err)
+	}
+	fresh, err := s.p.Env.Disk.Stat(s.path(suffix) + layout.SuffixCleaned)
+	if err != nil || fresh.ModTime.Unix() > old.ModTime.Unix() {
+		return err
+	}
+	return s.setModTime(suffix, time.Unix(old.ModTime.Unix()+1, 0))
+}
 
 // keepAge sets the modification times of the new segments that have no timestamps. Retention and a broker's search by time
 // take these instead. Other segments keep their new times, so rsync copies them again. The caller must hold the log's replaceMu.
@@ -23,7 +51,7 @@ func (l *Replacement) keepAge(old []*segment.Segment) error {
 				return err
 			}
 		}
-		if err := s.setModTime(modified); err != nil {
+		if err := s.setModTime(layout.SuffixLog, modified); err != nil {
 			return err
 		}
 	}
@@ -62,9 +90,9 @@ type timeSetter interface {
 	SetModTime(name string, modified time.Time) error
 }
 
-// setModTime sets the modification time of the finished log file, if its disk can do that.
-func (s *cleanedSegment) setModTime(modified time.Time) error {
-	name := s.path(layout.SuffixLog) + layout.SuffixCleaned
+// setModTime sets the modification time of a finished file, if its disk can do that.
+func (s *cleanedSegment) setModTime(suffix string, modified time.Time) error {
+	name := s.path(suffix) + layout.SuffixCleaned
 	if d, ok := s.p.Env.Disk.(timeSetter); ok {
 		return d.SetModTime(name, modified)
 	}
