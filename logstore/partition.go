@@ -30,6 +30,8 @@ type Partition struct {
 
 	// listedEnd is one more than the end of the log when RawFiles last listed its files, 0 if it never did.
 	listedEnd atomic.Int64
+	// listedHashes has the segmentHashes of that listing.
+	listedHashes atomic.Value
 
 	// inode and topicID show whether a broker has created the partition again since its log directory was
 	// last listed: the inode number of the partition's directory, and the ID of its topic.
