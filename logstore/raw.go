@@ -17,10 +17,13 @@ import (
 )
 
 // RawFiles returns the files of the partition's directory as they should look on disk, sorted by
-// name.
+// name. For a store or a mirror, one of them is an empty file whose name lets package check tell whether a copy is complete.
 func (p *Partition) RawFiles() ([]raw.File, error) {
 	p.listedEnd.Store(p.log.EndOffset() + 1) // first, so that the files have all records below it
-	return raw.List(p.log)
+	if !p.log.Dir.Marked() {                 // a broker that starts on the copy would outdate a manifest, and not remove it
+		return raw.List(p.log)
+	}
+	return p.listWithManifest()
 }
 
 // RawFile describes one of the files that RawFiles returns. For any other name the error is

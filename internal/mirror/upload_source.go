@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"klogfs/internal/logstore/manifest"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/logdir"
@@ -128,7 +129,7 @@ func (s *uploadSource) walk(dir string) error {
 	}
 	for _, info := range infos {
 		path := filepath.Join(dir, info.Name)
-		if info.Name == logdir.LockFile || path == "lost+found" || path == uploadFile {
+		if info.Name == logdir.LockFile || path == "lost+found" || path == uploadFile || manifest.Is(info.Name) {
 			continue
 		}
 		if info.Kind == disk.KindOther {

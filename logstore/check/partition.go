@@ -11,6 +11,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/index"
+	"klogfs/internal/logstore/manifest"
 	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
@@ -57,6 +58,7 @@ func (l *logCheck) run(ctx context.Context) error {
 		}
 	}
 	l.checkDeleted(files)
+	l.checkCopy(files)
 	if len(l.Segments()) == 0 {
 		l.report("", "it has no segment", recoverEmptyLog, false)
 	}
@@ -85,6 +87,7 @@ func (l *logCheck) checkFile(info disk.Info) error {
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
 	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == inbucket.SummaryFile: // readers validate them
+	case manifest.Is(info.Name), info.Name == manifest.IncompleteFile: // checkCopy reads them
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):
@@ -100,6 +103,16 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.report(info.Name, "saved by a recovery that cut off the log", recoverIgnore, false)
 	}
 	return nil
+}
+
+// checkCopy reports an incomplete copy of raw/. In a broker's directory, a manifest may be outdated.
+func (l *logCheck) checkCopy(files []disk.Info) {
+	if !l.dir.own {
+		return
+	}
+	if err := ignoreGone(manifest.Verify(l.Env.Disk, l.Env.Dir, files)); err != nil {
+		l.report("", err.Error(), "no repair: the log opens with a warning", true)
+	}
 }
 
 // checkDeleted reports the files of deleted segments. Retention can leave hundreds of them.

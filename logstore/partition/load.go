@@ -2,11 +2,13 @@ package partition
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 
 	"klogfs/batch"
+	"klogfs/internal/logstore/manifest"
 	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
@@ -18,6 +20,9 @@ import (
 // last complete batch.
 func (p *Log) load() error {
 	files, infos, err := p.listAll()
+	if err == nil && p.Env.Own {
+		err = p.retireManifests(files)
+	}
 	if err == nil && p.Env.Own && hasSwaps(infos) {
 		if err = p.completeSwaps(files, infos); err == nil {
 			files, infos, err = p.listAll()
@@ -74,6 +79,16 @@ func (p *Log) load() error {
 	}
 	p.restoreMetadata()
 	return p.startEpoch(epochErr)
+}
+
+// retireManifests must be called before a copy of raw/ changes. An incomplete copy opens, too, because it may be the only one.
+func (p *Log) retireManifests(files []disk.Info) error {
+	err := manifest.Retire(p.Env.Disk, p.Env.Dir, files)
+	if errors.Is(err, manifest.ErrIncomplete) {
+		p.Env.Log.Error("log is from an incomplete copy", slog.Any("cause", err))
+		return nil
+	}
+	return err
 }
 
 // restoreState repairs what belongs to our own log once its end is known. unverified is the result of recover, unless

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"klogfs/internal/logstore/manifest"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
@@ -109,6 +110,10 @@ func Stat(p *partition.Log, name string) (File, error) {
 	if err := checkOpen(p); err != nil {
 		return File{}, err
 	}
+	m, isManifest := manifest.Parse(name)
+	if isManifest && p.Dir.Marked() && !p.Deleted() { // a copier may come back to any earlier listing
+		return File{Name: name, ModTime: time.Unix(m.Modified, 0), log: p}, nil
+	}
 	f, err := stat(p, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = stat(p, name+layout.SuffixSwap)
@@ -156,6 +161,9 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 	if f.Sealed = layout.IsQuorumSnapshot(info.Name); f.Sealed || slices.Contains(partitionFiles, info.Name) {
 		return f, nil
 	}
+	if p.Dir.Marked() && (manifest.Is(info.Name) || info.Name == manifest.IncompleteFile) {
+		return f, nil
+	}
 	base, suffix, ok := layout.ParseSegmentFile(name)
 	if !ok || !slices.Contains(segmentFiles, suffix) {
 		return File{}, fs.ErrNotExist
@@ -190,6 +198,9 @@ func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (
 // content returns the content of a small file. Of an index that grows, it returns the entries
 // without the preallocated rest.
 func (f *File) content() ([]byte, error) {
+	if manifest.Is(f.Name) {
+		return nil, nil
+	}
 	if f.seg == nil || f.Sealed {
 		return layout.ReadFile(f.log.Env.Disk, f.path)
 	}
