@@ -30,6 +30,7 @@ func (s *Store) load() error {
 			return err
 		}
 		s.catalog.add(found...)
+		s.warnOfIncomplete(d, found)
 	}
 	s.recordTopics()
 	if s.Writable() {
