@@ -7,6 +7,7 @@
 //	history_test.go, log_test.go   the plan of a history, and what the logs must have after each act
 //	player_test.go                 produces the plan
 //	places_test.go, ways_test.go   the parts of a route: a new one is an entry in a table there
+//	copy_test.go                   the place that rsync fills, and copies that the cleaner overtakes
 //	routes_test.go                 the routes of each tier
 //	readers*_test.go, testdata     the clients, a mount's views, and klogfs cat
 //	judge_test.go, excuses_test.go what is right, and which failures aren't the fault of klogfs

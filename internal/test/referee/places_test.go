@@ -11,7 +11,10 @@ import (
 type place struct {
 	name       string
 	needsKafka bool
-	open       func(r *run, followed bool) *site
+	needs      []string
+	// onlyRests is set for a place that nobody reads while it is written.
+	onlyRests bool
+	open      func(r *run, followed bool) *site
 }
 
 var places = []*place{
@@ -21,6 +24,7 @@ var places = []*place{
 	{name: "bucket", open: func(r *run, followed bool) *site {
 		return r.mirrorTo(r.bucket.Address(fmt.Sprintf("%d-%v", r.seed, followed)), followed)
 	}},
+	{name: "copy", needs: []string{"/dev/fuse", "rsync"}, onlyRests: true, open: openCopy},
 }
 
 // A site is an open place.

@@ -1,6 +1,7 @@
 package referee
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,11 +31,17 @@ func findKlogfs(t *testing.T) string {
 
 func execute(t *testing.T, program string, args ...string) {
 	t.Helper()
+	check(t, attempt(program, args...))
+}
+
+// attempt runs a program. An error has its output.
+func attempt(program string, args ...string) error {
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = endsWithTest
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", cmd, err, out)
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
+	return nil
 }
 
 // A process runs until its test ends.

@@ -116,7 +116,8 @@ func (r *run) following() []*route {
 
 // readerOnDuty takes turns. It depends only on the seed, the act and the route, so that a route can be repeated alone.
 func (r *run) readerOnDuty(rt *route, a *act) *reader {
-	turn := r.seed + uint64(a.number*len(places)+slices.Index(places, rt.place))
+	followed := filter(places, func(p *place) bool { return !p.onlyRests })
+	turn := r.seed + uint64(a.number*len(followed)+slices.Index(followed, rt.place))
 	return rt.outlet.readers[turn%uint64(len(rt.outlet.readers))]
 }
 

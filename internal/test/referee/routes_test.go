@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 
 	"klogfs/internal/test/fixture"
@@ -31,7 +32,7 @@ func (rt *route) String() string {
 // make soak takes all routes. make test-all meets each choice, but starts few brokers.
 const (
 	shortRoutes = `store/followed/(serve|mount)|(mirror|bucket)/resting/serve|bucket/resting/cat`
-	usualRoutes = `serve|(disk|bucket)/followed/mount|(store|mirror)/resting/mount|mirror/followed/cat|resting/cat|` +
+	usualRoutes = `(disk|store|mirror|bucket)/.*/serve|(disk|bucket)/followed/mount|(store|mirror)/resting/mount|mirror/followed/cat|resting/cat|` +
 		`(mirror/resting|disk/followed)/restore-to-disks|(bucket/resting|store/followed)/restore-to-broker`
 )
 
@@ -52,15 +53,17 @@ func chooseRoutes(t *testing.T, hasKafka bool) (chosen []*route) {
 			}
 		}
 	}
+	all = slices.DeleteFunc(all, func(rt *route) bool { return rt.followed && rt.place.onlyRests })
 	matching := filter(all, func(rt *route) bool { return pattern.MatchString(rt.String()) })
 	if len(matching) == 0 {
 		t.Fatalf("REFEREE_ROUTE matches none of %v", all)
 	}
 	return filter(matching, func(rt *route) bool {
-		met := len(rt.way.needs) == 0
+		needs := slices.Concat(rt.place.needs, rt.way.needs)
+		met := len(needs) == 0
 		if !met {
 			t.Run(rt.String()+"/needs", func(t *testing.T) {
-				fixture.Require(t, rt.way.needs...)
+				fixture.Require(t, needs...)
 				met = true
 			})
 		}
