@@ -25,6 +25,7 @@ func TestReadBucketFollows(t *testing.T) {
 		klogfs cat $B a | cmp - want
 		klogfs cat m a | cmp - want
 		klogfs dump-log --files m/raw/a-0/00000000000000000000.log > /dev/null
+		rsync -a m/raw/ copy && ls copy/a-0/.klogfs-manifest* > /dev/null && klogfs check --quiet copy || exit 1
 		klogfs topic list $B; klogfs log-dirs --describe $B; klogfs groups --list $B; klogfs top -n 1 --interval 100ms $B
 		df m; cat m/status.json
 		tail -n 1 -f m/a-0/values > tailed 2>&1 & echo $! > pids
