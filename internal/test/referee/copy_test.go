@@ -32,7 +32,7 @@ func openCopy(r *run, _ bool) *site {
 	c.raw = c.point + "/raw/"
 	r.followers = append(r.followers, startKlogfs(r.t, "mounted on", "mount", "--read-only", r.store.source, c.point))
 	backup := r.t.TempDir()
-	return &site{source: backup, update: func(t *testing.T) { c.update(t, backup) }}
+	return &site{source: backup, moved: true, update: func(t *testing.T) { c.update(t, backup) }}
 }
 
 func (c *copier) update(t *testing.T, backup string) {

@@ -31,6 +31,8 @@ var places = []*place{
 type site struct {
 	// source is the argument for klogfs.
 	source string
+	// moved is set for a store in another directory. A server aborts its open transactions.
+	moved bool
 	// update is called after each act, if it is set.
 	update func(*testing.T)
 	// served is a klogfs serve that follows the site. It shows when an act has arrived.

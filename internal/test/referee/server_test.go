@@ -38,6 +38,21 @@ func hasReached(ctx context.Context, client *kgo.Client, logs []*log) error {
 	)
 }
 
+// hasNoOpenTransactions returns an error unless all records of some logs are stable in a server.
+func hasNoOpenTransactions(ctx context.Context, client *kgo.Client, logs []*log) error {
+	stable, err := kadm.NewClient(client).ListCommittedOffsets(ctx)
+	if err != nil {
+		return err
+	}
+	for _, l := range logs {
+		got, _ := stable.Lookup(l.name, l.partition)
+		if got.Offset < l.end() {
+			return fmt.Errorf("%s: the last stable offset is %+v, want at least %d", l, got, l.end())
+		}
+	}
+	return nil
+}
+
 type listOffsets func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error)
 
 func hasOffsets(ctx context.Context, kind string, list listOffsets, logs []*log, want func(*log) int64) error {

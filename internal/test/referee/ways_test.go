@@ -76,7 +76,12 @@ func (r *run) serve(t *testing.T, s *site) *outlet {
 	}
 	p, addr := startServe(t, s.source)
 	r.followers = append(r.followers, p)
-	return r.outletAt(t, addr)
+	o := r.outletAt(t, addr)
+	o.abortsOpen = s.moved
+	if s.moved {
+		fixture.Until(t, func() error { return hasNoOpenTransactions(t.Context(), o.client, r.lastAct().logs) })
+	}
+	return o
 }
 
 func (r *run) mount(t *testing.T, s *site) *outlet {
