@@ -9,14 +9,12 @@ import (
 	"slices"
 
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/logstore/resend"
 	"klogfs/logstore"
 )
 
 // errSeparate is returned if requests have shared a batch that is certainly not stored.
 var errSeparate = errors.New("the shared batch was not stored")
-
-// errCannotRepeat is returned for unconfirmed batches that the leader would take for new ones.
-var errCannotRepeat = errors.New("the write can't be repeated without the risk of duplicates: look at the last records, and write only the missing lines")
 
 // flight sends several small requests in one batch, or else one request and those that follow it. It ends at the first
 // batch that can't be stored.
@@ -66,7 +64,7 @@ func (f *flight) begin() error {
 	case !r.again:
 		seq.begin(batches, r.now)
 	case !seq.awaits(batches, r.now):
-		return errCannotRepeat
+		return resend.ErrImpossible
 	}
 	f.batches = batches
 	return nil
