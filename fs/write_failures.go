@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"syscall"
 
@@ -43,7 +44,7 @@ func (h *writeHandle) report(operation string, err error) {
 	path := h.n.Path(nil)
 	kind := fmt.Sprint(path, err)
 	if lost, ok := errors.AsType[*produce.LostLines](err); ok {
-		kind = fmt.Sprintln(path, lost.From, lost.Line, lost.Err)
+		kind = kindOfLoss(path, lost)
 	}
 	h.failures.mu.Lock()
 	if h.failures.first == "" {
@@ -53,6 +54,17 @@ func (h *writeHandle) report(operation string, err error) {
 	h.failures.mu.Unlock()
 	h.n.m.logFailure(operation, path, err)
 	h.n.m.errors.addKeeping(kind, path+": "+withRemedy(err), first)
+}
+
+func kindOfLoss(path string, lost *produce.LostLines) string {
+	return fmt.Sprintln(path, lost.From, lost.Line, lost.Err)
+}
+
+// Amend replaces an error's line in the file errors, after a repeated write has stored some of its lines.
+func (h *writeHandle) Amend(lost *produce.LostLines, outcome string) {
+	path := h.n.Path(nil)
+	h.n.m.log.Warn("a failed write was repeated", slog.String("name", path), slog.String("cause", outcome))
+	h.n.m.errors.add(kindOfLoss(path, lost), fmt.Sprintf("%s: %v at first; %s", path, lost, outcome))
 }
 
 // Ioctl answers tree.AskFailure.

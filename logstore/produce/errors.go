@@ -33,7 +33,7 @@ func (e RecordErrors) Unwrap() error { return e[0].Err }
 
 // LostLines is the error of a LineWriter. Lines count from 1, since the writer was created.
 type LostLines struct {
-	// Err is the cause. If writes fail one after the other for one cause, only To grows.
+	// Err is the cause. If writes fail one after the other, and not for bad lines of their own, From stays, and To grows.
 	Err error
 	// Line is the line that is invalid, or that the topic refuses. It is 0 if the cause is another one.
 	Line int64

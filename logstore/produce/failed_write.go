@@ -2,183 +2,151 @@ package produce
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"hash/maphash"
 	"os"
 
 	"klogfs/logstore/partition"
 )
 
 // After a failed write(2), programs differ. Python and Java write the same bytes again. C's stdio drops its buffer, and goes
-// on in the middle of a line. So a LineWriter keeps its state until the next write shows whether it is a repetition.
+// on in the middle of a line. Bash still writes the newline, and unbuffered Python doesn't. Three rules serve them all:
+//
+//  1. A write that repeats the failed one takes its place. It leaves out what can never be stored, once the program has
+//     got the error for that. See repeated_write.go.
+//  2. Any other write begins a new line only if the failed one has certainly ended a line. Otherwise it is in a lost line.
+//  3. A lost line is dropped up to its newline. That text may be a line of its own, so the write with the newline fails, once.
 
 // A place is where in a line a write begins.
 type place int
 
 const (
-	newLine place = iota
-	lostLine
-	// unknownPlace fails the write. Its first line may be the rest of a lost one, but can't be dropped without an error.
-	unknownPlace
+	// goodLine is the start of a line, or a place in one that lacks nothing.
+	goodLine place = iota
+	// cutLine is in a lost line that the failed write has left unfinished. A write that goes on after its end needn't fail.
+	cutLine
+	// doubtfulLine may be in a lost line, or at the start of another one.
+	doubtfulLine
+	// reportedLine is in a lost line whose end has failed a write already.
+	reportedLine
 )
 
-// blockBytes divides the size of a full buffer of C's stdio.
+// blockBytes divides the size of a program's buffer.
 const blockBytes = 4 << 10
 
-// pieceBytes is the least size of the pieces into which the kernel splits a write(2), except for the last one. It never
-// sends those after a failed one.
+// pieceBytes is the least size of the pieces into which the kernel splits a write(2), except for the last one.
 var pieceBytes = 1<<20 - os.Getpagesize()
-
-var hashSeed = maphash.MakeSeed()
 
 // failedWrite is what a LineWriter remembers of a write that has failed.
 type failedWrite struct {
-	err   *LostLines
+	repetition
 	lines int64
-	// A repetition agrees with start, and its first size bytes have this hash. These reach to the first newline, so a write
-	// that only looks like a repetition still ends the unfinished line with the right bytes.
-	start []byte
-	size  int
-	hash  uint64
-	// next is where another write begins.
+	// next is where a write begins that doesn't repeat it.
 	next place
 	// cutOff is set if the program was about to write more.
 	cutOff bool
-	// isBadLine is set if the write was one bad line, and the program has certainly got the error.
-	isBadLine bool
 }
 
-// skipBadLine returns the size of a refused line that b repeats before more text, or 0. A logger of Python or Java keeps
-// such a line in its buffer, and would never store another one.
-func (w *LineWriter) skipBadLine(b []byte) int {
-	f := w.failed
-	if f == nil || !f.isBadLine || len(b) == f.size || !f.isAtStartOf(b) || w.predecessors() > 0 {
-		return 0
-	}
-	w.advance(1)
-	return f.size
-}
-
-func (f *failedWrite) isAtStartOf(b []byte) bool {
-	return f.size > 0 && len(b) >= f.size && maphash.Bytes(hashSeed, b[:f.size]) == f.hash
-}
-
-// resume loses the lines of a failed write, unless b repeats it. It returns an error if b must fail, too.
-func (w *LineWriter) resume(b []byte) (repeated bool, _ error) {
+// resume returns what is known of the write that b repeats. If there is none, it loses the lines of a failed write, and
+// returns nil. It returns an error if b could store lines twice.
+func (w *LineWriter) resume(b []byte) (*repetition, error) {
 	f := w.failed
 	if f == nil {
-		return false, nil
+		return nil, nil
 	}
-	if f.isBadLine { // the next line of a shell loop may be the same
-		w.giveUp(newLine)
-		return false, nil
-	}
-	n := min(len(b), len(f.start))
-	sameStart := n > 0 && bytes.Equal(b[:n], f.start[:n])
-	sameLine := f.isAtStartOf(b)
-	// The program may have changed the write, or try fewer bytes. Then it begins where the failed one did.
-	resembles := sameLine && !w.inLostLine || sameStart && len(b) < f.size
 	others := w.predecessors()
 	next := f.next
 	switch {
-	case sameStart && sameLine && (others == 0 || w.isAtLineStart()):
-		return true, nil
-	case sameStart && w.partial != nil: // it could store lines twice
-		f.next = unknownPlace
-		return false, f.err
-	case resembles && w.isAtLineStart() != (next == newLine):
-		next = unknownPlace
-	case next == newLine || others == 0:
+	case f.isRepeatedBy(b) && (others == 0 || w.isAtLineStart() && f.done == 0):
+		if others > 0 {
+			f.told = 0
+		}
+		if w.loss.Line == 0 || !w.isAtLineStart() || f.lines != 1 || next != goodLine || f.isBuffer(b) {
+			return &f.repetition, nil
+		}
+		// A shell loop has the same bad line twice.
+	case f.agreesWith(b) && (w.partial != nil || f.done > 0 && others == 0):
+		f.next = doubtfulLine
+		return nil, w.loss
+	case w.place == goodLine && f.line.isAtStartOf(b), f.agreesWith(b) && len(b) < f.line.size:
+		// The program may have changed or shortened the write. Then it begins where the failed one did.
+		if next != goodLine || !w.isAtLineStart() {
+			next = doubtfulLine
+		}
 	case others == 1 && f.cutOff && b[0] != '\n': // the rest of the lost line will never come
-		next = newLine
-	default: // this program has got no error yet
-		next = unknownPlace
+		next = goodLine
 	}
 	w.giveUp(next)
-	if next == unknownPlace {
-		return false, w.fail(b, f.err)
-	}
-	return false, nil
+	return nil, nil
 }
 
-func (w *LineWriter) isAtLineStart() bool { return len(w.pending) == 0 && !w.inLostLine }
+func (w *LineWriter) isAtLineStart() bool { return len(w.pending) == 0 && w.place == goodLine }
 
 // giveUp drops all that was kept for a repetition.
 func (w *LineWriter) giveUp(next place) {
 	w.lines += w.failed.lines
-	if next == newLine {
-		w.lines = w.failed.err.To
+	if next == goodLine {
+		w.lines = w.loss.To
 	}
-	w.inLostLine = next != newLine
 	w.pending = nil
 	w.partial = nil
+	w.place = next
 	w.begun = 0
 }
 
-// finishPartial stores the batches that a failed write has left, and returns how much of its repetition they are.
-func (w *LineWriter) finishPartial(ctx context.Context, b []byte) (int, error) {
-	e := w.partial
-	if e == nil {
-		return 0, nil
+// checkLostLine returns the last error if a write that begins in a lost line must fail.
+func (w *LineWriter) checkLostLine(b []byte) error {
+	end := bytes.IndexByte(b, '\n') + 1
+	switch {
+	case w.predecessors() > 0: // this program has got no error yet
+		w.place = doubtfulLine
+	case end == 0, w.place == reportedLine, w.place == cutLine && end < len(b):
+		return nil
 	}
-	if e.lines == nil {
-		return 0, w.failed.err
+	if end > 0 && (w.begun == 0 || w.failed != nil) { // else write(2) returns how much it has taken, and no error
+		w.place = reportedLine
 	}
-	if err := e.lines.store(ctx, e.partitions); err != nil {
-		return 0, e.explain(err)
-	}
-	w.advance(countLines(b[:e.size]))
-	return e.size, nil
+	return w.loss
 }
 
-// fail notes that b was not stored, and returns the error for that.
-func (w *LineWriter) fail(b []byte, cause error) error {
-	f := &failedWrite{err: w.lostLines(b, cause), lines: countLines(b)}
+// fail notes that b was not stored, except for r.done bytes, and returns the error for that.
+func (w *LineWriter) fail(b []byte, r repetition, cause error) error {
+	rest := b[r.done:]
+	f := &failedWrite{repetition: r, lines: countLines(rest)}
+	// Text may be missing after the write, even after a newline. The kernel never sends the pieces after a failed one,
+	// and stdio drops what didn't fit into its buffer.
 	isPiece := len(b) >= pieceBytes
-	// A buffer gets full within a line, even if it ends with a newline: stdio also drops the text that didn't fit any more.
-	// But if the next one has only lines of one length, the program drops whole lines, and all its writes would fail.
-	afterFull := w.inLostLine && w.failed.next == unknownPlace && w.failed.lines > 0
-	isAligned := afterFull && int64(bytes.IndexByte(b, '\n')+1)*f.lines == int64(len(b))
-	isFull := (len(b)%blockBytes == 0 || (w.begun+len(b))%blockBytes == 0) && !isAligned
+	hasGap := isPiece || len(b)%blockBytes == 0 || (w.begun+len(b))%blockBytes == 0
+	f.cutOff = hasGap && f.lines > 0
+	lost := w.lostLines(rest, cause)
 	switch {
 	case !isPiece && !bytes.HasSuffix(b, newline):
-		f.next = lostLine
-	case isPiece || isFull:
-		f.next = unknownPlace
+		f.next = cutLine
+	case hasGap && w.place == reportedLine && errors.Is(cause, w.loss):
+		f.next = reportedLine
+		lost.To = w.lines + f.lines + 1
+	case hasGap:
+		f.next = doubtfulLine
 	}
-	f.cutOff = f.lines > 0 && (isPiece || isFull)
-	isTold := w.begun == 0 || w.failed != nil // else write(2) returns how much it has taken
-	f.isBadLine = isTold && w.isAtLineStart() && f.next == newLine && f.lines == 1 && f.err.Line > 0 && !w.isRefused
-	f.expect(b, w.partial)
+	if lost.Line > 0 {
+		w.to.Refuse(partition.RefusedLine{Format: w.syntax.Format.String(), Line: lost.Line, From: lost.From, To: lost.To, Cause: lost.Err.Error()})
+	}
+	w.expect(&f.repetition, b, cause)
 	w.failed = f
-	return f.err
+	w.loss = lost
+	return lost
 }
 
-// expect sets how a repetition of b begins. It must have all lines of partial, unless that is nil.
-func (f *failedWrite) expect(b []byte, partial *Encoded) {
-	firstLine, _, _ := bytes.Cut(b, newline)
-	f.size = min(len(firstLine)+1, len(b), pieceBytes) // the kernel may split it at another place
-	if partial != nil {
-		f.size = partial.size
-	}
-	f.hash = maphash.Bytes(hashSeed, b[:f.size])
-	f.start = bytes.Clone(b[:min(len(b), blockBytes)])
-}
-
-// lostLines returns the error for a write, and passes a bad line to the target.
+// lostLines returns the error for a write. It includes the lines of the last error, unless one of the two names a bad line.
 func (w *LineWriter) lostLines(b []byte, cause error) *LostLines {
 	lost := LostLines{Err: cause, From: w.lines + 1}
 	if known, ok := errors.AsType[*LostLines](cause); ok {
 		lost = *known
-	} else if f := w.failed; f != nil && f.err.Err.Error() == cause.Error() {
-		lost = *f.err
+	} else if w.failed != nil && w.loss.Line == 0 {
+		lost.From = w.loss.From
+		lost.InDoubt = w.loss.InDoubt
 	}
 	lost.To = w.lines + countLines(b[:len(b)-1]) + 1
 	lost.InDoubt = lost.InDoubt || w.partial != nil
-	if lost.Line > 0 {
-		w.to.Refuse(partition.RefusedLine{Format: w.syntax.Format.String(), Line: lost.Line, From: lost.From, To: lost.To, Cause: lost.Err.Error()})
-	}
 	return &lost
 }
 

@@ -25,6 +25,12 @@ type sharedHost interface {
 	Predecessors() int
 }
 
+// amendingHost is a Host that keeps a list of errors.
+type amendingHost interface {
+	// Amend says what has become of the lines of an error, so that nobody writes those again that are stored.
+	Amend(lost *LostLines, outcome string)
+}
+
 // queueHost is a Host that stores lines in the background. A LineWriter only checks them, so that a bad line still fails
 // its own write.
 type queueHost interface {

@@ -184,12 +184,12 @@ func TestLineWithGapIsRefused(t *testing.T) {
 			w := p.NewLineWriter()
 			w.SetHost(&testHost{limit: 10})
 			write(t, w, "first\n"+begun)
-			for _, piece := range []string{"a part that is too long", rest[0]} {
-				if _, err := w.Write([]byte(piece)); !errors.Is(err, errHost) {
+			for _, piece := range append([]string{"a part that is too long"}, rest...) {
+				if _, err := w.Write([]byte(piece)); errors.Is(err, errHost) == (piece == "more") {
 					t.Errorf("%q after %q: got %v", piece, begun, err)
 				}
 			}
-			write(t, w, strings.Join(rest[1:], "")+"next\n")
+			write(t, w, "next\n")
 			if got := text(t, p, format.Values); got != "first\nnext\n" {
 				t.Errorf("%q, a gap and %q: the log has %q", begun, rest, got)
 			}
@@ -207,10 +207,28 @@ func TestLargeAfterCompression(t *testing.T) {
 	for name, w := range map[string]io.Writer{"write": p.NewLineWriter(), "write.blob": NewValueWriter(p, nil)} {
 		var err error
 		for piece := range slices.Chunk(value, 4096) {
-			_, err = w.Write(piece)
+			_, failed := w.Write(piece)
+			err = errors.Join(err, failed)
 		}
 		if !errors.Is(err, ErrTooLarge) {
-			t.Errorf("%s: the last write returned %v", name, err)
+			t.Errorf("%s: the writes returned %v", name, err)
+		}
+	}
+}
+
+// A last line without a newline is stored. It gets a warning if whole lines came before. Each | stands for a Flush.
+func TestInputEndsWithinLine(t *testing.T) {
+	for input, want := range map[string]string{"a": "", "a\nb\n": "", "a|b": "", "a\nb\nc": "3: the input ends within a line"} {
+		p, _ := newProducer(t, nil)
+		w, host := p.NewLineWriter(), &testHost{limit: 10}
+		w.SetHost(host)
+		for part := range strings.SplitSeq(input, "|") {
+			if err := writeInPieces(w, part, 3); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := strings.Join(host.warnings, "|"); got != want || p.EndOffset() != int64(len(input)+1)/2 {
+			t.Errorf("%q: %d records, warnings %q", input, p.EndOffset(), got)
 		}
 	}
 }

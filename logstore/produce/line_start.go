@@ -1,7 +1,10 @@
 package produce
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
+	"unicode/utf8"
 
 	"klogfs/internal/base/diagnose"
 	"klogfs/internal/base/usertext"
@@ -16,11 +19,11 @@ type topicHost interface {
 
 // checkContainer refuses an input that has no lines. It looks at each write up to the first newline, because there may be none.
 func (w *LineWriter) checkContainer(b []byte) error {
-	if w.startChecked || w.inLostLine || len(w.pending) >= diagnose.StartBytes {
+	if w.startChecked || w.place != goodLine || len(w.pending) >= diagnose.StartBytes {
 		return nil
 	}
 	if problem := diagnose.Container(w.startWith(b, diagnose.StartBytes)); problem != nil {
-		return w.refuseAll(problem)
+		return w.refuseStart(problem)
 	}
 	return nil
 }
@@ -35,7 +38,7 @@ func (w *LineWriter) checkStart(lines []byte) error {
 	start := w.startWith(lines, sample)
 	switch cause := usertext.CheckEncoding(start); {
 	case cause != nil && w.syntax.Format != format.Values:
-		return w.refuseAll(cause)
+		return w.refuseStart(cause)
 	case w.host == nil:
 	case cause != nil:
 		w.host.Warn(1, "the lines are stored byte for byte", cause.Error())
@@ -71,8 +74,26 @@ func (w *LineWriter) startWith(b []byte, size int) []byte {
 	return append(w.pending, b...) // pending keeps its length
 }
 
-// refuseAll makes all writes fail from now on, because no part of such an input is a record.
-func (w *LineWriter) refuseAll(cause error) error {
-	w.isRefused = true
-	return fmt.Errorf("%w: %w", format.ErrInvalidLine, cause)
+// refuseStart returns the error for an input that is no text.
+func (w *LineWriter) refuseStart(cause error) error {
+	w.notText = fmt.Errorf("%w: %w", format.ErrInvalidLine, cause)
+	return w.notText
+}
+
+// checkText refuses the rest of an input that is no text, from a position of a write on. It passes lines of text, because
+// the input may be a log whose first entry was binary.
+func (w *LineWriter) checkText(b []byte, from int) error {
+	if w.notText == nil {
+		return nil
+	}
+	start := w.pending
+	for line := range bytes.Lines(b[from:]) {
+		isWhole := bytes.HasSuffix(line, newline) // else it may end within a character
+		if bytes.IndexByte(line, 0) >= 0 || isWhole && !utf8.Valid(slices.Concat(start, line)) {
+			return w.badLine(b[:from], w.notText)
+		}
+		start = nil
+		from += len(line)
+	}
+	return nil
 }

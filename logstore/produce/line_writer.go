@@ -13,8 +13,8 @@ import (
 //
 //   - A write that fails loses the lines that it touches: the unfinished line before it, and its own up to the next
 //     newline. The error is a *LostLines. Later lines are stored.
-//   - A write that repeats the failed one takes its place, and stores no line twice. If that was a single bad line, and
-//     more text follows it now, the line is left out.
+//   - A write that repeats the failed one takes its place, and stores no line twice. Lines that keep being refused are left
+//     out of it, once it has grown, or if it has at least 4 KiB. Otherwise the caller could never empty its buffer.
 //
 // It is not safe for concurrent use.
 type LineWriter struct {
@@ -29,15 +29,18 @@ type LineWriter struct {
 	begun int
 	// failed is nil unless the last write has failed. The other fields are then as before that write, so that it can be repeated.
 	failed *failedWrite
-	// inLostLine is set if the current write begins with the rest of a lost line.
-	inLostLine bool
+	// loss is the last error, and place tells whether the current write begins with the rest of a line that it has lost.
+	loss  *LostLines
+	place place
 	// partial has the batches of the failed write, if some of them may be stored.
 	partial *Encoded
 
 	// startChecked is set after the first line.
 	startChecked bool
-	// isRefused is set if the input is no text in UTF-8. All writes then fail.
-	isRefused bool
+	// notText is set if the input has begun like a file that is no text in UTF-8. Only lines of text are then taken.
+	notText error
+	// flushed is the number of lines up to the last one that Flush has ended.
+	flushed int64
 	// warned is set for each kind of warning that was given.
 	warned [warningKinds]bool
 }
@@ -77,35 +80,34 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 	if e, ok := w.syntax.Encoder.(interface{ SetContext(context.Context) }); ok {
 		e.SetContext(ctx) // it may wait for a schema
 	}
-	if skipped := w.skipBadLine(b); skipped > 0 {
-		w.begun = skipped
-		n, err := w.WriteContext(ctx, b[skipped:])
-		return skipped + n, err
-	}
 	defer w.releaseMemory()
+	taken := w.takenBefore(b)
+	b = b[taken:]
 	repeated, err := w.resume(b)
 	if err != nil {
 		return 0, err
 	}
-	first := w.lines + 1
-	if w.inLostLine {
-		first++
+	if repeated != nil {
+		n, err := w.repeat(ctx, b, repeated)
+		return taken + n, err
 	}
-	stored, err := w.finishPartial(ctx, b)
-	if err == nil && stored < len(b) {
-		var n int
-		n, err = w.write(ctx, b[stored:])
-		stored += n
-	}
+	n, err := w.write(ctx, b)
+	n, err = w.endWrite(b, n, repetition{}, err)
+	return taken + n, err
+}
+
+// endWrite notes the result of a write, and returns it.
+func (w *LineWriter) endWrite(b []byte, stored int, r repetition, err error) (int, error) {
 	w.begun += stored
 	if err != nil {
-		return stored, w.fail(b[stored:], err)
+		if stored > 0 {
+			r = repetition{taken: r.taken.with(b[:stored])}
+		}
+		return stored, w.fail(b[stored:], r, err)
 	}
+	w.failed = nil
 	if len(b) < pieceBytes {
 		w.begun = 0
-	}
-	if repeated && w.host != nil {
-		w.host.Warn(first, "a failed write was repeated", "the input is stored from this line on")
 	}
 	return stored, nil
 }
@@ -113,11 +115,17 @@ func (w *LineWriter) WriteContext(ctx context.Context, b []byte) (int, error) {
 // write returns how much of b it has taken.
 func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	from := 0
-	if w.inLostLine {
+	if w.place != goodLine {
+		if err := w.checkLostLine(b); err != nil {
+			return 0, err
+		}
 		from = bytes.IndexByte(b, '\n') + 1
+		if from == 0 {
+			return len(b), nil
+		}
 	}
-	if onlyLost := w.inLostLine && (from == 0 || from == len(b)); onlyLost || w.isRefused {
-		return 0, w.failed.err
+	if err := w.checkText(b, from); err != nil {
+		return 0, err
 	}
 	if err := w.checkContainer(b); err != nil {
 		return 0, w.badLine(nil, err)
@@ -138,7 +146,6 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 	}
 	if end == 0 {
 		w.pending = unfinished
-		w.failed = nil
 		return len(b), nil
 	}
 	if n, err := w.append(ctx, b[:end], from); err != nil {
@@ -152,27 +159,41 @@ func (w *LineWriter) write(ctx context.Context, b []byte) (int, error) {
 func (w *LineWriter) advance(lines int64) {
 	w.lines += lines
 	w.pending = w.pending[:0]
-	w.inLostLine = false
+	w.place = goodLine
 	w.failed = nil
 	w.partial = nil
 }
 
-// Pending reports whether there is an unfinished line that Flush would append.
-func (w *LineWriter) Pending() bool { return len(w.pending) > 0 && w.failed == nil }
+// Pending reports whether there is an unfinished line that Flush would append, or report as lost.
+func (w *LineWriter) Pending() bool { return !w.isAtLineStart() && w.failed == nil }
 
-// Flush ends the line. It appends an unfinished line as a record, unless a write has lost it.
+// Flush ends the line. It appends an unfinished line as a record, unless a write has lost it. If whole lines came
+// before, it warns that the input may be cut off.
 func (w *LineWriter) Flush() error { return w.FlushContext(context.Background()) }
 
 // FlushContext is like Flush. The context limits how long it waits for a cluster.
 func (w *LineWriter) FlushContext(ctx context.Context) (err error) {
 	if w.Pending() {
-		_, err = w.WriteContext(ctx, newline)
+		err = w.endLine(ctx)
 	}
-	if w.failed != nil && !w.isRefused {
-		w.giveUp(newLine)
+	if w.failed != nil {
+		w.giveUp(goodLine)
 		w.failed = nil
 	}
 	w.releaseMemory()
+	return err
+}
+
+// endLine supplies the newline that the input lacks.
+func (w *LineWriter) endLine(ctx context.Context) error {
+	text := bytes.TrimLeft(w.pending, "\x00") // in UTF-16, that is the rest of the last newline
+	mayBeCut := w.lines > w.flushed && len(text) > 0 && !w.syntax.IsBlank(text)
+	w.flushed = w.lines + 1
+	_, err := w.WriteContext(ctx, newline)
+	if err == nil && mayBeCut && w.host != nil {
+		w.host.Warn(w.lines, "the input ends within a line", "the last line has no newline, and is stored as it is; "+
+			"if its writer was interrupted, that record is cut off")
+	}
 	return err
 }
 
@@ -183,7 +204,8 @@ func (w *LineWriter) Discard(cause error) error {
 		return nil
 	}
 	lost := &LostLines{Err: cause, From: w.lines + 1, To: w.lines + 1}
-	w.failed = &failedWrite{err: lost, next: unknownPlace, cutOff: true}
+	w.loss = lost
+	w.failed = &failedWrite{next: doubtfulLine, cutOff: true}
 	w.pending = nil
 	w.holdLess(0)
 	return lost

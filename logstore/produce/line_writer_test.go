@@ -66,20 +66,25 @@ func TestBadLineStaysInBuffer(t *testing.T) {
 		{"bad\n", 0},
 		{"bad\nk\t1\n", 8},
 		{"bad\n", 0},
-		{"bad\nworse\n", 4}, // write(2) returns no error for this
+		{"bad\nworse\n", 0},
 		{"worse\nk\t2\n", 0},
 		{"k\t3\n", 4},
 		{"bad\n", 0},
-		{"bad\nworse\n", 4},
-		{"worse\n", 0},
-		{"worse\nk\t4\n", 10},
+		{"bad\n", 0},
+		{"bad\n", 0},
+		{"bad\n", 0},
+		{"bad\nworse\n", 0},
+		{"bad\nworse\nk\t4\n", 14},
+		{"bad\nk\tcut", 0}, // the program may drop text after this
+		{"bad\nk\tcut off\n", 0},
+		{"bad\nk\tcut off\nk\t5\n", 18},
 	} {
 		n, err := w.Write([]byte(c.write))
 		if n != c.taken || (err == nil) != (n == len(c.write)) {
 			t.Fatalf("%q: %d, %v, want %d", c.write, n, err, c.taken)
 		}
 	}
-	if got := text(t, p, format.TSV); got != "k\t1\nk\t3\nk\t4\n" {
+	if got := text(t, p, format.TSV); got != "k\t1\nk\t3\nk\t4\nk\t5\n" {
 		t.Errorf("the log has %q", got)
 	}
 }
@@ -122,6 +127,39 @@ func TestPartlyStoredRequest(t *testing.T) {
 	write(t, w, request[n:])
 	if got := text(t, p, format.Values); got != request {
 		t.Fatalf("%d bytes, want %d", len(got), len(request))
+	}
+}
+
+// Java sends its whole buffer again, even if a short write has stored a part of it.
+func TestPartlyStoredBufferComesAgain(t *testing.T) {
+	p, d := newProducer(t, map[string]string{"segment.bytes": "20000"})
+	var buffer []byte
+	for i := range 500 {
+		buffer = fmt.Appendf(buffer, "%099d\n", i)
+	}
+	failOn(d, "Create", syscall.ENOSPC)
+	w := p.NewLineWriter()
+	for range 2 {
+		n, _ := w.Write(buffer)
+		if _, err := w.Write(buffer[n:]); n == 0 || !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("after %d bytes: %v", n, err)
+		}
+	}
+	d.Fail(nil)
+	write(t, w, string(buffer))
+	if got := text(t, p, format.Values); got != string(buffer) {
+		t.Errorf("%d bytes, want %d", len(got), len(buffer))
+	}
+}
+
+// Text that is dropped as the rest of a lost line fails the close, if no newline comes.
+func TestDroppedTextFailsFlush(t *testing.T) {
+	p, _ := newProducer(t, map[string]string{"max.message.bytes": "200"})
+	w := p.NewLineWriter()
+	_, refused := w.Write([]byte(strings.Repeat("x", 300)))
+	write(t, w, "more")
+	if err := w.Flush(); refused == nil || !errors.Is(err, ErrTooLarge) || p.EndOffset() != 0 {
+		t.Errorf("%v, %v, and %d records", refused, err, p.EndOffset())
 	}
 }
 

@@ -87,20 +87,24 @@ func (p *modelProgram) run(buffer, last int) int {
 			end = min(pos+max(bytes.IndexByte(p.text[pos:], '\n'), 1), last)
 		default:
 		}
+		if failed := p.f.w.failed; failed != nil && p.habit == drops && failed.isRepeatedBy(p.text[pos:end]) { // by chance
+			p.f.newlines = -1 << 40
+		}
 		taken, err := p.write(pos, end)
 		for tries := 0; err != nil && p.habit == repeats && tries < 3; tries++ {
-			if p.f.w.inLostLine { // no repetition saves a line that may be the rest of another
+			if p.f.w.place != goodLine { // no repetition saves a line that may be the rest of another
 				p.fail(taken, taken+1)
 			}
-			if l := p.lineAt[taken]; !l.good && end-taken == len(l.text) { // the error was about this line alone
-				l.failed = true
-			}
+			p.failRefused(taken, end)
 			end = min(end+oneOf(p.f.random, 0, 50), last)
 			taken, err = p.write(taken, end)
 		}
 		if err != nil {
 			p.fail(taken, end)
 			p.number(taken, end)
+		}
+		if err != nil && p.f.w.failed.next == reportedLine { // the error also names the next line, or else all writes could fail
+			p.fail(end, end+1)
 		}
 		if err != nil && p.habit <= repeats {
 			p.f.newlines = -1 << 40
@@ -140,6 +144,20 @@ func (p *modelProgram) number(from, to int) {
 		if p.text[i] == '\n' {
 			p.f.newlines++
 			p.lineAt[i].number = p.f.newlines
+		}
+	}
+}
+
+// failRefused marks what a repetition of a part of the text may leave out: bad lines, and then also an unfinished one.
+func (p *modelProgram) failRefused(from, to int) {
+	to = min(to, from+modelPiece)
+	for _, l := range p.lineAt[from:to] {
+		if l.good {
+			continue
+		}
+		l.failed = true
+		if p.text[to-1] != '\n' {
+			p.fail(to-1, to)
 		}
 	}
 }

@@ -135,10 +135,13 @@ func (f *modelFile) note(err error) {
 	}
 }
 
+// modelPiece is the size at which the kernel splits a write.
+const modelPiece = 1<<20 - 100
+
 // write is write(2) in the usual loop. It returns how much was taken before an error.
 func (f *modelFile) write(b []byte) (taken int, _ error) {
 	for taken < len(b) {
-		piece := b[taken:min(len(b), taken+1<<20-100)]
+		piece := b[taken:min(len(b), taken+modelPiece)]
 		n, err := f.request(piece)
 		if err != nil && n == 0 && taken > 0 { // the kernel has returned a short count
 			n, err = f.request(piece)

@@ -147,6 +147,24 @@ func TestRepeatedAfterTimeout(t *testing.T) {
 	}
 }
 
+// TestLoggerAfterTimeout checks that a logger gets rid of a line that can't be sent again, after an error has said so.
+func TestLoggerAfterTimeout(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		p := c.open(t, source.Options{Timeout: 10 * time.Second})
+		w := produce.NewLineWriter(p, logstore.FormatValues)
+		c.change(func() { c.after = failWith(kerr.NetworkException) })
+		_, timeout := w.Write([]byte("doubt\n"))
+		c.change(func() { c.after = nil })
+		other := write(t.Context(), p, "other\n")
+		_, refused := w.Write([]byte("doubt\na\n"))
+		_, last := w.Write([]byte("doubt\na\nb\n"))
+		if timeout == nil || other != nil || refused == nil || last != nil || !slices.Equal(c.values(), []string{"doubt", "other", "a", "b"}) {
+			t.Errorf("%v, %v, %v, %v, and the log has %q", timeout, other, refused, last, c.values())
+		}
+	})
+}
+
 // TestWriteGoesOn checks that parts of two lines never become one record, if a program goes on after an error.
 func TestWriteGoesOn(t *testing.T) {
 	for name, test := range map[string]struct {
