@@ -2,7 +2,10 @@ package fs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -17,12 +20,15 @@ const (
 	leastBehind, mostBehind = 128 << 10, 7 << 18
 	// behindLinger is how long a few lines wait for more, as with linger.ms of Kafka's producer.
 	behindLinger = 5 * time.Millisecond
+	// behindRefusals is how many writes get an error. The kernel may turn the first one into a short count.
+	behindRefusals = 2
 )
 
-// writeBehind takes lines that were checked, and produces them in the background. It stops at the first error, which all
-// later calls return. Lines that were in flight by then are stored only in partitions that haven't failed.
+// writeBehind takes lines that were checked, and produces them in the background. An error loses the lines that wait.
+// Those in flight are stored only in partitions that haven't failed. The next writes get the error, and then it goes on.
+// Each later close and fsync gets it, too, because the input has a gap.
 type writeBehind struct {
-	// encode makes batches of lines. Only the goroutine that runs uses it, and pipeline and storing.
+	// encode makes batches of lines. Only the goroutine that runs uses it and storing, and pipeline while a chunk is in flight.
 	encode   func(lines []byte) (*produce.Encoded, error)
 	pipeline produce.Pipeline
 	// storing has a channel for each chunk in flight, oldest first. It is closed when the chunk has its result.
@@ -48,6 +54,9 @@ type writeBehind struct {
 	cause   error
 	inDoubt bool
 	err     error
+	// refusals is how many writes have got err. gap is the error of close and fsync once writes have gone on.
+	refusals int
+	gap      error
 	// closing is set when the mount ends.
 	closing bool
 	// progress is closed when lines leave waiting, or are stored.
@@ -81,13 +90,13 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	size := len(start) + len(lines)
-	if number != w.lastTaken+1 { // lines were refused, and only consecutive ones can be counted
-		if err := w.awaitStored(ctx); err != nil {
-			return err
-		}
-		w.lastStored = number - 1
+	if w.refusals == behindRefusals {
+		w.resume()
 	}
-	if err := w.await(ctx, func() bool { return len(w.waiting) < w.room }); err != nil {
+	if err := w.awaitRoom(ctx, number); err != nil {
+		if w.err != nil {
+			w.refusals++
+		}
 		return err
 	}
 	if w.closing {
@@ -107,6 +116,27 @@ func (w *writeBehind) Queue(ctx context.Context, number int64, start, lines []by
 		_ = w.awaitStored(ctx) // the lines are taken, so the next call returns the error
 	}
 	return nil
+}
+
+// awaitRoom waits until lines may be taken, from a number on. The caller must hold mu.
+func (w *writeBehind) awaitRoom(ctx context.Context, number int64) error {
+	if number != w.lastTaken+1 { // lines were refused, and only consecutive ones can be counted
+		if err := w.awaitStored(ctx); err != nil {
+			return err
+		}
+		w.lastStored = number - 1
+	}
+	return w.await(ctx, func() bool { return len(w.waiting) < w.room })
+}
+
+// resume takes lines again after an error. Nothing is in flight then. The caller must hold mu.
+func (w *writeBehind) resume() {
+	w.gap = fmt.Errorf("%w; the input has a gap after line %d, but later lines were taken", errors.Unwrap(w.err), w.lastStored)
+	w.err = nil
+	w.cause = nil
+	w.refusals = 0
+	w.lastStored = w.lastTaken
+	w.pipeline = produce.Pipeline{}
 }
 
 func countLines(b []byte) int64 { return int64(bytes.Count(b, []byte("\n"))) }
@@ -129,7 +159,8 @@ func growBehind(b []byte, size int) []byte {
 func (w *writeBehind) wait(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.awaitStored(ctx)
+	err := w.awaitStored(ctx)
+	return cmp.Or(err, w.gap)
 }
 
 // refuseMore makes later writes fail.

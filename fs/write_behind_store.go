@@ -81,7 +81,7 @@ func (w *writeBehind) goesOn() bool {
 func (w *writeBehind) take() []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.cause != nil {
+	if w.cause != nil || len(w.waiting) == 0 {
 		return nil
 	}
 	lines := w.waiting
@@ -134,20 +134,25 @@ func (w *writeBehind) hasFailed() bool {
 	return w.cause != nil
 }
 
-// stop drops the lines that wait, and sets the error of all later calls. The caller must hold mu.
+// stop drops the lines that wait, and sets the error of the next calls. The caller must hold mu.
 func (w *writeBehind) stop() {
+	lost := produce.LostLines{From: w.lastStored + 1, To: w.lastTaken, InDoubt: w.inDoubt}
 	stored := fmt.Sprint("the input is stored up to line ", w.lastStored)
-	if w.inDoubt {
+	switch {
+	case w.gap != nil:
+		stored = "the input has another gap"
+	case w.inDoubt:
 		stored += ", and perhaps some of the later lines"
-	} else if w.lastStored == 0 {
+	case w.lastStored == 0:
 		stored = "no line was stored"
 	}
 	cause := w.cause
 	if toErrno(cause) == syscall.EAGAIN { // some programs would try again for ever
 		cause = errors.New(cause.Error())
 	}
-	w.err = fmt.Errorf("%w; %s; this open file takes no more", cause, stored)
-	w.report(w.err)
+	w.err = fmt.Errorf("%w; %s", cause, stored)
+	lost.Err = w.err
+	w.report(&lost)
 	w.waiting = nil
-	w.taken = w.stored
+	w.stored = w.taken
 }

@@ -171,8 +171,27 @@ func TestWriteBehindOfBadLine(t *testing.T) {
 		w.results <- nil
 		writeText(t, h, "c\n")
 		errno := waitsFor(t, w, source.ErrDenied, func() syscall.Errno { return h.Flush(t.Context()) })
-		if errno != syscall.EACCES || !slices.Equal(w.records, []string{"a", "b"}) || !strings.Contains(h.behind.err.Error(), "stored up to line 3;") {
+		if errno != syscall.EACCES || !slices.Equal(w.records, []string{"a", "b"}) || !strings.HasSuffix(h.behind.err.Error(), "stored up to line 3") {
 			t.Errorf("the log has %q, and the error is %v", w.records, h.behind.err)
+		}
+	})
+}
+
+// TestWriteBehindGoesOn checks that an error fails only two writes, but each later close.
+func TestWriteBehindGoesOn(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		h, w := openBehind(t, 0)
+		writeText(t, h, "a\n")
+		w.results <- source.ErrDenied
+		synctest.Wait()
+		got := []syscall.Errno{writeText(t, h, "b\n"), writeText(t, h, "b\nc\n"), writeText(t, h, "b\nc\nd\n")}
+		got = append(got, waitsFor(t, w, nil, func() syscall.Errno { return h.Flush(t.Context()) }))
+		want := []syscall.Errno{syscall.EACCES, syscall.EACCES, 0, syscall.EACCES}
+		if !slices.Equal(got, want) || !slices.Equal(w.records, []string{"b", "c", "d"}) {
+			t.Errorf("got %v, and the log has %q", got, w.records)
+		}
+		if first := h.n.m.errors.lines[0].text; !strings.Contains(first, "line 1 was not stored") {
+			t.Errorf("errors has %q", first)
 		}
 	})
 }
