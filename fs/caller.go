@@ -1,6 +1,7 @@
 package fs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"klogfs/internal/base/system"
 )
 
 // callerID returns the ID of the thread that made a request, 0 if klogfs can't see it.
@@ -34,29 +37,37 @@ func inSameProcess(a, b uint32) bool {
 	if a == 0 || b == 0 {
 		return false
 	}
-	if a == b {
-		return true
-	}
-	pa, pb := processField(fmt.Sprint(a), "Tgid"), processField(fmt.Sprint(b), "Tgid")
-	return pa != "" && pa == pb
+	return a == b || processOf(a) == processOf(b)
+}
+
+// isVisible reports whether klogfs may look at a thread in /proc.
+func isVisible(thread uint32) bool {
+	var stat syscall.Stat_t
+	return thread != 0 && syscall.Stat(fmt.Sprintf("/proc/%d/status", thread), &stat) == nil
 }
 
 // processOf returns the process of a thread, or the thread itself if klogfs can't see it.
 func processOf(thread uint32) uint32 {
-	process, err := strconv.ParseUint(processField(fmt.Sprint(thread), "Tgid"), 10, 32)
-	if err != nil {
+	if thread == 0 || system.IsMainThread(int(thread)) {
 		return thread
 	}
-	return uint32(process)
+	return cmp.Or(relativeOf(thread, "Tgid"), thread)
 }
 
 // parentOf returns the parent of a process, or 0 if klogfs can't see it.
-func parentOf(process uint32) uint32 {
-	parent, err := strconv.ParseUint(processField(fmt.Sprint(process), "PPid"), 10, 32)
+func parentOf(process uint32) uint32 { return relativeOf(process, "PPid") }
+
+// relativeOf returns a process ID from the first lines of a thread's status, or 0.
+func relativeOf(thread uint32, field string) uint32 {
+	status, err := readProc(fmt.Sprintf("/proc/%d/status", thread))
 	if err != nil {
 		return 0
 	}
-	return uint32(parent)
+	id, err := strconv.ParseUint(procField(status, field), 10, 32)
+	if err != nil {
+		return 0
+	}
+	return uint32(id)
 }
 
 // threadsOf returns all threads of a thread's process, or only that one if klogfs can't see it.

@@ -18,6 +18,8 @@ type knownNodes struct {
 	kernel notifier
 	// expiring is held until the kernel has expired all attributes.
 	expiring sync.Mutex
+	// retries has the threads that have got ESTALE since their last open. The kernel repeats a call only once.
+	retries recentEvents[uint32]
 
 	mu    sync.Mutex
 	nodes map[uint64]*knownNode // by the ID in requests
@@ -43,6 +45,7 @@ type knownNode struct {
 	dir *gofs.Inode
 	// inode is only set for the root, and if the kernel caches the node's name.
 	inode   *gofs.Inode
+	ino     uint64
 	lookups uint64
 	// users counts the open files and the requests in progress.
 	users    int
@@ -91,9 +94,21 @@ func (k *knownNodes) release(id uint64) {
 	k.nodes[id].users--
 }
 
+// inodeNumber returns the inode number of a node that is open.
+func (k *knownNodes) inodeNumber(id uint64) uint64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.nodes[id].ino
+}
+
 // with runs a request for a node. If the node was dropped or deleted, it returns ESTALE instead. The kernel then looks up
 // the whole path again.
-func (k *knownNodes) with(cancel <-chan struct{}, in *fuse.InHeader, request func(use) fuse.Status) fuse.Status {
+func (k *knownNodes) with(cancel <-chan struct{}, in *fuse.InHeader, request func(use) fuse.Status) (status fuse.Status) {
+	defer func() {
+		if status == fuse.Status(syscall.ESTALE) {
+			k.retries.add(in.Pid)
+		}
+	}()
 	u, ok := k.acquire(in.NodeId)
 	if !ok {
 		return fuse.Status(syscall.ESTALE)
@@ -120,6 +135,7 @@ func (k *knownNodes) find(cancel <-chan struct{}, in *fuse.InHeader, name string
 func (k *knownNodes) open(cancel <-chan struct{}, in *fuse.InHeader, request func() fuse.Status) fuse.Status {
 	return k.with(cancel, in, func(use) fuse.Status {
 		status := request()
+		k.retries.remove(in.Pid)
 		if status == fuse.OK {
 			k.acquire(in.NodeId)
 		}
@@ -137,7 +153,7 @@ func (k *knownNodes) add(dir use, name string, out *fuse.EntryOut, opened int) {
 	defer k.mu.Unlock()
 	n := k.nodes[out.NodeId]
 	if n == nil {
-		n = &knownNode{dir: dir.inode}
+		n = &knownNode{dir: dir.inode, ino: out.Ino}
 		k.nodes[out.NodeId] = n
 		k.countNew()
 	}

@@ -18,6 +18,7 @@ func (k *knownNodes) Mkdir(cancel <-chan struct{}, in *fuse.MkdirIn, name string
 func (k *knownNodes) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
 	return k.with(cancel, &in.InHeader, func(dir use) fuse.Status {
 		status := k.RawFileSystem.Create(cancel, in, name, out)
+		k.retries.remove(in.Pid)
 		if status == fuse.OK {
 			k.add(dir, name, &out.EntryOut, 1)
 		}

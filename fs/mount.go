@@ -66,6 +66,7 @@ type Mount struct {
 	log     *slog.Logger
 	point   string
 	device  int // distinguishes it from a later mount at the same path
+	mountID int
 	started time.Time
 	server  *fuse.Server
 	root    *rootNode
@@ -77,6 +78,11 @@ type Mount struct {
 	nodes   versions
 	reads   readFlags
 	appends requestSet
+	seeks   requestSet
+	shown   recentEvents[shownSize]
+	late    lateRecords
+	// inheritedNothing saves most searches of hasTwin: a process inherits files only when it starts.
+	inheritedNothing recentEvents[nodeOpener]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
 	// measuring and inodeNumbers are for the attributes of views.
@@ -131,7 +137,10 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if m.isBucket {
 		raw, m.measuring.limits = newBucketRequests(raw, m.panicked), networkLimits
 	}
-	counted := newRequests(requestFlags{raw, &m.reads, &m.appends})
+	if m.keepsLocks() {
+		raw = newFileLocks(raw, m.known.inodeNumber)
+	}
+	counted := newRequests(requestFlags{raw, &m.reads, &m.appends, &m.seeks})
 	m.registry = newRegistry(m.can.Metrics, counted)
 	m.metrics.registry = m.registry
 	addFusermountToPath()
@@ -143,15 +152,19 @@ func New(store Store, mountPoint string, opts Options) (*Mount, error) {
 	if m.can.AfterTopicChange != nil {
 		m.stopWatching = m.can.AfterTopicChange(m.known.expire)
 	}
-	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
-	// process that is killed while it waits for its own answer never ends.
-	go m.server.Serve()
 	mounted, err := mountedAt(point)
 	if mounted != nil {
 		m.device = mounted.Minor
+		m.mountID = mounted.ID
 	}
+	// The mount exists already. Don't call WaitMount: it opens a file in the mount, and a
+	// process that is killed while it waits for its own answer never ends.
+	go m.server.Serve()
 	return m, err
 }
+
+// keepsLocks reports whether klogfs keeps the locks on files, and not the kernel.
+func (m *Mount) keepsLocks() bool { return m.store.Writable() && !m.info.Slow() }
 
 // mayWrite reports whether the caller may write to writable files. It decides like the kernel, by
 // owner, group and umask.
@@ -189,6 +202,7 @@ func (m *Mount) mountOptions() *fuse.MountOptions {
 		// Listing a directory with millions of entries must not look up each one.
 		DisableReadDirPlus:   true,
 		IgnoreSecurityLabels: true,
+		EnableLocks:          m.keepsLocks(),
 		// DIRECT_IO_ALLOW_MMAP allows mmap of growing files. Without HANDLE_KILLPRIV_V2 the
 		// kernel requests a security attribute at every write, although no file is setuid.
 		// With ATOMIC_O_TRUNC, Open gets the flag O_TRUNC.
@@ -211,6 +225,7 @@ func (m *Mount) passthrough(logDir string) bool { return !m.noPassthrough[logDir
 func (m *Mount) Wait() {
 	m.server.Wait()
 	m.stopWatching()
+	m.finishLate()
 	m.finishBehind()
 	m.removed.flush()
 }
@@ -225,6 +240,7 @@ func (m *Mount) Unmount() error { return m.server.Unmount() }
 // when its last file is closed. Detach returns when the lines that were written behind are stored.
 func (m *Mount) Detach() error {
 	defer m.finishBehind()
+	defer m.late.awaitAll(context.Background())
 	if mounted, err := mountedAt(m.point); err != nil || mounted == nil || mounted.Minor != m.device {
 		return err
 	}

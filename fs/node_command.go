@@ -111,7 +111,7 @@ func (h *commandHandle) Flush(ctx context.Context) syscall.Errno {
 	if h.text == "" {
 		return 0
 	}
-	complete, err := h.authors.closing(callerID(ctx), func(thread uint32) bool { return thread == 0 || h.by.isLastClose(thread) })
+	complete, err := h.authors.closing(callerID(ctx), func(thread uint32) bool { return !isVisible(thread) || h.by.isLastClose(thread) })
 	if err != nil {
 		h.text, h.cut = "", true
 		return h.errno(err)

@@ -63,7 +63,8 @@ func (n *keysNode) await(ctx context.Context) syscall.Errno {
 
 func (n *keysNode) file(ctx context.Context, name string, key []byte) *keyNode {
 	f := &keyNode{writeNode: writeNode{node: node{m: n.m}, to: n.log}, log: n.log, key: key, name: n.log.Name() + "/" + nameKeys + "/" + name}
-	f.open = func() Writer { return n.log.NewValueWriter(key) }
+	f.path = tree.TopicsDir + "/" + f.name
+	f.open = func() Writer { return &keyWriter{ValueWriter: n.log.NewValueWriter(key), n: f} }
 	f.id = namedInode(syscall.S_IFREG, n.id, kindKey, string(key))
 	f.guest = n.m.guestOf(ctx, f.id)
 	return f
@@ -105,8 +106,10 @@ func (n *keysNode) Create(ctx context.Context, name string, flags, _ uint32, out
 	}
 	f.checkPlacement(ctx)
 	f.attr(&out.Attr)
-	made := n.NewInode(ctx, f, f.version(ctx))
-	return made, made.Operations().(*keyNode).handle(ctx, flags|syscall.O_TRUNC), fuse.FOPEN_DIRECT_IO, 0
+	made := n.NewInode(ctx, f, n.m.nodes.unique(f.id))
+	h := f.handle(ctx, flags)
+	h.emptied = true
+	return made, h, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // Unlink deletes a key by appending a tombstone. A value that is still being written is
@@ -135,8 +138,8 @@ func (n *keysNode) Unlink(ctx context.Context, name string) syscall.Errno {
 }
 
 // Fsync makes durable what was written and deleted.
-func (n *keysNode) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno {
-	return n.m.sync(n.log)
+func (n *keysNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
+	return n.m.sync(ctx, n.log)
 }
 
 // Readdir lists the keys in the order of the log, except those that are too long for a file name.
@@ -202,6 +205,9 @@ type keyNode struct {
 
 // version returns the identity of the node, which is different for each record of the key.
 func (n *keyNode) version(ctx context.Context) gofs.StableAttr {
+	if n.m.isRetry(ctx) {
+		return n.m.nodes.unique(n.id)
+	}
 	id := n.guest.identify(n.id)
 	if n.r == nil {
 		return n.m.nodes.id(ctx, id)
@@ -245,7 +251,7 @@ func (n *keyNode) Setattr(ctx context.Context, f gofs.FileHandle, in *fuse.SetAt
 		return errno
 	}
 	if _, ok := in.GetSize(); ok && f == nil {
-		if errno := n.m.errno("truncate", n.name, n.open().FlushContext(ctx)); errno != 0 {
+		if errno := n.m.errno("truncate", n.name, n.log.NewValueWriter(n.key).FlushContext(ctx)); errno != 0 {
 			return errno
 		}
 	}
@@ -296,23 +302,11 @@ func (n *keyNode) openToWrite(ctx context.Context, flags uint32) (gofs.FileHandl
 	if errno != 0 || flags&syscall.O_TRUNC != 0 {
 		return h, fuseFlags, errno
 	}
-	r, err := n.record()
-	if errors.Is(err, logstore.ErrNoRecord) {
-		return h, fuseFlags, 0
-	}
-	var value []byte
-	if err == nil {
-		value, err = r.r.ReadPart(ctx, record.PartValue)
-	}
 	writing := h.(*writeHandle)
-	if err == nil {
-		err = writing.Hold(len(value))
-	}
-	if err != nil {
+	if err := writing.w.(*keyWriter).rebase(ctx); err != nil {
 		n.m.writing.remove(writing) // Release isn't called after an error
 		return nil, 0, n.m.errno("open key", n.name, err)
 	}
-	writing.value.Begin(value)
 	return h, fuseFlags, 0
 }
 

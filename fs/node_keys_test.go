@@ -3,7 +3,6 @@ package fs
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"syscall"
 	"testing"
 
@@ -45,19 +44,5 @@ func TestAppendToDamagedValue(t *testing.T) {
 	}
 	if m.writing.isOpen(f.id) {
 		t.Error("the file still counts as open")
-	}
-}
-
-// TestDeletedFileEndsNewValue checks that closing a deleted key also finishes the value of a new key with its name.
-// That value has waited, because both files have the same inode number.
-func TestDeletedFileEndsNewValue(t *testing.T) {
-	var w writeHandles
-	id := namedInode(syscall.S_IFREG, 1, kindKey, "k")
-	deleted, created := &writeHandle{process: "1"}, &writeHandle{process: "1"}
-	w.add(deleted, id)
-	w.unlink(id)
-	w.add(created, id)
-	if !slices.Contains(w.ofProcess(deleted), created) {
-		t.Error("the new value waits for the release of its file")
 	}
 }

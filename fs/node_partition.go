@@ -26,8 +26,8 @@ func newPartitionNode(m *Mount, p Partition) *partitionNode {
 func (n *partitionNode) deleted() bool { return n.p.Deleted() }
 
 // Fsync makes the records durable.
-func (n *partitionNode) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno {
-	return n.m.sync(n.p)
+func (n *partitionNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
+	return n.m.sync(ctx, n.p)
 }
 
 // await waits until a partition is recovered, or the caller is terminated.
@@ -149,7 +149,7 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 			if f, ok := viewFormats[e.kind]; ok {
 				return n.enterView(ctx, n.m.newView(n.p, e.kind, n.p.Name()+"/"+name, f, logstore.Everything()), out)
 			}
-			return n.lookup(ctx, e.kind, n.id(e.mode, e.kind), out)
+			return n.lookup(ctx, name, e.kind, n.id(e.mode, e.kind), out)
 		}
 	}
 	if name == tree.NewestFile {
@@ -172,12 +172,12 @@ func (n *partitionNode) Lookup(ctx context.Context, name string, out *fuse.Entry
 	return nil, syscall.ENOENT
 }
 
-func (n *partitionNode) lookup(ctx context.Context, k kind, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *partitionNode) lookup(ctx context.Context, name string, k kind, id gofs.StableAttr, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	switch k {
 	case kindWrite, kindWriteTSV, kindWriteJSONL, kindWriteDecoded, kindWriteBlob:
-		return n.enterWriter(ctx, n.p, n.m.newWriter(k, n.p, n.p, schema.ID{}), id, out), 0
+		return n.enterWriter(ctx, name, n.p, n.m.newWriter(k, n.p, n.p, schema.ID{}), id, out), 0
 	case kindWriteBatch:
-		return n.enterWriter(ctx, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
+		return n.enterWriter(ctx, name, n.p, n.p.(source.BatchTarget).NewBatchWriter, id, out), 0
 	case kindOffsets:
 		return n.enterDir(ctx, &offsetsNode{dirNode{node{m: n.m}, false}, n.p}, id, out), 0
 	case kindTimes:

@@ -114,6 +114,7 @@ func (n *rootNode) Readdir(ctx context.Context) (gofs.DirStream, syscall.Errno) 
 
 // Fsync waits for the lines that open files have written behind. These may outlast a close(2) that was interrupted.
 func (n *rootNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) (errno syscall.Errno) {
+	n.m.late.awaitAll(ctx)
 	for _, h := range n.m.writing.all() {
 		errno = cmp.Or(errno, h.awaitBehind(ctx, "fsync"))
 	}

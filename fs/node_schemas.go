@@ -42,8 +42,8 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 	if schemas, ok := n.m.opts.Schemas.(schemaEncoder); ok && strings.HasSuffix(name, schema.LatestSuffix) {
 		return n.enterLatest(ctx, schemas, name, ino, out)
 	}
-	name, writes := strings.CutSuffix(name, ".write.jsonl")
-	id, ok := schema.ParseID(name)
+	number, writes := strings.CutSuffix(name, ".write.jsonl")
+	id, ok := schema.ParseID(number)
 	if !ok {
 		return nil, syscall.ENOENT
 	}
@@ -51,7 +51,7 @@ func (n *schemasNode) Lookup(ctx context.Context, name string, out *fuse.EntryOu
 		if errno := n.m.await(ctx, n.p); errno != 0 {
 			return nil, errno
 		}
-		return n.enterWriter(ctx, n.p, n.m.newWriter(kindWriteDecoded, n.p, n.p, id), ino, out), 0
+		return n.enterWriter(ctx, name, n.p, n.m.newWriter(kindWriteDecoded, n.p, n.p, id), ino, out), 0
 	}
 	return n.enterReport(ctx, ino, func(context.Context) (any, error) {
 		s, err := n.m.opts.Schemas.Find(id, n.p.TopicPartition())

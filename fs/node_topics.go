@@ -112,7 +112,7 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 	}
 	for _, w := range topicWriters {
 		if w.name == name {
-			return n.enterWriter(ctx, w.kind, w.like, out)
+			return n.enterWriter(ctx, name, w.kind, w.like, out)
 		}
 	}
 	number, ok := parseOffset(name)
@@ -128,7 +128,7 @@ func (n *topicNode) Lookup(ctx context.Context, name string, out *fuse.EntryOut)
 
 // enterWriter looks up a file that produces to the topic. It waits until all partitions are
 // recovered.
-func (n *topicNode) enterWriter(ctx context.Context, k, like kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
+func (n *topicNode) enterWriter(ctx context.Context, name string, k, like kind, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 	t, err := n.m.store.TopicLog(ctx, n.topic)
 	if err != nil {
 		return nil, n.m.errno("look up topic", n.topic, err)
@@ -138,7 +138,7 @@ func (n *topicNode) enterWriter(ctx context.Context, k, like kind, out *fuse.Ent
 			return nil, errno
 		}
 	}
-	return n.node.enterWriter(ctx, t, n.m.newWriter(like, t, n.first, schema.ID{}), n.fileID(k), out), 0
+	return n.node.enterWriter(ctx, name, t, n.m.newWriter(like, t, n.first, schema.ID{}), n.fileID(k), out), 0
 }
 
 func idTopicPartition(p Partition) gofs.StableAttr {

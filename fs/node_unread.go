@@ -81,6 +81,7 @@ func (n *unreadNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, u
 	opener := callerID(ctx)
 	h := &unreadHandle{viewHandle: n.opened(r), file: n, group: r, by: *n.openFile(), opener: processOf(opener), duckDB: program.DuckDBIn(opener)}
 	h.by.opener, h.by.user = opener, opener
+	h.by.process = h.opener
 	h.isRclone = program.Of(opener).Name == "rclone"
 	return h, fuse.FOPEN_DIRECT_IO, 0
 }

@@ -74,14 +74,15 @@ func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
 
 // openFile returns what finds the view among the descriptors of a process.
 func (n *viewNode) openFile() *openFile {
-	return &openFile{ino: n.number.id(0).Ino, shownIno: &n.shownIno, mode: syscall.O_RDONLY}
+	return &openFile{m: n.m, ino: n.number.id(0).Ino, shownIno: &n.shownIno, mode: syscall.O_RDONLY}
 }
 
 // Open opens the view.
-func (n *viewNode) Open(_ context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
+func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uint32, syscall.Errno) {
 	if flags&syscall.O_ACCMODE != syscall.O_RDONLY {
 		return nil, 0, n.denied()
 	}
+	n.m.late.await(ctx, n.p, releaseWait)
 	if err := n.p.Refresh(); err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
@@ -122,8 +123,8 @@ func (n *viewNode) reader() TextReader {
 }
 
 // Fsync makes the records durable.
-func (n *viewNode) Fsync(context.Context, gofs.FileHandle, uint32) syscall.Errno {
-	return n.m.sync(n.p)
+func (n *viewNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) syscall.Errno {
+	return n.m.sync(ctx, n.p)
 }
 
 // viewHandle is a view that is open.

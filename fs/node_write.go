@@ -3,6 +3,7 @@ package fs
 import (
 	"context"
 	"fmt"
+	"path"
 	"syscall"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
@@ -41,6 +42,7 @@ func (m *Mount) newWriter(k kind, to Target, p Partition, id schema.ID) func() W
 // writeNode produces what is written to it, to a partition or a topic.
 type writeNode struct {
 	node
+	path string
 	to   Target
 	open func() Writer
 	// id is the identity of the file. The file of a key can have several nodes: see versions.
@@ -50,19 +52,22 @@ type writeNode struct {
 }
 
 // enterWriter looks up a file that produces to a partition or topic.
-func (n *node) enterWriter(ctx context.Context, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
-	w := &writeNode{node: node{m: n.m}, to: to, open: open, id: id, guest: n.m.guestOf(ctx, id)}
+func (n *node) enterWriter(ctx context.Context, name string, to Target, open func() Writer, id gofs.StableAttr, out *fuse.EntryOut) *gofs.Inode {
+	w := &writeNode{node: node{m: n.m}, path: path.Join(n.Path(nil), name), to: to, open: open, id: id, guest: n.m.guestOf(ctx, id)}
 	w.attr(ctx, &out.Attr)
-	if n.m.info.Slow() {
+	if n.m.info.Slow() || n.m.isRetry(ctx) {
 		// The kernel passes on one write to a node at a time, and the others can't be interrupted. With nodes of their
-		// own, writers wait for the cluster together, and share batches.
+		// own, writers wait for the cluster together, and share batches. For retries, see write_identity.go.
 		return n.NewInode(ctx, w, n.m.nodes.unique(id))
 	}
 	if !n.m.hasGuests() {
 		out.SetEntryTimeout(nameTimeout)
 	}
-	return n.NewInode(ctx, w, w.guest.identify(id))
+	return n.NewInode(ctx, w, w.guest.identify(n.m.writing.sharedNode(id)))
 }
+
+// Path returns the path in the mount. go-fuse forgets it when a lookup returns another node.
+func (n *writeNode) Path(*gofs.Inode) string { return n.path }
 
 // attr fills in the attributes. The file is empty, because what is written is stored elsewhere. Only a program that has
 // just copied to it sees its copy: rclone compares the size, and would otherwise copy again.
@@ -83,9 +88,14 @@ func (n *writeNode) attr(ctx context.Context, a *fuse.Attr) {
 	n.guest.own(a)
 }
 
-// Getattr returns the attributes.
-func (n *writeNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
+// Getattr returns the attributes. It notes the size, because the caller may append there.
+func (n *writeNode) Getattr(ctx context.Context, f gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	n.attr(ctx, &out.Attr)
+	if h, ok := f.(*writeHandle); ok && n.m.seeks.has(ctx) && !h.appends.Load() {
+		h.soughtEnd.Store(true)
+		setSize(&out.Attr, h.size.Load())
+	}
+	n.m.shown.add(shownSize{n.id.Ino, processOf(callerID(ctx)), int64(out.Size)})
 	return 0
 }
 
@@ -112,6 +122,14 @@ func (n *writeNode) truncate(ctx context.Context, f gofs.FileHandle, size int64)
 	h, ok := f.(*writeHandle)
 	if ok && h.value != nil {
 		return h.truncateValue(ctx, size)
+	}
+	if ok && h.by.mode == syscall.O_RDWR && h.size.Load() == 0 { // dd seek=N truncates to where it begins
+		return 0
+	}
+	if ok && size == 0 {
+		h.mu.Lock()
+		h.order.first = 0 // the program may begin again
+		h.mu.Unlock()
 	}
 	if size != 0 && (!ok || size != h.size.Load()) {
 		return n.errno("truncate", fmt.Errorf("records can only be appended, so truncate only to 0: %w", syscall.EINVAL))
@@ -140,7 +158,15 @@ func (n *writeNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, ui
 	case n.m.admitGuest(ctx, n.id, flags) && n.guest == nil:
 		return nil, 0, syscall.ESTALE // the kernel looks up the name again
 	}
-	return n.handle(ctx, flags), fuse.FOPEN_DIRECT_IO, 0
+	n.m.late.await(ctx, n.to, releaseWait)
+	h := n.handle(ctx, flags)
+	h.sharesItsNode = h.hasTwin()
+	if h.sharesItsNode && !n.m.isRetry(ctx) {
+		n.m.writing.leaveNode(h)
+		n.m.writing.remove(h)
+		return nil, 0, syscall.ESTALE
+	}
+	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
 // Fsync makes durable what was appended. It also works on a file that is open for reading only,
@@ -157,10 +183,11 @@ func (n *writeNode) Fsync(ctx context.Context, f gofs.FileHandle, flags uint32) 
 			return errno
 		}
 	}
-	return n.m.sync(n.to)
+	return n.m.sync(ctx, n.to)
 }
 
 // sync makes durable what was appended to a partition or topic.
-func (m *Mount) sync(to Target) syscall.Errno {
+func (m *Mount) sync(ctx context.Context, to Target) syscall.Errno {
+	m.late.await(ctx, to, releaseWait)
 	return m.errno("fsync", to.Name(), to.Sync())
 }

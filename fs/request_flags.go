@@ -15,6 +15,8 @@ type requestFlags struct {
 	reads *readFlags
 	// appends has the writes in progress with O_APPEND.
 	appends *requestSet
+	// seeks has the requests for attributes that name an open file. With direct I/O, only lseek(2) sends those.
+	seeks *requestSet
 }
 
 // readFlags has the flags of the reads in progress.
@@ -29,6 +31,15 @@ type requestSet struct{ sync.Map }
 func (s *requestSet) has(ctx context.Context) bool {
 	_, ok := s.Load(ctx.Done())
 	return ok
+}
+
+// GetAttr remembers whether the kernel has named the open file. Otherwise go-fuse passes any to the node.
+func (fs requestFlags) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if in.Fh() != 0 {
+		fs.seeks.Store(cancel, nil)
+		defer fs.seeks.Delete(cancel)
+	}
+	return fs.RawFileSystem.GetAttr(cancel, in, out)
 }
 
 // Read remembers the flags until the read has ended.

@@ -48,7 +48,7 @@ func (v *versions) unique(file gofs.StableAttr) gofs.StableAttr {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.lookups++
-	file.Gen ^= v.lookups << 32 // the lower bits distinguish files
+	file.Gen ^= v.lookups<<32 | v.lookups // files differ in the lower bits, and the kernel keeps only those
 	return file
 }
 

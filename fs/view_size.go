@@ -3,7 +3,6 @@ package fs
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"slices"
@@ -114,8 +113,8 @@ func (n *viewNode) sizeFor(request context.Context, caller program.Program, esti
 
 // isOpenIn reports whether a thread has the view open. It returns true if klogfs can't see the thread's files.
 func (n *viewNode) isOpenIn(thread uint32) bool {
-	open, err := n.openFile().isOpenIn(fmt.Sprint(thread))
-	return open || err != nil
+	open, err := n.openFile().isOpenIn(thread)
+	return open || err != nil || !isVisible(thread)
 }
 
 // useOf returns what a program does with the size. r is nil unless it has the file open.

@@ -5,28 +5,15 @@ import (
 	"context"
 	"fmt"
 	"syscall"
+
+	"klogfs/logstore/produce"
 )
 
 // Flush is called at each close(2). It finishes the record, unless a process that may continue to
-// write has the file open. If a process wrote a value through several open files, closing the
-// last one finishes it.
+// write has the file open.
 func (h *writeHandle) Flush(ctx context.Context) syscall.Errno {
 	h.noteWriter(ctx)
-	if h.value == nil {
-		defer h.awaitWarnings(ctx)
-		return h.closedBy(ctx)
-	}
-	var failed syscall.Errno
-	for _, o := range h.n.m.writing.ofProcess(h) {
-		if errno := o.closedBy(ctx); errno != 0 {
-			failed = errno
-		}
-	}
-	return failed
-}
-
-// closedBy finishes the record if a thread's close ends it.
-func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
+	defer h.awaitWarnings(ctx)
 	thread := callerID(ctx)
 	if cause := h.authors.killedAtClose(thread); cause != nil {
 		h.mu.Lock()
@@ -39,16 +26,16 @@ func (h *writeHandle) closedBy(ctx context.Context) syscall.Errno {
 	return h.finish(ctx, func() bool { return h.endsRecord(thread) })
 }
 
-// endsRecord reports whether a close by a thread ends a record. If klogfs can't see the thread, it does: this is the last
-// chance to return an error. The caller must hold mu.
+// endsRecord reports whether a close by a thread ends a record. The caller must hold mu.
 func (h *writeHandle) endsRecord(thread uint32) bool {
 	if h.isEmptyValue() && h.emptyErr == nil {
 		h.emptyErr = killed(thread) // it may be the process that was about to write
 	}
 	if !h.w.Pending() {
+		h.expectEmptyValue(thread)
 		return false
 	}
-	isLast := thread == 0 || h.by.isLastClose(thread)
+	isLast := h.isLastClose(thread)
 	isAuthor := h.authors.has(thread)
 	isShell := thread == h.by.opener || h.shells.has(thread)
 	if !isLast && isAuthor {
@@ -57,7 +44,7 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 	if !isLast && (!isShell || h.by.isOpenInUser()) {
 		return false
 	}
-	if isAuthor && h.authors.count() == 1 { // closedBy has looked at it
+	if isAuthor && h.authors.count() == 1 { // Flush has looked at it
 		return isLast
 	}
 	cause := h.authors.anyKilled()
@@ -70,19 +57,46 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 	return isLast && cause == nil
 }
 
+// isLastClose reports whether a close by a thread counts as the last one. If klogfs can't see that, a line waits for
+// Release. Other records end, because this is the last chance to return an error. The caller must hold mu.
+func (h *writeHandle) isLastClose(thread uint32) bool {
+	kind := h.by.classifyClose(thread)
+	if kind == stillOpen && h.sharesItsNode {
+		h.n.m.late.add(h)
+	}
+	if kind == lastClose || kind == stillOpen {
+		return kind == lastClose
+	}
+	if _, hasLines := h.w.(*produce.LineWriter); hasLines {
+		h.n.m.late.add(h)
+		return false
+	}
+	isOnlyAuthor := h.authors.count() == 1 && h.authors.has(thread) // the thread that wrote may have ended
+	return kind == hiddenProcess || isOnlyAuthor || inSameProcess(thread, h.by.user)
+}
+
+// expectEmptyValue keeps the next writer from overtaking an empty value, which only Release stores. The caller must hold mu.
+func (h *writeHandle) expectEmptyValue(thread uint32) {
+	_, isKey := h.w.(*keyWriter)
+	if isKey && h.isEmptyValue() && h.by.classifyClose(thread) != stillOpen {
+		h.n.m.late.add(h)
+	}
+}
+
 // noteShells remembers the ancestors of an author, up to the opener. In `timeout 5 script > write.blob`, the signal may
 // find the script between two commands.
 func (h *writeHandle) noteShells(author uint32) {
 	process := processOf(author)
-	opener := processOf(h.by.opener)
-	if process != opener {
-		h.shells.addWithAncestors(parentOf(process), opener)
+	if process != h.by.process {
+		h.shells.addWithAncestors(parentOf(process), h.by.process)
 	}
 }
 
+type discarder interface{ Discard(cause error) error }
+
 // discard loses the unfinished record, and names it in the file errors. The caller must hold mu.
 func (h *writeHandle) discard(cause error) {
-	if w, ok := h.w.(interface{ Discard(cause error) error }); ok {
+	if w, ok := h.w.(discarder); ok {
 		h.report("discard", w.Discard(cause))
 	}
 }
@@ -95,15 +109,15 @@ func (h *writeHandle) isEmptyValue() bool { return h.value != nil && h.emptied &
 // copy of its descriptor before it writes. There is no empty value either if the process has
 // opened the file again and written there, as some versions of cp do.
 func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
+	h.late.begin()
 	defer func() {
+		h.n.m.late.remove(h)
 		h.n.m.writing.remove(h)
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.release()
 	}()
-	if h.behind != nil { // nothing may end this wait: until then, the writer's memory is in use
-		ctx = context.WithoutCancel(ctx)
-	}
+	ctx = context.WithoutCancel(ctx) // an unmount cancels all requests
 	return h.finish(ctx, func() bool {
 		if !h.isEmptyValue() || h.n.m.writing.rewritten(h) {
 			return h.w.Pending()
@@ -124,11 +138,14 @@ func (h *writeHandle) finish(ctx context.Context, due func() bool) syscall.Errno
 		h.request = ctx
 		err = h.w.FlushContext(ctx)
 		h.forgetAuthors()
+		h.closeErrno = toErrno(err)
 	}
+	lost := h.closeErrno
+	h.idle.Store(!h.w.Pending())
 	sync := ends && h.sync
 	h.mu.Unlock() // other threads that write to the same open file must not wait for the disk
 	if err == nil && sync {
 		err = h.n.to.Sync()
 	}
-	return cmp.Or(h.errno("append at close", err), h.awaitBehind(ctx, "append at close"))
+	return cmp.Or(h.errno("append at close", err), lost, h.awaitBehind(ctx, "append at close"))
 }

@@ -27,6 +27,13 @@ type writeHandle struct {
 	writes atomic.Int32
 	// size is the size that an ordinary file would have.
 	size atomic.Int64
+	// soughtEnd is set if lseek(2) has asked for the size since the last write.
+	soughtEnd atomic.Bool
+	// idle is set if a descriptor was closed since the last write, and no record is unfinished.
+	idle atomic.Bool
+	// sharesItsNode is set if the opener has another open file that looks the same in /proc.
+	sharesItsNode bool
+	late          lateRelease
 	// behind is nil unless writes return before their lines are stored.
 	behind *writeBehind
 	// authors have written the unfinished record.
@@ -49,9 +56,10 @@ type writeHandle struct {
 	order writeOrder
 	// stopped fails all later writes.
 	stopped error
-	// process is the process that opened the file. It is only set if value is. openedAt is
-	// writeHandles.count at that time.
-	process  string
+	// closeErrno is set if a close has lost the record. Until the next write, all closes fail: the first one may have been
+	// that of a child, which has only inherited the file.
+	closeErrno syscall.Errno
+	// openedAt is writeHandles.count when the file was opened.
 	openedAt int
 	// emptied is set if the file was created or truncated to 0. If nothing is written, the
 	// value is empty, unless emptyErr says why it isn't.
@@ -69,8 +77,10 @@ func (n *writeNode) handle(ctx context.Context, flags uint32) *writeHandle {
 	h.appends.Store(flags&syscall.O_APPEND != 0)
 	h.memoryShare = memoryShare{of: &n.m.memory, unlimited: true}
 	h.value, _ = h.w.(ValueWriter)
-	if h.value != nil {
-		h.process = processField(fmt.Sprint(callerID(ctx)), "Tgid")
+	h.by.hasOwnNode = true
+	if key, ok := h.w.(*keyWriter); ok {
+		key.h = h
+		key.replaces = h.emptied
 	}
 	h.checkPlacement()
 	var host produce.Host = h
@@ -100,6 +110,10 @@ func (h *writeHandle) Predecessors() int {
 
 // Write produces what is written.
 func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
+	h.n.m.late.remove(h)
+	if h.value == nil {
+		h.n.m.late.await(ctx, h.n.to, releaseWait/5) // briefly, because the kernel holds back other writes meanwhile
+	}
 	h.prepare(ctx)
 	h.writes.Add(1)
 	defer h.writes.Add(-1)
@@ -107,6 +121,8 @@ func (h *writeHandle) Write(ctx context.Context, data []byte, off int64) (uint32
 	h.by.user = callerID(ctx)
 	h.request = ctx
 	h.wrote = true
+	h.closeErrno = 0
+	h.idle.Store(false)
 	continues := h.w.Pending()
 	n, err := h.write(ctx, data, off)
 	if hasNewline := h.value == nil && bytes.IndexByte(data, '\n') >= 0; hasNewline || !continues && err == nil {
@@ -136,9 +152,7 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 		h.appends.Store(true)
 		off = h.size.Load()
 	} else if h.value != nil {
-		n, err := h.value.WriteAt(data, off)
-		h.size.Store(max(h.size.Load(), off+int64(n)))
-		return n, err
+		return h.writeValueAt(data, off)
 	}
 	h.checkOrder(off)
 	if h.stopped != nil {
@@ -160,9 +174,11 @@ func (h *writeHandle) truncateValue(ctx context.Context, size int64) syscall.Err
 	defer h.mu.Unlock()
 	h.emptied = h.emptied || size == 0
 	h.wrote = h.wrote || size > 0
+	h.idle.Store(false)
 	h.authors.add(callerID(ctx))
 	h.size.Store(size)
-	return h.errno("truncate", h.value.Truncate(size))
+	h.order.first = min(h.order.first, size)
+	return h.errno("truncate", h.value.Truncate(size-h.order.first))
 }
 
 func (h *writeHandle) prepare(ctx context.Context) {
@@ -199,7 +215,7 @@ func (h *writeHandle) Read(_ context.Context, b []byte, off int64) (fuse.ReadRes
 	if h.value == nil {
 		return reply{}, 0
 	}
-	return reply{b: b[:h.value.ReadAt(b, off)]}, 0
+	return reply{b: b[:h.value.ReadAt(b, off-h.order.first)]}, 0
 }
 
 // Fsync makes durable what was appended. A value that is still being written becomes durable when

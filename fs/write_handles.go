@@ -1,10 +1,10 @@
 package fs
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 )
@@ -22,7 +22,13 @@ type writtenFile struct {
 	id   gofs.StableAttr
 	open map[*writeHandle]bool
 	// wrote is when each process wrote last.
-	wrote map[string]int
+	wrote map[uint32]int
+	// node is the identity of the node that lookups share.
+	node gofs.StableAttr
+	// hadSeveral is set once the file was open twice at the same time.
+	hadSeveral atomic.Bool
+	// storing is held from reading a key's value until the next one is stored.
+	storing sync.Mutex
 }
 
 // add adds an open file.
@@ -34,8 +40,10 @@ func (w *writeHandles) add(h *writeHandle, id gofs.StableAttr) {
 	}
 	f := w.files[id]
 	if f == nil {
-		f = &writtenFile{id, map[*writeHandle]bool{}, map[string]int{}}
+		f = &writtenFile{id: id, node: id, open: map[*writeHandle]bool{}, wrote: map[uint32]int{}}
 		w.files[id] = f
+	} else {
+		f.hadSeveral.Store(true)
 	}
 	f.open[h] = true
 	h.file, h.openedAt = f, w.count
@@ -50,11 +58,11 @@ func (w *writeHandles) remove(h *writeHandle) {
 		delete(w.files, f.id)
 	}
 	for o := range f.open {
-		if o.process == h.process {
+		if o.by.process == h.by.process {
 			return
 		}
 	}
-	delete(f.wrote, h.process) // so that the map doesn't grow while others keep the file open
+	delete(f.wrote, h.by.process) // so that the map doesn't grow while others keep the file open
 }
 
 // unlink discards the unfinished records of a deleted file. It reports whether there was an open
@@ -92,28 +100,12 @@ func (w *writeHandles) all() (handles []*writeHandle) {
 	return handles
 }
 
-// ofProcess returns a handle and all others that the same process has for the file. For a process
-// that klogfs can't see, it returns only the handle.
-func (w *writeHandles) ofProcess(h *writeHandle) []*writeHandle {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	all := []*writeHandle{h}
-	// If the file was deleted and created again, the new one has the same inode number. It has looked open as
-	// long as the deleted one was.
-	for o := range cmp.Or(w.files[h.file.id], h.file).open {
-		if o != h && h.process != "" && o.process == h.process {
-			all = append(all, o)
-		}
-	}
-	return all
-}
-
 // noteWrite records the time of a write.
 func (w *writeHandles) noteWrite(h *writeHandle) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.count++
-	h.file.wrote[h.process] = w.count
+	h.file.wrote[h.by.process] = w.count
 }
 
 // rewritten reports whether the process of a handle wrote to the file after it had opened the
@@ -121,5 +113,5 @@ func (w *writeHandles) noteWrite(h *writeHandle) {
 func (w *writeHandles) rewritten(h *writeHandle) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return h.process != "" && h.file.wrote[h.process] > h.openedAt
+	return h.by.process != 0 && h.file.wrote[h.by.process] > h.openedAt
 }

@@ -3,6 +3,8 @@
 package system
 
 import (
+	"encoding/binary"
+	"errors"
 	"os"
 	"runtime"
 	"unsafe"
@@ -64,3 +66,17 @@ func IsAccessCall(number int) bool {
 
 // IsReadCall reports whether a number is that of read(2) or pread(2).
 func IsReadCall(number int) bool { return number == unix.SYS_READ || number == unix.SYS_PREAD64 }
+
+// IsOtherNode reports whether a link in a directory is known not to lead to a FUSE node with a generation. The kernel
+// answers without a request to the file system.
+func IsOtherNode(dir int, link string, generation uint32) bool {
+	const size, generationAt = 12, 8 // the node's ID comes first
+	handle, _, err := unix.NameToHandleAt(dir, link, unix.AT_SYMLINK_FOLLOW)
+	if err != nil {
+		return errors.Is(err, unix.ENOENT)
+	}
+	return handle.Size() != size || binary.NativeEndian.Uint32(handle.Bytes()[generationAt:]) != generation
+}
+
+// IsMainThread reports whether a thread is known to have the ID of its process. It sends no signal.
+func IsMainThread(thread int) bool { return unix.Tgkill(thread, thread, 0) == nil }

@@ -33,3 +33,9 @@ func IsAccessCall(int) bool { return false }
 
 // IsReadCall returns false, like IsAccessCall.
 func IsReadCall(int) bool { return false }
+
+// IsOtherNode returns false, because that is unknown.
+func IsOtherNode(int, string, uint32) bool { return false }
+
+// IsMainThread returns false, like IsOtherNode.
+func IsMainThread(int) bool { return false }
