@@ -15,7 +15,7 @@ func (h *writeHandle) CompareWithTopic(s *format.Syntax, start []byte) {
 	}
 	path := h.n.Path(nil)
 	line := countLines(start[:end-1]) + 1
-	h.look.Check(func(newest []recent.Record) {
+	h.look.CheckQuickly(h.request, func(newest []recent.Record) {
 		if recent.HaveSchemas(newest) {
 			h.n.m.warn(path, line, recent.SchemasWarning.Message, recent.SchemasWarning.Advice.Mount)
 		}
