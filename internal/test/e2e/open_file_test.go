@@ -77,8 +77,7 @@ func (f *openedFile) check() (err error) {
 
 // TestOpenFilesKeepTheirContent checks that an open file keeps its content when the file changes, even if other versions of
 // the file are open at the same time. That applies to small files: a key, config, status.json and a group's offset. The next
-// open returns the new content, with the same inode number. So a lock (flock, fcntl) on such a file doesn't affect programs
-// that open it after a change.
+// open returns the new content, with the same inode number.
 func TestOpenFilesKeepTheirContent(t *testing.T) {
 	fixture.Long(t)
 	require(t, "/dev/fuse", "bash")
