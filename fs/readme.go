@@ -44,7 +44,7 @@ var readmeExamples = []struct {
 	{reads, `cat groups/<group>/orders-0/unread      read the same records, and commit nothing`},
 	{reads, `cat groups/<group>/orders-0/lag         see how many records the group is behind`},
 	{writes, `echo 5 > groups/<group>/orders-0/offset  set the next offset that the group reads`},
-	{logDirs, `rsync -a --delete raw/ /backup/         make a backup, which you can also mount`},
+	{logDirs, `rsync -a --delete raw/ /backup/         make a backup; repeat until klogfs check passes it`},
 	{writes, `echo 100 > orders-0/log-start-offset    delete the records before offset 100`},
 	{writes, `echo retention.ms=3600000 >> topics/orders/config  keep records for an hour`},
 	{reads, `tail errors                             see why a command was refused, and what to do`},
