@@ -125,7 +125,7 @@ func TestVerdictLasts(t *testing.T) {
 	}
 }
 
-// If the topic can't be read, a tombstone gets a warning. An interrupted check is made again.
+// If the topic can't be read, a tombstone gets a warning. An interrupted check is repeated.
 func TestTopicCantBeRead(t *testing.T) {
 	topic := &fakeTopic{err: context.Canceled}
 	r := topic.router(partitioner.Partitioner{})
