@@ -42,12 +42,16 @@ func beginCopy(t *testing.T, s *logstore.Store) *copier {
 	var err error
 	c.listed, err = c.p.RawFiles()
 	c.must(err)
+	c.takeRoot(s)
+	return c
+}
+
+func (c *copier) takeRoot(s *logstore.Store) {
 	for _, name := range s.RootFiles() {
 		f, err := s.RootFile(name)
 		c.must(err)
-		fixture.WriteFile(t, filepath.Join(c.dir, name), f.Content)
+		fixture.WriteFile(c.t, filepath.Join(c.dir, name), f.Content)
 	}
-	return c
 }
 
 // take copies those of some files that haven't vanished.
@@ -238,5 +242,49 @@ func TestCleanedFilesLookChanged(t *testing.T) {
 			seconds[suffix] = f.ModTime.Unix()
 		}
 		play(t, p, "a|!")
+	}
+}
+
+// records returns the keys and offsets of a partition.
+func (c *copier) records(p *logstore.Partition) (all string) {
+	for r, err := range p.Records(0) {
+		c.must(err)
+		all += fmt.Sprint(string(r.Key), r.Offset, " ")
+	}
+	return all
+}
+
+// TestCopyWithLaterCheckpoint copies the cleaner's checkpoint after a pass, and the segments before it. If these counted as
+// clean, a value would outlive its tombstone.
+func TestCopyWithLaterCheckpoint(t *testing.T) {
+	t.Parallel()
+	s, _ := playedStore(t, "aba|")
+	c := copyAtOnce(t, s)
+	_, err := s.Compact(t.Context())
+	c.must(err)
+	c.takeRoot(s)
+	p := teststore.Partition(t, teststore.Open(t, c.dir, logstore.Options{}), "t-0")
+	play(t, p, "c|!")
+	if got := c.records(p); got != "b1 a2 c3 " {
+		t.Errorf("the compacted copy has %s", got)
+	}
+}
+
+// TestCopyWithEarlierCheckpoint copies the checkpoints before a pass, and lists the segments after it. Their gaps are no damage.
+func TestCopyWithEarlierCheckpoint(t *testing.T) {
+	t.Parallel()
+	for _, before := range []string{"", "xyx|!"} {
+		for _, after := range []string{"abcb|!", "abca|!", "abcc|!", "abcdefbdeghihh|!z"} {
+			s, p := playedStore(t, before)
+			c := beginCopy(t, s)
+			play(t, p, after)
+			c.take(beginCopy(t, s).listed)
+			for _, readOnly := range []bool{true, false} {
+				opened := teststore.Open(t, c.dir, logstore.Options{ReadOnly: readOnly})
+				if got := c.records(teststore.Partition(t, opened, "t-0")); got != c.records(p) {
+					t.Errorf("%s, %s, read-only %t: the copy has %s, want %s", before, after, readOnly, got, c.records(p))
+				}
+			}
+		}
 	}
 }

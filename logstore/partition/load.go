@@ -83,6 +83,15 @@ func (p *Log) load() error {
 
 // retireManifests must be called before a copy of raw/ changes. An incomplete copy opens, too, because it may be the only one.
 func (p *Log) retireManifests(files []disk.Info) error {
+	// The checkpoints may have been copied before a pass of the cleaner and the segments after it, or the reverse. Recovery would
+	// then cut the log at its first new gap, or the cleaner would skip dirty segments.
+	if manifest.MayBeCleaned(files, p.Config().Compact) {
+		p.RecordCleaned(gapsAnywhere)
+		if err := p.Dir.WriteCleaned(); err != nil {
+			p.Env.Log.Warn("can't correct the cleaner's checkpoint of a copy, will retry at the next start", slog.Any("cause", err))
+			return nil
+		}
+	}
 	err := manifest.Retire(p.Env.Disk, p.Env.Dir, files)
 	if errors.Is(err, manifest.ErrIncomplete) {
 		p.Env.Log.Error("log is from an incomplete copy", slog.Any("cause", err))

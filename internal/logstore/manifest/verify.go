@@ -72,6 +72,11 @@ func Retire(d disk.FS, dir string, files []disk.Info) error {
 	return problem
 }
 
+// MayBeCleaned reports whether these files are a copy of a log in which the cleaner could replace segments.
+func MayBeCleaned(files []disk.Info, compacted bool) bool {
+	return slices.ContainsFunc(manifestsIn(files), func(m Manifest) bool { return m.First < m.Last && (compacted || m.Samples > 0) })
+}
+
 // manifestsIn returns several manifests for a copy that was updated without deleting files.
 func manifestsIn(files []disk.Info) (all []Manifest) {
 	for _, f := range files {
