@@ -16,7 +16,7 @@ func (s *Store) Cleaner() *clean.Counters { return s.cleaner.Counters() }
 
 // Compact cleans the logs of all compacted topics now, each as Partition.Compact does. It returns
 // ErrReadOnly if the store can't be written. If some logs can't be cleaned, it cleans the others
-// and returns the errors. It ends Topic.CleanupWaits.
+// and returns the errors. It ends Topic.CleanupWaits of these topics.
 func (s *Store) Compact(ctx context.Context) (clean.Summary, error) {
 	return s.CompactTopics(ctx, func(string) bool { return true })
 }
@@ -26,8 +26,13 @@ func (s *Store) CompactTopics(ctx context.Context, has func(topic string) bool) 
 	if err := s.checkWritable(); err != nil {
 		return clean.Summary{}, err
 	}
-	s.endWaitsOf(has)
+	s.endWaitsOf(func(topic string) bool { return has(topic) && s.isCompacted(topic) }) // retention would erase the others
 	return s.cleaner.CompactOnly(ctx, s.compactors(has))
+}
+
+func (s *Store) isCompacted(topic string) bool {
+	record, _ := s.catalog.record(topic)
+	return config.NewTopic(s.serverConfig(), record.Config, s.opts.Compression).Compact
 }
 
 // compactors returns those of the topics that has selects.

@@ -130,3 +130,12 @@ func TestCopyWaitsAfterEveryFailure(t *testing.T) {
 		}
 	}
 }
+
+// Compact must not let retention erase the topics that aren't compacted.
+func TestCompactLeavesOtherTopicsWaiting(t *testing.T) {
+	d, _, _ := oldCopy(t)
+	s := teststore.Open(t, "/logs", logstore.Options{Disk: d})
+	_, err := s.Compact(t.Context())
+	noErrors(t, err)
+	checkWaiting(t, s, "old")
+}
