@@ -119,14 +119,26 @@ func (s *Store) warnOfIncomplete(d *logdir.Dir, parts []*Partition) {
 	if !d.Marked() || inbucket.Is(s.opts.Disk, d.Path) {
 		return
 	}
-	_, lockErr := s.opts.Disk.Stat(filepath.Join(d.Path, logdir.LockFile))
-	_, restoredErr := s.opts.Disk.Stat(filepath.Join(d.Path, restoredFile))
-	isNewCopy := errors.Is(lockErr, fs.ErrNotExist) || restoredErr == nil
+	isNewCopy := s.isNewCopy(d)
 	for _, p := range parts {
 		if p.isIncomplete(isNewCopy) {
 			s.doubts[incompleteCopies] = append(s.doubts[incompleteCopies], p.Name())
 		}
 	}
+}
+
+// isNewCopy reports whether a log directory is a copy that no earlier start has opened for writing.
+func (s *Store) isNewCopy(d *logdir.Dir) bool {
+	if d.Own {
+		return slices.Contains(s.copies, d)
+	}
+	_, lockErr := s.opts.Disk.Stat(filepath.Join(d.Path, logdir.LockFile))
+	_, restoredErr := s.opts.Disk.Stat(filepath.Join(d.Path, restoredFile))
+	if errors.Is(lockErr, fs.ErrNotExist) || restoredErr == nil {
+		return true
+	}
+	marker, _ := d.ReadMarker() // readDir has reported the error
+	return marker.Copy
 }
 
 // isIncomplete returns false if files can't be read. Opening or reading the log reports that.

@@ -16,6 +16,7 @@ import (
 	"klogfs/logstore"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/logdir"
 	"klogfs/logstore/raw"
 )
 
@@ -285,6 +286,22 @@ func TestCopyWithEarlierCheckpoint(t *testing.T) {
 					t.Errorf("%s, %s, read-only %t: the copy has %s, want %s", before, after, readOnly, got, c.records(p))
 				}
 			}
+		}
+	}
+}
+
+// TestIncompleteCopyOverStore checks the warning in a directory that has kept its lock file, as after cp -r.
+func TestIncompleteCopyOverStore(t *testing.T) {
+	t.Parallel()
+	s, p := playedStore(t, "abcd")
+	c := beginCopy(t, s)
+	play(t, p, "efa|!")
+	c.take(c.listed)
+	fixture.WriteFile(t, filepath.Join(c.dir, logdir.LockFile), []byte{})
+	for _, readOnly := range []bool{true, false} {
+		s := teststore.Open(t, c.dir, logstore.Options{ReadOnly: readOnly})
+		if !strings.Contains(fmt.Sprint(s.AdoptionWarnings()), "incomplete copies") {
+			t.Errorf("no warning, read-only: %t", readOnly)
 		}
 	}
 }
