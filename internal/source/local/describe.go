@@ -132,6 +132,9 @@ func samplePartition(p *logstore.Partition) activity.Partition {
 	s.End, s.Bytes, s.AddedBytes, s.CorruptBatches = p.EndOffset(), p.Bytes(), log.AddedBytes(), p.CorruptBatches()
 	s.Cleaning = p.Cleaning()
 	s.CleanedTo, _ = log.Dir.Cleaned(tp)
+	if s.CleanedTo > s.End { // as in a copy, where nothing is known to be clean
+		s.CleanedTo = 0
+	}
 	if err := p.Uncleanable(); err != nil {
 		s.Uncleanable = err.Error()
 	}
