@@ -76,12 +76,12 @@ func (m *Mount) routerOptions(reader *recent.Reader, topic, path string, request
 			})
 			return records, err
 		},
-		Oldest: func() (records []recent.Record) {
-			_ = m.untilEnded(request(), func(ctx context.Context) error { // the write itself notices a signal
-				records = reader.Oldest(ctx, topic)
-				return nil
+		Oldest: func() (records []recent.Record, err error) {
+			err = m.untilEnded(request(), func(ctx context.Context) (err error) {
+				records, err = reader.Oldest(ctx, topic)
+				return err
 			})
-			return records
+			return records, err
 		},
 	}
 }

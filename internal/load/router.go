@@ -30,6 +30,6 @@ func newRouter(ctx context.Context, s source.Source, newest *recent.Reader, to *
 		Advice:        placementAdvice,
 		Warn:          func(message, detail string) { opts.Warn(message + ": " + detail) },
 		Recent:        func(since time.Time) ([]recent.Record, error) { return newest.Records(ctx, opts.Topic, since) },
-		Oldest:        func() []recent.Record { return newest.Oldest(ctx, opts.Topic) },
+		Oldest:        func() ([]recent.Record, error) { return newest.Oldest(ctx, opts.Topic) },
 	})
 }

@@ -37,7 +37,7 @@ type Options struct {
 	// Recent returns the newest records of the topic, as recent.Reader does.
 	Recent func(since time.Time) ([]recent.Record, error)
 	// Oldest returns its oldest records, as recent.Reader does.
-	Oldest func() []recent.Record
+	Oldest func() ([]recent.Record, error)
 	// Warn is called at most once for each message, and never by two goroutines at once.
 	Warn   func(message, detail string)
 	Advice Advice

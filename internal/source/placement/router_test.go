@@ -59,7 +59,7 @@ func (f *fakeTopic) router(p partitioner.Partitioner) *Router {
 			f.reads++
 			return f.records, f.err
 		},
-		Oldest:      func() []recent.Record { return f.oldest },
+		Oldest:      func() ([]recent.Record, error) { return f.oldest, f.err },
 		IsCompacted: func() bool { return !f.deletes },
 	})
 }
@@ -134,6 +134,15 @@ func TestTopicCantBeRead(t *testing.T) {
 	}
 	topic.err = recent.ErrNoAnswer
 	if err := r.CheckKey(true, partitions); err != nil || len(topic.warnings) != 1 {
+		t.Errorf("got %v and the warnings %q", err, topic.warnings)
+	}
+}
+
+// A tombstone also gets a warning if only the oldest keys can't be read.
+func TestOldestCantBeRead(t *testing.T) {
+	topic := &fakeTopic{records: written(t, "murmur2", 50, partitions), err: recent.ErrNoAnswer}
+	err := topic.router(partitioner.Partitioner{}).CheckKey(true, partitions)
+	if err != nil || !strings.Contains(fmt.Sprint(topic.warnings), "can't read the oldest") {
 		t.Errorf("got %v and the warnings %q", err, topic.warnings)
 	}
 }

@@ -56,8 +56,13 @@ func (r *Router) judgeAgain(partitions int) (verdict, error) {
 
 // checkOldest warns if the oldest keys were written before the topic grew, or by another family of clients.
 func (r *Router) checkOldest(partitions int) {
-	old := judge(r.opts.Oldest(), r.opts.Partitioner, partitions)
-	if old.misplaced > 0 {
-		r.opts.Warn("a tombstone may miss an old key", old.explain(&r.opts, "oldest")+findRest)
+	const message = "a tombstone may miss an old key"
+	records, err := r.opts.Oldest()
+	old := judge(records, r.opts.Partitioner, partitions)
+	switch {
+	case old.misplaced > 0:
+		r.opts.Warn(message, old.explain(&r.opts, "oldest")+findRest)
+	case err != nil:
+		r.opts.Warn(message, fmt.Sprintf("can't read the oldest records of %s: %v", r.opts.Topic, err)+findRest)
 	}
 }

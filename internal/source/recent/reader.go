@@ -75,9 +75,8 @@ func (r *Reader) Records(ctx context.Context, name string, since time.Time) ([]R
 }
 
 // Oldest is like Records, for the first keys of a topic. It returns those that it can read in a short time.
-func (r *Reader) Oldest(ctx context.Context, name string) []Record {
-	records, _ := r.find(ctx, name, time.Time{}, search{wantsOldest: true})
-	return records
+func (r *Reader) Oldest(ctx context.Context, name string) ([]Record, error) {
+	return r.find(ctx, name, time.Time{}, search{wantsOldest: true})
 }
 
 // records is like Records, but needs only the last records. If it reads the topic, it calls hasEnds as a search does.
