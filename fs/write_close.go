@@ -31,6 +31,9 @@ func (h *writeHandle) endsRecord(thread uint32) bool {
 	if h.isEmptyValue() && h.emptyErr == nil {
 		h.emptyErr = killed(thread) // it may be the process that was about to write
 	}
+	if h.value != nil && h.wrote {
+		h.replaceEmptyBlobs(h.isNestedIn)
+	}
 	if !h.w.Pending() {
 		h.expectEmptyValue(thread)
 		return false
@@ -106,8 +109,7 @@ func (h *writeHandle) isEmptyValue() bool { return h.value != nil && h.emptied &
 
 // Release finishes the record, because nobody can write any more. If the file was truncated and
 // nothing was written, it produces an empty value. Flush can't do that, because a shell closes a
-// copy of its descriptor before it writes. There is no empty value either if the process has
-// opened the file again and written there, as some versions of cp do.
+// copy of its descriptor before it writes.
 func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
 	h.late.begin()
 	defer func() {
@@ -119,7 +121,7 @@ func (h *writeHandle) Release(ctx context.Context) syscall.Errno {
 	}()
 	ctx = context.WithoutCancel(ctx) // an unmount cancels all requests
 	return h.finish(ctx, func() bool {
-		if !h.isEmptyValue() || h.n.m.writing.rewritten(h) {
+		if !h.isEmptyValue() || h.dropsEmptyValue() {
 			return h.w.Pending()
 		}
 		if h.emptyErr != nil {

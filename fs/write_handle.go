@@ -65,6 +65,8 @@ type writeHandle struct {
 	// value is empty, unless emptyErr says why it isn't.
 	emptied  bool
 	emptyErr error
+	// replacedBy is the program that has opened the blob again and written there, or nil.
+	replacedBy atomic.Pointer[string]
 	// unlinked is set when the file is deleted. Then nothing is produced any more.
 	unlinked bool
 }
@@ -147,6 +149,9 @@ func (h *writeHandle) write(ctx context.Context, data []byte, off int64) (int, e
 	}
 	if h.value != nil {
 		h.n.m.writing.noteWrite(h)
+	}
+	if h.value != nil && h.sharesItsNode {
+		h.replaceEmptyBlobs(h.isOnNodeOf)
 	}
 	if h.appends.Load() || h.n.m.appends.has(ctx) {
 		h.appends.Store(true)

@@ -46,6 +46,7 @@ func (w *writeHandles) add(h *writeHandle, id gofs.StableAttr) {
 		f.hadSeveral.Store(true)
 	}
 	f.open[h] = true
+	w.count++
 	h.file, h.openedAt = f, w.count
 }
 
