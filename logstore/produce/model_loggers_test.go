@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -174,4 +175,34 @@ func (f *modelFile) longLine(size int) *modelLine {
 	l := f.newLine(size, false)
 	l.good = false
 	return l
+}
+
+// lackingEncoder has no schema for the line 0.
+type lackingEncoder struct{ format.Encoder }
+
+func (lackingEncoder) EncodeValue(buf []byte, r *format.ProducerRecord, line []byte) ([]byte, error) {
+	if string(line) == "0" {
+		return buf, format.ErrNoSchema
+	}
+	r.Value = line
+	return buf, nil
+}
+
+// A write whose schema is missing fails as long as it is only repeated. It doesn't hold up a logger's later lines.
+func TestLoggerGoesOnWithoutSchema(t *testing.T) {
+	for _, refused := range []string{"0\n", strings.Repeat("0\n", blockBytes+1)} {
+		p, _ := newProducer(t, nil)
+		w := NewLineWriter(p, format.Decoded)
+		w.SetEncoder(lackingEncoder{})
+		for range 5 {
+			if _, err := w.Write([]byte(refused)); !errors.Is(err, format.ErrNoSchema) {
+				t.Fatalf("%d bytes: got %v", len(refused), err)
+			}
+		}
+		write(t, w, refused+"1\n")
+		write(t, w, "2\n")
+		if got := text(t, p, format.Values); got != "1\n2\n" {
+			t.Errorf("%d bytes: the log has %q", len(refused), got)
+		}
+	}
 }

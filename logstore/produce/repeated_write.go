@@ -89,10 +89,10 @@ func (w *LineWriter) expect(r *repetition, b []byte, cause error) {
 	}
 }
 
-// isFinal reports whether the same lines would always get an error.
+// isFinal reports whether the same lines would get an error again, unless the topic or its schemas change.
 func (w *LineWriter) isFinal(err error) bool {
 	if lost, ok := errors.AsType[*LostLines](err); ok {
-		return lost != w.loss && !errors.Is(err, format.ErrNoSchema)
+		return lost != w.loss
 	}
 	if _, isBehind := w.host.(queueHost); isBehind { // the error is that of earlier lines
 		return false
@@ -127,7 +127,7 @@ func (w *LineWriter) repeat(ctx context.Context, b []byte, known *repetition) (i
 		before++
 	}
 	err := r.store(ctx, len(b))
-	sifts := w.isFinal(err) && r.mayLeaveOut(b)
+	sifts := r.isFinal(err) && r.mayLeaveOut(b)
 	if sifts && w.place != goodLine {
 		w.place = reportedLine
 	}
@@ -147,6 +147,11 @@ func (w *LineWriter) repeat(ctx context.Context, b []byte, known *repetition) (i
 	stored := r.done
 	r.done = 0
 	return w.endWrite(b, stored, r.repetition, err)
+}
+
+// isFinal reports whether lines with an error may be left out. A program that adds nothing may be waiting for its schema.
+func (r *repeatedWrite) isFinal(err error) bool {
+	return r.w.isFinal(err) && (r.hasGrown || !errors.Is(err, format.ErrNoSchema))
 }
 
 // store stores the write up to a position. It begins with the batches that the failed write has left.
@@ -174,7 +179,7 @@ func (r *repeatedWrite) sift(ctx context.Context, end int) error {
 	for r.done < end {
 		isCut := slices.ContainsFunc(r.cuts, func(cut int) bool { return r.done < cut && cut <= end })
 		if !isCut && r.w.partial == nil {
-			if err := r.store(ctx, end); !r.w.isFinal(err) {
+			if err := r.store(ctx, end); !r.isFinal(err) {
 				return err
 			}
 		}
