@@ -70,6 +70,10 @@ func (f *openFile) classifyClose(thread uint32) closeKind {
 			}
 			searched = append(searched, process)
 			open, err := f.isOpenIn(process)
+			if !open && err == nil && (from != thread || i > 0) {
+				// That process runs, and may just have moved its descriptor. It can't do so again: its close waits for this one.
+				open, err = f.isOpenIn(process)
+			}
 			if open {
 				return stillOpen
 			}
