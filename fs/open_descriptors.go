@@ -46,7 +46,7 @@ func (f *openFile) searchDescriptors(process uint32) (bool, error) {
 	if f.hasOwnNode {
 		links, err := syscall.Open(dir+"/fd", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 		if err == nil { // otherwise fdinfo decides
-			defer syscall.Close(links)
+			defer func() { _ = syscall.Close(links) }() // it was only read
 			isOtherNode = func(fd string) bool { return system.IsOtherNode(links, fd, f.generation) }
 		}
 	}
@@ -112,7 +112,7 @@ func listProc(dir string) ([]string, error) {
 		return nil, err
 	}
 	f := os.NewFile(uintptr(fd), dir)
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it was only read
 	return f.Readdirnames(0)
 }
 
@@ -122,7 +122,7 @@ func readProc(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer syscall.Close(fd)
+	defer func() { _ = syscall.Close(fd) }() // it was only read
 	b := make([]byte, 512)
 	n, err := syscall.Read(fd, b)
 	return b[:max(n, 0)], err

@@ -78,10 +78,10 @@ func (h *writeHandle) isLastClose(thread uint32) bool {
 	return kind == hiddenProcess || isOnlyAuthor || inSameProcess(thread, h.by.user)
 }
 
-// expectEmptyValue keeps the next writer from overtaking an empty value, which only Release stores. The caller must hold mu.
+// expectEmptyValue keeps the next writer and an unmount from overtaking an empty value, which only Release stores.
+// The caller must hold mu.
 func (h *writeHandle) expectEmptyValue(thread uint32) {
-	_, isKey := h.w.(*keyWriter)
-	if isKey && h.isEmptyValue() && h.by.classifyClose(thread) != stillOpen {
+	if h.isEmptyValue() && h.by.classifyClose(thread) != stillOpen {
 		h.n.m.late.add(h)
 	}
 }

@@ -59,6 +59,18 @@ func TestLateLines(t *testing.T) {
 	})
 }
 
+// TestEmptyBlobAtUnmount checks that an empty blob is stored even if an unmount drops its Release.
+func TestEmptyBlobAtUnmount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHiddenWriter(t, kindWriteBlob)
+		errno := w.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_TRUNC).Flush(t.Context())
+		w.n.m.finishLate()
+		if got := teststore.Text(t, w.p, logstore.FormatValues); errno != 0 || got != "\n" {
+			t.Errorf("close returned %v, and the values are %q", errno, got)
+		}
+	})
+}
+
 // TestEachCloseFails checks that the writer gets the error even if the close of its child has lost the record.
 func TestEachCloseFails(t *testing.T) {
 	w := newHiddenWriter(t, kindWriteBlob)

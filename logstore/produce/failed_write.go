@@ -46,7 +46,7 @@ type failedWrite struct {
 	cutOff bool
 }
 
-// resume returns what is known of the write that b repeats. If there is none, it loses the lines of a failed write, and
+// resume returns the repetition if b repeats the failed write. Otherwise it loses the lines of a failed write, and
 // returns nil. It returns an error if b could store lines twice.
 func (w *LineWriter) resume(b []byte) (*repetition, error) {
 	f := w.failed
