@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -95,7 +94,9 @@ func TestBrokerTakesOverStore(t *testing.T) {
 		"--create", "--allow-delete", "-c", "transaction.state.log.num.partitions=1",
 		"-c", fmt.Sprint("offsets.topic.num.partitions=", groupPartitions), store,
 	}
-	e := newRestartable(t, slices.Concat(quickHeartbeats, flags)...)
+	// librdkafka gives up on a heartbeat after one interval, and can then lose its partitions. A new broker answers
+	// slowly, so both servers keep the default interval.
+	e := newRestartable(t, flags...)
 	groups := prepareHandover(e.kafkaClient)
 	e.createTopic("a", 1, 1, nil)
 	e.createTopic("b", 1, 1, nil)

@@ -162,7 +162,6 @@ func (r *restored) startInPlaceOf(t *testing.T, store, addr string) {
 	listeners := "PLAINTEXT://" + addr + ",CONTROLLER://" + controller
 	b := kafkatest.Require(t).NewBroker(t, r.dirs[0], map[string]string{
 		"listeners": listeners, "advertised.listeners": listeners, "controller.quorum.bootstrap.servers": controller,
-		"group.consumer.heartbeat.interval.ms": "200", "group.consumer.min.heartbeat.interval.ms": "200",
 	})
 	b.Launch()
 	r.nodes = []*kafkatest.Broker{b}
