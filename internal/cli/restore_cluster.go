@@ -84,6 +84,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		return cmp.Or(reportClusterPlan(c, report, journal), err, checkMove(ctx, c, report, journal))
 	case report != nil:
 		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
+		printChecklist(out, report.Checklist.Warnings())
 	}
 	var printing error
 	if report != nil && c.Bool("json") {
@@ -125,6 +126,7 @@ func realPath(dir string) (string, error) {
 func runningOptions(c *cli.Context, until *int64) (opts restore.RunningOptions, err error) {
 	replicas := c.Int("replication-factor")
 	opts.Options = replay.Options{Append: c.Bool("append"), DryRun: c.Bool("dry-run"), Replicas: int16(replicas), Timeout: c.Duration("timeout")}
+	opts.Arguments = clusterArguments(c)
 	if c.IsSet("replication-factor") && (replicas < 1 || replicas > math.MaxInt16) {
 		return opts, usage("--replication-factor %d is not between 1 and %d", replicas, math.MaxInt16)
 	}

@@ -29,6 +29,7 @@ func reportClusterPlan(c *cli.Context, r *restore.RunningReport, journal *replay
 	}
 	printIfNothingToSend(stderr, r.Report)
 	printAtUntil(stderr, &r.Backup, journal.Until, "")
+	printChecklist(stderr, r.Checklist.Warnings())
 	noteDryRun(c)
 	return err
 }

@@ -32,6 +32,7 @@ func restoreMoveFlags() []cli.Flag {
 func setMoveOptions(c *cli.Context, opts *restore.RunningOptions) error {
 	opts.CatchUp = c.Bool("catch-up")
 	opts.HoldBack = c.Bool("hold-back")
+	opts.Final = c.Bool("final")
 	opts.AcceptLoss = c.Bool("accept-loss")
 	switch {
 	case c.Bool("final") && !opts.CatchUp:
@@ -125,6 +126,9 @@ func checkMove(ctx context.Context, c *cli.Context, r *restore.RunningReport, jo
 // checkFinal returns an error if applications wouldn't go on at exactly their next records.
 func checkFinal(ctx context.Context, w io.Writer, r *restore.RunningReport) (err error) {
 	reasons := unfinishedMove(r)
+	for _, item := range r.Checklist.Blocking() {
+		reasons = append(reasons, item.Text)
+	}
 	if len(r.Move.Active) > 0 {
 		reasons = append(reasons, "these groups have members in the old cluster: "+summarizeGroups(r.Move.Active)+staleMembersAdvice(r.Move))
 	}

@@ -22,6 +22,8 @@ type RunningOptions struct {
 	CatchUp bool
 	// HoldBack ends each partition before its first open transaction. It excludes Options.Until.
 	HoldBack bool
+	// Final is set for the last catch-up of a move.
+	Final bool
 }
 
 // RunningReport describes a restore into a running cluster.

@@ -26,6 +26,7 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
 )
@@ -54,6 +55,8 @@ type Cluster interface {
 // Options are the options of a restore into a cluster.
 type Options struct {
 	Cluster Cluster
+	// Arguments are those with which a printed command reaches the cluster.
+	Arguments string
 	// Append allows topics that have records.
 	Append bool
 	// DryRun makes Run only plan.
@@ -121,6 +124,8 @@ type Report struct {
 	Outdated []string
 	// Passed has the partitions in which a first round has records that follow an open transaction, if a catch-up can bring that.
 	Passed []string
+	// Checklist has what applications may notice in the cluster.
+	Checklist checklist.List
 	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
 	OffsetsFile, RetentionFile, GroupsFile string
 }
