@@ -34,12 +34,11 @@ func isClaim(value string) bool {
 // takeTopics gives the cluster the topics, with their partitions and their first settings. Those that exist come first.
 // Otherwise one restore could create the new topics while its rival claims the others.
 func (r *replay) takeTopics(ctx context.Context) error {
-	exists := func(t *topic) bool { return !t.Create && !t.Begun && isClaim(t.First[afterKey]) }
+	exists := func(t *topic) bool { return t.is(planned) && !t.Create && isClaim(t.First[afterKey]) }
 	if err := r.claimTopics(ctx, filter(r.topics, exists)); err != nil {
 		return err
 	}
-	isDue := func(t *topic) bool { return !t.Begun || t.Again && !t.Verified }
-	return r.createTopics(ctx, filter(r.topics, func(t *topic) bool { return isDue(t) && !exists(t) }))
+	return r.createTopics(ctx, filter(r.topics, (*topic).needsSettings))
 }
 
 // claimTopics is createTopics for topics that exist. It fails if another restore claims one at the same time.
@@ -83,7 +82,7 @@ func (r *replay) refuseClaimed(ctx context.Context, topics []*topic) error {
 func (r *replay) giveWay(ctx context.Context, lost []*topic) error {
 	err := r.journal.update(func() {
 		for _, t := range lost {
-			t.Taken = true // or the next run might take the settings of another restore for its own
+			t.enter(taken) // or the next run might take the settings of another restore for its own
 		}
 	})
 	if err != nil {
@@ -96,7 +95,7 @@ func (r *replay) giveWay(ctx context.Context, lost []*topic) error {
 	refused, err := r.alter(ctx, won, (*topic).ownSettings, false)
 	stuck := filter(won, func(t *topic) bool { return refused[t] != nil })
 	// Without a claim, the settings may be those of a rival by now. The journal stays, because only it has the former ones.
-	unclaimed := filter(r.topics, func(t *topic) bool { return !t.Create && !t.Begun && !isClaim(t.First[afterKey]) })
+	unclaimed := filter(r.topics, func(t *topic) bool { return !t.Create && !t.hasBegun() && !isClaim(t.First[afterKey]) })
 	r.gaveWay = err == nil && len(stuck)+len(unclaimed) == 0
 	return errors.Join(err, r.releaseEarlier(ctx))
 }
@@ -107,7 +106,7 @@ func (r *replay) findWon(ctx context.Context) ([]*topic, error) {
 	err := r.withMetadata(ctx, func(m cluster.Metadata, _ cluster.Broker) error {
 		topics = filter(r.topics, func(t *topic) bool {
 			_, listed := m.Topics[t.Name]
-			return (listed || t.prepared) && !t.Begun && !t.Taken
+			return t.is(prepared) || t.is(planned) && listed
 		})
 		return nil
 	})

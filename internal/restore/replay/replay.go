@@ -8,6 +8,8 @@
 //  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
 //  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
 //
+// On that way, each topic goes through the phases in phase.go.
+//
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
 // which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it.
@@ -172,8 +174,6 @@ type topic struct {
 	source Topic
 	totals logcopy.Totals
 	parts  []*partition
-	// prepared is set once this run has given the topic its first settings.
-	prepared bool
 	// unalterable is set if the cluster can't change any setting.
 	unalterable bool
 	// askedPartitions is how many partitions a request has that only validates the creation of the topic.

@@ -102,11 +102,11 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		t := r.journal.Topics[name]
 		current, exists := m.Topics[name]
 		switch {
-		case !exists && !t.Begun:
+		case !exists && !t.hasBegun():
 			delete(r.journal.Topics, name)
 		case !exists:
 			deleted = append(deleted, name)
-		case !t.Begun:
+		case !t.hasBegun():
 		case current.Err != nil:
 			return fmt.Errorf("%s: %w", name, current.Err)
 		case current.ID != t.ID:
@@ -125,7 +125,7 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 func (t *topic) beginRound(j *Journal) {
 	t.Plan = Plan{Append: t.Append, Replicas: t.Replicas, Retention: t.Retention}
 	t.Committed = map[string]bool{}
-	t.Verified = len(t.source.Logs) == len(t.Partitions) // then there is nothing to do, unless it has new records
+	hasGrown := len(t.source.Logs) != len(t.Partitions)
 	for number, log := range t.source.Logs {
 		if number == len(t.Partitions) {
 			start := t.Others[int32(number)]
@@ -133,7 +133,10 @@ func (t *topic) beginRound(j *Journal) {
 			t.Partitions = append(t.Partitions, &partitionState{Row: j.newRow(), Origin: start, LogStart: start, Start: start, Mark: mark{Offset: start}})
 		}
 		t.Partitions[number].beginRound(log)
-		t.Verified = t.Verified && log.Records == 0
+		hasGrown = hasGrown || log.Records > 0
+	}
+	if hasGrown {
+		t.enter(reopened)
 	}
 }
 
@@ -187,7 +190,7 @@ func (r *replay) noteSelections() {
 		}
 		for _, p := range t.parts {
 			switch {
-			case r.journal.Continues || !t.Begun && p.Sequel == nil:
+			case r.journal.Continues || !t.hasBegun() && p.Sequel == nil:
 				p.Sequel = &p.source.Sequel
 				p.SeenBefore = p.Seen
 				p.Seen = p.history().Seen.UnixMilli()

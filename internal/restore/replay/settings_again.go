@@ -23,7 +23,7 @@ func (r *replay) planSettingsAgain(ctx context.Context, topics []*topic, current
 			// What isn't off any more was turned on by the user.
 			maps.DeleteFunc(t.Retention, func(key string, _ *string) bool { return c.Own[key] != "-1" })
 		}
-		if c.Err == nil && !t.Verified {
+		if c.Err == nil && !t.is(verified) {
 			drafts[t] = &draft{current: c}
 		}
 		if err := r.compareSettings(t, c); err != nil {
@@ -98,7 +98,7 @@ func (r *replay) releaseEarlier(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.release(ctx, filter(topics, func(t *topic) bool { return t.prepared || t.isHeld(current[t.Name]) }))
+	return r.release(ctx, filter(topics, func(t *topic) bool { return t.configured || t.isHeld(current[t.Name]) }))
 }
 
 // planReleased plans the settings of those topics anew that a resumed round no longer holds. The user may have changed them since.

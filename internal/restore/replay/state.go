@@ -116,18 +116,19 @@ type topicState struct {
 	Config config `json:"config"`
 	// Others has the end offsets of the partitions that only the cluster had.
 	Others map[int32]int64 `json:"others,omitempty"`
-	// Begun is set once records may have been sent. ID is then that of the cluster's topic, if it has one.
-	Begun bool   `json:"begun"`
-	ID    string `json:"id"`
-	// Verified is set once the records were read back. From then on, compaction may remove some.
+	// Begun, Verified and Taken store the phase. Only phase.go uses them.
+	Begun    bool `json:"begun"`
 	Verified bool `json:"verified"`
+	Taken    bool `json:"taken,omitempty"`
+	// configured is set once this run has given the topic its first settings.
+	configured bool
+	// ID is that of the cluster's topic, if it has one. It is set when the topic begins to be filled.
+	ID string `json:"id"`
 	// Committed is set for the groups that have got their offsets.
 	Committed map[string]bool `json:"committed"`
 	// FirstRow is the position in rowsFile before which rows are for a deleted topic with this name.
 	FirstRow   int64             `json:"firstRow"`
 	Partitions []*partitionState `json:"partitions"`
-	// Taken is set if somebody else has created or claimed the topic first.
-	Taken bool `json:"taken,omitempty"`
 }
 
 type partitionState struct {

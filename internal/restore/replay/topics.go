@@ -19,14 +19,14 @@ import (
 // createTopics creates some topics, or changes them, so that they have their partitions and their first settings.
 func (r *replay) createTopics(ctx context.Context, topics []*topic) error {
 	asked := map[*topic]bool{}
-	var taken []*topic    // somebody else has created them
+	var lost []*topic     // somebody else has created them
 	var doubtful []*topic // an earlier run or a lost request may have created them, or somebody else
 	err := r.inChunks(ctx, topics, func(chunk []*topic, m cluster.Metadata, b cluster.Broker) error {
-		chunk = filter(chunk, func(t *topic) bool { return !t.prepared })
+		chunk = filter(chunk, (*topic).needsSettings)
 		failed, err := r.configure(ctx, b, chunk, func(t *topic) config { return t.First }, false)
 		for _, t := range chunk {
 			if errors.Is(failed[t], cluster.ErrTopicExists) && t.Create && !asked[t] && !r.journal.Resumes {
-				taken = append(taken, t)
+				lost = append(lost, t)
 			}
 			asked[t] = true
 		}
@@ -44,8 +44,8 @@ func (r *replay) createTopics(ctx context.Context, topics []*topic) error {
 					reason = nil
 				}
 			}
-			t.prepared = reason == nil
-			if t.prepared {
+			if reason == nil {
+				r.journal.noteConfigured(t.topicState)
 				r.progress() // a quota may let only some through
 			} else if err == nil {
 				err = fmt.Errorf("prepare topic %s: %w", t.Name, reason)
@@ -53,11 +53,11 @@ func (r *replay) createTopics(ctx context.Context, topics []*topic) error {
 		}
 		return err
 	})
-	if err == nil && len(taken) == 0 {
-		taken, err = r.findTaken(ctx, doubtful)
+	if err == nil && len(lost) == 0 {
+		lost, err = r.findTaken(ctx, doubtful)
 	}
-	if len(taken) > 0 {
-		return errors.Join(refuseTaken(namesOf(taken)...), r.giveWay(ctx, taken))
+	if len(lost) > 0 {
+		return errors.Join(refuseTaken(namesOf(lost)...), r.giveWay(ctx, lost))
 	}
 	return err
 }
@@ -80,7 +80,7 @@ func refuseTaken(names ...string) error {
 // prepareLogs waits until the leaders have the first settings, and notes where their logs end.
 func (r *replay) prepareLogs(ctx context.Context) error {
 	begun, ends, used := time.Now(), make([]int64, len(r.parts)), make([]bool, len(r.parts))
-	pending := func(p *partition) bool { return p.maxBatch == 0 && !p.topic.Verified }
+	pending := func(p *partition) bool { return p.maxBatch == 0 && !p.topic.is(verified) }
 	err := r.onLeaders(ctx, r.parts, pending, func(s share) {
 		var limits map[string]int
 		var failed error
@@ -102,7 +102,7 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 		}
 	})
 	for _, p := range r.parts {
-		if err == nil && used[p.index] && !p.topic.Begun && !r.Append && !p.topic.source.Unused {
+		if err == nil && used[p.index] && p.topic.is(prepared) && !r.Append && !p.topic.source.Unused {
 			err = fmt.Errorf("topic %s has got records since the restore began: stop its producers, and then add --append, or delete the topic; "+
 				"if another restore has sent them, --append doubles them", p.Topic)
 		}
@@ -112,18 +112,23 @@ func (r *replay) prepareLogs(ctx context.Context) error {
 	}
 	return r.journal.update(func() {
 		for _, p := range r.parts {
-			if !p.topic.Begun {
-				p.Start, p.Mark.Offset, p.topic.Append = ends[p.index], ends[p.index], p.topic.Append || used[p.index]
+			if p.topic.is(prepared) {
+				p.topic.Append = p.topic.Append || used[p.index]
+				p.Start = ends[p.index]
+				p.Mark.Offset = p.Start
 				p.Origin = p.Start
 				p.LogStart = p.Start
 			}
 			p.check.at = p.Start
 		}
 		for _, t := range r.topics {
-			if id := t.parts[0].leader.TopicID; !t.Begun && id != [16]byte{} {
+			if !t.is(prepared) {
+				continue
+			}
+			if id := t.parts[0].leader.TopicID; id != [16]byte{} {
 				t.ID = layout.FormatUUID(id)
 			}
-			t.Begun = true
+			t.enter(filling)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func (r *replay) checkUntouched(ctx context.Context, m cluster.Metadata) error {
 // records between these offsets must mean nothing.
 func (j *Journal) PassOver(topic string, from, to int64) {
 	t := j.Topics[topic]
-	if t == nil || !t.Again || !t.Verified {
+	if t == nil || !t.Again || !t.is(verified) {
 		return
 	}
 	if p := t.Partitions[0]; from <= p.Mark.Offset && p.Mark.Offset < to {

@@ -20,7 +20,7 @@ func checkOf(p *partition) *cursor { return &p.check.cursor }
 // verify reads the rest of the batches back, and compares the numbers of their records and their checksums with what was sent.
 // A broker that compresses them again changes the checksums, and so does its cleaner. Then it compares each record.
 func (r *replay) verify(ctx context.Context) error {
-	parts := slices.DeleteFunc(slices.Clone(r.parts), func(p *partition) bool { return p.topic.Verified })
+	parts := slices.DeleteFunc(slices.Clone(r.parts), func(p *partition) bool { return p.topic.is(verified) })
 	if err := r.readBack(ctx, parts, func(*partition, []byte) error { return nil }); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (r *replay) verify(ctx context.Context) error {
 	r.warnOf(mixed, "other producers wrote to %s during the restore: their records are between the restored ones, and the groups skip those before their offsets")
 	return r.journal.update(func() {
 		for _, t := range r.topics {
-			t.Verified = true
+			t.enter(verified)
 		}
 	})
 }
