@@ -3,7 +3,11 @@ package cli
 import (
 	"io"
 
+	"github.com/urfave/cli/v2"
+
+	"klogfs/internal/restore"
 	"klogfs/internal/restore/checklist"
+	"klogfs/internal/restore/replay"
 )
 
 var checklistLabels = map[checklist.Kind]string{
@@ -11,6 +15,24 @@ var checklistLabels = map[checklist.Kind]string{
 	checklist.Differs: "differs",
 	checklist.Unseen:  "not seen",
 	checklist.ToDo:    "to do",
+}
+
+// printOutcome ends a restore into a running cluster with its checklist, and with the output of --json.
+func printOutcome(c *cli.Context, r *restore.RunningReport, journal *replay.Journal, succeeded bool) error {
+	warnings := r.Checklist.Warnings()
+	list := warnings
+	if c.Bool("final") {
+		list = r.Checklist
+	}
+	printChecklist(progressLineOf(c), list)
+	if c.Bool("dry-run") {
+		noteDryRun(c)
+	}
+	if !c.Bool("json") {
+		return nil
+	}
+	isExact := succeeded && c.Bool("final") && !c.Bool("dry-run") && len(warnings) == 0
+	return printReplayedJSON(c, r, journal, list, isExact)
 }
 
 // printChecklist prints a line for each item.

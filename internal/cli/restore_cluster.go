@@ -67,7 +67,6 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		printLine(out, "klogfs: going on with the restore in %s", usertext.ShellPath(journal.Dir))
 		noteEarlierTimes(c, journal, running.Since, opts.Until)
 	}
-	resumed := journal.Resumes
 	asForDisks := opts.Progress
 	running.Cluster, opts.Progress = client, func(step string) (func(done, total int64), func()) {
 		if step == restore.StepWait {
@@ -75,29 +74,44 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 		}
 		return out.showOrLogStep(step)
 	}
+	return runRestoreRound(ctx, c, opts, running, journal, begun)
+}
+
+// runRestoreRound restores into a running cluster, and prints the result.
+func runRestoreRound(
+	ctx context.Context, c *cli.Context, opts restore.Options, running restore.RunningOptions, journal *replay.Journal, begun time.Time,
+) error {
+	resumed := journal.Resumes
 	report, err := restore.IntoCluster(ctx, opts, running, journal)
 	if !resumed && journal.Continues {
 		noteEarlierTimes(c, journal, running.Since, opts.Until)
 	}
-	switch {
-	case report != nil && running.DryRun:
-		return cmp.Or(reportClusterPlan(c, report, journal), err, checkMove(ctx, c, report, journal))
-	case report != nil:
-		printReplayed(out, report, journal.Until, clusterArguments(c), time.Since(begun))
-		printChecklist(out, report.Checklist.Warnings())
-	}
-	var printing error
-	if report != nil && c.Bool("json") {
-		printing = printReplayedJSON(c, report, journal)
+	var unmoved, printing error
+	if report != nil {
+		printing = printRound(c, report, journal, time.Since(begun))
+		if err == nil {
+			unmoved = checkMove(ctx, c, report, journal)
+		}
+		printing = errors.Join(printing, printOutcome(c, report, journal, err == nil && unmoved == nil))
+		if running.DryRun {
+			return cmp.Or(printing, err, unmoved)
+		}
 	}
 	if err != nil {
 		isUnfinished := journal.HasBegun() && !running.DryRun
 		if isUnfinished && dependsOnClock(c, "as-of") {
-			warn(c, "to go on with the same state, give --as-of %s", asOf)
+			warn(c, "to go on with the same state, give --as-of %s", journal.AsOf)
 		}
 		return clusterRestoreError(err, isUnfinished)
 	}
-	return cmp.Or(finishRestore(ctx, c, report, journal), printing)
+	if err := journal.Finish(); err != nil {
+		return err
+	}
+	err = cmp.Or(skippedDamage(&report.Backup), unmoved, printing)
+	if err == nil && running.Final {
+		printMoved(progressLineOf(c), report)
+	}
+	return err
 }
 
 // resolveBackup replaces the directories of a backup by their real paths, by which a journal knows them.

@@ -16,21 +16,21 @@ import (
 	"klogfs/internal/restore/replay"
 )
 
-// reportClusterPlan ends a dry run for a running cluster.
-func reportClusterPlan(c *cli.Context, r *restore.RunningReport, journal *replay.Journal) (err error) {
+// printRound says what a restore into a running cluster has sent, or would send.
+func printRound(c *cli.Context, r *restore.RunningReport, journal *replay.Journal, took time.Duration) (err error) {
 	stderr := progressLineOf(c)
+	if !c.Bool("dry-run") {
+		printReplayed(stderr, r, journal.Until, clusterArguments(c), took)
+		return nil
+	}
 	if r.Move != nil {
 		printMove(stderr, r)
 	}
-	if c.Bool("json") {
-		err = printReplayedJSON(c, r, journal)
-	} else {
+	if !c.Bool("json") {
 		err = printRestorePlan(c.App.Writer, r.Report)
 	}
 	printIfNothingToSend(stderr, r.Report)
 	printAtUntil(stderr, &r.Backup, journal.Until, "")
-	printChecklist(stderr, r.Checklist.Warnings())
-	noteDryRun(c)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/restore"
+	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/replay"
 )
 
@@ -56,6 +57,9 @@ type restoreSummary struct {
 	OffsetsFile     string    `json:"offsetsFile,omitempty"`
 	GroupsScript    string    `json:"groupsScript,omitempty"`
 	RetentionScript string    `json:"retentionScript,omitempty"`
+	// Checklist is for a running cluster. Exact is set if --final has succeeded without a warning.
+	Checklist checklist.List `json:"checklist,omitempty"`
+	Exact     bool           `json:"exact,omitempty"`
 }
 
 func newRestoreSummary(r *restore.Report, until *int64, dryRun bool) restoreSummary {
@@ -67,7 +71,7 @@ func newRestoreSummary(r *restore.Report, until *int64, dryRun bool) restoreSumm
 }
 
 // printReplayedJSON prints the plan or the result of a restore into a running cluster.
-func printReplayedJSON(c *cli.Context, r *restore.RunningReport, journal *replay.Journal) error {
+func printReplayedJSON(c *cli.Context, r *restore.RunningReport, journal *replay.Journal, list checklist.List, isExact bool) error {
 	dryRun := c.Bool("dry-run")
 	var lines []any
 	for _, t := range r.Topics {
@@ -93,6 +97,8 @@ func printReplayedJSON(c *cli.Context, r *restore.RunningReport, journal *replay
 	summary.OffsetsFile = r.OffsetsFile
 	summary.GroupsScript = r.GroupsFile
 	summary.RetentionScript = r.RetentionFile
+	summary.Checklist = list
+	summary.Exact = isExact
 	return printJSONLines(c, append(lines, summary))
 }
 

@@ -140,6 +140,7 @@ func (r *round) forgetTopic(name string) error {
 		return replay.Refuse("%s: delete %s in the target, too, or add --accept-loss to keep it as it is", what, name)
 	}
 	r.Warn(what)
+	r.journal.Remember(replay.AcceptedLoss, name)
 	delete(r.journal.Topics, name)
 	return nil
 }

@@ -64,7 +64,7 @@ func TestCatchUpKeepsLastValues(t *testing.T) {
 		s.refuses(b.dir, catchingUp, refusal)
 		s.has("a-0", "1 2 3 5")
 		b.marker("a-0", 8, 9, batch.ControlCommit)
-		s.restore(b.dir, catchingUp).says("now follow later records")
+		s.restore(b.dir, catchingUp).names("order", "a-0")
 		s.has("a-0", "1 2 3 5 late 6 7")
 	}
 }

@@ -92,8 +92,8 @@ func (s *server) interruptCatchUp(backup string) {
 
 func (o outcome) isQuiet() {
 	o.t.Helper()
-	if o.messages != "" || len(o.Left) > 0 || len(o.Ahead) > 0 {
-		o.t.Errorf("left %v, ahead %v, messages:\n%s", o.Left, o.Ahead, o.messages)
+	if o.messages != "" || len(o.Left) > 0 || len(o.Checklist.Blocking()) > 0 {
+		o.t.Errorf("left %v, blocking %v, messages:\n%s", o.Left, o.Checklist.Blocking(), o.messages)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestCatchUpSendsWhatIsNew(t *testing.T) {
 	b.commit(1, noProducer, "g", "a-0", 2)
 	b.commit(1, noProducer, "new", "a-0", -1)
 	s.must(os.Remove(o.OffsetsFile))
-	s.restore(b.dir, catchingUp).says("deleted or have expired in the backup, but the target keeps those of an earlier run: new")
+	s.restore(b.dir, catchingUp).names("outdatedOffsets", "new")
 	if outdated := s.restore(b.dir, dry).Outdated; len(outdated) != 1 {
 		t.Errorf("a dry run finds the outdated groups %q", outdated)
 	}
@@ -157,8 +157,8 @@ func TestCatchUpHoldsBack(t *testing.T) {
 	o := s.restore(b.dir, catchingUp)
 	s.has("a-0", "1 2 3 4")
 	s.hasOffset("g", 2)
-	if o.Move.Held != (logcopy.Held{Transactions: 1, Records: 3}) || o.Move.PendingCommits != 1 || fmt.Sprint(o.Ahead) != "[fast]" {
-		t.Errorf("got %+v, and %v ahead", o.Move, o.Ahead)
+	if o.Move.Held != (logcopy.Held{Transactions: 1, Records: 3}) || o.Move.PendingCommits != 1 || o.named("groupRepeats") != "fast" {
+		t.Errorf("got %+v, and %v", o.Move, o.Checklist)
 	}
 	b.marker("a-0", 4, 7, batch.ControlCommit)
 	b.marker("__consumer_offsets-0", 4, 7, batch.ControlCommit)
@@ -187,7 +187,8 @@ func TestCatchUpSendsPassedTransaction(t *testing.T) {
 	b.commit(1, noProducer, "g", "a-0", 5)
 	b.commit(1, noProducer, "amid", "a-0", 4)
 	o := s.restore(b.dir, catchingUp)
-	o.says("now follow later records of other producers in a-0")
+	o.names("order", "a-0")
+	s.restore(b.dir, catchingUp).names("order", "a-0")
 	s.has("a-0", "1 2 3 5 late 6")
 	s.hasOffset("g", 5)
 	s.hasOffset("amid", -1)

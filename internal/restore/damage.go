@@ -183,8 +183,11 @@ func (r *restore) handle(f *check.Finding) {
 			r.skipped[f.Path()] = true
 		}
 		r.Damaged(*f)
-		if p != nil {
-			p.log.SkipDamage()
+		if p == nil {
+			r.damaged = append(r.damaged, f.Path())
+			return
 		}
+		r.damaged = append(r.damaged, p.Topic)
+		p.log.SkipDamage()
 	}
 }

@@ -115,6 +115,6 @@ func TestSinceNamesGroupsThatSkip(t *testing.T) {
 	for _, dryRun := range []bool{true, false} {
 		a := attempt{running: restore.RunningOptions{Since: new(int64(10))}}
 		a.running.DryRun = dryRun
-		s.restore(b.dir, a).says("these groups haven't read all the records that --since leaves out, and skip them: g\n")
+		s.restore(b.dir, a).counts("groupSkips", "g:3")
 	}
 }

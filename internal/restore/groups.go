@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
 )
@@ -24,7 +25,7 @@ type commit struct {
 	coordinator.OffsetCommit
 	offset int64 // of the record
 	late   bool
-	// original is Offset before it was moved back to the end of the partition.
+	// original is Offset before it was moved into the restored log.
 	original int64
 }
 
@@ -89,12 +90,13 @@ func (r *restore) readGroupLog(ctx context.Context, read groupReader, from *part
 		return nil, fmt.Errorf("restore %s: %w", from, err)
 	}
 	if invalid > 0 {
-		r.Warn(fmt.Sprintf("%d commits in %s can't be decoded, so groups may have older offsets or none", invalid, from))
+		text := fmt.Sprintf("%d commits in %s can't be decoded, so groups may have older offsets or none", invalid, from)
+		r.note(checklist.Item{Kind: checklist.Unseen, Subject: "groups", Text: text, Count: int64(invalid)})
 	}
 	return l, nil
 }
 
-// eachGroupLog reads the groups, moves them back to the ends of their partitions, and calls a function with each
+// eachGroupLog reads the groups, moves them into the restored logs, and calls a function with each
 // partition of __consumer_offsets.
 func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*part, *groupLog) error) error {
 	r.groups, r.readsOthers = map[commitKey]*commit{}, map[string]bool{}
@@ -105,9 +107,9 @@ func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*pa
 			return err
 		}
 		for key, c := range l.commits {
-			c.Offset = min(c.Offset, r.part(c.Topic, c.Partition).end())
+			r.fit(c)
 			r.groups[key], names[c.Group] = c, true
-			if c.late && (r.Until != nil || !r.store.IsMirror()) {
+			if c.late && r.Until == nil && !r.store.IsMirror() {
 				late = append(late, c.Group)
 			}
 		}
@@ -129,12 +131,14 @@ func (r *restore) eachGroupLog(ctx context.Context, read groupReader, f func(*pa
 		}
 	}
 	slices.Sort(r.report.GroupNames)
-	warnOf(r.Warn, lost, "share groups can't be restored into an existing cluster: %s")
-	if r.Until != nil {
-		warnOf(r.Warn, late, "some offsets of these groups are newer than --until, because the backup has no older ones: %s")
-	} else {
-		warnOf(r.Warn, late, "the store is in use, and some offsets of these groups are newer than the restored transactions: %s; restore it again, or stop its daemon first")
+	if len(lost) > 0 {
+		slices.Sort(lost)
+		text := "share groups can't be restored into an existing cluster: " + checklist.Words(lost)
+		r.note(checklist.Item{Kind: checklist.Differs, Subject: sharesSubject, Text: text, Names: lost})
 	}
+	warnOf(r.Warn, late, "the store is in use, and some offsets of these groups are newer than the restored transactions: %s; "+
+		"restore it again, or stop its daemon first")
+	r.noteMovedGroups()
 	return nil
 }
 

@@ -88,7 +88,6 @@ func TestEpochOfCommit(t *testing.T) {
 	c := coordinator.OffsetCommit{Group: "g", Topic: "a", LeaderEpoch: 50_000, Metadata: "note"}
 	s.record("__consumer_offsets-0", 9, noProducer, c.Key(), c.Value())
 	r := run(t, s.closed(), restore.Options{Until: new(int64(5))})
-	r.says("has no older ones: g\n")
 	commits, err := r.open().Group("g")
 	if epoch := bootstrap[*coordinator.PartitionRecord](r)[1].LeaderEpoch; epoch <= c.LeaderEpoch || err != nil || commits[layout.TopicPartition{Topic: "a"}].Metadata != "note" {
 		t.Errorf("the epoch is %d, and the group has %v, %v", epoch, commits, err)

@@ -10,7 +10,7 @@
 //
 // With Options.Existing, the targets belong to a cluster that has its own metadata and groups (existing.go).
 // IntoCluster takes the first two steps, and leaves the rest to package replay (running.go).
-// Before that, it compares the schemas of both sides (schemas*.go, since.go).
+// Before that, it compares the schemas of both sides (schemas*.go, since.go). A move ends in move_checklist.go.
 //
 // # Fine points
 //
@@ -43,6 +43,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
+	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/check"
 )
@@ -150,6 +151,10 @@ type restore struct {
 	// checked is set once the backup was checked. skipped has the paths of the damaged files that it has found.
 	checked bool
 	skipped map[string]bool
+	// damaged has the topics with damage, or the files that belong to none.
+	damaged []string
+	// noted is for the checklist of a running cluster.
+	noted checklist.List
 }
 
 func newRestore(opts Options) *restore { return &restore{Options: opts, skipped: map[string]bool{}} }

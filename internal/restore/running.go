@@ -83,6 +83,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	if err := r.runSteps(ctx, steps); err != nil {
 		return nil, err
 	}
+	journal.Remember(replay.SkippedDamage, r.damaged...)
 	report, err := replay.Run(ctx, running.Options, r.toReplay(), journal)
 	err = r.vouch(err)
 	if report == nil {
@@ -91,7 +92,12 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	if err == nil && !running.DryRun {
 		err = r.saveGroupNotes()
 	}
-	return &RunningReport{report, r.report, r.describeMove(report)}, err
+	report.Checklist.Add(r.noted...)
+	result := &RunningReport{report, r.report, r.describeMove(report)}
+	if result.Move != nil {
+		result.listMove(running)
+	}
+	return result, err
 }
 
 // open opens the backup that the journal is for.

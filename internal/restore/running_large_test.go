@@ -73,7 +73,7 @@ func TestIntoClusterReadsBehind(t *testing.T) {
 		}}
 		w := &watched{Cluster: shared, failFrom: failFrom}
 		o := s.restore(backup, via(w))
-		o.says("other producers wrote to p-0")
+		o.names("otherProducers", "p")
 		if got := w.sessions.Load(); got != sessions || o.RunningReport.Topics[0].Restored != 2*largeBatches {
 			t.Errorf("with errors from offset %d on: %d sessions, want %d, and %+v", failFrom, got, sessions, o.RunningReport.Topics[0])
 		}

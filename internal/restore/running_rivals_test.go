@@ -218,7 +218,7 @@ func TestOldRecordsOfOthersAreNoRival(t *testing.T) {
 	s.restore(backup, via(&flaky{Cluster: s, refuse: refuseMarks, produce: func(appends []cluster.Append, send sendFunc) [][]cluster.Produced {
 		produce()
 		return send(appends)
-	}})).says("other producers wrote to a-0")
+	}})).names("otherProducers", "a")
 	s.must(otherErr)
 	s.has("a-0", "x 1 2 3")
 }

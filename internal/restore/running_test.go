@@ -169,7 +169,8 @@ func TestIntoClusterAppends(t *testing.T) {
 	}})
 	a.running.Append = true
 	o := s.restore(backup, a)
-	o.says("other producers wrote to a-0", "and skip them: g\n")
+	o.names("otherProducers", "a")
+	o.counts("groupSkips", "g:2")
 	s.has("a-0", "x y 1 z 2 3")
 	s.hasConfig("a", "[retention.bytes:-1 retention.ms:-1]")
 	if got := []int64{s.offset("g"), s.offset("behind"), s.offset("done")}; !slices.Equal(got, []int64{5, 1, 3}) {

@@ -93,7 +93,7 @@ func (c *schemaCheck) fillsTarget() bool { return c.source != nil && c.target ==
 // continues reports whether an earlier run has sent records to a topic.
 func (c *schemaCheck) continues(t *topic) bool {
 	earlier := c.journal.Topics[t.name]
-	if earlier == nil || !earlier.Begun {
+	if earlier == nil || !earlier.HasBegun() {
 		return false
 	}
 	return t != c.source || c.destination.Partitions > 0 && c.destination.ID == earlier.ID // a deleted topic begins anew

@@ -46,6 +46,7 @@ func (c *schemaCheck) warnOfApicurio() {
 			topics = append(topics, t.name)
 		}
 	}
+	c.journal.Remember(replay.UnknownSchemas, topics...)
 	warnOf(c.r.Warn, topics, "records of %s seem to have Apicurio's schema IDs, which weren't compared: if the cluster has another registry, "+
 		"import the old one's export with its IDs, or restore "+apicurioJournal+" into an empty topic")
 }

@@ -64,7 +64,8 @@ func (c *schemaCheck) report(all findings) error {
 		c.r.Warn(fmt.Sprintf("records of %s seem to have schema IDs, which weren't compared with the cluster's, because %s",
 			unknown.topics(), c.whyUnknown(unknown)))
 	}
-	if unseen := all.where(func(f *schemas.Finding) bool { return f.InBackup && f.Err != nil }); unseen != nil {
+	isUnseen := func(f *schemas.Finding) bool { return f.InBackup && f.Err != nil }
+	if unseen := all.where(isUnseen); unseen != nil {
 		c.warnOfUnseen(unseen)
 	}
 	if lacking := all.with(schemas.Lacking); lacking != nil {
@@ -72,6 +73,9 @@ func (c *schemaCheck) report(all findings) error {
 			lacking.ids(), c.adviseOfLacking(lacking)))
 	}
 	different := all.with(schemas.Different)
+	for _, f := range slices.Concat(all.where(isUnknown), all.with(schemas.Lacking), all.where(isUnseen), different) {
+		c.journal.Remember(replay.UnknownSchemas, f.Name)
+	}
 	if different == nil {
 		return nil
 	}

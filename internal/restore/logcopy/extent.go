@@ -64,10 +64,10 @@ func (l *Log) firstAfter(w *segment.Walker, d *batch.Decoding, after, otherwise 
 	return offset, err
 }
 
-// LeavesOutFrom reports whether the log has records from an offset on that are before the selection.
-func (c *Selection) LeavesOutFrom(ctx context.Context, offset int64) (found bool, _ error) {
-	before := Selection{Extent: Extent{End: c.Start}, log: c.log}
-	err := before.walk(ctx, max(offset, c.log.Start), func(w *segment.Walker) (bool, error) {
+// HasRecordsIn reports whether the log has records from one offset up to another, whether they are selected or not.
+func (c *Selection) HasRecordsIn(ctx context.Context, from, to int64) (found bool, _ error) {
+	between := Selection{Extent: Extent{End: to}, log: c.log}
+	err := between.walk(ctx, max(from, c.log.Start), func(w *segment.Walker) (bool, error) {
 		h := &w.Header
 		isEmpty := h.Magic == batch.Magic && h.Count == 0
 		found = intact(w) && !h.Attributes.Control() && !isEmpty

@@ -95,7 +95,7 @@ func (r *replay) giveWay(ctx context.Context, lost []*topic) error {
 	refused, err := r.alter(ctx, won, (*topic).ownSettings, false)
 	stuck := filter(won, func(t *topic) bool { return refused[t] != nil })
 	// Without a claim, the settings may be those of a rival by now. The journal stays, because only it has the former ones.
-	unclaimed := filter(r.topics, func(t *topic) bool { return !t.Create && !t.hasBegun() && !isClaim(t.First[afterKey]) })
+	unclaimed := filter(r.topics, func(t *topic) bool { return !t.Create && !t.HasBegun() && !isClaim(t.First[afterKey]) })
 	r.gaveWay = err == nil && len(stuck)+len(unclaimed) == 0
 	return errors.Join(err, r.releaseEarlier(ctx))
 }

@@ -28,8 +28,6 @@ const (
 	errRetained  leftAlone = "the target has already deleted records that it hasn't read"
 )
 
-const skipWarning = "these groups have no offsets for the records that the topics had before, and skip them: %s"
-
 // restoreGroups writes the table of offsets, and commits the new offsets of the groups.
 func (r *replay) restoreGroups(ctx context.Context) error {
 	if r.Interim {
@@ -45,27 +43,17 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	if err := r.journal.update(func() { r.noteTranslations(groups) }); err != nil {
 		return err
 	}
-	r.findAhead(groups)
-	if err := r.warnOfLeftOut(ctx, groups); err != nil {
+	if err := r.listBeforeSince(ctx, groups); err != nil {
 		return err
 	}
 	if err := r.findOutdated(ctx, groups); err != nil {
 		return err
 	}
-	var skipping []string
-	err = r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		skips, err := r.moveGroup(ctx, group, groups[group])
-		r.journal.mu.Lock()
-		defer r.journal.mu.Unlock()
-		if skips && err == nil {
-			skipping = append(skipping, usertext.ShellWord(group))
-		}
-		return err
-	})
+	err = r.eachGroup(ctx, func(ctx context.Context, group string) error { return r.moveGroup(ctx, group, groups[group]) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	r.warnOf(skipping, skipWarning)
+	r.listPassedOver(groups)
 	var writing error
 	r.report.OffsetsFile = filepath.Join(r.journal.Dir, offsetsFile)
 	r.report.GroupsFile, writing = r.writeScript("commit-offsets.sh",
@@ -73,23 +61,22 @@ func (r *replay) restoreGroups(ctx context.Context) error {
 	return cmp.Or(err, writing)
 }
 
-// moveGroup commits those offsets of a group that no earlier run of this round has. skips is as for checkUnread.
-func (r *replay) moveGroup(ctx context.Context, group string, commits []*translation) (skips bool, err error) {
+// moveGroup commits those offsets of a group that no earlier run of this round has.
+func (r *replay) moveGroup(ctx context.Context, group string, commits []*translation) error {
 	r.journal.mu.Lock()
 	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return t.p.topic.Committed[group] }) // it may have read on since
 	r.journal.mu.Unlock()
 	if len(commits) == 0 {
-		return false, nil
+		return nil
 	}
-	skips, err = r.checkGroup(ctx, group, commits)
-	if err != nil {
-		return false, err
+	if err := r.checkGroup(ctx, group, commits); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(commits, (*translation).wouldMiss) {
-		return false, errRetained
+		return errRetained
 	}
 	if err := r.commit(ctx, group, commits); err != nil {
-		return false, err
+		return err
 	}
 	r.journal.mu.Lock()
 	defer r.journal.mu.Unlock()
@@ -97,7 +84,7 @@ func (r *replay) moveGroup(ctx context.Context, group string, commits []*transla
 		t.p.topic.Committed[group] = true
 		t.p.Groups[group].Ours = []int64{t.new}
 	}
-	return skips, nil
+	return nil
 }
 
 // noteTranslations adds the new offsets to the state. That must be saved before they are committed, or the next round would take
@@ -113,7 +100,7 @@ func (r *replay) noteTranslations(groups map[string][]*translation) {
 				ours = last.Ours
 			}
 			ours = slices.Compact(append(ours, t.new))
-			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours}
+			t.p.Groups[group] = &groupState{Old: t.old, New: t.new, Ours: ours, Skips: t.skips}
 		}
 	}
 }
@@ -128,48 +115,13 @@ func (r *Report) AmidReordered() (groups []string) {
 	return groups
 }
 
-// findAhead sets Report.Ahead.
-func (r *replay) findAhead(groups map[string][]*translation) {
-	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		if slices.ContainsFunc(groups[group], (*translation).isAhead) {
-			r.report.Ahead = append(r.report.Ahead, group)
-		}
-	}
-}
-
-// warnOfLeftOut names the groups that have yet to read records which --since leaves out.
-func (r *replay) warnOfLeftOut(ctx context.Context, groups map[string][]*translation) error {
-	skipping := map[string]bool{}
-	for group, commits := range groups {
-		for _, t := range commits {
-			if r.journal.Since == nil || t.p.topic.Again || skipping[group] {
-				continue
-			}
-			skips, err := t.p.source.LeavesOutFrom(ctx, t.Offset)
-			if err != nil {
-				return err
-			}
-			r.progress()
-			skipping[group] = skips
-		}
-	}
-	var names []string
-	for group, skips := range skipping {
-		if skips {
-			names = append(names, usertext.ShellWord(group))
-		}
-	}
-	r.warnOf(names, "these groups haven't read all the records that --since leaves out, and skip them: %s")
-	return nil
-}
-
-// checkGroup returns the reason if a group must be left alone. skips is as for checkUnread.
-func (r *replay) checkGroup(ctx context.Context, group string, commits []*translation) (skips bool, _ error) {
+// checkGroup returns the reason if a group must be left alone.
+func (r *replay) checkGroup(ctx context.Context, group string, commits []*translation) error {
 	if slices.ContainsFunc(commits, (*translation).isAmidReordered) {
-		return false, errReordered
+		return errReordered
 	}
 	if err := r.checkOwnCommits(ctx, group, commits); err != nil {
-		return false, err
+		return err
 	}
 	return r.checkUnread(ctx, group, commits)
 }
@@ -192,23 +144,6 @@ func (r *replay) checkOwnCommits(ctx context.Context, group string, commits []*t
 	return err
 }
 
-// checkUnread returns errUnread if a group is in the midst of the records that a topic had before. It reports whether the group
-// has no offset for such records.
-func (r *replay) checkUnread(ctx context.Context, group string, commits []*translation) (skips bool, _ error) {
-	commits = slices.DeleteFunc(slices.Clone(commits), func(t *translation) bool { return !t.p.topic.Append || t.p.Origin == 0 })
-	if len(commits) == 0 {
-		return false, nil
-	}
-	current, err := r.Cluster.Commits(ctx, group)
-	for _, t := range commits {
-		c, ok := current[group][t.TopicPartition]
-		if skips = skips || !ok; ok && c.Offset < t.p.Origin {
-			return false, errUnread
-		}
-	}
-	return skips, err
-}
-
 func (r *replay) commit(ctx context.Context, group string, commits []*translation) error {
 	offsets := make([]cluster.GroupOffset, len(commits))
 	for i, t := range commits {
@@ -226,32 +161,23 @@ func (r *replay) commit(ctx context.Context, group string, commits []*translatio
 // planGroups finds the groups that would be left alone now.
 func (r *replay) planGroups(ctx context.Context) error {
 	groups := r.translations()
-	r.findAhead(groups)
-	if err := r.warnOfLeftOut(ctx, groups); err != nil {
+	if err := r.listBeforeSince(ctx, groups); err != nil {
 		return err
 	}
 	if err := r.findOutdated(ctx, groups); err != nil {
 		return err
 	}
-	var mu sync.Mutex
-	var skipping []string
 	err := r.eachGroup(ctx, func(ctx context.Context, group string) error {
-		skips, err := r.checkGroup(ctx, group, groups[group])
-		if err != nil {
+		if err := r.checkGroup(ctx, group, groups[group]); err != nil {
 			return err
 		}
 		active, err := r.Cluster.HasMembers(ctx, group)
 		if active {
 			return errMembers
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		if skips {
-			skipping = append(skipping, usertext.ShellWord(group))
-		}
 		return err
 	})
-	r.warnOf(skipping, skipWarning)
+	r.listPassedOver(groups)
 	return err
 }
 

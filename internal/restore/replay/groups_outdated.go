@@ -9,10 +9,9 @@ import (
 	"klogfs/internal/base/usertext"
 )
 
-// findOutdated sets Report.Outdated, and warns of these groups. It deletes no offsets, because a backup may also have lost them.
+// findOutdated sets Report.Outdated. It deletes no offsets, because a backup may also have lost them.
 func (r *replay) findOutdated(ctx context.Context, groups map[string][]*translation) error {
 	vanished := r.findVanished(groups)
-	var names []string
 	for _, group := range slices.Sorted(maps.Keys(vanished)) {
 		var keeps bool
 		err := r.retry(ctx, func() error {
@@ -28,10 +27,8 @@ func (r *replay) findOutdated(ctx context.Context, groups map[string][]*translat
 		}
 		if keeps {
 			r.report.Outdated = append(r.report.Outdated, group)
-			names = append(names, usertext.ShellWord(group))
 		}
 	}
-	r.warnOf(names, "offsets of these groups were deleted or have expired in the backup, but the target keeps those of an earlier run: %s")
 	return nil
 }
 

@@ -241,7 +241,7 @@ func (j *Journal) Finish() error {
 // what the backup has now.
 func (j *Journal) discardIfUnused() error {
 	for _, t := range j.Topics {
-		if t.hasBegun() || j.Round > 0 {
+		if t.HasBegun() || j.Round > 0 {
 			return nil
 		}
 	}

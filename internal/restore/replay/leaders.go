@@ -92,7 +92,7 @@ func (r *replay) onLeaders(ctx context.Context, parts []*partition, pending func
 
 // findLeader sets leader.
 func (p *partition) findLeader(m cluster.Metadata) error {
-	if t, ok := m.Topics[p.Topic]; ok && t.Err == nil && p.topic.hasBegun() && t.ID != p.topic.ID {
+	if t, ok := m.Topics[p.Topic]; ok && t.Err == nil && p.topic.HasBegun() && t.ID != p.topic.ID {
 		return errors.New("the topic was deleted and created again")
 	}
 	leader, err := m.Leader(p.TopicPartition)

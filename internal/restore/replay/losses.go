@@ -40,6 +40,14 @@ func (r *replay) lose(what, repair string) error {
 	return Refuse("%s: %sadd --accept-loss to go on all the same", what, repair)
 }
 
+// loseRecords is lose for records of some topics, which no later round would notice.
+func (r *replay) loseRecords(topics []string, what, repair string) error {
+	if r.AcceptLoss {
+		r.journal.Remember(AcceptedLoss, topics...)
+	}
+	return r.lose(what, repair)
+}
+
 // mayBeCompacted reports whether the backup compacts the topic, or did so in the last round.
 func (t *topic) mayBeCompacted() bool {
 	cleaned := slices.ContainsFunc(t.source.Histories, func(h History) bool { return h.Cleaned })
@@ -66,7 +74,7 @@ func KeepsTombstones(settings map[string]string, since int64) bool {
 // checkHistories refuses topics whose records have left the backup between two rounds.
 func (r *replay) checkHistories(topics []*topic) error {
 	var gone losses
-	var outdated []string
+	var outdated, outdatedTopics []string
 	for _, t := range topics {
 		compacted := t.mayBeCompacted()
 		for _, p := range t.parts {
@@ -78,6 +86,7 @@ func (r *replay) checkHistories(topics []*topic) error {
 			}
 			if compacted && p.source.Gaps > 0 && p.Earlier > 0 && !t.keepsTombstonesSince(p.Seen) {
 				outdated = append(outdated, p.String())
+				outdatedTopics = append(outdatedTopics, t.Name)
 			}
 		}
 	}
@@ -85,12 +94,12 @@ func (r *replay) checkHistories(topics []*topic) error {
 	if gone.total > 0 {
 		what := fmt.Sprintf("since the last run, the backup has lost or missed up to %s that the target lacks: %s",
 			usertext.Count(gone.total, "record", "records"), gone.describe())
-		errs = append(errs, r.lose(what, ""))
+		errs = append(errs, r.loseRecords(gone.topics, what, ""))
 	}
 	if len(outdated) > 0 {
 		what := "the last run is longer ago than delete.retention.ms, and compaction may have removed tombstones from " +
 			usertext.Summary(outdated) + " since, so the target could keep deleted keys"
-		errs = append(errs, r.lose(what, r.journal.StartOver()))
+		errs = append(errs, r.loseRecords(outdatedTopics, what, r.journal.StartOver()))
 	}
 	return errors.Join(errs...)
 }
@@ -129,14 +138,15 @@ func (r *replay) checkComplete(context.Context) error {
 	if gone.total == 0 {
 		return nil
 	}
-	return r.lose(fmt.Sprintf("the restore is incomplete: retention, compaction or a deletion has taken %s from the backup that it had yet to send: %s",
-		usertext.Count(gone.total, "record", "records"), gone.describe()), repair)
+	what := fmt.Sprintf("the restore is incomplete: retention, compaction or a deletion has taken %s from the backup that it had yet to send: %s",
+		usertext.Count(gone.total, "record", "records"), gone.describe())
+	return r.loseRecords(gone.topics, what, repair)
 }
 
 // losses counts missing records.
 type losses struct {
-	total  int64
-	places []string
+	total          int64
+	places, topics []string
 	// setAside has the directories that may have the records.
 	setAside []string
 }
@@ -144,6 +154,7 @@ type losses struct {
 func (l *losses) add(p *partition, n int64) {
 	if n > 0 {
 		l.total += n
+		l.topics = append(l.topics, p.Topic)
 		l.places = append(l.places, fmt.Sprintf("%s (%d)", p.TopicPartition, n))
 		l.setAside = append(l.setAside, p.topic.source.DeletedEarly...)
 	}

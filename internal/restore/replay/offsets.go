@@ -68,15 +68,14 @@ type translation struct {
 	p *partition
 	// old is the offset in the backup that is translated, and new the offset after the last restored record before it.
 	old, new int64
+	// skips is as in groupState.
+	skips bool
 }
 
 // isAmidReordered reports whether no offset in the cluster is after all that the group has read, and before all the rest.
 func (t *translation) isAmidReordered() bool {
 	return t.p.Reordered.From < t.Offset && t.Offset < t.p.Reordered.To
 }
-
-// isAhead reports whether the group has read records that weren't restored yet.
-func (t *translation) isAhead() bool { return t.Offset > t.p.source.End }
 
 // wouldMiss reports whether the cluster has deleted records that the group could still read in the backup. It needs new.
 func (t *translation) wouldMiss() bool {
@@ -92,6 +91,9 @@ func (r *replay) translations() map[string][]*translation {
 	for _, c := range r.Commits {
 		t := &translation{Commit: c, p: parts[c.TopicPartition]}
 		t.old = min(c.Offset, t.p.source.End)
+		if last := t.p.Groups[c.Group]; last != nil {
+			t.skips = last.Skips
+		}
 		if t.isAmidReordered() {
 			t.old = t.p.Reordered.From // it then skips nothing
 		}

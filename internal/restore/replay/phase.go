@@ -52,8 +52,8 @@ func (t *topicState) phase() phase {
 // is reports whether the topic is in one of some phases.
 func (t *topicState) is(phases ...phase) bool { return slices.Contains(phases, t.phase()) }
 
-// hasBegun reports whether the cluster's topic may have records of this restore.
-func (t *topicState) hasBegun() bool { return t.is(filling, verified, reopened) }
+// HasBegun reports whether the cluster's topic may have records of this restore.
+func (t *topicState) HasBegun() bool { return t.is(filling, verified, reopened) }
 
 // needsSettings reports whether this run has yet to give the topic its first settings.
 func (t *topicState) needsSettings() bool { return t.is(planned, reopened) }

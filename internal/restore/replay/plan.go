@@ -115,7 +115,7 @@ func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
 	var unsure []string
 	for name, t := range r.journal.Topics {
 		current, exists := m.Topics[name]
-		gone := !exists || t.hasBegun() && t.ID != current.ID
+		gone := !exists || t.HasBegun() && t.ID != current.ID
 		switch {
 		case gone && t.Again: // only its new records are selected
 			return fmt.Errorf("topic %s has just been deleted in the cluster", name)
@@ -169,7 +169,7 @@ func (r *replay) addParts(t *topic) {
 			partitionState: t.Partitions[number], TopicPartition: layout.TopicPartition{Topic: t.Name, Partition: int32(number)},
 			topic: t, source: log, index: len(r.parts),
 		}
-		p.inDoubt = t.hasBegun() && !r.journal.Continues && p.Mark.Next < log.End
+		p.inDoubt = t.HasBegun() && !r.journal.Continues && p.Mark.Next < log.End
 		t.totals.Add(log.Totals)
 		t.parts = append(t.parts, p)
 		r.parts = append(r.parts, p)
@@ -181,7 +181,7 @@ func (j *Journal) newTopicState(source Topic, earlier *topicState) *topicState {
 	t := &topicState{Name: source.Name, OldName: source.OldName, OldID: source.OldID, FirstRow: j.RowBytes, Committed: map[string]bool{}}
 	for number, log := range source.Logs {
 		p := &partitionState{Extent: log.Extent, Records: log.Records, Mark: mark{Next: log.Start}, Row: j.newRow()}
-		if earlier != nil && !earlier.hasBegun() { // the user hasn't begun anew, so lost records count
+		if earlier != nil && !earlier.HasBegun() { // the user hasn't begun anew, so lost records count
 			p.Records = max(p.Records, earlier.Partitions[number].Records)
 		}
 		t.Partitions = append(t.Partitions, p)
@@ -209,7 +209,7 @@ func (r *replay) checkOtherRestores(m cluster.Metadata, topics []*topic) error {
 	for dir, other := range others {
 		for _, t := range topics {
 			o := other.Topics[t.Name]
-			writes := o != nil && !o.is(taken) && (!o.hasBegun() || o.ID == m.Topics[t.Name].ID)
+			writes := o != nil && !o.is(taken) && (!o.HasBegun() || o.ID == m.Topics[t.Name].ID)
 			if writes && dir != r.journal.Dir && other.ClusterID == r.Cluster.ID() && !t.Create {
 				return fmt.Errorf("an unfinished restore of %s writes to topic %s: run that command again, or delete the topic; to go on without it, remove %s",
 					other.Command, t.Name, usertext.ShellPath(dir))

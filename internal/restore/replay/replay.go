@@ -8,7 +8,8 @@
 //  4. reads them back (read_behind.go, read.go, verify.go, compacted.go),
 //  5. gives the topics their own settings (release.go), and commits the offsets of the groups (groups.go).
 //
-// On that way, each topic goes through the phases in phase.go.
+// Its checklist says what applications may notice (findings.go, applications.go, groups_skipping.go).
+// Each topic goes through the phases in phase.go.
 //
 // All batches come from one idempotent producer, whose ID is in the journal before it is used. A batch is never simply sent
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
@@ -120,8 +121,6 @@ type Report struct {
 	// Groups has the groups that get their offsets, and Left the reason why each of the others doesn't.
 	Groups []string
 	Left   map[string]error
-	// Ahead has the groups that have read records which the cluster lacks, and would read these again.
-	Ahead []string
 	// Outdated has the groups that keep offsets of an earlier run, which the backup no longer has.
 	Outdated []string
 	// Passed has the partitions in which a first round has records that follow an open transaction, if a catch-up can bring that.
@@ -266,6 +265,8 @@ func (r *replay) describe() {
 		}
 		r.report.Topics = append(r.report.Topics, described)
 	}
+	r.listFindings()
+	r.listApplications()
 }
 
 // warnOf warns if there are any names. format has a %s for them.

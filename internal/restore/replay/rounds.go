@@ -102,11 +102,11 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		t := r.journal.Topics[name]
 		current, exists := m.Topics[name]
 		switch {
-		case !exists && !t.hasBegun():
+		case !exists && !t.HasBegun():
 			delete(r.journal.Topics, name)
 		case !exists:
 			deleted = append(deleted, name)
-		case !t.hasBegun():
+		case !t.HasBegun():
 		case current.Err != nil:
 			return fmt.Errorf("%s: %w", name, current.Err)
 		case current.ID != t.ID:
@@ -115,6 +115,7 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 	}
 	for _, name := range deleted {
 		delete(r.journal.Topics, name)
+		r.journal.forgetFindings(name)
 		r.journal.Table = table{}
 	}
 	r.warnOf(deleted, "the target no longer has %s: sending all that the backup has of it")
@@ -190,12 +191,15 @@ func (r *replay) noteSelections() {
 		}
 		for _, p := range t.parts {
 			switch {
-			case r.journal.Continues || !t.hasBegun() && p.Sequel == nil:
+			case r.journal.Continues || !t.HasBegun() && p.Sequel == nil:
 				p.Sequel = &p.source.Sequel
 				p.SeenBefore = p.Seen
 				p.Seen = p.history().Seen.UnixMilli()
 			case p.Sequel == nil: // version 1 has begun it, at an unknown time
 				p.Sequel = &p.source.Sequel
+			}
+			if !t.Again {
+				p.OldOrigin = p.Extent.Start
 			}
 			p.Shrunk = p.Shrunk || p.hasShrunk()
 			p.Deleted = p.Deleted || p.hasShrunk() && p.source.Start+p.source.Deleted > p.Mark.Next
@@ -206,38 +210,31 @@ func (r *replay) noteSelections() {
 // checkOrder notes the transactions that come after later records, because the first round has passed them while they were open.
 // It refuses them if that would give a key an outdated value.
 func (r *replay) checkOrder(ctx context.Context, topics []*topic) error {
-	var reordered []string
 	for _, t := range topics {
 		for _, p := range t.parts {
-			late, err := p.findReordered(ctx, r.journal.StartOver())
-			if err != nil {
+			if err := p.findReordered(ctx, r.journal.StartOver()); err != nil {
 				return err
-			}
-			if late {
-				reordered = append(reordered, p.String())
 			}
 		}
 	}
-	r.warnOf(reordered, "transactions that were open during the first restore now follow later records of other producers in %s: "+
-		"--hold-back in a first restore avoids that; to get the backup's order, "+r.journal.StartOver())
 	return nil
 }
 
-// findReordered sets Reordered, and reports whether this round sends such records.
-func (p *partition) findReordered(ctx context.Context, startOver string) (bool, error) {
+// findReordered sets Reordered if this round sends such records.
+func (p *partition) findReordered(ctx context.Context, startOver string) error {
 	if len(p.source.Late) == 0 {
-		return false, nil
+		return nil
 	}
 	first := p.Sequel.After
 	for record, err := range p.records(ctx, p.source.Start) {
 		if err != nil {
-			return false, err
+			return err
 		}
 		first = record.Offset
 		break
 	}
 	if first >= p.Sequel.After {
-		return false, nil
+		return nil
 	}
 	p.Reordered = layout.OffsetRange{From: first, To: p.Sequel.After}
 	offset, err := p.source.Overtaken(ctx)
@@ -245,5 +242,5 @@ func (p *partition) findReordered(ctx context.Context, startOver string) (bool, 
 		err = Refuse("%s: the record at offset %d was in an open transaction during the first restore, and would now replace a later value of its key: "+
 			"catch up when that key has a newer record, or %s", p.TopicPartition, offset, startOver)
 	}
-	return true, err
+	return err
 }

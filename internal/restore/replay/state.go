@@ -93,6 +93,8 @@ type state struct {
 	Round    int                    `json:"round,omitempty"`
 	Producer *int64                 `json:"producerId,omitempty"`
 	Topics   map[string]*topicState `json:"topics"`
+	// Findings has the topics of each finding.
+	Findings map[Finding][]string `json:"findings,omitempty"`
 	// RowBytes is how much of rowsFile belongs to the marks.
 	RowBytes int64 `json:"rowBytes"`
 	// RowSum is the checksum of these bytes, and BlockSums has its value at the end of each block.
@@ -139,6 +141,10 @@ type partitionState struct {
 	Start  int64 `json:"start"`
 	Origin int64 `json:"origin,omitempty"`
 	Mark   mark  `json:"mark"`
+	// OldOrigin is where the first round began in the backup, and FirstLogStart where the cluster's log then did. Both are 0 if
+	// an earlier release has run that round.
+	OldOrigin     int64 `json:"oldOrigin,omitempty"`
+	FirstLogStart int64 `json:"firstLogStart,omitempty"`
 	// Row identifies the partition in rowsFile.
 	Row int `json:"row"`
 	// Earlier counts the records of earlier rounds.
@@ -166,6 +172,8 @@ type groupState struct {
 	New int64 `json:"new"`
 	// Ours has the offsets that the group may have in the cluster because of the restore or its script.
 	Ours []int64 `json:"ours"`
+	// Skips is set if the group had no offset for the records before Origin.
+	Skips bool `json:"skips,omitempty"`
 }
 
 // mark says how far a partition is known to be stored.

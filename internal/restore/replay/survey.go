@@ -64,6 +64,7 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 			if int(p.Partition) < len(p.topic.parts) {
 				p.topic.parts[p.Partition].Start = ends[p] // for a dry run
 				p.topic.parts[p.Partition].Origin = ends[p]
+				p.topic.parts[p.Partition].FirstLogStart = start
 				continue
 			}
 			if p.topic.Others == nil {
@@ -75,7 +76,7 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 	if err != nil {
 		return err
 	}
-	var used, wider []string
+	var used []string
 	for _, t := range topics {
 		switch partitions := len(m.Topics[t.Name].Leaders); {
 		case t.Append && t.source.SetAside != "" && t.OldID == m.Topics[t.Name].ID:
@@ -87,8 +88,6 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 			return fmt.Errorf("topic %s has records, and only %d of the backup's %d partitions: "+
 				"add them with klogfs topic alter --partitions %[3]d, or use --rename",
 				t.Name, partitions, len(t.parts))
-		case partitions > len(t.parts):
-			wider = append(wider, t.Name)
 		}
 	}
 	if r.journal.Finished != "" && slices.ContainsFunc(topics, func(t *topic) bool { return t.Append }) {
@@ -107,6 +106,5 @@ func (r *replay) findRecords(ctx context.Context, m cluster.Metadata, topics []*
 			"choose another name with --rename OLD=NEW, leave them out with --exclude, or add to them with --append",
 			usertext.Summary(used))
 	}
-	r.warnOf(wider, "new records of a key may go to another partition than its restored ones, because the cluster has more partitions of %s")
 	return nil
 }

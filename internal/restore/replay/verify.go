@@ -39,7 +39,7 @@ func (r *replay) verify(ctx context.Context) error {
 			changed = append(changed, p)
 		}
 		if p.check.mixed {
-			mixed = append(mixed, p.String())
+			mixed = append(mixed, p.Topic)
 		}
 	}
 	if err := r.compare(ctx, changed); err != nil {
@@ -51,7 +51,7 @@ func (r *replay) verify(ctx context.Context) error {
 	if err := r.checkEnds(ctx, parts); err != nil {
 		return err
 	}
-	r.warnOf(mixed, "other producers wrote to %s during the restore: their records are between the restored ones, and the groups skip those before their offsets")
+	r.journal.Remember(otherProducers, mixed...)
 	return r.journal.update(func() {
 		for _, t := range r.topics {
 			t.enter(verified)
