@@ -27,6 +27,8 @@ type fakeGroups struct {
 	groups map[string]*fakeGroup
 	// listErr is the error of listing the groups.
 	listErr error
+	// hidesGroups is the result of CheckListsAllGroups.
+	hidesGroups error
 	// polls counts the lists, and afterAnswer is called after each answer with offsets.
 	polls       int
 	afterAnswer func()
@@ -38,18 +40,49 @@ type fakeGroup struct {
 	commits  map[layout.TopicPartition]cluster.Commit
 	unlisted bool
 	err      error
+	protocol string
+	cluster.Subscription
+	descriptions int
 }
 
 func (*fakeCluster) AllGroupsACL() string { return "allow Describe on all groups" }
 
-func (c *fakeCluster) VisibleGroups(context.Context) ([]string, error) {
+func (c *fakeCluster) AllVisibleGroups(context.Context) (all []cluster.GroupSummary, _ error) {
 	time.Sleep(c.listDelay) // in simulated time
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.polls++; c.listErr != nil {
 		return nil, c.listErr
 	}
-	return slices.DeleteFunc(slices.Collect(maps.Keys(c.groups)), func(name string) bool { return c.groups[name].unlisted }), nil
+	for name, g := range c.groups {
+		summary := cluster.GroupSummary{Name: name, Protocol: g.protocol, State: cluster.EmptyState}
+		if g.Members > 0 {
+			summary.State = "Stable"
+		}
+		if !g.unlisted {
+			all = append(all, summary)
+		}
+	}
+	return all, nil
+}
+
+func (c *fakeCluster) CheckListsAllGroups(context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hidesGroups
+}
+
+func (c *fakeCluster) Subscriptions(_ context.Context, groups []cluster.GroupSummary) map[string]cluster.Subscription {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := map[string]cluster.Subscription{}
+	for _, listed := range groups {
+		if g := c.groups[listed.Name]; g != nil {
+			g.descriptions++
+			all[listed.Name] = cluster.Subscription{Members: g.Members, Topics: slices.Clone(g.Topics), Err: g.Err}
+		}
+	}
+	return all
 }
 
 // CommitsOfEach leaves out the topics that the user may not describe, as Kafka does.

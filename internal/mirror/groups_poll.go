@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/logstore/groups"
@@ -23,26 +24,29 @@ type poll struct {
 	*Mirror
 	// ids has the IDs of the topics that are copied, by name.
 	ids    map[string]string
-	denied map[string]error
+	denied *permissions
 	mark   pollMark
 
+	listed  map[string]cluster.GroupSummary
+	readers status.Readers
 	changes []coordinator.OffsetCommit
-	// groups and offsets count what the coordinators were asked for, and have sent.
-	groups, offsets int
+	// These count what the coordinators were asked for, and have sent.
+	groups, offsets, subscriptions int
 	// refused is the first error that will stay, and failed the first other one.
 	refused, failed error
 }
 
-func newPoll(m *Mirror, denied map[string]error) *poll {
+func newPoll(m *Mirror, denied *permissions) *poll {
 	ids := m.store.TopicIDs()
 	maps.DeleteFunc(ids, func(name, _ string) bool { return !m.opts.Topics.Has(name) || name == layout.GroupsTopic })
-	return &poll{Mirror: m, ids: ids, denied: denied}
+	return &poll{Mirror: m, ids: ids, denied: denied, listed: map[string]cluster.GroupSummary{}}
 }
 
 // pause returns the time until the next poll. It grows with the work, so that polls need a small share of a core.
 func (p *poll) pause() time.Duration {
 	const perGroup, perOffset = 2 * time.Millisecond, 50 * time.Microsecond
-	return time.Duration(p.groups)*perGroup + time.Duration(p.offsets)*perOffset
+	const perSubscription = 10 * time.Microsecond
+	return time.Duration(p.groups)*perGroup + time.Duration(p.offsets)*perOffset + time.Duration(p.subscriptions)*perSubscription
 }
 
 func (p *poll) note(err error) {
@@ -57,31 +61,47 @@ func (p *poll) note(err error) {
 // an error, so it also asks for the other groups of the store. Only a coordinator can tell that one is gone.
 func (p *poll) askAll(ctx context.Context) (listed int) {
 	const atOnce = 200
-	names, err := p.cluster.VisibleGroups(ctx)
+	summaries, err := p.cluster.AllVisibleGroups(ctx)
 	p.note(err)
+	p.checkListing(ctx, err)
+	for _, g := range summaries {
+		p.listed[g.Name] = g
+	}
 	stored, err := p.store.Groups().List()
 	p.note(err)
-	all := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, stored)))), func(name string) bool {
-		p.note(p.denied[name])
-		return p.denied[name] != nil || len(name) > coordinator.MaxGroupLength
-	})
+	slices.Sort(stored)
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(cluster.GroupNames(summaries), stored))))
 	for chunk := range slices.Chunk(all, atOnce) {
 		if ctx.Err() != nil {
 			break
 		}
-		answers := p.cluster.CommitsOfEach(ctx, chunk)
-		for _, name := range chunk {
-			p.compare(name, answers[name])
-		}
+		p.ask(ctx, chunk, stored)
 	}
-	p.groups = len(all)
-	return len(names)
+	return len(summaries)
+}
+
+// ask adds the changes and the readers among some groups. stored has the sorted names of the store's groups.
+func (p *poll) ask(ctx context.Context, names, stored []string) {
+	subscriptions := p.askForMembers(ctx, names) // first, so that the poll has the last commit of a member that has left
+	committing := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		p.note(p.denied.commits[name])
+		_, isStored := slices.BinarySearch(stored, name)
+		return p.denied.commits[name] != nil || len(name) > coordinator.MaxGroupLength || p.listed[name].IsShare() && !isStored
+	})
+	answers := p.cluster.CommitsOfEach(ctx, committing)
+	for _, name := range committing {
+		p.compare(name, answers[name])
+	}
+	for _, name := range names {
+		p.addReader(name, subscriptions[name], answers[name])
+	}
+	p.groups += max(len(committing), len(subscriptions))
 }
 
 // compare adds the changes of a group.
 func (p *poll) compare(group string, answer cluster.GroupCommits) {
 	if isRefusal(answer.Err) {
-		p.denied[group] = answer.Err
+		p.denied.commits[group] = answer.Err
 	}
 	p.note(answer.Err)
 	stored, err := p.store.Groups().Get(group)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/condition"
 )
@@ -19,9 +20,9 @@ type poller struct {
 	m    *Mirror
 	wake signal
 
-	// Only run uses these. denied has the groups that aren't asked for until a time, because a broker logs each attempt.
+	// Only run uses these.
 	conditions  condition.Tracker
-	denied      map[string]error
+	denied      *permissions
 	deniedUntil time.Time
 	held        map[groupPartition]heldOffset
 
@@ -44,6 +45,8 @@ type pollState struct {
 	wanted, answered int
 	// polled is when the last complete poll began.
 	polled time.Time
+	// readers is from the last complete poll, or nil. It is replaced, never changed.
+	readers *status.Readers
 	// err is the error of the last poll.
 	err error
 	// holds is set if offsets of the last poll wait for their records. held is the reason if these can't be copied.
@@ -79,6 +82,7 @@ func (p *poller) setOn(on bool) {
 		s.on = on
 		s.wanted++
 		s.err = nil
+		s.readers = nil
 		s.holds = false
 		s.held = nil
 	})
@@ -137,6 +141,7 @@ func (p *poller) report(before pollState, poll *poll) {
 		if s.err == nil {
 			s.answered = stored.wanted
 			s.polled = stored.begun
+			s.readers = new(poll.readers)
 		}
 	})
 	if before.isWaiting() && poll.failed == nil && stored.wanted == before.wanted {
@@ -149,7 +154,8 @@ func (p *poller) report(before pollState, poll *poll) {
 // poll asks for all groups once, and appends what has changed.
 func (p *poller) poll(ctx context.Context, before pollState) *poll {
 	if now := time.Now(); now.After(p.deniedUntil) {
-		p.denied, p.deniedUntil = map[string]error{}, now.Add(retryDenied)
+		p.denied = &permissions{commits: map[string]error{}, members: map[string]error{}}
+		p.deniedUntil = now.Add(retryDenied)
 	}
 	poll := newPoll(p.m, p.denied)
 	poll.mark = pollMark{before.wanted, time.Now()}

@@ -102,3 +102,14 @@ func (f *fetcher) readLeaderEnds(ctx context.Context) {
 		r.setLeaderEnd(epoch, ends[r.log.TopicPartition()])
 	}
 }
+
+// leaderStarts returns status.Status.LogStarts.
+func (m *Mirror) leaderStarts() map[string]int64 {
+	starts := map[string]int64{}
+	for r := range m.topics.Load().replicas {
+		if start := r.leaderStart.Load(); start > r.log.LogStartOffset() {
+			starts[r.name] = start
+		}
+	}
+	return starts
+}

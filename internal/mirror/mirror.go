@@ -44,7 +44,9 @@ type Cluster interface {
 	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
 	LogEnds(ctx context.Context, b cluster.Broker, epochs map[layout.TopicPartition]int32) map[layout.TopicPartition]cluster.LogEnd
 	NewSession(cluster.Broker) cluster.Session
-	VisibleGroups(context.Context) ([]string, error)
+	AllVisibleGroups(context.Context) ([]cluster.GroupSummary, error)
+	CheckListsAllGroups(context.Context) error
+	Subscriptions(context.Context, []cluster.GroupSummary) map[string]cluster.Subscription
 	CommitsOfEach(ctx context.Context, groups []string) map[string]cluster.GroupCommits
 	AllGroupsACL() string
 	Quotas() quota.List

@@ -222,6 +222,8 @@ func (m *Mirror) Status() *status.Status {
 func (m *Mirror) logsStatus() *status.Status {
 	partitions := make(map[string]status.Partition, m.Partitions())
 	s := &status.Status{Summary: m.summary(partitions), Partitions: partitions, UnsavedSettings: map[string]string{}}
+	s.Readers = m.poller.current().readers // after the summary, so that both are at least as new as its time
+	s.LogStarts = m.leaderStarts()
 	for name, reason := range m.unsavedTopics() {
 		s.UnsavedSettings[name] = reason.Error()
 	}

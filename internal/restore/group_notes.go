@@ -22,6 +22,8 @@ type groupNote struct {
 	// Seen is History.Seen in milliseconds since 1970.
 	Seen    int64         `json:"seen"`
 	Records []notedRecord `json:"records"`
+	// HasSubscriptions isn't set by earlier releases, which left out patterns and topologies.
+	HasSubscriptions bool `json:"hasSubscriptions"`
 }
 
 type notedRecord struct {
@@ -70,7 +72,7 @@ func (r *round) newGroupRecords(ctx context.Context, p *part, visit func(logcopy
 		}
 	}
 	maps.DeleteFunc(newest, func(_ string, noted notedRecord) bool { return noted.Value == nil })
-	note = &groupNote{TopicID: p.topic.id, Seen: r.historyOf(p).Seen.UnixMilli()}
+	note = &groupNote{TopicID: p.topic.id, Seen: r.historyOf(p).Seen.UnixMilli(), HasSubscriptions: true}
 	note.Records = slices.SortedFunc(maps.Values(newest), func(a, b notedRecord) int { return cmp.Compare(a.Offset, b.Offset) })
 	note.Sequel, err = p.log.SequelAt(ctx, end)
 	r.groupNotes[p.Partition] = note
@@ -93,7 +95,7 @@ func (r *round) usableNote(ctx context.Context, p *part) *groupNote {
 	if note == nil || note.TopicID != p.topic.id || note.Sequel.End < p.log.Start || !replay.KeepsTombstones(p.topic.config, note.Seen) {
 		return &groupNote{}
 	}
-	if p.log.CheckSequel(ctx, &note.Sequel, true) != nil {
+	if !note.HasSubscriptions || p.log.CheckSequel(ctx, &note.Sequel, true) != nil {
 		return &groupNote{}
 	}
 	return note

@@ -17,9 +17,11 @@ import (
 
 // isStore reports whether the backup is a store with groups.
 func (b *input) isStore() bool {
-	isMarked := func(p *part) bool { return p.source != nil && p.source.Dir.Marked() }
-	return !b.store.IsMirror() && !b.medium.IsBucket() && slices.ContainsFunc(b.partsOf(layout.GroupsTopic), isMarked)
+	return !b.store.IsMirror() && !b.medium.IsBucket() && slices.ContainsFunc(b.partsOf(layout.GroupsTopic), (*part).isMarked)
 }
+
+// isMarked reports whether klogfs has written the log directory of a partition.
+func (p *part) isMarked() bool { return p.source != nil && p.source.Dir.Marked() }
 
 // keptGroups returns the records of the groups that go on as they were, from a partition of __consumer_offsets and its commits.
 // It adds the other groups to dismissed.

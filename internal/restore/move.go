@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,11 +8,9 @@ import (
 	"time"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/txnstate"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
-	"klogfs/logstore/layout"
 )
 
 // MoveReport says how far a target is from being the cluster of which the backup is a copy.
@@ -50,9 +47,12 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 	if !r.opts.HoldBack {
 		return nil
 	}
-	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits, ShareGroups: r.findShareGroups()}
+	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits}
 	m.IsStore = r.isStore()
-	m.Active = r.findActiveGroups()
+	found := r.findReaders()
+	m.Active = found.active
+	m.ShareGroups = found.shares
+	report.Checklist.Add(found.unseen...)
 	m.taken = r.describeTaken()
 	for _, p := range r.parts {
 		if p.selection != nil && p.selection.Held.Transactions > 0 {
@@ -71,50 +71,6 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 		m.Doubts = r.doubtsOfMirror(report)
 	}
 	return m
-}
-
-// findShareGroups returns MoveReport.ShareGroups. One record of each share group has the IDs of its topics.
-func (r *round) findShareGroups() (groups []string) {
-	for _, note := range r.groupNotes {
-		for _, record := range note.Records {
-			group, isShare := coordinator.ShareGroupOf(record.Key)
-			if isShare && r.hasTopicIDIn(record.Value) {
-				groups = append(groups, group)
-			}
-		}
-	}
-	return groups
-}
-
-func (r *round) hasTopicIDIn(value []byte) bool {
-	for _, t := range r.topics {
-		id := layout.ParseUUID(t.id)
-		if bytes.Contains(value, id[:]) {
-			return true
-		}
-	}
-	return false
-}
-
-// findActiveGroups returns MoveReport.Active.
-func (r *round) findActiveGroups() []string {
-	if r.isStore() && !r.inUse { // its members can't reach it, not even to leave
-		return nil
-	}
-	restored := map[string]bool{}
-	for key := range r.groups {
-		restored[key.group] = true
-	}
-	active := map[string]bool{}
-	for _, note := range r.groupNotes {
-		for _, record := range note.Records {
-			m, _ := coordinator.ParseMembership(record.Key, record.Value)
-			if m.Active && restored[m.Group] {
-				active[m.Group] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(active))
 }
 
 func (r *round) doubtsOfMirror(report *replay.Report) (doubts []string) {

@@ -20,6 +20,11 @@ type Status struct {
 	UnsavedSettings map[string]string `json:"unsavedSettings,omitempty"`
 	// GroupsMayBeAhead is set in a state of a bucket that hasn't waited for the records of some commits. It is a problem, too.
 	GroupsMayBeAhead bool `json:"groupsMayBeAhead,omitempty"`
+	// Readers is nil unless the mirror has polled the groups. Earlier releases don't write it.
+	Readers *Readers `json:"readers,omitempty"`
+	// LogStarts has the leaders' log start offsets that are above those of the copies, as in an archive, by partition. It is nil
+	// if an earlier release wrote the status.
+	LogStarts map[string]int64 `json:"logStarts,omitzero"`
 }
 
 // Summary describes the whole mirror.

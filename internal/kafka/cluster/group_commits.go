@@ -30,11 +30,17 @@ var errGroupLeftOut = errors.New("the coordinator has left the group out of its 
 
 // VisibleGroups is like Groups, but also returns ErrDenied for brokers before Kafka 2.1, which list all groups or none.
 func (c *Client) VisibleGroups(ctx context.Context) ([]string, error) {
-	names, err := c.Groups(ctx)
+	all, err := c.AllVisibleGroups(ctx)
+	return GroupNames(slices.DeleteFunc(all, GroupSummary.IsShare)), err
+}
+
+// AllVisibleGroups is like VisibleGroups, but returns summaries, also of share groups.
+func (c *Client) AllVisibleGroups(ctx context.Context) ([]GroupSummary, error) {
+	all, err := c.listWithShares(ctx)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, c.denied("Describe", "cluster")
 	}
-	return names, err
+	return all, err
 }
 
 // AllGroupsACL returns the advice for a user who may not describe all groups.

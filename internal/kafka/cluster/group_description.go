@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The types of groups that commit offsets, as Kafka's tools print them.
+// The types of groups, as Kafka's tools print them.
 const (
 	ClassicType  = "Classic"
 	ConsumerType = "Consumer"
 	StreamsType  = "Streams"
+	ShareType    = "Share"
 )
 
 // The states of a group without members.
@@ -36,6 +37,9 @@ type GroupSummary struct {
 func (g GroupSummary) HasConsumers() bool {
 	return g.Protocol == "" || g.Protocol == ConsumerProtocol || g.Protocol == StreamsProtocol
 }
+
+// IsShare reports whether a group is a share group.
+func (g GroupSummary) IsShare() bool { return g.Protocol == ShareProtocol }
 
 // IsActive reports whether a group is known to have members.
 func (g GroupSummary) IsActive() bool {

@@ -33,15 +33,24 @@ func (c *Client) groupError(code int16, operation, group string) error {
 // Groups returns the names of the groups that the user may describe, in any order. It leaves out share groups.
 func (c *Client) Groups(ctx context.Context) ([]string, error) {
 	listed, err := c.ListGroups(ctx)
-	var names []string
-	for _, g := range listed {
+	return GroupNames(listed), err
+}
+
+// GroupNames returns the names of some groups.
+func GroupNames(groups []GroupSummary) (names []string) {
+	for _, g := range groups {
 		names = append(names, g.Name)
 	}
-	return names, err
+	return names
 }
 
 // ListGroups is like Groups, but also returns what the brokers' lists say about each group. It sorts them by name.
 func (c *Client) ListGroups(ctx context.Context) ([]GroupSummary, error) {
+	all, err := c.listWithShares(ctx)
+	return slices.DeleteFunc(all, GroupSummary.IsShare), err
+}
+
+func (c *Client) listWithShares(ctx context.Context) ([]GroupSummary, error) {
 	m, err := c.metadata(ctx, c.anyBroker(), theCluster, []string{})
 	if err != nil {
 		return nil, err
@@ -61,16 +70,14 @@ func (c *Client) ListGroups(ctx context.Context) ([]GroupSummary, error) {
 	return slices.CompactFunc(all, func(a, b GroupSummary) bool { return a.Name == b.Name }), err
 }
 
-// groupsOf is like ListGroups, for those that a broker coordinates.
+// groupsOf is like listWithShares, for those that a broker coordinates.
 func (c *Client) groupsOf(ctx context.Context, b Broker) (all []GroupSummary, _ error) {
 	resp, err := ask[*kmsg.ListGroupsResponse](ctx, c, b, kmsg.NewPtrListGroupsRequest())
 	if err != nil {
 		return nil, err
 	}
 	for _, g := range resp.Groups {
-		if g.ProtocolType != ShareProtocol {
-			all = append(all, GroupSummary{Name: g.Group, Protocol: g.ProtocolType, Type: groupType(g.GroupType), State: g.GroupState})
-		}
+		all = append(all, GroupSummary{Name: g.Group, Protocol: g.ProtocolType, Type: groupType(g.GroupType), State: g.GroupState})
 	}
 	return all, codeError(resp.ErrorCode)
 }

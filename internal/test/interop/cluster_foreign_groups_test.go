@@ -48,6 +48,7 @@ func TestForeignGroups(t *testing.T) {
 	c.joinStreamsGroup("app")
 	checkEqual(t, "lag of a streams group", m.read("groups/app/t-0/lag"), []byte("10\n"))
 	checkContains(t, "the description of a streams group", string(klogfsOutput(t, "groups", "--describe", "--group", "app", c.sourceURL())), "streams-member")
+	checkMoveFindsReaders(c)
 	m.umount()
 	b.Stop()
 
