@@ -55,7 +55,11 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50) // most of the heap is buffers, which cost little to collect
 	}
-	journal, err := replay.OpenJournal(stateDir, client.ID(), restoreSelection(c, &opts), running.DryRun)
+	openJournal := replay.OpenJournal
+	if running.CatchUp {
+		openJournal = replay.OpenMove
+	}
+	journal, err := openJournal(stateDir, client.ID(), restoreSelection(c, &opts), running.DryRun)
 	if err != nil {
 		return err
 	}

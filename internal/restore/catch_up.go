@@ -18,7 +18,7 @@ func catchUp(ctx context.Context, opts Options, running RunningOptions, journal 
 	running.HoldBack = true
 	if journal.Resumes && running.DryRun {
 		opts.Warn("the last run is unfinished: this is its plan, and the catch-up follows it")
-		return runRound(ctx, opts, running, journal)
+		return runRound(ctx, withTopicsOfRound(opts, journal), running, journal)
 	}
 	var interim *RunningReport
 	if journal.Resumes {
@@ -35,7 +35,7 @@ func catchUp(ctx context.Context, opts Options, running RunningOptions, journal 
 		return nil, replay.Refuse("--catch-up needs a mirror, but %s has records that were set aside: restore it without that flag",
 			shellDirs(journal.Backup[0]))
 	}
-	report, err := runRound(ctx, opts, running, journal)
+	report, err := runRound(ctx, withTopicsOfRound(opts, journal), running, journal)
 	if report != nil && interim != nil {
 		report.add(interim)
 	}
@@ -44,7 +44,10 @@ func catchUp(ctx context.Context, opts Options, running RunningOptions, journal 
 
 func finishRound(ctx context.Context, opts Options, running RunningOptions, journal *replay.Journal) (*RunningReport, error) {
 	running.Interim = true
-	report, err := runRound(ctx, opts, running, journal)
+	report, err := runRound(ctx, withTopicsOfRound(opts, journal), running, journal)
+	if _, isOther := journal.RoundChoice(); err != nil && isOther {
+		return nil, fmt.Errorf("finish the interrupted round, with the topics that it had: %w", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -100,8 +103,14 @@ func (r *round) checkSequels(ctx context.Context) error {
 	var parts []*part
 	sequels := map[*part]*logcopy.Sequel{}
 	for _, name := range slices.Sorted(maps.Keys(r.journal.Topics)) {
+		if t := r.journal.Topics[name]; t.LeftOut {
+			if r.topics[name] != nil { // another topic has taken its name
+				r.journal.Forget(name)
+			}
+			continue
+		}
 		if r.topics[name] == nil && r.journal.Topics[name].Again {
-			if err := r.forgetTopic(name); err != nil {
+			if err := r.giveUpTopic(name); err != nil {
 				return err
 			}
 			continue
@@ -128,21 +137,6 @@ func (r *round) stillHas(name string) bool {
 	}
 	source := t.parts[0].source
 	return source == nil || source.TopicID() == "" || source.TopicID() == planned.OldID
-}
-
-// forgetTopic gives up a topic that was deleted in the backup, if that is accepted.
-func (r *round) forgetTopic(name string) error {
-	what := fmt.Sprintf("the backup no longer has the topic %s, so the target may lack its last records", r.journal.Topics[name].OldName)
-	if !r.opts.AcceptLoss && r.journal.Moved {
-		return replay.Refuse("%s: add --accept-loss to keep it as it is", what)
-	}
-	if !r.opts.AcceptLoss {
-		return replay.Refuse("%s: delete %s in the target, too, or add --accept-loss to keep it as it is", what, name)
-	}
-	r.Warn(what)
-	r.journal.Remember(replay.AcceptedLoss, name)
-	delete(r.journal.Topics, name)
-	return nil
 }
 
 func (r *round) checkSequel(ctx context.Context, p *part, s *logcopy.Sequel) error {

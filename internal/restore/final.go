@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/restore/logcopy"
+	"klogfs/internal/restore/replay"
 	"klogfs/logstore/layout"
 )
 
@@ -29,6 +31,10 @@ type taken struct {
 	inUse bool
 	// lastCommit is the time of the newest commit for the restored topics, in milliseconds since 1970.
 	lastCommit int64
+	// round and report are for recheck. mirror is the status of a mirror after the quiet time.
+	round  *round
+	report *replay.Report
+	mirror *status.Status
 }
 
 func (r *round) describeTaken() taken {
@@ -73,6 +79,9 @@ func (m *MoveReport) findDoubts(ctx context.Context) (doubts []string, _ error) 
 		}
 	}
 	changes, err := m.taken.changesIn(ctx, b)
+	if err == nil && len(changes) == 0 && m.taken.inUse {
+		changes, err = m.recheck(ctx, b)
+	}
 	for _, f := range b.damagedObjects() {
 		changes = append(changes, fmt.Sprintf("can't read %s: %s", location.Show(f.Path()), f.Problem))
 	}
@@ -98,6 +107,7 @@ func (m *MoveReport) watch(ctx context.Context) (bool, error) {
 	s, upToDate, err := from.AwaitMirror(ctx, m.taken.opts.Backup[0], backup.Wait{Until: goal})
 	if upToDate {
 		m.Time = s.UpToDate
+		m.taken.mirror = s
 	}
 	return upToDate, err
 }

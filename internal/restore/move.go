@@ -49,11 +49,10 @@ func (r *round) describeMove(report *replay.Report) *MoveReport {
 	}
 	m := &MoveReport{IsMirror: r.store.IsMirror(), PendingCommits: r.pendingCommits}
 	m.IsStore = r.isStore()
-	found := r.findReaders()
-	m.Active = found.active
-	m.ShareGroups = found.shares
-	report.Checklist.Add(found.unseen...)
+	m.setReaders(r.findReaders(), report)
 	m.taken = r.describeTaken()
+	m.taken.round = r
+	m.taken.report = report
 	for _, p := range r.parts {
 		if p.selection != nil && p.selection.Held.Transactions > 0 {
 			m.Held.Transactions += p.selection.Held.Transactions
@@ -113,7 +112,7 @@ func (r *round) hasAllOf(t *topic) bool {
 
 // historyOf returns what the backup knows about the past of a partition.
 func (r *round) historyOf(p *part) replay.History {
-	h := replay.History{Seen: r.begun, LogStart: p.log.Start}
+	h := replay.History{Seen: r.begun, LogStart: p.log.Start, Deletion: r.deletions[p.TopicPartition]}
 	switch {
 	case r.mirror != nil && !r.mirror.UpToDate.IsZero() && r.mirror.Follows(p.topic.oldName):
 		h.Seen = r.mirror.UpToDate

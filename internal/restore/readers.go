@@ -41,14 +41,14 @@ func (f *readers) missAll(reason string) {
 
 // miss notes that too little is known of some groups, or for nil of any group.
 func (f *readers) miss(areShares bool, names []string, reason string) {
-	item := checklist.Item{Kind: checklist.Unseen, Subject: "members", Names: names}
+	item := checklist.Item{Kind: checklist.Unseen, Subject: membersSubject, Names: names}
 	who := "members of groups"
 	if areShares {
-		item.Subject = "shareGroups"
+		item.Subject = sharesSubject
 		who = "share groups"
 	}
 	if names != nil {
-		who += " (" + usertext.Summary(names) + ")"
+		who += " (" + checklist.Words(names) + ")"
 	}
 	item.Text = usertext.Escape(fmt.Sprintf("whether %s read these topics in the old cluster: %s", who, reason))
 	f.unseen.Add(item)

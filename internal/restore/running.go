@@ -11,6 +11,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/internal/restore/replay"
+	"klogfs/logstore/layout"
 )
 
 // RunningOptions are the options of IntoCluster besides Options.
@@ -49,6 +50,8 @@ type round struct {
 	early earlyRecords
 	// groupNotes has what is known of each partition of __consumer_offsets.
 	groupNotes map[int32]*groupNote
+	// deletions has what the old cluster has deleted of each partition, by its new name.
+	deletions map[layout.TopicPartition]replay.Deletion
 	// pendingCommits counts the offsets for restored partitions in open transactions.
 	pendingCommits int
 }
@@ -78,7 +81,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	r.schemas = r.newSchemaCheck(running.Options, journal)
 	steps := []func(context.Context) error{
 		r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords,
-		r.findAtUntil, r.warnOfUnended, r.schemas.finish, r.readNewGroups,
+		r.findAtUntil, r.warnOfUnended, r.schemas.finish, r.readNewGroups, r.findDeletions,
 	}
 	if err := r.runSteps(ctx, steps); err != nil {
 		return nil, err
@@ -89,6 +92,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	if report == nil {
 		return nil, err
 	}
+	report.Checklist.Add(r.listLeftOut()...)
 	if err == nil && !running.DryRun {
 		err = r.saveGroupNotes()
 	}

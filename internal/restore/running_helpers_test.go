@@ -94,7 +94,11 @@ type outcome struct {
 
 func (s *server) try(backup string, a attempt) outcome {
 	s.t.Helper()
-	journal, err := replay.OpenJournal(s.stateDir, s.ID(), a.command, a.running.DryRun)
+	openJournal := replay.OpenJournal
+	if a.running.CatchUp {
+		openJournal = replay.OpenMove
+	}
+	journal, err := openJournal(s.stateDir, s.ID(), a.command, a.running.DryRun)
 	s.must(err)
 	defer func() { s.must(journal.Close()) }()
 	o := outcome{result: &result{t: s.t}, journal: journal.Dir}

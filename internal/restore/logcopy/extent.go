@@ -85,3 +85,21 @@ func (l *Log) LastTimestamp() (int64, error) {
 	}
 	return -1, nil
 }
+
+// BytesFrom returns the size of the batches that end after an offset. Unlike SizeFrom, it doesn't estimate.
+func (l *Log) BytesFrom(ctx context.Context, offset int64) (bytes int64, _ error) {
+	all := Selection{Extent: Extent{End: l.End}, log: l}
+	err := all.walk(ctx, offset, func(w *segment.Walker) (bool, error) {
+		bytes = l.SizeFrom(w.Segment.Base) - w.Pos
+		return false, nil
+	})
+	if batch.IsCorruption(err) { // whoever needs the records reports that
+		return l.SizeFrom(offset), nil
+	}
+	return bytes, err
+}
+
+// StartsWithinSegment reports whether the log start offset is after the base offset of its segment.
+func (l *Log) StartsWithinSegment() bool {
+	return slices.ContainsFunc(l.segs, func(s frozenSegment) bool { return s.Base < l.Start && l.Start < s.Next() })
+}

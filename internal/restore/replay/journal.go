@@ -51,6 +51,8 @@ type Journal struct {
 	// Finished is the directory of the last such restore that has finished, or "".
 	Finished string
 
+	// narrowed is the command of this run if that leaves topics out.
+	narrowed string
 	stateDir string
 	lock     io.Closer
 	// mu guards state, rows and buffered while saveDuring runs. saving is held while the files are written.
@@ -62,7 +64,7 @@ type Journal struct {
 // OpenJournal returns the journal of a command that hasn't finished, or a new one. Unless readOnly is set, it creates stateDir,
 // and keeps other processes from running the command until Close.
 func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal, err error) {
-	key := fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
+	key := journalKey(clusterID, command)
 	j := &Journal{
 		state:    state{ClusterID: clusterID, Command: command, Topics: map[string]*topicState{}},
 		Dir:      filepath.Join(stateDir, time.Now().UTC().Format("20060102T150405.000Z")+"-"+key),
@@ -89,6 +91,25 @@ func OpenJournal(stateDir, clusterID, command string, readOnly bool) (_ *Journal
 		j.Finished = lastFinished(stateDir, key)
 	}
 	return j, nil
+}
+
+func journalKey(clusterID, command string) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(clusterID+" "+command)))
+}
+
+// readableStates returns the newest state in each directory of stateDir. A damaged one is left to its own command, which reports it.
+func readableStates(stateDir string) map[string]*state {
+	all := map[string]*state{}
+	for _, name := range []string{finishedFile, journalFile} {
+		files, _ := fs.Glob(os.DirFS(stateDir), "*/"+name) // the pattern is valid
+		for _, file := range files {
+			dir := filepath.Join(stateDir, filepath.Dir(file))
+			if s, err := readState(dir, name); err == nil {
+				all[dir] = s
+			}
+		}
+	}
+	return all
 }
 
 // lastFinished returns the directory of the last restore with a key, or "". Version 1 has left only the table.
@@ -183,6 +204,16 @@ func (j *Journal) flush() error {
 	n, err := j.rows.Write(j.buffered)
 	j.buffered = slices.Delete(j.buffered, 0, n)
 	return err
+}
+
+// flushRows lets others read all rows.
+func (j *Journal) flushRows() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.buffered) == 0 {
+		return nil
+	}
+	return j.flush()
 }
 
 // save makes the state durable.

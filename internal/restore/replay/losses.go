@@ -24,6 +24,8 @@ type History struct {
 	Cleaned bool
 	// Missed has the offsets that a mirror couldn't copy in time.
 	Missed []layout.OffsetRange
+	// Deletion describes the start of the old cluster's log.
+	Deletion Deletion
 }
 
 func (p *partition) history() History { return p.topic.source.Histories[p.Partition] }

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"os"
 	"path/filepath"
 
 	"klogfs/logstore/disk"
@@ -13,7 +14,18 @@ func (j *Journal) SaveNote(name string, note any) error {
 	if err != nil {
 		return err
 	}
-	return layout.ReplaceFile(disk.OS{}, filepath.Join(j.Dir, name), file)
+	_, err = j.saveFile(name, file)
+	return err
+}
+
+// saveFile replaces a file of the restore's directory, and returns its path.
+func (j *Journal) saveFile(name string, content []byte) (string, error) {
+	path := filepath.Join(j.Dir, name)
+	return path, layout.ReplaceFile(disk.OS{}, path, content)
+}
+
+func (j *Journal) removeFile(name string) error {
+	return layout.IgnoreMissing(os.Remove(filepath.Join(j.Dir, name)))
 }
 
 // ReadNote reads what SaveNote has saved. After an error, the caller must do without.

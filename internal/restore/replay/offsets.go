@@ -77,9 +77,9 @@ func (t *translation) isAmidReordered() bool {
 	return t.p.Reordered.From < t.Offset && t.Offset < t.p.Reordered.To
 }
 
-// wouldMiss reports whether the cluster has deleted records that the group could still read in the backup. It needs new.
+// wouldMiss reports whether the cluster has deleted records that the group could still read in the old one. It needs new.
 func (t *translation) wouldMiss() bool {
-	return t.new < t.p.logStart && t.Offset >= t.p.history().LogStart
+	return t.new < t.p.logStart && t.Offset >= max(t.p.history().LogStart, t.p.history().Deletion.Start)
 }
 
 // translations returns the commits of each group, in the order of their partitions, without their new offsets.
@@ -148,7 +148,7 @@ func (r *replay) translate() (_ map[string][]*translation, err error) {
 	for _, commits := range waiting {
 		slices.SortFunc(commits, func(a, b *translation) int { return cmp.Compare(b.old, a.old) })
 	}
-	in := r.newRowReader()
+	in := r.newRowReader(r.parts)
 	var rows []placedRow
 	for block := r.journal.blocks() - 1; block >= 0 && len(waiting) > 0; block-- {
 		rows, err = in.read(rows[:0], block)

@@ -117,6 +117,7 @@ func (r *replay) forgetOutdated(ctx context.Context, m cluster.Metadata) error {
 		current, exists := m.Topics[name]
 		gone := !exists || t.HasBegun() && t.ID != current.ID
 		switch {
+		case t.LeftOut:
 		case gone && t.Again: // only its new records are selected
 			return fmt.Errorf("topic %s has just been deleted in the cluster", name)
 		case gone || t.is(taken):
@@ -158,6 +159,7 @@ func (r *replay) addTopics(m cluster.Metadata, earlier map[string]*topicState) (
 			t.beginRound(r.journal)
 		}
 		r.addParts(t)
+		t.beginDeletions()
 		r.topics = append(r.topics, t)
 	}
 	return unplanned, nil

@@ -15,7 +15,8 @@
 // again, because a leader forgets a producer whose timestamps are old. After a failure or a restart, the log itself tells
 // which batches it has (in_doubt.go). So the journal may be behind the cluster, but never ahead of it.
 //
-// A catch-up takes the same steps for what the backup has gained (rounds.go, untouched.go, losses.go, settings_again.go).
+// A catch-up takes the same steps for what the backup has gained (rounds.go, untouched.go, losses.go, settings_again.go). It may
+// leave topics out (left_out.go, command.go), and looks for records that the old cluster has deleted early (deletions*.go).
 package replay
 
 import (
@@ -129,6 +130,8 @@ type Report struct {
 	Checklist checklist.List
 	// These are the paths of the table of offsets, and of scripts. A script that would do nothing has none.
 	OffsetsFile, RetentionFile, GroupsFile string
+
+	run *replay
 }
 
 // TopicReport describes the restore of a topic.
@@ -219,10 +222,14 @@ type partition struct {
 // report and an error.
 func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*Report, error) {
 	r := newReplay(opts, backup, journal)
+	r.report.run = r
 	if err := r.watch(ctx, r.plan); err != nil {
 		return nil, err
 	}
 	if opts.DryRun {
+		if err := r.watch(ctx, r.compareDeletions); err != nil {
+			return nil, err
+		}
 		r.describe()
 		return &r.report, r.watch(ctx, r.planGroups)
 	}
@@ -243,7 +250,7 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 func (r *replay) restore(ctx context.Context) error {
 	steps := []func(context.Context) error{
 		r.takeTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
-		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.restoreGroups,
+		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.compareDeletions, r.restoreGroups,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -42,7 +42,7 @@ func (j *Journal) UseState(asOf string) error {
 func (j *Journal) Continue() error {
 	if j.Finished == "" {
 		return Refuse("--catch-up goes on after a restore, but %s has none of %s into this cluster: "+
-			"give the same backup, selection and --state-dir as then, or restore without --catch-up first",
+			"give the same backup, selection and --state-dir as then (topics may be left out, but not added), or restore without --catch-up first",
 			usertext.ShellPath(j.stateDir), j.Command)
 	}
 	s, err := readState(j.Finished, finishedFile)
@@ -62,8 +62,11 @@ func (j *Journal) Continue() error {
 	j.Round++
 	j.RoundRow = j.RowBytes
 	j.Producer = nil // the leaders may have forgotten the last one
+	j.Narrowed = j.narrowed
+	selection := ParseCommand(j.Narrowed).Topics
 	for _, t := range j.Topics {
 		t.Again = true
+		t.LeftOut = t.Gone || !selection.Has(t.OldName)
 	}
 	return nil
 }
@@ -102,6 +105,9 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		t := r.journal.Topics[name]
 		current, exists := m.Topics[name]
 		switch {
+		case t.LeftOut && (!exists || current.Err == nil && current.ID != t.ID):
+			r.journal.Forget(name)
+		case t.LeftOut:
 		case !exists && !t.HasBegun():
 			delete(r.journal.Topics, name)
 		case !exists:
@@ -114,12 +120,17 @@ func (r *replay) forgetDeleted(m cluster.Metadata) error {
 		}
 	}
 	for _, name := range deleted {
-		delete(r.journal.Topics, name)
-		r.journal.forgetFindings(name)
-		r.journal.Table = table{}
+		r.journal.Forget(name)
 	}
 	r.warnOf(deleted, "the target no longer has %s: sending all that the backup has of it")
 	return nil
+}
+
+// Forget removes a topic from the journal, and from the table of offsets.
+func (j *Journal) Forget(topic string) {
+	delete(j.Topics, topic)
+	j.forgetFindings(topic)
+	j.Table = table{}
 }
 
 // beginRound prepares the state of a topic for the records that follow the last round.

@@ -112,9 +112,9 @@ type rowReader struct {
 	buf      []byte
 }
 
-func (r *replay) newRowReader() *rowReader {
+func (r *replay) newRowReader(parts []*partition) *rowReader {
 	byID := map[int64]*partition{}
-	for _, p := range r.parts {
+	for _, p := range parts {
 		byID[int64(p.Row)] = p
 	}
 	return r.rowReaderOf(r.journal, byID)
@@ -150,8 +150,9 @@ func (in *rowReader) read(rows []placedRow, block int64) ([]placedRow, error) {
 // eachRow calls visit with the rows from a position in rowsFile on. Those of a partition come in the order of their new
 // offsets, and are as long as possible.
 func (r *replay) eachRow(from int64, visit func(*partition, row)) (err error) {
-	in := r.newRowReader()
-	last := make([]row, len(r.parts))
+	parts := r.allParts()
+	in := r.newRowReader(parts)
+	last := make([]row, len(parts))
 	var rows []placedRow
 	for block := from / blockSize; block < r.journal.blocks(); block++ {
 		rows, err = in.read(rows[:0], block)
@@ -171,7 +172,7 @@ func (r *replay) eachRow(from int64, visit func(*partition, row)) (err error) {
 	}
 	for i, row := range last {
 		if row.count > 0 {
-			visit(r.parts[i], row)
+			visit(parts[i], row)
 		}
 	}
 	return nil

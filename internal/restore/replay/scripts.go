@@ -31,7 +31,7 @@ exit $code
 
 // retentionScript returns the commands that turn retention on.
 func (r *replay) retentionScript() (commands []string) {
-	for _, t := range r.topics {
+	for _, t := range r.allTopics() {
 		flags := ""
 		for _, key := range slices.Sorted(maps.Keys(t.Retention)) {
 			if value := t.Retention[key]; value != nil {

@@ -80,6 +80,8 @@ type state struct {
 	ClusterID string `json:"clusterId"`
 	// Command has the arguments that say what is restored.
 	Command string `json:"command"`
+	// Narrowed replaces Command in a round that leaves topics out.
+	Narrowed string `json:"narrowed,omitempty"`
 	// Backup, Since and Until are what the first run has made of them.
 	Backup []string `json:"backup"`
 	Since  *int64   `json:"since,omitempty"`
@@ -116,6 +118,13 @@ type topicState struct {
 	Again bool `json:"again,omitempty"`
 	// Config has the backup's settings, without the changes that the cluster's topic lacks.
 	Config config `json:"config"`
+	// LeftOut is set if this round doesn't have the topic. Gone is set if no round will, because the backup has lost it.
+	LeftOut bool `json:"leftOut,omitempty"`
+	Gone    bool `json:"gone,omitempty"`
+	// OldRetentions has what the old topic is known to have kept in the 7 days up to the last round. Undated is set if records
+	// without a timestamp were sent.
+	OldRetentions []layout.Retention `json:"oldRetentions,omitempty"`
+	Undated       bool               `json:"undated,omitempty"`
 	// Others has the end offsets of the partitions that only the cluster had.
 	Others map[int32]int64 `json:"others,omitempty"`
 	// Begun, Verified and Taken store the phase. Only phase.go uses them.
@@ -160,6 +169,8 @@ type partitionState struct {
 	// mark in this one.
 	Shrunk  bool `json:"shrunk,omitempty"`
 	Deleted bool `json:"deleted,omitempty"`
+	// Deletions is about the records that the old cluster has deleted since they were sent.
+	Deletions deletionState `json:"deletions,omitzero"`
 	// Reordered has the offsets in the backup whose records have another order in the cluster.
 	Reordered layout.OffsetRange     `json:"reordered,omitzero"`
 	Groups    map[string]*groupState `json:"groups,omitempty"`

@@ -137,17 +137,28 @@ func (r *replay) failShorter(ctx context.Context, s share) {
 	}
 }
 
-// checkLogStarts refuses topics from which somebody has deleted restored records. Retention may do that once it is on.
+// checkLogStarts refuses topics from which somebody has deleted restored records. Retention may do that once it is on, and
+// anybody may delete what the old cluster has deleted.
 func (r *replay) checkLogStarts(topics []*topic, current map[string]cluster.TopicConfig) error {
-	var purged []string
+	var risen []*partition
 	for _, t := range topics {
 		c := effectiveConfig(current[t.Name])
 		keepsAll := c.deletes() && c.number(retentionTimeKey, 0) < 0 && c.number(retentionSizeKey, 0) < 0
 		for _, p := range t.parts {
 			if keepsAll && p.logStart > p.LogStart {
-				purged = append(purged, p.String())
+				risen = append(risen, p)
 			}
 			p.LogStart = max(p.LogStart, p.logStart)
+		}
+	}
+	deleted, err := r.findDeleted(risen)
+	if err != nil {
+		return err
+	}
+	var purged []string
+	for p, d := range deleted {
+		if p.logStart > max(d.cut, p.Deletions.Early) {
+			purged = append(purged, p.String())
 		}
 	}
 	if len(purged) == 0 {

@@ -27,6 +27,8 @@ func TestForeignGroups(t *testing.T) {
 	fixture.Require(t, "/dev/fuse")
 	b := kafkatest.Require(t).NewBroker(t, filepath.Join(t.TempDir(), "logs"), map[string]string{
 		"share.coordinator.state.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0", "group.streams.initial.rebalance.delay.ms": "0",
+		"group.consumer.session.timeout.ms": "600000", "group.consumer.max.session.timeout.ms": "600000",
+		"group.streams.session.timeout.ms": "600000", "group.streams.max.session.timeout.ms": "600000",
 	})
 	b.Start()
 	b.CreateTopic("t", 1, nil)

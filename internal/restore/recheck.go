@@ -1,0 +1,45 @@
+package restore
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"klogfs/internal/restore/checklist"
+	"klogfs/internal/restore/replay"
+)
+
+// recheck looks for members, share groups and deletions in a later state of the backup, so that the checklist holds at Time.
+// It returns the reasons for another round.
+func (m *MoveReport) recheck(ctx context.Context, b *input) (changes []string, _ error) {
+	first, report := m.taken.round, m.taken.report
+	r := &round{restore: newRestore(m.taken.opts), journal: first.journal, mirror: m.taken.mirror, groupNotes: maps.Clone(first.groupNotes)}
+	r.input = b
+	if err := r.eachGroupLog(ctx, r.newGroupRecords, func(*part, *groupLog) error { return nil }); err != nil {
+		return nil, err
+	}
+	known := slices.Concat(m.Active, m.ShareGroups)
+	m.setReaders(r.findReaders(), report)
+	joined := slices.DeleteFunc(slices.Concat(m.Active, m.ShareGroups), func(group string) bool { return slices.Contains(known, group) })
+	if len(joined) > 0 {
+		changes = append(changes, "these groups have got members in the old cluster: "+checklist.Words(joined))
+	}
+	if err := r.findDeletions(ctx); err != nil {
+		return nil, err
+	}
+	err := report.CompareDeletionsAgain(ctx, r.deletions)
+	if slices.ContainsFunc(report.Checklist.Blocking(), func(i checklist.Item) bool { return i.Subject == replay.DeletionsSubject }) {
+		changes = append(changes, "somebody still deletes records in the old cluster")
+	}
+	return changes, err
+}
+
+// setReaders replaces what is known of the old cluster's members and share groups.
+func (m *MoveReport) setReaders(found readers, report *replay.Report) {
+	m.Active = found.active
+	m.ShareGroups = found.shares
+	report.Checklist = slices.DeleteFunc(report.Checklist, func(i checklist.Item) bool {
+		return i.Kind == checklist.Unseen && (i.Subject == membersSubject || i.Subject == sharesSubject)
+	})
+	report.Checklist.Add(found.unseen...)
+}
