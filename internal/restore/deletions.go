@@ -64,13 +64,13 @@ func (r *round) deletionOf(p *part) replay.Deletion {
 		r.addMirrorTo(&d, p)
 		return d
 	}
-	if p.topic.tiered {
-		d.Start = min(d.Start, p.remoteStart())
-		d.Hidden = "the broker's disk may lack records that are in tiered storage"
-		return d
-	}
 	if r.inUse && !p.isMarked() {
 		d.Hidden = "a running broker saves its log start offsets only now and then"
+	}
+	if p.topic.tiered { // the disk may have only the end of the log
+		d.Start = min(d.Start, p.remoteStart())
+		d.MayBeLarger = true
+		return d
 	}
 	// Retention deletes whole segments, but those of another replica begin elsewhere.
 	d.ByRequest = (p.isMarked() || found.ReplicationFactor == 1) && p.log.StartsWithinSegment()

@@ -3,6 +3,8 @@ package restore_test
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"klogfs/batch"
 	"klogfs/internal/restore/replay"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore/layout"
 )
 
 // hasFindings compares the items with a subject with lines of their kinds, names, counts and whether they block.
@@ -121,4 +124,17 @@ func TestMirrorWithoutKnowledge(t *testing.T) {
 	if got := fmt.Sprint(o.Move.Active, o.Move.ShareGroups); got != "[new] [queue]" {
 		t.Errorf("got %s", got)
 	}
+}
+
+// A broker's disk lacks the retention that a topic inherits, so the deletion of a whole segment may or may not be early.
+func TestDeletionWithUnknownRetention(t *testing.T) {
+	t.Parallel()
+	b := counted(t, 3, nil)
+	teststore.Roll(t, b.part("a-0"))
+	b.add("4")
+	s := newServer(t)
+	b.must(os.Remove(filepath.Join(b.closed(), layout.MarkerFile)))
+	s.restore(b.dir, attempt{})
+	b.must(os.WriteFile(filepath.Join(b.dir, "log-start-offset-checkpoint"), []byte("0\n1\na 0 3\n"), 0o644))
+	s.restore(b.dir, catchingUp).hasFindings(replay.DeletionsSubject, "unseen [a-0] 0 false")
 }

@@ -71,8 +71,9 @@ func (r *round) listLeftOut() (items []checklist.Item) {
 		return items
 	}
 	slices.Sort(names)
+	names = slices.Compact(names)
 	return append(items, checklist.Item{
-		Kind: checklist.Differs, Subject: "leftOutTopics", Names: slices.Compact(names),
+		Kind: checklist.Differs, Subject: "leftOutTopics", Names: names,
 		Text: "these topics were left out, so their records and their groups' offsets are incomplete in the target: " +
 			usertext.Escape(usertext.Summary(names)),
 	})

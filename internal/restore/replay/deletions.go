@@ -14,6 +14,8 @@ import (
 type Deletion struct {
 	// Start is the old cluster's log start offset, and Bytes the size of its log from there on.
 	Start, Bytes int64
+	// MayBeLarger is set if Bytes lacks tiered storage.
+	MayBeLarger bool
 	// Hidden is the reason if Start may be too low.
 	Hidden string
 	// IsArchive is set if the backup keeps records before Start on purpose.

@@ -25,21 +25,25 @@ var (
 	defaultRetention = layout.Retention{Ms: week.Milliseconds(), Bytes: -1}
 )
 
-// retentionIn returns the retention in some settings of the old topic. unknown stands in for values that the backup lacks.
-func (t *topic) retentionIn(c config, unknown layout.Retention) layout.Retention {
+// unknownLimit stands in for a value of a retention that the backup lacks.
+const unknownLimit = math.MinInt32
+
+// retentionIn returns the retention in some settings of the old topic.
+func (t *topic) retentionIn(c config) layout.Retention {
 	if !c.deletes() {
 		return mostRetention
 	}
+	unset := layout.Retention{Ms: unknownLimit, Bytes: unknownLimit}
 	if t.source.Histories[0].Deletion.HasDefaults {
-		unknown = defaultRetention
+		unset = defaultRetention
 	}
-	return layout.Retention{Ms: c.number(retentionTimeKey, unknown.Ms), Bytes: c.number(retentionSizeKey, unknown.Bytes)}
+	return layout.Retention{Ms: c.number(retentionTimeKey, unset.Ms), Bytes: c.number(retentionSizeKey, unset.Bytes)}
 }
 
 // noteRetentions sets OldRetentions for the next round.
 func (t *topic) noteRetentions() {
 	now := time.Now().UTC().Truncate(time.Second)
-	all := []layout.Retention{t.retentionIn(t.source.Config, leastRetention)}
+	all := []layout.Retention{t.retentionIn(t.source.Config)}
 	for _, former := range slices.Concat(t.OldRetentions, t.source.Histories[0].Deletion.Former) {
 		if former.Until.IsZero() {
 			former.Until = now
@@ -57,7 +61,7 @@ func (t *topic) beginDeletions() {
 	switch {
 	case t.OldRetentions != nil:
 	case t.Config != nil: // an earlier release has begun the journal
-		t.OldRetentions = []layout.Retention{t.retentionIn(t.Config, leastRetention)}
+		t.OldRetentions = []layout.Retention{t.retentionIn(t.Config)}
 	default:
 		t.noteRetentions()
 	}
@@ -77,9 +81,16 @@ func (t *topic) beginDeletions() {
 const allKept, noneKept = -1, math.MaxInt64
 
 // keptSince returns the timestamp from which on one of some retentions keeps the records that are followed by some bytes.
-func keptSince(retentions []layout.Retention, bytes int64, now time.Time) int64 {
+// assumed has the values for unknown limits.
+func keptSince(retentions []layout.Retention, assumed layout.Retention, bytes int64, now time.Time) int64 {
 	since := int64(noneKept)
 	for _, r := range retentions {
+		if r.Ms == unknownLimit {
+			r.Ms = assumed.Ms
+		}
+		if r.Bytes == unknownLimit {
+			r.Bytes = assumed.Bytes
+		}
 		switch {
 		case r.Bytes >= 0 && float64(bytes) >= 0.95*float64(r.Bytes): // a leader also counts what is above the high watermark
 		case r.Ms < 0 || r.Ms >= now.UnixMilli():
@@ -94,17 +105,17 @@ func keptSince(retentions []layout.Retention, bytes int64, now time.Time) int64 
 
 func (p *partition) surelyKeptSince(now time.Time) int64 {
 	bytes := p.history().Deletion.Bytes
-	if p.topic.mayBeCompacted() { // the log may have been larger
+	if p.history().Deletion.MayBeLarger || p.topic.mayBeCompacted() { // the cleaner may have shrunk the log since
 		bytes = math.MaxInt64
 	}
-	return keptSince(p.topic.OldRetentions, bytes, now)
+	return keptSince(p.topic.OldRetentions, leastRetention, bytes, now)
 }
 
 func (p *partition) perhapsKeptSince(now time.Time) int64 {
 	t := p.topic
 	known := p.history().Deletion
-	all := append(slices.Concat(t.OldRetentions, known.Former), t.retentionIn(t.source.Config, mostRetention))
-	since := keptSince(all, known.Bytes, now)
+	all := append(slices.Concat(t.OldRetentions, known.Former), t.retentionIn(t.source.Config))
+	since := keptSince(all, mostRetention, known.Bytes, now)
 	if t.Undated && since != noneKept {
 		return allKept
 	}

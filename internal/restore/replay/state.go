@@ -121,7 +121,7 @@ type topicState struct {
 	// LeftOut is set if this round doesn't have the topic. Gone is set if no round will, because the backup has lost it.
 	LeftOut bool `json:"leftOut,omitempty"`
 	Gone    bool `json:"gone,omitempty"`
-	// OldRetentions has what the old topic is known to have kept in the 7 days up to the last round. Undated is set if records
+	// OldRetentions has those of the old topic in the 7 days up to the last round. Undated is set if records
 	// without a timestamp were sent.
 	OldRetentions []layout.Retention `json:"oldRetentions,omitempty"`
 	Undated       bool               `json:"undated,omitempty"`

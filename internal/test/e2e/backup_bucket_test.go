@@ -306,6 +306,27 @@ func TestMoveThroughBucket(t *testing.T) {
 	s.exits(1, "klogfs restore --catch-up --final --topic other $B $NEW", "still gets records in other-0")
 }
 
+// TestEarlyDeletionThroughBucket checks that a state of a bucket tells a move about deletions and members.
+func TestEarlyDeletionThroughBucket(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	s := newBackupSite(t)
+	s.serve("NEW", "--create --allow-delete target")
+	s.must("klogfs topic create $OLD --topic t; seq 10 | klogfs produce $OLD t")
+	s.must("klogfs mirror --once --topic t $OLD $B; klogfs restore --hold-back $B $NEW")
+	seeds := kgo.SeedBrokers(s.must("echo ${OLD#kafka://}"))
+	member, err := kgo.NewClient(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer member.Close()
+	if err := member.PollFetches(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	s.must("klogfs delete-records $OLD --topic t --until now; klogfs mirror --once --topic t $OLD $B")
+	s.exits(1, "klogfs restore --catch-up --final $B $NEW", "the target still has 10 records", "have members in the old cluster: g")
+}
+
 // TestWholeTransactionsFromBucket checks that a restore waits for newer states of a running mirror, and then reads the newest.
 func TestWholeTransactionsFromBucket(t *testing.T) {
 	fixture.Long(t) // an idle mirror commits seldom
