@@ -14,7 +14,11 @@ import (
 // the status, so it needs no writes of its own, and an earlier release that continues the mirror drops it. No error in this
 // file keeps the mirror from catching up.
 
-var errUnlisted = errors.New("no broker lists the group")
+// Reasons why too little is known of a group.
+var (
+	errUnlisted = errors.New("no broker lists the group")
+	errNoState  = errors.New("the group has members, but no state for any topic yet")
+)
 
 // permissions has what polls have learned about the user's ACLs. They don't ask again for a while, because a broker logs each denial.
 type permissions struct {
@@ -64,6 +68,9 @@ func (p *poll) addReader(name string, s cluster.Subscription, answer cluster.Gro
 	g, isListed := p.listed[name]
 	if !isListed && len(answer.Commits) > 0 {
 		err = errUnlisted
+	}
+	if g.IsShare() && g.IsActive() && len(s.Topics) == 0 {
+		err = cmp.Or(err, errNoState)
 	}
 	if !mayRead(g) || err == nil && s.Members == 0 && !g.IsShare() {
 		return

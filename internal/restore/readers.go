@@ -110,6 +110,7 @@ func (r *round) findShareGroups() (groups []string) {
 			}
 		}
 	}
+	slices.Sort(groups)
 	return groups
 }
 
