@@ -46,7 +46,7 @@ func TestLeaveTopicOut(t *testing.T) {
 		}
 		s.has("a-0", "1 2 3 4")
 		fileHas(t, first.OffsetsFile, "a,a,0,0,0,4\n")
-		fileHas(t, o.RunningReport.RetentionFile, "--topic=a ")
+		fileHas(t, o.RunningReport.RetentionFile, "--topic=a --config retention.bytes=-1 --config retention.ms=604800000")
 	}
 	b.marker("a-0", 10, 7, batch.ControlCommit)
 	s.restore(b.dir, catchingUp).hasFindings("leftOutTopics", "")

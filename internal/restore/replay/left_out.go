@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"klogfs/internal/base/usertext"
@@ -58,15 +59,36 @@ func (j *Journal) RoundChoice() (_ Choice, isOther bool) {
 	return ParseCommand(cmp.Or(j.Narrowed, j.Command)), j.Narrowed != j.narrowed
 }
 
-// allTopics returns the topics of this round, and then those that it leaves out. The latter have no source.
+// allTopics returns the topics of this round, and then those that it leaves out. The latter are copies without a source.
 func (r *replay) allTopics() []*topic {
 	all := slices.Clone(r.topics)
 	for _, name := range slices.Sorted(maps.Keys(r.journal.Topics)) {
 		if t := r.journal.Topics[name]; t.LeftOut {
-			all = append(all, &topic{topicState: t})
+			state := *t
+			state.Retention = r.retentionOfLeftOut(t)
+			all = append(all, &topic{topicState: &state})
 		}
 	}
 	return all
+}
+
+// retentionOfLeftOut returns Plan.Retention with the old values instead of the cluster's defaults, which this round doesn't
+// compare with them. A limit that the backup lacks stays off.
+func (r *replay) retentionOfLeftOut(t *topicState) changes {
+	old := mostRetention
+	switch {
+	case len(t.OldRetentions) > 0:
+		old = t.OldRetentions[0]
+	case len(r.topics) > 0: // an earlier release has sent it
+		old = r.topics[0].retentionIn(t.Config)
+	}
+	retention := maps.Clone(t.Retention)
+	for key, limit := range map[string]int64{retentionTimeKey: old.Ms, retentionSizeKey: old.Bytes} {
+		if value, isOff := retention[key]; isOff && value == nil {
+			retention[key] = new(strconv.FormatInt(max(limit, -1), 10))
+		}
+	}
+	return retention
 }
 
 // allParts returns the partitions of allTopics.

@@ -313,7 +313,7 @@ func TestEarlyDeletionThroughBucket(t *testing.T) {
 	s := newBackupSite(t)
 	s.serve("NEW", "--create --allow-delete target")
 	s.must("klogfs topic create $OLD --topic t; seq 10 | klogfs produce $OLD t")
-	s.must("klogfs mirror --once --topic t $OLD $B; klogfs restore --hold-back $B $NEW")
+	s.must("mirror --once --topic t $OLD $B; klogfs restore --hold-back $B $NEW")
 	seeds := kgo.SeedBrokers(s.must("echo ${OLD#kafka://}"))
 	member, err := kgo.NewClient(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
 	if err != nil {
@@ -323,7 +323,7 @@ func TestEarlyDeletionThroughBucket(t *testing.T) {
 	if err := member.PollFetches(t.Context()).Err(); err != nil {
 		t.Fatal(err)
 	}
-	s.must("klogfs delete-records $OLD --topic t --until now; klogfs mirror --once --topic t $OLD $B")
+	s.must("klogfs delete-records $OLD --topic t --until now; mirror --once --topic t $OLD $B")
 	s.exits(1, "klogfs restore --catch-up --final $B $NEW", "the target still has 10 records", "have members in the old cluster: g")
 }
 
