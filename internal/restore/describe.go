@@ -58,13 +58,15 @@ func newTopic(contents *backup.Contents, found *inventory.Topic) *topic {
 	described, _ := contents.Described(found)
 	t := &topic{
 		name: found.Name, id: found.ID, partitions: found.Partitions, adopted: found.Foreign,
-		replicas: cmp.Or(max(described.ReplicationFactor, 0), found.ReplicationFactor, defaultReplicas),
-		config:   map[string]string{},
+		oldReplicas: cmp.Or(max(described.ReplicationFactor, 0), found.ReplicationFactor),
+		config:      map[string]string{},
 	}
+	t.replicas = cmp.Or(t.oldReplicas, defaultReplicas)
 	if found.Origin == inventory.FromLogs {
 		maps.Copy(t.config, found.Config) // without these guesses, retention would delete the keys of a compacted topic
 	}
 	maps.Copy(t.config, contents.Settings(found))
+	t.inherited = inheritedBy(contents, found, t.config)
 	for number, replicas := range found.Logs {
 		t.partitions = max(t.partitions, min(number, math.MaxInt32-1)+1)           // a stray directory is refused, not left out
 		t.tiered = found.Origin == inventory.FromLogs && !replicas[0].Dir.Marked() // nothing says otherwise

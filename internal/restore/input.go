@@ -66,6 +66,9 @@ type topic struct {
 	partitions int32
 	replicas   int
 	config     map[string]string
+	// inherited and oldReplicas are as in replay.Topic.
+	inherited   map[string]string
+	oldReplicas int
 	// adopted is set if commits with another topic ID are for this topic, too.
 	adopted bool
 	// tiered is set if the old cluster may have moved records to tiered storage.

@@ -229,6 +229,7 @@ func (r *round) toReplay() replay.Backup {
 		if t := p.topic; p.Partition == 0 {
 			b.Topics = append(b.Topics, replay.Topic{
 				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, Unused: t.unused,
+				Inherited: t.inherited, OldReplicas: t.oldReplicas,
 				SetAside: r.setAside, DeletedEarly: deletedEarly[t.oldName],
 			})
 		}

@@ -60,7 +60,7 @@ func (r *restore) retentionScript() string {
 func (t *topic) retentionFlags() (flags string) {
 	var set, unset []string
 	for _, key := range retentionKeys {
-		switch value, ok := t.config[key]; {
+		switch value, ok := t.oldValue(key); {
 		case !t.hasRetention() || value == "-1":
 		case ok:
 			set = append(set, key+"="+value)

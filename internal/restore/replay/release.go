@@ -13,16 +13,32 @@ import (
 	"klogfs/internal/kafka/cluster"
 )
 
+const retentionFile = "enable-retention.sh"
+
+// planRelease is releaseTopics for a dry run.
+func (r *replay) planRelease(ctx context.Context) error {
+	if err := r.planRaises(ctx); err != nil {
+		return err
+	}
+	return r.listSettings(ctx)
+}
+
 // releaseTopics gives the topics their own settings, and writes the script for their retention.
 func (r *replay) releaseTopics(ctx context.Context) (err error) {
+	if err := r.planRaises(ctx); err != nil {
+		return err
+	}
 	if err := r.release(ctx, r.topics); err != nil {
 		return err
 	}
+	if err := r.listSettings(ctx); err != nil {
+		return err
+	}
 	r.warnOf(namesOf(filter(r.topics, (*topic).wouldLoseMore)),
-		"the cluster has a shorter retention.ms for %s than the backup, which would delete restored records: change it in enable-retention.sh")
+		"the cluster has a shorter retention.ms for %s than the backup, which would delete restored records: change it in "+retentionFile)
 	const purpose = "Turns retention on again. The brokers then delete what is too old, for good. " +
 		"With --delete-config, a topic gets their default."
-	r.report.RetentionFile, err = r.writeScript("enable-retention.sh", purpose, r.retentionScript())
+	r.report.RetentionFile, err = r.writeScript(retentionFile, purpose, r.retentionScript())
 	return err
 }
 
@@ -37,7 +53,7 @@ func (t *topic) wouldLoseMore() bool {
 		limit := c.number(retentionTimeKey, -1)
 		return limit >= 0 && limit < age
 	}
-	return deletes(config{retentionTimeKey: *own}) && !deletes(t.source.Config)
+	return deletes(config{retentionTimeKey: *own}) && !deletes(t.old())
 }
 
 // release gives some topics their own settings, except for retention. The policy comes first: with the wrong one, the
@@ -77,7 +93,7 @@ func (r *replay) finalChanges(ctx context.Context, topics []*topic) (map[*topic]
 	}
 	final := map[*topic]changes{}
 	for _, t := range topics {
-		final[t] = maps.Clone(t.Final)
+		final[t] = t.raisedPlan().Final
 		if t.needsPolicy() || defaults["log."+policyKey] != "delete" {
 			delete(final[t], policyKey)
 		}
@@ -117,6 +133,7 @@ func (r *replay) reportKept(key string, topics []*topic, refused map[*topic]erro
 			return fmt.Errorf("topic %s keeps %s=%s, which was only meant for the restore: %w: allow the change to %s in the cluster",
 				t.Name, key, t.First[key], refused[t], *cmp.Or(t.Final[key], new("the default")))
 		}
+		t.stuck = append(t.stuck, key)
 	}
 	r.Warn(fmt.Sprintf("%s: keeping the restore's %s, because the cluster refuses the change: %v",
 		usertext.Summary(namesOf(topics)), key, refused[topics[0]]))

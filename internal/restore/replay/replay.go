@@ -42,6 +42,7 @@ type Cluster interface {
 	CreateTopics(ctx context.Context, b cluster.Broker, topics []cluster.NewTopic, onlyCheck bool) (map[string]error, error)
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
 	TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error)
+	BrokerConfig(context.Context, cluster.Broker) (map[string]string, error)
 	TopicConfigsOf(ctx context.Context, b cluster.Broker, names []string, found func(string, cluster.TopicConfig)) error
 	AlterTopicConfigs(ctx context.Context, b cluster.Broker, topics map[string]map[string]*string, onlyCheck bool) (map[string]error, error)
 	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
@@ -98,6 +99,10 @@ type Topic struct {
 	Replicas             int
 	Config               map[string]string
 	Logs                 []*logcopy.Selection
+	// Inherited has the values that the keys outside of Config are known to have had.
+	Inherited map[string]string
+	// OldReplicas is the replication factor in the old cluster, or 0 if the backup has none.
+	OldReplicas int
 	// Histories has one for each log.
 	Histories []History
 	// SetAside, if not empty, names the directories with deleted topics that had this name.
@@ -159,6 +164,9 @@ type replay struct {
 	steps   atomic.Int64
 	failure atomic.Pointer[error]
 	report  Report
+	// defaults has what topics are known to inherit in the cluster. defaultsErr says why a broker didn't tell.
+	defaults    config
+	defaultsErr error
 	// gaveWay is set if the restore has left its unfilled topics to somebody else, and holds none of them.
 	gaveWay bool
 }
@@ -167,12 +175,14 @@ func newReplay(opts Options, backup Backup, journal *Journal) *replay {
 	return &replay{
 		Options: opts, Backup: backup, journal: journal, leaders: cluster.NewLeaders(opts.Cluster.Metadata),
 		sendLimit: byterate.New(opts.Rate), readLimit: byterate.New(opts.Rate), report: Report{Left: map[string]error{}},
+		defaults: config{},
 	}
 }
 
 // topic is a topic that is being restored.
 type topic struct {
 	*topicState
+	outlook
 	source Topic
 	totals logcopy.Totals
 	parts  []*partition
@@ -230,6 +240,9 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		if err := r.watch(ctx, r.compareDeletions); err != nil {
 			return nil, err
 		}
+		if err := r.watch(ctx, r.planRelease); err != nil {
+			return nil, err
+		}
 		r.describe()
 		return &r.report, r.watch(ctx, r.planGroups)
 	}
@@ -263,7 +276,7 @@ func (r *replay) restore(ctx context.Context) error {
 // describe adds the topics to the report.
 func (r *replay) describe() {
 	for _, t := range r.topics {
-		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.Plan, Again: t.Again}
+		described := TopicReport{Name: t.Name, OldName: t.OldName, Partitions: len(t.parts), Totals: t.totals, Plan: t.raisedPlan(), Again: t.Again}
 		for _, p := range t.parts {
 			described.Restored += p.Mark.Records
 			if r.journal.Round == 0 && r.journal.Until == nil && p.source.Sequel.HasPassed() {

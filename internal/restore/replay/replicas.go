@@ -21,7 +21,7 @@ func (r *replay) planReplicas(ctx context.Context, m cluster.Metadata, topics []
 		}
 		t.Replicas = cmp.Or(r.Replicas, int16(min(t.source.Replicas, len(m.Brokers))))
 		created = append(created, t)
-		if r.Replicas == 0 && int(t.Replicas) < t.source.Replicas {
+		if r.Replicas == 0 && int(t.Replicas) < t.source.Replicas && t.source.OldReplicas == 0 { // otherwise the checklist has it
 			fewer = append(fewer, t.Name)
 		}
 	}

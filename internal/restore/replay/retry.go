@@ -84,3 +84,20 @@ var errSilent = errors.New("a broker doesn't answer")
 
 // progress notes that the restore isn't stuck.
 func (r *replay) progress() { r.steps.Add(1) }
+
+// look is like withMetadata, for what the restore can do without. It gives up before watch does.
+func (r *replay) look(ctx context.Context, attempt func(context.Context, *cluster.View) error) (err error) {
+	const attempts = 3
+	r.progress()
+	defer r.progress()
+	ctx, cancel := timelimit.WithTimeout(ctx, min(r.Timeout/2, timelimit.Of(15*time.Second)))
+	defer cancel()
+	pauses := cluster.Backoff{First: 50 * time.Millisecond, Most: time.Second}
+	for range attempts {
+		err = r.leaders.Try(ctx, func(v *cluster.View) error { return attempt(ctx, v) })
+		if !cluster.IsTemporary(err) || pauses.Wait(ctx) != nil {
+			break
+		}
+	}
+	return err
+}

@@ -33,8 +33,9 @@ exit $code
 func (r *replay) retentionScript() (commands []string) {
 	for _, t := range r.allTopics() {
 		flags := ""
-		for _, key := range slices.Sorted(maps.Keys(t.Retention)) {
-			if value := t.Retention[key]; value != nil {
+		retention := t.raisedPlan().Retention
+		for _, key := range slices.Sorted(maps.Keys(retention)) {
+			if value := retention[key]; value != nil {
 				flags += " --config " + usertext.ScriptWord(key+"="+*value)
 			} else {
 				flags += " --delete-config " + key

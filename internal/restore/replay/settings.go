@@ -5,10 +5,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
-	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
 )
 
@@ -34,6 +32,7 @@ func (d *draft) startsCompaction(t *topic) bool {
 
 // planSettings sets Compacts, First, Final and Retention.
 func (r *replay) planSettings(ctx context.Context, topics []*topic, current map[string]cluster.TopicConfig) error {
+	r.noteDefaults(current)
 	drafts := map[*topic]*draft{}
 	for _, t := range topics {
 		drafts[t] = &draft{current: current[t.Name]}
@@ -89,14 +88,12 @@ func (t *topic) adopt(d *draft) error {
 	return t.check(during)
 }
 
-// addSettings sets added, without the settings that the cluster refuses.
+// addSettings sets added, without the settings that the cluster refuses. listSettings names what a topic lacks.
 func (r *replay) addSettings(ctx context.Context, topics []*topic, drafts map[*topic]*draft) error {
-	notes := map[string][]string{}
-	note := func(t *topic, text string) { notes[text] = append(notes[text], t.Name) }
 	asked := map[*topic]config{}
 	for _, t := range topics {
 		d := drafts[t]
-		d.added = t.backupSettings(d.current, note)
+		d.added = t.backupSettings(d.current)
 		asked[t] = maps.Clone(d.added)
 		if d.startsCompaction(t) {
 			delete(asked[t], policyKey) // that may take two steps, which checkPolicies tries
@@ -105,40 +102,29 @@ func (r *replay) addSettings(ctx context.Context, topics []*topic, drafts map[*t
 	var failed error
 	err := r.dropRefused(ctx, topics, asked, func(t *topic, key string, reason error) {
 		d := drafts[t]
-		if key != policyKey {
-			note(t, fmt.Sprintf("leaving out %s=%s, which the cluster refuses: %v", key, t.source.Config[key], reason))
-		} else if !d.added.hasPolicyOf(effectiveConfig(d.current)) {
+		if key == policyKey && !d.added.hasPolicyOf(effectiveConfig(d.current)) {
 			failed = cmp.Or(failed, t.policyRefused(d.added[key], reason))
 		}
 		delete(d.added, key)
 	})
-	for _, text := range slices.Sorted(maps.Keys(notes)) {
-		r.Warn(usertext.Summary(notes[text]) + ": " + text)
-	}
 	return cmp.Or(err, failed)
 }
 
 // backupSettings returns those settings of the backup that a topic gets. It keeps what was set for it in the cluster. If it has
 // records, it gets no others either: they might delete these.
-func (t *topic) backupSettings(current cluster.TopicConfig, note func(*topic, string)) config {
+func (t *topic) backupSettings(current cluster.TopicConfig) config {
 	added := config{}
 	for key, value := range t.source.Config {
-		old, set := current.Own[key]
+		_, set := current.Own[key]
 		if !set && !t.Append {
 			added[key] = value
-		} else if key != policyKey && cmp.Or(old, current.Inherited[key]) != value {
-			note(t, "the topic exists, and doesn't get the backup's "+key)
 		}
 	}
 	if !t.Append && config(current.Inherited).compacts() && !added.with(current.Own).has(policyKey) {
 		added[policyKey] = "delete" // as in the backup
 	}
-	if !config(current.Inherited).with(added).with(current.Own).hasPolicyOf(t.source.Config) {
-		note(t, "the topic exists, and doesn't get the backup's "+policyKey)
-	}
 	if t.Replicas > 0 && added.number(minInSyncKey, 0) > int64(t.Replicas) {
 		added[minInSyncKey] = strconv.Itoa(int(t.Replicas))
-		note(t, fmt.Sprintf("lowering %s to the replication factor, %d", minInSyncKey, t.Replicas))
 	}
 	return added
 }

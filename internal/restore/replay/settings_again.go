@@ -48,15 +48,15 @@ func (r *replay) planSettingsAgain(ctx context.Context, topics []*topic, current
 	return nil
 }
 
-// compareSettings names the settings that have changed in the backup, until the cluster's topic has them. They aren't applied,
-// because they may delete records, or undo what the user has chosen. But a retention that is still off changes in the script.
+// compareSettings finds the settings that have changed in the backup, and refuses another policy. listSettings names the others. They
+// aren't applied, because they may delete records, or undo what the user has chosen. But a retention that is still off changes in the script.
 func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
 	wanted := config(t.source.Config)
 	effective := effectiveConfig(c)
 	var flags []string
 	for _, key := range slices.Sorted(maps.Keys(t.Config.with(wanted))) {
 		value, set := wanted[key]
-		_, isOff := t.Retention[key]
+		isOff := t.isOff(key)
 		switch {
 		case t.Config[key] == value && t.Config.has(key) == set:
 		case isOff && set:
@@ -86,7 +86,6 @@ func (r *replay) compareSettings(t *topic, c cluster.TopicConfig) error {
 	if !t.Config.hasPolicyOf(wanted) && !effective.hasPolicyOf(wanted) {
 		return r.lose(what+", and with the old "+policyKey+" the target may keep other records", repair)
 	}
-	r.Warn(what + ": to follow, " + repair)
 	return nil
 }
 
