@@ -221,6 +221,7 @@ func (r *round) summarizeSelections(parts []*part) {
 // toReplay returns the selected records, and the groups that read them.
 func (r *round) toReplay() replay.Backup {
 	b := replay.Backup{IsDeletedEarly: r.isDeletedEarly(), SourceFlags: r.Medium.Flags, Warn: r.Warn, Progress: r.Progress}
+	b.Access = r.oldAccess()
 	deletedEarly := findDeletedEarly(r.Medium, r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {
@@ -229,7 +230,7 @@ func (r *round) toReplay() replay.Backup {
 		if t := p.topic; p.Partition == 0 {
 			b.Topics = append(b.Topics, replay.Topic{
 				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, Unused: t.unused,
-				Inherited: t.inherited, OldReplicas: t.oldReplicas,
+				Inherited: t.inherited, OldReplicas: t.oldReplicas, Unsaved: r.hasUnsavedSettings(t),
 				SetAside: r.setAside, DeletedEarly: deletedEarly[t.oldName],
 			})
 		}

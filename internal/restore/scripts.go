@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore/access"
 )
 
 // nameScripts chooses the names of the scripts in the targets. A broker ignores these files. Those of an earlier restore
@@ -91,7 +92,7 @@ func (r *restore) groupsScript() string {
 			continue // a group that reads only other topics may be at work in the cluster
 		}
 		command := fmt.Sprintf(`kafka-configs.sh "$@" --alter %s --add-config %s || code=1`,
-			usertext.ScriptWord("--group="+group), usertext.ScriptWord(configList(config)))
+			usertext.ScriptWord("--group="+group), usertext.ScriptWord(access.ConfigList(config)))
 		fmt.Fprintln(script, cmp.Or(usertext.RefuseNUL("group", group), command))
 	}
 	for _, group := range slices.Sorted(maps.Keys(lines)) {
@@ -101,19 +102,6 @@ func (r *restore) groupsScript() string {
 	}
 	script.WriteString("exit $code\n")
 	return usertext.Script(script.String())
-}
-
-// configList returns a configuration as the value of --add-config.
-func configList(config map[string]string) string {
-	var settings []string
-	for _, key := range slices.Sorted(maps.Keys(config)) {
-		value := config[key]
-		if strings.ContainsAny(value, ",=") {
-			value = "[" + value + "]"
-		}
-		settings = append(settings, key+"="+value)
-	}
-	return strings.Join(settings, ",")
 }
 
 // commitFunction commits the offsets on its standard input. Kafka's tool reads its file twice, and exits with 0 after an error.

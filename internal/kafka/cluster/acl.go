@@ -66,6 +66,14 @@ func (a *ACL) Codes() (resourceType, patternType, operation, permissionType int8
 	return r, t, o, p, cmp.Or(err1, err2, err3, err4)
 }
 
+// SetCodes is the inverse of Codes.
+func (a *ACL) SetCodes(resourceType, patternType, operation, permissionType int8) {
+	a.ResourceType = resourceTypes.name(resourceType)
+	a.PatternType = patternTypes.name(patternType)
+	a.Operation = operations.name(operation)
+	a.PermissionType = permissionTypes.name(permissionType)
+}
+
 // IsIncomplete reports whether the number of a type or of the operation is lost.
 func (a *ACL) IsIncomplete() bool {
 	r, t, o, p, err := a.Codes()

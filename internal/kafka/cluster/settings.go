@@ -23,6 +23,8 @@ type Settings struct {
 	GroupConfigs map[string]map[string]string `json:"groupConfigs"`
 	// UnsavedConfigs describes the dynamic defaults of the brokers, and the subscriptions to client metrics, without their values.
 	UnsavedConfigs []string `json:"unsavedConfigs,omitempty"`
+	// LacksAuthorizer is set if the cluster can have no ACLs.
+	LacksAuthorizer bool `json:"-"`
 }
 
 // Quota limits some clients.
@@ -37,6 +39,11 @@ type SCRAMUser struct {
 	Name       string `json:"name"`
 	Mechanism  string `json:"mechanism"`
 	Iterations int32  `json:"iterations"`
+}
+
+// NewSCRAMUser returns a user whose mechanism has a number of Kafka's protocol.
+func NewSCRAMUser(name string, mechanism int8, iterations int32) SCRAMUser {
+	return SCRAMUser{name, scramMechanisms.name(mechanism), iterations}
 }
 
 // Code returns the number that Kafka's protocol has for the mechanism.
@@ -81,13 +88,13 @@ func (c *Client) readACLs(ctx context.Context, s *Settings) error {
 	if err := c.clusterError(resp.ErrorCode, "Describe"); err != nil && resp.ErrorCode != kerr.SecurityDisabled.Code {
 		return err
 	}
+	s.LacksAuthorizer = resp.ErrorCode == kerr.SecurityDisabled.Code
 	var acls []ACL
 	for _, r := range resp.Resources {
 		for _, a := range r.ACLs {
-			acls = append(acls, ACL{
-				resourceTypes.name(int8(r.ResourceType)), r.ResourceName, patternTypes.name(int8(r.ResourcePatternType)),
-				a.Principal, a.Host, operations.name(int8(a.Operation)), permissionTypes.name(int8(a.PermissionType)),
-			})
+			acl := ACL{ResourceName: r.ResourceName, Principal: a.Principal, Host: a.Host}
+			acl.SetCodes(int8(r.ResourceType), int8(r.ResourcePatternType), int8(a.Operation), int8(a.PermissionType))
+			acls = append(acls, acl)
 		}
 	}
 	return setSorted(&s.ACLs, acls)
@@ -132,7 +139,7 @@ func (c *Client) readSCRAMUsers(ctx context.Context, s *Settings) error {
 			return fmt.Errorf("user %q: %w", r.User, err)
 		}
 		for _, info := range r.CredentialInfos {
-			users = append(users, SCRAMUser{r.User, scramMechanisms.name(info.Mechanism), info.Iterations})
+			users = append(users, NewSCRAMUser(r.User, info.Mechanism, info.Iterations))
 		}
 	}
 	return setSorted(&s.SCRAMUsers, users)

@@ -30,6 +30,7 @@ import (
 	"klogfs/internal/base/byterate"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/restore/access"
 	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/layout"
@@ -43,6 +44,7 @@ type Cluster interface {
 	GrowTopic(ctx context.Context, b cluster.Broker, name string, partitions int32) error
 	TopicConfig(ctx context.Context, b cluster.Broker, name string) (cluster.TopicConfig, error)
 	BrokerConfig(context.Context, cluster.Broker) (map[string]string, error)
+	ReadSettings(ctx context.Context, s *cluster.Settings, failed map[string]error)
 	TopicConfigsOf(ctx context.Context, b cluster.Broker, names []string, found func(string, cluster.TopicConfig)) error
 	AlterTopicConfigs(ctx context.Context, b cluster.Broker, topics map[string]map[string]*string, onlyCheck bool) (map[string]error, error)
 	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[layout.TopicPartition]cluster.End, error)
@@ -62,6 +64,8 @@ type Options struct {
 	Cluster Cluster
 	// Arguments are those with which a printed command reaches the cluster.
 	Arguments string
+	// ToolArguments are the same for Kafka's own tools.
+	ToolArguments string
 	// Append allows topics that have records.
 	Append bool
 	// DryRun makes Run only plan.
@@ -85,6 +89,8 @@ type Backup struct {
 	Commits []Commit
 	// IsDeletedEarly is set for records that a mirror has set aside, of which the user wants those that the cluster lacks.
 	IsDeletedEarly bool
+	// Access, if not nil, is compared with the cluster.
+	Access *access.Backup
 	// SourceFlags is backup.Medium.Flags.
 	SourceFlags string
 	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.
@@ -101,6 +107,8 @@ type Topic struct {
 	Logs                 []*logcopy.Selection
 	// Inherited has the values that the keys outside of Config are known to have had.
 	Inherited map[string]string
+	// Unsaved is set if Config and Inherited may be outdated.
+	Unsaved bool
 	// OldReplicas is the replication factor in the old cluster, or 0 if the backup has none.
 	OldReplicas int
 	// Histories has one for each log.
@@ -243,6 +251,9 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		if err := r.watch(ctx, r.planRelease); err != nil {
 			return nil, err
 		}
+		if err := r.watch(ctx, r.compareAccess); err != nil {
+			return nil, err
+		}
 		r.describe()
 		return &r.report, r.watch(ctx, r.planGroups)
 	}
@@ -263,7 +274,7 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 func (r *replay) restore(ctx context.Context) error {
 	steps := []func(context.Context) error{
 		r.takeTopics, r.prepareLogs, r.checkCreated, r.send, r.verify,
-		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.compareDeletions, r.restoreGroups,
+		r.checkStillUntouched, r.checkComplete, r.releaseTopics, r.compareDeletions, r.compareAccess, r.restoreGroups,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -16,8 +16,8 @@ import (
 
 // writeScript saves a shell script, and returns its path. Without commands, it only removes that of an earlier run.
 func (r *replay) writeScript(name, purpose string, commands []string) (string, error) {
-	if name = filepath.Join(r.journal.Dir, name); len(commands) == 0 {
-		return "", layout.IgnoreMissing(os.Remove(name))
+	if len(commands) == 0 {
+		return r.saveScript(name, "")
 	}
 	script := fmt.Sprintf(`#!/bin/sh
 # %s
@@ -26,7 +26,16 @@ code=0
 %s
 exit $code
 `, purpose, strings.Join(commands, "\n"))
-	return name, layout.ReplaceFile(disk.OS{}, name, []byte(usertext.Script(script)))
+	return r.saveScript(name, usertext.Script(script))
+}
+
+// saveScript is like writeScript, for a whole script, which may be empty.
+func (r *replay) saveScript(name, script string) (string, error) {
+	path := filepath.Join(r.journal.Dir, name)
+	if script == "" {
+		return "", layout.IgnoreMissing(os.Remove(path))
+	}
+	return path, layout.ReplaceFile(disk.OS{}, path, []byte(script))
 }
 
 // retentionScript returns the commands that turn retention on.

@@ -84,6 +84,9 @@ func (r *replay) compareLayout(t *topic, m cluster.Metadata, all findings) {
 func (r *replay) findUnseen(t *topic, all findings) {
 	old := t.old()
 	effective := r.defaults.with(t.ownInTheEnd())
+	if t.source.Unsaved {
+		all.add(t, checklist.Unseen, "the mirror couldn't save the newest settings: its status.json says why")
+	}
 	var unknown, unseen, raised []string
 	for _, key := range properties.KeepingKeys {
 		switch {
