@@ -39,9 +39,11 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	if err != nil {
 		return err
 	}
-	if _, err := clientAt(c, c.Args().Get(1)); err != nil {
+	target, err := clientAt(c, c.Args().Get(1))
+	if err != nil {
 		return err
 	}
+	running.ToolArguments = target.toolArguments()
 	client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
 	if err != nil {
 		return restoreError(err)
