@@ -150,6 +150,7 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 	}
 	if opts.DryRun {
 		printAtUntil(stderr, report, opts.Until, cutsWholeBatches)
+		printDefaults(stderr, report)
 		noteDryRun(c)
 		return cmp.Or(err, plannedDamage(report))
 	}

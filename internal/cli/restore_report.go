@@ -117,8 +117,15 @@ func printNextSteps(w io.Writer, opts *restore.Options, r *restore.Report) {
 	} else {
 		printNodes(w, opts, r)
 	}
+	printDefaults(w, r)
 	printLine(w, "klogfs: retention is off; when the consumers have caught up, run: sh %s --bootstrap-server HOST:PORT",
 		usertext.ShellPath(filepath.Join(first, r.RetentionFile)))
+}
+
+func printDefaults(w io.Writer, r *restore.Report) {
+	for _, text := range r.Defaults {
+		printLine(w, "klogfs: warning: %s", text)
+	}
 }
 
 func printNodes(w io.Writer, opts *restore.Options, r *restore.Report) {

@@ -430,7 +430,7 @@ func TestCatchUpKeepsSettings(t *testing.T) {
 	b.must(b.AlterTopic("a", map[string]string{"message.timestamp.type": "LogAppendTime", "retention.ms": "-1", "segment.ms": "7000"}))
 	s.interruptCatchUp(b.dir)
 	o := s.restore(b.dir, catchingUp)
-	o.says("--topic a --config segment.ms=7000")
+	o.hasItems("settings", "retention.bytes=1000000000", "--topic a --config segment.ms=7000")
 	s.hasConfig("a", before)
 	if o.RunningReport.RetentionFile != "" {
 		t.Error("retention is said to be off")

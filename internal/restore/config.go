@@ -31,9 +31,6 @@ func (b *input) adaptConfigs() {
 	for _, change := range slices.Sorted(maps.Keys(changed)) {
 		b.warn(change + " for the new cluster in " + usertext.Summary(changed[change]))
 	}
-	if !b.onlyTopics {
-		b.warnOfUnseenDefaults()
-	}
 }
 
 // changes has the names of topics and groups by what was changed in their configurations.

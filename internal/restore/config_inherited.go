@@ -61,7 +61,7 @@ func (t *topic) oldValue(key string) (string, bool) {
 
 // warnOfUnseenDefaults is for brokers that don't run, whose defaults may keep less than the old ones. Retention's script sets the
 // old retention. The other keys stay with the brokers: their defaults may as well be higher, and applications may need that.
-func (b *input) warnOfUnseenDefaults() {
+func (b *input) warnOfUnseenDefaults(warn func(string)) {
 	var inheriting, needed, unknown, unknownKeys []string
 	for name, t := range b.topics {
 		for _, key := range properties.KeepingKeys {
@@ -78,8 +78,8 @@ func (b *input) warnOfUnseenDefaults() {
 			}
 		}
 	}
-	warnOf(b.warn, inheriting, "can't see the defaults of the new brokers: the script for retention sets the old values, "+
+	warnOf(warn, inheriting, "can't see the defaults of the new brokers: the script for retention sets the old values, "+
 		"but for %s the brokers need at least "+usertext.Summary(needed))
-	warnOf(b.warn, unknown, "the backup doesn't tell which "+usertext.Summary(unknownKeys)+" the old brokers gave to %s: "+
+	warnOf(warn, unknown, "the backup doesn't tell which "+usertext.Summary(unknownKeys)+" the old brokers gave to %s: "+
 		"check that the defaults of the new brokers keep as much")
 }

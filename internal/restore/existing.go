@@ -271,6 +271,7 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 	for _, p := range b.damage {
 		b.warn(fmt.Sprintf("the commands may be incomplete: %s: %s", p.file, p.text))
 	}
+	b.warnOfUnseenDefaults(b.warn)
 	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		if t := b.topics[name]; !isInternal(name) {

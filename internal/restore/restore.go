@@ -122,6 +122,8 @@ type Report struct {
 	Newest, Complete time.Time
 	// Release is the oldest release of Kafka that starts on a new cluster's directories, such as 4.0.
 	Release string
+	// Defaults has warnings about the settings that the topics get from the new brokers.
+	Defaults []string
 	// RetentionScript turns on retention and the expiry of offsets. Each target has it in a file with the name
 	// RetentionFile. With Options.Existing, the script GroupsFile there configures the groups, and commits their offsets.
 	RetentionScript, RetentionFile, GroupsFile string
@@ -194,6 +196,7 @@ func Run(ctx context.Context, opts Options) (_ *Report, err error) {
 	if err := r.runSteps(ctx, r.steps()); err != nil {
 		return nil, err
 	}
+	r.warnOfUnseenDefaults(func(text string) { r.report.Defaults = append(r.report.Defaults, text) })
 	return &r.report, nil
 }
 

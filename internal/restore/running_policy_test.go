@@ -165,7 +165,7 @@ func TestIntoClusterWithOtherPolicy(t *testing.T) {
 
 		appending := via(s)
 		appending.running.Append = true
-		s.restore(backup, appending).says("a: the topic exists, and doesn't get the backup's cleanup.policy")
+		s.restore(backup, appending).hasItems("settings", "differs a: the backup has cleanup.policy=")
 		s.has("a-0", "1 2 3")
 	}
 }

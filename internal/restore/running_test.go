@@ -118,8 +118,9 @@ func TestIntoClusterRefusedSettings(t *testing.T) {
 		t.Error("the topic was created")
 	}
 	a.running.Since = new(int64(100))
-	s.restore(backup, a).says("a: leaving out segment.ms=7000, which the cluster refuses: not allowed", "doesn't let retention be turned off for a",
-		"lowering min.insync.replicas to the replication factor, 1")
+	o := s.restore(backup, a)
+	o.says("doesn't let retention be turned off for a")
+	o.hasItems("settings", "min.insync.replicas=1, because it has too few replicas", "differs a: the backup has segment.ms=7000")
 	s.hasConfig("a", "[cleanup.policy:delete min.insync.replicas:1 retention.bytes:-1 retention.ms:60000]")
 }
 
@@ -129,7 +130,7 @@ func TestIntoClusterIntoEmptyTopic(t *testing.T) {
 	backup.must(backup.AddPartition(layout.TopicPartition{Topic: "a", Partition: 1}))
 	backup.count("a-1", 2)
 	teststore.NewTopic(t, s.store, "a", map[string]string{"segment.ms": "9000", "compression.type": "gzip", "message.timestamp.type": "LogAppendTime"})
-	s.restore(backup.closed(), attempt{}).says("a: the topic exists, and doesn't get the backup's segment.ms")
+	s.restore(backup.closed(), attempt{}).hasItems("settings", "compression.type=gzip", "LogAppendTime", "segment.ms=9000")
 	if got := s.records("a-1"); !slices.Equal(got, []string{`1 "1" false "1" false []`, `2 "2" false "2" false []`}) {
 		t.Errorf("got %q", got)
 	}

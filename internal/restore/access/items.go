@@ -39,7 +39,8 @@ func (d *Difference) Items(command string) (items []checklist.Item) {
 		}
 	}
 	if len(same) > 0 {
-		items = append(items, checklist.Item{Kind: checklist.Same, Subject: "access", Text: strings.Join(same, ", ") + ": none is missing"})
+		text := strings.Join(same, ", ") + ": none is missing for these topics"
+		items = append(items, checklist.Item{Kind: checklist.Same, Subject: "access", Text: text})
 	}
 	return items
 }
@@ -64,6 +65,8 @@ func (d *Difference) lacking(field, command string) []checklist.Item {
 		item.Text += ", or has other values"
 	case d.target.settings.LacksAuthorizer:
 		item.Text += ", and allows everything: give it an authorizer first"
+	case slices.ContainsFunc(d.missing.ACLs, isOnCluster) && !slices.ContainsFunc(d.target.settings.ACLs, isOnCluster):
+		item.Text += "; its first ACL on the cluster shuts out all others there, so its brokers must be in super.users"
 	}
 	if len(d.byHand[field]) > 0 {
 		item.Text += "; Kafka's tools can't safely create these, so use its admin API: " + usertext.Summary(d.byHand[field])
@@ -73,6 +76,8 @@ func (d *Difference) lacking(field, command string) []checklist.Item {
 	}
 	return []checklist.Item{item}
 }
+
+func isOnCluster(a cluster.ACL) bool { return a.ResourceType == clusterType }
 
 // notRenamed returns an item if renamed topics lack ACLs of their old names, also after the script. That doesn't move them, because
 // the old cluster granted nothing on the new names.

@@ -54,6 +54,7 @@ func TestRestoreIntoBroker(t *testing.T) {
 		{"DeletedTopic", (*brokerRestore).bringsBackDeletedTopic},
 		{"Registry", (*brokerRestore).comparesWithRegistry},
 		{"SchemasTopic", (*brokerRestore).fillsSchemasTopic},
+		{"Access", (*brokerRestore).createsAccess},
 		{"HostileDefaults", (*brokerRestore).withHostileDefaults}, // last, because they stay
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -245,8 +246,9 @@ func (r *brokerRestore) withHostileDefaults() {
 	r.produce([]*kgo.Record{{Topic: "canary", Timestamp: longAgo}})
 	cluster.waitForRetention("canary", 0) // so retention has seen the restored topic, too
 	r.checkRestored(plain, "hostile", r.stateDir)
+	plain.config["max.message.bytes"] = "1048588"
 	r.awaitConfig("hostile", withoutRetention(plain.config))
 	runPrinted(r.t, messages, "retention is off")
+	plain.config["retention.ms"] = "604800000"
 	r.awaitConfig("hostile", plain.config)
-	cluster.waitForRetention("hostile", 289)
 }

@@ -102,7 +102,7 @@ func TestRestoreOfStore(t *testing.T) {
 	r.waitForEmptyGroup("billing")
 	r.newPageShell(t.TempDir(), "/mnt/disk1/data", r.dirs[0]).MustRun(t, console.Load(t, "docs/restore.md", "Retention is off at first")...)
 	(&testCluster{kafkaClient: r.kafkaClient}).waitForRetention("old", 299)
-	if diff := cmp.Diff(map[string]string{"retention.ms": "864000000"}, r.config("old")); diff != "" {
+	if diff := cmp.Diff(map[string]string{"retention.ms": "864000000", "retention.bytes": "-1"}, r.config("old")); diff != "" {
 		t.Errorf("configuration of old:\n%s", diff)
 	}
 	// Only the restored commits have a time of expiry, which is never.
