@@ -164,7 +164,7 @@ func (r *replay) readDefaults(ctx context.Context) {
 		err := r.Cluster.TopicConfigsOf(ctx, v.Any, names[:min(len(names), mostAsked)], func(_ string, c cluster.TopicConfig) {
 			r.defaults = config(c.Inherited).with(r.defaults)
 		})
-		if err != nil || !r.topics[0].exists {
+		if err != nil || len(r.topics) == 0 || !r.topics[0].exists {
 			return err
 		}
 		c, err := r.Cluster.TopicConfig(ctx, v.Any, r.topics[0].Name)
