@@ -126,5 +126,6 @@ func TestDefaultsOfDisks(t *testing.T) {
 	r = run(t, disk, opts)
 	r.messages = fmt.Sprint(r.Defaults)
 	r.says("doesn't tell which max.message.bytes, retention.ms the old brokers gave to a")
-	newServer(t).restore(disk, attempt{Options: opts}).hasItems("settings", "unseen a: the backup doesn't tell the old max.message.bytes, retention.ms")
+	o := newServer(t).restore(disk, attempt{Options: opts})
+	o.hasItems("settings", "unseen a: the backup doesn't tell the old max.message.bytes, retention.ms")
 }

@@ -17,7 +17,8 @@ func withACLs(t *testing.T, lines ...string) string {
 	for _, line := range lines {
 		f := strings.Split(line, "|")
 		acls = append(acls, cluster.ACL{
-			PermissionType: f[0], Principal: "User:" + f[1], Operation: f[2], ResourceType: f[3], ResourceName: f[4], PatternType: "LITERAL", Host: "*",
+			PermissionType: f[0], Principal: "User:" + f[1], Operation: f[2],
+			ResourceType: f[3], ResourceName: f[4], PatternType: "LITERAL", Host: "*",
 		})
 	}
 	text, err := json.Marshal(acls)

@@ -38,7 +38,8 @@ func (r *brokerRestore) createsAccess() {
 	acl("DENY", "ALL", "LITERAL", "GROUP", odd)
 	acl("ALLOW", "IDEMPOTENT_WRITE", "LITERAL", "CLUSTER", "kafka-cluster")
 	d.Quotas = append(d.Quotas, cluster.Quota{
-		Entity: map[string]*string{"user": nil, "client-id": new(odd)}, Values: map[string]float64{"consumer_byte_rate": 1e10, "request_percentage": 12.5},
+		Entity: map[string]*string{"user": nil, "client-id": new(odd)},
+		Values: map[string]float64{"consumer_byte_rate": 1e10, "request_percentage": 12.5},
 	})
 	d.GroupConfigs[odd] = map[string]string{"share.auto.offset.reset": "earliest", "streams.rack.aware.assignment.tags": "zone,row"}
 	d.SCRAMUsers = append(d.SCRAMUsers, cluster.SCRAMUser{Name: odd, Mechanism: "SCRAM-SHA-256", Iterations: 4096})
