@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -33,9 +34,12 @@ type Mirror struct {
 	s    *Store
 	opts MirrorOptions
 
-	// mu guards meta and layout.MirrorFile. meta.Keep and meta.SetAsideMs don't change.
+	// mu guards meta and layout.MirrorFile. meta.SetAsideMs doesn't change.
 	mu   locks.Mutex[locks.MirrorMu]
 	meta mirrorFile
+	// keep and pendingKeep are those of meta, for readers that must not wait for the disk.
+	keep        atomic.Int64
+	pendingKeep atomic.Pointer[pendingKeep]
 	// expiring is locked for reading while a directory is filled that DeleteExpired could delete, before all other locks.
 	expiring sync.RWMutex
 }
@@ -45,7 +49,9 @@ type MirrorOptions struct {
 	// ClusterID identifies the cluster.
 	ClusterID string
 	// Keep is remembered in the directory. Nil means what it was the last time, or layout.KeepCluster.
-	Keep *layout.Keep
+	// A shorter one than the last time waits for the time of SetAside, unless KeepNow is set.
+	Keep    *layout.Keep
+	KeepNow bool
 	// SetAside is how long the mirror keeps what it sets aside, and is remembered like Keep. Nil means what it was the
 	// last time, or 7 days in a new directory.
 	SetAside *time.Duration
@@ -85,13 +91,11 @@ func (m *Mirror) claim() error {
 	if m.meta.ClusterID != m.opts.ClusterID {
 		return fmt.Errorf("%s is %w (ID %s), but of the cluster with ID %s", location.Show(m.Dir()), ErrNotMirror, m.opts.ClusterID, m.meta.ClusterID)
 	}
-	if m.opts.Keep != nil {
-		if *m.opts.Keep < m.meta.Keep {
-			m.s.log.Warn("the mirror now keeps less, and deletes the rest", slog.Any("keep", *m.opts.Keep), slog.Any("before", m.meta.Keep))
-		}
-		m.meta.Keep = *m.opts.Keep
-	}
+	m.chooseKeep()
 	m.chooseSetAside()
+	if m.isKeepDue() {
+		return m.applyPendingKeep()
+	}
 	return m.writeMeta()
 }
 
@@ -121,7 +125,7 @@ func (m *Mirror) Dir() string { return m.s.dirs[0].Path }
 func (m *Mirror) IsNew() bool { return m.s.dirs[0].New }
 
 // Keep returns how long the mirror keeps what the cluster has deleted or cleaned.
-func (m *Mirror) Keep() layout.Keep { return m.meta.Keep }
+func (m *Mirror) Keep() layout.Keep { return layout.Keep(m.keep.Load()) }
 
 // ReadFile reads a file at the root of the log directory.
 func (m *Mirror) ReadFile(name string) ([]byte, error) {
@@ -241,10 +245,13 @@ func (m *Mirror) keepSince() int64 {
 }
 
 // Clean compacts those logs of some topics that are dirty enough, as far as Keep allows. If some can't be cleaned, it
-// returns the reason for the first.
+// returns the reason for the first. It leaves out the topics with a PendingCompaction.
 func (m *Mirror) Clean(ctx context.Context, topics []string) error {
 	var logs []*clean.Compactor
 	for _, topic := range topics {
+		if !m.mayCompact(topic) {
+			continue
+		}
 		for _, p := range m.s.catalog.partitionsOf(topic) {
 			logs = append(logs, p.Compactor)
 		}

@@ -21,7 +21,7 @@ func (m *Mirror) chooseSetAside() {
 		return
 	}
 	chosen := *m.opts.SetAside
-	if chosen < time.Duration(m.Keep()) && chosen < m.meta.KeepsEarly() {
+	if m.meta.PendingKeep == nil && chosen < time.Duration(m.Keep()) && chosen < m.meta.KeepsEarly() {
 		m.s.log.Info("the mirror is an archive, so deleted topics and records stay for as long as it keeps all records", slog.Any("keep", m.Keep()))
 	}
 	m.meta.SetAsideMs = new(chosen.Milliseconds())

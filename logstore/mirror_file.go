@@ -13,6 +13,8 @@ type mirrorFile struct {
 	layout.Mirror
 	// LastMissed has when offsets were last added to Missed, by topic ID. Release 0.1.0 has recorded no times.
 	LastMissed map[string]time.Time `json:"lastMissed,omitempty"`
+	// PendingKeep is unknown to earlier releases, which go on with the longer Keep.
+	PendingKeep *pendingKeep `json:"pendingKeep,omitempty"`
 }
 
 func parseMirrorFile(file []byte) (f mirrorFile, err error) {

@@ -53,6 +53,7 @@ func (m *Mirror) rememberRetention(name string, settings map[string]string) erro
 	others := slices.DeleteFunc(m.recent(record.FormerRetention), func(r layout.Retention) bool { return covers(old, r) })
 	old.Until = s.opts.Clock().UTC().Truncate(time.Second)
 	record.FormerRetention = append(others, old)
+	record.LateCompaction = m.lateCompaction(name, record, settings)
 	_, err := s.writeRecord(name, record)
 	return err
 }

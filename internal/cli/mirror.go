@@ -65,6 +65,10 @@ func mirrorFlags() []cli.Flag {
 			setAsideFlag(),
 			&cli.StringFlag{Name: "history", DefaultText: "at first 7d", Usage: "keep a bucket's states for `DURATION`"},
 		),
+		group("Don't wait for the time of --set-aside",
+			boolFlag("keep-now", "apply a shorter --keep at once"),
+			&cli.StringSliceFlag{Name: "compact-now", Usage: "compact newly compacted topics that match `GLOB`"},
+		),
 		group("Run",
 			boolFlag("once", "stop when all is copied that the cluster had at the start"),
 			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "with --once: fail if stuck for `DURATION`"},
@@ -124,7 +128,7 @@ func mirrorAction(c *cli.Context) error {
 
 // mirrorCluster runs a mirror into a directory or a bucket.
 func mirrorCluster(c *cli.Context, dir string, opts mirror.Options, keep *layout.Keep) (err error) {
-	storeOpts := logstore.MirrorOptions{Keep: keep}
+	storeOpts := logstore.MirrorOptions{Keep: keep, KeepNow: c.Bool("keep-now")}
 	if storeOpts.SetAside, err = setAsideTime(c); err != nil {
 		return err
 	}
@@ -252,6 +256,13 @@ func mirrorOptions(c *cli.Context) (opts mirror.Options, keep *layout.Keep, err 
 	}
 	if opts.Rate, err = rateFlag(c); err != nil {
 		return opts, nil, err
+	}
+	opts.CompactNow = usertext.SplitList(strings.Join(c.StringSlice("compact-now"), ","))
+	if err := source.Topics(opts.CompactNow).Validate(); err != nil {
+		return opts, nil, usage("--compact-now: %v", err)
+	}
+	if c.Bool("keep-now") && !c.IsSet("keep") {
+		return opts, nil, usage("--keep-now deletes records, so it needs --keep with the value that should apply")
 	}
 	if text := c.String("keep"); c.IsSet("keep") {
 		age, err := timestamp.ParseDuration(text)

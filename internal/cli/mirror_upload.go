@@ -64,7 +64,9 @@ type uploadResult struct {
 
 // refuseClusterFlags returns an error if a flag is given that an upload would ignore.
 func refuseClusterFlags(c *cli.Context) error {
-	names := []string{"topic", "exclude", "keep", "set-aside", "allow-missing-settings", "metrics-listen", "command-config", "connect-to"}
+	names := []string{
+		"topic", "exclude", "keep", "keep-now", "compact-now", "set-aside", "allow-missing-settings", "metrics-listen", "command-config", "connect-to",
+	}
 	return refuseFlags(c, "works only with a cluster: an upload copies DIR as it is", names...)
 }
 

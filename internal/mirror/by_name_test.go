@@ -66,6 +66,7 @@ func TestReplacedByName(t *testing.T) {
 func TestRetentionAndCompactionByName(t *testing.T) {
 	simulate(t, func(w *world) {
 		l := w.createByName("a=1 b=1 "+strings.Repeat("c=1 ", 30), 0)
+		w.choose(0)
 		w.start()
 		w.pass(time.Minute)
 		w.do(func() { l.start = 1 })

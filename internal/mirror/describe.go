@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"klogfs/internal/backup"
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/condition"
 	"klogfs/logstore/config"
@@ -28,6 +29,8 @@ type describer struct {
 	// denied has the settings that aren't asked for until a time, because a broker logs an error for each attempt.
 	denied      map[string]error
 	deniedUntil time.Time
+	// announced has the pending changes that this run has logged.
+	announced map[status.Change]bool
 }
 
 func newDescriber(m *Mirror) *describer {
@@ -58,6 +61,7 @@ func (d *describer) run(ctx context.Context) error {
 			}
 			pause = max(least, time.Duration(len(set.byName))*perTopic)
 		}
+		d.warnOfPending() // also if the cluster doesn't answer
 	}
 	return ctx.Err()
 }
@@ -107,8 +111,12 @@ func (d *describer) update(ctx context.Context) error {
 		next.Outdated[name] = cause.Error()
 	}
 	saving := d.save(next, unsaved) // before the compaction, which can take long
+	confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
+	if err == nil {
+		err = d.applyDue(confirmed)
+	}
+	d.warnOfPending()
 	if err == nil && !d.bucket.isFirstCopy() {
-		confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
 		d.failures.set("compact", d.store.Clean(ctx, confirmed))
 	}
 	d.warn(failed)

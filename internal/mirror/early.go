@@ -181,6 +181,7 @@ func (m *Mirror) setPurgeAside(p purge, described *backup.Description) (entry as
 // records, and must stay where they are.
 func (m *Mirror) describePurge(p purge, last *backup.Description) (map[string][]byte, error) {
 	record := layout.Topic{ID: p.topic.ID, Partitions: int32(len(m.store.Logs(p.name))), Config: m.store.TopicConfig(p.name)}
+	record.LateCompaction = m.store.PendingCompaction(p.name)
 	t := backup.TopicDescription{ID: record.ID, Partitions: int(record.Partitions), ReplicationFactor: p.topic.ReplicationFactor}
 	if known := last.Topics[p.name]; known.ID == t.ID {
 		t.Config = known.Config

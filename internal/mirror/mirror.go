@@ -5,7 +5,7 @@
 //	topics.go     reads the metadata, adds topics, sets them aside (aside.go), and assigns replicas to their leaders' fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go)
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
-//	describe.go   saves the configuration of the cluster (settings.go), and compacts the logs
+//	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)
 //	report.go     writes the status, logs problems, and notices when the mirror has caught up (up_to_date.go)
 //	bucket_*.go   commit states, if the directory is in a bucket. The commits of groups then wait for their records (held*.go)
@@ -62,6 +62,8 @@ type Options struct {
 	Rate int64
 	// AllowMissingSettings lets the mirror catch up although the cluster doesn't tell the settings of some topics.
 	AllowMissingSettings bool
+	// CompactNow has patterns of topics whose copies don't wait if they have become compacted.
+	CompactNow []string
 	// RestoreTarget has the arguments with which klogfs restore reaches the cluster, for messages.
 	RestoreTarget string
 	// Quiet leaves out the warnings that a good run has each time on some clusters.
@@ -170,6 +172,7 @@ func (m *Mirror) copyCluster(ctx context.Context) error {
 	if end := (*finished)(nil); errors.As(err, &end) {
 		err = m.finish(ctx, describer, end)
 	}
+	describer.warnOfPending()
 	return err
 }
 

@@ -60,6 +60,8 @@ type Topic struct {
 	Config map[string]string `json:"config,omitempty"`
 	// FormerRetention has what the topic of a mirror had instead of the retention in Config, in the last days.
 	FormerRetention []Retention `json:"formerRetention,omitempty"`
+	// LateCompaction is set if the topic of a mirror has ever become compacted. It stays if that is undone.
+	LateCompaction *LateCompaction `json:"lateCompaction,omitempty"`
 	// CleanupWaits is set while retention and compaction leave the topic alone, because it is in a copy of a store.
 	CleanupWaits bool `json:"cleanupWaits,omitempty"`
 	// Deleting is set while the topic is being deleted, until its directories are gone.

@@ -72,6 +72,15 @@ type Retention struct {
 	Until time.Time `json:"until"`
 }
 
+// LateCompaction is the last change of cleanup.policy that has turned compaction on.
+type LateCompaction struct {
+	// Since is when a mirror saw the change, and Before is the policy until then.
+	Since  time.Time `json:"since"`
+	Before string    `json:"before"`
+	// Started is set once the mirror may compact its copy.
+	Started bool `json:"started,omitempty"`
+}
+
 // OffsetRange is the offsets from From up to, but not including, To.
 type OffsetRange struct {
 	From int64 `json:"from"`

@@ -62,6 +62,8 @@ type Summary struct {
 	DeletedEarlyOffsets int64 `json:"deletedEarlyOffsets"`
 	// Problems has what keeps the mirror from copying.
 	Problems []string `json:"problems"`
+	// Pending has the changes that will remove records, unless they are undone. They are no problems.
+	Pending []Change `json:"pending,omitempty"`
 	// Quotas has those that brokers have enforced since the start. They slow the mirror down, but are no problems.
 	Quotas quota.List `json:"quotas,omitempty"`
 	// Bucket is set if the mirror writes to a bucket. The other fields then describe what is committed.
