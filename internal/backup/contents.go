@@ -22,7 +22,8 @@ type Contents struct {
 	// LacksMarker is set if a mirror has lost layout.MarkerFile.
 	LacksMarker bool
 
-	mirror *Mirror
+	mirror   *Mirror
+	recorded map[string]layout.Topic
 }
 
 // ReadContents finds the topics of a backup. mirror is nil unless it is one. logs returns the logs of all its partitions. It is
@@ -33,6 +34,7 @@ func ReadContents(store *logstore.Store, mirror *Mirror, logs func() []*partitio
 	if layout.IgnoreMissing(err) != nil {
 		return nil, err
 	}
+	c.recorded = recorded
 	c.LacksMarker = mirror != nil && layout.IsGone(err)
 	for _, log := range Logs(store) {
 		if inventory.IsCurrentMetadata(log) {
@@ -99,6 +101,11 @@ func (c *Contents) Settings(t *inventory.Topic) map[string]string {
 	described, _ := c.Described(t)
 	maps.Copy(settings, described.Config)
 	return settings
+}
+
+// LateCompaction returns nil unless a mirror has seen a topic become compacted. That may have been undone since.
+func (c *Contents) LateCompaction(topic string) *layout.LateCompaction {
+	return c.recorded[topic].LateCompaction
 }
 
 // Described returns a mirror's description of a topic. ok is false unless the mirror has described a topic with this name and ID.

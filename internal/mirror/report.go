@@ -254,6 +254,7 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 		AllowsMissingSettings: m.opts.AllowMissingSettings,
 	}
 	sum.UpToDate = m.upToDate.get()
+	sum.Pending = m.pendingChanges()
 	sum.SetAsideOffsets = m.early.setAside.Load()
 	sum.DeletedEarlyOffsets = m.early.dropped.Load()
 	s := m.survey(partitions)

@@ -68,6 +68,9 @@ func (b *examined) reportStatus(v *Verdict) {
 	for _, problem := range s.Problems {
 		v.incomplete("", "status", "%s", problem)
 	}
+	for _, c := range status.Summarize(s.Pending) {
+		v.note("the mirror will remove records: %s; to undo that, %s", c, c.Undo())
+	}
 	if s.AllowsMissingSettings {
 		v.noteNames("the mirror was told to do without the settings of %s", slices.Collect(maps.Keys(s.UnsavedSettings)))
 	}

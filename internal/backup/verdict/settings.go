@@ -35,7 +35,8 @@ func (c *comparison) compareTopicSettings(ctx context.Context) (compacted map[st
 				theirs.Err = cmp.Or(silent, errors.New("the cluster has sent none"))
 			}
 			theirPolicy := cmp.Or(theirs.Own[policyKey], theirs.Inherited[policyKey])
-			compacted[name] = properties.Compacts(theirPolicy) || properties.Compacts(c.backup.topics[name].Config[policyKey])
+			wasCompacted := c.backup.contents.LateCompaction(name) != nil
+			compacted[name] = wasCompacted || properties.Compacts(theirPolicy) || properties.Compacts(c.backup.topics[name].Config[policyKey])
 			c.compareSettingsOf(name, theirs)
 		}
 	}
