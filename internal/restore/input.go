@@ -37,6 +37,8 @@ type input struct {
 	inUse bool
 	// onlyTopics is set for a running cluster, which gets no ACLs, quotas, users or configurations of groups.
 	onlyTopics bool
+	// moving is set for a round of a move.
+	moving bool
 	moment
 	// cluster has the features, ACLs, quotas, users and the configurations of groups.
 	cluster *metalog.Image
@@ -164,6 +166,7 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 		return nil, err
 	}
 	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
+	b.moving = opts.moving
 	if b.store, err = b.medium.OpenStore(opts.Backup, nil); err != nil {
 		return nil, err
 	}
@@ -268,6 +271,7 @@ func (b *input) findTopics(selection status.Selection, names map[string]string) 
 		}
 		b.parts = append(b.parts, t.parts...)
 	}
+	b.holdLateCompaction()
 	b.adaptConfigs()
 	return nil
 }

@@ -94,6 +94,8 @@ type Options struct {
 
 	// running is set if the target is a running cluster.
 	running bool
+	// moving is set for a round of a move.
+	moving bool
 }
 
 // Report describes a restore.

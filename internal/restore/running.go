@@ -120,6 +120,7 @@ func (r *round) open(ctx context.Context) (err error) {
 	r.Backup = j.Backup
 	r.Until = j.Until
 	r.running = true
+	r.Options.moving = r.opts.HoldBack
 	if err := r.readEarlyEnds(); err != nil {
 		return err
 	}
