@@ -275,12 +275,7 @@ func CreateScript(ctx context.Context, opts Options) (string, error) {
 	script := newScript("Creates the topics of a backup, without retention. They get the cluster's default.replication.factor.")
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		if t := b.topics[name]; !isInternal(name) {
-			fmt.Fprintf(script, `kafka-topics.sh "$@" --create --if-not-exists --topic %s --partitions %d`, usertext.ScriptWord(name), t.partitions)
-			config := t.firstConfig()
-			for _, key := range slices.Sorted(maps.Keys(config)) {
-				fmt.Fprintf(script, " --config %s", usertext.ScriptWord(key+"="+config[key]))
-			}
-			script.WriteByte('\n')
+			script.WriteString(t.createCommand())
 		}
 	}
 	for _, f := range b.damagedObjects() {

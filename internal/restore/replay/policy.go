@@ -113,3 +113,14 @@ func (r *replay) awaitPolicies(ctx context.Context, topics []*topic) error {
 		return nil
 	})
 }
+
+// replaceEmptyPolicy is for a topic whose policy the cluster refuses. If that is the empty one, a new topic gets settings that also
+// keep all records. It reports whether it has changed the draft.
+func (r *replay) replaceEmptyPolicy(t *topic, d *draft) bool {
+	if !t.Create || d.added.compacts() || d.added.deletes() {
+		return false
+	}
+	d.added = d.added.with(config{policyKey: "delete", retentionTimeKey: "-1", retentionSizeKey: "-1"})
+	r.Warn(fmt.Sprintf("the cluster refuses an empty %s, so topic %s keeps its records with unlimited retention", policyKey, t.Name))
+	return true
+}

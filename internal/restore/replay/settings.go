@@ -101,6 +101,9 @@ func (r *replay) addSettings(ctx context.Context, topics []*topic, drafts map[*t
 	}
 	var failed error
 	err := r.dropRefused(ctx, topics, asked, func(t *topic, key string, reason error) {
+		if key == policyKey && r.replaceEmptyPolicy(t, drafts[t]) {
+			return
+		}
 		d := drafts[t]
 		if key == policyKey && !d.added.hasPolicyOf(effectiveConfig(d.current)) {
 			failed = cmp.Or(failed, t.policyRefused(d.added[key], reason))
