@@ -245,7 +245,7 @@ func (m *Mirror) keepSince() int64 {
 }
 
 // Clean compacts those logs of some topics that are dirty enough, as far as Keep allows. If some can't be cleaned, it
-// returns the reason for the first. It leaves out the topics with a PendingCompaction.
+// returns the reason for the first. A topic with a PendingCompaction waits for the time of MirrorOptions.SetAside.
 func (m *Mirror) Clean(ctx context.Context, topics []string) error {
 	var logs []*clean.Compactor
 	for _, topic := range topics {

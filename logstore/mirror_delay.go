@@ -103,7 +103,7 @@ func compactionWaits(record layout.Topic) bool {
 	return record.LateCompaction != nil && !record.LateCompaction.Started && properties.Compacts(record.Config[policyKey])
 }
 
-// PendingCompaction returns the change that has made a topic a compacted one, as long as that waits for StartCompaction.
+// PendingCompaction returns the change that has made a topic a compacted one, until it is undone or StartCompaction is called.
 // Otherwise it returns nil.
 func (m *Mirror) PendingCompaction(name string) *layout.LateCompaction {
 	record, _ := m.s.catalog.topic(name)
@@ -113,7 +113,7 @@ func (m *Mirror) PendingCompaction(name string) *layout.LateCompaction {
 	return new(*record.LateCompaction)
 }
 
-// StartCompaction durably lets Clean compact some topics that have a PendingCompaction.
+// StartCompaction durably ends the PendingCompaction of some topics, even if it has not waited long enough.
 func (m *Mirror) StartCompaction(names []string) error {
 	s := m.s
 	s.changing.Lock()
@@ -137,5 +137,8 @@ func (m *Mirror) StartCompaction(names []string) error {
 // mayCompact reports whether Clean takes a topic. It leaves out one that isn't compacted, because that can change during Clean.
 func (m *Mirror) mayCompact(name string) bool {
 	record, _ := m.s.catalog.topic(name)
-	return properties.Compacts(record.Config[policyKey]) && !compactionWaits(record)
+	if compactionWaits(record) {
+		return m.s.opts.Clock().Sub(record.LateCompaction.Since) >= m.Choices().KeepsEarly()
+	}
+	return properties.Compacts(record.Config[policyKey])
 }

@@ -40,12 +40,13 @@ func testMirrorAddedPartitions(t *testing.T, c *testCluster) {
 }
 
 // testMirrorChangedConfig turns compaction on for a topic while one mirror runs and one is paused.
-// They must record the new configuration and apply it.
+// They must record the new configuration and apply it, because they were told not to wait.
 func testMirrorChangedConfig(t *testing.T, c *testCluster) {
 	const topic = "reconfigured"
 	c.createTopic(topic, 1, 3, nil)
 	c.produce(randomRecords(topic, 1, 3000, 1000))
-	running, paused := c.newMirror("--topic", topic), c.newMirror("--topic", topic)
+	running := c.newMirror("--topic", topic, "--compact-now", topic)
+	paused := c.newMirror("--topic", topic, "--set-aside", "0")
 	running.follow()
 	paused.once()
 	c.waitForCopy(running, topic)
