@@ -91,6 +91,13 @@ func replicas(store *logstore.Store, logs []*partition.Log, recorded map[string]
 // Settings returns the settings that the backup has saved for a topic. The result is a copy, and never nil.
 func (c *Contents) Settings(t *inventory.Topic) map[string]string {
 	settings := map[string]string{}
+	if t.Origin == inventory.FromMetadata {
+		const allBrokers = ""
+		policy, isSet := c.Cluster.BrokerConfigs[allBrokers]["log.cleanup.policy"]
+		if isSet && policy == "" { // with any other default, a restored topic would lose records
+			settings["cleanup.policy"] = ""
+		}
+	}
 	if t.Origin != inventory.FromLogs { // otherwise they are guesses
 		maps.Copy(settings, t.Config)
 	}
