@@ -39,6 +39,7 @@ func isForBrokers(key string) bool {
 // they aren't refused.
 var unusedKeys = map[string]string{
 	"auto.offset.reset":   "a group without a valid offset starts at the earliest record",
+	"client.rack":         "klogfs ignores racks, and always reads from the leader",
 	"interceptor.classes": "records are read and written as they are",
 }
 
