@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -29,6 +30,8 @@ type fakeCluster struct {
 	throttled bool
 	// fillsFetches makes a fetch take all that fits of one partition before the next. Otherwise each gets a little.
 	fillsFetches bool
+	// hidesTiers keeps the brokers from telling fakeLog.localStart.
+	hidesTiers bool
 	fakeGroups
 }
 
@@ -52,6 +55,8 @@ type fakeLog struct {
 	// withheld is the number of offsets after the high watermark. If mute is set, fetches return no batches.
 	withheld int64
 	mute     bool
+	// A fetch below localStart reads from tiered storage.
+	localStart int64
 }
 
 type fakeBatch struct {
@@ -234,7 +239,7 @@ func (c *fakeCluster) LogEnds(_ context.Context, b cluster.Broker, epochs map[la
 }
 
 func (c *fakeCluster) NewSession(b cluster.Broker) cluster.Session {
-	return &fakeSession{c, b.ID, map[cluster.Partition]cluster.Position{}, map[cluster.Partition][2]int64{}}
+	return &fakeSession{c, b.ID, map[cluster.Partition]cluster.Position{}, map[cluster.Partition][2]int64{}, 0}
 }
 
 type fakeSession struct {
@@ -243,11 +248,14 @@ type fakeSession struct {
 	positions map[cluster.Partition]cluster.Position
 	// told has the last log start offset and high watermark that were sent.
 	told map[cluster.Partition][2]int64
+	// turn counts the calls of Reorder.
+	turn int
 }
 
 func (s *fakeSession) Set(p cluster.Partition, at cluster.Position) { s.positions[p] = at }
 func (s *fakeSession) Remove(p cluster.Partition)                   { delete(s.positions, p) }
 func (s *fakeSession) Reset()                                       { clear(s.told) }
+func (s *fakeSession) Reorder()                                     { s.turn++ }
 func (s *fakeSession) Close()                                       {}
 
 func (s *fakeSession) Fetch(ctx context.Context, maxBytes int) ([]cluster.Answer, error) {
@@ -280,10 +288,14 @@ func (s *fakeSession) read(maxBytes int) (answers []cluster.Answer, changed <-ch
 	if !s.c.fillsFetches {
 		maxBytes = min(maxBytes, 1000)
 	}
+	starved := s.starved()
 	for p, at := range s.positions {
 		a := cluster.Answer{Asked: at, Err: cluster.ErrUnknownTopic}
 		if t := s.c.topics[at.Topic]; t != nil && (at.ByName || layout.ParseUUID(t.id) == p.TopicID) {
 			a = t.logs[p.Number].read(s.broker, at, maxBytes)
+		}
+		if starved[p] {
+			a.Batches = nil
 		}
 		if s.c.fillsFetches {
 			maxBytes -= len(a.Batches)
@@ -295,4 +307,43 @@ func (s *fakeSession) read(maxBytes int) (answers []cluster.Answer, changed <-ch
 		}
 	}
 	return answers, s.c.changed, nil
+}
+
+// localStart returns that of a partition's log. The caller must hold the cluster's lock.
+func (s *fakeSession) localStart(p cluster.Partition) int64 {
+	if t := s.c.topics[s.positions[p].Topic]; t != nil && int(p.Number) < len(t.logs) {
+		return t.logs[p.Number].localStart
+	}
+	return 0
+}
+
+func (s *fakeSession) LocalStarts(_ context.Context, partitions []cluster.Partition) map[cluster.Partition]int64 {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	starts := map[cluster.Partition]int64{}
+	for _, p := range partitions {
+		if !s.c.hidesTiers {
+			starts[p] = s.localStart(p)
+		}
+	}
+	return starts
+}
+
+// starved returns the partitions after the first one that is read from tiered storage, which takes the whole limit.
+func (s *fakeSession) starved() map[cluster.Partition]bool {
+	isTiered := func(p cluster.Partition) bool { return s.positions[p].Offset < s.localStart(p) }
+	order := slices.Collect(maps.Keys(s.positions))
+	if !slices.ContainsFunc(order, isTiered) {
+		return nil
+	}
+	slices.SortFunc(order, func(a, b cluster.Partition) int {
+		return cmp.Or(cmp.Compare(s.positions[a].Topic, s.positions[b].Topic), cmp.Compare(a.Number, b.Number))
+	})
+	first := s.turn % len(order)
+	order = slices.Concat(order[first:], order[:first])
+	starved := map[cluster.Partition]bool{}
+	for _, p := range order[slices.IndexFunc(order, isTiered)+1:] {
+		starved[p] = true
+	}
+	return starved
 }

@@ -23,11 +23,15 @@ type fetcher struct {
 	m      *Mirror
 	broker cluster.Broker
 	wake   signal
-	// Only run uses these. The session has the partitions of the replicas that aren't held. begun is when the last fetch began.
+	// fast and slow are the two fetchers of the broker, of which this is one. See slow.go.
+	fast, slow *fetcher
+	// Only keepFetching uses these. The session has the partitions of the replicas that aren't held. begun is when the last fetch began.
 	session  cluster.Session
 	replicas map[cluster.Partition]*replica
 	held     map[*replica]*hold
 	begun    time.Time
+	// behind has the replicas in the session for which the leader is known to have records.
+	behind map[*replica]bool
 
 	// mu guards the fields below. Its holder takes no other lock.
 	mu sync.Mutex
@@ -41,11 +45,19 @@ type fetcher struct {
 	err             error
 }
 
+// newFetcher returns the fast fetcher of a broker.
 func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
+	fast, slow := newSingleFetcher(m, b), newSingleFetcher(m, b)
+	fast.fast, fast.slow = fast, slow
+	slow.fast, slow.slow = fast, slow
+	return fast
+}
+
+func newSingleFetcher(m *Mirror, b cluster.Broker) *fetcher {
 	return &fetcher{
 		m: m, broker: b, wake: newSignal(), session: m.cluster.NewSession(b),
 		replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}, unasked: map[*replica]int32{},
-		held: map[*replica]*hold{},
+		held: map[*replica]*hold{}, behind: map[*replica]bool{},
 	}
 }
 
@@ -85,7 +97,15 @@ func (f *fetcher) setApplied(answered time.Time) {
 	f.err = nil
 }
 
+// run runs both fetchers of the broker.
 func (f *fetcher) run(ctx context.Context) {
+	var slow sync.WaitGroup
+	slow.Go(func() { f.slow.keepFetching(ctx) })
+	f.keepFetching(ctx)
+	slow.Wait()
+}
+
+func (f *fetcher) keepFetching(ctx context.Context) {
 	defer f.session.Close()
 	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
 	for ctx.Err() == nil {
@@ -98,10 +118,16 @@ func (f *fetcher) run(ctx context.Context) {
 			continue
 		}
 		f.begun = time.Now()
-		switch answers, err := f.session.Fetch(ctx, f.m.fetchBytes()); {
+		before := f.m.clock.Now()
+		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
+		took := f.m.clock.Now().Sub(before)
+		wasSlow := took > slowFetch && len(f.behind) > 0
+		switch {
 		case err == nil:
 			pauses.Reset()
+			inVain := f.noteWaits(answers, took)
 			f.apply(ctx, answers)
+			f.separateSlow(ctx, wasSlow, inVain)
 		case errors.Is(err, cluster.ErrThrottled): // no problem: the client waits, and reports the quota
 			answered, _ := f.state()
 			f.setState(answered, nil)
@@ -115,6 +141,7 @@ func (f *fetcher) run(ctx context.Context) {
 			}
 			f.setState(time.Time{}, err)
 			f.m.outdated.send()
+			f.separateSlow(ctx, wasSlow, false) // the tier may take longer than the client waits
 			sleep(ctx, pauses.Next(), nil)
 		}
 	}
@@ -133,6 +160,7 @@ func (f *fetcher) updateSession() {
 // update passes the position of a replica to the session.
 func (f *fetcher) update(r *replica) {
 	at, confirmed, ok := r.positionFor(f)
+	delete(f.behind, r)
 	if !ok && f.held[r] != nil {
 		delete(f.held, r)
 		r.setHeld(nil)
@@ -142,6 +170,9 @@ func (f *fetcher) update(r *replica) {
 	} else if ok {
 		f.replicas[r.id] = r
 		f.session.Set(r.id, at)
+		if r.isBehind(at) {
+			f.behind[r] = true
+		}
 		if !confirmed {
 			f.session.Reset() // silence would tell the replica nothing
 		}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -100,10 +101,11 @@ func (f *refills) forget(r *replica) {
 // refilling returns the sorted names of the logs that are being refilled. It is no use waiting for the overdue ones.
 func (m *Mirror) refilling() (soon, overdue []string) {
 	for r, f := range m.refills.all() {
+		problem := r.currentProblem()
 		switch {
 		case r.hasReached(f.offset, f.since):
 			m.refills.lower(r, f, 0)
-		case time.Since(f.since) > longestRefill || needsPerson(r.currentProblem()):
+		case time.Since(f.since) > longestRefill || needsPerson(problem) || errors.Is(problem, errSilent):
 			overdue = append(overdue, r.name)
 		default:
 			soon = append(soon, r.name)

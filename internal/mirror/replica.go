@@ -46,6 +46,7 @@ type replica struct {
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
 	refilled time.Time
 	progress
+	pace pace
 	// awaitedOffset is the highest offset that commits or states have waited for.
 	awaitedOffset int64
 	// sighted and held are for __consumer_offsets. held is set while its commits wait for records that can't be copied.
@@ -93,8 +94,18 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 func (r *replica) assign(f *fetcher, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.isFinished() && (leaderEpoch != r.leaderEpoch || f != r.fetcher && !time.Now().Before(r.retry)) {
+	isAssigned := r.fetcher == f || r.fetcher == f.slow
+	switch {
+	case r.isFinished():
+	case leaderEpoch != r.leaderEpoch:
 		r.leaderEpoch = leaderEpoch
+		r.pace = pace{}
+		r.moveTo(f)
+	case isAssigned || time.Now().Before(r.retry):
+	case r.isTiered():
+		r.moveTo(f.slow)
+		f.slow.wake.send()
+	default:
 		r.moveTo(f)
 	}
 }
@@ -270,7 +281,7 @@ func (r *replica) problem() error {
 		return r.err
 	}
 	_, err := r.fetcher.state()
-	return cmp.Or(err, r.err, r.held, r.leaderEndProblem())
+	return cmp.Or(err, r.err, r.held, r.leaderEndProblem(), r.stalledProblem())
 }
 
 // status describes the replica, except for Missed and Error.

@@ -66,6 +66,10 @@ type Session interface {
 	Remove(Partition)
 	// Reset makes the next Fetch answer at once, and for all partitions.
 	Reset()
+	// Reorder gives the partitions a random order. A broker otherwise leaves one in front for as long as it sends no records of it.
+	Reorder()
+	// LocalStarts returns EarliestLocal for those of some partitions of the session for which the broker tells it.
+	LocalStarts(context.Context, []Partition) map[Partition]int64
 	// Fetch waits up to half a second for records, and returns about maxBytes of them at most. A partition has no
 	// answer if it has no records and the rest of its last answer still holds.
 	Fetch(ctx context.Context, maxBytes int) ([]Answer, error)
@@ -134,6 +138,9 @@ func (s *session) Reset() {
 	s.epoch = 0
 	s.hurry = true
 }
+
+// Reorder implements Session.
+func (s *session) Reorder() { s.epoch = 0 }
 
 // Close implements Session.
 func (s *session) Close() {

@@ -89,3 +89,23 @@ func (s *session) findLogStarts(ctx context.Context, answers []Answer, all bool)
 		}
 	}
 }
+
+// LocalStarts implements Session.
+func (s *session) LocalStarts(ctx context.Context, partitions []Partition) map[Partition]int64 {
+	if len(partitions) == 0 || !s.c.offers(ctx, kmsg.ListOffsets, listOffsetsWithTiers) {
+		return nil
+	}
+	replicas := make([]Replica, len(partitions))
+	for i, p := range partitions {
+		replicas[i] = Replica{Partition: p, Topic: s.positions[p].Topic, LeaderEpoch: s.positions[p].LeaderEpoch}
+	}
+	slices.SortFunc(replicas, func(a, b Replica) int { return strings.Compare(a.Topic, b.Topic) })
+	found, _ := s.c.ends(ctx, s.broker, replicas, EarliestLocal, "Read") // the next fetch gets the errors that count
+	starts := map[Partition]int64{}
+	for _, r := range replicas {
+		if start, ok := found[r.name()]; ok && start.Err == nil {
+			starts[r.Partition] = start.Offset
+		}
+	}
+	return starts
+}
