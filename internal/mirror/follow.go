@@ -60,7 +60,10 @@ func (r *replica) startAt(offset int64) error {
 	r.skipped = 0
 	r.goalTime = time.Time{}
 	r.deletedBefore.Store(0)
-	return r.log.StartAt(offset)
+	if err := r.log.StartAt(offset); err != nil {
+		return err
+	}
+	return r.endDoubt()
 }
 
 var fetchedPool = sync.Pool{New: func() any { return new(partition.Fetched) }}
@@ -78,8 +81,14 @@ func (r *replica) append(a *cluster.Answer) error {
 		return r.log.AppendFetched(fetched) // completes the last call, if that has failed
 	}
 	from := r.next()
-	if r.mayLackTombstones() && fetched.HasGaps(from) {
+	inDoubt := r.mayLackTombstones() && fetched.HasGaps(from)
+	if inDoubt && r.followsKeys() {
 		return r.startOver(a, "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
+	}
+	if inDoubt && r.isArchive() {
+		if err := r.doubtTombstones(max(a.HighWatermark, from)); err != nil {
+			return err
+		}
 	}
 	if err := r.m.store.CheckRoom(len(fetched.Data)); err != nil {
 		return err
@@ -124,7 +133,7 @@ func (r *replica) makeWayFor(h *batch.Header) error {
 // mayLackTombstones reports whether the leader's cleaner has had the time to remove tombstones and transaction markers
 // that belong to copied records. Then deleted keys would stay in the copy, and transactions would never end.
 func (r *replica) mayLackTombstones() bool {
-	return r.followsKeys() && !r.isEmpty() && !r.isRefilling() && time.Since(r.complete) > r.deleteRetention()
+	return !r.isEmpty() && !r.isRefilling() && time.Since(r.complete) > r.deleteRetention()
 }
 
 // followsKeys reports whether the log should have the same keys as the leader's compacted log. An archive may have more than
@@ -232,6 +241,9 @@ func (r *replica) skip(a *cluster.Answer) error {
 		r.overtaking.err = nil
 		return r.startAt(a.LogStart)
 	case r.isArchive():
+		if err := r.doubtMissed(); err != nil {
+			return err
+		}
 		r.skipped = a.LogStart
 		return nil
 	}

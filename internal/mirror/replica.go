@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
 )
@@ -28,6 +29,8 @@ type replica struct {
 	// deletedBefore is the leader's log start offset if the log began within a batch. The records of that batch below it
 	// were deleted before they were copied.
 	deletedBefore atomic.Int64
+	// doubtedBelow is tombstones.DoubtedBelow of the log.
+	doubtedBelow atomic.Int64
 
 	// mu guards the fields below, and is held while the log changes.
 	mu sync.Mutex
@@ -87,6 +90,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 	}
 	r.err = m.advise(log.CheckHistory(), backup.IsMadeUp(topicID))
 	r.stopped = r.err != nil
+	r.doubtedBelow.Store(tombstones.DoubtedBelow(log))
 	return r
 }
 

@@ -253,6 +253,7 @@ func (m *Mirror) summary(partitions map[string]status.Partition) status.Summary 
 		Quotas: m.cluster.Quotas(), Selection: new(m.opts.Topics), PollsGroups: m.poller.current().on,
 		AllowsMissingSettings: m.opts.AllowMissingSettings,
 	}
+	sum.TombstonesInDoubt = m.tombstonesInDoubt()
 	sum.UpToDate = m.upToDate.get()
 	sum.Pending = m.pendingChanges()
 	sum.SetAsideOffsets = m.early.setAside.Load()

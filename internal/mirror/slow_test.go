@@ -77,3 +77,18 @@ func TestRateAndQuotaAreNoStall(t *testing.T) {
 		w.log.CheckCounts(w.t, map[string]int{"send no records": 0})
 	})
 }
+
+func TestSlowPartitionHoldsUpNoState(t *testing.T) {
+	simulateBucket(t, func(w *bucketWorld) {
+		w.createTiered("history", 2, true)
+		live := w.create("live")
+		w.start()
+		w.do(func() {})
+		w.do(func() { w.produce(live, "a") })
+		w.readNewest(func(s *state) {
+			if s.status.Partitions["live-0"].LogEndOffset != 1 || len(s.status.Problems) != 1 {
+				w.t.Errorf("got %+v", s.status)
+			}
+		})
+	})
+}

@@ -15,6 +15,7 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -157,7 +158,19 @@ func (b *input) freezeLogs(ctx context.Context) error {
 		}
 	}
 	b.warnOfTiered()
+	b.warnOfTombstones()
 	return nil
+}
+
+// warnOfTombstones names the partitions in which an archive may have missed tombstones or markers.
+func (b *input) warnOfTombstones() {
+	var names []string
+	for _, p := range b.parts {
+		if b.mirrorFiles != nil && p.source != nil && tombstones.InDoubt(p.source) {
+			names = append(names, p.source.Name())
+		}
+	}
+	warnOf(b.warn, names, tombstones.Warning)
 }
 
 // describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.

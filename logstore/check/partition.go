@@ -13,6 +13,7 @@ import (
 	"klogfs/index"
 	"klogfs/internal/logstore/manifest"
 	"klogfs/internal/logstore/shifts"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
@@ -88,6 +89,10 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		return l.checkQuorumSnapshot(info.Name)
 	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == inbucket.SummaryFile: // readers validate them
 	case manifest.Is(info.Name), info.Name == manifest.IncompleteFile: // checkCopy reads them
+	case info.Name == tombstones.File:
+		if tombstones.InDoubt(l.Log) {
+			l.report(info.Name, "the archive fell behind, and may have missed tombstones or transaction markers", "no repair", false)
+		}
 	case !ok:
 		l.report(info.Name, "unknown file", recoverIgnore, false)
 	case slices.Contains(layout.KafkaIndexes, suffix):

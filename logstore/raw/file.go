@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"klogfs/internal/logstore/manifest"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
@@ -149,7 +150,7 @@ func orDeleted(p *partition.Log, err error) error {
 }
 
 // partitionFiles are the files of a partition that belong to no segment.
-var partitionFiles = []string{layout.EpochFile, layout.PartitionMetadataFile, layout.QuorumStateFile}
+var partitionFiles = []string{layout.EpochFile, layout.PartitionMetadataFile, layout.QuorumStateFile, tombstones.File}
 
 // describe describes a file. exists reports whether the partition has a file with a name.
 func describe(p *partition.Log, info disk.Info, exists func(name string) bool) (File, error) {

@@ -60,6 +60,8 @@ type Summary struct {
 	// mirror has deleted, too.
 	SetAsideOffsets     int64 `json:"setAsideOffsets"`
 	DeletedEarlyOffsets int64 `json:"deletedEarlyOffsets"`
+	// TombstonesInDoubt has the partitions of an archive that may have missed tombstones or transaction markers, also in earlier runs.
+	TombstonesInDoubt []string `json:"tombstonesInDoubt,omitempty"`
 	// Problems has what keeps the mirror from copying.
 	Problems []string `json:"problems"`
 	// Pending has the changes that will remove records, unless they are undone. They are no problems.

@@ -18,6 +18,7 @@ import (
 func (b *examined) describeMirror(v *Verdict) {
 	m := b.Mirror
 	b.findMissed(v)
+	b.findTombstonesInDoubt(v)
 	b.findSetAside(v)
 	if m.Status != nil {
 		b.takeAge(v)

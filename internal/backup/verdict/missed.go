@@ -2,10 +2,12 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"klogfs/internal/backup"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/logstore/layout"
 )
 
@@ -22,6 +24,17 @@ func (b *examined) findMissed(v *Verdict) {
 		}
 	}
 	v.noteNames("the cluster has deleted records of %s before they were copied: "+layout.MirrorStatusFile+" lists them as missed", partitions)
+}
+
+// findTombstonesInDoubt adds a note, and no problem: nothing mends such an archive, so it would fail for ever.
+func (b *examined) findTombstonesInDoubt(v *Verdict) {
+	for _, log := range b.logs {
+		if b.needs(log.TopicPartition().Topic) && tombstones.InDoubt(log) {
+			v.TombstonesInDoubt = append(v.TombstonesInDoubt, log.Name())
+		}
+	}
+	slices.Sort(v.TombstonesInDoubt)
+	v.noteNames(tombstones.Warning, v.TombstonesInDoubt)
 }
 
 // judgeMissed adds a problem for each topic of which offsets were missed lately. Nothing brings them back, so an older

@@ -35,10 +35,13 @@ func (v *Verdict) summary() string {
 	if v.Comparison != nil && !v.mirrorRuns {
 		missed += v.Comparison.GoneOffsets
 	}
+	if len(v.TombstonesInDoubt) > 0 {
+		text += "; it may lack tombstones or markers"
+	}
 	switch {
 	case v.Kind != backup.KindMirror:
 		return text
-	case missed == 0 && len(v.SetAside) == 0:
+	case missed == 0 && len(v.SetAside) == 0 && len(v.TombstonesInDoubt) == 0:
 		return text + "; nothing missed or set aside"
 	}
 	return fmt.Sprintf("%s; %s missed, %s set aside", text,

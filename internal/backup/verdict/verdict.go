@@ -59,6 +59,8 @@ type Verdict struct {
 	// MissedOffsets counts those that the cluster deleted before they were copied.
 	MissedOffsets int64   `json:"missedOffsets"`
 	SetAside      []Aside `json:"setAside"`
+	// TombstonesInDoubt is as in status.Summary.
+	TombstonesInDoubt []string `json:"tombstonesInDoubt,omitempty"`
 	// Comparison is nil if the backup wasn't compared with a cluster.
 	Comparison *Comparison `json:"comparison,omitempty"`
 	findings
