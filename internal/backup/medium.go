@@ -59,9 +59,11 @@ func (m Medium) Renew(ctx context.Context) error {
 	return m.Bucket().Renew(ctx)
 }
 
-// OpenStore opens log directories without changing them. topics selects the topics, and nil means all.
+// OpenStore opens log directories without changing them. topics selects the topics, and nil means all. Of several
+// brokers' disks, the store shows the best replica of each partition.
 func (m Medium) OpenStore(dirs []string, topics func(name string) bool) (*logstore.Store, error) {
-	return logstore.Open(dirs, logstore.Options{Disk: m.Disk(), ReadOnly: true, MustExist: true, ByHand: true, Topics: topics})
+	store, _, err := m.OpenBest(dirs, topics)
+	return store, err
 }
 
 func (m Medium) has(path string) bool {

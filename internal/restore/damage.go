@@ -129,7 +129,7 @@ func checkMarkers(opts Options) error {
 func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 	damaged := map[string]bool{}
 	for _, f := range findings {
-		if f.Damage && !f.Derived() {
+		if f.Damage && !f.Derived() && r.isRestored(&f) {
 			damaged[cmp.Or(f.TopicPartition, f.File)] = true
 		}
 	}
@@ -164,11 +164,21 @@ func (r *restore) partOf(f *check.Finding) *part {
 	return nil
 }
 
+// isRestored reports whether a finding is about a log directory itself, or about a replica that the restore reads.
+func (r *restore) isRestored(f *check.Finding) bool {
+	tp := layout.TopicPartition{Topic: layout.MetadataTopic}
+	if f.TopicPartition != tp.String() {
+		return f.TopicPartition == "" || r.partOf(f) != nil
+	}
+	p, err := r.store.FindPartition(tp)
+	return err != nil || p.Files().LogDir() == f.LogDir
+}
+
 // handle decides what a finding means for the restore.
 func (r *restore) handle(f *check.Finding) {
 	p := r.partOf(f)
 	switch {
-	case p == nil && f.TopicPartition != "" && f.TopicPartition != layout.MetadataTopic+"-0":
+	case !r.isRestored(f):
 	case f.Derived() && p != nil:
 		base, _, _ := layout.ParseSegmentFile(f.File)
 		p.log.Distrust(base)

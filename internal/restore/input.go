@@ -31,9 +31,7 @@ type input struct {
 	// contents has all topics of the backup. mirrorFiles is nil unless it is a mirror.
 	contents    *backup.Contents
 	mirrorFiles *backup.Mirror
-	// alone has single log directories of store, if replicas that it doesn't show are needed.
-	alone map[string]*logstore.Store
-	warn  func(string)
+	warn        func(string)
 	// inUse is set if another process writes to the backup.
 	inUse bool
 	// onlyTopics is set for a running cluster, which gets no ACLs, quotas, users or configurations of groups.
@@ -178,12 +176,14 @@ func describeBackup(ctx context.Context, opts Options, wait bool) (_ *input, err
 	if err := checkMarkers(opts); err != nil {
 		return nil, err
 	}
-	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic(), alone: map[string]*logstore.Store{}}
+	b := &input{medium: opts.Medium, warn: opts.Warn, onlyTopics: opts.running, schemasTopic: opts.Schemas.topic()}
 	b.moving = opts.moving
-	if b.store, err = b.medium.OpenStore(opts.Backup, nil); err != nil {
+	var warnings []string
+	b.store, warnings, err = b.medium.OpenBest(opts.Backup, nil)
+	if err != nil {
 		return nil, err
 	}
-	for _, warning := range b.store.AdoptionWarnings() {
+	for _, warning := range slices.Concat(warnings, b.store.AdoptionWarnings()) {
 		b.warn(warning)
 	}
 	b.inUse, _ = b.medium.InUse(b.store.LogDirs()) // in doubt, the logs are read as if they changed
@@ -210,9 +210,6 @@ func (b *input) close() {
 		}
 	}
 	_ = b.store.Close() // it was only read
-	for _, store := range b.alone {
-		_ = store.Close()
-	}
 }
 
 func (b *input) freeze(_ context.Context, p *part) (err error) {
@@ -275,11 +272,7 @@ func (b *input) findTopics(selection status.Selection, names map[string]string) 
 		t.id = cmp.Or(t.id, layout.NewUUID())
 		for number := range t.partitions {
 			p := &part{TopicPartition: layout.TopicPartition{Topic: name, Partition: number}, topic: t}
-			source, err := b.avoidJump(logs[p.origin()])
-			if err != nil {
-				return err
-			}
-			p.source = source
+			p.source = logs[p.origin()]
 			t.parts = append(t.parts, p)
 		}
 		b.parts = append(b.parts, t.parts...)

@@ -103,7 +103,7 @@ func (s *server) try(backup string, a attempt) outcome {
 	defer func() { s.must(journal.Close()) }()
 	o := outcome{result: &result{t: s.t}, journal: journal.Dir}
 	var mu sync.Mutex
-	a.Backup = []string{backup}
+	a.Backup = append([]string{backup}, a.Backup...)
 	a.Warn = func(message string) {
 		mu.Lock()
 		defer mu.Unlock()

@@ -98,6 +98,9 @@ func sumOf(r *batch.Record) uint32 {
 // CheckSequel returns ErrShorter or ErrOtherRecords unless the log continues the one from which a sequel is. If compacted is
 // set, records may be missing.
 func (l *Log) CheckSequel(ctx context.Context, s *Sequel, compacted bool) error {
+	if l.End < s.End && s.Witness != nil && l.hasLaterEpochAt(&Witness{Offset: l.End - 1, LeaderEpoch: s.Witness.LeaderEpoch}) {
+		return fmt.Errorf("%w at offset %d", ErrOtherRecords, l.End-1)
+	}
 	if l.End < s.End {
 		return fmt.Errorf("%w: it ends at offset %d instead of %d", ErrShorter, l.End, s.End)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"klogfs/index"
+	"klogfs/internal/logstore/election"
 	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/partition"
@@ -85,7 +86,7 @@ func (l *Log) refresh(maxAge time.Duration) (*replica, error) {
 	for i, r := range l.replicas {
 		l.replicas[i] = r.refreshed()
 	}
-	best := slices.MaxFunc(l.replicas, l.compare)
+	best := l.elect()
 	if best.err == nil {
 		l.known.Store(best)
 	} else if old.err == nil && errors.Is(best.err, source.ErrUnavailable) { // clients get only a code
@@ -126,37 +127,16 @@ func (r *replica) sharedEnd(other *replica, offset int64) int64 {
 	return end
 }
 
-// compare orders replicas as an election does: by leader epoch, and then by length. A replica with an older
-// epoch may be longer, but then its last records were never committed. Less doubt and less damage break a tie. The
-// caller must hold mu.
-func (l *Log) compare(a, b *replica) int {
-	usable := func(r *replica) int {
-		if r.err != nil {
-			return 0
-		}
-		return 1
+// elect returns the best replica. The caller must hold mu.
+func (l *Log) elect() *replica {
+	if len(l.replicas) == 1 {
+		return l.replicas[0]
 	}
-	return cmp.Or(cmp.Compare(usable(a), usable(b)), cmp.Compare(a.elected, b.elected), cmp.Compare(l.sureEnd(a), l.sureEnd(b)),
-		cmp.Compare(b.End-b.confirmed, a.End-a.confirmed), cmp.Compare(b.Start, a.Start), cmp.Compare(b.log.CorruptBatches(), a.log.CorruptBatches()))
-}
-
-// sureEnd returns the end of a replica without a last batch that follows a gap, if nothing else confirms the gap: a
-// flipped bit in its base offset would look the same. The caller must hold mu.
-func (l *Log) sureEnd(r *replica) int64 {
-	end := r.confirmed
-	if end == r.End {
-		return end
+	all := make([]election.Candidate, len(l.replicas))
+	for i, r := range l.replicas {
+		all[i] = election.Candidate{Log: r.log, Usable: r.err == nil, Start: r.Start, End: r.End, Confirmed: r.confirmed, Elected: r.elected}
 	}
-	for _, other := range l.replicas {
-		switch {
-		case other == r || other.err != nil:
-		case other.confirmed > r.confirmed:
-			return r.confirmed
-		case other.confirmed == r.confirmed && other.End == r.End:
-			end = r.End
-		}
-	}
-	return end
+	return l.replicas[election.Best(all)]
 }
 
 // refreshed returns the current state of the replica.
@@ -172,13 +152,9 @@ func (r *replica) refreshed() *replica {
 	now.confirmed = min(log.ConfirmedEnd(), now.End)
 	if now.err == nil && (now.End != r.End || now.shortened != r.shortened || r.err != nil) {
 		var epoch int32
-		epoch, now.err = log.LeaderEpoch()                    // after the end, so that it covers all batches below
-		now.Epoch, now.elected = max(now.Epoch, epoch), epoch // clients ignore metadata with a lower one
-		if !log.Writable() {                                  // an own store has no other replica
-			if epochs, _ := log.ReadEpochs(); len(epochs) > 0 { // without them, only the batches tell
-				now.elected = partition.EpochAt(epochs, now.confirmed)
-			}
-		}
+		epoch, now.err = log.LeaderEpoch() // after the end, so that it covers all batches below
+		now.Epoch = max(now.Epoch, epoch)  // clients ignore metadata with a lower one
+		now.elected = election.Elected(log, epoch, now.confirmed)
 	}
 	if now.err != nil {
 		now.err = fmt.Errorf("%s: %w: %w", log.Name(), partition.ErrOffline, now.err)
