@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/logstore/check"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // UnfinishedSetAside returns the directories into which a mirror has yet to move a deleted topic. A mirror notes them before it
@@ -32,20 +34,22 @@ func (m Medium) UnfinishedSetAside(root string) (dirs []string, _ error) {
 	return dirs, nil
 }
 
-// IsFragment reports whether a directory has only logs that were lost or copied again. Their damage may be the reason for that.
-func (m Medium) IsFragment(e aside.Entry) bool {
-	return e.Reason == aside.Lost && !m.has(filepath.Join(e.Dir, layout.MirrorFile))
-}
-
 // CheckSetAside checks a directory that the mirror in root has set aside. If that is deleted meanwhile, its missing files are no
 // damage: then nothing is reported or counted.
 func (m Medium) CheckSetAside(ctx context.Context, root string, e aside.Entry, opts check.Options) (check.Summary, error) {
+	if f := e.Fragment; f != nil && f.Lost == nil && m.sizeOf(e.Dir, f.Topic) == 0 { // the mirror had only begun to copy
+		return check.Summary{}, nil
+	}
 	report := opts.Found
 	var findings []check.Finding
 	opts.Found = func(f check.Finding) { findings = append(findings, f) }
+	var incomplete error
+	if e.Fragment != nil {
+		opts.Checked = func(logs []*partition.Log) { incomplete = e.Fragment.CheckLogs(logs) }
+	}
 	summary, err := check.Run(ctx, []string{e.Dir}, opts)
 	if err == nil && summary.Damage == 0 {
-		err = m.checkDescription(e.Dir)
+		err = cmp.Or(incomplete, m.checkDescription(e))
 	}
 	if m.isDeleting(root, e) {
 		return check.Summary{}, ctx.Err()
@@ -57,7 +61,11 @@ func (m Medium) CheckSetAside(ctx context.Context, root string, e aside.Entry, o
 }
 
 // checkDescription reads the files that a restore needs besides the logs.
-func (m Medium) checkDescription(dir string) error {
+func (m Medium) checkDescription(e aside.Entry) error {
+	dir := e.Dir
+	if e.Reason == aside.Lost && !m.has(filepath.Join(dir, layout.MirrorFile)) { // it has only logs
+		return nil
+	}
 	if err := m.ReadMirror(dir).DescriptionErr; err != nil {
 		return fmt.Errorf("read %s: %w", layout.ClusterFile, err)
 	}

@@ -20,8 +20,8 @@ type asideCheck struct {
 	c       *cli.Context
 	from    *backupSource
 	printer *findingPrinter
-	// checked and skipped count directories.
-	checked, skipped int
+	// checked counts directories.
+	checked int
 }
 
 func checkSetAside(ctx context.Context, c *cli.Context, from *backupSource, printer *findingPrinter) error {
@@ -33,9 +33,6 @@ func checkSetAside(ctx context.Context, c *cli.Context, from *backupSource, prin
 	}
 	if a.checked > 0 && !c.Bool("quiet") {
 		note(c, "checked %s with deleted topics or records", usertext.Count(a.checked, "directory", "directories"))
-	}
-	if a.skipped > 0 && !c.Bool("quiet") {
-		note(c, "left out %s with records that were %s", usertext.Count(a.skipped, "directory", "directories"), aside.Lost)
 	}
 	return nil
 }
@@ -57,8 +54,6 @@ func (a *asideCheck) checkMirror(ctx context.Context, root string) error {
 		case !a.printer.topics.has(e.Topic):
 		case slices.Contains(unfinished, e.Dir):
 			warn(a.c, "can't check %s until the mirror has finished setting it aside", usertext.ShellPath(location.Show(e.Dir)))
-		case a.from.IsFragment(e):
-			a.skipped++
 		default:
 			if err := a.checkEntry(ctx, root, e); err != nil {
 				return err

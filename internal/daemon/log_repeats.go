@@ -46,6 +46,7 @@ const (
 	attrErrno     = "errno"
 	attrCause     = "cause"
 	attrPartition = "partition"
+	attrRestore   = "restore"
 )
 
 // repeated counts the copies of a message.
@@ -65,12 +66,22 @@ func newRepeatsHandler(out slog.Handler) *repeatsHandler {
 
 // Handle logs a message or counts it.
 func (h *repeatsHandler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level >= slog.LevelWarn {
+	if r.Level >= slog.LevelWarn && !hasCommand(r) {
 		if k, cause := h.key(r); !h.seen.shouldLog(k, cause, r.Level) {
 			return nil
 		}
 	}
 	return h.Handler.Handle(ctx, r)
+}
+
+// hasCommand reports whether a message says how to restore records. The user needs each of these commands.
+func hasCommand(r slog.Record) bool {
+	for a := range r.Attrs {
+		if a.Key == attrRestore {
+			return true
+		}
+	}
+	return false
 }
 
 // key returns the key of a message, and its cause.

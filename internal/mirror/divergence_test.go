@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"klogfs/internal/backup"
+	"klogfs/internal/backup/aside"
+	"klogfs/logstore/check"
 	"klogfs/logstore/disk/memdisk"
 	"klogfs/logstore/layout"
 	"klogfs/logstore/partition"
@@ -181,5 +184,28 @@ func TestLostAfterLongGap(t *testing.T) {
 		w.do(func() { l.elect(1); w.produce(l, "a") })
 		w.do(func() { w.disk.Fail(nil) })
 		w.checkRecords(dir, "a-0", "0:a")
+	})
+}
+
+// TestLostRecordsInBucket: the log has gaps between its segments, which are no damage.
+func TestLostRecordsInBucket(t *testing.T) {
+	simulateBucket(t, func(w *bucketWorld) {
+		l := w.create("a", "cleanup.policy", "compact", "segment.bytes", "100")
+		w.produce(l, "a=1 b=1 b=2 c=1 c=2 d=1")
+		w.must(w.once())
+		l.elect(2)
+		w.must(w.once())
+		w.log.CheckCounts(w.t, map[string]int{"--rename=a=a-0-": 1})
+		w.readNewest(func(s *state) {
+			entries, err := aside.List(s.disk, s.disk.Dir())
+			if err != nil || len(entries) != 1 || entries[0].Offsets != 2 {
+				w.t.Fatalf("got %v, %v", entries, err)
+			}
+			opts := check.Options{Disk: s.disk, Found: func(check.Finding) {}}
+			sum, err := backup.Medium{FS: s.disk}.CheckSetAside(w.t.Context(), s.disk.Dir(), entries[0], opts)
+			if err != nil || sum.Damage > 0 || sum.Records == 0 {
+				w.t.Errorf("got %+v, %v", sum, err)
+			}
+		})
 	})
 }

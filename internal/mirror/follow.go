@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"klogfs/batch"
-	"klogfs/internal/base/location"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/logstore/config"
 	"klogfs/logstore/layout"
@@ -83,7 +82,7 @@ func (r *replica) append(a *cluster.Answer) error {
 	from := r.next()
 	inDoubt := r.mayLackTombstones() && fetched.HasGaps(from)
 	if inDoubt && r.followsKeys() {
-		return r.startOver(a, "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
+		return r.startOver(a, r.log.EndOffset(), "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
 	}
 	if inDoubt && r.isArchive() {
 		if err := r.doubtTombstones(max(a.HighWatermark, from)); err != nil {
@@ -152,13 +151,13 @@ func (r *replica) deleteRetention() time.Duration {
 	return config.Milliseconds(r.log.Env.Config.Load().DeleteRetentionMs)
 }
 
-// startOver sets the whole log aside, to copy it again.
-func (r *replica) startOver(a *cluster.Answer, reason string) error {
-	fate, dir, err := r.copyAside(partition.WholeLog)
+// startOver sets the whole log aside, to copy it again. The cluster has lost its records from lostFrom on.
+func (r *replica) startOver(a *cluster.Answer, lostFrom int64, reason string) error {
+	fate, dir, command, err := r.copyAside(partition.WholeLog, lostFrom)
 	if err != nil {
 		return err
 	}
-	r.log.Env.Log.Warn("copying the partition again, the old copy "+fate, slog.String("cause", reason), dir)
+	r.log.Env.Log.Warn("copying the partition again, the old copy "+fate, slog.String("cause", reason), dir, command)
 	r.caughtUp = false
 	r.m.upToDate.forget()
 	r.beginRefill()
@@ -180,7 +179,11 @@ func (r *replica) truncate(a *cluster.Answer) error {
 	var err error
 	// If the lost records have replaced others of their keys, only the leader still has those.
 	if from <= r.log.LogStartOffset() || r.followsKeys() {
-		err = r.startOver(a, fmt.Sprintf("the cluster has lost the offsets %d to %d", from, end-1))
+		lostFrom := from
+		if epoch := a.Diverging.LeaderEpoch; r.log.OffsetForLeaderEpoch(epoch).LeaderEpoch != epoch {
+			lostFrom = 0 // the log never had that epoch, so earlier records may be lost, too
+		}
+		err = r.startOver(a, lostFrom, fmt.Sprintf("the cluster has lost the offsets %d to %d", from, end-1))
 	} else {
 		err = r.cutAt(from)
 	}
@@ -192,12 +195,12 @@ func (r *replica) truncate(a *cluster.Answer) error {
 }
 
 func (r *replica) cutAt(offset int64) error {
-	fate, dir, err := r.copyAside(offset)
+	fate, dir, command, err := r.copyAside(offset, offset)
 	if err != nil {
 		return err
 	}
 	r.log.Env.Log.Warn("the cluster has lost records, as in an unclean election: their copy "+fate,
-		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), dir)
+		slog.Int64("first-offset", offset), slog.Int64("last-offset", r.log.EndOffset()-1), dir, command)
 	r.beginRefill()
 	_, err = r.log.TruncateTo(offset)
 	return err
@@ -208,15 +211,6 @@ func (r *replica) beginRefill() {
 	r.completeAsked = time.Time{}
 	r.sighted = sighting{}
 	r.m.awaitRefill(r, r.log.EndOffset())
-}
-
-// copyAside sets the records from an offset on aside, unless the mirror keeps nothing. fate and dir are for the message.
-func (r *replica) copyAside(offset int64) (fate string, dir slog.Attr, _ error) {
-	if r.m.store.Choices().KeepsAside() == 0 {
-		return deletedAtOnce, dir, nil
-	}
-	path, err := r.m.store.CopyAside(r.log, offset)
-	return "was set aside", slog.String("directory", location.Show(path)), err
 }
 
 // missedBy returns the offsets that the leader has deleted before they were copied, after ErrOutOfRange. It

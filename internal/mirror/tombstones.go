@@ -18,7 +18,7 @@ func (r *replica) doubtTombstones(below int64) error {
 		return err
 	}
 	r.doubtedBelow.Store(below)
-	r.m.opts.Log.Warn(fmt.Sprintf(tombstones.Warning, r.name))
+	r.log.Env.Log.Warn(fmt.Sprintf(tombstones.Warning, "a partition"))
 	return nil
 }
 

@@ -145,7 +145,7 @@ func (r *restore) addOwnFindings(findings []check.Finding) []check.Finding {
 	}
 	for _, p := range r.parts {
 		switch name := p.origin().String(); {
-		case p.source == nil && damaged[name]:
+		case p.source == nil && (damaged[name] || r.fragment != nil):
 		case p.source == nil:
 			add(r.store.LogDirs()[0], name, "", "the backup doesn't have this partition")
 		case p.source.TopicID() != "" && p.source.TopicID() != p.topic.id:

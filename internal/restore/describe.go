@@ -23,6 +23,9 @@ func (b *input) describe() (err error) {
 	if err != nil {
 		return err
 	}
+	if err := b.describeFragment(); err != nil {
+		return err
+	}
 	b.noteDamagedContents()
 	b.cluster = cmp.Or(b.contents.Cluster, metalog.NewImage())
 	b.topics = map[string]*topic{}

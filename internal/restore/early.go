@@ -20,6 +20,8 @@ type earlyRecords struct {
 	ends []int64
 	// sequels has where the last restore has ended.
 	sequels map[*part]*logcopy.Sequel
+	// history stands for the topic ID of a fragment. The topic itself, and other fragments, have other records at the same offsets.
+	history string
 }
 
 func (r *round) isDeletedEarly() bool {
@@ -101,6 +103,11 @@ func (e *earlyRecords) goOn(ctx context.Context, p *part, last replay.Restored) 
 func (r *round) warnOfUnended(context.Context) error {
 	isUnended := func(p *part) bool {
 		return r.early.ends != nil && p.selection != nil && p.selection.Ended[logcopy.Unknown] > 0
+	}
+	if r.fragment != nil {
+		r.warnOf(r.parts, isUnended, "leaving out transactions in %s whose end isn't among the lost records: "+
+			"they may have been committed later, and only klogfs cat shows them")
+		return nil
 	}
 	r.warnOf(r.parts, isUnended, "leaving out transactions in %s whose end the mirror lacks: if they are still open, "+
 		"the same command sends them once they are committed; if it has missed their end, only klogfs cat shows them")

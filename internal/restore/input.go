@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"klogfs/internal/backup"
+	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
@@ -31,7 +32,9 @@ type input struct {
 	// contents has all topics of the backup. mirrorFiles is nil unless it is a mirror.
 	contents    *backup.Contents
 	mirrorFiles *backup.Mirror
-	warn        func(string)
+	// fragment is set if the backup has only records that a mirror has removed from one partition.
+	fragment *aside.Fragment
+	warn     func(string)
 	// inUse is set if another process writes to the backup.
 	inUse bool
 	// onlyTopics is set for a running cluster, which gets no ACLs, quotas, users or configurations of groups.

@@ -84,6 +84,8 @@ func TestBestReplicaChanges(t *testing.T) {
 	a := attempt{Options: restore.Options{Backup: []string{second}}}
 	s := newServer(t)
 	s.restore(first, a)
+	interrupted := newServer(t)
+	interrupted.interrupt(first)
 	a.running.CatchUp = true
 	writeReplica(t, second, 1, 1, 2)
 	s.restore(first, a)
@@ -92,4 +94,6 @@ func TestBestReplicaChanges(t *testing.T) {
 		s.refuses(first, a, "has other records than before")
 	}
 	s.has("p-0", "1 1 2")
+	writeReplica(t, first, 4)
+	interrupted.refuses(first, attempt{}, "that this restore has begun with")
 }

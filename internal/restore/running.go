@@ -80,7 +80,7 @@ func runRound(ctx context.Context, opts Options, running RunningOptions, journal
 	}
 	r.schemas = r.newSchemaCheck(running.Options, journal)
 	steps := []func(context.Context) error{
-		r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords,
+		r.selectLost, r.cut, r.checkQuickly, r.checkSequels, r.skipRestored, r.schemas.prepare, r.selectRecords,
 		r.findAtUntil, r.warnOfUnended, r.schemas.finish, r.readNewGroups, r.findDeletions,
 	}
 	if err := r.runSteps(ctx, steps); err != nil {
@@ -223,6 +223,10 @@ func (r *round) summarizeSelections(parts []*part) {
 func (r *round) toReplay() replay.Backup {
 	b := replay.Backup{IsDeletedEarly: r.isDeletedEarly(), SourceFlags: r.Medium.Flags, Warn: r.Warn, Progress: r.Progress}
 	b.Access = r.oldAccess()
+	if r.fragment != nil {
+		b.IsLost = true
+		b.LostFrom = r.fragment.TopicID
+	}
 	deletedEarly := findDeletedEarly(r.Medium, r.Backup)
 	for _, p := range r.parts {
 		if p.selection == nil {
@@ -239,7 +243,7 @@ func (r *round) toReplay() replay.Backup {
 		t.Logs = append(t.Logs, p.selection)
 		t.Histories = append(t.Histories, r.historyOf(p))
 		if p.source != nil {
-			t.OldID = cmp.Or(t.OldID, p.source.TopicID())
+			t.OldID = cmp.Or(t.OldID, p.source.TopicID(), r.early.history)
 		}
 	}
 	for key, c := range r.groups {

@@ -24,7 +24,7 @@ func (t *topic) isTiered() bool {
 
 // warnOfTiered names the records that a broker had moved from its disk to tiered storage. A mirror has fetched those.
 func (b *input) warnOfTiered() {
-	if b.store.IsMirror() {
+	if b.store.IsMirror() || b.fragment != nil {
 		return
 	}
 	var missing []string

@@ -203,5 +203,5 @@ func (l *logCheck) cleanedTo() (offset int64, ever bool) {
 	cleaned, _ := layout.ParseOffsets(file)
 	offset, ever = cleaned[l.Env.TopicPartition]
 	topic := l.dir.topics[l.Env.TopicPartition.Topic] // a store doesn't need the checkpoint
-	return offset, ever || topic.WasCleaned(l.Env.TopicPartition.Partition)
+	return offset, ever || l.dir.isBareCopy() || topic.WasCleaned(l.Env.TopicPartition.Partition)
 }

@@ -20,3 +20,9 @@ func (l *logCheck) hasExactStart() bool {
 	setAside := hasName || hasFile(l.dir.files, layout.DeletedRecordsFile)
 	return l.dir.mirror && setAside && !l.EverCleaned()
 }
+
+// isBareCopy reports whether a mirror has set segments aside without saying whether they were compacted, as earlier releases did.
+func (d *directory) isBareCopy() bool {
+	_, hasName := layout.ParseAsideName(filepath.Base(d.Path))
+	return hasName && !d.mirror && !hasFile(d.files, layout.CleanerFile)
+}

@@ -41,7 +41,9 @@ type Entry struct {
 	// Offsets is the number of offsets that it has, or 0 if that is unknown.
 	Offsets int64
 
-	// The remaining fields are set only for DeletedEarly. Spans has the offsets, by the number of the partition.
+	// Fragment may be set for Lost.
+	Fragment *Fragment
+	// Spans and TopicID are set only for DeletedEarly. Spans has the offsets, by the number of the partition.
 	Spans   [][]Span
 	TopicID string
 	// Compacted is set if the topic was compacted, so that its old records must not be appended to it.
@@ -132,14 +134,23 @@ func (e *Entry) describeLogs(d disk.FS) error {
 			e.Topic = tp.Topic
 		}
 	}
+	if err != nil {
+		return err
+	}
 	if e.Reason != DeletedTopic {
+		f, err := ReadFragment(d, e.Dir)
+		if f != nil {
+			until := e.Until
+			*e = f.Entry(e.Dir)
+			e.Until = until
+		}
 		return err
 	}
 	if e.Topic == "" || e.Topic == layout.GroupsTopic { // its partitions are missing
 		e.Topic = topicInName(filepath.Base(e.Dir))
 	}
 	e.Offsets = checkpointedOffsets(d, e.Dir, e.Topic)
-	return err
+	return nil
 }
 
 // topicInName returns the topic in a valid layout.AsideName.

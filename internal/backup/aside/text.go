@@ -24,7 +24,12 @@ func (e Entry) String() string {
 	return fmt.Sprintf("%s (%s), kept %s in %s", what, e.Reason, until, usertext.ShellPath(location.Show(e.Dir)))
 }
 
-// RestoreCommand returns the command that sends records that were deleted early to a cluster. target has its address and
+// HasRestoreCommand reports whether the directory has records that are missing in a topic that still exists.
+func (e Entry) HasRestoreCommand() bool {
+	return e.Reason == DeletedEarly || e.Fragment != nil && e.Fragment.isRestorable()
+}
+
+// RestoreCommand returns the command that sends records that were lost or deleted early to a cluster. target has its address and
 // the flags for logging in, quoted for a shell.
 func (e Entry) RestoreCommand(target string) string {
 	command := "klogfs restore " + usertext.ShellPath(location.Show(e.Dir)) + " " + target + e.Flags
@@ -33,16 +38,20 @@ func (e Entry) RestoreCommand(target string) string {
 	}
 	// Appended to the topic, old values would replace newer ones.
 	const longest = 200
-	return fmt.Sprintf("%s --rename=%s=%s-%s", command, e.Topic, e.Topic[:min(len(e.Topic), longest)], e.Since.UTC().Format("20060102T150405"))
+	name := e.Topic[:min(len(e.Topic), longest)]
+	if e.Fragment != nil { // an election may hit several partitions at once
+		name += fmt.Sprint("-", e.Fragment.Partition)
+	}
+	return fmt.Sprintf("%s --rename=%s=%s-%s", command, e.Topic, name, e.Since.UTC().Format("20060102T150405"))
 }
 
-// Advise returns a few lines that say what was deleted early, and how to get it back. It leaves out other entries.
+// Advise returns a few lines that say what was lost or deleted early, and how to get it back. It leaves out other entries.
 func Advise(entries []Entry) (lines []string) {
 	const most = 5
 	var others []string
 	for _, e := range entries {
 		switch {
-		case e.Reason != DeletedEarly:
+		case !e.HasRestoreCommand():
 		case len(lines) < most:
 			lines = append(lines, fmt.Sprintf("the mirror has set aside %s; to bring them back: %s", e, e.RestoreCommand(AnyCluster)))
 		default:
@@ -50,7 +59,7 @@ func Advise(entries []Entry) (lines []string) {
 		}
 	}
 	if len(others) > 0 {
-		lines = append(lines, fmt.Sprintf("it has also set aside records of %s, which were deleted early: see klogfs check", usertext.Summary(others)))
+		lines = append(lines, fmt.Sprintf("it has also set aside records of %s, which were deleted early or lost: see klogfs check", usertext.Summary(others)))
 	}
 	return lines
 }

@@ -84,7 +84,7 @@ func (v *Verdict) asideLines() (lines []string) {
 	const most = 10
 	for _, a := range v.SetAside[:min(len(v.SetAside), most)] {
 		line := "set aside: " + a.entry.String()
-		if a.entry.Reason == aside.DeletedEarly {
+		if a.entry.HasRestoreCommand() {
 			line += "; to bring them back: " + a.entry.RestoreCommand(aside.AnyCluster)
 		}
 		lines = append(lines, line)

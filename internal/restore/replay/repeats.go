@@ -52,7 +52,7 @@ func (s *repeatSearch) checkJournal(ctx context.Context, dir string) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case len(repeated) > 0 && s.IsDeletedEarly:
+	case len(repeated) > 0 && (s.IsDeletedEarly || s.IsLost):
 		return Refuse("some of these records are already in %s, from the restore in %s: restore them into a new topic with --rename, "+
 			"or give another --state-dir to have them twice", usertext.Summary(repeated), shown)
 	case len(repeated) > 0:
@@ -127,6 +127,10 @@ func (s *repeatSearch) repeats(ctx context.Context, p *partition, w row) (bool, 
 // warnOfUnknown names the topics that may have the records although no journal shows it. Once records are back in their own
 // topic, a mirror has them under new offsets.
 func (s *repeatSearch) warnOfUnknown(ctx context.Context) error {
+	if s.IsLost {
+		others := filter(s.appended, func(t *topic) bool { return s.metadata.Topics[t.Name].ID != s.LostFrom && !s.known[t] })
+		s.warnOf(namesOf(others), "another topic than the cluster's %s may have lost these records: if that is a copy with them, it gets them twice")
+	}
 	if !s.IsDeletedEarly {
 		return nil
 	}

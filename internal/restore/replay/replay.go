@@ -91,6 +91,9 @@ type Backup struct {
 	IsDeletedEarly bool
 	// Access, if not nil, is compared with the cluster.
 	Access *access.Backup
+	// IsLost is like IsDeletedEarly, for records that the cluster has lost. LostFrom is the ID of their topic, if it is known.
+	IsLost   bool
+	LostFrom string
 	// SourceFlags is backup.Medium.Flags.
 	SourceFlags string
 	// Warn and Progress are as in restore.Options. Several goroutines may call Warn at once.
