@@ -59,7 +59,8 @@ func Advise(entries []Entry) (lines []string) {
 		}
 	}
 	if len(others) > 0 {
-		lines = append(lines, fmt.Sprintf("it has also set aside records of %s, which were deleted early or lost: see klogfs check", usertext.Summary(others)))
+		lines = append(lines, fmt.Sprintf("it has also set aside records of %s, which were deleted early or lost: see klogfs check",
+			usertext.Summary(others)))
 	}
 	return lines
 }

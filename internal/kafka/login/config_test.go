@@ -115,8 +115,8 @@ func TestNearMisses(t *testing.T) {
 		"Security.Protocol": "security.protocol?", "security_protocol": "security.protocol?", "secruity.protocol": "security.protocol?",
 		"KAFKA_SECURITY_PROTOCOL": "security.protocol?", `"security.protocol"`: "security.protocol?", "consumer.isolation.level": "isolation.level?",
 		"klogfs.token": "klogfs.connect.to", "klogfs.oauth.comand": "klogfs.oauth.command?", "sasl.oauthbearer.method": "",
-		"isolation.levels": "isolation.level?", "auto.offset.reset": "starts at the earliest record",
-		"bootstrap.servers": "", "group.id": "", "client.rack": "from the leader", "schema.registry.ssl.truststore.location": "", "session.timeout.ms": "",
+		"isolation.levels": "isolation.level?", "auto.offset.reset": "starts at the earliest record", "client.rack": "from the leader",
+		"bootstrap.servers": "", "group.id": "", "schema.registry.ssl.truststore.location": "", "session.timeout.ms": "",
 	} {
 		got := mustReadConfig(t, key+"=secret").Warnings
 		if !strings.HasSuffix(got, want) || (got == "") != (want == "") || strings.Contains(got, "secret") {
