@@ -231,6 +231,15 @@ func clusterArguments(c *cli.Context) string {
 	return words
 }
 
+// toolArguments returns the arguments with which Kafka's own tools reach the cluster.
+func (c *clusterClient) toolArguments() string {
+	words := "--bootstrap-server " + usertext.ShellWord(strings.Join(c.brokers, ","))
+	if c.file.Name != "" {
+		words += " --command-config " + usertext.ShellPath(c.file.Name)
+	}
+	return words
+}
+
 // clusterRestoreError adds advice to an error. begun is set if the cluster may have been changed.
 func clusterRestoreError(err error, begun bool) error {
 	switch {

@@ -54,7 +54,8 @@ func (r *RunningReport) Conclude(ctx context.Context, watching func()) (isOver b
 	}
 	r.blockGroups(checklist.Differs, membersSubject, r.Move.Active, "these groups have members in the old cluster: %s"+advice)
 	r.blockGroups(checklist.Differs, "groupsLeftAlone", slices.Sorted(maps.Keys(r.Left)), "these groups were left alone: %s")
-	if r.needsAnotherRound() {
+	needsAnotherRound := func(i checklist.Item) bool { return i.Blocks && i.Subject != sharesSubject }
+	if slices.ContainsFunc(r.Checklist, needsAnotherRound) {
 		return false, nil
 	}
 	watching()
@@ -69,10 +70,6 @@ func (r *RunningReport) Conclude(ctx context.Context, watching func()) (isOver b
 		r.listSame()
 	}
 	return len(doubts) == 0, nil
-}
-
-func (r *RunningReport) needsAnotherRound() bool {
-	return slices.ContainsFunc(r.Checklist.Blocking(), func(i checklist.Item) bool { return i.Subject != sharesSubject })
 }
 
 // listSame adds what a move that is over has checked.

@@ -129,3 +129,14 @@ func TestDefaultsOfDisks(t *testing.T) {
 	o := newServer(t).restore(disk, attempt{Options: opts})
 	o.hasItems("settings", "unseen a: the backup doesn't tell the old max.message.bytes, retention.ms")
 }
+
+func TestMorePartitionsAreListedOnce(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	teststore.NewTopic(t, s.store, "a", nil)
+	s.must(s.store.AddPartition(teststore.ParsePartition(t, "a-1")))
+	list := fmt.Sprint(s.restore(counted(t, 3, nil).closed(), attempt{}).Checklist)
+	if strings.Count(list, "more partitions") != 1 {
+		t.Errorf("got %s", list)
+	}
+}

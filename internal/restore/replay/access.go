@@ -25,7 +25,7 @@ func (r *replay) compareAccess(ctx context.Context) error {
 	difference := r.Access.Compare(target)
 	command := ""
 	if !r.DryRun {
-		path, err := r.saveScript("create-access.sh", difference.Script())
+		path, err := r.journal.saveFile("create-access.sh", []byte(difference.Script()))
 		if err != nil {
 			return err
 		}

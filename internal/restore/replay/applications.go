@@ -2,8 +2,6 @@ package replay
 
 import (
 	"encoding/base64"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -70,14 +68,15 @@ func (r *replay) listStreams(changed map[layout.TopicPartition]bool, topics []st
 		}
 	}
 	const remedy = "remove state.dir/APPLICATION.ID on every instance, or it computes wrong results from old offsets"
-	if len(applications) > 0 {
-		applications = sortedSet(applications)
-		text := fmt.Sprintf("delete the local state of each of these Kafka Streams applications: %s: %s", checklist.Words(applications), remedy)
-		r.report.Checklist.Add(checklist.Item{Kind: checklist.ToDo, Subject: "streamsState", Text: text, Names: applications})
-	}
-	if len(unowned) > 0 {
-		text := fmt.Sprintf("delete the local state of each Kafka Streams application that owns %s: %s", checklist.Words(unowned), remedy)
-		r.report.Checklist.Add(checklist.Item{Kind: checklist.ToDo, Subject: "changelogs", Text: text, Names: unowned})
+	r.listToDo("streamsState", applications, "delete the local state of each of these Kafka Streams applications: ", remedy)
+	r.listToDo("changelogs", unowned, "delete the local state of each Kafka Streams application that owns ", remedy)
+}
+
+// listToDo adds a task for some names, if there are any.
+func (r *replay) listToDo(subject string, names []string, task, advice string) {
+	names = sortedSet(names)
+	if len(names) > 0 {
+		r.report.Checklist.Add(checklist.Item{Kind: checklist.ToDo, Subject: subject, Text: task + checklist.Words(names) + ": " + advice, Names: names})
 	}
 }
 
@@ -101,18 +100,13 @@ func isStreamsMetadata(metadata string) bool {
 
 // listMetadata names the groups whose commits have metadata that klogfs can't translate.
 func (r *replay) listMetadata(changed map[layout.TopicPartition]bool) {
-	found := map[string]bool{}
+	var groups []string
 	for _, c := range r.Commits {
 		if changed[c.TopicPartition] && c.Metadata != "" && !isStreamsMetadata(c.Metadata) {
-			found[c.Group] = true
+			groups = append(groups, c.Group)
 		}
 	}
-	if len(found) == 0 {
-		return
-	}
-	groups := slices.Sorted(maps.Keys(found))
-	text := fmt.Sprintf("check the commit metadata of these groups, which is copied unchanged: %s: if it names offsets, as with Parallel Consumer, "+
-		"the group skips the wrong records, so clear it with klogfs groups %s --group GROUP --all-topics --reset-offsets --to-current --execute",
-		checklist.Words(groups), r.Arguments)
-	r.report.Checklist.Add(checklist.Item{Kind: checklist.ToDo, Subject: "commitMetadata", Text: text, Names: groups})
+	r.listToDo("commitMetadata", groups, "check the commit metadata of these groups, which is copied unchanged: ",
+		"if it names offsets, as with Parallel Consumer, the group skips the wrong records, "+
+			"so clear it with klogfs groups "+r.Arguments+" --group GROUP --all-topics --reset-offsets --to-current --execute")
 }

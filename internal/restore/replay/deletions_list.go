@@ -20,13 +20,14 @@ const deletionsFile = "delete-records.json"
 func (r *replay) listDeletions(ctx context.Context, judged []*partition) error {
 	list := &r.report.Checklist
 	*list = slices.DeleteFunc(*list, func(i checklist.Item) bool { return i.Subject == DeletionsSubject })
-	list.Add(r.unseenDeletions(judged)...)
+	r.listUnseenDeletions(judged)
 	early := slices.DeleteFunc(slices.Clone(judged), func(p *partition) bool { return p.Deletions.Early <= max(p.logStart, p.Origin) })
 	if len(early) == 0 && r.DryRun {
 		return nil
 	}
 	if len(early) == 0 {
-		return r.journal.removeFile(deletionsFile) // its offsets would be wrong for a topic that is sent anew
+		_, err := r.journal.saveFile(deletionsFile, nil) // its offsets would be wrong for a topic that is sent anew
+		return err
 	}
 	item := r.describeEarly(early)
 	command, err := r.deleteCommand(early)
@@ -38,20 +39,15 @@ func (r *replay) listDeletions(ctx context.Context, judged []*partition) error {
 	return err
 }
 
-func (r *replay) unseenDeletions(judged []*partition) (items []checklist.Item) {
-	add := func(names []string, format, reason string) {
-		if len(names) > 0 {
-			text := fmt.Sprintf(format, usertext.Summary(names)) + ": " + reason
-			items = append(items, checklist.Item{Kind: checklist.Unseen, Subject: DeletionsSubject, Text: text, Names: names})
-		}
-	}
+func (r *replay) listUnseenDeletions(judged []*partition) {
 	var doubtful, hidden []string
 	for _, p := range judged {
 		if p.Deletions.Doubtful > max(p.logStart, p.Deletions.Early) {
 			doubtful = append(doubtful, p.String())
 		}
 	}
-	add(doubtful, "whether it was retention that has deleted records of %s in the old cluster", "the target still has them")
+	r.listNames(checklist.Unseen, DeletionsSubject, doubtful,
+		"whether it was retention that has deleted records of %s in the old cluster: the target still has them")
 	var reason string
 	for _, t := range r.topics {
 		if why := t.source.Histories[0].Deletion.Hidden; why != "" && !t.isPurgedByDesign() {
@@ -59,8 +55,7 @@ func (r *replay) unseenDeletions(judged []*partition) (items []checklist.Item) {
 			reason = why
 		}
 	}
-	add(hidden, "whether the old cluster has deleted records of %s early", reason)
-	return items
+	r.listNames(checklist.Unseen, DeletionsSubject, hidden, "whether the old cluster has deleted records of %s early: "+reason)
 }
 
 func (r *replay) describeEarly(early []*partition) checklist.Item {

@@ -68,9 +68,6 @@ func (r *replay) listFindings() {
 	}
 	r.listNames(checklist.Differs, "order", reordered, "transactions that were open during the first restore now follow later records of other "+
 		"producers in %s: --hold-back in a first restore avoids that; to get the backup's order, "+r.journal.StartOver())
-	wider := filter(r.topics, func(t *topic) bool { return len(t.Others) > 0 })
-	r.listNames(checklist.Differs, "partitions", namesOf(wider),
-		"new records of a key may go to another partition than its restored ones, because the cluster has more partitions of %s")
 	if r.journal.Round == 0 { // the user has just asked for the rest
 		return
 	}

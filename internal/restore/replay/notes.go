@@ -18,14 +18,13 @@ func (j *Journal) SaveNote(name string, note any) error {
 	return err
 }
 
-// saveFile replaces a file of the restore's directory, and returns its path.
+// saveFile replaces a file of the restore's directory, and returns its path. Without content, it only removes that of an earlier run.
 func (j *Journal) saveFile(name string, content []byte) (string, error) {
 	path := filepath.Join(j.Dir, name)
+	if len(content) == 0 {
+		return "", layout.IgnoreMissing(os.Remove(path))
+	}
 	return path, layout.ReplaceFile(disk.OS{}, path, content)
-}
-
-func (j *Journal) removeFile(name string) error {
-	return layout.IgnoreMissing(os.Remove(filepath.Join(j.Dir, name)))
 }
 
 // ReadNote reads what SaveNote has saved. After an error, the caller must do without.

@@ -15,14 +15,6 @@ import (
 
 const retentionFile = "enable-retention.sh"
 
-// planRelease is releaseTopics for a dry run.
-func (r *replay) planRelease(ctx context.Context) error {
-	if err := r.planRaises(ctx); err != nil {
-		return err
-	}
-	return r.listSettings(ctx)
-}
-
 // releaseTopics gives the topics their own settings, and writes the script for their retention.
 func (r *replay) releaseTopics(ctx context.Context) (err error) {
 	if err := r.planRaises(ctx); err != nil {

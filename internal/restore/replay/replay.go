@@ -248,14 +248,10 @@ func Run(ctx context.Context, opts Options, backup Backup, journal *Journal) (*R
 		return nil, err
 	}
 	if opts.DryRun {
-		if err := r.watch(ctx, r.compareDeletions); err != nil {
-			return nil, err
-		}
-		if err := r.watch(ctx, r.planRelease); err != nil {
-			return nil, err
-		}
-		if err := r.watch(ctx, r.compareAccess); err != nil {
-			return nil, err
+		for _, step := range []func(context.Context) error{r.compareDeletions, r.planRaises, r.listSettings, r.compareAccess} {
+			if err := r.watch(ctx, step); err != nil {
+				return nil, err
+			}
 		}
 		r.describe()
 		return &r.report, r.watch(ctx, r.planGroups)

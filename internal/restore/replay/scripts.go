@@ -4,20 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"klogfs/internal/base/usertext"
-	"klogfs/logstore/disk"
-	"klogfs/logstore/layout"
 )
 
 // writeScript saves a shell script, and returns its path. Without commands, it only removes that of an earlier run.
 func (r *replay) writeScript(name, purpose string, commands []string) (string, error) {
 	if len(commands) == 0 {
-		return r.saveScript(name, "")
+		return r.journal.saveFile(name, nil)
 	}
 	script := fmt.Sprintf(`#!/bin/sh
 # %s
@@ -26,16 +22,7 @@ code=0
 %s
 exit $code
 `, purpose, strings.Join(commands, "\n"))
-	return r.saveScript(name, usertext.Script(script))
-}
-
-// saveScript is like writeScript, for a whole script, which may be empty.
-func (r *replay) saveScript(name, script string) (string, error) {
-	path := filepath.Join(r.journal.Dir, name)
-	if script == "" {
-		return "", layout.IgnoreMissing(os.Remove(path))
-	}
-	return path, layout.ReplaceFile(disk.OS{}, path, []byte(script))
+	return r.journal.saveFile(name, []byte(usertext.Script(script)))
 }
 
 // retentionScript returns the commands that turn retention on.
