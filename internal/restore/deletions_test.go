@@ -83,6 +83,8 @@ func TestTargetFollowsDeletion(t *testing.T) {
 	_, err := target.DeleteRecords(5)
 	s.must(err)
 	s.refuses(b.dir, catchingUp, "somebody has deleted restored records of a-0")
+	s.restore(b.dir, acceptingLoss)
+	s.restore(b.dir, catchingUp).names("acceptedLoss", "a")
 }
 
 // A deletion or a new member during the quiet time counts, too.

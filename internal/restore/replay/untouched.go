@@ -155,14 +155,15 @@ func (r *replay) checkLogStarts(topics []*topic, current map[string]cluster.Topi
 	if err != nil {
 		return err
 	}
-	var purged []string
+	var purged, names []string
 	for p, d := range deleted {
 		if p.logStart > max(d.cut, p.Deletions.Early) {
 			purged = append(purged, p.String())
+			names = append(names, p.Topic)
 		}
 	}
 	if len(purged) == 0 {
 		return nil
 	}
-	return r.lose("somebody has deleted restored records of "+usertext.Summary(purged)+" in the target", r.journal.StartOver())
+	return r.loseRecords(names, "somebody has deleted restored records of "+usertext.Summary(purged)+" in the target", r.journal.StartOver())
 }
