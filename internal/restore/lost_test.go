@@ -1,6 +1,7 @@
 package restore_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,7 +64,11 @@ func TestLostRecordsAreRestoredOnce(t *testing.T) {
 	}
 	for _, e := range []aside.Entry{first, p.lastSetAside(), first, second} {
 		a.command = e.Dir
-		messages := p.restore(e.Dir, a).messages
+		o := p.restore(e.Dir, a)
+		for _, subject := range []string{"offsets", "acls", "access"} {
+			o.hasItems(subject)
+		}
+		messages := fmt.Sprint(o.messages, o.Checklist)
 		if strings.Contains(messages, "tiered") || !strings.HasSuffix(e.RestoreCommand(""), "--append") {
 			t.Errorf("%s: %s", e.RestoreCommand(""), messages)
 		}

@@ -18,6 +18,8 @@ func (r *round) oldAccess() *access.Backup {
 	m := r.mirrorFiles
 	unknown := ""
 	switch {
+	case r.fragment != nil:
+		return nil
 	case m != nil && m.DescriptionErr != nil:
 		unknown = fmt.Sprintf("%s: %v", layout.ClusterFile, m.DescriptionErr)
 	case m != nil && m.Description.ACLs == nil && len(m.Description.Outdated) == 0:

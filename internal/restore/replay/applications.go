@@ -22,7 +22,7 @@ func (p *partition) keepsOffsets() bool {
 
 // listApplications adds to the checklist what the changed offsets mean for applications.
 func (r *replay) listApplications() {
-	if r.IsDeletedEarly { // for applications, these are new records
+	if r.IsDeletedEarly || r.IsLost { // for applications, these are new records
 		return
 	}
 	changed := map[layout.TopicPartition]bool{}
