@@ -10,6 +10,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/teststore"
+	"klogfs/logstore"
 	"klogfs/logstore/config"
 )
 
@@ -139,4 +140,32 @@ func TestMorePartitionsAreListedOnce(t *testing.T) {
 	if strings.Count(list, "more partitions") != 1 {
 		t.Errorf("got %s", list)
 	}
+}
+
+// The user has set what the mirror couldn't read.
+func TestUnknownPolicyGetsNoCommand(t *testing.T) {
+	t.Parallel()
+	backup := asMirror(t, counted(t, 3, nil).closed(), `,"topics":{"a":{}}`)
+	s := newServer(t)
+	s.restore(backup, attempt{})
+	s.alter("cleanup.policy", "compact")
+	list := fmt.Sprint(s.restore(backup, catchingUp).Checklist)
+	if !strings.Contains(list, "cleanup.policy=compact") || strings.Contains(list, "topic alter") {
+		t.Errorf("got %s", list)
+	}
+}
+
+// Only its batches show that a store had a higher message.max.bytes.
+func TestLargeBatchOfStore(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	store := teststore.Open(t, dir, logstore.Options{Config: config.Server{"message.max.bytes": "3000000"}})
+	teststore.NewTopic(t, store, "a", nil)
+	(&source{Store: store, t: t}).add(strings.Repeat("x", 1<<20))
+	s := newServer(t)
+	for _, a := range []attempt{{}, catchingUp} {
+		s.restore(dir, a).hasItems("settings", "raise max.message.bytes")
+	}
+	s.alter("max.message.bytes", "3000000")
+	s.restore(dir, catchingUp).hasItems("settings", "same")
 }

@@ -197,6 +197,7 @@ func (r *replay) planRound(ctx context.Context, m cluster.Metadata) error {
 // noteSelections adds to the state what the next round must know about this one.
 func (r *replay) noteSelections() {
 	for _, t := range r.topics {
+		t.Largest = max(t.Largest, int64(t.totals.Largest))
 		if t.Config == nil {
 			t.Config = config(t.source.Config).with(nil)
 		}

@@ -87,6 +87,10 @@ func (r *replay) findUnseen(t *topic, all findings) {
 	if t.source.Unsaved {
 		all.add(t, checklist.Unseen, "the mirror couldn't save the newest settings: its status.json says why")
 	}
+	isAssumed := config(t.source.Inherited).has(maxBatchKey) // a store doesn't save its message.max.bytes
+	if isAssumed && t.Largest > max(old.number(maxBatchKey, 0), effective.number(maxBatchKey, 0)) {
+		all.add(t, checklist.Differs, fmt.Sprintf("the backup has a batch of %d bytes, which the target would refuse: raise %s", t.Largest, maxBatchKey))
+	}
 	var unknown, unseen, raised []string
 	for _, key := range properties.KeepingKeys {
 		switch {
@@ -151,7 +155,7 @@ func isSameValue(a, b string) bool {
 
 // remedy returns the value to set for a key that differs, or nil if the topic should inherit it.
 func (r *replay) remedy(t *topic, key string) *string {
-	value, known := config{policyKey: "delete"}.with(t.old())[key]
+	value, known := t.old()[key]
 	if !known || !config(t.source.Config).has(key) && r.defaults[key] == value {
 		return nil
 	}
@@ -172,6 +176,8 @@ func (r *replay) describeDifference(t *topic, key string, refusal error) finding
 	hasChanged := t.Config[key] != t.source.Config[key]
 	remedy := r.remedy(t, key)
 	switch {
+	case key == policyKey && !old.has(key): // a guess could let retention delete the keys of a compacted topic
+		f.kind = checklist.Unseen
 	case refusal != nil:
 		f.text += fmt.Sprintf(", and refuses the change: %v", refusal)
 	case t.isOff(key):

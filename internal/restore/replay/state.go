@@ -125,6 +125,8 @@ type topicState struct {
 	// without a timestamp were sent.
 	OldRetentions []layout.Retention `json:"oldRetentions,omitempty"`
 	Undated       bool               `json:"undated,omitempty"`
+	// Largest is the size of the largest batch of all rounds.
+	Largest int64 `json:"largest,omitempty"`
 	// Others has the end offsets of the partitions that only the cluster had.
 	Others map[int32]int64 `json:"others,omitempty"`
 	// Begun, Verified and Taken store the phase. Only phase.go uses them.
