@@ -23,10 +23,16 @@ func (b *input) adaptConfigs() {
 		}
 		changed.alignLags(name, t.config)
 	}
-	if !b.onlyTopics {
-		for name, config := range b.cluster.GroupConfigs {
-			b.cluster.GroupConfigs[name] = changed.adapt("group "+name, config, adaptForGroup)
+	if b.onlyTopics {
+		for change, names := range changed {
+			for _, name := range names {
+				b.topics[name].adapted = append(b.topics[name].adapted, change)
+			}
 		}
+		return
+	}
+	for name, config := range b.cluster.GroupConfigs {
+		b.cluster.GroupConfigs[name] = changed.adapt("group "+name, config, adaptForGroup)
 	}
 	for _, change := range slices.Sorted(maps.Keys(changed)) {
 		b.warn(change + " for the new cluster in " + usertext.Summary(changed[change]))

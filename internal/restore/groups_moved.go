@@ -54,12 +54,3 @@ func (r *restore) noteMovedGroup(group string, commits []*commit) {
 			"if these are sent again: restore a later state, or then skip them with klogfs groups --reset-offsets --shift-by"))
 	}
 }
-
-// note adds an item to the checklist of a running cluster. For log directories, it warns.
-func (r *restore) note(item checklist.Item) {
-	if r.running {
-		r.noted.Add(item)
-	} else {
-		r.Warn(item.Text)
-	}
-}

@@ -14,9 +14,11 @@ import (
 	"klogfs/internal/backup"
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/backup/status"
+	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
 	"klogfs/internal/logstore/inventory"
 	"klogfs/internal/logstore/tombstones"
+	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore"
 	"klogfs/logstore/config"
@@ -60,6 +62,8 @@ type input struct {
 	unmarked     map[int64]logcopy.Outcome
 	// damage has what was found wrong before the logs were checked.
 	damage []problem
+	// noted is for the checklist of a running cluster.
+	noted checklist.List
 }
 
 // topic is a topic to restore.
@@ -70,7 +74,8 @@ type topic struct {
 	partitions int32
 	replicas   int
 	config     map[string]string
-	// inherited and oldReplicas are as in replay.Topic.
+	// adapted, inherited and oldReplicas are as in replay.Topic.
+	adapted     []string
 	inherited   map[string]string
 	oldReplicas int
 	// adopted is set if commits with another topic ID are for this topic, too.
@@ -171,7 +176,23 @@ func (b *input) warnOfTombstones() {
 			names = append(names, p.source.Name())
 		}
 	}
-	warnOf(b.warn, names, tombstones.Warning)
+	b.doubtRecords(names, tombstones.Warning)
+}
+
+// doubtRecords notes that the backup may lack records in some places, if there are any. format has a %s for them.
+func (b *input) doubtRecords(places []string, format string) {
+	if len(places) > 0 {
+		b.note(checklist.Item{Kind: checklist.Unseen, Subject: "records", Text: fmt.Sprintf(format, usertext.Summary(places))})
+	}
+}
+
+// note adds an item to the checklist of a running cluster. For log directories, it warns.
+func (b *input) note(item checklist.Item) {
+	if b.onlyTopics {
+		b.noted.Add(item)
+	} else {
+		b.warn(item.Text)
+	}
 }
 
 // describeBackup opens a backup and finds its topics. If wait is set, it first waits for a mirror that runs.

@@ -43,7 +43,6 @@ import (
 	"klogfs/internal/backup/status"
 	"klogfs/internal/base/usertext"
 	"klogfs/internal/kafka/coordinator"
-	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/logcopy"
 	"klogfs/logstore/check"
 )
@@ -157,8 +156,6 @@ type restore struct {
 	skipped map[string]bool
 	// damaged has the topics with damage, or the files that belong to none.
 	damaged []string
-	// noted is for the checklist of a running cluster.
-	noted checklist.List
 }
 
 func newRestore(opts Options) *restore { return &restore{Options: opts, skipped: map[string]bool{}} }

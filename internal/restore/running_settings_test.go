@@ -3,11 +3,14 @@ package restore_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
+	"klogfs/internal/logstore/tombstones"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/teststore"
 	"klogfs/logstore"
@@ -168,4 +171,16 @@ func TestLargeBatchOfStore(t *testing.T) {
 	}
 	s.alter("max.message.bytes", "3000000")
 	s.restore(dir, catchingUp).hasItems("settings", "same")
+}
+
+func TestFlawsOfBackupAreListed(t *testing.T) {
+	t.Parallel()
+	backup := asMirror(t, counted(t, 3, map[string]string{"segment.bytes": "5000"}).closed(), "")
+	s := newServer(t)
+	s.must(os.WriteFile(filepath.Join(backup, "a-0", tombstones.File), []byte("2\n"), 0o600))
+	for _, a := range []attempt{{}, catchingUp} {
+		o := s.restore(backup, a)
+		o.hasItems("settings", "differs a: setting segment.bytes to 1048576")
+		o.hasItems("records", "unseen the archive fell behind")
+	}
 }

@@ -86,6 +86,7 @@ func TestDiskWithTieredStorage(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(dir, layout.LogStartFile), []byte("0\n1\na 0 2\n"))
 	r := run(t, dir, restore.Options{Topics: status.Selection{Include: []string{"a"}}})
 	r.says("only in tiered storage: 2 to 6 of a-0;")
+	newServer(t).restore(dir, choosing(attempt{}, "--topic a")).hasItems("records", "only in tiered storage")
 	if start := teststore.Partition(t, r.open(), "a-0").LogStartOffset(); start != 7 {
 		t.Errorf("the log starts at %d, want 7", start)
 	}

@@ -36,7 +36,7 @@ func (b *input) warnOfTiered() {
 			missing = append(missing, fmt.Sprintf("%d to %d of %s", start, p.log.Start-1, p))
 		}
 	}
-	warnOf(b.warn, missing, "the backup lacks offsets that may be only in tiered storage: %s; klogfs mirror copies them from a cluster that runs")
+	b.doubtRecords(missing, "the backup lacks offsets that may be only in tiered storage: %s; klogfs mirror copies them from a cluster that runs")
 }
 
 // remoteStart returns the log start offset that includes tiered storage, or 0 if the backup doesn't tell.

@@ -110,6 +110,8 @@ type Topic struct {
 	Logs                 []*logcopy.Selection
 	// Inherited has the values that the keys outside of Config are known to have had.
 	Inherited map[string]string
+	// Adapted says what was changed in Config for the new cluster.
+	Adapted []string
 	// Unsaved is set if Config and Inherited may be outdated.
 	Unsaved bool
 	// OldReplicas is the replication factor in the old cluster, or 0 if the backup has none.

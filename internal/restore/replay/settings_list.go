@@ -45,6 +45,9 @@ func (r *replay) listSettings(ctx context.Context) error {
 	}
 	differing := map[string][]*topic{}
 	for _, t := range r.topics {
+		for _, change := range t.source.Adapted {
+			all.add(t, checklist.Differs, change+" for the new cluster")
+		}
 		if t.unreadable != nil {
 			all.add(t, checklist.Unseen, fmt.Sprintf("the target doesn't show its settings, such as retention: %v", t.unreadable))
 			continue
