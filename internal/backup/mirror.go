@@ -21,6 +21,8 @@ type Mirror struct {
 	// Description is empty if there is a DescriptionErr.
 	Description    Description
 	DescriptionErr error
+	// Described is when Description was written.
+	Described time.Time
 }
 
 // MirrorFile is the content of layout.MirrorFile.
@@ -35,6 +37,8 @@ func (m Medium) ReadMirror(dir string) *Mirror {
 	mirror := &Mirror{Dir: dir}
 	mirror.File, mirror.FileErr = m.readMirrorFile(dir)
 	mirror.Status, mirror.StatusErr = status.Read(m.Disk(), dir)
+	info, _ := m.Disk().Stat(filepath.Join(dir, layout.ClusterFile)) // readDescription reports the error
+	mirror.Described = info.ModTime
 	mirror.Description, mirror.DescriptionErr = m.readDescription(dir)
 	return mirror
 }

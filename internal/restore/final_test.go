@@ -118,3 +118,25 @@ func TestSinceNamesGroupsThatSkip(t *testing.T) {
 		s.restore(b.dir, a).counts("groupSkips", "g:3")
 	}
 }
+
+// Settings that change in the quiet time are no longer called the same, but don't fail the move.
+func TestFinalSeesChangedSettings(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ retention, cluster, want string }{
+		{"-1", "", "same the settings of 1 topic, as of 20"},
+		{"99999999", "", "have just changed"},
+		{"-1", `,"acls":[{"principal":"User:u"}]`, "have just changed"},
+	} {
+		b, s := moved(t, map[string]string{"retention.ms": "-1"})
+		asMirror(t, b.dir, "")
+		b.setUpToDate(`"running":true`, time.Now().Add(30*time.Second)) // so that no wait takes time
+		o := s.restore(b.dir, catchingUp)
+		b.must(b.AlterTopic("a", map[string]string{"retention.ms": test.retention}))
+		asMirror(t, b.dir, test.cluster)
+		b.setUpToDate(`"running":true`, time.Now().Add(30*time.Second))
+		if got := doubtsOf(t, o.Move); got != "" {
+			t.Errorf("got %q", got)
+		}
+		o.hasItems("settings", test.want)
+	}
+}

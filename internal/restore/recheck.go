@@ -3,18 +3,21 @@ package restore
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
+	"time"
 
 	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/replay"
 )
 
-// recheck looks for members, share groups and deletions in a later state of the backup, so that the checklist holds at Time.
+// recheck looks for members, share groups, settings and deletions in a later state of the backup, so that the checklist holds at Time.
 // It returns the reasons for another round.
 func (m *MoveReport) recheck(ctx context.Context, b *input) (changes []string, _ error) {
 	first, report := m.taken.round, m.taken.report
 	r := &round{restore: newRestore(m.taken.opts), journal: first.journal, mirror: m.taken.mirror, groupNotes: maps.Clone(first.groupNotes)}
 	r.input = b
+	first.recheckSettings(b, &report.Checklist)
 	if err := r.eachGroupLog(ctx, r.newGroupRecords, func(*part, *groupLog) error { return nil }); err != nil {
 		return nil, err
 	}
@@ -32,6 +35,31 @@ func (m *MoveReport) recheck(ctx context.Context, b *input) (changes []string, _
 		changes = append(changes, "somebody still deletes records in the old cluster")
 	}
 	return changes, err
+}
+
+// recheckSettings withdraws what the list calls the same if a later state of the backup has other settings. Otherwise it adds when
+// a mirror has read them, which it does only now and then.
+func (r *round) recheckSettings(later *input, list *checklist.List) {
+	unchanged := !slices.ContainsFunc(r.parts, func(p *part) bool {
+		t := later.topics[p.Topic]
+		return !isInternal(p.Topic) && (t == nil || !maps.Equal(t.config, p.topic.config))
+	})
+	isClaim := func(i checklist.Item) bool {
+		return i.Kind == checklist.Same && (i.Subject == "settings" || i.Subject == "access")
+	}
+	if m := later.mirrorFiles; m != nil && r.mirrorFiles != nil {
+		unchanged = unchanged && reflect.DeepEqual(r.mirrorFiles.Description.Settings, m.Description.Settings)
+		for i, item := range *list {
+			if isClaim(item) {
+				(*list)[i].Text += ", as of " + m.Described.Format(time.RFC3339)
+			}
+		}
+	}
+	if !unchanged {
+		*list = slices.DeleteFunc(*list, isClaim)
+		const text = "topics, settings or ACLs have just changed in the old cluster: run the command again to compare them"
+		list.Add(checklist.Item{Kind: checklist.Unseen, Subject: "settings", Text: text})
+	}
 }
 
 // setReaders replaces what is known of the old cluster's members and share groups.
