@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"io"
-
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/restore"
@@ -24,7 +22,13 @@ func printOutcome(c *cli.Context, r *restore.RunningReport, journal *replay.Jour
 	if c.Bool("final") {
 		list = r.Checklist
 	}
-	printChecklist(progressLineOf(c), list)
+	for _, item := range list {
+		text := item.Text
+		if item.Command != "" {
+			text += "; run: " + item.Command
+		}
+		printLine(progressLineOf(c), "klogfs: %s: %s", checklistLabels[item.Kind], text)
+	}
 	if c.Bool("dry-run") {
 		noteDryRun(c)
 	}
@@ -33,15 +37,4 @@ func printOutcome(c *cli.Context, r *restore.RunningReport, journal *replay.Jour
 	}
 	isExact := succeeded && c.Bool("final") && !c.Bool("dry-run") && len(warnings) == 0
 	return printReplayedJSON(c, r, journal, list, isExact)
-}
-
-// printChecklist prints a line for each item.
-func printChecklist(w io.Writer, list checklist.List) {
-	for _, item := range list {
-		text := item.Text
-		if item.Command != "" {
-			text += "; run: " + item.Command
-		}
-		printLine(w, "klogfs: %s: %s", checklistLabels[item.Kind], text)
-	}
 }

@@ -89,12 +89,6 @@ func (b *input) warnOfDefaultSettings() {
 		"and even a compacted topic would delete old records: set cleanup.policy and the retention with kafka-configs.sh")
 }
 
-// hasUnsavedSettings reports whether a mirror may have outdated settings for a topic.
-func (b *input) hasUnsavedSettings(t *topic) bool {
-	m := b.mirrorFiles
-	return m != nil && m.Status != nil && m.Status.UnsavedSettings[t.oldName] != ""
-}
-
 // describeMirror adds what layout.ClusterFile has.
 func (b *input) describeMirror() {
 	d := b.mirrorFiles.Description

@@ -235,7 +235,8 @@ func (r *round) toReplay() replay.Backup {
 		if t := p.topic; p.Partition == 0 {
 			b.Topics = append(b.Topics, replay.Topic{
 				Name: t.name, OldName: t.oldName, Replicas: t.replicas, Config: t.config, Unused: t.unused,
-				Inherited: t.inherited, Adapted: t.adapted, OldReplicas: t.oldReplicas, Unsaved: r.hasUnsavedSettings(t),
+				Inherited: t.inherited, Adapted: t.adapted, OldReplicas: t.oldReplicas,
+				Unsaved:  r.mirror != nil && r.mirror.UnsavedSettings[t.oldName] != "",
 				SetAside: r.setAside, DeletedEarly: deletedEarly[t.oldName],
 			})
 		}

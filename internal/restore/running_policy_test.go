@@ -385,7 +385,7 @@ func TestIntoClusterWithSettingsOfAStore(t *testing.T) {
 	settings := map[string]string{"cleanup.policy": "compact", "compression.type": "none", "min.compaction.lag.ms": "9", "max.compaction.lag.ms": "5"}
 	backup := counted(t, 3, settings).closed()
 	s := newServer(t)
-	s.restore(backup, attempt{}).says("setting max.compaction.lag.ms to 9")
+	s.restore(backup, attempt{}).hasItems("settings", "setting compression.type to uncompressed", "setting max.compaction.lag.ms to 9")
 	s.hasConfig("a", "[cleanup.policy:compact compression.type:uncompressed max.compaction.lag.ms:9 min.compaction.lag.ms:9]")
 
 	s = newServer(t)

@@ -202,7 +202,6 @@ func (r *replay) describeDifference(t *topic, key string, refusal error) finding
 // addFindings adds an item for each finding, and one for the other topics.
 func (r *replay) addFindings(all findings) {
 	named := map[string]bool{}
-	var items []checklist.Item
 	byText := func(a, b finding) int { return strings.Compare(a.text+a.flags, b.text+b.flags) }
 	for _, f := range slices.SortedFunc(maps.Keys(all), byText) {
 		names := all[f]
@@ -219,12 +218,11 @@ func (r *replay) addFindings(all findings) {
 		default:
 			item.Command = fmt.Sprintf(`for t in %s; do klogfs topic alter %s --topic "$t" %s; done`, strings.Join(words, " "), r.Arguments, f.flags)
 		}
-		items = append(items, item)
+		r.report.Checklist.Add(item)
 	}
 	same := namesOf(filter(r.topics, func(t *topic) bool { return !named[t.Name] }))
 	if len(same) > 0 {
 		text := "the settings of " + usertext.Count(len(same), "topic", "topics")
-		items = append(items, checklist.Item{Kind: checklist.Same, Subject: settingsSubject, Names: same, Text: text})
+		r.report.Checklist.Add(checklist.Item{Kind: checklist.Same, Subject: settingsSubject, Names: same, Text: text})
 	}
-	r.report.Checklist.Add(items...)
 }
