@@ -8,6 +8,7 @@ import (
 	"klogfs/internal/backup/aside"
 	"klogfs/internal/base/location"
 	"klogfs/logstore/layout"
+	"klogfs/logstore/partition"
 )
 
 // copyAside sets the records from an offset on aside, unless the mirror keeps nothing. The cluster has lost those from lostFrom on.
@@ -23,6 +24,12 @@ func (r *replica) copyAside(offset, lostFrom int64) (fate string, dir, command s
 		TopicID: r.log.TopicID(), Compacted: r.wasCompacted(),
 		Lost: &layout.OffsetRange{From: max(lostFrom, r.log.LogStartOffset()), To: r.log.EndOffset()},
 	}
+	fate = "was set aside"
+	if late := store.PendingCompaction(tp.Topic); late != nil && offset == partition.WholeLog {
+		f.LateCompaction = late
+		f.Lost.From = r.log.LogStartOffset()
+		fate += "; " + aside.OnlyUncompacted
+	}
 	path, err := store.CopyAside(r.log, offset)
 	if err != nil {
 		return "", dir, command, err
@@ -33,5 +40,5 @@ func (r *replica) copyAside(offset, lostFrom int64) (fate string, dir, command s
 	if e := f.Entry(path); e.HasRestoreCommand() {
 		command = slog.String("restore", e.RestoreCommand(cmp.Or(r.m.opts.RestoreTarget, aside.AnyCluster)))
 	}
-	return "was set aside", slog.String("directory", location.Show(path)), command, nil
+	return fate, slog.String("directory", location.Show(path)), command, nil
 }

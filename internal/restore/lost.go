@@ -50,8 +50,8 @@ func (r *round) selectLost(ctx context.Context) error {
 	if p == nil {
 		return nil
 	}
-	if f.Offsets() > 0 {
-		p.log.Start = min(max(p.log.Start, f.Lost.From), p.log.End)
+	if f.Offsets() > 0 && f.Lost.From > p.log.Start {
+		p.log.Start = min(f.Lost.From, p.log.End)
 	} else if f.Compacted && r.opts.Append {
 		r.Warn(fmt.Sprintf("this may be a whole copy of %s, with records that the cluster still has: --rename keeps them apart", p.origin()))
 	}

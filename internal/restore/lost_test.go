@@ -105,3 +105,14 @@ func TestLostRecordsOfCompactedTopic(t *testing.T) {
 	p.must(os.Truncate(filepath.Join(e.Dir, "a-1", layout.SegmentFile(0, layout.SuffixLog)), 0))
 	newServer(t).refuses(e.Dir, a, "damaged")
 }
+
+// TestLossWhileCompactionWaits: the new copy is of the compacted log, so all of the old one comes back, and stays.
+func TestLossWhileCompactionWaits(t *testing.T) {
+	t.Parallel()
+	p, a := newLosing(t)
+	p.mirror()
+	p.alter("cleanup.policy", "compact")
+	a.Rename = map[string]string{"a": "b"}
+	p.restore(p.lose("lost").Dir, a).says("compaction was turned on lately", "may be a whole copy")
+	p.has("b-1", "kept lost")
+}

@@ -27,6 +27,8 @@ type Fragment struct {
 	Config     map[string]string `json:"config"`
 	// Compacted is as in Entry. It is also set if that is unknown.
 	Compacted bool `json:"compacted,omitempty"`
+	// LateCompaction is set if the copy still waited for its first compaction. Then any record may be lost, so Lost has them all.
+	LateCompaction *layout.LateCompaction `json:"lateCompaction,omitempty"`
 	// Lost has the offsets that the cluster has lost, which may be none. They end where the log does. It is nil if they are unknown.
 	Lost *layout.OffsetRange `json:"lost"`
 }

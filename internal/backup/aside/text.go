@@ -11,6 +11,9 @@ import (
 // AnyCluster stands for a cluster in a command, if its address is unknown.
 const AnyCluster = "kafka://HOST:PORT"
 
+// OnlyUncompacted is said of a Fragment with a LateCompaction.
+const OnlyUncompacted = "only it has the records from before compaction was turned on, and an undo doesn't keep it longer"
+
 // String says in one line what the directory has, why, and for how long.
 func (e Entry) String() string {
 	what := e.Topic
@@ -21,7 +24,11 @@ func (e Entry) String() string {
 	if !e.Until.IsZero() {
 		until = "until " + e.Until.UTC().Format(time.RFC3339)
 	}
-	return fmt.Sprintf("%s (%s), kept %s in %s", what, e.Reason, until, usertext.ShellPath(location.Show(e.Dir)))
+	reason := string(e.Reason)
+	if e.Fragment != nil && e.Fragment.LateCompaction != nil {
+		reason = "an old copy: " + OnlyUncompacted
+	}
+	return fmt.Sprintf("%s (%s), kept %s in %s", what, reason, until, usertext.ShellPath(location.Show(e.Dir)))
 }
 
 // HasRestoreCommand reports whether the directory has records that are missing in a topic that still exists.
