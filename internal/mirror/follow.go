@@ -81,7 +81,7 @@ func (r *replica) append(a *cluster.Answer) error {
 	}
 	from := r.next()
 	inDoubt := r.mayLackTombstones() && fetched.HasGaps(from)
-	if inDoubt && r.followsKeys() {
+	if inDoubt && r.followsKeys() && !r.isRefilling() {
 		return r.startOver(a, r.log.EndOffset(), "the mirror was behind for longer than delete.retention.ms, and may have missed tombstones")
 	}
 	if inDoubt && r.isArchive() {
@@ -94,6 +94,9 @@ func (r *replica) append(a *cluster.Answer) error {
 	}
 	if err := r.makeWayFor(&fetched.Headers[0]); err != nil {
 		return err
+	}
+	if r.isEmpty() {
+		r.firstAppend = time.Now()
 	}
 	if r.isEmpty() || r.isRefilling() {
 		r.refilled = time.Now()
@@ -132,7 +135,7 @@ func (r *replica) makeWayFor(h *batch.Header) error {
 // mayLackTombstones reports whether the leader's cleaner has had the time to remove tombstones and transaction markers
 // that belong to copied records. Then deleted keys would stay in the copy, and transactions would never end.
 func (r *replica) mayLackTombstones() bool {
-	return !r.isEmpty() && !r.isRefilling() && time.Since(r.complete) > r.deleteRetention()
+	return !r.isEmpty() && min(time.Since(r.complete), time.Since(r.firstAppend)) > r.deleteRetention()
 }
 
 // followsKeys reports whether the log should have the same keys as the leader's compacted log. An archive may have more than

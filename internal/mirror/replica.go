@@ -48,6 +48,8 @@ type replica struct {
 	overtaking overtaking
 	// refilled is the time of the last append since the log was empty. It is zero once the log has caught up.
 	refilled time.Time
+	// firstAppend is when the log stopped being empty, if that was in this run.
+	firstAppend time.Time
 	progress
 	pace pace
 	// awaitedOffset is the highest offset that commits or states have waited for.

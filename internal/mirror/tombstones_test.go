@@ -101,3 +101,20 @@ func TestArchiveInBucketSaysThatItMayLackTombstones(t *testing.T) {
 		})
 	})
 }
+
+// TestSlowFirstCopyOfArchive: the cleaner may overtake a copy that has no break.
+func TestSlowFirstCopyOfArchive(t *testing.T) {
+	for retention, want := range map[string][]string{"1000": {"a-0"}, "60000": nil} {
+		simulate(t, func(w *world) {
+			w.keep = new(layout.KeepForever)
+			l := w.create("a", "cleanup.policy", "compact", "delete.retention.ms", retention)
+			w.must(w.once())
+			w.pass(day)
+			w.produce(l, "a=1 b=2 c=3 d=4 e=5 f=6 f=7")
+			l.clean()
+			w.opts.Rate = int64(len(l.batches[0].raw))
+			w.must(w.once())
+			w.checkDoubts(w.disk, dir, want...)
+		})
+	}
+}
