@@ -17,9 +17,15 @@ import (
 
 // OpenBest is like OpenStore, but also returns what a user should know about the choice of the replicas.
 func (m Medium) OpenBest(dirs []string, topics func(name string) bool) (_ *logstore.Store, warnings []string, _ error) {
-	if !m.areOfOneCluster(dirs) {
+	areBrokers := len(dirs) > 1 && !slices.ContainsFunc(dirs, m.isNoBrokerDisk)
+	if areBrokers {
+		if ids, _ := m.readProperties(dirs); len(ids) > 1 { // their leader epochs can't be compared
+			warnings = []string{"each partition comes from the first directory that has it, as they are of several clusters: " + usertext.Summary(ids)}
+		}
+	}
+	if !areBrokers || warnings != nil {
 		store, err := openReadOnly(m.Disk(), dirs, topics)
-		return store, nil, err
+		return store, warnings, err
 	}
 	needed := func(name string) bool { return topics == nil || name == layout.MetadataTopic || topics(name) }
 	var logs []*partition.Log
@@ -41,17 +47,9 @@ func openReadOnly(d disk.FS, dirs []string, topics func(name string) bool) (*log
 	return logstore.Open(dirs, logstore.Options{Disk: d, ReadOnly: true, MustExist: true, ByHand: true, Topics: topics})
 }
 
-// areOfOneCluster reports whether there are several disks of brokers, whose leader epochs can be compared.
-func (m Medium) areOfOneCluster(dirs []string) bool {
-	isOther := func(dir string) bool {
-		kind, _ := logdir.Identify(m.Disk(), dir) // the store reports the error
-		return kind != logdir.Foreign && kind != logdir.Empty
-	}
-	if len(dirs) < 2 || slices.ContainsFunc(dirs, isOther) {
-		return false
-	}
-	clusterIDs, _ := m.readProperties(dirs)
-	return len(clusterIDs) <= 1
+func (m Medium) isNoBrokerDisk(dir string) bool {
+	kind, _ := logdir.Identify(m.Disk(), dir) // the store reports the error
+	return kind != logdir.Foreign && kind != logdir.Empty
 }
 
 // bestReplicas is a file system that lists only the best replica of each partition. A store shows the first that it finds.

@@ -97,3 +97,10 @@ func TestBestReplicaChanges(t *testing.T) {
 	writeReplica(t, first, 4)
 	interrupted.refuses(first, attempt{}, "that this restore has begun with")
 }
+
+func TestDisksOfSeveralClusters(t *testing.T) {
+	t.Parallel()
+	other := newReplica(t, 2)
+	fixture.WriteFile(t, filepath.Join(other, layout.MetaPropertiesFile), []byte("version=1\ncluster.id=y\nnode.id=2\n"))
+	run(t, newReplica(t, 1), restore.Options{Backup: []string{other}}).says("several clusters: x")
+}
