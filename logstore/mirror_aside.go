@@ -80,8 +80,9 @@ func (m *Mirror) newAside(tp TopicPartition) string {
 }
 
 // DeleteExpired deletes what was set aside long enough ago. It leaves directories with a layout.DeletedRecordsFile to their
-// writer, because their records are from several times.
+// writer, because their records are from several times. It first applies a PendingKeep that has waited long enough.
 func (m *Mirror) DeleteExpired() error {
+	shortening := m.shortenKeep() // on a full disk, the deletions make room for the next attempt
 	m.expiring.Lock()
 	defer m.expiring.Unlock()
 	entries, err := m.s.opts.Disk.ListDirs(m.Dir())
@@ -91,7 +92,7 @@ func (m *Mirror) DeleteExpired() error {
 			err = errors.Join(err, layout.RemoveAll(m.s.opts.Disk, filepath.Join(m.Dir(), e.Name)))
 		}
 	}
-	return err
+	return errors.Join(shortening, err)
 }
 
 // hasExpired reports whether DeleteExpired deletes a directory.

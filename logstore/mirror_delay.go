@@ -37,7 +37,7 @@ func (m *Mirror) chooseKeep() {
 
 func (m *Mirror) delayStart() time.Time { return m.s.opts.Clock().UTC().Truncate(time.Millisecond) }
 
-// PendingKeep returns a shorter Keep that waits for ShortenKeep, and since when. ok is false if there is none.
+// PendingKeep returns a shorter Keep that waits for DeleteExpired, and since when. ok is false if there is none.
 func (m *Mirror) PendingKeep() (keep layout.Keep, since time.Time, ok bool) {
 	pending := m.pendingKeep.Load()
 	if pending == nil {
@@ -46,8 +46,8 @@ func (m *Mirror) PendingKeep() (keep layout.Keep, since time.Time, ok bool) {
 	return pending.Keep, pending.Since, true
 }
 
-// ShortenKeep durably applies the PendingKeep, if it has waited long enough. OpenMirror does that, too.
-func (m *Mirror) ShortenKeep() error {
+// shortenKeep durably applies the PendingKeep, if it has waited long enough. OpenMirror does that, too.
+func (m *Mirror) shortenKeep() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.isKeepDue() {

@@ -45,12 +45,9 @@ func keepText(keep layout.Keep) string {
 	return keep.String()
 }
 
-// applyDue applies the changes that have waited long enough. confirmed has the topics whose settings were just read: the
+// applyDue starts the compactions that have waited long enough. confirmed has the topics whose settings were just read: the
 // change of another one may have been undone.
 func (d *describer) applyDue(confirmed []string) error {
-	if err := d.gate.pass(d.store.ShortenKeep); err != nil {
-		return err
-	}
 	due := slices.DeleteFunc(slices.Clone(confirmed), func(name string) bool { return !d.isCompactionDue(name) })
 	if len(due) == 0 {
 		return nil
@@ -95,6 +92,7 @@ func (d *describer) warnOfPending() {
 			message = "--keep is shorter: the mirror will delete older records after the time of --set-aside"
 			hurry = "--keep " + c.To + " --keep-now"
 		}
-		d.opts.Log.Warn(message, slog.String("cause", c.String()), slog.String("undo", c.Undo()), slog.String("hurry", "run the mirror once with "+hurry))
+		effect, undo := status.Explain(c)
+		d.opts.Log.Warn(message, slog.String("cause", effect), slog.String("undo", undo), slog.String("hurry", "run the mirror once with "+hurry))
 	}
 }

@@ -25,24 +25,18 @@ type Change struct {
 	Due time.Time `json:"due"`
 }
 
-// String says what will happen, and when.
-func (c Change) String() string {
+// Explain says what will happen and when, and how to keep the records.
+func Explain(c Change) (effect, undo string) {
 	due := c.Due.UTC().Format(time.RFC3339)
 	if c.Setting == KeepSetting {
-		return fmt.Sprintf("--keep %s replaces %s at %s, also for the -stray directories", c.To, c.From, due)
+		effect = fmt.Sprintf("--keep %s replaces %s at %s, also for the -stray directories", c.To, c.From, due)
+		return effect, "run the mirror with --keep " + c.From
 	}
-	return fmt.Sprintf("%s=%s applies to the copy of %s at %s", c.Setting, c.To, c.Topic, due)
-}
-
-// Undo says how to keep the records.
-func (c Change) Undo() string {
-	switch {
-	case c.Setting == KeepSetting:
-		return "run the mirror with --keep " + c.From
-	case c.From == "":
-		return "make cleanup.policy empty again in the cluster"
+	effect = fmt.Sprintf("%s=%s applies to the copy of %s at %s", c.Setting, c.To, c.Topic, due)
+	if c.From == "" {
+		return effect, "make cleanup.policy empty again in the cluster"
 	}
-	return "set cleanup.policy=" + c.From + " again in the cluster"
+	return effect, "set cleanup.policy=" + c.From + " again in the cluster"
 }
 
 // Summarize joins the changes of topics that differ only in their times, because a default of the brokers changes thousands.

@@ -70,7 +70,8 @@ func (b *examined) reportStatus(v *Verdict) {
 		v.incomplete("", "status", "%s", problem)
 	}
 	for _, c := range status.Summarize(s.Pending) {
-		v.note("the mirror will remove records: %s; to undo that, %s", c, c.Undo())
+		effect, undo := status.Explain(c)
+		v.note("the mirror will remove records: %s; to undo that, %s", effect, undo)
 	}
 	if s.AllowsMissingSettings {
 		v.noteNames("the mirror was told to do without the settings of %s", slices.Collect(maps.Keys(s.UnsavedSettings)))
