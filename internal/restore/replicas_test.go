@@ -104,3 +104,18 @@ func TestDisksOfSeveralClusters(t *testing.T) {
 	fixture.WriteFile(t, filepath.Join(other, layout.MetaPropertiesFile), []byte("version=1\ncluster.id=y\nnode.id=2\n"))
 	run(t, newReplica(t, 1), restore.Options{Backup: []string{other}}).says("several clusters: x")
 }
+
+func TestBestReplicaIntoExisting(t *testing.T) {
+	t.Parallel()
+	opts := stoppedBroker(t, "retention.ms=-1", "retention.bytes=-1")
+	for _, dir := range []string{newReplica(t, 1, 1, 1), newReplica(t, 1, 2)} {
+		fixture.MkdirAll(t, filepath.Join(dir, "p-1"))
+		fixture.WriteFile(t, filepath.Join(dir, "p-1", layout.SegmentFile(0, layout.SuffixLog)), nil)
+		opts.Backup = append(opts.Backup, dir)
+	}
+	opts.Rename = map[string]string{"p": "a"}
+	opts.Topics.Include = nil
+	if got := values(t, run(t, newReplica(t, 1), opts).open(), "a-0"); got != "1 2" {
+		t.Errorf("got %s", got)
+	}
+}
