@@ -37,8 +37,7 @@ func (m Medium) ReadMirror(dir string) *Mirror {
 	mirror := &Mirror{Dir: dir}
 	mirror.File, mirror.FileErr = m.readMirrorFile(dir)
 	mirror.Status, mirror.StatusErr = status.Read(m.Disk(), dir)
-	info, _ := m.Disk().Stat(filepath.Join(dir, layout.ClusterFile)) // readDescription reports the error
-	mirror.Described = info.ModTime
+	mirror.Described = m.described(dir)
 	mirror.Description, mirror.DescriptionErr = m.readDescription(dir)
 	return mirror
 }
@@ -68,4 +67,10 @@ func (m Medium) readDescription(dir string) (d Description, _ error) {
 		return Description{}, err
 	}
 	return d, nil
+}
+
+// described returns Mirror.Described, or the zero time.
+func (m Medium) described(dir string) time.Time {
+	info, _ := m.Disk().Stat(filepath.Join(dir, layout.ClusterFile)) // readDescription reports the error
+	return info.ModTime
 }

@@ -15,6 +15,8 @@ type Wait struct {
 	// OnlyRecords is content with the records of the partitions that are being copied. Otherwise the groups and the
 	// settings must be saved, too.
 	OnlyRecords bool
+	// NewSettings also waits until the mirror has read the settings and ACLs again, which it does about every 15 seconds.
+	NewSettings bool
 	// MostLag, unless it is 0, gives up on a mirror that is further behind. UnlessProblems gives up on one that has problems.
 	MostLag        time.Duration
 	UnlessProblems bool
@@ -36,7 +38,7 @@ func (m Medium) AwaitMirror(ctx context.Context, dir string, w Wait) (last *stat
 		switch {
 		case s == nil || !s.Running:
 			return s, false, nil
-		case w.isReached(s):
+		case w.isReached(s) && (!w.NewSettings || m.described(dir).After(w.Until)):
 			return s, true, nil
 		case w.isHopeless(s) || time.Since(w.Until) >= timeout:
 			return s, false, nil

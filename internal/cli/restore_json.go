@@ -57,9 +57,9 @@ type restoreSummary struct {
 	OffsetsFile     string    `json:"offsetsFile,omitempty"`
 	GroupsScript    string    `json:"groupsScript,omitempty"`
 	RetentionScript string    `json:"retentionScript,omitempty"`
-	// Checklist is for a running cluster. Exact is set if --final has succeeded without a warning.
+	// Checklist is for a running cluster. Exact is for --final, and says whether it has succeeded without a warning.
 	Checklist checklist.List `json:"checklist,omitempty"`
-	Exact     bool           `json:"exact,omitempty"`
+	Exact     *bool          `json:"exact,omitempty"`
 }
 
 func newRestoreSummary(r *restore.Report, until *int64, dryRun bool) restoreSummary {
@@ -98,7 +98,9 @@ func printReplayedJSON(c *cli.Context, r *restore.RunningReport, journal *replay
 	summary.GroupsScript = r.GroupsFile
 	summary.RetentionScript = r.RetentionFile
 	summary.Checklist = list
-	summary.Exact = isExact
+	if c.Bool("final") {
+		summary.Exact = &isExact
+	}
 	return printJSONLines(c, append(lines, summary))
 }
 

@@ -93,6 +93,6 @@ func (d *describer) warnOfPending() {
 			hurry = "--keep " + c.To + " --keep-now"
 		}
 		effect, undo := status.Explain(c)
-		d.opts.Log.Warn(message, slog.String("cause", effect), slog.String("undo", undo), slog.String("hurry", "run the mirror once with "+hurry))
+		d.opts.Log.Warn(message, slog.String("cause", effect), slog.String("undo", undo), slog.String("hurry", "restart the mirror with "+hurry))
 	}
 }

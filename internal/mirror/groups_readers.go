@@ -10,7 +10,7 @@ import (
 	"klogfs/internal/kafka/cluster"
 )
 
-// A poll also finds out who reads the copied topics, because a move must not end while somebody does. The result is a part of
+// A poll also finds out which groups read the copied topics, because a move must not end while they do. The result is a part of
 // the status, so it needs no writes of its own, and an earlier release that continues the mirror drops it. No error in this
 // file keeps the mirror from catching up.
 

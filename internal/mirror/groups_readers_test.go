@@ -16,7 +16,7 @@ func (w *world) checkReaders(want string) {
 	}
 }
 
-// A poll saves who reads the copied topics, and what it can't know. It describes no empty group, and repeats no denied request.
+// A poll saves which groups read the copied topics, and what it can't know. It describes no empty group, and repeats no denied request.
 func TestPollFindsReaders(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.create("a")

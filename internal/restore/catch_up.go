@@ -90,7 +90,7 @@ func (r *round) openNewest(ctx context.Context) (err error) {
 // awaitNewMirror sets mirror. If a mirror runs, and isn't far behind, it waits until that has what the cluster had when the round
 // began.
 func (r *round) awaitNewMirror(ctx context.Context) (err error) {
-	wait := backup.Wait{Until: r.begun, MostLag: 30 * time.Second, UnlessProblems: true, Waiting: r.showWaiting}
+	wait := backup.Wait{Until: r.begun, NewSettings: r.opts.Final, MostLag: 30 * time.Second, UnlessProblems: true, Waiting: r.showWaiting}
 	if r.opts.Interim { // the next round waits
 		wait.Until = time.Time{}
 	}

@@ -142,7 +142,7 @@ func (t *taken) changesIn(ctx context.Context, b *input) (changes []string, _ er
 		}
 	}
 	if len(growing) > 0 {
-		changes = append(changes, "the backup still gets records in "+usertext.Summary(growing))
+		changes = append(changes, "the backup still gets records in "+usertext.Summary(growing)+": stop the producers, or add --exclude")
 	}
 	committing, err := t.committersIn(ctx, b)
 	if len(committing) > 0 {

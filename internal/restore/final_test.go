@@ -2,6 +2,7 @@ package restore_test
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,7 +50,7 @@ func TestFinalWatchesMirror(t *testing.T) {
 		move := s.restore(b.dir, catchingUp).Move
 		b.setUpToDate(running, time.Now().Add(30*time.Second))
 		change(b)
-		if got := doubtsOf(t, move); got != want {
+		if got := doubtsOf(t, move); strings.TrimSuffix(got, ": stop the producers, or add --exclude") != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -122,10 +123,15 @@ func TestSinceNamesGroupsThatSkip(t *testing.T) {
 // Settings that change in the quiet time are no longer called the same, but don't fail the move.
 func TestFinalSeesChangedSettings(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct{ retention, cluster, want string }{
-		{"-1", "", "same the settings of 1 topic, as of 20"},
-		{"99999999", "", "have just changed"},
-		{"-1", `,"acls":[{"principal":"User:u"}]`, "have just changed"},
+	for _, test := range []struct {
+		retention, cluster string
+		age                time.Duration // of the mirror's settings
+		want               string
+	}{
+		{"-1", "", -time.Minute, "same the settings of 1 topic"},
+		{"-1", "", time.Minute, "have just changed"},
+		{"99999999", "", -time.Minute, "have just changed"},
+		{"-1", `,"acls":[{"principal":"User:u"}]`, -time.Minute, "have just changed"},
 	} {
 		b, s := moved(t, map[string]string{"retention.ms": "-1"})
 		asMirror(t, b.dir, "")
@@ -133,6 +139,7 @@ func TestFinalSeesChangedSettings(t *testing.T) {
 		o := s.restore(b.dir, catchingUp)
 		b.must(b.AlterTopic("a", map[string]string{"retention.ms": test.retention}))
 		asMirror(t, b.dir, test.cluster)
+		b.must(os.Chtimes(filepath.Join(b.dir, layout.ClusterFile), time.Time{}, time.Now().Add(-test.age)))
 		b.setUpToDate(`"running":true`, time.Now().Add(30*time.Second))
 		if got := doubtsOf(t, o.Move); got != "" {
 			t.Errorf("got %q", got)

@@ -43,7 +43,7 @@ func (r *restore) noteMovedGroup(group string, commits []*commit) {
 	}
 	if late.Records > 0 {
 		r.note(late.Item(checklist.GroupSkips, group, "group %s may skip %s, because its offsets are newer than --until, "+
-			"and the backup has no older ones: move it back with klogfs groups --reset-offsets --since TIME"))
+			"and the backup has no older ones: to be safe, reset its offsets with --to-earliest of klogfs groups, and it repeats records instead"))
 	}
 	if below.Records > 0 {
 		r.note(below.Item(checklist.GroupSkips, group, "group %s skips %s, which it hadn't read at --until, and which the backup no longer has: "+

@@ -38,9 +38,9 @@ func (b *input) holdLateCompaction() {
 	}
 	for _, own := range slices.Sorted(maps.Keys(held)) {
 		warnOf(b.warn, held[own], "compaction was turned on lately for %s, and would remove records that the mirror has kept, "+
-			"so a new topic gets a "+lagKey+" of 100 years, which an existing one needs, too: "+
+			"so it gets a "+lagKey+" of 100 years, unless the target already has the topic: "+
 			"if that was a mistake, set cleanup.policy=delete with retention.ms=-1; otherwise set "+own)
 	}
 	warnOf(b.warn, exposed, "compaction was turned on for %s after the mirror began, and will remove replaced records that the mirror has kept: "+
-		"if that was a mistake, undo it in the old cluster, run the mirror, and restore again")
+		"if that was a mistake, undo it in the old cluster, run the mirror, delete the target's topic, and restore again")
 }

@@ -14,7 +14,7 @@ import (
 	"klogfs/logstore/layout"
 )
 
-// readers says who reads the restored topics in the old cluster.
+// readers says which groups read the restored topics in the old cluster.
 type readers struct {
 	// active and shares are MoveReport.Active and MoveReport.ShareGroups.
 	active, shares []string

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"time"
 
 	"klogfs/internal/restore/checklist"
 	"klogfs/internal/restore/replay"
@@ -37,8 +36,8 @@ func (m *MoveReport) recheck(ctx context.Context, b *input) (changes []string, _
 	return changes, err
 }
 
-// recheckSettings withdraws what the list calls the same if a later state of the backup has other settings. Otherwise it adds when
-// a mirror has read them, which it does only now and then.
+// recheckSettings withdraws what the list calls the same if a later state of the backup has other settings,
+// or if a mirror has read them only before the command began.
 func (r *round) recheckSettings(later *input, list *checklist.List) {
 	unchanged := !slices.ContainsFunc(r.parts, func(p *part) bool {
 		t := later.topics[p.Topic]
@@ -49,15 +48,11 @@ func (r *round) recheckSettings(later *input, list *checklist.List) {
 	}
 	if m := later.mirrorFiles; m != nil && r.mirrorFiles != nil {
 		unchanged = unchanged && reflect.DeepEqual(r.mirrorFiles.Description.Settings, m.Description.Settings)
-		for i, item := range *list {
-			if isClaim(item) {
-				(*list)[i].Text += ", as of " + m.Described.Format(time.RFC3339)
-			}
-		}
+		unchanged = unchanged && m.Described.After(r.begun)
 	}
 	if !unchanged {
 		*list = slices.DeleteFunc(*list, isClaim)
-		const text = "topics, settings or ACLs have just changed in the old cluster: run the command again to compare them"
+		const text = "topics, settings or ACLs may have just changed in the old cluster: run the command again to compare them"
 		list.Add(checklist.Item{Kind: checklist.Unseen, Subject: "settings", Text: text})
 	}
 }

@@ -1,6 +1,6 @@
 package status
 
-// Readers says who reads the copied topics. It is from a poll of the groups, which isn't older than Summary.UpToDate.
+// Readers says which groups read the copied topics. It is from a poll of the groups, which isn't older than Summary.UpToDate.
 type Readers struct {
 	// Groups has the groups that have members or may have some, and the share groups.
 	Groups []Group `json:"groups,omitempty"`

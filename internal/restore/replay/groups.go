@@ -22,7 +22,7 @@ func (reason leftAlone) Error() string { return string(reason) }
 
 const (
 	errMembers   leftAlone = "it has members"
-	errUnread    leftAlone = "it would skip records that the topic had before"
+	errUnread    leftAlone = "it would skip records that the topic had before; as it is, it reads those and all the restored ones"
 	errOwn       leftAlone = "it has committed other offsets in the target"
 	errReordered leftAlone = "it is amid records that have another order in the target, and would read some twice"
 	errRetained  leftAlone = "the target has already deleted records that it hasn't read"

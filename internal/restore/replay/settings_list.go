@@ -222,7 +222,7 @@ func (r *replay) addFindings(all findings) {
 	}
 	same := namesOf(filter(r.topics, func(t *topic) bool { return !named[t.Name] }))
 	if len(same) > 0 {
-		text := "the settings of " + usertext.Count(len(same), "topic", "topics")
+		text := "the settings of " + usertext.Count(len(same), "topic", "topics") + ", or defaults that keep more"
 		r.report.Checklist.Add(checklist.Item{Kind: checklist.Same, Subject: settingsSubject, Names: same, Text: text})
 	}
 }
