@@ -21,8 +21,6 @@ type Mirror struct {
 	// Description is empty if there is a DescriptionErr.
 	Description    Description
 	DescriptionErr error
-	// Described is when Description was written.
-	Described time.Time
 }
 
 // MirrorFile is the content of layout.MirrorFile.
@@ -37,7 +35,6 @@ func (m Medium) ReadMirror(dir string) *Mirror {
 	mirror := &Mirror{Dir: dir}
 	mirror.File, mirror.FileErr = m.readMirrorFile(dir)
 	mirror.Status, mirror.StatusErr = status.Read(m.Disk(), dir)
-	mirror.Described = m.described(dir)
 	mirror.Description, mirror.DescriptionErr = m.readDescription(dir)
 	return mirror
 }
@@ -67,10 +64,4 @@ func (m Medium) readDescription(dir string) (d Description, _ error) {
 		return Description{}, err
 	}
 	return d, nil
-}
-
-// described returns Mirror.Described, or the zero time.
-func (m Medium) described(dir string) time.Time {
-	info, _ := m.Disk().Stat(filepath.Join(dir, layout.ClusterFile)) // readDescription reports the error
-	return info.ModTime
 }

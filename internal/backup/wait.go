@@ -38,7 +38,7 @@ func (m Medium) AwaitMirror(ctx context.Context, dir string, w Wait) (last *stat
 		switch {
 		case s == nil || !s.Running:
 			return s, false, nil
-		case w.isReached(s) && (!w.NewSettings || m.described(dir).After(w.Until)):
+		case w.isReached(s):
 			return s, true, nil
 		case w.isHopeless(s) || time.Since(w.Until) >= timeout:
 			return s, false, nil
@@ -60,7 +60,8 @@ func (w *Wait) isReached(s *status.Status) bool {
 	if w.OnlyRecords {
 		return RecordsUpTo(s).After(w.Until)
 	}
-	return !s.UpToDate.Before(w.Until)
+	awaitsSettings := w.NewSettings && !s.SettingsRead.IsZero() && s.SettingsRead.Before(w.Until)
+	return !s.UpToDate.Before(w.Until) && !awaitsSettings
 }
 
 func (w *Wait) isHopeless(s *status.Status) bool {

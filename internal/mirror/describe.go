@@ -88,6 +88,7 @@ func (d *describer) noteTried(ctx context.Context) {
 
 func (d *describer) update(ctx context.Context) error {
 	defer d.noteTried(ctx)
+	begun := time.Now().Truncate(time.Millisecond)
 	next := backup.Description{
 		ClusterID: d.cluster.ID(),
 		Settings:  d.last.Settings,
@@ -111,6 +112,9 @@ func (d *describer) update(ctx context.Context) error {
 		next.Outdated[name] = cause.Error()
 	}
 	saving := d.save(next, unsaved) // before the compaction, which can take long
+	if err == nil && saving == nil {
+		d.settingsRead.Store(&begun)
+	}
 	confirmed := append(slices.Sorted(maps.Keys(settings)), layout.GroupsTopic, layout.TransactionsTopic)
 	if err == nil {
 		err = d.applyDue(confirmed)

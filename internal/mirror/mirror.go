@@ -113,6 +113,8 @@ type Mirror struct {
 	// steps grows with all progress, and pacing is set whenever Options.Rate or a quota holds it up.
 	steps  atomic.Int64
 	pacing atomic.Bool
+	// settingsRead is nil, or status.Status.SettingsRead.
+	settingsRead atomic.Pointer[time.Time]
 	// described is set once a run has tried to write layout.ClusterFile, which a restore needs.
 	described atomic.Bool
 }

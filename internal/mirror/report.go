@@ -224,6 +224,9 @@ func (m *Mirror) logsStatus() *status.Status {
 	s := &status.Status{Summary: m.summary(partitions), Partitions: partitions, UnsavedSettings: map[string]string{}}
 	s.Readers = m.poller.current().readers // after the summary, so that both are at least as new as its time
 	s.LogStarts = m.leaderStarts()
+	if read := m.settingsRead.Load(); read != nil {
+		s.SettingsRead = *read
+	}
 	for name, reason := range m.unsavedTopics() {
 		s.UnsavedSettings[name] = reason.Error()
 	}

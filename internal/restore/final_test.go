@@ -2,7 +2,6 @@ package restore_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -129,7 +128,7 @@ func TestFinalSeesChangedSettings(t *testing.T) {
 		want               string
 	}{
 		{"-1", "", -time.Minute, "same the settings of 1 topic"},
-		{"-1", "", time.Minute, "have just changed"},
+		{"-1", "", time.Minute, "hasn't read them"},
 		{"99999999", "", -time.Minute, "have just changed"},
 		{"-1", `,"acls":[{"principal":"User:u"}]`, -time.Minute, "have just changed"},
 	} {
@@ -139,8 +138,8 @@ func TestFinalSeesChangedSettings(t *testing.T) {
 		o := s.restore(b.dir, catchingUp)
 		b.must(b.AlterTopic("a", map[string]string{"retention.ms": test.retention}))
 		asMirror(t, b.dir, test.cluster)
-		b.must(os.Chtimes(filepath.Join(b.dir, layout.ClusterFile), time.Time{}, time.Now().Add(-test.age)))
-		b.setUpToDate(`"running":true`, time.Now().Add(30*time.Second))
+		read := time.Now().Add(-test.age).Format(time.RFC3339)
+		b.setUpToDate(`"running":true,"settingsRead":"`+read+`"`, time.Now().Add(30*time.Second))
 		if got := doubtsOf(t, o.Move); got != "" {
 			t.Errorf("got %q", got)
 		}

@@ -35,10 +35,10 @@ func (r *restore) noteMovedGroup(group string, commits []*commit) {
 		switch {
 		case isInternal(p.Topic), r.running && p.selection == nil:
 		case c.late && r.Until != nil:
-			late.Add(p.TopicPartition.String(), c.Offset-p.log.Start)
+			late.Add(p.String(), c.Offset-p.log.Start)
 		default:
-			below.Add(p.TopicPartition.String(), c.Offset-c.original)
-			ahead.Add(p.TopicPartition.String(), c.original-c.Offset)
+			below.Add(p.String(), c.Offset-c.original)
+			ahead.Add(p.String(), c.original-c.Offset)
 		}
 	}
 	if late.Records > 0 {

@@ -46,13 +46,16 @@ func (r *round) recheckSettings(later *input, list *checklist.List) {
 	isClaim := func(i checklist.Item) bool {
 		return i.Kind == checklist.Same && (i.Subject == "settings" || i.Subject == "access")
 	}
+	text := "topics, settings or ACLs have just changed in the old cluster: run the command again to compare them"
 	if m := later.mirrorFiles; m != nil && r.mirrorFiles != nil {
 		unchanged = unchanged && reflect.DeepEqual(r.mirrorFiles.Description.Settings, m.Description.Settings)
-		unchanged = unchanged && m.Described.After(r.begun)
+		if m.Status == nil || m.Status.SettingsRead.Before(r.begun) {
+			unchanged = false
+			text = "the newest settings and ACLs: the mirror is from an earlier release, or hasn't read them since this command began"
+		}
 	}
 	if !unchanged {
 		*list = slices.DeleteFunc(*list, isClaim)
-		const text = "topics, settings or ACLs may have just changed in the old cluster: run the command again to compare them"
 		list.Add(checklist.Item{Kind: checklist.Unseen, Subject: "settings", Text: text})
 	}
 }

@@ -18,6 +18,8 @@ type Status struct {
 	// UnsavedSettings has the reasons why the settings of topics are missing or outdated, by topic. They are Problems,
 	// unless AllowsMissingSettings is set.
 	UnsavedSettings map[string]string `json:"unsavedSettings,omitempty"`
+	// SettingsRead is a time before this run last read and saved the settings and ACLs. Earlier releases don't write it.
+	SettingsRead time.Time `json:"settingsRead,omitzero"`
 	// GroupsMayBeAhead is set in a state of a bucket that hasn't waited for the records of some commits. It is a problem, too.
 	GroupsMayBeAhead bool `json:"groupsMayBeAhead,omitempty"`
 	// Readers is nil unless the mirror has polled the groups. Earlier releases don't write it.
