@@ -348,7 +348,7 @@ func (r *restored) checkEarly(lost *lostCluster) {
 			}
 		}
 	}
-	checkContains(t, "the messages", r.stderr, "has no older ones: classic, exactly-once\n")
+	checkContains(t, "the messages", r.stderr, "group classic may skip up to", "group exactly-once may skip up to")
 	if got := r.commits("classic")["jobs-0"]; got != 100 {
 		t.Errorf("a group that had read on is at %d, want the end, 100", got)
 	}

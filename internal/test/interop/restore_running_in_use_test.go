@@ -66,7 +66,7 @@ func (r *brokerRestore) appendsBesideProducer() {
 		})
 	})
 	p.end(syscall.SIGKILL)
-	checkContains(t, "the messages", r.run(0, "busy", "--append"), "going on with the restore", "other producers wrote to busy-")
+	checkContains(t, "the messages", r.run(0, "busy", "--append"), "going on with the restore", "other producers wrote to busy during")
 	if stop(); producer.Wait() != nil {
 		t.Fatal(producer.Wait())
 	}
