@@ -37,7 +37,7 @@ func (m *Mirror) chooseKeep() {
 
 func (m *Mirror) delayStart() time.Time { return m.s.opts.Clock().UTC().Truncate(time.Millisecond) }
 
-// PendingKeep returns a shorter Keep that waits for DeleteExpired, and the time at which it was given. ok is false if there is none.
+// PendingKeep returns a shorter Keep that waits for DeleteExpired, and the time at which it was given. ok is false if no change waits.
 func (m *Mirror) PendingKeep() (keep layout.Keep, since time.Time, ok bool) {
 	pending := m.pendingKeep.Load()
 	if pending == nil {

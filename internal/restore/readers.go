@@ -84,7 +84,8 @@ func (r *round) restoresTopic(oldName string) bool {
 	return r.byOldName[oldName] != nil && !isInternal(oldName)
 }
 
-// whyLogLacksReaders returns "" if the backup has the old cluster's __consumer_offsets, or shows that there is none.
+// whyLogLacksReaders says why the backup can't show members. It returns "" if the backup has __consumer_offsets, or the old cluster
+// is known to lack that topic.
 func (r *round) whyLogLacksReaders() string {
 	stored := r.contents.Topics[layout.GroupsTopic]
 	switch {
