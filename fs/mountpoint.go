@@ -187,7 +187,7 @@ func isDead(point string) bool {
 // checkNesting returns an error for a mount inside a log directory or around one. klogfs would
 // wait for itself.
 func checkNesting(point string, logDirs []string) error {
-	for _, dir := range logDirs {
+	for _, dir := range location.ShowAll(logDirs) {
 		if location.IsBucket(dir) {
 			continue
 		}

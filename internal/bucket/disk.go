@@ -57,6 +57,11 @@ func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
 	return history.Verify(ctx, d.store, d.blocks, d.State())
 }
 
+// NewerObjects is history.NewerObjects for the state that the disk shows.
+func (d *Disk) NewerObjects(ctx context.Context) (warning string, _ error) {
+	return history.NewerObjects(ctx, d.store, d.State().Number)
+}
+
 // Close ends all requests. Reads that wait for one fail.
 func (d *Disk) Close() error {
 	d.cancel()

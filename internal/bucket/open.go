@@ -12,6 +12,7 @@
 //     pauses the writes.
 //   - blocks downloads, verifies and caches the content of a state.
 //   - history finds, checks, locks and deletes states. format encodes them, and s3 talks to the server.
+//   - directory reads a copy of the objects from a disk.
 //   - strict remembers failed reads, so that check and restore never mistake an outage for damage.
 package bucket
 
@@ -29,6 +30,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/space"
 	"klogfs/internal/bucket/blocks"
+	"klogfs/internal/bucket/directory"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
 	"klogfs/internal/bucket/objects"
@@ -73,6 +75,12 @@ func Open(ctx context.Context, address string, opts Options) (*Disk, error) {
 }
 
 func openAddress(ctx context.Context, address string, opts Options) (*Disk, error) {
+	if dir, isCopy := location.OnMachine(address); isCopy {
+		if !location.IsCopy(dir) {
+			return nil, fmt.Errorf("%s has no copy of a bucket's objects: check the path", dir)
+		}
+		return OpenStore(ctx, directory.Store(filepath.Clean(dir)), opts)
+	}
 	store, err := s3.Open(ctx, address, opts.Log)
 	if err != nil {
 		return nil, err
@@ -92,7 +100,7 @@ func (d *Disk) enter(name string) (*Disk, error) {
 
 // OpenStore is like Open, for the backup in a store.
 func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, error) {
-	root, err := location.Abs(store.Name())
+	root, err := location.Abs(location.Address(store.Name()))
 	if err != nil {
 		return nil, err
 	}

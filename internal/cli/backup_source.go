@@ -40,6 +40,7 @@ type backupSource struct {
 
 // newBackupSource parses bucketFlags. cacheBytes is the default of --cache-size.
 func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSource, error) {
+	dirs = location.Addresses(dirs)
 	s := &backupSource{dirs: dirs}
 	isBucket, err := isBucketArg(c, dirs)
 	if err != nil || !isBucket {
@@ -86,7 +87,8 @@ func (s *backupSource) open(ctx context.Context, c *cli.Context) (*backupSource,
 		if err != nil {
 			return nil, hintKey(c, err)
 		}
-		return bucketState{Disk: d, isPast: !s.options.AsOf.IsZero()}, nil
+		_, isCopy := location.OnMachine(s.dirs[0])
+		return bucketState{Disk: d, isPast: isCopy || !s.options.AsOf.IsZero()}, nil
 	})
 	if err != nil {
 		return nil, err

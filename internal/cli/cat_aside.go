@@ -56,7 +56,7 @@ func pointToDeletedTopic(c *cli.Context, s source.Source, err error) {
 // access, and klogfs check reports the rest.
 func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
 	info := s.Info()
-	if _, isMount := s.(*mounted.Mount); isMount && slices.ContainsFunc(info.LogDirs, location.IsBucket) {
+	if _, isMount := s.(*mounted.Mount); isMount && slices.ContainsFunc(location.Addresses(info.LogDirs), location.IsBucket) {
 		list, err := os.ReadFile(filepath.Join(info.Name, tree.SetAsideFile))
 		if err != nil || json.Unmarshal(list, &entries) != nil {
 			return nil

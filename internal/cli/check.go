@@ -80,6 +80,9 @@ func checkBackup(ctx context.Context, c *cli.Context, unopened *backupSource, op
 		return err
 	}
 	defer from.close()
+	if err := from.warnOfNewerObjects(ctx, c); err != nil {
+		return err
+	}
 	if err := from.RequireLogDirs(from.dirs); err != nil {
 		return hint(cmp.Or(from.Failure(), err))
 	}

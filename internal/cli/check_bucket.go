@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/urfave/cli/v2"
+
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/strict"
 	"klogfs/logstore/check"
@@ -26,6 +28,18 @@ func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Find
 		report(f)
 	}
 	return s.reportIfDamage(err, report)
+}
+
+// warnOfNewerObjects warns if the backup once had later states. That doesn't matter for an earlier time.
+func (s *backupSource) warnOfNewerObjects(ctx context.Context, c *cli.Context) error {
+	if !s.IsBucket() || !s.options.AsOf.IsZero() {
+		return nil
+	}
+	warning, err := s.Bucket().State().(bucketState).NewerObjects(ctx)
+	if warning != "" {
+		warn(c, "%s", warning)
+	}
+	return err
 }
 
 // reportDamagedFiles reports the files that couldn't be read because of their objects.

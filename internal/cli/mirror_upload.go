@@ -21,6 +21,9 @@ func uploadAction(c *cli.Context) error {
 	if dir == "" || location.IsBucket(dir) || strings.Contains(dir, "://") {
 		return usage("mirror needs kafka://HOST:PORT or a DIR before %s", bucketForm)
 	}
+	if location.IsCopy(dir) {
+		return usage("%s is a copy of a bucket's objects: upload it with a tool such as rclone or aws s3 sync", dir)
+	}
 	opts, _, err := mirrorOptions(c)
 	if err := cmp.Or(refuseClusterFlags(c), err, checkNotMounts([]string{dir})); err != nil {
 		return err

@@ -27,7 +27,7 @@ import (
 
 // parseMountSource returns the log directories, the cluster or the bucket of the first argument.
 func parseMountSource(c *cli.Context) (open.Address, error) {
-	name := c.Args().First()
+	name := location.Address(c.Args().First())
 	if open.IsCluster(c.Args().Get(1)) {
 		return open.Address{}, usage("the cluster must come first: klogfs mount kafka://HOST:PORT MOUNTPOINT")
 	}
@@ -35,7 +35,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 		return open.Address{}, usage("the bucket must come first: klogfs mount %s MOUNTPOINT", bucketForm)
 	}
 	if location.IsBucket(name) {
-		return open.Address{Bucket: location.Show(name)}, cmp.Or(
+		return open.Address{Bucket: name}, cmp.Or(
 			refuseFlags(c, "is for log directories, not for a bucket", "adopt", "warm", "warm-recent", "warm-rate"),
 			refuseFlags(c, "is for a cluster, not for a bucket", append(loginFlagNames(), "timeout", "write-behind")...))
 	}

@@ -73,6 +73,9 @@ func restoreAction(c *cli.Context) error {
 		return restoreError(err)
 	}
 	defer from.close()
+	if err := from.warnOfNewerObjects(ctx, c); err != nil {
+		return restoreError(err)
+	}
 	opts.Backup = from.dirs
 	opts.Medium = from.Medium
 	opts.CacheBytes = from.cacheBytes()

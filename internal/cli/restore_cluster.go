@@ -188,7 +188,7 @@ func restoreStateDir(c *cli.Context, backup []string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: give another --state-dir", err)
 	}
-	if slices.ContainsFunc(backup, func(backup string) bool { return disk.Within(real, backup) }) {
+	if slices.ContainsFunc(backup, func(backup string) bool { return disk.Within(real, location.Show(backup)) }) {
 		return "", usage("%s is within the backup, which is never written to: give another --state-dir", usertext.ShellPath(dir))
 	}
 	return real, nil

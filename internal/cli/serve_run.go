@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/daemon"
 	"klogfs/internal/serve"
 	"klogfs/internal/source"
@@ -40,6 +41,7 @@ func newServing(c *cli.Context) (*serving, error) {
 	if err != nil {
 		return nil, err
 	}
+	dirs = location.Addresses(dirs)
 	s := &serving{c: c, dirs: dirs, store: logstore.Options{ReadOnly: c.Bool("read-only")}}
 	if err := applyTemporary(c); err != nil {
 		return nil, err

@@ -131,7 +131,7 @@ func checkStateDir(stateDir string, dirs []string) error {
 	}
 	around := logdir.Around(path)
 	for _, dir := range dirs {
-		if resolved, err := disk.Resolve(dir); err == nil && disk.Within(path, resolved) { // opening it reports the error
+		if resolved, err := disk.Resolve(location.Show(dir)); err == nil && disk.Within(path, resolved) { // opening it reports the error
 			around = dir
 		}
 	}

@@ -46,11 +46,11 @@ func flaggedSources(value func(flag string) string) (all []open.Address) {
 	if server != "" && !open.IsCluster(server) {
 		server = cluster.Scheme + server
 	}
-	for _, from := range []open.Address{{Cluster: server}, {Mount: value("mount")}, {LogDirs: open.SplitDirs(value("log-dirs"))}} {
+	for _, from := range []open.Address{{Cluster: server}, {Mount: value("mount")}, open.OfDirs(open.SplitDirs(value("log-dirs")))} {
 		if name := from.String(); open.IsCluster(name) {
 			all = append(all, open.Address{Cluster: name})
 		} else if location.IsBucket(name) {
-			all = append(all, open.Address{Bucket: location.Show(name)})
+			all = append(all, open.Address{Bucket: location.Address(name)})
 		} else if name != "" {
 			all = append(all, from)
 		}

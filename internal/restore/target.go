@@ -50,7 +50,7 @@ func newTargets(opts Options) (targets []*target, err error) {
 	if err := system.RequireLinux("a restore to log directories", instead); err != nil {
 		return nil, err
 	}
-	others := slices.DeleteFunc(slices.Clone(opts.Backup), location.IsBucket)
+	others := slices.DeleteFunc(location.ShowAll(opts.Backup), location.IsBucket)
 	for _, node := range slices.Concat(opts.Brokers, opts.Controllers) {
 		for _, other := range others {
 			if err := checkApart(node.Dir, other); err != nil {

@@ -55,6 +55,10 @@ func Identify(d disk.FS, path string) (Kind, error) {
 	if parent := filepath.Dir(path); kind == Empty && HoldsLog(d, parent, disk.Info{Name: filepath.Base(path), Kind: disk.KindDir}) {
 		return Empty, fmt.Errorf("%s is %w, but the directory of a partition: give %s instead", location.Show(path), ErrNotLogDir, location.Show(parent))
 	}
+	if kind == Empty && unknown != "" && location.IsCopy(path) {
+		return Empty, fmt.Errorf("%s is %w, but a copy of a bucket's objects, which klogfs only reads: restore it, or copy it back into a bucket",
+			path, ErrNotLogDir)
+	}
 	if kind == Empty && unknown != "" {
 		return Empty, fmt.Errorf("%s is %w: it contains %q, but no %s and no topic-partition with a segment", location.Show(path), ErrNotLogDir, unknown, layout.MetaPropertiesFile)
 	}

@@ -1,6 +1,7 @@
 // Package location handles the names of log directories, which are paths or addresses in a bucket.
 //
-// Package filepath turns s3://BUCKET/PREFIX into s3:/BUCKET/PREFIX, so both forms mean the same.
+// Package filepath turns s3://BUCKET/PREFIX into s3:/BUCKET/PREFIX, so both forms mean the same. A directory with a copy of a
+// bucket's objects has an address too, because the files of the backup are not the files of that directory.
 package location
 
 import (
@@ -29,7 +30,7 @@ func Abs(name string) (string, error) {
 // Show returns a name as users write it.
 func Show(name string) string {
 	if IsBucket(name) {
-		return Scheme + strings.TrimLeft(name[len(cleanScheme):], "/")
+		return showCopies(Address(name))
 	}
 	return name
 }
@@ -48,5 +49,8 @@ func Join(names []string) string { return strings.Join(ShowAll(names), ",") }
 
 // ShowIn is like Show for all names in a message.
 func ShowIn(text string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, Scheme, cleanScheme), cleanScheme, Scheme)
+	text = strings.ReplaceAll(text, Scheme, cleanScheme)
+	return showCopies(strings.ReplaceAll(text, cleanScheme, Scheme))
 }
+
+func showCopies(text string) string { return strings.ReplaceAll(text, Scheme+copyBucket+"/", "/") }

@@ -43,9 +43,10 @@ func ParseStateKey(key string) (number int64, ok bool) {
 const randomBytes = 8
 
 // NewDataKey returns a key that was never used. number is that of the next state.
-func NewDataKey(number int64) string {
-	return fmt.Sprintf("%s%0*d-%s", DataPrefix, digits, number, NewID())
-}
+func NewDataKey(number int64) string { return DataKeyStart(number) + NewID() }
+
+// DataKeyStart returns how the keys of the objects with a number begin.
+func DataKeyStart(number int64) string { return fmt.Sprintf("%s%0*d-", DataPrefix, digits, number) }
 
 // ParseDataKey returns the number in the key of an object with blocks.
 func ParseDataKey(key string) (number int64, ok bool) {

@@ -24,11 +24,11 @@ func (p Problem) String() string { return p.Text }
 // Verify compares a state with the listings of the bucket, and looks for gaps in the history. It reads all layers and tables, but
 // no content of files. So it finds an object whose bytes were changed only if that is shorter, or has versions.
 func Verify(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
-	problems, highest, err := verifyObjects(ctx, store, reader, state)
+	problems, _, err := verifyObjects(ctx, store, reader, state)
 	if err != nil {
 		return nil, err
 	}
-	gaps, err := verifyStates(ctx, store, state, highest)
+	gaps, err := verifyStates(ctx, store, state)
 	return append(problems, gaps...), err
 }
 
@@ -88,8 +88,8 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 	return slices.Concat(lost.all(), hidden.all()), highest, nil
 }
 
-// verifyStates finds states that are gone although they haven't expired. highest is the number of an object that was listed before.
-func verifyStates(ctx context.Context, store objects.Store, state *format.State, highest int64) ([]Problem, error) {
+// verifyStates finds states that are gone although they haven't expired.
+func verifyStates(ctx context.Context, store objects.Store, state *format.State) ([]Problem, error) {
 	var gaps report
 	var top, above listed // above is the last state that wasn't hidden
 	gone := func(from, to int64) {
@@ -120,9 +120,6 @@ func verifyStates(ctx context.Context, store objects.Store, state *format.State,
 	}
 	if above.number == 0 && top.hidden {
 		gone(lowest, top.number)
-	}
-	if written := highest - mostAhead; written > top.number {
-		gone(top.number+1, written)
 	}
 	return gaps.all(), nil
 }

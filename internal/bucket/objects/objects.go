@@ -11,7 +11,7 @@ import (
 // Store has the objects below a prefix of a bucket. Keys are relative to that prefix. A Store is safe for concurrent use.
 // Each request has a time limit, and is repeated a few times if that may help.
 type Store interface {
-	// Name returns s3://BUCKET/PREFIX.
+	// Name returns s3://BUCKET/PREFIX, or the path of a copy.
 	Name() string
 	// Create stores a new object. It returns ErrExists if the key has one, which may be from an attempt whose answer
 	// was lost. If the bucket locks objects, the new one is locked until a time, unless that is zero.
@@ -24,6 +24,8 @@ type Store interface {
 	// Versions is like List, but also returns the objects that were overwritten or deleted, each key's oldest version
 	// first. In a bucket without versions, it returns the current objects.
 	Versions(ctx context.Context, prefix string) iter.Seq2[Info, error]
+	// KeyAfter returns the first key with a prefix that sorts after a text, or "".
+	KeyAfter(ctx context.Context, prefix, after string) (string, error)
 	// Delete deletes objects. Missing ones are no error. A bucket with versions only hides them.
 	Delete(ctx context.Context, keys []string) error
 	// Locks reports whether the bucket has Object Lock.

@@ -7,7 +7,10 @@ import (
 	"path"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/history"
 )
 
 // load creates the nodes of a state, which may be nil.
@@ -15,6 +18,19 @@ func (s *Spool) load(ctx context.Context, state *format.State) error {
 	if state == nil {
 		return nil
 	}
+	var requests errgroup.Group
+	requests.Go(func() error {
+		warning, err := history.NewerObjects(ctx, s.opts.Store, state.Number)
+		if warning != "" {
+			s.opts.Log.Warn(warning)
+		}
+		return err
+	})
+	requests.Go(func() error { return s.loadFiles(ctx, state) })
+	return requests.Wait()
+}
+
+func (s *Spool) loadFiles(ctx context.Context, state *format.State) error {
 	const shardsAtOnce = 32
 	byInode := map[uint64]*node{}
 	for some := range slices.Chunk(state.Shards, shardsAtOnce) {

@@ -98,13 +98,13 @@ type Address struct {
 	Mount   string
 	// Cluster begins with kafka:// or a security protocol. Until its file was read, it can also be @NAME.
 	Cluster string
-	// Bucket begins with s3://.
+	// Bucket is a result of location.Address.
 	Bucket string
 }
 
 // String returns the address as users write it.
 func (a Address) String() string {
-	return cmp.Or(a.Cluster, a.Bucket, a.Mount, strings.Join(a.LogDirs, ","))
+	return cmp.Or(a.Cluster, location.Show(a.Bucket), a.Mount, strings.Join(a.LogDirs, ","))
 }
 
 // Parse finds out what a name stands for: kafka://HOST:PORT, s3://BUCKET/PREFIX, a mount point, or else log directories with
@@ -114,7 +114,7 @@ func Parse(name string) (Address, error) {
 		return Address{Cluster: name}, nil
 	}
 	if location.IsBucket(name) {
-		return Address{Bucket: location.Show(name)}, nil
+		return Address{Bucket: location.Address(name)}, nil
 	}
 	if point, topic := mounted.Root(name); point != "" {
 		if path, _ := filepath.Abs(name); path != point { // Root has succeeded with it
@@ -128,10 +128,20 @@ func Parse(name string) (Address, error) {
 	if slices.ContainsFunc(dirs, IsCluster) || slices.ContainsFunc(dirs, mounted.MayBeMount) {
 		return Address{}, errors.New("only log directories can be joined with commas, not mounts or clusters")
 	}
-	if slices.ContainsFunc(dirs, location.IsBucket) {
+	from := OfDirs(dirs)
+	if slices.ContainsFunc(from.LogDirs, location.IsBucket) {
 		return Address{}, ErrJoinedBucket
 	}
-	return Address{LogDirs: dirs}, CheckNotBroker(name)
+	return from, CheckNotBroker(name)
+}
+
+// OfDirs returns the address of some directories. A single one may be a copy of a bucket.
+func OfDirs(dirs []string) Address {
+	dirs = location.Addresses(dirs)
+	if len(dirs) == 1 && location.IsBucket(dirs[0]) {
+		return Address{Bucket: dirs[0]}
+	}
+	return Address{LogDirs: dirs}
 }
 
 // SplitDirs splits a list of log directories at its commas. Spaces around a name are a part of it if a file with that

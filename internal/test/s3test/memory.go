@@ -90,6 +90,20 @@ func (m *Memory) List(ctx context.Context, prefix string, page int) iter.Seq2[ob
 	})
 }
 
+// KeyAfter implements objects.Store.
+func (m *Memory) KeyAfter(ctx context.Context, prefix, after string) (found string, err error) {
+	err = m.request(ctx, List, prefix, func() error {
+		for key, versions := range m.from(after + "\x00") {
+			if strings.HasPrefix(key, prefix) && !versions[len(versions)-1].deleted {
+				found = key
+				break
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
 // Versions implements objects.Store.
 func (m *Memory) Versions(ctx context.Context, prefix string) iter.Seq2[objects.Info, error] {
 	return m.pages(ctx, Versions, prefix, maxPage, func(key string, versions []version) (infos []objects.Info) {

@@ -129,7 +129,7 @@ func (s service) serveListing(w http.ResponseWriter, r *http.Request, versions b
 	if err != nil || room > maxPage {
 		room = maxPage
 	}
-	after := query.Get("continuation-token") + query.Get("key-marker")
+	after := query.Get("continuation-token") + query.Get("key-marker") + query.Get("start-after")
 	var page listing
 	var last entry
 	for e, deleted := range s.entries(query.Get("prefix"), after, query.Get("version-id-marker")) {
