@@ -3,6 +3,18 @@
 // A bucket has a series of states of one directory. A State lists the files at the root, and divides the directories
 // among shards. A shard's Listing has their files. A File is a list of pieces, and a Piece is a part of a Block: a
 // range of an immutable object that can be verified, decrypted and decompressed alone.
+//
+// # 100 TB in 100,000 partitions
+//
+// These figures are calculated, not measured. They assume segments of 1 GB, compression to a quarter, and a commit every 5 seconds.
+//
+//	records     3 million objects
+//	layers      80 MB in 1,600 shards
+//	states      2 MB each, and 280 GB for 8 days
+//	new layers  10 MB for each commit, and 1.4 TB for 8 days, if all partitions are active
+//
+// A reader gets its first record after about 8 requests and 3 MB. A starting mirror, or klogfs top, reads all layers, which
+// takes a few GB of memory.
 package format
 
 import "time"
