@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -18,6 +19,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/base/timestamp"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/s3"
 	"klogfs/internal/bucket/spool"
 	"klogfs/internal/kafka/cluster"
@@ -32,11 +34,17 @@ func bucketWriterFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "recipient", Usage: "also encrypt to the public `KEY`; may be repeated"},
 		&cli.StringFlag{Name: "spool-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "queue uploads in `DIR`"},
 		&cli.StringFlag{Name: "spool-size", Value: "1GB", Usage: "queue at most `BYTES`"},
+		&cli.StringFlag{Name: "sse", Usage: "server-side encryption `KIND`: AES256, aws:kms or none"},
+		&cli.StringFlag{Name: "sse-kms-key-id", Usage: "use the KMS key `ID`"},
+		&cli.StringFlag{Name: "storage-class", Usage: "store records in `CLASS`"},
+		&cli.BoolFlag{Name: "single-writer", Usage: "promise that no other mirror writes here"},
+		&cli.BoolFlag{Name: "no-object-lock", Usage: "promise that the bucket has no Object Lock"},
 	)
 }
 
 func refuseBucketWriterFlags(c *cli.Context) error {
-	return refuseFlags(c, "works only with "+bucketForm, "key-file", "recipient", "history", "spool-dir", "spool-size")
+	return refuseFlags(c, "works only with "+bucketForm, "key-file", "recipient", "history", "spool-dir", "spool-size",
+		"sse", "sse-kms-key-id", "storage-class", "single-writer", "no-object-lock")
 }
 
 // spoolOptions parses bucketWriterFlags and --history. It leaves Store nil.
@@ -59,8 +67,35 @@ func spoolOptions(c *cli.Context, log *slog.Logger) (opts spool.Options, err err
 	if name, isSet := os.LookupEnv(keyFileVariable); isSet && name == "" && !c.IsSet("key-file") { // a backup can't be encrypted later
 		return opts, usage("%s is empty: name a key file, or unset it for a backup without encryption", keyFileVariable)
 	}
+	opts.Service.SingleWriter = c.Bool("single-writer")
+	opts.Service.NoObjectLock = c.Bool("no-object-lock")
+	opts.Service.Storage, err = chosenStorage(c)
+	if err != nil {
+		return opts, err
+	}
 	opts.Codec, err = codecOf(c, trimmedValues(c, "recipient"))
 	return opts, err
+}
+
+// chosenStorage leaves the names of keys and classes to the service.
+func chosenStorage(c *cli.Context) (format.Storage, error) {
+	s := format.Storage{SSE: c.String("sse"), KMSKey: c.String("sse-kms-key-id"), Class: strings.ToUpper(c.String("storage-class"))}
+	isOdd := func(r rune) bool { return r <= ' ' || r > '~' }
+	for _, name := range []string{"sse", "sse-kms-key-id", "storage-class"} {
+		if value := c.String(name); c.IsSet(name) && value == "" || strings.ContainsFunc(value, isOdd) {
+			return s, usage("--%s %q must be one word", name, value)
+		}
+	}
+	switch {
+	case s.Class == "GLACIER", s.Class == "DEEP_ARCHIVE":
+		return s, usage("--storage-class %s would make the backup unreadable: choose a class such as STANDARD_IA or GLACIER_IR", s.Class)
+	case s.SSE == "", s.UsesKMS():
+	case s.SSE != format.SSES3 && s.SSE != format.NoSSE:
+		return s, usage("--sse %q is not AES256, aws:kms, aws:kms:dsse or none", s.SSE)
+	case s.KMSKey != "":
+		return s, usage("--sse-kms-key-id needs --sse aws:kms, not %s", s.SSE)
+	}
+	return s, nil
 }
 
 // defaultSpoolDir avoids /tmp, which is often in memory.
@@ -79,6 +114,7 @@ func openBucketWriter(ctx context.Context, c *cli.Context, opts spool.Options) (
 		return nil, err
 	}
 	opts.Store = client
+	opts.Service.SetWriting = client.SetWriting
 	if os.Getenv("GOMEMLIMIT") == "" {
 		go limitMemory(c.Context)
 	}
@@ -162,6 +198,8 @@ func withBucketStore(ctx context.Context, bucket *mirror.Bucket, opts logstore.M
 // bucketWriterError adds advice to an error about the bucket.
 func bucketWriterError(c *cli.Context, err error) error {
 	switch {
+	case errors.Is(err, spool.ErrOtherWriter) && c.Bool("single-writer"):
+		return fmt.Errorf("%w, despite --single-writer: this one has stopped; a state may have been replaced, so check the backup", err)
 	case errors.Is(err, spool.ErrOtherWriter):
 		return fmt.Errorf("%w: this one has stopped, and the backup is intact; only one mirror can write to a prefix", err)
 	case errors.Is(err, mirror.ErrUnfinishedUpload):

@@ -107,7 +107,9 @@ type State struct {
 	NextInode uint64
 	// Recipients has the public keys that the backup is encrypted to, sorted.
 	Recipients []string
-	Shards     []Shard
+	// Storage is for the next writer.
+	Storage Storage
+	Shards  []Shard
 	// Files has the files at the root.
 	Files Listing
 }

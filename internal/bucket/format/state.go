@@ -81,7 +81,7 @@ func (s *State) appendText(dst []byte) []byte {
 	for i := range s.Shards {
 		dst = s.Shards[i].appendText(dst)
 	}
-	return AppendLayer(dst, nil, s.Files)
+	return AppendLayer(dst, nil, s.Storage.addTo(s.Files))
 }
 
 func (sh *Shard) appendText(dst []byte) []byte {
@@ -123,7 +123,11 @@ func parseState(text []byte) (*State, error) {
 			in.fail("a directory is outside the shards")
 		}
 	}
-	return s, in.end()
+	err := in.end()
+	if err == nil {
+		s.Storage, err = takeStorage(s.Files)
+	}
+	return s, err
 }
 
 // shard reads a shard. last is the name of the directory before.

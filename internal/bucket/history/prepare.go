@@ -22,9 +22,19 @@ const (
 	mostAhead = 2
 )
 
+// Service is what the user has said about the service.
+type Service struct {
+	// Storage has the changes to what the backup remembers.
+	Storage format.Storage
+	// SingleWriter promises that no other writer runs, and NoObjectLock that the bucket has no Object Lock.
+	SingleWriter, NoObjectLock bool
+	// SetWriting, unless it is nil, sets up the store before the first write.
+	SetWriting func(storage format.Storage, singleWriter bool)
+}
+
 // Prepare checks that a writer can begin or continue a backup, and only then writes the marker. It returns the newest state,
-// or nil for a new backup, and whether the bucket has Object Lock. It takes three round trips.
-func Prepare(ctx context.Context, store objects.Store, codec format.Codec) (newest *format.State, locks bool, err error) {
+// or nil for a new backup, and whether the bucket has Object Lock. It usually takes three round trips.
+func Prepare(ctx context.Context, store objects.Store, codec format.Codec, service Service) (newest *format.State, locks bool, err error) {
 	var top listed
 	var anything objects.Info
 	var listErr, statesErr, locksErr error
@@ -33,7 +43,7 @@ func Prepare(ctx context.Context, store objects.Store, codec format.Codec) (newe
 	requests.Go(func() { top, statesErr = first(states(store.Versions(ctx, format.StatePrefix))) })
 	requests.Go(func() { locks, locksErr = store.Locks(ctx) })
 	requests.Wait()
-	if err := cmp.Or(listErr, statesErr, locksErr); err != nil {
+	if err := cmp.Or(listErr, statesErr); err != nil {
 		return nil, false, err
 	}
 	if now := store.Now(); time.Since(now).Abs() > maxSkew {
@@ -46,7 +56,10 @@ func Prepare(ctx context.Context, store objects.Store, codec format.Codec) (newe
 		newest, err = checkContinuation(ctx, store, codec, top)
 	}
 	if err == nil {
-		err = probe(ctx, store, locks, newest == nil)
+		err = service.checkLocks(store, newest, locks, locksErr)
+	}
+	if err == nil {
+		err = service.probe(ctx, store, newest, locks)
 	}
 	if err != nil {
 		return nil, false, err
@@ -115,12 +128,47 @@ func showKeys(keys []string) string {
 	return strings.Join(shown, " and ")
 }
 
-// probe writes the marker until the service refuses that. It also tries the permission to write, and to lock.
-func probe(ctx context.Context, store objects.Store, locks, isNew bool) error {
+// checkLocks takes the results of Store.Locks. The user's word counts only if nothing contradicts it.
+func (s Service) checkLocks(store objects.Store, newest *format.State, locks bool, err error) error {
+	isLocked := locks || newest != nil && !newest.Locked.IsZero()
+	switch {
+	case isLocked && s.NoObjectLock:
+		return fmt.Errorf("%s uses Object Lock, and its locks must be renewed: do without --no-object-lock, "+
+			"and use credentials with s3:GetBucketObjectLockConfiguration", store.Name())
+	case err == nil, isLocked, errors.Is(err, objects.ErrUnavailable):
+		return err
+	case s.NoObjectLock:
+		return nil
+	}
+	return fmt.Errorf("%w; if the bucket has no Object Lock, give --no-object-lock", err)
+}
+
+// probe tries the permissions and the settings. Later, a writer would repeat a refused request for ever.
+func (s Service) probe(ctx context.Context, store objects.Store, newest *format.State, locks bool) error {
 	var until time.Time
 	if locks {
 		until = store.Now().Add(maxSkew)
 	}
+	last := cmp.Or(newest, &format.State{Number: 1})
+	storage := last.Storage.With(s.Storage)
+	if s.SetWriting != nil {
+		s.SetWriting(storage, s.SingleWriter)
+	}
+	err := writeMarker(ctx, store, until, newest == nil)
+	if err != nil || storage == (format.Storage{}) && !s.SingleWriter {
+		return err
+	}
+	// The marker has no storage class, and is stored only once. A sweep deletes this empty object.
+	key := format.NewDataKey(last.Number)
+	if err := store.Create(ctx, key, nil, until); err != nil && !errors.Is(err, objects.ErrExists) {
+		return err
+	}
+	_, err = store.Read(ctx, key, "", 0, objects.Whole)
+	return err
+}
+
+// writeMarker writes the marker until the store refuses that.
+func writeMarker(ctx context.Context, store objects.Store, until time.Time, isNew bool) error {
 	for range 2 {
 		err := store.Create(ctx, format.MarkerKey, []byte(format.Marker), until)
 		if errors.Is(err, objects.ErrExists) {
@@ -130,7 +178,8 @@ func probe(ctx context.Context, store objects.Store, locks, isNew bool) error {
 			return err
 		}
 	}
-	err := fmt.Errorf("the service of %s ignores conditional writes (If-None-Match), so two mirrors could damage the backup: upgrade it, or use another", store.Name())
+	err := fmt.Errorf("the service of %s ignores conditional writes (If-None-Match), so two mirrors could damage the backup: "+
+		"if only one ever runs, give --single-writer", store.Name())
 	if isNew {
 		err = errors.Join(err, store.Delete(ctx, []string{format.MarkerKey}))
 	}

@@ -63,7 +63,7 @@ func TestPrepareRefuses(t *testing.T) {
 		withBackup(t, name, func(t *testing.T, b *backup) {
 			c.setUp(b)
 			before := b.Keys()
-			_, _, err := history.Prepare(t.Context(), b, b.codec)
+			_, _, err := history.Prepare(t.Context(), b, b.codec, history.Service{})
 			wantError(t, err, c.kind, c.text)
 			if after := b.Keys(); !slices.Equal(before, after) {
 				t.Errorf("the keys were %q, and are %q", before, after)
@@ -96,7 +96,7 @@ func TestPrepare(t *testing.T) {
 				return do()
 			}
 			start := time.Now()
-			newest, locks, err := history.Prepare(t.Context(), b, b.codec)
+			newest, locks, err := history.Prepare(t.Context(), b, b.codec, history.Service{})
 			must(t, err)
 			if !locks || (newest == nil) != (c.newest == 0) || newest != nil && newest.Number != c.newest {
 				t.Errorf("got %+v and %v", newest, locks)
@@ -116,7 +116,7 @@ func TestPrepareBesideAnotherWriter(t *testing.T) {
 		var writers sync.WaitGroup
 		for range 8 {
 			writers.Go(func() {
-				if newest, _, err := history.Prepare(t.Context(), b, b.codec); newest != nil || err != nil {
+				if newest, _, err := history.Prepare(t.Context(), b, b.codec, history.Service{}); newest != nil || err != nil {
 					t.Errorf("got %v, %v", newest, err)
 				}
 			})
@@ -132,7 +132,7 @@ func TestPrepareBesideAnotherWriter(t *testing.T) {
 			}
 			return do()
 		}
-		if newest, _, err := history.Prepare(t.Context(), late, b.codec); err != nil || newest == nil || newest.Number != 4 {
+		if newest, _, err := history.Prepare(t.Context(), late, b.codec, history.Service{}); err != nil || newest == nil || newest.Number != 4 {
 			t.Errorf("got %v, %v", newest, err)
 		}
 	})

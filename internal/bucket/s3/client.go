@@ -10,7 +10,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,11 +22,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"klogfs/internal/base/awslogin"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/objects"
 )
 
 // defaultRegion is the region that most other services expect. Amazon's answer names the right one.
 const defaultRegion = "us-east-1"
+
+// styleVariable says whether the bucket's name is in the host name or in the path. The SDK has no such setting.
+const styleVariable = "KLOGFS_S3_ADDRESSING_STYLE"
 
 // Client is an objects.Store.
 type Client struct {
@@ -39,6 +45,14 @@ type Client struct {
 	lockMode atomic.Pointer[types.ObjectLockRetentionMode]
 	// leastLock is the duration of the bucket's default retention. It is set before lockMode.
 	leastLock atomic.Int64
+
+	// storage and singleWriter are from SetWriting.
+	storage      format.Storage
+	singleWriter bool
+	// Only a single writer uses unanswered, which has the keys that may have been stored, and unconditional, which is set
+	// once the service has refused If-None-Match.
+	unanswered    sync.Map
+	unconditional atomic.Bool
 }
 
 var _ objects.Store = (*Client)(nil)
@@ -49,6 +63,9 @@ func Open(ctx context.Context, name string, log *slog.Logger, options ...func(*c
 	address, err := parseAddress(name)
 	if err != nil {
 		return nil, err
+	}
+	if style := os.Getenv(styleVariable); style != "" && style != "virtual" && style != "path" {
+		return nil, fmt.Errorf("%s is %q: set it to virtual or path", styleVariable, style)
 	}
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -73,7 +90,9 @@ func renewEarly(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = time.Minute }
 
 func (c *Client) configure(o *sdk.Options) {
 	c.endpoint = aws.ToString(o.BaseEndpoint)
-	o.UsePathStyle = c.endpoint != ""
+	style := os.Getenv(styleVariable)
+	o.UsePathStyle = style == "path" || style == "" && c.endpoint != ""
+	o.HTTPSignerV4 = signer{o.HTTPSignerV4}
 	o.HTTPClient = c.transport
 	o.Credentials = c.credentials
 	o.Retryer = aws.NopRetryer{}

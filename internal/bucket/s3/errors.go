@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/aws/smithy-go"
@@ -126,6 +127,7 @@ type answer struct {
 var (
 	expectedRegion = lazy.Regexp(`expecting '([\w-]+)'`)
 	deniedAction   = lazy.Regexp(`to perform: ([\w-]+:\w+)`)
+	wrongStyle     = lazy.Regexp(`(?i)virtual[ -]?host|path[ -]?style|SecondLevelDomain|InvalidPathAccess`)
 	xmlType        = lazy.Regexp(`^$|^(application|text)/xml`)
 )
 
@@ -137,6 +139,11 @@ func (a answer) region() string {
 		return match[1]
 	}
 	return a.header.Get("X-Amz-Bucket-Region")
+}
+
+// refusesPathStyle goes by words, because each service has its own code. The denial of an action can quote any name.
+func (a answer) refusesPathStyle() bool {
+	return wrongStyle().MatchString(a.code+" "+a.message) && !retryafter.IsTemporary(a.status) && !deniedAction().MatchString(a.message)
 }
 
 func (c *Client) explainAnswer(r request, a answer) *failure {
@@ -158,6 +165,8 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 		f.kind = objects.ErrNotFound
 	case a.status == http.StatusPreconditionFailed:
 		f.kind = objects.ErrExists
+	case c.endpoint != "" && a.refusesPathStyle():
+		f.text = said + ": if the service needs the bucket in the host name, set " + styleVariable + "=virtual"
 	case a.code == "NoSuchBucket":
 		f.text = fmt.Sprintf("%s has no bucket %s: check the name and AWS_ENDPOINT_URL, or create the bucket", c.service(), c.bucket)
 	case a.code == "RequestTimeTooSkewed":
@@ -165,7 +174,7 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 	case (redirected || malformed) && a.region() != "" && a.region() != c.region:
 		f.text = fmt.Sprintf("the bucket is in region %s, not %s: set AWS_REGION=%[1]s", c.quote(a.region()), c.quote(c.region))
 	case a.status == http.StatusNotImplemented || a.code == "NotImplemented":
-		f.text = said + ": klogfs needs a service with this feature, and with conditional writes (If-None-Match)"
+		f.text = said + ": klogfs needs a service with this feature"
 	case retryafter.IsTemporary(a.status), a.status == http.StatusConflict, isTemporaryCode(a.code):
 		f.kind = objects.ErrUnavailable
 		f.text = said
@@ -176,7 +185,7 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 		f.kind = objects.ErrDenied
 		f.text = c.explainDenial(r.action, a.message)
 	case redirected, a.status < http.StatusMultipleChoices, a.code == "", !isXML(a.header):
-		f.text = said + ", which is no usual answer of S3: check AWS_ENDPOINT_URL and AWS_REGION"
+		f.text = said + ", which is no usual answer of S3: check AWS_ENDPOINT_URL, AWS_REGION and " + styleVariable
 	default:
 		f.text = said
 	}
@@ -207,11 +216,22 @@ func (c *Client) explainKeys(code string) string {
 	return ""
 }
 
+// explainDenial names the likely causes. Uploads and downloads are often refused although their action is allowed.
 func (c *Client) explainDenial(action, message string) string {
 	if match := deniedAction().FindStringSubmatch(message); match != nil { // it can be one of KMS
 		action = match[1]
 	}
 	text := fmt.Sprintf("allow %s for the credentials (from %s)", action, c.credentials.source())
+	mayLack := fmt.Sprintf("the credentials (from %s) may lack %s", c.credentials.source(), action)
+	first, _, _ := strings.Cut(action, " ")
+	switch {
+	case first == "s3:PutObject":
+		text = "a policy may demand a certain --sse, --sse-kms-key-id or --storage-class, or " + mayLack + " or, with KMS, kms:GenerateDataKey"
+	case strings.Contains(message, "explicit deny"):
+		text = "change the policy that denies " + action
+	case first == "s3:GetObject", first == "s3:GetObjectVersion":
+		text = mayLack + " or, with KMS, kms:Decrypt"
+	}
 	if len(message) > len("Access Denied.") {
 		text += ": " + c.quote(message)
 	}

@@ -25,7 +25,8 @@ func (c *Client) Locks(ctx context.Context) (bool, error) {
 		}
 		return err
 	})
-	if err != nil && !hasCode(err, "ObjectLockConfigurationNotFoundError") && !isUnsupported(err) {
+	hasNone := hasCode(err, "ObjectLockConfigurationNotFoundError") || hasCode(err, "ObjectLockConfigurationNotFound") // Google's
+	if err != nil && !hasNone && !isUnsupported(err) {
 		return false, err
 	}
 	mode := modeOf(config)

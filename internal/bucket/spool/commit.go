@@ -50,7 +50,9 @@ func (s *Spool) commit(ctx context.Context, snap *Snapshot) error {
 	if err := errors.Join(s.checkNewest(ctx, &snap.state), requests.Wait()); err != nil {
 		return err
 	}
-	snap.object = nil
+	if !s.opts.Service.SingleWriter {
+		snap.object = nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	snap.committed = time.Now()
@@ -124,25 +126,40 @@ func (v *shardVersion) write(p *packer, now time.Time) (shard, error) {
 
 func always(error) bool { return true }
 
-// createState takes the number of a state, which only one writer can.
+// createState takes the number of a state. With conditional writes, only one writer can. Without them, the last request wins,
+// so a single writer reads each state back: at once, and again before the next one.
 func (s *Spool) createState(ctx context.Context, snap *Snapshot) error {
-	key := format.StateKey(snap.state.Number)
-	if err := s.create(ctx, key, snap.object); !errors.Is(err, objects.ErrExists) {
-		return err
+	if s.last != nil && s.last.object != nil {
+		if err := s.readBack(ctx, s.last, unlessMissing); err != nil && unlessMissing(err) { // checkNewest explains a missing state
+			return err
+		}
 	}
+	err := s.create(ctx, format.StateKey(snap.state.Number), snap.object)
+	switch {
+	case errors.Is(err, objects.ErrExists): // the answer to an earlier attempt may have been lost
+		err = s.readBack(ctx, snap, unlessMissing)
+		if errors.Is(err, objects.ErrNotFound) {
+			return s.otherWriter()
+		}
+	case err == nil && s.opts.Service.SingleWriter:
+		return s.readBack(ctx, snap, always)
+	}
+	return err
+}
+
+func unlessMissing(err error) bool { return !errors.Is(err, objects.ErrNotFound) }
+
+// readBack returns ErrOtherWriter if the bucket has another state with the number of a snapshot.
+func (s *Spool) readBack(ctx context.Context, snap *Snapshot, isTemporary func(error) bool) error {
 	var found []byte
-	isTemporary := func(err error) bool { return !errors.Is(err, objects.ErrNotFound) }
 	err := s.repeat(ctx, isTemporary, func() (err error) {
-		found, err = s.opts.Store.Read(ctx, key, "", 0, objects.Whole)
+		found, err = s.opts.Store.Read(ctx, format.StateKey(snap.state.Number), "", 0, objects.Whole)
 		return err
 	})
-	switch {
-	case err != nil && isTemporary(err):
-		return err
-	case !bytes.Equal(found, snap.object): // otherwise the answer to an earlier attempt was lost
+	if err == nil && !bytes.Equal(found, snap.object) {
 		return s.otherWriter()
 	}
-	return nil
+	return err
 }
 
 // markBegun creates format.BegunKey after the first state. The second one does that too, in case its writer was killed in between.

@@ -37,7 +37,7 @@ type Snapshot struct {
 	before *Snapshot
 	// since is a time before which no object was begun that a later state needs, unless this one does.
 	since time.Time
-	// object is the sealed state once it may have been sent.
+	// object is the sealed state once it may have been sent. Only a single writer keeps it after the commit.
 	object    []byte
 	committed time.Time
 }

@@ -33,6 +33,8 @@ import (
 type Options struct {
 	Store objects.Store
 	Codec format.Codec
+	// Service has the settings for writing.
+	Service history.Service
 	// Dir is the directory for the temporary files, and Limit their size together.
 	Dir   string
 	Limit int64
@@ -121,7 +123,7 @@ func (s *Spool) start(ctx context.Context) error {
 	if err := s.prepareRoom(); err != nil {
 		return err
 	}
-	newest, locks, err := history.Prepare(ctx, s.opts.Store, s.opts.Codec)
+	newest, locks, err := history.Prepare(ctx, s.opts.Store, s.opts.Codec, s.opts.Service)
 	if err != nil {
 		return err
 	}
@@ -144,6 +146,7 @@ func (s *Spool) resume(newest *format.State) {
 	}
 	s.next.Number++
 	s.next.Recipients = s.opts.Codec.Recipients()
+	s.next.Storage = s.next.Storage.With(s.opts.Service.Storage)
 	s.next.Shards = nil
 	s.next.Files = nil
 	if chosen := s.opts.History; chosen != nil {
@@ -154,6 +157,9 @@ func (s *Spool) resume(newest *format.State) {
 	}
 	if until := s.lockedUntil(now); newest == nil || until.Before(s.next.Locked) {
 		s.next.Locked = until
+	}
+	if s.locks && s.next.Locked.IsZero() { // the next writer must know of the locks, even before their first renewal
+		s.next.Locked = now
 	}
 }
 

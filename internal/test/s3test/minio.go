@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net/url"
 	"os/exec"
@@ -18,6 +19,9 @@ import (
 
 // LockedBucket is a second bucket of MinIO. It has Object Lock, without a default rule.
 const LockedBucket = "locked"
+
+// KMSKey is the only key of MinIO's KMS.
+const KMSKey = "backup-key"
 
 const adminKey = "administrator"
 
@@ -58,12 +62,19 @@ func StartMinIO(tb testing.TB) *MinIO {
 
 func runMinIO(tb testing.TB, address string) *fixture.Buffer {
 	tb.Helper()
-	output := new(fixture.Buffer)
 	server := exec.Command("minio", "server", "--quiet", "--address", address, tb.TempDir())
 	server.Env = []string{
 		"HOME=" + tb.TempDir(), "MINIO_ROOT_USER=" + adminKey, "MINIO_ROOT_PASSWORD=" + Secret,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_SITE_REGION=" + region,
+		"MINIO_KMS_SECRET_KEY=" + KMSKey + ":" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
 	}
+	return runServer(tb, server)
+}
+
+// runServer runs a program until the test ends, and returns its output.
+func runServer(tb testing.TB, server *exec.Cmd) *fixture.Buffer {
+	tb.Helper()
+	output := new(fixture.Buffer)
 	server.Stdout = output
 	server.Stderr = output
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

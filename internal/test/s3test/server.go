@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
@@ -50,6 +51,19 @@ func (s *Server) listen(tb testing.TB, proxy *Proxy) {
 	})
 	s.Proxy = proxy
 	s.URL = server.URL
+}
+
+// Behind returns the server as it looks behind a front end. That may change a request, or refuse it with a status and a code.
+func (s *Server) Behind(tb testing.TB, front func(*http.Request) (status int, code string)) *Server {
+	outer := *s
+	outer.listen(tb, &Proxy{next: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if status, code := front(r); status != 0 {
+			refuse(w, status, code, "")
+			return
+		}
+		s.ServeHTTP(w, r)
+	})})
+	return &outer
 }
 
 // Address returns the address of a prefix in the bucket.

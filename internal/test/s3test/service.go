@@ -43,7 +43,7 @@ func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case List, Versions:
 		s.serveListing(w, r, kind == Versions)
 	case Delete:
-		err = s.serveDelete(w, body)
+		err = s.serveDelete(w, key, body)
 	case LockConfig:
 		s.serveLockConfig(w)
 	default:
@@ -184,7 +184,11 @@ func (s service) entries(prefix, afterKey, afterID string) iter.Seq2[entry, bool
 	}
 }
 
-func (s service) serveDelete(w http.ResponseWriter, body []byte) error {
+func (s service) serveDelete(w http.ResponseWriter, key string, body []byte) error {
+	if key != "" {
+		s.Remove(key)
+		return nil
+	}
 	var request struct {
 		Keys []string `xml:"Object>Key"`
 	}
