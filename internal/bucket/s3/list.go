@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/bucket/objects"
@@ -88,6 +89,7 @@ var multipartETag = lazy.Regexp(`^"?[0-9a-f]{32}-\d+"?$`)
 func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objects.Info, error] {
 	r := request{verb: "list the versions in", key: prefix, action: "s3:ListBucketVersions"}
 	return func(yield func(objects.Info, error) bool) {
+		var current types.ObjectVersion
 		input := &sdk.ListObjectVersionsInput{Bucket: &c.bucket, Prefix: c.keyOf(prefix)}
 		order := keyOrder{prefix: c.prefix + prefix}
 		for {
@@ -96,6 +98,9 @@ func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objec
 				output, err = c.api.ListObjectVersions(ctx, input)
 				if err != nil {
 					return err
+				}
+				if input.KeyMarker == nil && lacksIDs(output.Versions) {
+					return &failure{code: "NotImplemented", text: "the versions have no IDs"}
 				}
 				from := aws.ToString(input.KeyMarker) + aws.ToString(input.VersionIdMarker)
 				return checkPage(output.IsTruncated, from, aws.ToString(output.NextKeyMarker)+aws.ToString(output.NextVersionIdMarker))
@@ -111,9 +116,9 @@ func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objec
 				}
 				info := objects.Info{Key: order.last[len(c.prefix):], Size: aws.ToInt64(v.Size), Stored: aws.ToTime(v.LastModified)}
 				info.Version = aws.ToString(v.VersionId)
-				info.Hidden = !aws.ToBool(v.IsLatest)
+				info.Hidden, err = c.isHidden(ctx, v, &current)
 				info.InParts = multipartETag().MatchString(aws.ToString(v.ETag))
-				if !yield(info, nil) {
+				if !yield(info, err) || err != nil {
 					return
 				}
 			}
