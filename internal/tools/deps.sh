@@ -28,8 +28,9 @@ duckdb_hashes=(
 	--hash=sha256:0086b3175b3bb7867fcc26558729c1764b61eb86f968fb14a7a4eac66105e028 # arm64
 )
 
-# Debian has no package of MinIO either, but conda-forge has.
+# Debian has no package of MinIO or Garage either, but conda-forge has.
 minio_version=2025.01.20.14.49.07
+garage_version=2.2.0
 
 download=$(mktemp -d)
 trap 'rm -rf "$download"' EXIT
@@ -74,25 +75,27 @@ install_duckdb() {
 	"${root[@]}" install -m 755 "$download/duckdb_cli/duckdb" /usr/local/bin/duckdb
 }
 
-install_minio() {
-	if command -v minio >/dev/null; then
-		echo "MinIO is already installed. The tests are written for $minio_version."
+install_from_conda_forge() {
+	local program=$1 package=$2 version=$3
+	if command -v "$program" >/dev/null; then
+		echo "$program is already installed. The tests are written for $version."
 		return
 	fi
 	if ! command -v micromamba >/dev/null; then
-		echo "MinIO is NOT installed, so its tests are skipped. Put minio in the PATH, or install micromamba and run this again."
+		echo "$program is NOT installed, so its tests are skipped. Put it in the PATH, or install micromamba and run this again."
 		return
 	fi
-	echo "Installing MinIO $minio_version in /usr/local/bin"
-	micromamba create --quiet --yes --prefix "$download/minio" --override-channels --channel conda-forge "minio-server=$minio_version"
-	"${root[@]}" install -m 755 "$download/minio/bin/minio" /usr/local/bin/minio
+	echo "Installing $program $version in /usr/local/bin"
+	micromamba create --quiet --yes --prefix "$download/$program" --override-channels --channel conda-forge "$package=$version"
+	"${root[@]}" install -m 755 "$download/$program/bin/$program" "/usr/local/bin/$program"
 }
 
 if ! command -v apt-get >/dev/null; then
-	echo "apt-get not found. Install DuckDB $duckdb_version, MinIO, and the equivalents of these Debian packages:"
+	echo "apt-get not found. Install DuckDB $duckdb_version, MinIO, Garage, and the equivalents of these Debian packages:"
 	echo "  ${packages[*]}"
 	exit 1
 fi
 install_packages
 install_duckdb
-install_minio
+install_from_conda_forge minio minio-server "$minio_version"
+install_from_conda_forge garage garage "$garage_version"

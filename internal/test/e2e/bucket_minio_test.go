@@ -31,6 +31,7 @@ func TestBucketOnMinIO(t *testing.T) {
 	t.Parallel()
 	minio := s3test.StartMinIO(t)
 	t.Run("Settings", func(t *testing.T) { testMinIOSettings(t, minio) })
+	t.Run("Storage", func(t *testing.T) { testStorage(t, newMinIOBackup(t, minio, "storage", true)) })
 	t.Run("Attack", func(t *testing.T) { testAttack(t, newMinIOBackup(t, minio, "attack", true)) })
 	t.Run("Renewal", func(t *testing.T) { testRenewal(t, newMinIOBackup(t, minio, "renewal", true)) })
 	t.Run("Expiry", func(t *testing.T) { testExpiry(t, newMinIOBackup(t, minio, "expiry", false)) })
