@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/system"
+	"klogfs/internal/bucket/history"
 	"klogfs/internal/bucket/objects"
 	"klogfs/internal/bucket/spool"
 	"klogfs/logstore/disk"
@@ -21,8 +24,9 @@ type Bucket struct {
 	spool *spool.Spool
 	dir   string
 	// tempDir is the local directory of the spool.
-	tempDir   string
-	downloads *countedStore
+	tempDir       string
+	downloads     *countedStore
+	checkingClock sync.Mutex
 	// alive bounds all waiting for the bucket. A signal doesn't end it, because a last commit follows.
 	alive context.Context
 	abort context.CancelCauseFunc
@@ -70,6 +74,21 @@ func OpenBucket(ctx context.Context, opts spool.Options) (*Bucket, error) {
 // AbortWith ends all waiting for the bucket, for good, if a context ends before detach is called.
 func (b *Bucket) AbortWith(ctx context.Context) (detach func() bool) {
 	return context.AfterFunc(ctx, func() { b.abort(context.Cause(ctx)) })
+}
+
+// checkClock aborts the bucket if the clock has left the service's. Retention, delays and expiry all go by that clock, but only
+// a commit makes their deletions last. So the next run goes on from the last state, and has lost nothing.
+func (b *Bucket) checkClock() error {
+	b.checkingClock.Lock()
+	defer b.checkingClock.Unlock()
+	local := time.Now().Round(0)
+	if local.Sub(b.downloads.Now()).Abs() > history.MaxSkew {
+		_, _ = history.NewestNumber(b.alive, b.downloads) // the machine may only have slept, and even a refusal tells the time
+	}
+	if service := b.downloads.Now(); local.Sub(service).Abs() > history.MaxSkew {
+		b.abort(fmt.Errorf("stopped, so that nothing is deleted by a wrong time: %w", objects.ClockError(service)))
+	}
+	return context.Cause(b.alive)
 }
 
 // Disk returns the file system for logstore.OpenMirror.

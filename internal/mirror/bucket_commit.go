@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,7 +199,7 @@ func (c *committer) commit(running, strict bool) (time.Time, error) {
 	c.taking.Store(true)
 	snapshot, s, err := c.snapshot(running, strict)
 	c.taking.Store(false)
-	if err != nil {
+	if err := cmp.Or(err, c.checkClock()); err != nil {
 		return time.Time{}, err
 	}
 	c.sending.Store(true)

@@ -56,7 +56,7 @@ func (b *Bucket) guard(writer guarded, log *slog.Logger) {
 	const silence = 30 * time.Second
 	var stall stall
 	outage := outageLog{log: log}
-	for sleep(b.alive, guardPause, nil) {
+	for sleep(b.alive, guardPause, nil) && b.checkClock() == nil {
 		now := b.spool.Status()
 		stalled := stall.update(now, writer.awaitsBucket())
 		if err := writer.giveUp(now, stalled); err != nil {

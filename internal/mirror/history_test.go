@@ -31,7 +31,7 @@ func TestHistories(t *testing.T) {
 	for seed := range uint64(cmp.Or(*histories, fixture.Size(4, fixture.SoakSize(40, 100)))) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(w *world) {
-				h := history{w, rand.New(rand.NewPCG(seed, fixture.Seed()))}
+				h := randomHistory{w, rand.New(rand.NewPCG(seed, fixture.Seed()))}
 				w.keep = &[]layout.Keep{layout.KeepCluster, layout.KeepCluster, layout.KeepForever, layout.Keep(day)}[seed%4]
 				w.create("plain")
 				w.create("keyed", "cleanup.policy", "compact")
@@ -50,13 +50,13 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-type history struct {
+type randomHistory struct {
 	*world
 	*rand.Rand
 }
 
 // trouble changes the cluster while something is wrong with the mirror.
-func (h history) trouble() {
+func (h randomHistory) trouble() {
 	kind, from := h.IntN(6), h.disk.Ops()+h.IntN(250)
 	h.opts.Log.Info("trouble", slog.Int("kind", kind))
 	switch kind {
@@ -107,20 +107,20 @@ func (h history) trouble() {
 }
 
 // cleanAll cleans the compacted logs, so that their tombstones can expire.
-func (h history) cleanAll() {
+func (h randomHistory) cleanAll() {
 	for _, l := range h.topics["keyed"].logs {
 		h.change(l.clean)
 	}
 }
 
-func (h history) events() {
+func (h randomHistory) events() {
 	for range 12 {
 		h.change(h.event)
 		h.pass([]time.Duration{0, time.Millisecond, 100 * time.Millisecond, 3 * time.Second}[h.IntN(4)])
 	}
 }
 
-func (h history) event() {
+func (h randomHistory) event() {
 	name := []string{"plain", "keyed"}[h.IntN(2)]
 	t := h.topics[name]
 	number, kind := h.IntN(len(t.logs)), h.IntN(40)
@@ -149,7 +149,7 @@ func (h history) event() {
 	h.opts.Log.Info(fmt.Sprintf("event %d: %s-%d has %d to %d, epoch %d", kind, name, number, l.start, l.end, l.leader.Epoch))
 }
 
-func (h history) append(topic string, l *fakeLog) {
+func (h randomHistory) append(topic string, l *fakeLog) {
 	switch kind, producer := h.IntN(4), h.Int64N(3); {
 	case topic == "keyed" && kind == 0:
 		h.produce(l, fmt.Sprintf("k%d=", h.IntN(20)))
@@ -167,7 +167,7 @@ func (h history) append(topic string, l *fakeLog) {
 	}
 }
 
-func (h history) compare() {
+func (h randomHistory) compare() {
 	h.do(func() {})
 	if h.m != nil {
 		if s := h.m.Summary(); s.Records > 0 || s.Seconds > 0 || len(s.Problems) > 0 || !s.CaughtUp {
@@ -192,7 +192,7 @@ func (h history) compare() {
 }
 
 // compareBatches checks that the files have only batches of the leader from its log start offset on, or all of them.
-func (h history) compareBatches(name string, l *fakeLog, all bool) {
+func (h randomHistory) compareBatches(name string, l *fakeLog, all bool) {
 	files, err := h.disk.List(filepath.Join(dir, name))
 	h.must(err)
 	left := slices.DeleteFunc(slices.Clone(l.batches), func(b fakeBatch) bool { return b.LastOffset() < l.start })
@@ -216,7 +216,7 @@ func (h history) compareBatches(name string, l *fakeLog, all bool) {
 	}
 }
 
-func (h history) compareKeys(p *logstore.Partition, l *fakeLog) {
+func (h randomHistory) compareKeys(p *logstore.Partition, l *fakeLog) {
 	got, want := map[string]string{}, map[string]string{}
 	for r, err := range p.Records(0) {
 		h.must(err)

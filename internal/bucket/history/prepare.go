@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxSkew is how far the writer's clock may be off. It sets the times of states and locks.
-	maxSkew = 5 * time.Minute
+	// MaxSkew is how far the writer's clock may be off. It sets the times of states and locks.
+	MaxSkew = 5 * time.Minute
 	// mostAhead is how far the number of an object can be above that of the newest state. A writer goes on uploading
 	// while it commits.
 	mostAhead = 2
@@ -46,7 +46,7 @@ func Prepare(ctx context.Context, store objects.Store, codec format.Codec, servi
 	if err := cmp.Or(listErr, statesErr); err != nil {
 		return nil, false, err
 	}
-	if now := store.Now(); time.Since(now).Abs() > maxSkew {
+	if now := store.Now(); time.Since(now).Abs() > MaxSkew {
 		return nil, false, fmt.Errorf("%s: %w", store.Name(), objects.ClockError(now))
 	}
 	if top.number == 0 && !anything.Stored.IsZero() {
@@ -147,7 +147,7 @@ func (s Service) checkLocks(store objects.Store, newest *format.State, locks boo
 func (s Service) probe(ctx context.Context, store objects.Store, newest *format.State, locks bool) error {
 	var until time.Time
 	if locks {
-		until = store.Now().Add(maxSkew)
+		until = store.Now().Add(MaxSkew)
 	}
 	last := cmp.Or(newest, &format.State{Number: 1})
 	storage := last.Storage.With(s.Storage)

@@ -74,7 +74,8 @@ func (s *sweep) findCutoff(ctx context.Context, history time.Duration) error {
 		}
 		if horizon.IsZero() {
 			history = max(history, s.newest.History)
-			horizon = s.store.Now().Add(-history).Add(-min(history/7, 24*time.Hour))
+			now := slices.MinFunc([]time.Time{s.store.Now(), time.Now()}, time.Time.Compare) // either clock may have jumped
+			horizon = now.Add(-history).Add(-min(history/7, 24*time.Hour))
 		}
 		// A writer that has lost can leave a state with an expired number. That is younger than the cutoff, and no gap.
 		matters := s.cutoff.number == 0 || above.number == s.cutoff.number && !l.stored.After(above.stored)

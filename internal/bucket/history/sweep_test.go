@@ -171,11 +171,11 @@ func TestLongHistory(t *testing.T) {
 			}
 			b.Overwrite(format.StateKey(state.Number), object)
 			b.Overwrite(format.NewDataKey(state.Number), nil)
-			b.Advance(time.Second)
+			time.Sleep(time.Second)
 		}
 		middle := b.Now().Add(-time.Duration(states/2) * time.Second)
 		b.ResetCounts()
-		b.Advance(week + day - b.Now().Sub(middle))
+		time.Sleep(week + day - b.Now().Sub(middle))
 		swept, err := b.sweep()
 		if pages := int(states / 1000); err != nil || swept.States != int(states/2-1) || b.Counts().Requests > 5*pages/2+12 {
 			t.Errorf("got %+v, %v after %+v", swept, err, b.Counts())

@@ -20,6 +20,7 @@ func (s *Spool) lockedUntil(stored time.Time) time.Time {
 	if !s.locks {
 		return time.Time{}
 	}
+	stored = slices.MinFunc([]time.Time{stored, s.opts.Store.Now().Add(history.MaxSkew)}, time.Time.Compare) // no lock can be shortened
 	return stored.Add(s.next.History).Add(s.next.History).Add(2 * day)
 }
 

@@ -97,6 +97,9 @@ func (s *Spool) Snapshot(unfinished bool) *Snapshot {
 	defer s.mu.Unlock()
 	s.sealLocked(0)
 	now := time.Now()
+	if s.next.Time.Sub(now) > time.Second { // a clock was ahead
+		s.next.Time = now
+	}
 	s.next.Time = time.Unix(0, max(now.UnixNano(), s.next.Time.UnixNano()+1)) // readers notice changes by it
 	s.next.Unfinished = unfinished
 	snap := &Snapshot{state: s.next, root: versions{}, shards: s.takeShards(), before: s.taken, since: now}

@@ -155,8 +155,10 @@ func (s *Spool) resume(newest *format.State) {
 		}
 		s.next.History = *chosen
 	}
-	if until := s.lockedUntil(now); newest == nil || until.Before(s.next.Locked) {
+	if until := s.lockedUntil(now); newest == nil {
 		s.next.Locked = until
+	} else if until.Before(s.next.Locked) { // a clock may have been ahead, so the locks must be renewed
+		s.next.Locked = time.Time{}
 	}
 	if s.locks && s.next.Locked.IsZero() { // the next writer must know of the locks, even before their first renewal
 		s.next.Locked = now

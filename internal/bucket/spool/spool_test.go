@@ -211,6 +211,7 @@ func TestBackupWithoutStatesIsNotBegunAgain(t *testing.T) {
 func TestDeletedBytesLeaveSharedObjects(t *testing.T) {
 	store := s3test.NewMemory()
 	s := openSpool(t, store, 1<<20, DefaultHistory)
+	store.Advance(-100 * day) // the earlier clock counts
 	secret, kept := noise(1, 64), noise(2, 20<<10)
 	must(t, errors.Join(appendTo(s, "a-0/0.log", secret), appendTo(s, "b-0/0.log", kept)))
 	commit(t, s)
