@@ -33,7 +33,7 @@ func (j *Journal) UseState(asOf string) error {
 	}
 	begun := "without --as-of"
 	if j.AsOf != "" {
-		begun = "with --as-of " + usertext.ShellWord(j.AsOf)
+		begun = "with --as-of " + usertext.Escape(j.AsOf)
 	}
 	return Refuse("the unfinished restore in %s has begun %s: run it so again, or, "+giveUp, usertext.ShellPath(j.Dir), begun)
 }
