@@ -43,6 +43,8 @@ type Options struct {
 	Codec format.Codec
 	// AsOf, unless it is zero, chooses the state that was the newest at that time.
 	AsOf time.Time
+	// TrustStateTimes makes AsOf go by the states' own times, which can be forged, and ignore the service's.
+	TrustStateTimes bool
 	// Follow makes the disk show newer states as they come. It has no effect with AsOf.
 	Follow bool
 	// CacheDir, unless it is "", gets a temporary file of up to CacheBytes, with blocks that will be needed again.
@@ -52,8 +54,8 @@ type Options struct {
 	CacheAll bool
 	// FailFast makes reads fail at once during an outage. It is for a server, whose clients try again by themselves.
 	FailFast bool
-	// Log may be nil.
-	Log *slog.Logger
+	// Log may be nil. Doubts, if set, gets the warnings about AsOf instead, which must not vanish in a log file.
+	Log, Doubts *slog.Logger
 }
 
 // Open opens the backup at s3://BUCKET/PREFIX, or a directory that its mirror has set aside. When ctx ends, so does each
@@ -74,14 +76,21 @@ func Open(ctx context.Context, address string, opts Options) (*Disk, error) {
 	return openAddress(ctx, address, opts)
 }
 
-func openAddress(ctx context.Context, address string, opts Options) (*Disk, error) {
-	if dir, isCopy := location.OnMachine(address); isCopy {
-		if !location.IsCopy(dir) {
-			return nil, fmt.Errorf("%s has no copy of a bucket's objects: check the path", dir)
-		}
-		return OpenStore(ctx, directory.Store(filepath.Clean(dir)), opts)
+// Connect returns the objects at an address.
+func Connect(ctx context.Context, address string, opts *Options) (objects.Store, error) {
+	dir, isCopy := location.OnMachine(address)
+	if !isCopy {
+		return s3.Open(ctx, address, opts.Log)
 	}
-	store, err := s3.Open(ctx, address, opts.Log)
+	if !location.IsCopy(dir) {
+		return nil, fmt.Errorf("%s has no copy of a bucket's objects: check the path", dir)
+	}
+	opts.TrustStateTimes = true // the times of files prove nothing
+	return directory.Store(filepath.Clean(dir)), nil
+}
+
+func openAddress(ctx context.Context, address string, opts Options) (*Disk, error) {
+	store, err := Connect(ctx, address, &opts)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +139,9 @@ func findState(ctx context.Context, store objects.Store, opts Options) (*format.
 	if opts.AsOf.IsZero() {
 		return history.Newest(ctx, store, opts.Codec)
 	}
-	return history.AsOf(ctx, store, opts.Codec, opts.AsOf, cmp.Or(opts.Log, slog.New(slog.DiscardHandler)))
+	timeline, stop := history.NewTimeline(ctx, store, opts.Codec, opts.TrustStateTimes)
+	defer stop()
+	return timeline.AsOf(opts.AsOf, cmp.Or(opts.Doubts, opts.Log, slog.New(slog.DiscardHandler)))
 }
 
 // cacheBytes leaves most of a small file system to others, such as a restore.

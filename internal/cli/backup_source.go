@@ -68,10 +68,13 @@ func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSo
 	return s, nil
 }
 
-// asOf returns --as-of in a form that doesn't depend on the clock, or "".
+// asOf returns --as-of in a form that doesn't depend on the clock, with the flag that changes its meaning, or "".
 func (s *backupSource) asOf() string {
 	if s.options.AsOf.IsZero() {
 		return ""
+	}
+	if s.options.TrustStateTimes {
+		return s.options.AsOf.UTC().Format(time.RFC3339Nano) + " --trust-state-times"
 	}
 	return s.options.AsOf.UTC().Format(time.RFC3339Nano)
 }

@@ -32,12 +32,16 @@ func keyFileFlag() cli.Flag {
 
 // bucketFlags returns the flags of a command that can read a bucket.
 func bucketFlags() []cli.Flag {
-	return group("Bucket", keyFileFlag(), &cli.StringFlag{Name: "as-of", Usage: "read the bucket as it was at `TIME`"})
+	return group("Bucket", keyFileFlag(), &cli.StringFlag{Name: "as-of", Usage: "read the bucket as it was at `TIME`"}, trustFlag())
+}
+
+func trustFlag() cli.Flag {
+	return boolFlag("trust-state-times", "go by the states' own times, as a copy needs")
 }
 
 // refuseBucketFlags returns an error if one of bucketFlags is given. It is for other sources.
 func refuseBucketFlags(c *cli.Context) error {
-	return refuseFlags(c, "works only with "+bucketForm, "key-file", "as-of")
+	return refuseFlags(c, "works only with "+bucketForm, "key-file", "as-of", "trust-state-times")
 }
 
 // refuseBuckets returns an error if a command that needs a directory has got a bucket.
@@ -104,6 +108,8 @@ func readKeyFile(path string) ([]byte, error) {
 func bucketOptions(c *cli.Context, log *slog.Logger) (opts bucket.Options, err error) {
 	daemon.CollectEarly() // each reader of a bucket needs these options, and will fill its cache
 	opts.Log = log
+	opts.Doubts = slog.New(warnings{report: func(err error) { warn(c, "%v", err) }})
+	opts.TrustStateTimes = c.Bool("trust-state-times")
 	if opts.AsOf, err = parseAsOf(c); err != nil {
 		return opts, err
 	}
@@ -122,7 +128,7 @@ func parseAsOf(c *cli.Context) (time.Time, error) {
 	}
 	now := time.Now()
 	ms, err := timeFlag(c, "as-of", now)
-	if err == nil && ms > now.Add(time.Minute).UnixMilli() { // the newest state is probably not what the user wants
+	if err == nil && ms > now.Add(time.Minute).UnixMilli() && !c.Bool("trust-state-times") { // the newest state is probably not what the user wants
 		err = usage("--as-of %s is in the future: give a date, or a time such as -1h", c.String("as-of"))
 	}
 	return time.UnixMilli(ms), err

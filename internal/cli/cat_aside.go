@@ -68,7 +68,7 @@ func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
 		entries = append(entries, all...)
 	}
 	for i := range entries {
-		for _, flag := range []string{"as-of", "key-file"} {
+		for _, flag := range []string{"as-of", "trust-state-times", "key-file"} {
 			if c.IsSet(flag) {
 				entries[i].Flags += " --" + flag + "=" + usertext.ShellWord(c.String(flag))
 			}

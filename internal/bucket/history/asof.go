@@ -1,10 +1,9 @@
 package history
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 	"log/slog"
 	"math"
 	"slices"
@@ -12,187 +11,190 @@ import (
 
 	"klogfs/internal/bucket/blocks"
 	"klogfs/internal/bucket/format"
-	"klogfs/internal/bucket/objects"
 )
 
-// AsOf returns the newest finished state at a time.
+// The reasons to doubt that a state is that of a time. They are no errors, or a forged state would block a restore.
+const (
+	disagree   = "the service's times and the states' own disagree, as in a copy, or after an outage or a wrong clock"
+	doubtOwn   = disagree + ": going by the states' own, as --trust-state-times does"
+	doubtLate  = disagree + ": if nobody has forged states, --trust-state-times goes by their own"
+	doubtClock = "the mirror's clock was wrong, so the states' own times can mislead"
+	doubtGap   = "the next states were deleted, or later ones are forged: the backup may have had more at that time"
+	doubtNext  = "the next state can't be read: the backup may have had more at that time"
+)
+
+// AsOf returns the newest finished state at a time. It warns if that may be another one.
 //
 // A state counts if the service has stored its original by then. So nothing that was written, overwritten or deleted later has
 // an effect, if the bucket keeps versions. In a copy of a backup, the service's times are those of the copying. So in a bucket
 // without versions, which can withstand nobody anyway, the states' own times count if the service's don't fit them.
-func AsOf(ctx context.Context, store objects.Store, codec format.Codec, at time.Time, log *slog.Logger) (*format.State, error) {
-	next, stop := iter.Pull2(states(withoutBackdated(store.Versions(ctx, format.StatePrefix))))
-	defer stop()
-	s := &search{store: store, codec: codec, at: at, next: next}
-	i, state, err := s.byStoredTime(ctx)
-	if err != nil {
+func (t *Timeline) AsOf(at time.Time, log *slog.Logger) (*format.State, error) {
+	i, doubt, err := t.choose(at)
+	state := t.state(i)
+	if err := cmp.Or(t.err, err, t.unreadable[i]); err != nil {
 		return nil, err
 	}
-	if len(s.seen) == 0 {
-		return nil, whyNoBackup(ctx, store)
+	if state == nil {
+		return nil, t.tooEarly(at, len(t.seen), "")
 	}
-	isCopy, err := s.isCopy(i, state)
-	if err == nil && isCopy {
-		state, err = s.byOwnTime(ctx)
-	}
-	if err == nil && state == nil {
-		err = s.tooEarly("")
-	}
-	if err == nil && !isCopy {
-		err = s.checkNotExpired(ctx, i, state)
-	}
-	if err != nil {
+	if err := t.checkNotExpired(at, i, state); err != nil {
 		return nil, err
 	}
-	if s.isBeforeGap(state) { // no error, or a forged state with a high number would block a restore
-		log.Warn("the next states were deleted, or later ones are forged: the backup may have had more at that time", slog.String("opened", show(state.Time)))
+	log = log.With(slog.String("opened", show(state.Time)), slog.String("state", format.StateKey(state.Number)))
+	if doubt != "" {
+		log.Warn(doubt, slog.String("stored", show(t.seen[i].stored)))
+	}
+	switch {
+	case t.isNamed(i, at):
+	case t.isBeforeGap(i):
+		log.Warn(doubtGap)
+	case t.unreadable[i-1] != nil:
+		log.Warn(doubtNext, slog.Any("cause", t.unreadable[i-1]))
 	}
 	return state, nil
 }
 
-// withoutBackdated leaves out the versions whose time proves nothing. A mirror stores each state with one request.
-func withoutBackdated(listing iter.Seq2[objects.Info, error]) iter.Seq2[objects.Info, error] {
-	return func(yield func(objects.Info, error) bool) {
-		for info, err := range listing {
-			mayBeBackdated := info.InParts && listed{version: info.Version}.hasVersions()
-			if !mayBeBackdated && !yield(info, err) {
-				return
-			}
-		}
+// choose returns the index of the state at a time, or the number of states if there is none.
+func (t *Timeline) choose(at time.Time) (_ int, doubt string, _ error) {
+	if t.trusts {
+		t.has(math.MaxInt)
+		i, doubt := t.byOwnTime(at, len(t.seen))
+		return i, doubt, nil
 	}
-}
-
-// isBeforeGap reports whether later states exist, but not the next one.
-func (s *search) isBeforeGap(state *format.State) bool {
-	i := slices.IndexFunc(s.seen, func(l listed) bool { return l.number == state.Number })
-	return i > 0 && s.seen[i-1].number != state.Number+1
-}
-
-// search looks for the state at a time. It lists only as far as it must.
-type search struct {
-	store objects.Store
-	codec format.Codec
-	at    time.Time
-	next  func() (listed, error, bool)
-	// seen has the states that were listed, newest first.
-	seen []listed
-}
-
-// has reports whether there is a state with an index in seen, and lists more if needed.
-func (s *search) has(i int) (bool, error) {
-	for i >= len(s.seen) {
-		l, err, ok := s.next()
-		if err != nil || !ok {
-			return false, err
-		}
-		s.seen = append(s.seen, l)
+	i, err := t.byStoredTime(at)
+	if err != nil {
+		return i, "", err
 	}
-	return true, nil
+	if t.isAhead(i) || t.isAhead(i-1) {
+		doubt = doubtClock
+	}
+	state := t.state(i)
+	next := t.state(i - 1)
+	isNextLater := next != nil && next.Time.After(at) && doubt == "" && !t.isLate(i, 0) && !t.isLate(i-1, 0)
+	if i == 0 || isNextLater && state != nil || t.isNamed(i, at) {
+		return i, doubt, nil
+	}
+	j, disorder := t.byOwnTime(at, i)
+	own := t.state(j)
+	if j == i || own == nil {
+		return i, cmp.Or(doubt, disorder), nil
+	}
+	isNamed := t.isNamed(j, at)
+	isCopy := t.isLate(j, 0) || t.isLate(j-1, 0) || t.precedesLayers(j, own)
+	// A state's own time is before its upload, but opens it. A forger would have to guess the millisecond, and be that quick.
+	isPrompt := own.Time.Before(at) && t.seen[j].stored.Sub(at) < time.Minute
+	switch {
+	case state != nil && own.Time.Before(t.timeOf(i, true)): // it is forged, or its clock was behind
+		return i, doubtLate, nil
+	case !t.hasVersions() && isCopy:
+		return j, cmp.Or(disorder, doubtOwn), nil
+	case !t.hasVersions() && (isNamed || state == nil), isNamed && !isCopy && isPrompt:
+		return j, disorder, nil
+	case isCopy, isNamed:
+		return i, doubtLate, nil
+	}
+	return i, cmp.Or(doubt, disorder), nil
 }
 
-// fits reports whether a state is a backup that was taken by the time.
-func (s *search) fits(state *format.State) bool { return !state.Unfinished && !state.Time.After(s.at) }
+// isNamed reports whether a time is exactly a state's own, as messages show it.
+func (t *Timeline) isNamed(i int, at time.Time) bool {
+	state := t.state(i)
+	return state != nil && at.Equal(roundUp(state.Time))
+}
 
-// byStoredTime returns the first state that was stored by the time and fits, with its index. It returns nil if no state fits.
-func (s *search) byStoredTime(ctx context.Context) (int, *format.State, error) {
-	for i := 0; ; i++ {
-		if found, err := s.has(i); !found {
-			return 0, nil, err
-		}
-		l := s.seen[i]
-		if l.stored.After(s.at) {
+// byStoredTime returns the first finished state that counts at a time. It passes damaged ones only for the exact time of another.
+func (t *Timeline) byStoredTime(at time.Time) (i int, damage error) {
+	for ; t.has(i); i++ {
+		if t.seen[i].stored.After(at) {
 			continue
 		}
-		state, err := l.read(ctx, s.store, s.codec)
-		if errors.Is(err, format.ErrDamaged) {
-			return 0, nil, fmt.Errorf("%w: it was stored at %s, so choose a time before that", err, show(l.stored))
-		}
-		if err != nil || s.fits(state) {
-			return i, state, err
+		switch state := t.state(i); {
+		case errors.Is(t.unreadable[i], format.ErrDamaged):
+			damage = fmt.Errorf("%w: it was stored at %s, so choose a time before that", t.unreadable[i], show(t.seen[i].stored))
+		case state == nil:
+			return i, t.unreadable[i]
+		case state.Unfinished, t.timeOf(i, false).After(at):
+		case t.isNamed(i, at), at.Equal(roundUp(t.seen[i].stored)):
+			return i, nil
+		default:
+			return i, damage
 		}
 	}
+	return i, damage
 }
 
-// isCopy reports whether the service's times are of no use. A writer takes a state after it has stored the one before.
-func (s *search) isCopy(i int, state *format.State) (bool, error) {
-	if slices.ContainsFunc(s.seen, listed.hasVersions) {
-		return false, nil
+// byOwnTime returns the first finished state that was taken by a time, or else end. A time from a wrong clock misleads
+// the bisection, so it also samples the later states.
+func (t *Timeline) byOwnTime(at time.Time, end int) (_ int, doubt string) {
+	i := t.bisect(0, end, func(_ int, s *format.State) bool { return !s.Time.After(at) }, 0, end-1)
+	older := t.state(i + 1)
+	for step := 0; step <= i; step = max(2*step, 1) {
+		state := t.state(i - step)
+		if state == nil {
+			continue
+		}
+		if step > 0 && !state.Time.After(at) && !state.Unfinished {
+			i, _ = t.byOwnTime(at, i-step)
+			return i, doubtClock
+		}
+		// After a time in the future, earlier releases have added a nanosecond for each state.
+		isStuck := older != nil && state.Time.Sub(older.Time) <= time.Duration(state.Number-older.Number)
+		if isStuck || state.Time.Sub(t.store.Now()) > MaxSkew {
+			doubt = doubtClock
+		}
+		older = state
 	}
-	if state == nil {
-		return true, nil
+	if state := t.state(i); state != nil && state.Unfinished { // then all earlier ones are
+		return end, doubt
 	}
-	found, err := s.has(i + 1)
-	return !found || s.seen[i+1].stored.After(state.Time), err
+	return i, doubt
 }
 
-// byOwnTime bisects the states, whose times grow with their numbers.
-func (s *search) byOwnTime(ctx context.Context) (*format.State, error) {
-	if _, err := s.has(math.MaxInt); err != nil {
-		return nil, err
-	}
-	low, high := 0, len(s.seen)
-	for low < high {
-		middle := (low + high) / 2
-		state, err := s.seen[middle].read(ctx, s.store, s.codec)
-		if err != nil {
-			return nil, err
-		}
-		if state.Time.After(s.at) {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	for _, l := range s.seen[low:] {
-		state, err := l.read(ctx, s.store, s.codec)
-		if err != nil || s.fits(state) {
-			return state, err
-		}
-	}
-	for _, i := range []int{0, len(s.seen) - 1} { // the message needs their own times
-		state, err := s.seen[i].read(ctx, s.store, s.codec)
-		if err != nil {
-			return nil, err
-		}
-		s.seen[i].stored = state.Time
-	}
-	return nil, s.tooEarly("")
+// wasSwept reports whether only the version of an expired state is left. The last state of a mirror never expires.
+func (t *Timeline) wasSwept(i int, state *format.State) bool {
+	isDeleted := !t.current[format.StateKey(state.Number)]
+	return isDeleted && i > 0 && !t.isBeforeGap(i) && t.store.Now().Sub(t.seen[i-1].stored) >= state.History
 }
 
-// checkNotExpired refuses a state that was swept, if the bucket has removed some of its objects. Their versions don't all
-// go at once. The last state of a mirror can always be opened, because it may be all that is left.
-func (s *search) checkNotExpired(ctx context.Context, i int, state *format.State) error {
-	wasReplaced := i > 0 && s.seen[i-1].number == state.Number+1
-	if !s.seen[i].hidden || !wasReplaced || s.store.Now().Sub(s.seen[i-1].stored) < state.History {
+// checkNotExpired refuses a state that was swept, if the bucket has removed some of its objects. Their versions don't all go at once.
+func (t *Timeline) checkNotExpired(at time.Time, i int, state *format.State) error {
+	if !t.wasSwept(i, state) {
 		return nil
 	}
-	reader := blocks.NewReader(s.store, s.codec, blocks.Options{})
-	problems, _, err := verifyObjects(ctx, s.store, reader, state)
+	reader := blocks.NewReader(t.store, t.codec, blocks.Options{})
+	problems, _, err := verifyObjects(t.ctx, t.store, reader, state)
 	if err := errors.Join(err, reader.Close()); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Lost }) {
 		return nil
 	}
-	s.seen = s.seen[:i]
-	return s.tooEarly("it has expired, and some of its objects are gone; ")
+	return t.tooEarly(at, i, "it has expired, and some of its objects are gone; ")
 }
 
-// tooEarly returns the error for a time without a state, with the range of those that were seen.
-func (s *search) tooEarly(cause string) error {
-	kept := slices.DeleteFunc(slices.Clone(s.seen), func(l listed) bool { return l.hidden })
-	if len(kept) == 0 {
-		kept = s.seen
+// tooEarly returns the error for a time without a state, with the range of those before the index end.
+func (t *Timeline) tooEarly(at time.Time, end int, cause string) error {
+	for !t.seen[0].hidden && !t.current[format.StateKey(t.seen[end-1].number)] && end > 1 {
+		end--
 	}
-	oldest := kept[len(kept)-1].stored
-	if !oldest.After(s.at) && cause == "" {
+	newest, state := t.readable(0, end)
+	if state == nil {
+		return cmp.Or(t.err, t.unreadable[0])
+	}
+	own, doubt := t.compareTimes(newest, state)
+	oldest := t.timeOf(end-1, own)
+	if !oldest.After(at) && cause == "" {
 		cause = "its upload wasn't finished then, or the mirror's clock was ahead; "
 	}
-	return fmt.Errorf("%s %w as of %s: %sits states are from %s to %s",
-		s.store.Name(), ErrTooEarly, show(s.at), cause, show(roundUp(oldest)), show(roundUp(kept[0].stored)))
+	err := fmt.Errorf("%s %w as of %s: %sits states are from %s to %s",
+		t.store.Name(), ErrTooEarly, show(at), cause, show(oldest), show(t.timeOf(newest, own)))
+	if doubt != "" {
+		err = fmt.Errorf("%w; %s", err, doubt)
+	}
+	return errors.Join(err, t.unreadable[end-1], t.err)
 }
 
-// roundUp returns a time that finds a state, although messages show no fractions.
-func roundUp(t time.Time) time.Time { return t.Add(time.Second - 1).Truncate(time.Second) }
+// roundUp returns a time that finds a state, although --as-of takes only milliseconds.
+func roundUp(t time.Time) time.Time { return t.Add(time.Millisecond - 1).Truncate(time.Millisecond) }
 
-func show(t time.Time) string { return t.Local().Format(time.RFC3339) }
+func show(t time.Time) string { return roundUp(t).Local().Format(time.RFC3339Nano) }

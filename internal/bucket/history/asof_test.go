@@ -17,10 +17,16 @@ import (
 
 var discard = slog.New(slog.DiscardHandler)
 
+func (b *backup) asOf(store objects.Store, trust bool, at time.Time, log *slog.Logger) (*format.State, error) {
+	timeline, stop := history.NewTimeline(b.t.Context(), store, b.codec, trust)
+	defer stop()
+	return timeline.AsOf(at, log)
+}
+
 // wantAsOf checks the state at a time.
 func (b *backup) wantAsOf(at time.Time, number int) {
 	b.t.Helper()
-	state, err := history.AsOf(b.t.Context(), b, b.codec, at, discard)
+	state, err := b.asOf(b, false, at, discard)
 	if err != nil || state.Number != int64(number) || len(state.Shards) == 0 {
 		b.t.Errorf("got %+v, %v, want state %d", state, err, number)
 	}
@@ -28,7 +34,7 @@ func (b *backup) wantAsOf(at time.Time, number int) {
 
 func (b *backup) wantNoneAsOf(at time.Time, text string) {
 	b.t.Helper()
-	_, err := history.AsOf(b.t.Context(), b, b.codec, at, discard)
+	_, err := b.asOf(b, false, at, discard)
 	wantError(b.t, err, history.ErrTooEarly, text)
 }
 
@@ -39,7 +45,7 @@ func (b *backup) rangeOf(first, last int) string {
 func TestAsOf(t *testing.T) {
 	for _, versions := range []bool{false, true} {
 		withBackup(t, fmt.Sprint("versions=", versions), func(t *testing.T, b *backup) {
-			_, err := history.AsOf(t.Context(), b, b.codec, time.Now(), discard)
+			_, err := b.asOf(b, false, time.Now(), discard)
 			wantError(t, err, history.ErrNoBackup, "empty")
 			if versions {
 				b.KeepVersions(true)
@@ -55,8 +61,9 @@ func TestAsOf(t *testing.T) {
 			for number := 2; number <= 6; number++ {
 				b.wantAsOf(b.noon(number), number)
 			}
+			time.Sleep(time.Second)
 			b.Overwrite(format.StateKey(1001), []byte("garbage"))
-			_, err = history.AsOf(t.Context(), b, b.codec, time.Now(), discard)
+			_, err = b.asOf(b, false, time.Now(), discard)
 			wantError(t, err, format.ErrDamaged, "choose a time before")
 		})
 	}
@@ -137,7 +144,7 @@ func TestAsOfWarnsOfAGap(t *testing.T) {
 		b.Remove(format.StateKey(3), format.StateKey(4))
 		for number, warns := range map[int]bool{1: false, 4: true, 5: false} {
 			var log strings.Builder
-			_, err := history.AsOf(t.Context(), b, b.codec, b.noon(number), slog.New(slog.NewTextHandler(&log, nil)))
+			_, err := b.asOf(b, false, b.noon(number), slog.New(slog.NewTextHandler(&log, nil)))
 			if err != nil || strings.Contains(log.String(), "next states were deleted") != warns {
 				t.Errorf("state %d: %v, and the log %q", number, err, &log)
 			}
@@ -171,7 +178,7 @@ func TestAsOfIgnoresMultipartUploads(t *testing.T) {
 		b.KeepVersions(true)
 		b.live(3)
 		b.forge(4)
-		state, err := history.AsOf(t.Context(), backdated{b, 4, b.noon(1)}, b.codec, b.noon(2), discard)
+		state, err := b.asOf(backdated{b, 4, b.noon(1)}, false, b.noon(2), discard)
 		if err != nil || state.Number != 2 {
 			t.Errorf("got %+v, %v", state, err)
 		}

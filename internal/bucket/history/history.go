@@ -1,7 +1,7 @@
 // Package history finds the states of a backup in a bucket, and looks after the objects that they need.
 //
 //	history.go  the newest state
-//	asof.go     the state at a time
+//	asof.go     the state at a time; timeline.go has the times of all states
 //	prepare.go  what a writer checks before it writes
 //	usage.go    the objects that a state needs
 //	walk.go     visits the blocks of a state
