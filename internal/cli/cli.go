@@ -39,7 +39,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		Commands: slices.Concat(
 			commandGroup("Topics as files", mountCommand(), umountCommand(), followCommand()),
 			commandGroup("Look into Kafka", catCommand(), produceCommand(), topCommand()),
-			commandGroup("Back it up", mirrorCommand(), checkCommand(), restoreCommand()),
+			commandGroup("Back it up", mirrorCommand(), checkCommand(), historyCommand(), restoreCommand()),
 			commandGroup("Stand in for it", serveCommand(), healthCommand()),
 			commandGroup("Administer", topicCommand(), groupsCommand(), deleteRecordsCommand(), logDirsCommand()),
 			commandGroup("Maintain log directories", dumpLogCommand(), recoverCommand(), cleanCommand(), compactCommand(), warmCommand()),

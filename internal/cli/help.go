@@ -30,6 +30,7 @@ var manualPages = map[string]string{
 	"serve":      "docs/applications.md",
 	"health":     "docs/container.md",
 	"mirror":     "docs/mirror.md",
+	"history":    "docs/bucket.md",
 	"restore":    "docs/restore.md",
 	"completion": "docs/install.md",
 	"man":        "docs/install.md",
