@@ -48,7 +48,8 @@ type asideEvent struct {
 }
 
 func historyAction(c *cli.Context) error {
-	if c.NArg() != 1 || !location.IsBucket(c.Args().First()) {
+	address := location.Address(c.Args().First())
+	if c.NArg() != 1 || !location.IsBucket(address) {
 		return usage("give one backup as %s", bucketForm)
 	}
 	opts, err := bucketOptions(c, nil)
@@ -57,7 +58,7 @@ func historyAction(c *cli.Context) error {
 	}
 	opts.Log = opts.Doubts
 	opts.Doubts = slog.New(slog.DiscardHandler) // Ranges has the same doubts
-	store, err := bucket.Connect(c.Context, location.Show(c.Args().First()), &opts)
+	store, err := bucket.Connect(c.Context, address, &opts)
 	if err != nil {
 		return err
 	}
