@@ -9,7 +9,7 @@ import (
 )
 
 // Store has the objects below a prefix of a bucket. Keys are relative to that prefix. A Store is safe for concurrent use.
-// Each request has a time limit, and is repeated a few times if that may help.
+// Each request has a time limit, and is repeated for a while if that may help.
 type Store interface {
 	// Name returns s3://BUCKET/PREFIX, or the path of a copy.
 	Name() string
@@ -50,6 +50,8 @@ type Info struct {
 	Hidden  bool
 	// InParts is set by Versions for a multipart upload. Stored is then when that began, which can be long before its end.
 	InParts bool
+	// Archived is set for the storage classes GLACIER and DEEP_ARCHIVE, even while the object is thawed.
+	Archived bool
 }
 
 // Errors of requests.
@@ -60,6 +62,8 @@ var (
 	ErrExists = errors.New("the object exists")
 	// ErrDenied is returned when the credentials don't allow a request.
 	ErrDenied = errors.New("permission denied")
+	// ErrArchived is returned when an object must be thawed before it can be read. That is no damage.
+	ErrArchived = errors.New("the object is archived")
 	// ErrUnavailable is returned when the service doesn't answer or is overloaded, so that a later request may succeed.
 	ErrUnavailable = errors.New("the bucket is unavailable")
 )

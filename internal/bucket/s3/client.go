@@ -39,6 +39,8 @@ type Client struct {
 	transport   *transport
 	credentials *credentials
 	log         *slog.Logger
+	waiter      *Waiter
+	pending     atomic.Int64
 	// region and endpoint are for messages. endpoint is empty for Amazon's.
 	region, endpoint string
 	// lockMode is set once the service has told it. It is empty without Object Lock.

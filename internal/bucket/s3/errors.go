@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -159,7 +160,7 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 		return f
 	}
 	redirected := a.status/100 == 3
-	malformed := a.status == http.StatusBadRequest && a.code != "RequestTimeout"
+	malformed := a.status == http.StatusBadRequest && !isTemporaryCode(a.code)
 	switch {
 	case a.code == "NoSuchKey", a.code == "NoSuchVersion":
 		f.kind = objects.ErrNotFound
@@ -180,7 +181,8 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 		f.text = said
 		f.retryAfter = retryafter.Parse(a.header)
 	case a.code == "InvalidObjectState":
-		f.text = "the object is archived: restore it, and remove the lifecycle rule that moves objects to Glacier"
+		f.kind = objects.ErrArchived
+		f.text = "thaw the backup's objects with S3's RestoreObject, wait until that is done, and remove the lifecycle rule that moves them to Glacier"
 	case a.status == http.StatusForbidden:
 		f.kind = objects.ErrDenied
 		f.text = c.explainDenial(r.action, a.message)
@@ -193,11 +195,9 @@ func (c *Client) explainAnswer(r request, a answer) *failure {
 }
 
 func isTemporaryCode(code string) bool {
-	switch code {
-	case "RequestTimeout", "SlowDown", "InternalError", "IncompleteBody", "BadDigest":
-		return true
-	}
-	return false
+	_, isThrottle := retry.DefaultThrottleErrorCodes[strings.TrimPrefix(code, "KMS.")]
+	_, isRetryable := retry.DefaultRetryableErrorCodes[code]
+	return isThrottle || isRetryable || code == "InternalError" || code == "IncompleteBody" || code == "BadDigest"
 }
 
 // explainKeys returns "" unless a code refuses the credentials themselves.

@@ -1,6 +1,12 @@
 package s3
 
-import "time"
+import (
+	"log/slog"
+	"time"
+)
+
+// SetLog replaces the logger.
+func (c *Client) SetLog(log *slog.Logger) { c.log = log }
 
 // SetStallLimit shortens the time that a request may move no byte.
 func (c *Client) SetStallLimit(d time.Duration) { c.transport.stallLimit = d }

@@ -36,6 +36,8 @@ func TestPassingFaults(t *testing.T) {
 		"409":          {Status: http.StatusConflict},
 		"timeout":      {Status: http.StatusBadRequest, Code: "RequestTimeout"},
 		"rotated keys": {Status: http.StatusBadRequest, Code: "ExpiredToken"},
+		"throttled":    {Status: http.StatusBadRequest, Code: "ThrottlingException"},
+		"KMS":          {Status: http.StatusBadRequest, Code: "KMS.ThrottlingException"},
 		"reset":        {Reset: true},
 		"cut body":     {CutBody: true},
 		"ignored":      {IgnoreRange: true},

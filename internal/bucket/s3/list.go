@@ -40,7 +40,9 @@ func (c *Client) List(ctx context.Context, prefix string, page int) iter.Seq2[ob
 					yield(objects.Info{}, c.describe(r, err))
 					return
 				}
-				if !yield(objects.Info{Key: order.last[len(c.prefix):], Size: aws.ToInt64(o.Size), Stored: aws.ToTime(o.LastModified)}, nil) {
+				info := objects.Info{Key: order.last[len(c.prefix):], Size: aws.ToInt64(o.Size), Stored: aws.ToTime(o.LastModified)}
+				info.Archived = isArchive(o.StorageClass)
+				if !yield(info, nil) {
 					return
 				}
 			}
@@ -117,6 +119,7 @@ func (c *Client) newestFirst(ctx context.Context, prefix string) iter.Seq2[objec
 				info := objects.Info{Key: order.last[len(c.prefix):], Size: aws.ToInt64(v.Size), Stored: aws.ToTime(v.LastModified)}
 				info.Version = aws.ToString(v.VersionId)
 				info.Hidden, err = c.isHidden(ctx, v, &current)
+				info.Archived = isArchive(v.StorageClass)
 				info.InParts = multipartETag().MatchString(aws.ToString(v.ETag))
 				if !yield(info, err) || err != nil {
 					return

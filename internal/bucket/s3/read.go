@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
@@ -55,10 +54,13 @@ func (c *Client) Read(ctx context.Context, key, version string, position, n int6
 func readRange(output *sdk.GetObjectOutput, position, n int64) ([]byte, error) {
 	skip := position
 	if sent := aws.ToString(output.ContentRange); sent != "" {
-		if !strings.HasPrefix(sent, fmt.Sprintf("bytes %d-", position)) {
+		var first, last int64
+		_, err := fmt.Sscanf(sent, "bytes %d-%d", &first, &last)
+		if err != nil || first != position || last < first {
 			return nil, &failure{text: fmt.Sprintf("the service has sent %.50q instead of the bytes from %d on: check the proxies before it", sent, position)}
 		}
 		skip = 0
+		output.ContentLength = new(last - first + 1) // behind a proxy, only this may tell a cut-off body from a short object
 	}
 	_, err := io.CopyN(io.Discard, output.Body, skip)
 	if errors.Is(err, io.EOF) {

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,8 @@ import (
 const (
 	attempts = 5
 	// firstPause doubles after each attempt.
-	firstPause = 100 * time.Millisecond
+	firstPause   = 100 * time.Millisecond
+	longestPause = 3 * time.Second
 )
 
 // request describes a request for messages.
@@ -26,9 +28,22 @@ type request struct {
 
 // do calls attempt until it succeeds, or until another call can't help.
 func (c *Client) do(ctx context.Context, r request, attempt func() error) error {
-	for n := 1; ; n++ {
+	c.pending.Add(1)
+	defer c.pending.Add(-1)
+	w := c.waiter
+	if ctx.Value(noWaitingKey{}) != nil {
+		w = nil
+	}
+	if err := w.refusal(); err != nil {
+		return c.describe(r, err)
+	}
+	var since time.Time
+	counted := 0 // the attempts that the Waiter doesn't cover
+	for backoff := firstPause; ; backoff = min(2*backoff, longestPause) {
+		begun := time.Now()
 		err := attempt()
 		if err == nil {
+			w.progress()
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -38,17 +53,32 @@ func (c *Client) do(ctx context.Context, r request, attempt func() error) error 
 		if f.badKeys {
 			c.credentials.forget()
 		}
-		if n >= f.attempts(err) {
-			return c.describe(r, f)
+		pause := max(backoff/2+rand.N(backoff/2), f.retryAfter)
+		if w != nil && errors.Is(f, objects.ErrUnavailable) {
+			since = cmp.Or(since, time.Now().Add(-min(time.Since(begun), c.transport.stallLimit))) // before that, bytes have moved
+			left, err := w.timeLeft(f, since, time.Since(begun))
+			if err != nil {
+				return c.describe(r, err)
+			}
+			if time.Since(since)+pause > time.Second/2 && w.mayWarn() {
+				c.log.Warn("waiting for the bucket", slog.Duration("timeout", w.Timeout), slog.Any("cause", c.describe(r, f)))
+			}
+			pause = min(pause, left)
+		} else {
+			counted++
+			if counted >= f.attempts(err) {
+				return c.describe(r, f)
+			}
 		}
 		c.log.Debug("repeating a request to the bucket", slog.Any("error", c.describe(r, f)))
-		pause := firstPause << (n - 1)
-		pause = max(pause/2+rand.N(pause/2), f.retryAfter)
 		if err := timelimit.Sleep(ctx, pause); err != nil {
 			return c.describe(r, err)
 		}
 	}
 }
+
+// IsBusy reports whether a request is under way.
+func (c *Client) IsBusy() bool { return c.pending.Load() > 0 }
 
 // attempts returns how many attempts a request gets that has failed in this way.
 func (f *failure) attempts(cause error) int {

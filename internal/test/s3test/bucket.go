@@ -22,6 +22,8 @@ const maxPage = 1000
 // Bucket has the objects of a Memory, or of a server in Go. Its methods let tests see and change them without requests.
 type Bucket struct {
 	ahead atomic.Int64
+	// classes has the storage classes that listings show, by key.
+	classes sync.Map
 
 	mu               sync.Mutex
 	versions         map[string][]version // oldest first
@@ -54,6 +56,9 @@ func (b *Bucket) KeepVersions(locks bool) {
 	b.versioned = true
 	b.locks = locks
 }
+
+// ListAs makes the listings of a server show a storage class for a key. The object stays readable, like a thawed one.
+func (b *Bucket) ListAs(key, class string) { b.classes.Store(key, class) }
 
 // IgnoreConditions lets conditional writes overwrite objects.
 func (b *Bucket) IgnoreConditions() {

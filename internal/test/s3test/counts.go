@@ -17,6 +17,7 @@ const (
 	Delete     Kind = "delete"
 	Lock       Kind = "lock"
 	LockConfig Kind = "lock-config"
+	Lifecycle  Kind = "lifecycle"
 	// Other is any other request, such as one for the lock of an object.
 	Other Kind = "other"
 )

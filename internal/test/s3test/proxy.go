@@ -23,6 +23,8 @@ type Fault struct {
 	Status        int
 	Code, Message string
 	Header        http.Header
+	// Body takes the place of the server's answer, with status 200.
+	Body string
 	// Reset closes the connection before the server sees the request. Hang keeps it open until the client gives up.
 	Reset, Hang bool
 
@@ -84,6 +86,9 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // a client that has gone needs no answer
 		maps.Copy(w.Header(), fault.Header)
 		refuse(w, fault.Status, cmp.Or(fault.Code, usualCodes[fault.Status], "Refused"), fault.Message)
+		return
+	case fault.Body != "":
+		_, _ = io.WriteString(w, fault.Body) // the client may have gone
 		return
 	case fault.IgnoreRange:
 		r.Header.Del("Range")
@@ -153,6 +158,8 @@ func classify(r *http.Request) (Kind, string) {
 		return Versions, query.Get("prefix")
 	case query.Has("object-lock") && isGet:
 		return LockConfig, ""
+	case query.Has("lifecycle"):
+		return Lifecycle, ""
 	case query.Has("delete"), r.Method == http.MethodDelete:
 		return Delete, key
 	case query.Has("retention") && isPut:

@@ -114,6 +114,7 @@ type entry struct {
 	IsLatest     bool
 	LastModified string
 	Size         int
+	StorageClass any
 }
 
 type listing struct {
@@ -136,6 +137,7 @@ func (s service) serveListing(w http.ResponseWriter, r *http.Request, versions b
 		if !versions && (deleted || !e.IsLatest) {
 			continue
 		}
+		e.StorageClass, _ = s.classes.Load(e.Key)
 		switch {
 		case room == 0 && versions:
 			page.NextKeyMarker = last.Key
