@@ -75,7 +75,7 @@ func (r *Reader) readOtherVersions(q request) error {
 			err = r.readVersion(q, info.Version)
 		}
 		switch {
-		case errors.Is(err, objects.ErrUnavailable), r.ctx.Err() != nil:
+		case errors.Is(err, objects.ErrUnavailable), errors.Is(err, objects.ErrArchived), r.ctx.Err() != nil:
 			return errors.Join(err, r.ctx.Err())
 		case err != nil:
 			q.addToDamage(err)
