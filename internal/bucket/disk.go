@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
 	"klogfs/internal/bucket/objects"
+	"klogfs/internal/bucket/s3"
 	"klogfs/logstore/disk"
 )
 
@@ -40,6 +41,8 @@ type Disk struct {
 
 	follows   bool
 	following sync.WaitGroup
+	// cannotLook is set while the requests of follow or probe fail.
+	cannotLook atomic.Bool
 	// isReplaced is set when the prefix has another backup. Its inode numbers and offsets mean something else.
 	isReplaced atomic.Bool
 }
@@ -52,8 +55,11 @@ func (d *Disk) Dir() string { return d.dir }
 // State returns the state that the disk shows. The caller must not change it.
 func (d *Disk) State() *format.State { return d.tree.Load().State }
 
-// Verify looks for missing and replaced objects, without reading records.
+// Verify looks for missing and replaced objects, without reading records. It also logs harmful lifecycle rules.
 func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
+	if client, ok := d.store.(*s3.Client); ok {
+		defer client.WatchLifecycle(ctx)()
+	}
 	return history.Verify(ctx, d.store, d.blocks, d.State())
 }
 
@@ -68,6 +74,12 @@ func (d *Disk) Close() error {
 	err := d.blocks.Close()
 	d.following.Wait()
 	return err
+}
+
+// IsBusy reports whether a request to the service is under way.
+func (d *Disk) IsBusy() bool {
+	client, ok := d.store.(*s3.Client)
+	return ok && client.IsBusy()
 }
 
 // InBucket reports whether a name is in a bucket. Reading there is costly, and each state is consistent.

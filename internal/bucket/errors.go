@@ -54,7 +54,7 @@ func (d *Disk) inCurrentState(read func(*tree) (state int64, _ error)) error {
 		case !d.follows || state < t.Number: // or the file was removed
 			return ErrExpired
 		}
-		if err := d.moveToNewest(); err != nil {
+		if err := d.moveToNewest(d.ctx); err != nil {
 			return blocks.Opaque(err)
 		}
 		if d.tree.Load() == t && !d.isReplaced.Load() {

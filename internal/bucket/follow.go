@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
 	"klogfs/internal/bucket/objects"
+	"klogfs/internal/bucket/s3"
 )
 
 const (
@@ -42,12 +44,21 @@ func (d *Disk) follow() {
 			move = d.moveToNewest
 			listed = time.Now().Round(0)
 		}
-		err := move()
+		err := move(s3.WithoutWaiting(d.ctx))
+		d.cannotLook.Store(err != nil && !errors.Is(err, format.ErrDamaged))
 		d.logChange(failure, err)
 		failure = err
 		if d.tree.Load() != before {
 			changed = time.Now()
 		}
+	}
+}
+
+// probe takes the place of follow for a server of an earlier state, so that its metric shows an outage.
+func (d *Disk) probe() {
+	for timelimit.Sleep(d.ctx, mostPause/2) == nil {
+		_, err := d.store.Read(d.ctx, format.StateKey(d.State().Number), "", 0, 1)
+		d.cannotLook.Store(err != nil && !errors.Is(err, objects.ErrNotFound))
 	}
 }
 
@@ -63,10 +74,10 @@ func (d *Disk) logChange(before, now error) {
 }
 
 // moveOn asks for the states after the current one by their keys.
-func (d *Disk) moveOn() error {
+func (d *Disk) moveOn(ctx context.Context) error {
 	first := d.State().Number + 1
 	for number := first; number < first+mostSteps; number++ {
-		object, err := d.store.Read(d.ctx, format.StateKey(number), "", 0, objects.Whole)
+		object, err := d.store.Read(ctx, format.StateKey(number), "", 0, objects.Whole)
 		if errors.Is(err, objects.ErrNotFound) {
 			return nil
 		}
@@ -79,13 +90,13 @@ func (d *Disk) moveOn() error {
 		}
 		d.show(state)
 	}
-	return d.moveToNewest()
+	return d.moveToNewest(ctx)
 }
 
 // moveToNewest finds the newest state by a listing.
-func (d *Disk) moveToNewest() error {
+func (d *Disk) moveToNewest(ctx context.Context) error {
 	shown := d.State()
-	newest, err := history.Newest(d.ctx, d.store, d.codec)
+	newest, err := history.Newest(ctx, d.store, d.codec)
 	switch {
 	case err != nil:
 		return err

@@ -54,6 +54,8 @@ type Options struct {
 	CacheAll bool
 	// FailFast makes reads fail at once during an outage. It is for a server, whose clients try again by themselves.
 	FailFast bool
+	// Waiter, unless it is nil, makes reads outlast an outage.
+	Waiter *s3.Waiter
 	// Log may be nil. Doubts, if set, gets the warnings about AsOf instead, which must not vanish in a log file.
 	Log, Doubts *slog.Logger
 }
@@ -80,7 +82,12 @@ func Open(ctx context.Context, address string, opts Options) (*Disk, error) {
 func Connect(ctx context.Context, address string, opts *Options) (objects.Store, error) {
 	dir, isCopy := location.OnMachine(address)
 	if !isCopy {
-		return s3.Open(ctx, address, opts.Log)
+		client, err := s3.Open(ctx, address, opts.Log)
+		if err != nil {
+			return nil, err
+		}
+		client.WaitWith(opts.Waiter)
+		return client, nil
 	}
 	if !location.IsCopy(dir) {
 		return nil, fmt.Errorf("%s has no copy of a bucket's objects: check the path", dir)
@@ -131,6 +138,8 @@ func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, e
 	if opts.Follow && opts.AsOf.IsZero() {
 		d.follows = true
 		d.following.Go(d.follow)
+	} else if opts.FailFast {
+		d.following.Go(d.probe)
 	}
 	return d, nil
 }

@@ -32,6 +32,13 @@ func (r *Reader) noteOutage(err error) {
 	}
 }
 
+// HasOutage reports whether the last request has just failed to reach the bucket.
+func (r *Reader) HasOutage() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.failed.IsZero() && (r.probing || time.Since(r.failed) <= outageLasts)
+}
+
 // lastingOutage returns the error with which a request fails at once, or nil. Its first block then serves to find out
 // whether the bucket is back.
 func (r *Reader) lastingOutage(q request) error {

@@ -17,6 +17,8 @@ type Problem struct {
 	Text string
 	// Lost is set if a part of the state can't be read. Otherwise the bucket still has the original, or the problem is with other states.
 	Lost bool
+	// Warning is set if the problem is no damage.
+	Warning bool
 }
 
 func (p Problem) String() string { return p.Text }
@@ -26,7 +28,7 @@ func (p Problem) String() string { return p.Text }
 func Verify(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
 	problems, _, err := verifyObjects(ctx, store, reader, state)
 	if err != nil {
-		return nil, err
+		return problems, err
 	}
 	gaps, err := verifyStates(ctx, store, state)
 	return append(problems, gaps...), err
@@ -59,6 +61,7 @@ func (r *report) all() []Problem {
 func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) (_ []Problem, highest int64, _ error) {
 	lost := report{lost: true}
 	var hidden report
+	var archived []objects.Info
 	w := newWalker(reader)
 	w.damaged = func(err error) { lost.add("a list of files or pieces can't be read: %v", err) }
 	usage, err := usageOf(ctx, w, state)
@@ -74,6 +77,9 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 		}
 		use := usage[info.Key]
 		delete(usage, info.Key)
+		if use != nil && info.Archived {
+			archived = append(archived, info)
+		}
 		switch {
 		case use == nil:
 		case info.Size < use.End:
@@ -85,7 +91,8 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 	for _, key := range slices.Sorted(maps.Keys(usage)) {
 		lost.add("object %s is missing", key)
 	}
-	return slices.Concat(lost.all(), hidden.all()), highest, nil
+	thawed, err := verifyThawed(ctx, store, archived)
+	return slices.Concat(lost.all(), hidden.all(), thawed), highest, err
 }
 
 // verifyStates finds states that are gone although they haven't expired.
