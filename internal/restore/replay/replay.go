@@ -80,6 +80,8 @@ type Options struct {
 	Rate int64
 	// Timeout is how long the cluster may fail without any progress.
 	Timeout time.Duration
+	// IsDownloading, unless it is nil, reports whether the backup's bucket is being read. That has its own timeout.
+	IsDownloading func() bool
 }
 
 // Backup is what is restored.

@@ -48,7 +48,7 @@ func (r *replay) withMetadata(ctx context.Context, attempt func(cluster.Metadata
 }
 
 // watch calls a function, and ends its context after Timeout without progress. Before that, it says why it waits. Waiting
-// for a quota doesn't count.
+// for a quota or a bucket doesn't count.
 func (r *replay) watch(ctx context.Context, f func(context.Context) error) error {
 	const silence, interval = 5 * time.Second, 100 * time.Millisecond
 	var clock timelimit.Clock
@@ -63,7 +63,7 @@ func (r *replay) watch(ctx context.Context, f func(context.Context) error) error
 			switch n := r.steps.Load(); {
 			case n != steps:
 				steps, idle = n, 0
-			case clock.IsStopped():
+			case clock.IsStopped(), r.IsDownloading != nil && r.IsDownloading():
 				idle -= interval
 			case idle >= r.Timeout:
 				stalled = fmt.Errorf("no progress for %v: %w", r.Timeout, cause)
