@@ -13,6 +13,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"klogfs/logstore"
+	"klogfs/logstore/disk"
 )
 
 // followNode shows the records that are appended after it was opened. Reads wait for them.
@@ -128,11 +129,13 @@ func (h *followHandle) putBack(j *job[reply]) {
 
 // Release closes the file.
 func (h *followHandle) Release(context.Context) syscall.Errno {
-	for _, j := range h.late {
-		j.cancel()
-		<-j.done // no program waits for Release, and the follower must be idle when it is closed
-		j.value.Done()
-	}
-	h.f.Close()
+	disk.WaitAtMost(signalInterval, func() { // a read that waits for a bucket must not hold up the end of the mount
+		for _, j := range h.late {
+			j.cancel()
+			<-j.done // no program waits for Release, and the follower must be idle when it is closed
+			j.value.Done()
+		}
+		h.f.Close()
+	})
 	return 0
 }
