@@ -17,6 +17,7 @@ import (
 	"klogfs/internal/base/location"
 	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/s3"
 	"klogfs/internal/daemon"
 )
 
@@ -116,6 +117,12 @@ func bucketOptions(c *cli.Context, log *slog.Logger) (opts bucket.Options, err e
 	if opts.CacheBytes, err = cacheSize(c); err != nil {
 		return opts, err
 	}
+	opts.FailFast = c.Command.Name == "serve"
+	if timeout := c.Duration("timeout"); timeout > 0 {
+		opts.Waiter = &s3.Waiter{Timeout: timeout}
+	} else if c.IsSet("timeout") {
+		return opts, usage("--timeout %v is not above 0", timeout)
+	}
 	opts.CacheDir = cacheDir(c.String("cache-dir"))
 	opts.Codec, err = codecOf(c, nil)
 	return opts, err
@@ -151,12 +158,19 @@ func cacheSize(c *cli.Context) (int64, error) {
 
 // openBucket opens a backup with bucketFlags. It is closed at the end of the command, if not before.
 func openBucket(c *cli.Context, address string, follow bool, log *slog.Logger) (*bucket.Disk, error) {
+	log = cmp.Or(log, slog.New(warnings{report: func(err error) {
+		if !progressLineOf(c).isCovered.Load() {
+			warn(c, "%v", err)
+		}
+	}}))
 	opts, err := bucketOptions(c, log)
 	if err != nil {
 		return nil, err
 	}
 	opts.Follow = follow
-	opts.FailFast = c.Command.Name == "serve"
+	if opts.Waiter != nil {
+		opts.Waiter.PerRequest = follow
+	}
 	d, err := bucket.Open(c.Context, address, opts)
 	return d, hintKey(c, err)
 }

@@ -21,6 +21,10 @@ func (s *backupSource) verifyObjects(ctx context.Context, report func(check.Find
 	}
 	problems, err := s.Bucket().State().(bucketState).Verify(ctx)
 	for _, p := range problems {
+		if p.Warning {
+			s.options.Log.Warn(p.Text)
+			continue
+		}
 		f := s.damageOf(p.Text)
 		if !p.Lost {
 			f.Recovery = "no repair: this state can still be restored, but somebody else has changed the bucket"

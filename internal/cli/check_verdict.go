@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/backup/verdict"
+	"klogfs/internal/base/location"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source/open"
@@ -48,6 +49,8 @@ func verdictOptions(c *cli.Context) (opts verdict.Options, err error) {
 		}
 	}
 	switch {
+	case !c.IsSet("against") && location.IsBucket(c.Args().First()):
+		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "all")...)
 	case !c.IsSet("against"):
 		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "timeout", "all")...)
 	case !open.IsCluster(c.String("against")):

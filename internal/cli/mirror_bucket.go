@@ -115,6 +115,7 @@ func openBucketWriter(ctx context.Context, c *cli.Context, opts spool.Options) (
 	}
 	opts.Store = client
 	opts.Service.SetWriting = client.SetWriting
+	defer client.WatchLifecycle(c.Context)()
 	if os.Getenv("GOMEMLIMIT") == "" {
 		go limitMemory(c.Context)
 	}

@@ -37,7 +37,7 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	if location.IsBucket(name) {
 		return open.Address{Bucket: name}, cmp.Or(
 			refuseFlags(c, "is for log directories, not for a bucket", "adopt", "warm", "warm-recent", "warm-rate"),
-			refuseFlags(c, "is for a cluster, not for a bucket", append(loginFlagNames(), "timeout", "write-behind")...))
+			refuseFlags(c, "is for a cluster, not for a bucket", append(loginFlagNames(), "write-behind")...))
 	}
 	if err := refuseBucketFlags(c); err != nil {
 		return open.Address{}, err
@@ -149,6 +149,7 @@ func openBucketToMount(c *cli.Context, from open.Address, opts logstore.Options,
 	}
 	s := &mountSource{opened, store.Close, []any{slog.String("bucket", store.Name())}, func() {}}
 	err = s.serveClients(c, endpoint, opts.Log)
+	store.Can.Metrics = d.Metrics(store.Can.Metrics)
 	closeStore := s.close
 	s.close = func() error { return errors.Join(d.Close(), closeStore()) } // the store waits for reads, which the disk ends
 	if err != nil {

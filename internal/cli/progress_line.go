@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
@@ -16,9 +17,10 @@ import (
 
 // progressLine is the last line of a terminal. What is written to it appears above that line.
 type progressLine struct {
-	out      io.Writer
-	terminal descriptor // nil if out is no terminal, or can't erase a line
-	quotas   seenQuotas
+	isCovered atomic.Bool // by the display of top
+	out       io.Writer
+	terminal  descriptor // nil if out is no terminal, or can't erase a line
+	quotas    seenQuotas
 
 	mu    sync.Mutex
 	shown bool

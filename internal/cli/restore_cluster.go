@@ -43,6 +43,9 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	if err != nil {
 		return err
 	}
+	if opts.Medium.IsBucket() {
+		running.IsDownloading = func() bool { return opts.Medium.Bucket().State().(bucketState).IsBusy() }
+	}
 	running.ToolArguments = target.toolArguments()
 	client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
 	if err != nil {

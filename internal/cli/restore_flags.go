@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"klogfs/internal/base/location"
 	"klogfs/internal/source/open"
 )
 
@@ -15,6 +16,7 @@ func restoreFlags() []cli.Flag {
 		[]cli.Flag{
 			boolFlag("dry-run", "only print the plan"),
 			jsonFlag("topic and group"),
+			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "fail after `DURATION` without progress"},
 		},
 		group("Select",
 			topicsFlag("restore"),
@@ -45,7 +47,6 @@ func restoreClusterFlags() []cli.Flag {
 			boolFlag("append", "add to topics that have records, or another cleanup.policy"),
 			&cli.IntFlag{Name: "replication-factor", DefaultText: "as in the backup", Usage: "create topics with `N` replicas"},
 			&cli.StringFlag{Name: "rate", Usage: "send and read back at most `BYTES` a second, such as 50MB"},
-			&cli.DurationFlag{Name: "timeout", Value: 2 * time.Minute, Usage: "fail after `DURATION` without progress"},
 			&cli.StringFlag{Name: "state-dir", DefaultText: "~/.local/state/klogfs/restore", Usage: "keep progress in `DIR`"},
 		),
 		group("Move to a running cluster", restoreMoveFlags()...),
@@ -74,6 +75,8 @@ func checkRestoreTarget(c *cli.Context) error {
 		return fmt.Errorf("%w; to restore into a cluster, give the backup first", errCluster)
 	case isClusterRestore(c):
 		return refuseFlags(c, "is only for log directories, not for a running cluster", flagNames(restoreDirectoryFlags())...)
+	case c.IsSet("timeout") && !location.IsBucket(c.Args().First()):
+		return usage("--timeout %s, or a backup in a bucket", onlyCluster)
 	case c.IsSet("since"):
 		return usage("--since %s, because log directories get each log from its start: give kafka://HOST:PORT as the target, "+
 			"or restore all records, and remove the older ones with klogfs delete-records", onlyCluster)

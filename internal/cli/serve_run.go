@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/internal/base/location"
+	"klogfs/internal/bucket"
 	"klogfs/internal/daemon"
 	"klogfs/internal/serve"
 	"klogfs/internal/source"
@@ -137,7 +138,11 @@ func (s *serving) listenAndServe(ctx context.Context) error {
 	opts.Log = s.log
 	server := serve.New(stored, opts)
 	metrics.HandleJSON("/"+serve.StatusFile, server.StatusJSON)
-	metrics.Serve(daemon.Registry(server.Collect), s.log)
+	collect := server.Collect
+	if d, ok := s.store.Disk.(*bucket.Disk); ok {
+		collect = d.Metrics(collect)
+	}
+	metrics.Serve(daemon.Registry(collect), s.log)
 	s.variables = append(s.variables, "KAFKA_BOOTSTRAP_SERVERS="+server.Address())
 	if url := server.RegistryURL(); url != "" {
 		s.variables = append(s.variables, "SCHEMA_REGISTRY_URL="+url)
@@ -145,15 +150,15 @@ func (s *serving) listenAndServe(ctx context.Context) error {
 	return errors.Join(s.serve(ctx, server), stored.Close())
 }
 
-func (s *serving) open() (source.Stored, error) {
+func (s *serving) open() (stored source.Stored, err error) {
 	if len(s.dirs) == 0 {
 		return openTemporary(s.c.String("state-dir"), s.store)
 	}
-	openStored := openStoredDirs
 	if s.isBucket {
-		openStored = openStoredBucket
+		stored, err = openStoredBucket(s.c, s.dirs, &s.store)
+	} else {
+		stored, err = openStoredDirs(s.c, s.dirs, s.store)
 	}
-	stored, err := openStored(s.c, s.dirs, s.store)
 	if err != nil {
 		return nil, showBuckets(serveHint(err))
 	}

@@ -69,8 +69,8 @@ func openStoredDirs(c *cli.Context, dirs []string, opts logstore.Options) (sourc
 	return stored, nil
 }
 
-// openStoredBucket opens a backup in a bucket, and follows its mirror.
-func openStoredBucket(c *cli.Context, dirs []string, opts logstore.Options) (source.Stored, error) {
+// openStoredBucket opens a backup in a bucket, and follows its mirror. It sets opts.Disk.
+func openStoredBucket(c *cli.Context, dirs []string, opts *logstore.Options) (source.Stored, error) {
 	if c.Bool("create") {
 		return nil, usage("--create needs a directory: only klogfs mirror writes to a bucket")
 	}
@@ -80,7 +80,7 @@ func openStoredBucket(c *cli.Context, dirs []string, opts logstore.Options) (sou
 	}
 	opts.Disk = d
 	opts.ReadOnly = true
-	return open.Stored([]string{d.Dir()}, c.String("state-dir"), opts)
+	return open.Stored([]string{d.Dir()}, c.String("state-dir"), *opts)
 }
 
 // createStore creates the directories that --create asks for. A service does without that flag, so that a disk that isn't

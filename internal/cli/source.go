@@ -102,6 +102,9 @@ func checkClientFlags(c *cli.Context, from open.Address) error {
 	if from.Cluster != "" {
 		return nil
 	}
+	if from.Bucket != "" {
+		return refuseFlags(c, "works only with kafka://HOST:PORT", loginFlagNames()...)
+	}
 	return refuseFlags(c, "works only with kafka://HOST:PORT", append(loginFlagNames(), "timeout")...)
 }
 

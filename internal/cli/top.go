@@ -90,6 +90,7 @@ func topAction(c *cli.Context) error {
 		samples = top.OnlyTopics(s, topics)
 	}
 	if display {
+		progressLineOf(c).isCovered.Store(true)
 		return top.Show(c.Context, samples, opts, rawOutput(c.App.Writer).(*os.File))
 	}
 	return top.Print(c.Context, samples, opts, c.Int("count"), c.App.Writer, c.App.ErrWriter)

@@ -124,7 +124,7 @@ func TestReadBucketOutage(t *testing.T) {
 		klogfs umount m`)
 	h.SetHook(nil)
 
-	h.run(`klogfs mount --daemon --log-file log $B m`)
+	h.run(`klogfs mount --daemon --log-file log --timeout 3s $B m`)
 	h.SetHook(refuseAll)
 	h.run(`for command in 'cat m/a-0/values' 'cat m/a-0/offset/5' 'cat m/a-0/offset/latest' 'ls m/a-0/offset' 'cat m/raw/a-0/00000000000000000000.log' 'tail -n 1 m/a-0/values' \
 			'wc -c m/a-0/values' 'klogfs cat m a'; do
@@ -135,7 +135,7 @@ func TestReadBucketOutage(t *testing.T) {
 	h.SetDown(true)
 	h.run(`exits 1 cat m/a-0/values > /dev/null`, "Input/output error")
 	h.SetDown(false)
-	h.run(`cmp m/a-0/values want; klogfs umount m`)
+	h.run(`grep "waiting for the bucket" log; await 'cat m/a-0/values > got'; cmp got want; klogfs umount m`)
 }
 
 func TestReadBucketRequests(t *testing.T) {
