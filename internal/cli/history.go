@@ -32,7 +32,10 @@ func historyCommand() *cli.Command {
 
 The times are for --as-of. A range can have pauses. Deleted topics and purges are listed while
 their records are set aside; of frequent purges, only some.`,
-		Flags:        []cli.Flag{jsonFlag("range and deletion"), keyFileFlag(), trustFlag()},
+		Flags: []cli.Flag{
+			jsonFlag("range and deletion"), keyFileFlag(), trustFlag(),
+			&cli.DurationFlag{Name: "timeout", Value: 30 * time.Second, Usage: "fail after `DURATION` without progress"},
+		},
 		OnUsageError: usageError,
 		Action:       func(c *cli.Context) error { return hintKey(c, historyAction(c)) },
 	}

@@ -1,5 +1,3 @@
-// Package check verifies log directories, of klogfs and of brokers, without changing them. It needs no
-// store: it opens the log of each partition itself.
 package check
 
 import (

@@ -1,5 +1,12 @@
 // Package logdir manages a log directory: its owner, its lock, its marker and checkpoint files, and the
 // state of its disk.
+//
+// To replace a small file, klogfs writes and syncs a new file, renames it, and syncs the directory. On a full disk, it uses
+// reserved space. It syncs a file's name before any data that depends on that file. For a finished segment, klogfs syncs the log,
+// the indexes, their directory, and finally the recovery point.
+//
+// If a mount ends on a full disk with all records synced, it gives .lock a size of 1. That tells klogfs umount that nothing is
+// lost.
 package logdir
 
 import (

@@ -1,5 +1,8 @@
 // Package txnstate has what the transaction coordinator keeps in a store: layout.ProducersFile, and the states in
 // __transaction_state. The coordinator goes on from them, and so does a restore.
+//
+// In klogfs-producers.json, nextProducerId is above all IDs that the store has given out. boot identifies the directory, its disk
+// and the machine's boot. If boot has changed, klogfs aborts the open transactions at its start. Losing this file does no harm.
 package txnstate
 
 import (

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestMessagesExist checks that the code has each error of mirror and restore that the troubleshooting page quotes.
+// TestMessagesExist checks that the code has each error of mirror, restore and buckets that the troubleshooting page quotes.
 func TestMessagesExist(t *testing.T) {
 	var code strings.Builder
 	for name, content := range readFiles(t, ".go") {
@@ -14,12 +14,13 @@ func TestMessagesExist(t *testing.T) {
 		}
 	}
 	page := readFiles(t, ".md")["docs/troubleshooting.md"]
-	_, rest, found := strings.Cut(page, "| message | what to do |\n| --- | --- |\n")
-	if !found {
-		t.Fatal("the page lacks the table")
+	parts := strings.Split(page, "| message | what to do |\n| --- | --- |\n")
+	if len(parts) != 3 {
+		t.Fatal("the page lacks a table")
 	}
-	table, _, _ := strings.Cut(rest, "\n\n")
-	for row := range strings.Lines(table) {
+	backups, _, _ := strings.Cut(parts[1], "\n\n")
+	buckets, _, _ := strings.Cut(parts[2], "\n\n")
+	for row := range strings.Lines(backups + "\n" + buckets) {
 		message := strings.TrimSpace(strings.Split(row, "|")[1])
 		if !strings.Contains(code.String(), message) {
 			t.Errorf("no code says %q", message)

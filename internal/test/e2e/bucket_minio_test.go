@@ -54,7 +54,7 @@ func newMinIOBackup(t *testing.T, minio *s3test.MinIO, bucket string, locks bool
 	b := &minioBackup{bucketSite: newBucketSite(t, minio.Server), minio: minio, bucket: bucket}
 	_, err := minio.Admin.CreateBucket(t.Context(), &sdk.CreateBucketInput{Bucket: &bucket, ObjectLockEnabledForBucket: &locks})
 	b.check(err)
-	policies := jsonOfBucketPage(t, "Permissions", 2)
+	policies := jsonOfBucketPage(t, "Permissions", 3)
 	address := "s3://" + bucket + "/prod"
 	b.keys = minio.User(t, strings.ReplaceAll(policies[0], ":::backups", ":::"+bucket))
 	reader := minio.User(t, strings.ReplaceAll(policies[1], ":::backups", ":::"+bucket))

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,29 +35,44 @@ func newBucketShell(t *testing.T, server *s3test.Server, oldnew ...string) (shel
 func TestBucketPage(t *testing.T) {
 	t.Parallel()
 	fixture.Long(t)
-	require(t, "/dev/fuse", "bash", "jq", "age-keygen")
+	require(t, "/dev/fuse", "bash", "jq", "age-keygen", "rclone", "flock")
 	server := s3test.Start(t)
-	shell, _ := newBucketShell(t, server, "/backup/kafka", "mirror", "/var/lib/kafka/data", "restored", "2026-12-17T14:00", `"$before"`)
+	shell, _ := newBucketShell(t, server, "/backup/kafka", "mirror", "/var/lib/kafka/data", "restored", "2026-12-17T14:00", `"$before"`,
+		"remote:backups/", `":s3,provider=Other,env_auth,list_version=2,endpoint='$AWS_ENDPOINT_URL':"`+s3test.BucketName+"/")
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Back up to a bucket")...)
 
 	shell.MustRun(t, console.Example{Command: "klogfs mirror --once --quiet kafka://broker:9092 mirror"})
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Move an existing mirror")...)
 	shell.MustRun(t, console.Example{Command: "klogfs cat s3://backups/archive orders | cmp - cluster/orders-0/values"})
 
-	shell.MustRun(t, exportOf(server.ReaderEnv()))
+	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Change the key")...)
+	shell.MustRun(t, console.Example{Command: "klogfs cat --key-file new.key s3://backups/new orders | cmp - cluster/orders-0/values"})
+	shell.MustRun(t, cronJob(t))
+
+	shell.MustRun(t, exportOf(server.ReaderEnv()), console.Example{Command: "unset AWS_CA_BUNDLE; export RCLONE_FAST_LIST=true"})
+	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Copy a backup")...)
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Check the backup", "Read and restore")...)
 	shell.MustRun(t, console.Example{Command: "klogfs cat restored orders | cmp - cluster/orders-0/values"})
 
 	// A service may know the times of its objects only to the second.
 	shell.MustRun(t, exportOf(server.Env()),
 		console.Example{Command: "before=$(($(date +%s) + 1)); sleep 2; rmdir cluster/topics/orders"},
-		console.Example{Command: "klogfs mirror --once --quiet --set-aside 0 kafka://broker:9092 s3://backups/prod"},
+		console.Example{Command: "klogfs mirror --once --quiet kafka://broker:9092 s3://backups/prod"},
 		console.Example{Command: "klogfs cat s3://backups/prod orders 2> /dev/null || echo $?", Want: "2\n"},
 		exportOf(server.ReaderEnv()))
 	shell.MustRun(t, console.Load(t, "docs/bucket.md", "Go back in time")...)
 	shell.MustRun(t,
 		console.Example{Command: "cat cluster/groups/billing/orders-0/unread", Want: `{"id":2,"item":"milk"}` + "\n"},
 		console.Example{Command: "klogfs umount cluster"})
+}
+
+// cronJob returns the page's line for cron. It must print nothing, or cron would send mail each night.
+func cronJob(t *testing.T) console.Example {
+	job := regexp.MustCompile(`(?m)^(B=.*)\n0 2 \* \* \* backup (.*)$`).FindStringSubmatch(string(readProject(t, "docs/bucket.md")))
+	if job == nil {
+		t.Fatal("docs/bucket.md has no line for cron")
+	}
+	return console.Example{Command: job[1] + " sh -c '" + job[2] + "' 2>&1 && echo ok", Want: "ok\n"}
 }
 
 func exportOf(env []string) console.Example {

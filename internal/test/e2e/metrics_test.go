@@ -115,6 +115,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	used := metricNames(append(board, rules...))
 	// TestClusterMetricsAreDocumented checks those of a cluster.
 	maps.DeleteFunc(documented, func(name string, _ bool) bool { return strings.HasPrefix(name, "klogfs_cluster_") })
+	delete(documented, "klogfs_bucket_reachable") // the tests of outages check it
 	maps.Copy(used, documented)
 	for name := range used {
 		if !exported[name] {
