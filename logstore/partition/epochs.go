@@ -96,7 +96,7 @@ func (p *Log) brokerEpochs(end int64) ([]layout.Epoch, error) {
 		return nil, err
 	}
 	epochs, err := p.ReadEpochs()
-	if inbucket.Failed(err) {
+	if inbucket.Failed(err) && inbucket.Lost(p.Env.Disk, err) == 0 {
 		return nil, err
 	}
 	epochs = epochsFrom(epochsBelow(epochs, end+1), p.LogStartOffset())

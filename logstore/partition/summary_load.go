@@ -16,9 +16,12 @@ import (
 	"klogfs/logstore/txn"
 )
 
-// readSummaryFile returns the content of the summary's file, or nothing if the file is missing.
+// readSummaryFile returns the content of the summary's file, or nothing if the file is missing or lost.
 func (p *Log) readSummaryFile() ([]byte, error) {
 	file, err := inbucket.ReadFile(p.Env.Disk, p.Path(inbucket.SummaryFile))
+	if inbucket.Lost(p.Env.Disk, err) > 0 {
+		return nil, nil
+	}
 	return file, layout.IgnoreMissing(err)
 }
 

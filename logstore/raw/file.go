@@ -202,7 +202,7 @@ func (f *File) content() ([]byte, error) {
 	if manifest.Is(f.Name) {
 		return nil, nil
 	}
-	if f.seg == nil || f.Sealed {
+	if f.seg == nil || f.Sealed || inbucket.SummaryOf(f.seg) != nil {
 		return layout.ReadFile(f.log.Env.Disk, f.path)
 	}
 	return f.seg.ReadIndex(filepath.Ext(f.Name))

@@ -103,7 +103,10 @@ func (s *Segment) completeEntries(suffix string, known []byte, at int, end []byt
 	if len(known) >= at {
 		return slices.Concat(known[:at], end), nil
 	}
-	between, err := inbucket.ReadRange(s.Env.Disk, s.Path(suffix), int64(len(known)), int64(at))
+	between, omitted, err := s.readIntactEntries(suffix, int64(len(known)), int64(at))
+	for range omitted { // the length tells the next call where to go on
+		between = append(between, end[:entrySizes[suffix]]...)
+	}
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(known)+len(between) < at {
 		err = layout.ErrDeleted // the log was truncated meanwhile
 	}
@@ -148,7 +151,7 @@ func (s *Segment) trustedTimestamp() (int64, bool) {
 
 // readBucketIndex is ReadIndex with one read, because an index in a bucket is never preallocated.
 func (s *Segment) readBucketIndex(suffix string, parse func([]byte) int) ([]byte, error) {
-	file, err := inbucket.ReadRange(s.Env.Disk, s.Path(suffix), 0, math.MaxInt32)
+	file, _, err := s.readIntactEntries(suffix, 0, math.MaxInt32)
 	return file[:parse(file)], err
 }
 

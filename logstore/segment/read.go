@@ -22,7 +22,7 @@ func (s *Segment) Corruption(position int64, cause error) error {
 		cause = c.Cause
 	}
 	return &batch.CorruptionError{
-		TopicPartition: s.Env.TopicPartition.String(), Segment: s.Base, Position: position, Cause: cause,
+		TopicPartition: s.Env.TopicPartition.String(), Segment: s.Base, Position: position, Cause: s.explainLoss(position, cause),
 	}
 }
 
@@ -35,7 +35,7 @@ func (s *Segment) ReadAt(b []byte, off int64) (int, error) {
 	defer s.File.Release()
 	n, err := f.ReadAt(b, off)
 	if inbucket.Of(s.Env) != nil {
-		err = inbucket.MarkFailed(err)
+		n, err = s.readPastLoss(f, b, off, n, err)
 	}
 	if s.Gone() && s.File.IsRetired() {
 		return 0, layout.ErrDeleted // after a truncation, the file may already have other batches

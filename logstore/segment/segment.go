@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"klogfs/batch"
@@ -46,6 +47,8 @@ type Segment struct {
 	// maxTimestamp caches the result of MaxTimestamp, once the segment is sealed.
 	maxTimestamp     atomic.Pointer[int64]
 	findingTimestamp atomic.Bool // by LoadTimestamps
+	// losses has the texts of the errors about lost objects, by the positions at which their bytes end.
+	losses sync.Map
 	// oldest has the smallest timestamp that is known, once the segment is sealed.
 	oldest atomic.Pointer[oldestBefore]
 

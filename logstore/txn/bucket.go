@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"slices"
 
@@ -55,6 +56,34 @@ func (t *Transactions) followSummary(segs []*segment.Segment, summary *inbucket.
 
 // lacksAborted reports whether transactions may have been aborted since readIndexes was called.
 func (st *State) lacksAborted() bool { return st.indexed.Load() < st.summarized.Load() }
+
+// readAborted calls readIndexes. If an index is lost, it reads the markers instead, as on a disk.
+func (st *State) readAborted(log Log, segs []*segment.Segment) error {
+	if st.scanned == nil {
+		err := st.readIndexes(segs)
+		if inbucket.Lost(segs[0].Env.Disk, err) == 0 {
+			return err
+		}
+	} else if !st.lacksAborted() && st.since.Load() <= segs[0].Base {
+		return nil
+	}
+	if st.scanned == nil || !slices.Contains(segs, st.scanned.seg.Load()) {
+		st.scanned = newState(nil, segs[0].Base)
+	}
+	for _, s := range segs[max(slices.Index(segs, st.scanned.seg.Load()), 0):] {
+		if err := st.scanned.read(log, s, math.MaxInt64, st.scanned.add); err != nil {
+			return err
+		}
+	}
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.ended = maps.Clone(st.scanned.ended)
+	st.byOffset = endedIndex{}
+	st.byOffset.addAll(st.ended)
+	st.since.Store(segs[0].Base)
+	st.indexed.Store(st.summarized.Load())
+	return nil
+}
 
 // readIndexes is like readEarlier. It also adds the transactions that followSummary has passed.
 func (st *State) readIndexes(segs []*segment.Segment) error {

@@ -36,6 +36,8 @@ type State struct {
 
 	// If Open comes from a summary, summarized is its end, and ended lacks the transactions from indexed on.
 	summarized, indexed atomic.Int64
+	// scanned is the state by the markers of a log in a bucket, if a transaction index is lost.
+	scanned *State
 }
 
 // endedTxn is a transaction that was aborted or, if doubt is set, one whose end is damaged.
@@ -139,7 +141,7 @@ func (st *State) AbortedIn(from, to int64) map[int64]index.AbortedTxn {
 func (st *State) readEarlier(log Log) error {
 	segs, since := log.LiveSegments(), st.since.Load()
 	if hasIndexes(segs) {
-		return st.readIndexes(segs)
+		return st.readAborted(log, segs)
 	}
 	if len(segs) == 0 || since <= segs[0].Base {
 		return nil

@@ -64,7 +64,26 @@ func Failed(err error) bool {
 	return errors.As(err, &failed)
 }
 
-// ReadRange reads the bytes of a file from one position up to another, or up to its end if that comes first.
+// SkipsDamage reports whether the readers of a bucket go on after a missing or changed object.
+func SkipsDamage(d disk.FS) bool {
+	bucket, ok := d.(interface{ SkipsDamage() bool })
+	return ok && bucket.SkipsDamage()
+}
+
+// Lost returns how many bytes a reader skips from where a read has failed. That is 0 for an outage or a refusal.
+func Lost(d disk.FS, err error) int64 {
+	if err == nil || !SkipsDamage(d) {
+		return 0
+	}
+	var extent interface{ DamagedBytes() int64 }
+	if !errors.As(err, &extent) {
+		return 0
+	}
+	return extent.DamagedBytes()
+}
+
+// ReadRange reads the bytes of a file from one position up to another, or up to its end if that comes first. With an
+// error, it returns the bytes before the failure.
 func ReadRange(d disk.FS, name string, from, to int64) ([]byte, error) {
 	f, err := d.Open(name)
 	if err != nil {
@@ -80,7 +99,7 @@ func ReadRange(d disk.FS, name string, from, to int64) ([]byte, error) {
 		n, err = f.ReadAt(b, from)
 	}
 	if err = MarkFailed(err); Failed(err) {
-		return nil, errors.Join(err, f.Close())
+		return b[:n], errors.Join(err, f.Close())
 	}
 	return b[:n], f.Close()
 }
