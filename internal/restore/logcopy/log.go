@@ -54,6 +54,8 @@ type Log struct {
 type frozenSegment struct {
 	*segment.Segment
 	aborted []index.AbortedTxn // the entries of its transaction index
+	// lacksAborts is set if that index is damaged.
+	lacksAborts bool
 }
 
 // stat describes the log file, even if it was deleted while it is held.
@@ -144,6 +146,7 @@ func (l *Log) readFiles() error {
 		s, whole := &l.segs[i], true
 		if indexed[s.FileName(layout.SuffixTxn)] {
 			s.aborted, whole = s.ReadAborted()
+			s.lacksAborts = !whole
 		}
 		if !whole || s.HasSwapSuffix() { // the indexes of a cleaned segment are renamed before its log
 			l.Distrust(s.Base)

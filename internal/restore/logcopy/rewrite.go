@@ -37,6 +37,11 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 			return err
 		}
 		c.noteLoss(w.Header.LeastOffset(), damaged)
+		if damaged && s.lacksAborts {
+			if err := c.abortBefore(w.Header.LeastOffset(), c.openProducers()); err != nil {
+				return err
+			}
+		}
 		damaged = false
 		return cmp.Or(c.replaceAborts(s, w.Header.LeastOffset()), c.rewriteBatch(w))
 	})
@@ -52,7 +57,9 @@ func (c *copier) rewriteSegment(ctx context.Context, i int) error {
 	}
 	c.noteLoss(end, damaged || c.rewrite && !WasCleaned(c.source))
 	if err = c.replaceAborts(s, end); err == nil && c.rewrite && !last {
-		err = c.abortEndedIn(end)
+		err = c.abortEndedIn(end, damaged && s.lacksAborts)
+	} else if err == nil && damaged && s.lacksAborts {
+		err = c.abortBefore(math.MaxInt64, c.openProducers())
 	}
 	return cmp.Or(err, c.pad(end))
 }
@@ -101,12 +108,12 @@ func (c *copier) replaceAborts(s *frozenSegment, end int64) error {
 
 // abortEndedIn aborts the transactions whose markers were between the last batch and the segment that begins at an offset.
 // Their index may be lost with them, so it isn't known whether they were committed.
-func (c *copier) abortEndedIn(end int64) error {
+func (c *copier) abortEndedIn(end int64, lacksAborts bool) error {
 	if c.next >= end {
 		return nil
 	}
 	entries, err := c.source.ReadSnapshot(end)
-	if unknown := err != nil; unknown && WasCleaned(c.source) {
+	if unknown := err != nil; unknown && !lacksAborts && WasCleaned(c.source) {
 		return nil // a gap that the cleaner has left says nothing
 	}
 	ended := slices.DeleteFunc(c.openProducers(), func(producer int64) bool {
@@ -114,6 +121,11 @@ func (c *copier) abortEndedIn(end int64) error {
 			return e.ProducerID == c.sourceID(producer) && e.CurrentTxnFirstOffset >= 0 && e.CurrentTxnFirstOffset < c.next
 		})
 	})
+	return c.abortBefore(end, ended)
+}
+
+// abortBefore aborts the transactions of some producers in the lost offsets up to end. Their next markers could commit aborted records.
+func (c *copier) abortBefore(end int64, ended []int64) error {
 	if int64(len(ended)) > end-c.next {
 		return fmt.Errorf("can't tell which transactions have ended in the lost offsets %d to %d: exclude the topic, or restore an earlier state", c.next, end-1)
 	}
