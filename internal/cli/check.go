@@ -193,6 +193,9 @@ func runCheck(
 			}
 		},
 	})
+	if from.IsBucket() { // only a verdict would read status.json, which needs an object in a directory that was set aside
+		from.ReadMirror(from.dirs[0])
+	}
 	from.reportDamagedFiles(report)
 	summary.Partitions = printer.topics.partitions
 	return summary, err
