@@ -28,6 +28,7 @@ import (
 type Disk struct {
 	store  objects.Store
 	codec  format.Codec
+	opts   Options
 	log    *slog.Logger
 	blocks *blocks.Reader
 	shards *shardCache
@@ -38,6 +39,8 @@ type Disk struct {
 	tree      atomic.Pointer[tree]
 	// expired is the highest number of a state that is known to be gone.
 	expired atomic.Int64
+	// missing has the errors about objects that were gone before their state, and unopened the results of explainLayer, by text.
+	missing, unopened sync.Map
 
 	follows   bool
 	following sync.WaitGroup
@@ -84,6 +87,9 @@ func (d *Disk) IsBusy() bool {
 
 // InBucket reports whether a name is in a bucket. Reading there is costly, and each state is consistent.
 func (d *Disk) InBucket(name string) bool { return location.IsBucket(name) }
+
+// SkipsDamage tells the engine whether to read on after a missing or changed object.
+func (d *Disk) SkipsDamage() bool { return d.opts.SkipDamage }
 
 // relative returns the path of a name from the root, which is "" itself.
 func (d *Disk) relative(name string) (string, error) {

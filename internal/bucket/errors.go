@@ -7,7 +7,6 @@ import (
 	"klogfs/internal/bucket/blocks"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
-	"klogfs/internal/bucket/objects"
 	"klogfs/internal/source"
 )
 
@@ -45,11 +44,15 @@ func (d *Disk) inCurrentState(read func(*tree) (state int64, _ error)) error {
 		if !errors.Is(err, blocks.ErrMissing) {
 			return err
 		}
+		if _, isKnown := d.missing.Load(err.Error()); isKnown {
+			return err
+		}
 		expired, listErr := d.hasExpired(state)
 		switch {
-		case errors.Is(listErr, objects.ErrUnavailable):
+		case listErr != nil:
 			return blocks.Opaque(listErr)
 		case !expired:
+			d.missing.Store(err.Error(), true)
 			return err
 		case !d.follows || state < t.Number: // or the file was removed
 			return ErrExpired

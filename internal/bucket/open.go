@@ -1,6 +1,6 @@
 // Package bucket shows a state of a backup in a bucket as a read-only disk.FS.
 //
-//	open.go     finds the state
+//	open.go     finds the state; earlier.go finds another if that is damaged
 //	disk.go     implements disk.FS, with disk_changes.go; file.go implements disk.File
 //	tree.go     finds names in a state; shards.go loads and caches its shards
 //	follow.go   moves on to newer states
@@ -47,6 +47,12 @@ type Options struct {
 	TrustStateTimes bool
 	// Follow makes the disk show newer states as they come. It has no effect with AsOf.
 	Follow bool
+	// SkipDamage makes the logs treat a missing or changed object like damage on a disk. Otherwise their reads fail.
+	SkipDamage bool
+	// Needs is as in history.Opener.
+	Needs func(format.Dir) bool
+	// State, unless it is nil, takes the place of the newest state.
+	State *format.State
 	// CacheDir, unless it is "", gets a temporary file of up to CacheBytes, with blocks that will be needed again.
 	CacheDir   string
 	CacheBytes int64
@@ -127,10 +133,11 @@ func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, e
 	if state.Unfinished {
 		return nil, fmt.Errorf("%s %w: wait for klogfs mirror DIR %s, or run it again", store.Name(), ErrUnfinished, store.Name())
 	}
-	d := &Disk{store: store, codec: opts.Codec, root: root, dir: root, shards: newShardCache()}
+	d := &Disk{store: store, codec: opts.Codec, opts: opts, root: root, dir: root, shards: newShardCache()}
 	d.log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	d.blocks = blocks.NewReader(store, opts.Codec, blocks.Options{
 		SpillDir: opts.CacheDir, SpillBytes: cacheBytes(opts), SpillAll: opts.CacheAll, FailFast: opts.FailFast, Log: d.log,
+		KeepDamage: opts.SkipDamage,
 	})
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	context.AfterFunc(d.ctx, func() { _ = d.blocks.Close() }) // a temporary file loses nothing
@@ -146,7 +153,7 @@ func OpenStore(ctx context.Context, store objects.Store, opts Options) (*Disk, e
 
 func findState(ctx context.Context, store objects.Store, opts Options) (*format.State, error) {
 	if opts.AsOf.IsZero() {
-		return history.Newest(ctx, store, opts.Codec)
+		return newestState(ctx, store, opts)
 	}
 	timeline, stop := history.NewTimeline(ctx, store, opts.Codec, opts.TrustStateTimes)
 	defer stop()

@@ -81,7 +81,7 @@ func (d *Disk) shard(t *tree, index int) (*shard, error) {
 		d.fetchShardsAhead(t, index)
 		files, err := d.blocks.Listing(d.ctx, layers)
 		if err != nil {
-			return nil, err
+			return nil, d.explainLayer(t, err)
 		}
 		s := &shard{files, slices.Sorted(maps.Keys(files))}
 		d.shards.add(key, s)

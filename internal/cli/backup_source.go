@@ -56,6 +56,7 @@ func newBackupSource(c *cli.Context, dirs []string, cacheBytes int64) (*backupSo
 		return nil, err
 	}
 	s.options.CacheAll = true
+	s.options.SkipDamage = true
 	if !c.IsSet("cache-size") {
 		s.options.CacheBytes = cacheBytes
 	}
@@ -91,7 +92,7 @@ func (s *backupSource) open(ctx context.Context, c *cli.Context) (*backupSource,
 			return nil, hintKey(c, err)
 		}
 		_, isCopy := location.OnMachine(s.dirs[0])
-		return bucketState{Disk: d, isPast: isCopy || !s.options.AsOf.IsZero()}, nil
+		return bucketState{Disk: d, isPast: isCopy || !s.options.AsOf.IsZero() || s.options.State != nil}, nil
 	})
 	if err != nil {
 		return nil, err

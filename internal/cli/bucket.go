@@ -171,6 +171,7 @@ func openBucket(c *cli.Context, address string, follow bool, log *slog.Logger) (
 	if opts.Waiter != nil {
 		opts.Waiter.PerRequest = follow
 	}
+	opts.SkipDamage = c.String("on-corrupt") == "skip"
 	d, err := bucket.Open(c.Context, address, opts)
 	return d, hintKey(c, err)
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,10 +20,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
+	"klogfs/internal/backup"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
@@ -69,17 +72,40 @@ func restoreAction(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context, signals...)
 	defer stop()
+	if err := chooseIntactState(ctx, c, from, &opts); err != nil {
+		return restoreError(c, hintKey(c, err))
+	}
 	if from, err = from.open(ctx, c); err != nil {
-		return restoreError(err)
+		return restoreError(c, err)
 	}
 	defer from.close()
 	if err := from.warnOfNewerObjects(ctx, c); err != nil {
-		return restoreError(err)
+		return restoreError(c, err)
 	}
 	opts.Backup = from.dirs
 	opts.Medium = from.Medium
 	opts.CacheBytes = from.cacheBytes()
 	return runRestore(ctx, c, opts, from.asOf())
+}
+
+// chooseIntactState makes a restore that skips damage take an earlier state of a bucket, if the newest can't be opened.
+func chooseIntactState(ctx context.Context, c *cli.Context, from *backupSource, opts *restore.Options) error {
+	_, inAside := layout.ParseAsideName(filepath.Base(from.dirs[0]))
+	from.options.Needs = func(dir format.Dir) bool {
+		tp, err := layout.ParseTopicPartition(dir.Name)
+		isRead := err == nil && !inAside && (opts.Topics.Has(tp.Topic) || backup.DescribesOthers(tp.Topic))
+		return isRead || dir.Name == filepath.Base(from.dirs[0])
+	}
+	if !opts.SkipDamage || c.IsSet("as-of") || !location.IsBucket(from.dirs[0]) {
+		return nil
+	}
+	state, reason, err := bucket.FindEarlier(ctx, from.dirs[0], from.options)
+	if state != nil {
+		from.options.State = state
+		opts.EarlierState = state.Time.UTC()
+		printLine(progressLineOf(c), "damage: %s: taking that state, without any later records", reason)
+	}
+	return err
 }
 
 // dependsOnClock reports whether a flag has a time that means another one later, or in another time zone.
@@ -127,7 +153,7 @@ func runRestore(ctx context.Context, c *cli.Context, opts restore.Options, asOf 
 func printCreateScript(ctx context.Context, c *cli.Context, opts restore.Options) error {
 	script, err := restore.CreateScript(ctx, opts)
 	if err != nil {
-		return restoreError(err)
+		return restoreError(c, err)
 	}
 	if _, err := io.WriteString(c.App.Writer, script); err != nil {
 		return err
@@ -141,7 +167,7 @@ func restoreIntoDirectories(ctx context.Context, c *cli.Context, opts restore.Op
 	begun := time.Now()
 	report, err := restore.Run(ctx, opts)
 	if err != nil {
-		return restoreError(err)
+		return restoreError(c, err)
 	}
 	switch {
 	case c.Bool("json"):
@@ -304,15 +330,23 @@ func readPasswords(name string) (map[string]string, error) {
 	return passwords, nil
 }
 
+// isUnskippable reports whether damage has ended a restore that skips damage.
+func isUnskippable(c *cli.Context, err error) bool {
+	isDamage := errors.Is(err, restore.ErrDamaged) || errors.Is(err, format.ErrDamaged) || batch.IsCorruption(err)
+	return isDamage && c.String("on-corrupt") == "skip"
+}
+
 // restoreError adds advice to an error.
-func restoreError(err error) error {
+func restoreError(c *cli.Context, err error) error {
 	switch { // none of these matches a *restore.UnfinishedError
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted: nothing was restored")
+	case isUnskippable(c, err):
+		return fmt.Errorf("%w: %w: nothing was restored; select other topics, or an earlier state with --as-of", errDamaged, err)
 	case errors.Is(err, restore.ErrDamaged):
 		return fmt.Errorf("%w: nothing was restored; use another backup, or --on-corrupt skip to restore what is intact", errDamaged)
 	case errors.Is(err, format.ErrDamaged):
-		return fmt.Errorf("%w: %w: nothing was restored; --as-of restores an earlier state", errDamaged, err)
+		return fmt.Errorf("%w: %w: nothing was restored; --on-corrupt skip restores what is intact", errDamaged, err)
 	case batch.IsCorruption(err):
 		return fmt.Errorf("%w: %w: nothing was restored; --verify names all damage, and --on-corrupt skip restores what is intact", errDamaged, err)
 	case errors.Is(err, logcopy.ErrTruncated):

@@ -49,7 +49,7 @@ func restoreIntoCluster(ctx context.Context, c *cli.Context, opts restore.Option
 	running.ToolArguments = target.toolArguments()
 	client, err := dialCluster(ctx, c, slog.New(slog.NewTextHandler(out, nil)))
 	if err != nil {
-		return restoreError(err)
+		return restoreError(c, err)
 	}
 	defer client.Close()
 	client.OnQuota(out.warnOfQuota)
@@ -111,7 +111,7 @@ func runRestoreRound(
 		if isUnfinished && dependsOnClock(c, "as-of") {
 			warn(c, "to go on with the same state, give --as-of %s", journal.AsOf)
 		}
-		return clusterRestoreError(err, isUnfinished)
+		return clusterRestoreError(c, err, isUnfinished)
 	}
 	if err := journal.Finish(); err != nil {
 		return err
@@ -244,14 +244,16 @@ func (c *clusterClient) toolArguments() string {
 }
 
 // clusterRestoreError adds advice to an error. begun is set if the cluster may have been changed.
-func clusterRestoreError(err error, begun bool) error {
+func clusterRestoreError(c *cli.Context, err error, begun bool) error {
 	switch {
 	case errors.As(err, new(*replay.RefusalError)):
 		return err
 	case !begun:
-		return restoreError(err)
+		return restoreError(c, err)
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted: the same command goes on")
+	case isUnskippable(c, err):
+		return fmt.Errorf("%w: %w; the restore is unfinished", errDamaged, err)
 	case errors.Is(err, restore.ErrDamaged):
 		return fmt.Errorf("%w: the restore is unfinished, and goes on with --on-corrupt skip", errDamaged)
 	case batch.IsCorruption(err), errors.Is(err, format.ErrDamaged):

@@ -54,6 +54,7 @@ type restoreSummary struct {
 	Until           time.Time `json:"until,omitzero"`
 	AtUntil         []string  `json:"partitionsAtUntil,omitempty"`
 	Damage          int       `json:"damagedPlaces"`
+	EarlierState    time.Time `json:"earlierState,omitzero"`
 	OffsetsFile     string    `json:"offsetsFile,omitempty"`
 	GroupsScript    string    `json:"groupsScript,omitempty"`
 	RetentionScript string    `json:"retentionScript,omitempty"`
@@ -64,6 +65,7 @@ type restoreSummary struct {
 
 func newRestoreSummary(r *restore.Report, until *int64, dryRun bool) restoreSummary {
 	s := restoreSummary{Type: "summary", DryRun: dryRun, AtUntil: slices.Sorted(slices.Values(r.AtUntil)), Damage: r.Damage}
+	s.EarlierState = r.EarlierState
 	if until != nil && time.UnixMilli(*until).UTC().Year() <= 9999 { // JSON has no later time
 		s.Until = time.UnixMilli(*until).UTC()
 	}

@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"runtime"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/usertext"
+	"klogfs/internal/restore/checklist"
+	"klogfs/internal/restore/replay"
 	"klogfs/logstore/check"
 )
 
@@ -47,7 +51,7 @@ func (r *restore) vouch(err error) error {
 		return nil // the check reports the damage
 	}
 	for _, f := range r.damagedObjects() {
-		if r.needs(&f) && !r.skipped[f.Path()] {
+		if r.needs(&f) && !r.skipped[f.Path()] && !r.skipped[filepath.Dir(f.Path())] {
 			r.Damaged(f)
 			err = ErrDamaged
 		}
@@ -62,6 +66,24 @@ func (r *restore) needs(f *check.Finding) bool {
 		return f.TopicPartition == ""
 	}
 	return f.Segment < 0 || p.log.Includes(f.Segment, f.Position)
+}
+
+// checkStateOrder refuses an earlier state than the cluster may have got. Groups and settings would go back.
+func (r *round) checkStateOrder(context.Context) error {
+	if !r.Medium.IsBucket() {
+		return nil
+	}
+	j := r.journal
+	number := r.Medium.Bucket().State().State().Number
+	if !r.EarlierState.IsZero() {
+		if number < j.StateNumber || j.StateNumber == 0 && (j.Resumes || j.Round > 0) { // earlier releases have saved no number
+			return replay.Refuse("the cluster may already have a later state than that: keep what it has, or put the damaged objects back")
+		}
+		text := "the newest state of the backup is damaged: all is missing that came after " + r.EarlierState.Format(time.RFC3339)
+		r.noted.Add(checklist.Item{Kind: checklist.Differs, Subject: "earlierState", Text: text, Blocks: r.opts.HoldBack})
+	}
+	j.StateNumber = max(j.StateNumber, number)
+	return nil
 }
 
 // inReadingOrder puts the small partitions of a bucket first. They share blocks, which large ones would push out of the cache.

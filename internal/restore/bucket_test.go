@@ -13,6 +13,7 @@ import (
 
 	"klogfs/batch"
 	"klogfs/internal/backup"
+	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/strict"
 	"klogfs/internal/restore"
 	"klogfs/internal/test/fixture"
@@ -36,6 +37,7 @@ func (u uploaded) ListDirs(name string) ([]disk.Info, error) { return u.OS.ListD
 func (u uploaded) Stat(name string) (disk.Info, error)       { return u.OS.Stat(u.path(name)) }
 func (u uploaded) Open(name string) (disk.File, error)       { return u.OS.Open(u.path(name)) }
 func (uploaded) Locked(string) (bool, error)                 { return true, nil } // the status decides
+func (uploaded) State() *format.State                        { return &format.State{Number: 1} }
 func (uploaded) Close() error                                { return nil }
 
 // asBucket returns the disk for the backup inBucket. Without Options.CacheBytes, it counts as large.

@@ -79,6 +79,8 @@ type Options struct {
 	Verify bool
 	// SkipDamage makes Run restore what is intact. Otherwise, it returns ErrDamaged.
 	SkipDamage bool
+	// EarlierState is the time of the state that a bucket shows because its newest one is damaged, or zero.
+	EarlierState time.Time
 	// DryRun makes Run check the backup and the targets, and write nothing. It doesn't check that the targets have room.
 	DryRun bool
 	// Schemas is for a running cluster.
@@ -111,7 +113,8 @@ type Report struct {
 	// Shared is set if all copies share their blocks with the backup, and Verified if all batches were read.
 	Shared, Verified bool
 	// Damage is the number of damaged places that were left out.
-	Damage int
+	Damage       int
+	EarlierState time.Time // as in Options
 	// CutOffsets is the number of offsets after Options.Until, or after the moment that was taken of a running mirror.
 	CutOffsets int64
 	// Aborts and Commits count the markers that have ended open transactions. MayBeTorn is set if one of the aborted
@@ -158,7 +161,13 @@ type restore struct {
 	damaged []string
 }
 
-func newRestore(opts Options) *restore { return &restore{Options: opts, skipped: map[string]bool{}} }
+func newRestore(opts Options) *restore {
+	r := &restore{Options: opts, skipped: map[string]bool{}, report: Report{EarlierState: opts.EarlierState}}
+	if !opts.EarlierState.IsZero() {
+		r.report.Damage++
+	}
+	return r
+}
 
 // UnfinishedError is returned if a restore has failed, and the targets are no longer as they were. It hides its
 // cause from errors.Is, so that no advice for that cause says otherwise.

@@ -3,6 +3,7 @@ package blocks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"klogfs/internal/bucket/format"
@@ -193,7 +194,9 @@ func (r *Reader) finish(q request, err error) {
 		} else if d.err == nil {
 			d.err = err
 		}
-		delete(r.downloads, d.block)
+		if !r.keepDamage || !errors.Is(d.err, format.ErrDamaged) {
+			delete(r.downloads, d.block)
+		}
 		close(d.done)
 	}
 }

@@ -35,6 +35,8 @@ type Options struct {
 	// that many files share may be downloaded for each of them.
 	SpillDir   string
 	SpillBytes int64
+	// KeepDamage requests a damaged block only once. It is for callers that search the damage for its end.
+	KeepDamage bool
 	// SpillAll also keeps the blocks that were read to their end, for callers that read files again.
 	SpillAll bool
 	// FailFast makes requests fail at once while the bucket has an outage. One at a time goes on in the background.
@@ -56,6 +58,7 @@ type Reader struct {
 	inFlight, aheadInFlight *semaphore.Weighted
 	streams                 *streams
 	spillAll, failFast      bool
+	keepDamage              bool
 	warning                 sync.Once
 
 	mu        sync.Mutex
@@ -103,6 +106,7 @@ func NewReader(store objects.Store, codec format.Codec, opts Options) *Reader {
 	r.tables = lru.New[format.Piece, []format.Piece](sixteenth, nil)
 	r.versions = lru.New[string, string](versionsKept, nil)
 	r.spill = newSpill(opts.SpillDir, opts.SpillBytes, r.log)
+	r.keepDamage = opts.KeepDamage
 	r.spillAll = opts.SpillAll
 	r.failFast = opts.FailFast
 	return r

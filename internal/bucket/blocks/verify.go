@@ -73,6 +73,9 @@ func (r *Reader) readOtherVersions(q request) error {
 	for info, err := range r.store.Versions(r.ctx, key) {
 		if err == nil && info.Key == key && info.Version != "" {
 			err = r.readVersion(q, info.Version)
+			if err != nil && info.Hidden { // it may be intact
+				return err
+			}
 		}
 		switch {
 		case errors.Is(err, objects.ErrUnavailable), errors.Is(err, objects.ErrArchived), r.ctx.Err() != nil:

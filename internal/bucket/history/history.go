@@ -4,6 +4,7 @@
 //	asof.go     the state at a time; timeline.go has the times of all states
 //	prepare.go  what a writer checks before it writes
 //	usage.go    the objects that a state needs
+//	earlier.go  the newest state that can be opened
 //	walk.go     visits the blocks of a state
 //	sweep.go    deletes what has expired
 //	locks.go    renews Object Lock
@@ -47,9 +48,6 @@ func Newest(ctx context.Context, store objects.Store, codec format.Codec) (*form
 			return nil, whyNoBackup(ctx, store)
 		}
 		state, err := Read(ctx, store, codec, number)
-		if errors.Is(err, format.ErrDamaged) {
-			return nil, fmt.Errorf("%w: --as-of opens an earlier state", err)
-		}
 		if n == attempts || !errors.Is(err, objects.ErrNotFound) {
 			return state, err
 		}

@@ -158,7 +158,7 @@ func TestNewest(t *testing.T) {
 			t.Errorf("got %+v, %v after %+v", state, err, b.Counts())
 		}
 		b.Overwrite(format.StateKey(3), []byte("garbage"))
-		want(format.ErrDamaged, "--as-of")
+		want(format.ErrDamaged, "was changed")
 		b.Remove(b.Keys()...)
 		want(history.ErrNoBackup, "--as-of")
 	})

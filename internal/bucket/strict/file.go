@@ -1,12 +1,10 @@
 package strict
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"syscall"
 
-	"klogfs/internal/bucket/format"
 	"klogfs/logstore/disk"
 )
 
@@ -15,31 +13,16 @@ type file struct {
 	disk.File
 	disk *Disk
 	name string
-	// ofSegment is set for a log, an index or a producer snapshot.
-	ofSegment bool
 }
 
 // ReadAt implements disk.File.
-func (f *file) ReadAt(p []byte, off int64) (done int, _ error) {
-	for {
-		if err := f.disk.Err(); err != nil {
-			return done, err
-		}
-		n, err := f.File.ReadAt(p[done:], off+int64(done))
-		done += n
-		f.disk.note(f.name, off+int64(done), err)
-		var extent interface{ DamagedBytes() int64 }
-		if !f.ofSegment || !errors.Is(err, format.ErrDamaged) || !errors.As(err, &extent) || extent.DamagedBytes() <= 0 {
-			return done, err
-		}
-		end := min(int64(done)+extent.DamagedBytes(), int64(len(p)))
-		for ; int64(done) < end; done++ {
-			p[done] = 0xFF
-		}
-		if done == len(p) {
-			return done, nil
-		}
+func (f *file) ReadAt(p []byte, off int64) (int, error) {
+	if err := f.disk.Err(); err != nil {
+		return 0, err
 	}
+	n, err := f.File.ReadAt(p, off)
+	f.disk.note(f.name, off+int64(n), err)
+	return n, err
 }
 
 // Stat implements disk.File.

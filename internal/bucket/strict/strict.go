@@ -4,8 +4,7 @@
 // So a Disk remembers each read that has failed, and its user asks for them before it reports any result:
 //
 //   - After an outage, a denied request or an expired state, nothing is known. All further reads fail at once.
-//   - A changed or missing object is damage. Its bytes in a segment's files are read as 0xFF, which is no valid batch or
-//     index entry. So the usual code finds the damaged batches, and can go on after them.
+//   - A changed or missing object is damage. The engine finds the damaged batches, and can go on after them.
 package strict
 
 import (
@@ -15,7 +14,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +30,7 @@ import (
 type State interface {
 	disk.FS
 	io.Closer
+	State() *format.State
 }
 
 // Disk is a disk.FS that only reads. It is safe for concurrent use.
@@ -154,6 +153,9 @@ func ask[T any](d *Disk, name string, method func(State, string) (T, error)) (re
 // InBucket reports whether a name is in the bucket.
 func (d *Disk) InBucket(name string) bool { return location.IsBucket(name) }
 
+// SkipsDamage tells the engine to read on after a missing or changed object.
+func (d *Disk) SkipsDamage() bool { return true }
+
 // List implements disk.FS.
 func (d *Disk) List(name string) ([]disk.Info, error) { return ask(d, name, State.List) }
 
@@ -172,6 +174,5 @@ func (d *Disk) Open(name string) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, _, ofSegment := layout.ParseSegmentFile(filepath.Base(name))
-	return &file{File: f, disk: d, name: name, ofSegment: ofSegment}, nil
+	return &file{File: f, disk: d, name: name}, nil
 }

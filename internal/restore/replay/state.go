@@ -88,6 +88,8 @@ type state struct {
 	Until  *int64   `json:"until,omitempty"`
 	// AsOf is the time that has chosen the state of a bucket for this round, as an argument.
 	AsOf string `json:"asOf,omitempty"`
+	// StateNumber is that of the newest state of a bucket that any round has read.
+	StateNumber int64 `json:"stateNumber,omitempty"`
 
 	// Moved is set once a last catch-up has succeeded. From then on, the cluster may have records that nobody else has.
 	Moved bool `json:"moved,omitempty"`

@@ -165,6 +165,8 @@ func TestDamagedBucket(t *testing.T) {
 	s.must(`klogfs check new; klogfs cat new big > got; klogfs cat $NEW big | cmp - got
 		test $(wc -l < got) -gt $(($(wc -l < lines) / 2)); test $(tail -n 1 got) = $(tail -n 1 lines)
 		test -z "$(comm -13 <(sort lines) <(sort got))"`)
+	s.serve("SKIPPING", "--on-corrupt skip $B")
+	s.must("klogfs cat --on-corrupt skip $B big | cmp - got; klogfs cat $SKIPPING big | cmp - got", "was changed.*: skipped")
 	s.serve("SERVED", "$B")
 	s.exits(2, "klogfs cat $SERVED big > /dev/null", "CORRUPT_MESSAGE")
 

@@ -1,0 +1,85 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"klogfs/internal/bucket/blocks"
+	"klogfs/internal/bucket/format"
+	"klogfs/internal/bucket/history"
+	"klogfs/internal/bucket/objects"
+)
+
+// unopenedError is the damage of a state's object or layer. earlier is the newest state before it that can be opened, or nil.
+type unopenedError struct {
+	error
+	earlier *format.State
+}
+
+func (e *unopenedError) Unwrap() error { return e.error }
+
+// explain returns the error for the damaged state with a number. If the search fails, the error is no damage.
+func explain(ctx context.Context, o history.Opener, number int64, damage error) error {
+	earlier, err := o.Before(ctx, number)
+	if err != nil {
+		return fmt.Errorf("%s; look for an earlier state: %w", damage.Error(), blocks.Opaque(err))
+	}
+	if earlier == nil {
+		return &unopenedError{fmt.Errorf("%w; no earlier state can be opened whole", damage), nil}
+	}
+	at := earlier.Time.Add(time.Millisecond - 1).Truncate(time.Millisecond) // --as-of has no finer times
+	asOf := at.UTC().Format(time.RFC3339Nano)
+	found, err := findState(ctx, o.Store, Options{Codec: o.Codec, AsOf: at})
+	if err != nil || found.Number != earlier.Number {
+		asOf += " --trust-state-times"
+	}
+	return &unopenedError{fmt.Errorf("%w; the newest state that can be opened is that of --as-of %s", damage, asOf), earlier}
+}
+
+// newestState is like history.Newest, but explains damage.
+func newestState(ctx context.Context, store objects.Store, opts Options) (*format.State, error) {
+	if opts.State != nil {
+		return opts.State, nil
+	}
+	state, err := history.Newest(ctx, store, opts.Codec)
+	if !errors.Is(err, format.ErrDamaged) {
+		return state, err
+	}
+	reader := blocks.NewReader(store, opts.Codec, blocks.Options{KeepDamage: true})
+	defer func() { _ = reader.Close() }() // it has no file
+	return nil, explain(ctx, history.Opener{Store: store, Codec: opts.Codec, Reader: reader, Needs: opts.Needs}, format.LastNumber, err)
+}
+
+func (d *Disk) opener() history.Opener {
+	return history.Opener{Store: d.store, Codec: d.codec, Reader: d.blocks, Needs: d.opts.Needs}
+}
+
+// explainLayer is explain for any error of a layer. It searches only once for the same damage.
+func (d *Disk) explainLayer(t *tree, err error) error {
+	if !errors.Is(err, format.ErrDamaged) {
+		return err
+	}
+	if known, found := d.unopened.Load(err.Error()); found {
+		return known.(error)
+	}
+	explained := explain(d.ctx, d.opener(), t.Number, err)
+	if errors.Is(explained, format.ErrDamaged) {
+		d.unopened.Store(err.Error(), explained)
+	}
+	return explained
+}
+
+// FindEarlier returns the newest state that can be opened, and the reason, if that isn't the newest of all. Otherwise it returns nil.
+func FindEarlier(ctx context.Context, address string, opts Options) (_ *format.State, reason string, _ error) {
+	d, err := Open(ctx, address, opts)
+	if err == nil {
+		_, err = d.opener().Check(ctx, d.State())
+		err = errors.Join(d.explainLayer(d.tree.Load(), err), d.Close())
+	}
+	if damage, ok := errors.AsType[*unopenedError](err); ok {
+		return damage.earlier, damage.Error(), nil
+	}
+	return nil, "", err
+}
