@@ -159,6 +159,9 @@ func printCreateScript(ctx context.Context, c *cli.Context, opts restore.Options
 		return err
 	}
 	note(c, "nothing was changed: to create the topics, save this script, and run it with --bootstrap-server HOST:PORT")
+	if !opts.EarlierState.IsZero() {
+		return fmt.Errorf("%w: the script is for an earlier state", errDamaged)
+	}
 	return nil
 }
 

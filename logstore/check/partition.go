@@ -87,6 +87,8 @@ func (l *logCheck) checkFile(info disk.Info) error {
 		l.checkQuorumState()
 	case layout.IsQuorumSnapshot(info.Name):
 		return l.checkQuorumSnapshot(info.Name)
+	case info.Name == layout.BookmarkFile && l.pass.inBucket() && !l.pass.quick:
+		_, _ = layout.ReadFile(l.Env.Disk, l.Path(info.Name)) // the disk remembers a damaged object, which would stop a restore
 	case info.Name == layout.BookmarkFile, info.Name == shifts.FileName, info.Name == inbucket.SummaryFile: // readers validate them
 	case manifest.Is(info.Name), info.Name == manifest.IncompleteFile: // checkCopy reads them
 	case info.Name == tombstones.File:

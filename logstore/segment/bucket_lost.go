@@ -10,10 +10,6 @@ import (
 	"klogfs/logstore/layout"
 )
 
-func (s *Segment) skipsLosses() bool {
-	return inbucket.Of(s.Env) != nil && inbucket.SkipsDamage(s.Env.Disk)
-}
-
 // readPastLoss goes on with a read of the log that has ended after n bytes, if the next ones are lost.
 func (s *Segment) readPastLoss(f disk.File, b []byte, off int64, n int, err error) (int, error) {
 	for {

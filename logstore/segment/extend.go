@@ -172,8 +172,6 @@ func (t *tail) finish() (batch.StopReason, error) {
 			t.next, t.Segment.endsInDamage = durable, true
 		}
 		return t.scanner.Stop(), nil
-	case t.Segment.skipsLosses(): // a bucket has no torn tails, and readers need an offset at which they fail
-		durable = max(t.next+1, durable)
 	case t.unplacedEnd > t.pos: // no write is in progress there, and readers need an offset at which they fail
 		t.rules.Damaged(t.damage)
 		t.next = max(t.next+1, durable)

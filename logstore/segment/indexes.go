@@ -298,7 +298,7 @@ func (s *Segment) SeekOffset(offset int64) (int64, error) {
 		if matches, err := s.checkEntry(e); matches || err != nil {
 			return int64(e.Position), err
 		}
-		if s.skipsLosses() { // the batch is lost, and reading from the start would download the segment
+		if inbucket.Of(s.Env) != nil && inbucket.SkipsDamage(s.Env.Disk) { // the batch is lost, and the index is right
 			return s.SeekOffset(min(offset, s.Base+int64(e.RelativeOffset)) - 1)
 		}
 		if !s.Sealed() {

@@ -244,7 +244,7 @@ func TestLostTableAndSummary(t *testing.T) {
 	}
 	b.save(ballast)
 	b.want(2, -1)
-	b.without(b.records[2], func(bool) { b.run(readIntactRecords) })
+	b.without(b.records[2], func(bool) { b.run(readIntactRecords+"; exits 3 klogfs check --quiet $B", layout.BookmarkFile) })
 }
 
 // TestLostShard checks that the other shards are read and restored if no state can be opened whole.
@@ -287,6 +287,7 @@ func TestMoveWithDamagedState(t *testing.T) {
 	grow(1)
 	second := grow(11)
 	flip(second)
+	s.exits(3, "klogfs restore --on-corrupt skip --print-create $B", "earlier state")
 	s.exits(3, restore+"--hold-back", `"earlierState":"2`, "differs: the newest state")
 	s.exits(3, restore+"--catch-up --final", `"exact":false`)
 	s.must("klogfs cat $NEW a | diff - <(seq 10)")
