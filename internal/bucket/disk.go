@@ -68,7 +68,12 @@ func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
 
 // NewerObjects is history.NewerObjects for the state that the disk shows.
 func (d *Disk) NewerObjects(ctx context.Context) (warning string, _ error) {
-	return history.NewerObjects(ctx, d.store, d.State().Number)
+	return history.NewerObjects(ctx, d.store, d.State())
+}
+
+// CheckNotDeleted is history.CheckNotDeleted for the state that the disk shows.
+func (d *Disk) CheckNotDeleted(ctx context.Context) error {
+	return history.CheckNotDeleted(ctx, d.store, d.State())
 }
 
 // Close ends all requests. Reads that wait for one fail.

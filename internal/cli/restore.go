@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,12 +19,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"klogfs/batch"
-	"klogfs/internal/backup"
 	"klogfs/internal/base/lazy"
 	"klogfs/internal/base/location"
 	"klogfs/internal/base/timestamp"
 	"klogfs/internal/base/usertext"
-	"klogfs/internal/bucket"
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/restore"
 	"klogfs/internal/restore/logcopy"
@@ -79,33 +76,13 @@ func restoreAction(c *cli.Context) error {
 		return restoreError(c, err)
 	}
 	defer from.close()
-	if err := from.warnOfNewerObjects(ctx, c); err != nil {
+	if err := checkNewestState(ctx, c, from, &opts); err != nil {
 		return restoreError(c, err)
 	}
 	opts.Backup = from.dirs
 	opts.Medium = from.Medium
 	opts.CacheBytes = from.cacheBytes()
 	return runRestore(ctx, c, opts, from.asOf())
-}
-
-// chooseIntactState makes a restore that skips damage take an earlier state of a bucket, if the newest can't be opened.
-func chooseIntactState(ctx context.Context, c *cli.Context, from *backupSource, opts *restore.Options) error {
-	_, inAside := layout.ParseAsideName(filepath.Base(from.dirs[0]))
-	from.options.Needs = func(dir format.Dir) bool {
-		tp, err := layout.ParseTopicPartition(dir.Name)
-		isRead := err == nil && !inAside && (opts.Topics.Has(tp.Topic) || backup.DescribesOthers(tp.Topic))
-		return isRead || dir.Name == filepath.Base(from.dirs[0])
-	}
-	if !opts.SkipDamage || c.IsSet("as-of") || !location.IsBucket(from.dirs[0]) {
-		return nil
-	}
-	state, reason, err := bucket.FindEarlier(ctx, from.dirs[0], from.options)
-	if state != nil {
-		from.options.State = state
-		opts.EarlierState = state.Time.UTC()
-		printLine(progressLineOf(c), "damage: %s: taking that state, without any later records", reason)
-	}
-	return err
 }
 
 // dependsOnClock reports whether a flag has a time that means another one later, or in another time zone.

@@ -8,6 +8,8 @@
 //	walk.go     visits the blocks of a state
 //	sweep.go    deletes what has expired
 //	locks.go    renews Object Lock
+//	newer.go    signs that the newest states are missing
+//	archived.go objects that must be thawed
 //	verify.go   compares a state with the listings
 //
 // No key is written twice. So if a key has several versions, the oldest is the original, and a stranger wrote the others.

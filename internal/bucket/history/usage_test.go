@@ -84,11 +84,11 @@ func TestRenewLocks(t *testing.T) {
 func TestNewerObjects(t *testing.T) {
 	withBackup(t, "without versions", func(t *testing.T, b *backup) {
 		b.live(6)
-		if warning, err := history.NewerObjects(t.Context(), b, 2); warning != "" || err != nil {
+		if warning, err := history.NewerObjects(t.Context(), b, b.all[1]); warning != "" || err != nil {
 			t.Errorf("states that were committed since give %q, %v", warning, err)
 		}
 		b.Remove(format.StateKey(6), format.StateKey(5), format.StateKey(4), format.StateKey(3))
-		if warning, err := history.NewerObjects(t.Context(), b, 2); !strings.Contains(warning, format.DataKeyStart(5)) {
+		if warning, err := history.NewerObjects(t.Context(), b, b.all[1]); !strings.Contains(warning, "newer than") {
 			t.Errorf("got %q, %v", warning, err)
 		}
 		if problems := b.verify(b.all[1]); len(problems) > 0 {

@@ -20,7 +20,7 @@ func (s *Spool) load(ctx context.Context, state *format.State) error {
 	}
 	var requests errgroup.Group
 	requests.Go(func() error {
-		warning, err := history.NewerObjects(ctx, s.opts.Store, state.Number)
+		warning, err := history.NewerObjects(ctx, s.opts.Store, state)
 		if warning != "" {
 			s.opts.Log.Warn(warning)
 		}

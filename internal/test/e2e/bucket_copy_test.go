@@ -70,10 +70,11 @@ func TestCopyOfBucketInDirectory(t *testing.T) {
 
 func TestObjectsNewerThanStates(t *testing.T) {
 	t.Parallel()
-	withoutLaterStates := func(s *backupSite) {
+	withoutLaterStates := func(s *backupSite, runs string) {
 		s.must(`klogfs topic create $OLD --topic orders; seq 100 | klogfs produce $OLD orders; mirror --once $OLD $B`)
 		copied := s.Bucket.Keys()
-		out := s.must(`for i in 1 2 3; do klogfs produce $OLD orders <<< $i; mirror --once $OLD $B; done; klogfs check $B; klogfs restore $B whole`)
+		out := s.must(`for i in ` + runs + `; do klogfs produce $OLD orders <<< $i; mirror --once $OLD $B; done
+			klogfs check $B; klogfs restore $B whole`)
 		if strings.Contains(out, "newer than") {
 			s.t.Errorf("an intact backup gets a warning:\n%s", out)
 		}
@@ -85,7 +86,7 @@ func TestObjectsNewerThanStates(t *testing.T) {
 	}
 	t.Run("a copy", func(t *testing.T) {
 		s := newBackupSite(t)
-		withoutLaterStates(s)
+		withoutLaterStates(s, "1 2 3")
 		s.download("copy")
 		const warning = "newer than its newest state.* a copy .* deleted"
 		s.must(`klogfs check --quick --quiet $B`, warning)
@@ -97,8 +98,18 @@ func TestObjectsNewerThanStates(t *testing.T) {
 	t.Run("versions show a deletion", func(t *testing.T) {
 		s := newBackupSite(t)
 		s.Bucket.KeepVersions(false)
-		withoutLaterStates(s)
+		withoutLaterStates(s, "1 2 3")
 		s.exits(3, `klogfs check --quick $B`, "damage: .* were deleted")
 		s.must(`! mirror --once $OLD $B`, "was deleted")
+		s.exits(3, `klogfs restore $B refused`, "were deleted", "nothing was restored")
+		s.exits(3, `klogfs restore --on-corrupt skip $B earlier`, "taking the last state")
+		s.must(`klogfs restore --as-of $(klogfs history $B | tail -n 1 | cut -d ' ' -f 3) $B newest
+			klogfs cat earlier orders | cmp - <(seq 100)
+			klogfs cat newest orders | cmp - <(seq 100; seq 3)`)
+	})
+	t.Run("only the last run's states", func(t *testing.T) {
+		s := newBackupSite(t)
+		withoutLaterStates(s, "1")
+		s.must(`klogfs restore $B restored`, "newer than its newest state")
 	})
 }
