@@ -103,7 +103,7 @@ func (d *Disk) TakeDamage(logDir string) (findings []check.Finding) {
 }
 
 // NoRepair is the Recovery of a finding about an object.
-const NoRepair = "no repair: an earlier state may be intact, see --as-of"
+const NoRepair = "no repair: put the object back from a copy, or try an earlier state with --as-of"
 
 func (p place) finding(logDir, path string) check.Finding {
 	f := check.Finding{LogDir: logDir, Segment: -1, Position: p.position, Problem: p.cause.Error(), Recovery: NoRepair, Damage: true}
