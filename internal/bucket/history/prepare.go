@@ -17,6 +17,8 @@ import (
 const (
 	// MaxSkew is how far the writer's clock may be off. It sets the times of states and locks.
 	MaxSkew = 5 * time.Minute
+	// tolerance is the difference between the two times of a state that rounding and a quick upload explain.
+	tolerance = 2 * time.Second
 	// mostAhead is how far the number of an object can be above that of the newest state. A writer goes on uploading
 	// while it commits.
 	mostAhead = 2
@@ -36,14 +38,15 @@ type Service struct {
 // or nil for a new backup, and whether the bucket has Object Lock. It usually takes three round trips.
 func Prepare(ctx context.Context, store objects.Store, codec format.Codec, service Service) (newest *format.State, locks bool, err error) {
 	var top listed
-	var anything objects.Info
-	var listErr, statesErr, locksErr error
+	var anything, marker objects.Info
+	var listErr, markerErr, statesErr, locksErr error
 	var requests sync.WaitGroup
 	requests.Go(func() { anything, listErr = first(store.List(ctx, "", 1)) })
+	requests.Go(func() { marker, markerErr = first(store.List(ctx, format.MarkerKey, 1)) })
 	requests.Go(func() { top, statesErr = first(states(store.Versions(ctx, format.StatePrefix))) })
 	requests.Go(func() { locks, locksErr = store.Locks(ctx) })
 	requests.Wait()
-	if err := cmp.Or(listErr, statesErr); err != nil {
+	if err := cmp.Or(listErr, markerErr, statesErr); err != nil {
 		return nil, false, err
 	}
 	if now := store.Now(); time.Since(now).Abs() > MaxSkew {
@@ -63,6 +66,10 @@ func Prepare(ctx context.Context, store objects.Store, codec format.Codec, servi
 	}
 	if err != nil {
 		return nil, false, err
+	}
+	// Only a copy gets its marker after a state. A copy can lack objects, which a sweep finds, so one is due.
+	if newest != nil && (marker.Key == "" || marker.Stored.After(newest.Time) || top.stored.Sub(newest.Time) > tolerance) {
+		newest.Swept = time.Time{}
 	}
 	return newest, locks, nil
 }

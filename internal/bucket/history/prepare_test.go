@@ -163,3 +163,22 @@ func TestNewest(t *testing.T) {
 		want(history.ErrNoBackup, "--as-of")
 	})
 }
+
+// Only a sweep finds missing objects, so a writer that continues in a copy must not put it off.
+func TestSweepIsDueInCopy(t *testing.T) {
+	withBackup(t, "copied at once, and updated later", func(t *testing.T, b *backup) {
+		b.Overwrite(format.MarkerKey, []byte(format.Marker))
+		copied := b.emptyCopy(false)
+		for _, delay := range []time.Duration{0, time.Minute} {
+			b.commit(delay, func(s *format.State) { s.Swept = s.Time })
+			b.copyTo(copied, b.Keys())
+			for store, isDue := range map[*backup]bool{b: false, copied: true} {
+				state, _, err := history.Prepare(t.Context(), store, b.codec, history.Service{})
+				must(t, err)
+				if state.Swept.IsZero() != isDue {
+					t.Errorf("after %v: swept at %v, want due=%v", delay, state.Swept, isDue)
+				}
+			}
+		}
+	})
+}
