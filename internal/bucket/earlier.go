@@ -29,13 +29,19 @@ func explain(ctx context.Context, o history.Opener, number int64, damage error) 
 	if earlier == nil {
 		return &unopenedError{fmt.Errorf("%w; no earlier state can be opened whole", damage), nil}
 	}
-	at := earlier.Time.Add(time.Millisecond - 1).Truncate(time.Millisecond) // --as-of has no finer times
-	asOf := at.UTC().Format(time.RFC3339Nano)
-	found, err := findState(ctx, o.Store, Options{Codec: o.Codec, AsOf: at})
-	if err != nil || found.Number != earlier.Number {
-		asOf += " --trust-state-times"
+	return &unopenedError{fmt.Errorf("%w; the newest state that can be opened is that of --as-of %s", damage, asOf(ctx, o, earlier)), earlier}
+}
+
+// asOf returns the arguments of --as-of that open a state. The time must be near the state's own, because it tells what is lost.
+func asOf(ctx context.Context, o history.Opener, state *format.State) string {
+	own := history.RoundUp(state.Time).UTC()
+	timeline, stop := history.NewTimeline(ctx, o.Store, o.Codec, false)
+	defer stop()
+	at, err := timeline.Before(own, func(s *format.State) bool { return s.Number <= state.Number })
+	if err != nil || at.IsZero() || at.Sub(own) > history.MaxSkew {
+		return own.Format(time.RFC3339Nano) + " --trust-state-times"
 	}
-	return &unopenedError{fmt.Errorf("%w; the newest state that can be opened is that of --as-of %s", damage, asOf), earlier}
+	return at.UTC().Format(time.RFC3339Nano)
 }
 
 // newestState is like history.Newest, but explains damage.

@@ -15,7 +15,7 @@ import (
 
 // The reasons to doubt that a state is that of a time. They are no errors, or a forged state would block a restore.
 const (
-	disagree   = "the service's times and the states' own disagree, as in a copy, or after an outage or a wrong clock"
+	disagree   = "the service's times and the states' own disagree, as in a copy, during an upload, or with a wrong clock"
 	doubtOwn   = disagree + ": going by the states' own, as --trust-state-times does"
 	doubtLate  = disagree + ": if nobody has forged states, --trust-state-times goes by their own"
 	doubtClock = "the mirror's clock was wrong, so the states' own times can mislead"
@@ -35,7 +35,7 @@ func (t *Timeline) AsOf(at time.Time, log *slog.Logger) (*format.State, error) {
 		return nil, err
 	}
 	if state == nil {
-		return nil, t.tooEarly(at, len(t.seen), "")
+		return nil, t.tooEarly(at, len(t.seen), "", doubt)
 	}
 	if err := t.checkNotExpired(at, i, state); err != nil {
 		return nil, err
@@ -65,41 +65,30 @@ func (t *Timeline) choose(at time.Time) (_ int, doubt string, _ error) {
 	if err != nil {
 		return i, "", err
 	}
-	if t.isAhead(i) || t.isAhead(i-1) {
+	if t.lead(i) > tolerance || t.lead(i-1) > tolerance {
 		doubt = doubtClock
 	}
-	state := t.state(i)
-	next := t.state(i - 1)
-	isNextLater := next != nil && next.Time.After(at) && doubt == "" && !t.isLate(i, 0) && !t.isLate(i-1, 0)
-	if i == 0 || isNextLater && state != nil || t.isNamed(i, at) {
+	isNextLater := t.timesAgree(i) && t.timesAgree(i-1) && t.timeOf(i-1, true).After(at)
+	if i == 0 || isNextLater || t.isNamed(i, at) {
 		return i, doubt, nil
 	}
-	j, disorder := t.byOwnTime(at, i)
-	own := t.state(j)
-	if j == i || own == nil {
-		return i, cmp.Or(doubt, disorder), nil
-	}
-	isNamed := t.isNamed(j, at)
-	isCopy := t.isLate(j, 0) || t.isLate(j-1, 0) || t.precedesLayers(j, own)
-	// A state's own time is before its upload, but opens it. A forger would have to guess the millisecond, and be that quick.
-	isPrompt := own.Time.Before(at) && t.seen[j].stored.Sub(at) < time.Minute
+	// A later state may have been taken by the time, but stored after it. An upload, a quick copy and a forgery look alike.
+	later, disorder := t.byOwnTime(at, i)
 	switch {
-	case state != nil && own.Time.Before(t.timeOf(i, true)): // it is forged, or its clock was behind
+	case later == i || t.state(later) == nil:
+		return i, cmp.Or(doubt, disorder), nil
+	case t.hasVersions(), t.has(i) && t.timeOf(later, true).Before(t.timeOf(i, true)): // times never go back in a copy
 		return i, doubtLate, nil
-	case !t.hasVersions() && isCopy:
-		return j, cmp.Or(disorder, doubtOwn), nil
-	case !t.hasVersions() && (isNamed || state == nil), isNamed && !isCopy && isPrompt:
-		return j, disorder, nil
-	case isCopy, isNamed:
-		return i, doubtLate, nil
+	case t.timesAgree(later), t.isNamed(later, at):
+		return later, disorder, nil
 	}
-	return i, cmp.Or(doubt, disorder), nil
+	return later, cmp.Or(disorder, doubtOwn), nil
 }
 
 // isNamed reports whether a time is exactly a state's own, as messages show it.
 func (t *Timeline) isNamed(i int, at time.Time) bool {
 	state := t.state(i)
-	return state != nil && at.Equal(roundUp(state.Time))
+	return state != nil && at.Equal(RoundUp(state.Time))
 }
 
 // byStoredTime returns the first finished state that counts at a time. It passes damaged ones only for the exact time of another.
@@ -114,7 +103,7 @@ func (t *Timeline) byStoredTime(at time.Time) (i int, damage error) {
 		case state == nil:
 			return i, t.unreadable[i]
 		case state.Unfinished, t.timeOf(i, false).After(at):
-		case t.isNamed(i, at), at.Equal(roundUp(t.seen[i].stored)):
+		case t.isNamed(i, at), at.Equal(RoundUp(t.seen[i].stored)):
 			return i, nil
 		default:
 			return i, damage
@@ -169,11 +158,11 @@ func (t *Timeline) checkNotExpired(at time.Time, i int, state *format.State) err
 	if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Lost }) {
 		return nil
 	}
-	return t.tooEarly(at, i, "it has expired, and some of its objects are gone; ")
+	return t.tooEarly(at, i, "it has expired, and some of its objects are gone; ", "")
 }
 
 // tooEarly returns the error for a time without a state, with the range of those before the index end.
-func (t *Timeline) tooEarly(at time.Time, end int, cause string) error {
+func (t *Timeline) tooEarly(at time.Time, end int, cause, doubt string) error {
 	for !t.seen[0].hidden && !t.current[format.StateKey(t.seen[end-1].number)] && end > 1 {
 		end--
 	}
@@ -181,7 +170,8 @@ func (t *Timeline) tooEarly(at time.Time, end int, cause string) error {
 	if state == nil {
 		return cmp.Or(t.err, t.unreadable[0])
 	}
-	own, doubt := t.compareTimes(newest, state)
+	own, general := t.compareTimes(newest, state)
+	doubt = cmp.Or(doubt, general)
 	oldest := t.timeOf(end-1, own)
 	if !oldest.After(at) && cause == "" {
 		cause = "its upload wasn't finished then, or the mirror's clock was ahead; "
@@ -194,7 +184,7 @@ func (t *Timeline) tooEarly(at time.Time, end int, cause string) error {
 	return errors.Join(err, t.unreadable[end-1], t.err)
 }
 
-// roundUp returns a time that finds a state, although --as-of takes only milliseconds.
-func roundUp(t time.Time) time.Time { return t.Add(time.Millisecond - 1).Truncate(time.Millisecond) }
+// RoundUp returns a time that finds a state, although --as-of takes only milliseconds.
+func RoundUp(t time.Time) time.Time { return t.Add(time.Millisecond - 1).Truncate(time.Millisecond) }
 
-func show(t time.Time) string { return roundUp(t).Local().Format(time.RFC3339Nano) }
+func show(t time.Time) string { return RoundUp(t).Local().Format(time.RFC3339Nano) }

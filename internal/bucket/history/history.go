@@ -1,7 +1,7 @@
 // Package history finds the states of a backup in a bucket, and looks after the objects that they need.
 //
 //	history.go  the newest state
-//	asof.go     the state at a time; timeline.go has the times of all states
+//	asof.go     the state at a time; timeline.go has the times of all states, and ranges.go sums them up
 //	prepare.go  what a writer checks before it writes
 //	usage.go    the objects that a state needs
 //	earlier.go  the newest state that can be opened

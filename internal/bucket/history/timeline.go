@@ -1,13 +1,9 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
-	"log/slog"
-	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -124,139 +120,40 @@ func (t *Timeline) hasVersions() bool { return slices.ContainsFunc(t.seen, liste
 // isBeforeGap reports whether later states exist, but not the next one.
 func (t *Timeline) isBeforeGap(i int) bool { return i > 0 && t.seen[i-1].number != t.seen[i].number+1 }
 
-// isAhead reports whether a state claims to be taken after it was stored, by more than rounding explains.
-func (t *Timeline) isAhead(i int) bool {
+// lead returns how far a state's own time is ahead of the service's, or 0 if the state can't be read.
+func (t *Timeline) lead(i int) time.Duration {
 	state := t.state(i)
-	return state != nil && state.Time.Sub(t.seen[i].stored) > 2*time.Second
+	if state == nil {
+		return 0
+	}
+	return state.Time.Sub(t.seen[i].stored)
 }
 
-// isLate reports whether a state was stored later than a slow upload explains, as in a copy. A writer takes a state after
-// it has stored the one before. The clocks may differ by slack, and by a second if times are rounded or uploads slow.
-func (t *Timeline) isLate(i int, slack time.Duration) bool {
-	state := t.state(i)
-	hasOlder := state != nil && t.has(i+1)
-	if hasOlder && (t.seen[i].stored.Nanosecond() == 0 || t.seen[i].stored.Sub(t.seen[i+1].stored) > time.Second) {
-		slack += time.Second
-	}
-	return hasOlder && t.seen[i+1].stored.Sub(state.Time) > slack || state != nil && t.seen[i].stored.Sub(state.Time) > MaxSkew
-}
-
-// precedesLayers reports whether a state was stored before its newest layer. Only a copy has that order.
-func (t *Timeline) precedesLayers(i int, state *format.State) bool {
-	key := format.NewDataKey(0) // no object has it
-	for _, shard := range state.Shards {
-		for _, layer := range shard.Layers {
-			key = max(key, layer.Object)
-		}
-	}
-	layer, err := first(t.store.Versions(t.ctx, key))
-	t.err = cmp.Or(t.err, err)
-	return layer.Stored.After(t.seen[i].stored)
-}
-
-// Range is states with consecutive numbers. AsOf takes both of its times.
-type Range struct {
-	From   time.Time `json:"from"`
-	To     time.Time `json:"to"`
-	States int       `json:"states"`
-	// Hidden is set if somebody has deleted or overwritten them, but the bucket has their versions.
-	Hidden bool `json:"hidden"`
-}
-
-// Ranges returns the ranges, oldest first. It reads only the states at their ends, and warns of what it leaves out.
-func (t *Timeline) Ranges(log *slog.Logger) (ranges []Range, _ error) {
-	t.has(math.MaxInt)
-	top, newest := t.readable(0, len(t.seen))
-	if newest == nil {
-		return nil, cmp.Or(t.err, t.unreadable[0])
-	}
-	own, doubt := t.compareTimes(top, newest)
-	if doubt != "" {
-		log.Warn(doubt)
-	}
-	pauses := t.findPauses(top, len(t.seen)-1, max(newest.History/500, time.Minute), own) // which bounds their number
-	for end := top + 1; end <= len(t.seen); end++ {
-		isLast := end == len(t.seen)
-		if !isLast && !slices.Contains(pauses, end) && !t.isBeforeGap(end) && t.seen[end].hidden == t.seen[top].hidden {
-			continue
-		}
-		to, _ := t.readable(top, end)
-		from := t.bisect(to, end, func(i int, s *format.State) bool { return s.Unfinished || t.wasSwept(i, s) }, to, end-1) - 1
-		for from > to && t.state(from) == nil {
-			from--
-		}
-		if from >= to {
-			r := Range{From: roundUp(t.timeOf(from, own)), To: roundUp(t.timeOf(to, own)), States: from - to + 1, Hidden: t.seen[to].hidden}
-			r.From = slices.MinFunc([]time.Time{r.From, r.To}, time.Time.Compare) // a copy has any order
-			ranges = append(ranges, r)
-			if t.isBeforeGap(top) {
-				log.Warn("states are missing, or later ones are forged", slog.String("after", show(r.To)))
-			}
-		}
-		top = end
-	}
-	if bad := slices.Sorted(maps.Keys(t.unreadable)); len(bad) > 0 {
-		log.Warn("some states can't be read", slog.Any("cause", t.unreadable[bad[0]]))
-	}
-	slices.Reverse(ranges)
-	return ranges, t.err
-}
-
-// compareTimes judges by the newest and the oldest states whether the own times count, and returns a reason to doubt the times.
-func (t *Timeline) compareTimes(newest int, state *format.State) (own bool, doubt string) {
-	isCopy := t.isLate(newest, time.Second) || t.isLate(len(t.seen)-2, time.Second) || t.precedesLayers(newest, state)
-	switch {
-	case t.trusts:
-		return true, ""
-	case isCopy && t.hasVersions():
-		return false, doubtLate
-	case isCopy:
-		return true, doubtOwn
-	case t.isAhead(newest):
-		return false, doubtClock
-	}
-	return false, ""
-}
+func (t *Timeline) timesAgree(i int) bool { return t.state(i) != nil && t.lead(i).Abs() <= tolerance }
 
 // timeOf returns the time from which a state counts: the later of its two, or else its own. An own time far ahead needs trust.
 func (t *Timeline) timeOf(i int, own bool) time.Time {
-	at := t.seen[i].stored
-	if state := t.state(i); state != nil {
-		ahead := state.Time.Sub(at)
-		if t.trusts || ahead <= MaxSkew && (own || ahead > 0) {
-			at = state.Time
-		}
+	at := t.seen[i].stored.Local()
+	lead := t.lead(i)
+	if t.trusts || lead <= MaxSkew && (own || lead > 0) {
+		return at.Add(lead)
 	}
-	return at.Local()
-}
-
-// findPauses returns the states after which the mirror has paused for longer than least. Own times need requests, so for those it
-// looks only where states are rarer than an idle mirror's, and can miss a pause.
-func (t *Timeline) findPauses(low, high int, least time.Duration, own bool) []int {
-	const idle = 25 * time.Second
-	length := t.seen[low].stored.Sub(t.seen[high].stored)
-	if own {
-		length = t.timeOf(low, own).Sub(t.timeOf(high, own)) - time.Duration(high-low)*idle
-	}
-	switch {
-	case length <= least:
-		return nil
-	case high == low+1:
-		return []int{high}
-	}
-	middle := (low + high) / 2
-	return append(t.findPauses(low, middle, least, own), t.findPauses(middle, high, least, own)...)
+	return at
 }
 
 // Before returns a time for which AsOf opens the last state before a change, or zero if there is none. about speeds up the search.
 func (t *Timeline) Before(about time.Time, isBefore func(*format.State) bool) (time.Time, error) {
-	guess := slices.IndexFunc(t.seen, func(l listed) bool { return l.stored.Before(about) })
+	guess := 0
+	for t.has(guess) && !t.seen[guess].stored.Before(about) {
+		guess++
+	}
+	t.has(guess + fullPage) // the clocks may differ
 	i := t.bisect(0, len(t.seen), func(_ int, s *format.State) bool { return isBefore(s) }, guess, guess-1, guess-2, guess+1)
 	if state := t.state(i); state == nil || t.wasSwept(i, state) {
 		return time.Time{}, t.err
 	}
-	for _, own := range []bool{!t.hasVersions() && t.isLate(i, 0), true} {
-		at := roundUp(t.timeOf(i, own))
+	for _, own := range []bool{true, false} {
+		at := RoundUp(t.timeOf(i, own))
 		if opened, _, err := t.choose(at); opened == i && err == nil {
 			return at, t.err
 		}

@@ -1,7 +1,9 @@
 package history_test
 
 import (
+	"context"
 	"fmt"
+	"iter"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"klogfs/internal/bucket/format"
 	"klogfs/internal/bucket/history"
+	"klogfs/internal/bucket/objects"
 	"klogfs/internal/test/fixture"
 	"klogfs/internal/test/s3test"
 )
@@ -148,22 +151,59 @@ func TestClockWasAhead(t *testing.T) {
 	}
 }
 
-// Slow uploads cause no warning. A state's own time opens it, but not a forged one that has come later.
-func TestSlowUploads(t *testing.T) {
-	withBackup(t, "with versions", func(_ *testing.T, b *backup) {
-		b.KeepVersions(false)
-		time.Sleep(time.Millisecond / 2)
-		for range 5 {
-			b.commit(10*time.Millisecond, func(*format.State) { time.Sleep(30 * time.Second) })
-		}
-		for i, state := range b.all {
-			b.wantOpens(state.Time.Add(time.Millisecond/2), false, i+1, "")
-			b.wantOpens(state.Time.Add(40*time.Second), false, i+1, "")
-		}
-		b.wantRanges(false, "1-5", "")
-		forged := b.commit(0, func(*format.State) { time.Sleep(2 * time.Minute) })
-		b.wantOpens(forged.Time.Add(time.Millisecond/2), false, 5, "forged")
-	})
+// With versions, no state counts before it is stored, whatever time it claims. Only a time within an upload causes a warning.
+func TestLateStates(t *testing.T) {
+	for _, delay := range []time.Duration{5 * time.Millisecond, 30 * time.Second} {
+		withBackup(t, delay.String(), func(_ *testing.T, b *backup) {
+			b.KeepVersions(false)
+			time.Sleep(time.Millisecond / 2)
+			for range 5 {
+				b.commit(10*time.Millisecond, func(*format.State) { time.Sleep(delay) })
+			}
+			for i, state := range b.all {
+				b.wantOpens(state.Time.Add(time.Millisecond/2), false, i, "--trust-state-times")
+				b.wantOpens(state.Time.Add(delay/2), false, i, "--trust-state-times")
+				b.wantOpens(state.Time.Add(delay), false, i+1, "")
+			}
+			b.wantRanges(false, "1-5", "")
+		})
+	}
+}
+
+// wholeSeconds is a service whose times have no fractions.
+type wholeSeconds struct{ objects.Store }
+
+func (w wholeSeconds) Versions(ctx context.Context, prefix string) iter.Seq2[objects.Info, error] {
+	return func(yield func(objects.Info, error) bool) {
+		w.Store.Versions(ctx, prefix)(func(info objects.Info, err error) bool {
+			info.Stored = info.Stored.Truncate(time.Second)
+			return yield(info, err)
+		})
+	}
+}
+
+// A copy that follows each commit closely, with data first, looks like an original. It still opens no other state in silence.
+func TestQuickCopies(t *testing.T) {
+	for _, versions := range []bool{false, true} {
+		withBackup(t, fmt.Sprint("versions=", versions), func(t *testing.T, b *backup) {
+			copied := b.emptyCopy(versions)
+			for range 8 {
+				b.commit(700 * time.Millisecond)
+				b.copyTo(copied, b.Keys())
+			}
+			for _, store := range []objects.Store{copied, wholeSeconds{copied}} {
+				for _, want := range b.all[1:] {
+					var log strings.Builder
+					got, err := b.asOf(store, false, want.Time.Add(100*time.Millisecond), slog.New(slog.NewTextHandler(&log, nil)))
+					must(t, err)
+					isWrong := got.Number != want.Number
+					if isWrong != (log.Len() > 0) || isWrong && !versions {
+						t.Errorf("%T: got state %d and %q, want %d", store, got.Number, &log, want.Number)
+					}
+				}
+			}
+		})
+	}
 }
 
 func TestDamagedStateBlocksNoOther(t *testing.T) {
