@@ -79,8 +79,14 @@ func historyAction(c *cli.Context) error {
 		err = cmp.Or(err, printTextOrJSON(c, text, r))
 		opts.AsOf = r.To
 	}
+	earlier, damage, unchecked := bucket.FindEarlier(c.Context, address, opts)
+	if earlier != nil {
+		warn(c, "%s: later deletions aren't listed", damage)
+		opts.State = earlier
+		opts.AsOf = time.Time{}
+	}
 	d, unread := bucket.OpenStore(c.Context, store, opts)
-	if err := cmp.Or(err, unread); err != nil {
+	if err := cmp.Or(err, unchecked, unread); err != nil {
 		return err
 	}
 	entries, unread := aside.List(d, d.Dir())

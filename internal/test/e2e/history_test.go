@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,4 +50,25 @@ func TestHistory(t *testing.T) {
 		s.must(inCopy+"klogfs "+command+" --as-of $(date -Is -d 5sec)", "warning: .*--trust-state-times.* state=states/999999999998")
 	}
 	s.exits(1, inCopy+"klogfs restore --trust-state-times --as-of now --topic none $B x", `--as-of \S+Z --trust-state-times lists`)
+}
+
+// TestHistoryWithoutNewestLayers: history lists the earlier deletions. With versions, its advice needs no trust.
+func TestHistoryWithoutNewestLayers(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	s := newBackupSite(t)
+	s.Bucket.KeepVersions(false)
+	s.must(`for topic in gone stays; do klogfs topic create $OLD --topic $topic; seq 5 | klogfs produce $OLD $topic; done
+		mirror --once $OLD $B; klogfs topic delete $OLD --topic gone; mirror --once $OLD $B`)
+	intact := s.Bucket.Keys()
+	s.must("seq 5 | klogfs produce $OLD stays; mirror --once $OLD $B")
+	for _, key := range s.Bucket.Keys() {
+		if strings.Contains(key, "/data/") && !slices.Contains(intact, key) {
+			s.Bucket.Remove(key)
+		}
+	}
+	s.Bucket.Expire()
+	s.must(`klogfs history $B > list 2> warning; cat list warning
+		echo counts $(klogfs cat --count $(grep -o -e '--as-of .*' list) $B gone) $(klogfs cat --count $(grep -o -e '--as-of .*Z' warning) $B stays)`,
+		"Z: later deletions aren't listed", "counts 5 5")
 }
