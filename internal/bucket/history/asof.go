@@ -54,7 +54,7 @@ func (t *Timeline) AsOf(at time.Time, log *slog.Logger) (*format.State, error) {
 	return state, nil
 }
 
-// choose returns the index of the state at a time, or the number of states if there is none.
+// choose returns the index of the state at a time, or the number of states if no state fits.
 func (t *Timeline) choose(at time.Time) (_ int, doubt string, _ error) {
 	if t.trusts {
 		t.has(math.MaxInt)
@@ -151,7 +151,7 @@ func (t *Timeline) checkNotExpired(at time.Time, i int, state *format.State) err
 		return nil
 	}
 	reader := blocks.NewReader(t.store, t.codec, blocks.Options{})
-	problems, _, err := verifyObjects(t.ctx, t.store, reader, state)
+	problems, err := verifyObjects(t.ctx, t.store, reader, state)
 	if err := errors.Join(err, reader.Close()); err != nil {
 		return err
 	}
@@ -173,11 +173,15 @@ func (t *Timeline) tooEarly(at time.Time, end int, cause, doubt string) error {
 	own, general := t.compareTimes(newest, state)
 	doubt = cmp.Or(doubt, general)
 	oldest := t.timeOf(end-1, own)
+	latest := t.timeOf(newest, own)
+	if latest.Before(oldest) { // a copy has any order
+		oldest, latest = latest, oldest
+	}
 	if !oldest.After(at) && cause == "" {
 		cause = "its upload wasn't finished then, or the mirror's clock was ahead; "
 	}
 	err := fmt.Errorf("%s %w as of %s: %sits states are from %s to %s",
-		t.store.Name(), ErrTooEarly, show(at), cause, show(oldest), show(t.timeOf(newest, own)))
+		t.store.Name(), ErrTooEarly, show(at), cause, show(oldest), show(latest))
 	if doubt != "" {
 		err = fmt.Errorf("%w; %s", err, doubt)
 	}

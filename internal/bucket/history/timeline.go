@@ -141,7 +141,7 @@ func (t *Timeline) timeOf(i int, own bool) time.Time {
 	return at
 }
 
-// Before returns a time for which AsOf opens the last state before a change, or zero if there is none. about speeds up the search.
+// Before returns a time for which AsOf opens the last state before a change, or else the zero time. about speeds up the search.
 func (t *Timeline) Before(about time.Time, isBefore func(*format.State) bool) (time.Time, error) {
 	guess := 0
 	for t.has(guess) && !t.seen[guess].stored.Before(about) {

@@ -26,7 +26,7 @@ func (p Problem) String() string { return p.Text }
 // Verify compares a state with the listings of the bucket, and looks for gaps in the history. It reads all layers and tables, but
 // no content of files. So it finds an object whose bytes were changed only if that is shorter, or has versions.
 func Verify(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
-	problems, _, err := verifyObjects(ctx, store, reader, state)
+	problems, err := verifyObjects(ctx, store, reader, state)
 	if err != nil {
 		return problems, err
 	}
@@ -57,8 +57,7 @@ func (r *report) all() []Problem {
 	return append(r.problems, Problem{Text: fmt.Sprintf("there are %d more such problems", r.more), Lost: r.lost})
 }
 
-// verifyObjects also returns the highest number in the key of an object.
-func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) (_ []Problem, highest int64, _ error) {
+func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Reader, state *format.State) ([]Problem, error) {
 	lost := report{lost: true}
 	var hidden report
 	var archived []objects.Info
@@ -66,14 +65,11 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 	w.damaged = func(err error) { lost.add("a list of files or pieces can't be read: %v", err) }
 	usage, err := usageOf(ctx, w, state)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	for info, err := range originals(store.Versions(ctx, format.DataPrefix)) {
 		if err != nil {
-			return nil, 0, err
-		}
-		if number, isData := format.ParseDataKey(info.Key); isData {
-			highest = number
+			return nil, err
 		}
 		use := usage[info.Key]
 		delete(usage, info.Key)
@@ -92,7 +88,7 @@ func verifyObjects(ctx context.Context, store objects.Store, reader *blocks.Read
 		lost.add("object %s is missing", key)
 	}
 	thawed, err := verifyThawed(ctx, store, archived)
-	return slices.Concat(lost.all(), hidden.all(), thawed), highest, err
+	return slices.Concat(lost.all(), hidden.all(), thawed), err
 }
 
 // verifyStates finds states that are gone although they haven't expired.
