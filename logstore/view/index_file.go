@@ -11,6 +11,7 @@ import (
 	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/logstore/format"
+	"klogfs/logstore/internal/inbucket"
 	"klogfs/logstore/layout"
 )
 
@@ -103,7 +104,7 @@ func (t *segmentText) loadNewest(readable int64) {
 // readFile reads the saved text index. It returns nil if none was saved for this log. A klogfs store has it
 // next to the log, even if it is only read now.
 func (t *segmentText) readFile() *index.Text {
-	if t.selection != nil {
+	if t.selection != nil || inbucket.SkipsDamage(t.seg.Env.Disk) { // nothing shows whether an object was lost since
 		return nil
 	}
 	if !t.views.Log.ReadsCommitted() && !t.views.Log.Dir.Foreign {
