@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"klogfs/batch"
@@ -15,11 +17,21 @@ import (
 //
 // If readers get only committed records, it skips markers and records of aborted transactions, and
 // stops at the last stable offset.
+//
+// If damaged batches may have had the record, their error comes with the first intact one, or with the offset −1.
 func (p *Log) OffsetForTime(timestamp int64) (record.Location, error) {
-	return Retry(p, func() (record.Location, error) { return p.offsetForTime(timestamp) })
+	var damage error
+	l, err := Retry(p, func() (record.Location, error) {
+		damage = nil
+		return p.offsetForTime(timestamp, &damage)
+	})
+	if damage != nil && errors.Is(err, layout.ErrNoRecord) {
+		return record.Location{Offset: -1}, damage
+	}
+	return l, cmp.Or(err, damage)
 }
 
-func (p *Log) offsetForTime(timestamp int64) (record.Location, error) {
+func (p *Log) offsetForTime(timestamp int64, damage *error) (record.Location, error) {
 	start := p.LogStartOffset()
 	end, err := p.ReadableEnd()
 	if err != nil {
@@ -36,7 +48,7 @@ func (p *Log) offsetForTime(timestamp int64) (record.Location, error) {
 		if newest < timestamp {
 			continue
 		}
-		l, found, err := p.findTime(s, timestamp, start)
+		l, found, err := p.findTime(s, timestamp, start, damage)
 		if err == nil && found && l.Offset >= end {
 			break
 		}
@@ -47,8 +59,8 @@ func (p *Log) offsetForTime(timestamp int64) (record.Location, error) {
 	return record.Location{}, fmt.Errorf("time %d of %s: %w", timestamp, p.Name(), layout.ErrNoRecord)
 }
 
-// findTime is like OffsetForTime, but searches one segment, from an offset on.
-func (p *Log) findTime(s *segment.Segment, timestamp, start int64) (record.Location, bool, error) {
+// findTime is like OffsetForTime, but searches one segment, from an offset on. It notes the first damage that it passes.
+func (p *Log) findTime(s *segment.Segment, timestamp, start int64, damage *error) (record.Location, bool, error) {
 	batches, rest, err := s.BatchesSince(timestamp)
 	if err != nil {
 		return record.Location{}, false, err
@@ -62,11 +74,11 @@ func (p *Log) findTime(s *segment.Segment, timestamp, start int64) (record.Locat
 			return l, found, err
 		}
 	}
-	return p.scanForTime(s, rest, timestamp, start)
+	return p.scanForTime(s, rest, timestamp, start, damage)
 }
 
 // scanForTime is like findTime, but reads the batches from a position on.
-func (p *Log) scanForTime(s *segment.Segment, pos, timestamp, start int64) (record.Location, bool, error) {
+func (p *Log) scanForTime(s *segment.Segment, pos, timestamp, start int64, damage *error) (record.Location, bool, error) {
 	w := s.Walk(pos)
 	defer w.Close()
 	for w.Next() {
@@ -77,7 +89,8 @@ func (p *Log) scanForTime(s *segment.Segment, pos, timestamp, start int64) (reco
 		}
 		if w.Err != nil {
 			p.CountCorruption(w.Err)
-			return record.Location{}, false, w.Err
+			*damage = cmp.Or(*damage, w.Err)
+			continue
 		}
 		h := &w.Header
 		if h.MaxTimestamp < timestamp || h.LastOffset() < start {

@@ -134,7 +134,10 @@ func (g *getter) get() error {
 			continue
 		}
 		if g.hasRecords || g.result.Next >= g.to {
-			return g.addAborted(s)
+			err := g.addAborted(s) // it may skip the records
+			if err != nil || g.hasRecords || g.result.Next >= g.to {
+				return err
+			}
 		}
 		if err := g.keepPassed(s); err != nil {
 			return err

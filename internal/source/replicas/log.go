@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"klogfs/batch"
 	"klogfs/index"
 	"klogfs/internal/logstore/election"
 	"klogfs/internal/source"
@@ -185,6 +186,12 @@ func (r *replica) stableOffset() (int64, error) {
 
 func (l *Log) OffsetForTime(at int64) (offset, timestamp int64, err error) {
 	found, err := l.files().OffsetForTime(at)
+	if l.set.skipCorrupt && found.Offset < 0 {
+		return 0, 0, logstore.ErrNoRecord
+	}
+	if l.set.skipCorrupt && found.Offset > 0 && batch.IsCorruption(err) {
+		err = nil
+	}
 	return found.Offset, found.Timestamp, err
 }
 
