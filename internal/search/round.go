@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"klogfs/batch"
+	"klogfs/internal/bucket/objects"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -212,6 +213,11 @@ func (s *Search) reportFailure(at *position, err error) {
 	switch damaged := batch.IsCorruption(err) || errors.Is(err, logstore.ErrLost); {
 	case damaged && s.opts.SkipCorrupt:
 		s.report(at, skipped(err))
+	case s.follows && errors.Is(err, objects.ErrUnavailable): // each partition and each object has its own text for it
+		if time.Since(s.outageReported) > time.Minute {
+			s.outageReported = time.Now()
+			s.notify(fmt.Errorf("%w: waiting for it", err))
+		}
 	case s.follows && errors.Is(err, source.ErrUnavailable):
 		s.report(at, fmt.Errorf("%w: waiting for it", err))
 	case s.follows && errors.Is(err, logstore.ErrDeleted):

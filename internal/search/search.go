@@ -83,6 +83,8 @@ type Search struct {
 	// follows is set if another round will come. listing has the last report about all partitions.
 	follows bool
 	listing position
+	// outageReported is when a follower last said that it waits for a bucket.
+	outageReported time.Time
 	// begun is when the first round began.
 	begun        time.Time
 	isFirstRound bool

@@ -13,6 +13,7 @@ import (
 
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
+	"klogfs/internal/source/activity"
 )
 
 // plainLine is the format of a line. Scripts rely on the order of its fields, which never contain spaces.
@@ -69,7 +70,8 @@ type printer struct {
 	out    *bufio.Writer
 	stderr io.Writer
 	// reported has the problems of the last sample.
-	reported []string
+	reported   []string
+	hadOffline bool
 }
 
 // sample updates the table. If that takes long, it says so on stderr.
@@ -87,6 +89,7 @@ func (p *printer) sample(ctx context.Context) error {
 	if err == nil {
 		p.table.update(s)
 		p.report(storeProblems(s))
+		p.reportOffline(s)
 	}
 	return err
 }
@@ -114,6 +117,16 @@ func (p *printer) report(problems []string) {
 		}
 	}
 	p.reported = problems
+}
+
+// reportOffline says why the first partition has gone offline. In an outage, all have the same reason.
+func (p *printer) reportOffline(s *activity.Sample) {
+	i := slices.IndexFunc(s.Partitions, func(part activity.Partition) bool { return part.Offline != "" })
+	if i >= 0 && !p.hadOffline {
+		part := &s.Partitions[i]
+		fmt.Fprintf(p.stderr, "klogfs: %s\n", escape(fmt.Sprintf("%s-%d is offline: %s", part.Topic, part.Number, part.Offline), p.opts.ASCII))
+	}
+	p.hadOffline = i >= 0
 }
 
 func (p *printer) printRows() error {

@@ -1,9 +1,11 @@
 package local
 
 import (
+	"errors"
 	"path/filepath"
 
 	"klogfs/internal/backup/status"
+	"klogfs/internal/source"
 	"klogfs/logstore"
 	"klogfs/logstore/disk"
 	"klogfs/logstore/layout"
@@ -36,7 +38,7 @@ func currentLog(p *logstore.Partition, end int64) (status.Log, bool) {
 		return nil, false
 	}
 	if log.EndOffset() < end {
-		_ = log.Poll() // a run may have ended since the last look; an offline log stays short
+		_ = log.Poll() // a run may have ended since the last look; Offline has the error
 	}
-	return log, true
+	return log, !errors.Is(log.Offline(), source.ErrUnavailable) // an outage says nothing about the log
 }
