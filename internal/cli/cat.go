@@ -171,5 +171,6 @@ func runSearch(ctx context.Context, c *cli.Context, opts search.Options, out *ca
 	out.search.Store(s)
 	found, err = s.Run(ctx)
 	pointToDeletedTopic(c, in, err)
+	pointToBucket(c, in, err)
 	return found, explainUnknownTopic(err, from)
 }

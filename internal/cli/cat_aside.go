@@ -52,11 +52,24 @@ func pointToDeletedTopic(c *cli.Context, s source.Source, err error) {
 	}
 }
 
+// pointToBucket says how to get past a lost object. raw/ of a mount has the same error for that as for an outage, so it can't be skipped.
+func pointToBucket(c *cli.Context, s source.Source, err error) {
+	if errors.Is(err, search.ErrIncomplete) && isMountOfBucket(s) {
+		note(c, "the mount's log has the cause of an input/output error; to skip lost objects, give --on-corrupt skip %s as the source, "+
+			"with the mount's --key-file and --as-of", usertext.ShellPath(location.Join(s.Info().LogDirs)))
+	}
+}
+
+func isMountOfBucket(s source.Source) bool {
+	_, isMount := s.(*mounted.Mount)
+	return isMount && slices.ContainsFunc(location.Addresses(s.Info().LogDirs), location.IsBucket)
+}
+
 // listSetAside returns what the mirror behind a source has set aside. It ignores errors: the user of a mount may have no
 // access, and klogfs check reports the rest.
 func listSetAside(c *cli.Context, s source.Source) (entries []aside.Entry) {
 	info := s.Info()
-	if _, isMount := s.(*mounted.Mount); isMount && slices.ContainsFunc(location.Addresses(info.LogDirs), location.IsBucket) {
+	if isMountOfBucket(s) {
 		list, err := os.ReadFile(filepath.Join(info.Name, tree.SetAsideFile))
 		if err != nil || json.Unmarshal(list, &entries) != nil {
 			return nil

@@ -49,10 +49,10 @@ func verdictOptions(c *cli.Context) (opts verdict.Options, err error) {
 		}
 	}
 	switch {
-	case !c.IsSet("against") && location.IsBucket(c.Args().First()):
-		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "all")...)
+	case !c.IsSet("against") && c.IsSet("timeout") && !location.IsBucket(location.Address(c.Args().First())):
+		return opts, usage("--timeout works only with --against, or a backup in a bucket")
 	case !c.IsSet("against"):
-		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "timeout", "all")...)
+		return opts, refuseFlags(c, "works only with --against", append(loginFlagNames(), "all")...)
 	case !open.IsCluster(c.String("against")):
 		return opts, usage("--against takes kafka://HOST:PORT or @NAME")
 	case opts.Timeout <= 0:

@@ -52,8 +52,10 @@ func parseMountSource(c *cli.Context) (open.Address, error) {
 	if err := open.CheckNotBroker(name); err != nil {
 		return from, usage("%v", err)
 	}
-	clusterOnly := append(loginFlagNames(), "timeout", "cache-size", "write-behind")
-	misplaced := refuseFlags(c, "is for a cluster: write its address as kafka://HOST:PORT", clusterOnly...)
+	const forCluster = "is for a cluster: write its address as kafka://HOST:PORT"
+	misplaced := cmp.Or(
+		refuseFlags(c, forCluster, append(loginFlagNames(), "write-behind")...),
+		refuseFlags(c, forCluster+", or give "+bucketForm, "timeout", "cache-size"))
 	return from, cmp.Or(checkNotMounts(from.LogDirs), checkBucket(c, from), misplaced)
 }
 

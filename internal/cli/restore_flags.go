@@ -75,7 +75,7 @@ func checkRestoreTarget(c *cli.Context) error {
 		return fmt.Errorf("%w; to restore into a cluster, give the backup first", errCluster)
 	case isClusterRestore(c):
 		return refuseFlags(c, "is only for log directories, not for a running cluster", flagNames(restoreDirectoryFlags())...)
-	case c.IsSet("timeout") && !location.IsBucket(c.Args().First()):
+	case c.IsSet("timeout") && !location.IsBucket(location.Address(c.Args().First())):
 		return usage("--timeout %s, or a backup in a bucket", onlyCluster)
 	case c.IsSet("since"):
 		return usage("--since %s, because log directories get each log from its start: give kafka://HOST:PORT as the target, "+

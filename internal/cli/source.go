@@ -102,10 +102,10 @@ func checkClientFlags(c *cli.Context, from open.Address) error {
 	if from.Cluster != "" {
 		return nil
 	}
-	if from.Bucket != "" {
-		return refuseFlags(c, "works only with kafka://HOST:PORT", loginFlagNames()...)
+	if from.Bucket == "" && c.IsSet("timeout") {
+		return usage("--timeout works only with kafka://HOST:PORT or %s", bucketForm)
 	}
-	return refuseFlags(c, "works only with kafka://HOST:PORT", append(loginFlagNames(), "timeout")...)
+	return refuseFlags(c, "works only with kafka://HOST:PORT", loginFlagNames()...)
 }
 
 // parseOnlySource is like parseSource, for a command whose only argument is optional. A word that names nothing is
