@@ -1,9 +1,11 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"klogfs/internal/bucket/blocks"
@@ -77,12 +79,30 @@ func (d *Disk) explainLayer(t *tree, err error) error {
 	return explained
 }
 
+// pointToIntactShards says how to get the later records of other partitions, if the damage of a layer leads to an earlier state.
+func (d *Disk) pointToIntactShards(ctx context.Context, err error) {
+	damage, ok := errors.AsType[*unopenedError](err)
+	if !ok || damage.earlier == nil {
+		return
+	}
+	for _, shard := range d.State().Shards {
+		isNeeded := d.opts.Needs == nil || slices.ContainsFunc(shard.Dirs, d.opts.Needs)
+		if isNeeded && d.blocks.Fetch(ctx, shard.Layers) == nil {
+			cmp.Or(d.opts.Doubts, d.log).Warn("some partitions are intact in the newest state: " +
+				"to restore those with their later records, and the others empty, add --as-of now")
+			return
+		}
+	}
+}
+
 // FindEarlier returns the newest state that can be opened, and the reason, if that isn't the newest of all. Otherwise it returns nil.
 func FindEarlier(ctx context.Context, address string, opts Options) (_ *format.State, reason string, _ error) {
 	d, err := Open(ctx, address, opts)
 	if err == nil {
 		_, err = d.opener().Check(ctx, d.State())
-		err = errors.Join(d.explainLayer(d.tree.Load(), err), d.Close())
+		err = d.explainLayer(d.tree.Load(), err)
+		d.pointToIntactShards(ctx, err)
+		err = errors.Join(err, d.Close())
 	}
 	if damage, ok := errors.AsType[*unopenedError](err); ok {
 		return damage.earlier, damage.Error(), nil
