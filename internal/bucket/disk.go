@@ -61,7 +61,8 @@ func (d *Disk) State() *format.State { return d.tree.Load().State }
 // Verify looks for missing and replaced objects, without reading records. It also logs harmful lifecycle rules.
 func (d *Disk) Verify(ctx context.Context) ([]history.Problem, error) {
 	if client, ok := d.store.(*s3.Client); ok {
-		defer client.WatchLifecycle(ctx)()
+		awaitRules := client.WatchLifecycle(ctx)
+		defer awaitRules()
 	}
 	return history.Verify(ctx, d.store, d.blocks, d.State())
 }

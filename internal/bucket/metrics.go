@@ -18,25 +18,34 @@ func (d *Disk) Metrics(others metric.Collector) metric.Collector {
 			defer close(collected)
 			others(collected)
 		}()
-		for goesOn := true; goesOn; {
-			select {
-			case m := <-collected:
-				goesOn = m != nil
-				if goesOn {
-					to <- m
-				}
-			case <-time.After(2 * time.Second):
-				goesOn = d.isReachable()
-			}
-		}
-		go func() {
-			for range collected { //nolint:revive // these come too late
-			}
-		}()
+		d.forward(collected, to)
 		var reachable int64
 		if d.isReachable() {
 			reachable = 1
 		}
 		to.Gauge("klogfs_bucket_reachable", "1 if the bucket can be read, otherwise 0.", reachable)
+	}
+}
+
+// forward passes metrics on until they end, or until they stall during an outage.
+func (d *Disk) forward(from <-chan prometheus.Metric, to metric.To) {
+	for {
+		select {
+		case m, ok := <-from:
+			if !ok {
+				return
+			}
+			to <- m
+		case <-time.After(2 * time.Second):
+			if !d.isReachable() {
+				go discard(from)
+				return
+			}
+		}
+	}
+}
+
+func discard(late <-chan prometheus.Metric) {
+	for range late { //nolint:revive // their collector must be able to end
 	}
 }
