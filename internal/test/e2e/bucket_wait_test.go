@@ -36,7 +36,8 @@ func TestReadersWaitForBucket(t *testing.T) {
 	defer s.SetHook(nil) // so that the commands end if the test fails
 	var outputs []*fixture.Buffer
 	for _, command := range []string{"check $B", "restore $B new", "restore $B $NEW", "cat -c $B big", "groups --list $B", "top -n 1 $B"} {
-		if !strings.HasPrefix(command, "top") { // it shows problems, and goes on
+		// top shows problems, and goes on. A cluster could miss so short a timeout first.
+		if !strings.HasPrefix(command, "top") && !strings.HasSuffix(command, "$NEW") {
 			if out := s.must("! klogfs "+command+" --timeout 100ms", "bucket is unavailable"); strings.Contains(out, "damage") {
 				t.Errorf("%s: %s", command, out)
 			}
@@ -106,4 +107,34 @@ func TestArchivedObjects(t *testing.T) {
 	})
 	s.must("klogfs check --quick --quiet $B", "lifecycle rule.*tidy")
 	s.must("mirror --once --quiet $OLD $B", "lifecycle rule.*tidy")
+}
+
+// top says why partitions are offline, and doesn't take them for empty. A follower reports an outage once for all partitions.
+func TestOutageIsReportedPlainly(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	s := newBackupSite(t)
+	s.must(`for t in a b c; do klogfs topic create $OLD --topic $t; seq 9000 | klogfs produce $OLD $t; done; mirror --once $OLD $B`)
+	busy := s3test.Fault{Status: http.StatusServiceUnavailable}
+	s.failKeys("prod/data/", busy)
+	s.must("klogfs top -n 1 --interval 100ms --timeout 2s $B &> out; cat out; ! grep 1970- out", "is offline: .*bucket is unavailable")
+
+	records, _ := s.dataObjects()
+	s.failKeys(records, busy)
+	out, _ := s.start("klogfs cat --follow --grep 9000 --printf 'end\\n' --timeout 2s $B a b c")
+	fixture.Eventually(t, func() bool { return strings.Contains(out.String(), "waiting for it") })
+	s.SetHook(nil)
+	fixture.Eventually(t, func() bool { return strings.Count(out.String(), "end\n") == 3 })
+	if strings.Count(out.String(), "waiting for it") != 1 {
+		t.Error(out)
+	}
+}
+
+// A copy in a directory takes the same flags as its bucket.
+func TestCopyTakesTimeout(t *testing.T) {
+	s := newFilledBackupSite(t)
+	s.download("copy")
+	s.must("klogfs check --timeout 1m copy; klogfs restore --timeout 1m copy new")
+	s.exits(2, "klogfs check --timeout 1m new", "or a backup in a bucket")
+	s.exits(2, "klogfs cat --timeout 1m new big", "or s3://")
 }

@@ -158,8 +158,10 @@ const readIntactRecords = lossTools + `exits 2 klogfs cat $B a &> /dev/null; exi
 	search --offset 45 | diff - <(awk '$1 >= 45' want.a); search --since 1700000000045 | diff - <(awk '$1 >= 45' want.a)
 	klogfs mount --daemon --log-file log --isolation read_committed $skip $B m
 	for t in $topics; do diff m/$t-0/values want.$t; done
-	grep -q 'damaged batch.*object data/' log; exits 1 cat m/raw/a-0/*.log &> /dev/null; exits 2 klogfs cat m a &> /dev/null; klogfs umount m
+	grep -q 'damaged batch.*object data/' log; exits 1 cat m/raw/a-0/*.log &> /dev/null; exits 2 klogfs cat m a &> out; klogfs umount m
+	grep -q "give $skip $B as the source" out
 	serve $skip $B; has 0 $S
+	for n in 45 130; do (klogfs cat --since $((1700000000000 + n)) $S a || test $? = 1) | diff - <(awk "\$1 >= $n" want.a); done
 	exits 3 klogfs restore $skip --exclude wide $B new &> out; has 0 new
 	serve --create target; exits 3 klogfs restore $skip --exclude wide $B $S &> out
 	sed -i "/^\(${unsure-}\)$/d" want.*; has 0 $S`
@@ -263,6 +265,59 @@ func TestLostShard(t *testing.T) {
 	b.run(lossTools + `has 0 $B; exits 2 klogfs cat $skip $B '*' > got 2> out; diff got want.z
 		klogfs restore $skip --topic z $B target; has 0 target
 		exits 3 klogfs restore $skip $B new 2> out; has 0 new`)
+}
+
+// TestLossWithinSegment checks that a mount doesn't keep sizes from before a loss or from during it, and that a consumer
+// gets past a transaction whose end is lost. librdkafka fails at a response without records.
+func TestLossWithinSegment(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	require(t, "/dev/fuse", "kcat")
+	b := newLossyBackup(t)
+	plain := b.addTopic("a", 1)[0]
+	transactional := b.addTopic("x", 1)[0]
+	ballast := b.addTopic("wide", 1)[0]
+	for i := range 3 {
+		b.addIndexed(plain, 40)
+		b.addTransactions(transactional, 20, i == 0)
+		b.save(ballast)
+	}
+	const measure = lossTools + `klogfs mount --daemon --log-file log --cache-dir cache $skip $B m
+		for range in time/1700000000050 offset/50; do diff m/a-0/$range.. <(awk '$1 >= 50' want.a); done
+		diff m/a-0/values want.a; test $(stat -c %s m/a-0/values) = $(wc -c < want.a); klogfs umount m`
+	b.want(3, -1)
+	b.run(measure)
+	b.want(3, 1)
+	b.without(b.records[1], func(bool) {
+		b.run(measure)
+		b.run(lossTools + "serve $skip $B; kcat -C -e -q -b ${S#*//} -t x | diff - want.x")
+	})
+	b.want(3, -1)
+	b.run(measure)
+}
+
+// TestLostOldLayer checks the advice of a restore that goes back for all topics, although some are intact in the newest state.
+func TestLostOldLayer(t *testing.T) {
+	fixture.Long(t)
+	t.Parallel()
+	b := newLossyBackup(t)
+	idle := b.addTopic("idle", 129)[0]
+	log := b.addTopic("z", 9)[0]
+	b.commit()
+	before := b.newestLayers()
+	b.add(idle, "tea")
+	b.commit()
+	after := b.newestLayers()
+	b.addIndexed(log, 3)
+	b.commit()
+	b.want(1, -1)
+	for key := range after {
+		if !before[key] {
+			b.Bucket.Remove(key)
+		}
+	}
+	b.run(lossTools + `exits 3 klogfs restore --dry-run $skip $B new &> out; grep -q 'taking that state' out
+		exits 3 klogfs restore $skip $(grep -oP 'others empty, add \K.*' out) $B new 2>&1 | tail -n 8; has 0 new`)
 }
 
 // TestMoveWithDamagedState checks that a move takes an earlier state, but never one before that of its last round.
