@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"klogfs/batch"
 	"klogfs/internal/base/fingerprint"
 	"klogfs/internal/logstore/shifts"
 	"klogfs/logstore/layout"
@@ -73,6 +74,9 @@ func (v *View) firstOffset(ctx context.Context, only Selection) (int64, error) {
 		return 0, err
 	}
 	found, err := log.OffsetForTime(only.Since) // older records may be deleted without an effect
+	if v.views.opts.SkipCorrupt && batch.IsCorruption(err) {
+		return max(found.Offset, v.generation.start), nil
+	}
 	if errors.Is(err, layout.ErrNoRecord) {
 		return max(log.EndOffset(), only.From), nil
 	}
