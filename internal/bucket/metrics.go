@@ -46,6 +46,6 @@ func (d *Disk) forward(from <-chan prometheus.Metric, to metric.To) {
 }
 
 func discard(late <-chan prometheus.Metric) {
-	for range late { //nolint:revive // their collector must be able to end
+	for range late { // their collector must be able to end
 	}
 }

@@ -115,7 +115,8 @@ func openBucketWriter(ctx context.Context, c *cli.Context, opts spool.Options) (
 	}
 	opts.Store = client
 	opts.Service.SetWriting = client.SetWriting
-	defer client.WatchLifecycle(c.Context)()
+	awaitWarnings := client.WatchLifecycle(c.Context)
+	defer awaitWarnings()
 	if os.Getenv("GOMEMLIMIT") == "" {
 		go limitMemory(c.Context)
 	}

@@ -218,10 +218,13 @@ const stillCommitting = math.MaxInt64
 // readCommitting is like moment.committing, for a partition of __transaction_state and a time.
 func readCommitting(log *partition.Log, until int64, damaged func(error)) (map[int64]int64, error) {
 	const longest = int64(15 * time.Minute / time.Millisecond) // that a coordinator is assumed to need for its markers
-	first, err := log.OffsetForTime(until - longest)           // after damage, its offset is 0
-	if errors.Is(err, layout.ErrNoRecord) {
+	first, err := log.OffsetForTime(until - longest)
+	switch {
+	case errors.Is(err, layout.ErrNoRecord):
 		return nil, nil
-	} else if err != nil && !batch.IsCorruption(err) {
+	case batch.IsCorruption(err):
+		first.Offset = 0 // so that the cursor reports the damage
+	case err != nil:
 		return nil, err
 	}
 	// pending has the producer of each transactional.id that is committing. The commit may give it a new producer ID.
