@@ -31,7 +31,7 @@ var completers = map[string]completer{
 	"TOPIC": topicNames, "TOPICS": list(topicNames), "GLOB": topicNames, "TOPIC[:PARTITIONS]": topicPartitions, "GROUP": groupNames,
 	"PARTITIONS": list(partitionNumbers), "LIST": list(partitionNumbers), "CLUSTER": scheme,
 	"KEY": topicKeys(""), "KEY=VALUE": topicKeys("="), "--property": serverKeys, "--bootstrap-server": clusterNames,
-	"COMMAND": helpTopics, "--decode": decodeKinds, "--partitioner": partitionerNames,
+	"COMMAND": helpTopics, "--decode": decodeKinds, "--partitioner": partitionerNames, "--sse": encryptionKinds, "--storage-class": storageClasses,
 
 	"ADDRESS": nothing, "BYTES": nothing, "DURATION": nothing, "HOST:PORT": nothing, "ID": nothing, "N": nothing,
 	"NAME[:PARTITIONS]": nothing, "NAME": nothing, "NAMES": nothing, "NAME=REGEXP": nothing, "REGEXP": nothing, "OFFSET": nothing, "TEXT": nothing, "TIME": nothing,
@@ -179,6 +179,14 @@ func afterID(values completer) completer {
 
 func partitionerNames(completion, string) []complete.Candidate {
 	return words("", "murmur2_random", "consistent_random", "fnv1a_random")
+}
+
+func encryptionKinds(completion, string) []complete.Candidate {
+	return words("", "AES256", "aws:kms", "aws:kms:dsse", "none")
+}
+
+func storageClasses(completion, string) []complete.Candidate {
+	return words("", "STANDARD", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR")
 }
 
 func nothing(completion, string) []complete.Candidate { return nil }

@@ -53,7 +53,7 @@ type asideEvent struct {
 func historyAction(c *cli.Context) error {
 	address := location.Address(c.Args().First())
 	if c.NArg() != 1 || !location.IsBucket(address) {
-		return usage("give one backup as %s", bucketForm)
+		return usage("give one backup as %s, or a copy of its objects: other backups have no earlier states", bucketForm)
 	}
 	opts, err := bucketOptions(c, nil)
 	if err != nil {

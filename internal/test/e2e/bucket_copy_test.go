@@ -46,6 +46,7 @@ func TestCopyOfBucketInDirectory(t *testing.T) {
 		klogfs mount --daemon --log-file log "$C" m
 		for source in "$C" link restored m $NEW $COPY; do klogfs cat "$source" orders | cmp - <(seq 200); done
 		klogfs cat --as-of $(cat earlier) "$C" orders | cmp - <(seq 100)
+		klogfs cat $(klogfs history "$C" | sed -n 's/^gone: .* go back with //p') "$C" gone | cmp - <(seq 100)
 		klogfs topic describe --log-dirs "$C" --json
 		klogfs groups --list "$C"
 		cat m/status.json log
