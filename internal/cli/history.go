@@ -28,7 +28,7 @@ func historyCommand() *cli.Command {
 		ArgsUsage: bucketForm,
 		Description: `  klogfs history s3://backups/prod
   klogfs history --json s3://backups/prod
-  klogfs history --trust-state-times s3://copy/prod
+  klogfs history --trust-state-times s3://backups/prod
 
 The times are for --as-of. A range can have pauses. Deleted topics and purges are listed while
 their records are set aside; of frequent purges, only some.`,
