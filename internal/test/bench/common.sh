@@ -9,7 +9,7 @@ kafka=${KLOGFS_KAFKA_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/klogfs-test/kafka-$kaf
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/klogfs-bench.XXXXXX")
 mnt=$work/mnt data=$work/data cluster=$work/cluster floor=$work/floor input=$work/lines results=$work/results
-daemon='' floor_pid='' broker='' delay_pid='' holder='' bucket_pid=''
+daemon='' floor_pid='' broker='' delay_pid='' holder='' bucket_pid='' more_pids=''
 # The host of the broker's second listener, and the network namespace of the clients, if that isn't the script's.
 near_host=127.0.0.1 namespace=''
 mkdir "$mnt" "$cluster" "$floor" "$results" "$work/bin"
@@ -21,8 +21,8 @@ cleanup() {
 	local status=$?
 	trap - EXIT INT TERM
 	# The servers unmount their file systems. Detach those that are still mounted.
-	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder; do kill "$pid" 2>/dev/null || true; done
-	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder; do wait "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder $more_pids; do kill "$pid" 2>/dev/null || true; done
+	for pid in $daemon $floor_pid $broker $delay_pid $bucket_pid $holder $more_pids; do wait "$pid" 2>/dev/null || true; done
 	for dir in "$mnt" "$cluster" "$floor"; do
 		if mountpoint -q "$dir"; then umount -l "$dir" || true; fi
 	done
@@ -111,9 +111,14 @@ start_broker() {
 	done
 }
 
+# run_broker PROPERTIES must run in the background.
+run_broker() {
+	exec java -Xms1g -Xmx1g -XX:+UseG1GC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" \
+		kafka.Kafka "$1" >>"$work/broker.log" 2>&1
+}
+
 launch_broker() {
-	java -Xms1g -Xmx1g -XX:+UseG1GC -Dorg.slf4j.simpleLogger.defaultLogLevel=warn -cp "$kafka/*" \
-		kafka.Kafka "$work/server.properties" >>"$work/broker.log" 2>&1 &
+	run_broker "$work/server.properties" &
 	broker=$!
 }
 

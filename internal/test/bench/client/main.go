@@ -3,6 +3,7 @@
 //	client BROKER TOPIC consume COUNT
 //	client BROKER TOPIC produce none|lz4|zstd < lines
 //	client BROKER TOPIC spread none|lz4|zstd < lines    gives all partitions the same share
+//	client BROKER TOPIC keyed none|lz4|zstd < lines     takes the key from before a tab
 package main
 
 import (
@@ -13,14 +14,15 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func main() {
-	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce, "spread": spread}
+	actions := map[string]func(seed kgo.Opt, topic, arg string) error{"consume": consume, "produce": produce, "spread": spread, "keyed": keyed}
 	if len(os.Args) != 5 || actions[os.Args[3]] == nil {
-		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC | spread CODEC")
+		log.Fatal("usage: client BROKER TOPIC consume COUNT | produce CODEC | spread CODEC | keyed CODEC")
 	}
 	if err := actions[os.Args[3]](kgo.SeedBrokers(os.Args[1]), os.Args[2], os.Args[4]); err != nil {
 		log.Fatal(err)
@@ -54,14 +56,25 @@ func consume(seed kgo.Opt, topic, count string) error {
 }
 
 // produce sends each line of standard input as a value, idempotently and with acks=all.
-func produce(seed kgo.Opt, topic, codecName string) error { return produceWith(topic, codecName, seed) }
+func produce(seed kgo.Opt, topic, codecName string) error {
+	return produceWith(topic, codecName, kgo.StringRecord, seed)
+}
+
+// keyed is like produce, for lines with a key and a tab before the value.
+func keyed(seed kgo.Opt, topic, codecName string) error {
+	record := func(line string) *kgo.Record {
+		key, value, _ := strings.Cut(line, "\t")
+		return kgo.KeyStringRecord(key, value)
+	}
+	return produceWith(topic, codecName, record, seed)
+}
 
 // spread is like produce, but uses all partitions. By default, the client fills few of them with large batches.
 func spread(seed kgo.Opt, topic, codecName string) error {
-	return produceWith(topic, codecName, seed, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	return produceWith(topic, codecName, kgo.StringRecord, seed, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 }
 
-func produceWith(topic, codecName string, opts ...kgo.Opt) error {
+func produceWith(topic, codecName string, record func(line string) *kgo.Record, opts ...kgo.Opt) error {
 	codec, ok := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}[codecName]
@@ -80,7 +93,7 @@ func produceWith(topic, codecName string, opts ...kgo.Opt) error {
 	lines := bufio.NewScanner(os.Stdin)
 	lines.Buffer(make([]byte, 1<<20), 1<<20)
 	for lines.Scan() {
-		client.Produce(context.Background(), kgo.StringRecord(lines.Text()), check)
+		client.Produce(context.Background(), record(lines.Text()), check)
 	}
 	return errors.Join(lines.Err(), client.Flush(context.Background()))
 }

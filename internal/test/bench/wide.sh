@@ -1,0 +1,212 @@
+#!/usr/bin/env bash
+# Compares klogfs with franz-go on a topic with many partitions, over loopback and with a delay, and prints a Markdown table.
+#
+# ROUNDS, LINES and KLOGFS are as for peers.sh, and TRIPS as for cluster.sh. BEFORE is the absolute path of another klogfs, which
+# runs in each round, too. The key of a line is its customer, of which there are 100,000. These variables choose the shape:
+#
+#   PARTITIONS=64
+#   BROKERS=1        each partition has one replica
+#   HOT_PERCENT=0    so many of the lines have the same key
+#   CODEC=none
+#
+# ROWS chooses some of the names below. An untimed round checks all results, and lets the brokers compile their code.
+set -euo pipefail
+# shellcheck source=common.sh
+. "$(dirname "$0")/common.sh"
+export LC_ALL=C
+partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep mount mirror produce write tsv restore disk}
+delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
+
+declare -A titles=(
+	[cat]="\`klogfs cat\`"
+	[grep]="\`klogfs cat --grep\`"
+	[mount]="\`cat orders-*/values\`"
+	[mirror]="\`mirror --once\`"
+	[produce]="\`klogfs produce\`"
+	[write]="\`cat > write\`"
+	[tsv]="\`cat > write.tsv\`"
+	[restore]="\`restore\`"
+	[disk]="\`klogfs cat\` of the disk"
+)
+for row in $rows; do
+	[ -n "${titles[$row]:-}" ] || die "ROWS has the unknown row $row: use some of ${!titles[*]}"
+done
+for trip in $trips; do
+	[ "$trip" = 0ms ] || [ "$trip" = "$delay" ] || die "TRIPS is '$trips': use 0ms, one delay, or both in this order"
+done
+
+# start_proxy LISTEN TARGET
+start_proxy() {
+	"$work/bin/delay" "$1" "$2" "$delay" &
+	more_pids+=" $!"
+}
+
+# add_broker ID starts another broker of the cluster, with a proxy of its own.
+add_broker() {
+	local plain near far id properties=$work/server-$1.properties
+	plain=127.0.0.1:$(free_port) near=127.0.0.1:$(free_port) far=127.0.0.1:$(free_port)
+	id=$(sed -n 's/^cluster.id=//p' "$work/kafka/meta.properties")
+	cat "$work/server.properties" - >"$properties" <<-END
+		process.roles=broker
+		node.id=$1
+		listeners=PLAINTEXT://$plain,FAR://$near
+		advertised.listeners=PLAINTEXT://$plain,FAR://$far
+		log.dirs=$work/kafka-$1
+		controlled.shutdown.enable=false
+	END
+	java_main kafka.tools.StorageTool format -t "$id" -c "$properties" >>"$work/broker.log" 2>&1 || die "$(tail -20 "$work/broker.log")"
+	run_broker "$properties" &
+	local pid=$!
+	more_pids+=" $pid"
+	start_proxy "$far" "$near"
+	until kcat -L -m 2 -b "$direct" 2>/dev/null | grep "broker $1 at" >/dev/null; do
+		kill -0 "$pid" 2>/dev/null || die "broker $1 exited: $(tail -20 "$work/broker.log")"
+		sleep 0.2
+	done
+}
+
+# create TOPIC returns when all partitions answer.
+create() {
+	"$klogfs" topic create "kafka://$direct" --topic "$1" --partitions "$partitions" --replication-factor 1 --timeout 10m >/dev/null
+	"$klogfs" cat --timeout 10m "kafka://$direct" "$1" >/dev/null || [ $? = 1 ] # it finds no records
+}
+
+delete() {
+	"$klogfs" topic delete "kafka://$direct" --topic "$1" --timeout 10m >/dev/null
+	while compgen -G "$work/kafka*/$1-*" >/dev/null; do sleep 0.1; done
+}
+
+# with_peak COMMAND... notes the peak memory of a command in KiB.
+with_peak() { command time -a -o "$results/$name.peak" -f %M "$@" 2>"$work/errors" || die "$*: $(cat "$work/errors")"; }
+
+# in_mount COMMAND... runs a command beside a new mount, which has nothing in its cache.
+in_mount() {
+	: >"$work/klogfs.log"
+	"$binary" mount --write-behind --compression "$codec" "kafka://$addr" "$cluster" 2>"$work/klogfs.log" &
+	daemon=$!
+	wait_mounted "$cluster" "$daemon" "$work/klogfs.log"
+	"$@"
+	awk '/^VmHWM/ { print $2 }' "/proc/$daemon/status" >>"$results/$name.peak"
+	"$binary" umount "$cluster"
+	wait "$daemon"
+	daemon=''
+}
+
+# check FILE COMMAND...: in the untimed round, the command must print the lines of a sorted file in any order.
+check() {
+	if ((round == 0)); then "${@:2}" | sort | cmp - "$work/$1" || die "$name: the records differ from the input"; fi
+}
+
+# reads FILE COMMAND... times a command that prints the lines of a sorted file.
+reads() {
+	check "$@"
+	warmed "$name" "${@:2}" >/dev/null
+}
+
+# writes COMMAND... runs a command that writes the input to the new topic "new".
+writes() {
+	create new
+	"$@"
+	addr=$direct check sorted kcat_consume new
+	delete new
+}
+
+franz_go() { with_peak "$work/bin/client" "$addr" "$@"; }
+consume() { franz_go orders consume "$lines"; }
+consume_matches() { consume | grep "$pattern" | cat; } # grep ends at the first match if it writes to /dev/null
+consume_to_file() {
+	consume >"$work/copy"
+	sync "$work/copy"
+}
+cat_values() { cat "$cluster"/orders-*/values; }
+append() { cat "$1" >"$cluster/topics/new/$2"; }
+
+klogfs_cat() { reads sorted with_peak "$binary" cat "kafka://$addr" orders; }
+klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka://$addr" orders; }
+klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
+klogfs_mount() { in_mount reads sorted cat_values; }
+klogfs_produce() { writes warmed "$name" with_peak "$binary" produce -z "$codec" -K $'\t' "kafka://$addr" new "$keyed"; }
+klogfs_write() { writes in_mount warmed "$name" append "$input" write; }
+klogfs_tsv() { writes in_mount warmed "$name" append "$keyed" write.tsv; }
+klogfs_restore() {
+	writes warmed "$name" with_peak "$binary" restore --state-dir "$work/state" --rename orders=new "$work/backup" "kafka://$addr" >/dev/null
+	rm -rf "$work/state"
+}
+klogfs_mirror() {
+	warmed "$name" with_peak "$binary" mirror --once --topic orders "kafka://$addr" "$work/copy"
+	check sorted "$klogfs" cat "$work/copy" orders
+	rm -r "$work/copy"
+}
+
+run_peer() {
+	name=$trip.$row.peer
+	case $row in
+	cat | mount | disk) reads sorted consume ;;
+	grep) reads matches consume_matches ;;
+	write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
+	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
+	mirror)
+		warmed "$name" consume_to_file
+		rm "$work/copy"
+		;;
+	esac
+}
+
+run_now() { name=$trip.$row.klogfs binary=$klogfs "klogfs_$row"; }
+run_before() { if [ -n "${BEFORE:-}" ]; then name=$trip.$row.before binary=$BEFORE "klogfs_$row"; fi; }
+run_klogfs() { both run_now run_before; }
+
+# each_row FUNCTION TRIP... calls a function for all rows and round trips. A disk has no delay.
+each_row() {
+	for trip in "${@:2}"; do
+		addr=$far
+		[ "$trip" != 0ms ] || addr=$direct
+		for row in $rows; do
+			if [ "$row" != disk ] || [ "$trip" = 0ms ]; then "$1"; fi
+		done
+	done
+}
+
+measure() { both run_klogfs run_peer; }
+
+print_row() {
+	local column
+	printf '| %s ms | %s |' "${trip%ms}" "${titles[$row]}"
+	for column in peer klogfs ${BEFORE:+before}; do
+		awk -v column="$column" -v ms="$(median "$trip.$row.$column")" -v peer="$(median "$trip.$row.peer")" \
+			-v kib="$(median "$trip.$row.$column.peak")" \
+			'BEGIN { printf " %d ms, %s%d MiB |", ms, column == "peer" ? "" : sprintf("%.2f ×, ", peer / ms), kib / 1024 }'
+	done
+	echo
+}
+
+fill() {
+	awk -F '"' -v hot="$hot_percent" '{ print (NR % 100 < hot ? "hot" : $6) "\t" $0 }' "$input" >"$keyed"
+	sort "$input" >"$work/sorted"
+	grep "$pattern" "$work/sorted" >"$work/matches" || die "no line has $pattern: raise LINES"
+	create orders
+	kcat -P -b "$direct" -t orders -z "$codec" -X partitioner=murmur2 -K '\t' -l "$keyed"
+	name=fill with_peak "$klogfs" mirror --once --topic orders "kafka://$direct" "$work/backup"
+}
+
+prepare
+direct=$addr
+go build -o "$work/bin/" ./internal/test/bench/delay
+start_proxy "$far" "$near"
+for ((id = 2; id <= brokers; id++)); do add_broker $id; done
+fill
+round=0
+each_row measure 0ms
+rm "$results"/*
+read -ra all_trips <<<"$trips"
+for ((round = 1; round <= rounds; round++)); do
+	say "round $round"
+	each_row measure "${all_trips[@]}"
+done
+
+echo "$partitions partitions on $brokers broker(s), $hot_percent % with one key, codec $codec"
+echo
+echo "| round trip | work | franz-go | klogfs |${BEFORE:+ before |}"
+echo "| --- | --- | --- | --- |${BEFORE:+ --- |}"
+each_row print_row "${all_trips[@]}"
