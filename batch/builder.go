@@ -86,6 +86,11 @@ func (b *Builder) MaxTimestamp() int64 {
 // value is null.
 func (b *Builder) Append(timestamp int64, key, value []byte, headers []RecordHeader) {
 	delta := b.timestampDelta(timestamp)
+	if len(headers) == 0 && key != nil && value != nil {
+		b.dst = appendKeyed(b.dst, delta, b.count, key, value)
+		b.count++
+		return
+	}
 	b.dst = appendVarint(b.dst, int32(bodySize(delta, b.count, key, value, headers)))
 	b.dst = appendBody(b.dst, delta, b.count, key, value, headers)
 	b.count++
@@ -108,6 +113,21 @@ func appendValue(dst []byte, delta int64, count int32, value []byte) []byte {
 	dst = appendVarlong(dst, delta)
 	dst = appendVarint(dst, count)
 	dst = append(dst, 1) // the length −1
+	dst = appendVarint(dst, int32(len(value)))
+	dst = append(dst, value...)
+	return append(dst, 0)
+}
+
+// appendKeyed encodes a record with a key, a value and no headers. That is the usual one, and needs no further calls.
+func appendKeyed(dst []byte, delta int64, count int32, key, value []byte) []byte {
+	const fixed = 1 + 1 // attributes, no headers
+	n := fixed + varlongSize(delta) + varintSize(count) + varintSize(int32(len(key))) + len(key) + varintSize(int32(len(value))) + len(value)
+	dst = appendVarint(dst, int32(n))
+	dst = append(dst, 0)
+	dst = appendVarlong(dst, delta)
+	dst = appendVarint(dst, count)
+	dst = appendVarint(dst, int32(len(key)))
+	dst = append(dst, key...)
 	dst = appendVarint(dst, int32(len(value)))
 	dst = append(dst, value...)
 	return append(dst, 0)

@@ -33,7 +33,7 @@ func (e *LineError) Unwrap() error { return e.Err }
 // Encode encodes lines, each with its newline, for the partitions that Target.Choose has returned. The caller must
 // release the result. If several lines are bad, the *LineError may be about any of them.
 func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Encoded, error) {
-	e, err := encodeLines(s, nil, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless, false})
+	e, err := encodeLines(s, nil, lines, newDestination(partitions, keyless, len(lines)))
 	if input, ok := errors.AsType[*inputError](err); ok {
 		return nil, &LineError{input.end, input.cause}
 	} else if err != nil {

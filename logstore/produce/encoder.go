@@ -151,10 +151,11 @@ func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int
 	if err := e.rules.Check(timestamp, r.Key != nil); err != nil {
 		return &inputError{end, explainTimestamp(err, timestamp)}
 	}
-	if e.dry && batch.HeaderSize+batch.RecordSize(0, 0, r.Key, r.Value, r.Headers) <= e.targetSize {
+	if e.dry && (e.surelyFits(batch.HeaderSize, r) || batch.HeaderSize+batch.RecordSize(0, 0, r.Key, r.Value, r.Headers) <= e.targetSize) {
 		return nil
 	}
-	if e.open && e.builder.Count() > 0 && e.builder.LenWith(timestamp, r.Key, r.Value, r.Headers) > e.targetSize {
+	mayBeFull := e.open && e.builder.Count() > 0 && !e.surelyFits(e.builder.Len(), r)
+	if mayBeFull && e.builder.LenWith(timestamp, r.Key, r.Value, r.Headers) > e.targetSize {
 		if err := e.finish(); err != nil {
 			return err
 		}
@@ -163,6 +164,12 @@ func (e *encoder) addRecordAt(timestamp int64, r *format.ProducerRecord, end int
 	e.builder.Append(timestamp, r.Key, r.Value, r.Headers)
 	e.added(len(r.Value)+1, end)
 	return nil
+}
+
+// surelyFits reports whether a record fits into a batch of some size by far. That saves computing its own size.
+func (e *encoder) surelyFits(size int, r *format.ProducerRecord) bool {
+	const otherFields = 64
+	return len(r.Headers) == 0 && size+len(r.Key)+len(r.Value)+otherFields <= e.targetSize
 }
 
 // checkRecord returns ErrTooLarge if a record's key, value and headers are too large before compression. Without

@@ -6,14 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
-	"klogfs/batch"
 	"klogfs/logstore/format"
 )
 
@@ -23,6 +21,8 @@ type destination struct {
 	partitions int  // the number of partitions
 	keyless    int  // the partition for records without a key
 	dry        bool // whether the records are only checked
+	// chooser, unless it is nil, gives each later batch of plain lines another partition.
+	chooser keylessChooser
 }
 
 // encodedLines contains the record batches of some lines. They come from a pool.
@@ -77,7 +77,8 @@ func (e *encodedLines) release() {
 		}
 	}
 	clear(e.encoders)
-	e.to.Config, e.syntax = nil, format.Syntax{}
+	e.to = destination{}
+	e.syntax = format.Syntax{}
 	e.record = format.ProducerRecord{}
 	e.parser.Trim()
 	linesPool.Put(e)
@@ -95,13 +96,15 @@ func (e *encodedLines) encoder(partition int) *encoder {
 	return e.encoders[partition]
 }
 
-// addParallel adds the lines from a position on. If there are many, all cores share the work. Uncompressed values are only
-// copied, and more goroutines wouldn't make that faster.
+// addParallel adds the lines from a position on. If there are many, all cores share the work.
 func (e *encodedLines) addParallel(lines []byte, from int) error {
-	const leastShare = 128 << 10
-	n := min((len(lines)-from)/leastShare, runtime.GOMAXPROCS(0), runtime.NumCPU())
-	if copied := e.syntax.IsPlain() && e.to.Config.Compression == batch.CodecNone; copied || n < 2 {
-		return e.addLines(lines, from, len(lines))
+	cores := e.coresFor(len(lines) - from)
+	n, from, err := e.limitShares(cores, lines, from)
+	if err != nil {
+		return err
+	}
+	if n < 2 {
+		return e.addLines(lines, from, len(lines), cores)
 	}
 	shares, errs := make([]*encodedLines, n), make([]error, n)
 	var wg sync.WaitGroup
@@ -110,9 +113,9 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 		start, stop := lineAfter(lines, from+i*(len(lines)-from)/n), end
 		shares[i], end = newEncodedLines(&e.syntax, e.to), start
 		defer shares[i].release()
-		wg.Go(func() { errs[i] = shares[i].addLines(lines, start, stop) })
+		wg.Go(func() { errs[i] = shares[i].addLines(lines, start, stop, cores/n) })
 	}
-	errs[0] = e.addLines(lines, from, end)
+	errs[0] = e.addLines(lines, from, end, cores/n)
 	wg.Wait()
 	if err := cmp.Or(errs...); err != nil {
 		return err
@@ -133,15 +136,21 @@ func (e *encodedLines) addParallel(lines []byte, from int) error {
 // lineAfter returns the start of the first line after a position, or the end of the lines.
 func lineAfter(lines []byte, pos int) int { return pos + bytes.IndexByte(lines[pos:], '\n') + 1 }
 
-// addLines adds lines[from:to] and finishes the batches.
-func (e *encodedLines) addLines(lines []byte, from, to int) error {
+// addLines adds lines[from:to], and finishes the batches on up to some cores.
+func (e *encodedLines) addLines(lines []byte, from, to, cores int) error {
+	add := e.addRecords
 	if e.syntax.IsPlain() {
-		enc := e.encoder(e.to.keyless)
-		if e.to.RequestBytes > 0 {
-			enc.reserve(to - from)
-		}
-		return enc.addLines(lines, from, to)
+		add = e.addValues
+		cores = 1
 	}
+	if err := add(lines, from, to); err != nil {
+		return err
+	}
+	return e.finish(cores)
+}
+
+// addRecords adds the records of lines[from:to].
+func (e *encodedLines) addRecords(lines []byte, from, to int) error {
 	e.noteEncoding(lines[from:to], to)
 	for from < to {
 		next := from + bytes.IndexByte(lines[from:to], '\n') + 1
@@ -149,13 +158,6 @@ func (e *encodedLines) addLines(lines []byte, from, to int) error {
 			return err
 		}
 		from = next
-	}
-	for _, enc := range e.encoders {
-		if enc != nil {
-			if err := enc.finish(); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }
@@ -191,13 +193,14 @@ func (e *encodedLines) addLine(line []byte, end int) error {
 	for _, h := range r.Headers {
 		size += len(h.Key) + len(h.Value)
 	}
-	if err := e.encoder(partition).checkRecord(size); err != nil {
+	enc := e.encoder(partition)
+	if err := enc.checkRecord(size); err != nil {
 		return &inputError{end, err}
 	}
 	if r.Timestamp != e.to.Now {
 		e.noteTimestamp(r.Timestamp, end)
 	}
-	return e.encoder(partition).addRecordAt(r.Timestamp, r, end)
+	return enc.addRecordAt(r.Timestamp, r, end)
 }
 
 // route returns the partition for the record of the last line.
@@ -270,7 +273,9 @@ func encodeFor(to Target, s *format.Syntax, start, lines []byte, dry bool) (Enco
 	if err != nil {
 		return Encoded{}, err
 	}
-	e, err := encodeLines(s, start, lines, destination{partitions[keyless].Encoding(), len(partitions), keyless, dry})
+	where := newDestination(partitions, keyless, size)
+	where.dry = dry
+	e, err := encodeLines(s, start, lines, where)
 	if err != nil {
 		return Encoded{}, fmt.Errorf("append to %s: %w", to.Name(), err)
 	}

@@ -77,7 +77,7 @@ func TestEncodeLines(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			topic := config.NewTopic(nil, c.config, batch.CodecNone)
-			e, err := encodeLines(&format.Syntax{Format: c.format}, []byte(c.start), []byte(c.lines), destination{Encoding{Config: &topic, Now: testNow}, 3, 1, false})
+			e, err := encodeLines(&format.Syntax{Format: c.format}, []byte(c.start), []byte(c.lines), destination{Encoding{Config: &topic, Now: testNow}, 3, 1, false, nil})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -108,7 +108,7 @@ func TestEncodeInvalidLines(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			topic := config.NewTopic(nil, map[string]string{"max.message.bytes": "500"}, batch.CodecNone)
-			_, err := encodeLines(&format.Syntax{Format: c.format}, []byte(c.start), []byte(c.lines), destination{Encoding{Config: &topic, Now: testNow}, 1, 0, false})
+			_, err := encodeLines(&format.Syntax{Format: c.format}, []byte(c.start), []byte(c.lines), destination{Encoding{Config: &topic, Now: testNow}, 1, 0, false, nil})
 			var input *inputError
 			if !errors.As(err, &input) || input.end != c.end || !errors.Is(err, c.want) {
 				t.Errorf("%+v, want %v at %d", err, c.want, c.end)

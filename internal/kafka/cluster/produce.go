@@ -67,6 +67,7 @@ func (c *Client) SendMany(ctx context.Context, appends []Append) [][]Sending {
 		s, _ := a.After.(*sending)
 		for j, batch := range a.Batches {
 			s = c.newSending(ctx, a.Replica, batch, s)
+			s.part.isUrgent = s.part.isUrgent || s.part.after != nil
 			sendings[i] = append(sendings[i], s)
 			if j < len(a.Batches)-1 {
 				s.part.value.acks = 1
@@ -101,7 +102,7 @@ type sending struct {
 
 func (c *Client) newSending(ctx context.Context, r *Replica, batch []byte, after *sending) *sending {
 	s := &sending{c: c, ctx: ctx, queue: c.produceQueue(r), part: newPart(ctx, outgoing{replica: r, batch: batch, acks: -1})}
-	s.part.isUrgent = after != nil || len(batch) > c.requestRoom()/4
+	s.part.isUrgent = len(batch) > c.requestRoom()/4
 	if after != nil {
 		s.part.after = after.part
 	}

@@ -35,10 +35,17 @@ func (t *Topic) Choose(size int) ([]produce.Log, int, error) {
 	for i, p := range parts {
 		logs[i] = p
 	}
+	return logs, parts[0].ChooseKeyless(size, len(parts)), parts[0].checkExists()
+}
+
+// ChooseKeyless returns one of the first n partitions of the topic for some bytes of records without keys.
+func (p *Partition) ChooseKeyless(size, n int) int {
+	t := p.topic
+	parts := t.partitions()
 	t.choosing.Lock()
 	defer t.choosing.Unlock()
-	sticky := t.keyless.Choose(size, len(parts), func(i int) bool { return parts[i].Offline() == nil })
-	return logs, t.s.opts.Partitioner.Partition(nil, len(parts), sticky), parts[0].checkExists()
+	sticky := t.keyless.Choose(size, n, func(i int) bool { return parts[i].Offline() == nil })
+	return t.s.opts.Partitioner.Partition(nil, n, sticky)
 }
 
 // Single implements produce.Target.
