@@ -77,3 +77,32 @@ func firstDelta(base, from int64) int64 {
 	}
 	return from - base
 }
+
+// AppendValuesUntil appends the values of the next records, each with a newline, and returns their number. It stops before a
+// record that is later than a timestamp. It is faster than Next, but may stop before any other record, too: the caller goes
+// on with Next, which also finds any damage.
+func (rs *Records) AppendValuesUntil(dst []byte, timestamp int64) (_ []byte, count int) {
+	b, at, last := rs.b, rs.at, int(rs.last)
+	most := int(rs.Header.LastOffsetDelta)
+	for left := int(rs.Header.Count - rs.seen); count < left; count++ {
+		size, p := shortVarint(b, at)
+		end := p + size
+		timestampDelta, p := shortVarint(b, p+1)
+		if rs.Header.Timestamp(int64(timestampDelta)) > timestamp {
+			break
+		}
+		delta, p := shortVarint(b, p)
+		keyLen, p := shortVarint(b, p)
+		valueLen, p := shortVarint(b, p+max(keyLen, 0))
+		if p+max(valueLen, 0)+1 != end || end > len(b) || b[end-1] != 0 || keyLen < -1 || valueLen < -1 || delta <= last || delta > most {
+			break
+		}
+		dst = append(dst, b[p:end]...) // one byte of the headers makes room for the newline
+		dst[len(dst)-1] = '\n'
+		at, last = end, delta
+	}
+	rs.at = at
+	rs.last = int32(last)
+	rs.seen += int32(count)
+	return dst, count
+}

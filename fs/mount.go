@@ -185,6 +185,11 @@ func (m *Mount) mayWrite(ctx context.Context) bool {
 // capHandleKillPrivV2 is a flag of FUSE's protocol, which go-fuse defines only for Linux.
 const capHandleKillPrivV2 = 1 << 28
 
+// checksPermissions reports whether the kernel asks for the mode of each file that it opens.
+func (o *Options) checksPermissions() bool {
+	return o.AllowOther || slices.Contains(o.Extra, "default_permissions")
+}
+
 func (m *Mount) mountOptions() *fuse.MountOptions {
 	options := slices.Clone(m.opts.Extra)
 	if m.opts.AllowOther {

@@ -16,6 +16,10 @@ import (
 // same name, or create a file in the directory, and no signal can end these.
 const lookupPatience = time.Second
 
+// unknownSize is the size that a lookup gives if it doesn't know it. The kernel asks again for each stat, but some ways to read a
+// file stop at this size.
+const unknownSize = 1 << 50
+
 // lookupFunc looks up one file or link.
 type lookupFunc func(context.Context, *fuse.EntryOut) (*gofs.Inode, syscall.Errno)
 
@@ -31,7 +35,6 @@ func (n *node) lookUpSoon(ctx context.Context, id gofs.StableAttr, out *fuse.Ent
 	if errno != syscall.EINTR || ctx.Err() != nil {
 		return found, errno
 	}
-	const unknownSize = 1 << 50 // some ways to read a file stop at this size
 	n.m.fileAttr(&out.Attr, unknownSize, n.m.started)
 	if id.Mode == syscall.S_IFLNK {
 		n.m.linkAttr(&out.Attr, "")

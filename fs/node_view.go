@@ -30,7 +30,7 @@ type viewNode struct {
 	only   logstore.Selection
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
-	// lookedUp is the text whose size the lookup has asked a cluster for. The file that is opened next goes on with it.
+	// lookedUp is the text whose size a network was asked for last. The file that is opened next goes on with it.
 	lookedUp atomic.Pointer[lookedUpText]
 
 	mu sync.Mutex
@@ -52,7 +52,7 @@ func (m *Mount) newView(p Partition, k kind, name string, f logstore.Format, onl
 // Getattr returns the attributes, with the size and the inode number that suit the caller.
 func (n *viewNode) Getattr(ctx context.Context, _ gofs.FileHandle, out *fuse.AttrOut) syscall.Errno {
 	caller := program.Of(callerID(ctx))
-	size, err := n.announce(ctx)
+	size, err := n.announceTo(ctx, caller)
 	if err == nil && !size.exact {
 		size.bytes, err = n.sizeFor(ctx, caller, size)
 	}
@@ -89,11 +89,11 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if r := n.reader(); r != nil {
 		return n.opened(r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
-	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
-	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
-		return n.opened(text.Open()), fuse.FOPEN_DIRECT_IO, 0
+	text, err := n.textToOpen(ctx)
+	if err != nil {
+		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	return n.opened(n.p.Select(n.format, n.only).Open()), fuse.FOPEN_DIRECT_IO, 0
+	return n.opened(text.Open()), fuse.FOPEN_DIRECT_IO, 0
 }
 
 func (n *viewNode) opened(r TextReader) *viewHandle {

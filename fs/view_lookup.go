@@ -26,6 +26,9 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		size, err := input.announce(ctx)
 		return input.Operations().EmbeddedInode(), input.attr(&out.Attr, size.bytes, err)
 	}
+	if n.m.sizesTakeRoundTrips() { // the kernel may look up a name twice before the stat or open that needs the answer
+		return n.NewInode(ctx, file, n.m.nodes.unique(id)), v.attr(&out.Attr, unknownSize, nil)
+	}
 	return n.lookUpSoon(ctx, id, out, func(ctx context.Context, out *fuse.EntryOut) (*gofs.Inode, syscall.Errno) {
 		size, err := v.announce(ctx)
 		if err == nil && !size.exact && n.m.opts.ExactSizes && !n.m.info.Slow() {
@@ -34,15 +37,39 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		if errno := v.attr(&out.Attr, size.bytes, err); errno != 0 {
 			return nil, errno
 		}
-		if text, ok := size.text.(source.Text); ok && n.m.info.Slow() {
-			v.lookedUp.Store(&lookedUpText{text, time.Now()})
-		}
+		v.keepForOpen(size)
 		text, ok := size.text.(source.StableText)
 		if !size.exact || !ok {
 			return n.NewInode(ctx, file, n.m.nodes.unique(id)), 0
 		}
 		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
 		return n.NewInode(ctx, file, withEdition(id, content)), 0
+	})
+}
+
+// sizesTakeRoundTrips reports whether the source must ask a cluster for each size.
+func (m *Mount) sizesTakeRoundTrips() bool { return m.can.ListedSize != nil }
+
+// keepForOpen lets the file that is opened next go on with the text of a size.
+func (n *viewNode) keepForOpen(size announced) {
+	if text, ok := size.text.(source.Text); ok && n.m.info.Slow() {
+		n.lookedUp.Store(&lookedUpText{text, time.Now()})
+	}
+}
+
+// textToOpen returns the text for the first file that is opened.
+func (n *viewNode) textToOpen(request context.Context) (source.Text, error) {
+	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
+	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
+		return text.Text, nil
+	}
+	text := n.p.Select(n.format, n.only)
+	if !n.m.sizesTakeRoundTrips() {
+		return text, nil
+	}
+	return awaitText(request, n, func(ctx context.Context) (source.Text, error) {
+		_, _, err := text.Announce(ctx)
+		return text, err
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/schema"
 	"klogfs/internal/search/where"
 	"klogfs/internal/source"
@@ -104,12 +105,18 @@ func noBatches(*batch.Decoding) iter.Seq2[*batch.Records, error] {
 
 // scan searches the part that read has returned.
 func (j *job) scan(ctx context.Context, part source.Part) {
-	j.text = newText()
+	j.text = j.s.memory.newText(part.Bytes)
+	list := runLists.Get().(*[]run)
+	j.runs = (*list)[:0]
 	if j.s.latest != nil && j.s.opts.Since == math.MinInt64 { // with Since, the source leaves out batches
 		j.scanLatest(ctx, part)
 	} else {
 		j.eachBatch(ctx, part, (*job).scanBatch)
 	}
+	*list = j.runs
+	j.runs = append([]run(nil), j.runs...)
+	runLists.Put(list)
+	j.s.memory.textPerKiB.Store(int64(len(j.text)) << 10 / max(part.Bytes, 1))
 	j.account(part.Bytes)
 }
 
@@ -195,6 +202,6 @@ func (j *job) found() (n int64) {
 // free returns the job's memory.
 func (j *job) free() {
 	j.s.memory.used.Add(-j.memory)
-	freeText(j.text)
+	recycle.Put(j.text)
 	j.text, j.runs, j.memory = nil, nil, 0
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/search/match"
 )
 
@@ -106,16 +107,59 @@ func (j *job) findHorizon(recs *batch.Records) {
 // addValues adds all values of a batch at once, if nothing has to be decided for each record. It reports whether it did.
 func (j *job) addValues(recs *batch.Records) bool {
 	s, h := j.s, &recs.Header
-	if !s.isUnordered || !s.opts.Filter.selectsAll() || s.opts.Printer == nil || !s.opts.Printer.printsValues(&s.format) ||
-		j.where != nil || s.latest != nil || h.Count <= 0 || !j.only.IncludesBatch(h) || !j.hasRoom(recs.Size()) {
+	if !j.printsAllValues(h) {
+		return false
+	}
+	if !s.isUnordered {
+		return s.opts.Limit == 0 && j.addRuns(recs)
+	}
+	if !j.hasRoom(recs.Size()) {
 		return false
 	}
 	var err error
-	if j.text, err = recs.AppendValues(slices.Grow(j.text, recs.Size()), h.BaseOffset); err != nil {
+	if j.text, err = recs.AppendValues(recycle.Grow(j.text, recs.Size()), h.BaseOffset); err != nil {
 		return false // the records before the damage are printed one by one
 	}
 	j.next = h.NextOffset()
 	j.addToRuns(math.MinInt64, int64(h.Count))
+	return true
+}
+
+// printsAllValues reports whether the lines of a batch are the values of all its records.
+func (j *job) printsAllValues(h *batch.Header) bool {
+	s := j.s
+	selectsAll := s.opts.Filter.selectsAll() && j.where == nil && s.latest == nil && h.Count > 0 && j.only.IncludesBatch(h)
+	return selectsAll && s.opts.Printer != nil && s.opts.Printer.printsValues(&s.format)
+}
+
+// addRuns is like addValues, for values that are merged by time.
+func (j *job) addRuns(recs *batch.Records) bool {
+	isDecoded := len(recs.Unread()) > 0 // else the batch is decompressed in pieces, and its size is unknown
+	if !isDecoded || !j.hasRoom(recs.Size()+int(recs.Header.Count)*runSize) {
+		return false
+	}
+	j.text = recycle.Grow(j.text, recs.Size())
+	text := j.text
+	runs := j.runs
+	var r batch.Record
+	for recs.Next(&r) {
+		text = append(append(text, r.Value...), '\n')
+		if len(runs) == len(j.runs) || r.Timestamp > runs[len(runs)-1].timestamp {
+			runs = append(runs, run{timestamp: r.Timestamp})
+		}
+		last := &runs[len(runs)-1]
+		var more int
+		text, more = recs.AppendValuesUntil(text, last.timestamp)
+		last.end = len(text)
+		last.records += int64(1 + more)
+	}
+	if recs.Err() != nil {
+		recs.Reset()
+		return false // the records before the damage are printed one by one
+	}
+	j.text = text
+	j.runs = runs
+	j.next = recs.Header.NextOffset()
 	return true
 }
 

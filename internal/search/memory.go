@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 )
 
 // DefaultMemory is the default of Options.Memory.
@@ -24,7 +24,9 @@ type memory struct {
 	// ahead is how far each partition is read ahead of the output, in bytes of lines. More would only cost time.
 	ahead int64
 	used  atomic.Int64
-	spill spill
+	// textPerKiB is how many bytes of lines the last job has found in each KiB.
+	textPerKiB atomic.Int64
+	spill      spill
 }
 
 func newMemory(limit int64, partitions int) *memory {
@@ -42,23 +44,20 @@ func (m *memory) take(n int64) bool {
 	return false
 }
 
-// texts has buffers for the lines of jobs. New memory is slow, because the kernel must clear it.
-var texts = sync.Pool{New: func() any { return new([]byte) }}
-
-func newText() []byte { return (*texts.Get().(*[]byte))[:0] }
-
-func freeText(b []byte) {
-	const least = 4 << 10
-	if cap(b) >= least && cap(b) <= batch.KeptBuffer {
-		texts.Put(&b)
-	}
+// newText returns a buffer for the lines of some bytes of a log.
+func (m *memory) newText(bytes int64) []byte {
+	expected := (bytes >> 10) * m.textPerKiB.Load()
+	return recycle.Get(int(min(expected+expected/8, 2*mostText)))[:0]
 }
+
+// runLists has the lists in which the runs of jobs grow. If all timestamps differ, each record has a run.
+var runLists = sync.Pool{New: func() any { return new([]run) }}
 
 // shrink returns a text in a buffer that isn't much too large. With few partitions, some waste is cheaper than a copy.
 func (m *memory) shrink(b []byte) []byte {
 	if len(b) >= cap(b)/2 || len(b) >= cap(b)/8 && int64(cap(b)) <= m.ahead/4 {
 		return b
 	}
-	defer freeText(b)
-	return append([]byte(nil), b...)
+	defer recycle.Put(b)
+	return recycle.Clone(b)
 }

@@ -14,8 +14,11 @@ type head struct {
 	runs    []run
 	text    []byte
 	printed int
-	job     *job
-	s       *stream
+	// cached is how far the text is in the processor's cache. Without sum, the compiler would drop the reads that put it there.
+	cached int
+	sum    byte
+	job    *job
+	s      *stream
 	// cancel ends the stream.
 	cancel context.CancelFunc
 }
@@ -49,9 +52,13 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 		}
 	}
 	for waiting.init(); len(waiting) > 0; {
-		h := &heads[waiting[0].stream]
-		if err := s.printRuns(ctx, h, waiting); err != nil || s.isComplete() {
+		hasPrinted, err := s.printRuns(heads, waiting)
+		if err != nil || s.isComplete() {
 			return err
+		}
+		h := &heads[waiting[0].stream]
+		if !hasPrinted {
+			h.nextJob(ctx)
 		}
 		switch found, err := h.advance(ctx); {
 		case err != nil:
@@ -65,25 +72,47 @@ func (s *Search) merge(ctx context.Context, spans []span) error {
 	return nil
 }
 
-// printRuns prints the lines of the first head's job, until another head is earlier.
-func (s *Search) printRuns(ctx context.Context, h *head, waiting queue) error {
-	if len(h.runs) == 0 {
-		h.nextJob(ctx)
-		return nil
+// printRuns prints lines until the first head in the queue has none. It reports whether the last line was of that head. It
+// locks the output only once, because each line may be of another head.
+func (s *Search) printRuns(heads []head, waiting queue) (hasPrinted bool, _ error) {
+	s.out.mu.Lock()
+	defer s.out.mu.Unlock()
+	for h := &heads[waiting[0].stream]; len(h.runs) > 0; h = &heads[waiting[0].stream] {
+		start := h.printed
+		for more := true; more; {
+			s.found += h.runs[0].records
+			h.printed = h.runs[0].end
+			h.runs = h.runs[1:]
+			more = len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
+		}
+		err := s.out.write(h.text[start:h.printed])
+		if err != nil || len(h.runs) == 0 || s.isComplete() {
+			return true, err
+		}
+		h.prefetch()
+		waiting.replace(0, turn{h.runs[0].timestamp, waiting[0].stream})
 	}
-	start := h.printed
-	for more := true; more; {
-		s.found += h.runs[0].records
-		h.printed, h.runs = h.runs[0].end, h.runs[1:]
-		more = len(h.runs) > 0 && !s.isComplete() && waiting.staysFirst(h.runs[0].timestamp)
+	return false, nil
+}
+
+// prefetch loads the next lines into the processor's cache together. It can't foresee the reads of dozens of texts, and
+// would wait for each line.
+func (h *head) prefetch() {
+	const cacheLine, ahead = 64, 1024
+	if h.runs[0].end <= h.cached {
+		return
 	}
-	return s.out.write(h.text[start:h.printed])
+	h.cached = min(h.printed+ahead, len(h.text))
+	for i := h.printed; i < h.cached; i += cacheLine {
+		h.sum += h.text[i]
+	}
 }
 
 // begin makes a job the current one. It is nil after the last.
 func (h *head) begin(j *job) {
 	if h.job = j; j != nil {
 		h.runs, h.text, h.printed = j.runs, j.text, 0
+		h.cached = 0
 		if h.s.opts.Tail == nil || !h.s.isFirstRound { // takeTail has counted them
 			h.s.failures.add(j.failures)
 		}

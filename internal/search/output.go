@@ -19,10 +19,8 @@ const flushDelay = 10 * time.Millisecond
 
 func newOutput(w io.Writer) *output { return &output{w: bufio.NewWriterSize(w, 64<<10)} }
 
-// write writes whole lines. It may return the error of an earlier call.
+// write writes whole lines. It may return the error of an earlier call. The caller must hold mu.
 func (o *output) write(lines []byte) error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	if len(lines) > o.w.Available() { // so that no write ends within a line
 		_ = o.w.Flush() // Write returns the error, too
 	}

@@ -2,9 +2,9 @@ package search
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 )
 
 // An overflow has the lines of a batch from the record at which a job has stopped. It saves decoding the batch again for
@@ -44,8 +44,8 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 	}
 	h := &c.recs.Header
 	o := &overflow{tape: tape{spill: &j.s.memory.spill}, newest: -1}
-	buf, failures := newText(), j.failures
-	defer func() { freeText(buf) }()
+	buf, failures := recycle.Get(largeRecord)[:0], j.failures
+	defer func() { recycle.Put(buf) }()
 	for more, lines := true, int64(0); more; lines++ {
 		start := len(buf)
 		buf = j.s.opts.Printer.appendRecord(append(buf, make([]byte, lineHeaderSize)...), &j.s.format, h, r)
@@ -75,7 +75,7 @@ func (j *job) saveRest(c *candidates, r *batch.Record) *overflow {
 func (j *job) load(o *overflow) error {
 	size := max(lineHeaderSize+o.first.length, int(min(j.s.memory.share, mostText)))
 	n := min(size+lineHeaderSize, o.unread()) // with the header of the line that doesn't fit
-	buf := slices.Grow(newText(), n)[:n]
+	buf := recycle.Get(n)
 	if err := o.peek(buf); err != nil {
 		o.discard(o.unread())
 		return err

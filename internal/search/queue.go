@@ -1,5 +1,7 @@
 package search
 
+import "math/bits"
+
 // A turn is the place of a stream's next record in the output. It has all that a comparison needs: with thousands of
 // partitions, each look at a head would miss the processor's cache.
 type turn struct {
@@ -8,8 +10,14 @@ type turn struct {
 	stream int
 }
 
-func (t turn) before(other turn) bool {
-	return t.timestamp < other.timestamp || t.timestamp == other.timestamp && t.stream < other.stream
+func (t turn) before(other turn) bool { return t.oneIfBefore(other) == 1 }
+
+// oneIfBefore returns 1 or 0. It subtracts the turns as numbers of 128 bits, because the processor couldn't predict a branch.
+func (t turn) oneIfBefore(other turn) int {
+	const sign = 1 << 63
+	_, borrow := bits.Sub64(uint64(t.stream)^sign, uint64(other.stream)^sign, 0)
+	_, borrow = bits.Sub64(uint64(t.timestamp)^sign, uint64(other.timestamp)^sign, borrow)
+	return int(borrow)
 }
 
 // A queue is a binary heap. The earliest turn is first.
@@ -24,8 +32,8 @@ func (q queue) init() {
 // replace removes the turn at an index, and adds one that isn't before its parent.
 func (q queue) replace(i int, t turn) {
 	for child := 2*i + 1; child < len(q); i, child = child, 2*child+1 {
-		if child+1 < len(q) && q[child+1].before(q[child]) {
-			child++
+		if child+1 < len(q) {
+			child += q[child+1].oneIfBefore(q[child])
 		}
 		if t.before(q[child]) {
 			break

@@ -70,6 +70,7 @@ type Search struct {
 	horizon  int64
 	skippers []match.Skipper
 	readers  *semaphore.Weighted
+	fetches  *fetchLimit
 	progress progress
 	// These are for the current round. isUnordered is set if neither the output nor its end depends on single records.
 	memory      *memory
@@ -105,7 +106,7 @@ func New(from source.Source, opts Options, out io.Writer) *Search {
 		watcher: newPartitionWatcher(from.Watch(opts.Topics), opts.Partitions),
 		info:    from.Info(), opts: opts, times: logstore.Everything(), horizon: math.MaxInt64, skippers: opts.Filter.skippers(),
 		readers: semaphore.NewWeighted(int64(from.Info().Readers)), out: newOutput(out), positions: map[positionKey]*position{},
-		skipped: map[string]bool{},
+		skipped: map[string]bool{}, fetches: newFetchLimit(from.Info()),
 	}
 	s.times.Since, s.times.Before = opts.Since, opts.Until
 	if opts.Grace != nil {

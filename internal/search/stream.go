@@ -57,17 +57,21 @@ func (s *stream) run(ctx context.Context, from int64) {
 	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
 	for first := from; from < s.End; {
 		size, isAlone := s.awaitRoom(ctx)
-		if s.readers.Acquire(ctx, 1) != nil {
+		weight, err := s.fetches.acquire(ctx, size)
+		if err != nil {
 			return
 		}
 		j := s.newJob(from, s.End, isAlone)
 		j.saves = isAlone && from > first // the output may end long before the turn of a partition
 		part := j.read(ctx, size)
+		s.fetches.note(size, part.Bytes)
 		next := j.only.To
 		j.end = next // the next job has the rest
 		s.update(func() { s.queue, s.jobs, s.running = append(s.queue, j), s.jobs+1, s.running+1 })
 		jobs.Go(func() {
 			defer close(j.done)
+			defer s.fetches.release(weight)
+			_ = s.readers.Acquire(context.Background(), 1) // can't be canceled, and the other jobs end with ctx
 			defer s.readers.Release(1)
 			j.scan(ctx, part)
 			s.update(func() { s.noteResult(j, part.Bytes) })

@@ -31,6 +31,9 @@ type Abilities struct {
 	TopicDefaults func(ctx context.Context, topic string) (config.Server, error)
 	// TopicEnds returns the ends of the partitions that a topic has now. Each is a FetchedPartition.
 	TopicEnds func(ctx context.Context, topic string) ([]tree.End, error)
+	// ListedSize can take the place of a text's Announce if the size is only shown, and would be an estimate anyway. It reports
+	// whether it has one. It is set if each Announce takes a round trip.
+	ListedSize func(ctx context.Context, text Text) (int64, bool)
 	// AfterTopicChange calls a function after partitions were deleted or a topic has gained or lost its keys, until stop is
 	// called. If this process makes the change, the function returns before the change does.
 	AfterTopicChange func(changed func()) (stop func())

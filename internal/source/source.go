@@ -79,6 +79,8 @@ type Info struct {
 	Volatile bool
 	// Readers is how many parts of logs should be read at a time.
 	Readers int
+	// SmallReads is how many small parts should be, if that is more because their reads share requests.
+	SmallReads int
 	// Partitioner is that of the options. Without one there, a mount has its own.
 	Partitioner partitioner.Partitioner
 }

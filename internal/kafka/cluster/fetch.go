@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/kafka/naming"
 	"klogfs/internal/kafka/wire"
@@ -24,6 +24,8 @@ type Fetched struct {
 	Batches []byte
 	// Aborted has the aborted transactions with records in Batches, for Replica.Committed.
 	Aborted []Aborted
+	// ByID is set if the request had the ID of the topic. So even an answer without records shows that the topic exists.
+	ByID bool
 	// Recycle, unless it is nil, may be called once when nobody uses Batches any more.
 	Recycle func()
 
@@ -72,6 +74,7 @@ func (c *Client) Fetch(ctx context.Context, r Replica, offset int64, maxBytes in
 			w.alone = true
 			throttled += f.throttle
 		case err == nil && wasShared && offset < f.End && !f.hasBatch():
+			f.Recycle()
 			w.alone = true
 		default:
 			return f, err
@@ -105,12 +108,17 @@ func (c *Client) fetchOnce(ctx context.Context, w wanted, since time.Time) (_ Fe
 	f, err := c.fetched(ctx, resp.(*kmsg.FetchResponse), r, w.offset)
 	f.throttle = time.Duration(resp.(*kmsg.FetchResponse).ThrottleMillis) * time.Millisecond
 	wasShared = len(p.request.parts) > 1
-	if wasShared { // a slow reader must not keep the records of others in memory
-		f.Batches = bytes.Clone(f.Batches)
-	} else {
-		f.Recycle = p.request.call.Recycler()
+	f.Recycle = p.request.call.Recycler()
+	if !wasShared {
+		return f, false, err
 	}
-	return f, wasShared, err
+	own := recycle.Clone(f.Batches) // a slow reader must not keep the records of others in memory
+	if int(p.request.copied.Add(1)) == len(p.request.parts) {
+		f.Recycle()
+	}
+	f.Batches = own
+	f.Recycle = func() { recycle.Put(own) }
+	return f, true, err
 }
 
 // fetched returns the part of an answer that is about one partition.
@@ -129,7 +137,7 @@ func (c *Client) fetched(ctx context.Context, resp *kmsg.FetchResponse, r *Repli
 			return Fetched{}, err
 		}
 	}
-	f := Fetched{LogStart: max(p.LogStartOffset, 0), End: r.endOf(p), Batches: p.RecordBatches}
+	f := Fetched{LogStart: max(p.LogStartOffset, 0), End: r.endOf(p), Batches: p.RecordBatches, ByID: resp.Version >= fetchWithIDs}
 	for _, a := range p.AbortedTransactions {
 		f.Aborted = append(f.Aborted, Aborted{a.ProducerID, a.FirstOffset})
 	}

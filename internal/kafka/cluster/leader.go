@@ -92,7 +92,7 @@ func (c *Client) EpochEnd(ctx context.Context, r Replica, epoch int32) (EpochEnd
 // LogSize returns the size of the log on the leader's disk in bytes, without what is only in tiered storage. Most users
 // aren't allowed to ask.
 func (c *Client) LogSize(ctx context.Context, r Replica) (int64, error) {
-	sizes, err := c.logSizes(ctx, r.Broker, []kmsg.DescribeLogDirsRequestTopic{{Topic: r.Topic, Partitions: []int32{r.Number}}})
+	sizes, err := c.LogSizes(ctx, r.Broker, r)
 	size, ok := sizes[naming.TopicPartition{Topic: r.Topic, Partition: r.Number}]
 	if err == nil && !ok {
 		err = r.incomplete()

@@ -32,6 +32,9 @@ func (c *Client) ends(ctx context.Context, b Broker, replicas []Replica, at int6
 			for _, p := range t.Partitions {
 				tp := naming.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 				ends[tp] = End{p.Offset, c.topicError(p.ErrorCode, operation, t.Topic)}
+				if at == EarliestLocal && resp.Version < listOffsetsWithTiers {
+					ends[tp] = End{Offset: -1}
+				}
 			}
 		}
 	}
@@ -53,15 +56,17 @@ func endsRequest(replicas []Replica, at int64) *kmsg.ListOffsetsRequest {
 	return req
 }
 
-// LogSizes is like LogSize, for all logs on a broker.
-func (c *Client) LogSizes(ctx context.Context, b Broker) (map[naming.TopicPartition]int64, error) {
-	return c.logSizes(ctx, b, nil)
-}
-
-// logSizes returns the sizes of some logs on a broker, or of all if topics is nil.
-func (c *Client) logSizes(ctx context.Context, b Broker, topics []kmsg.DescribeLogDirsRequestTopic) (map[naming.TopicPartition]int64, error) {
+// LogSizes is like LogSize, for some logs on a broker. Without any, it is for all.
+func (c *Client) LogSizes(ctx context.Context, b Broker, only ...Replica) (map[naming.TopicPartition]int64, error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = topics
+	topics := topicIndexes{}
+	for _, r := range only {
+		i, isNew := topics.find(&r)
+		if isNew {
+			req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: r.Topic})
+		}
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, r.Number)
+	}
 	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, c, b, req)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -134,7 +135,10 @@ func (q *queue[T]) abandon(p *part[T], cause error) {
 
 // advance starts the next request, unless it is better to wait for more parts.
 func (q *queue[T]) advance(mayLinger bool) {
-	const mostSmall = 5
+	mostSmall := 5
+	if q.kind == wire.Fetch { // they have several connections
+		mostSmall *= 2
+	}
 	if q.next != nil || len(q.waiting) == 0 {
 		return
 	}
@@ -220,6 +224,8 @@ type sharedRequest[T any] struct {
 	queue *queue[T]
 	call  *wire.Call
 	parts []*part[T]
+	// copied counts the parts that no longer need the bytes of the answer.
+	copied atomic.Int32
 }
 
 // AppendTo implements kmsg.Request. It holds the lock, so that the bytes of an abandoned part are never read.

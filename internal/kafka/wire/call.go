@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"klogfs/internal/base/recycle"
 )
 
 // Kind says what can delay the answer to a request.
@@ -94,7 +96,7 @@ func (c *Call) Connected() time.Time { return c.conn.opened }
 // uses any bytes of the answer.
 func (c *Call) Recycler() func() {
 	frame := c.frame
-	return func() { recycleFrame(frame) }
+	return func() { recycle.Put(frame) }
 }
 
 // The caller of the methods below must hold the broker's lock.

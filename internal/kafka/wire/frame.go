@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/base/system"
 )
 
@@ -117,29 +118,6 @@ func (s *socket) writeRequest(req kmsg.Request, correlationID int32, progress fu
 	return nil
 }
 
-// Frames from largeFrame bytes on can be used again. New memory is slow, because the kernel must clear it.
-const largeFrame = 512 << 10
-
-var recycledFrames sync.Pool
-
-// newFrame returns a buffer with any content.
-func newFrame(size int) []byte {
-	if size < largeFrame {
-		return make([]byte, size)
-	}
-	old, _ := recycledFrames.Get().(*[]byte)
-	if old != nil && cap(*old) >= size && cap(*old) <= 2*size {
-		return (*old)[:size]
-	}
-	return make([]byte, size, size+size/16) // the next answer may be a little larger
-}
-
-func recycleFrame(frame []byte) {
-	if len(frame) >= largeFrame {
-		recycledFrames.Put(&frame)
-	}
-}
-
 // readFrame returns the next answer, without its size.
 func (s *socket) readFrame() ([]byte, error) {
 	const tlsAlert = 21
@@ -156,7 +134,7 @@ func (s *socket) readFrame() ([]byte, error) {
 	case size > largestAnswer, s.versions == nil && size > 1<<20:
 		return nil, fmt.Errorf("%w: it would have %d bytes", errBadAnswer, size)
 	}
-	frame := newFrame(int(size))
+	frame := recycle.Get(int(size))
 	_, err := io.ReadFull(s.in, frame)
 	return frame, err
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/base/system"
 	"klogfs/logstore"
 )
@@ -130,7 +131,9 @@ func (r *ring) find(s *cachedLog, offset int64) *piece {
 
 // get reads a piece. It returns false if that was overwritten, or can't be read.
 func (r *ring) get(p *piece) (extent, bool) {
-	c := extent{from: p.from, next: p.next, batches: make([]byte, p.size), size: p.size, fetched: p.fetched}
+	batches := recycle.Get(int(p.size))
+	c := extent{from: p.from, next: p.next, batches: batches, size: p.size, fetched: p.fetched}
+	c.lease = newLease(func() { recycle.Put(batches) })
 	_, err := r.file.ReadAt(c.batches, p.pos%r.limit)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -68,6 +68,9 @@ type Topic struct {
 	firstProducer firstProducer
 	// fetchedBatchBytes is the average size of the batches in the last fetch of any partition.
 	fetchedBatchBytes atomic.Int64
+	// These are the partitions of the last fetch and of the last survey.
+	fetchedLast, surveyed atomic.Pointer[Partition]
+	readThrough           atomic.Pointer[readThrough]
 
 	choosing sync.Mutex
 	keyless  produce.Sticky

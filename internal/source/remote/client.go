@@ -24,7 +24,7 @@ type Client interface {
 	EpochEnd(ctx context.Context, r cluster.Replica, epoch int32) (cluster.EpochEnd, error)
 	LogSize(ctx context.Context, r cluster.Replica) (int64, error)
 	Ends(ctx context.Context, b cluster.Broker, replicas []cluster.Replica, at int64) (map[logstore.TopicPartition]cluster.End, error)
-	LogSizes(ctx context.Context, b cluster.Broker) (map[logstore.TopicPartition]int64, error)
+	LogSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) (map[logstore.TopicPartition]int64, error)
 	LogDirs(ctx context.Context, b cluster.Broker) ([]cluster.LogDir, error)
 	DeleteRecords(ctx context.Context, r cluster.Replica, before int64) (int64, error)
 	NewProducer(ctx context.Context, r cluster.Replica) (id int64, epoch int16, err error)

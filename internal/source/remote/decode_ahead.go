@@ -2,9 +2,9 @@ package remote
 
 import (
 	"context"
-	"sync"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/logstore"
 	"klogfs/logstore/format"
 )
@@ -31,8 +31,6 @@ type run struct {
 	text    []byte
 	decoded int
 }
-
-var runTexts = sync.Pool{New: func() any { return new([]byte) }}
 
 // fill begins runs while there is memory for them, and batches that have arrived.
 func (a *decodeAhead) fill(x *index, fetched *fetchAhead) {
@@ -96,9 +94,7 @@ func (r *run) decode(x *index) {
 	defer d.Release()
 	d.Decoder.Expect, d.Decoder.MaxBytes = 0, format.MaxUnsplit
 	defer func() { d.Decoder.MaxBytes = 0 }()
-	if r.text = (*runTexts.Get().(*[]byte))[:0]; int64(cap(r.text)) < r.bytes*7/8 || int64(cap(r.text)) > 2*r.bytes {
-		r.text = make([]byte, 0, r.bytes)
-	}
+	r.text = recycle.Get(int(r.bytes))[:0]
 	only := x.only
 	only.From = r.from
 	for h, b := range batch.All(r.batches) {
@@ -133,11 +129,4 @@ func (r *run) add(f format.Formatter, only *logstore.Selection, recs *batch.Reco
 	}
 	r.text = text
 	return true
-}
-
-// reuseText lets runs use the memory of a text.
-func reuseText(text []byte) {
-	if cap(text) > 0 && cap(text) <= batch.KeptBuffer {
-		runTexts.Put(&text)
-	}
 }

@@ -25,15 +25,34 @@ type diskSize struct {
 // isPartial reports whether the log also has records that are only in tiered storage. No request tells their size.
 func (d diskSize) isPartial() bool { return d.localStart > d.start }
 
+// perOffset returns the average size of an offset in bytes, or 0 if it is unknown.
+func (d diskSize) perOffset() float64 {
+	if d.isPartial() || d.end <= d.start {
+		return 0
+	}
+	return float64(d.bytes) / float64(d.end-d.start)
+}
+
+// holdsFor reports whether the size is still good enough for an estimate. A busy log has grown whenever it is asked.
+func (d diskSize) holdsFor(log *logState) bool {
+	const busyAge, busyShare = 10 * time.Second, 64
+	age := time.Since(d.asked)
+	hasGrownLittle := log.end == d.end || age < busyAge && log.end-d.end <= (d.end-d.start)/busyShare
+	return age < time.Minute && (d.denied || d.start == log.start && hasGrownLittle)
+}
+
 // diskSize returns the size of the log on the leader's disk.
 func (p *Partition) diskSize(ctx context.Context) diskSize {
 	log := p.state()
-	if d := log.disk; time.Since(d.asked) < time.Minute && (d.denied || d.start == log.start && d.end == log.end) {
-		return d
+	if log.disk.holdsFor(&log) {
+		return log.disk
 	}
 	r, err := p.replica()
 	if err != nil {
 		return diskSize{}
+	}
+	if p.s.deniedSizes.get(r.Broker.Address) != nil {
+		return diskSize{denied: true}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timelimit.Of(time.Second))
 	defer cancel()

@@ -6,11 +6,13 @@
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
-//	watch.go      the ends of many logs; fetcher.go: their record batches
+//	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most
 //	*_ahead.go    fetching and decoding before a reader asks; lease.go: using their memory again
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers
 //	              (stream.go) and what shows that it has shifted (numbering.go, history.go)
+//	first_look.go opening a text in one round trip; survey.go: what that must know about the logs of a topic;
+//	              head.go: what it passes on to the reader
 //	writer.go     lines become batches, which producer.go, flight.go and window.go send exactly once
 //	sequence.go   their numbers; unconfirmed.go and trace.go: finding those whose answer was lost
 //	groups.go     consumer groups

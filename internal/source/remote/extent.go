@@ -22,6 +22,8 @@ type extent struct {
 	size    int64
 	count   int
 	fetched time.Time
+	// toldEnds is set if its fetch has told all that Bounds would.
+	toldEnds bool
 	// lease is for the memory of batches. All parts of an extent have the same.
 	lease *lease
 }

@@ -59,26 +59,41 @@ func (p *Partition) read(ctx context.Context, offset int64, maxBytes int) (exten
 			return c, nil
 		}
 	}
+	return p.fetch(ctx, offset, maxBytes, p.modeAt(offset))
+}
+
+// modeAt returns the mode for a fetch that doesn't wait for new records.
+func (p *Partition) modeAt(offset int64) fetchMode {
 	if offset < p.state().end {
-		return p.fetch(ctx, offset, maxBytes, awaitExisting)
+		return awaitExisting
 	}
-	return p.fetch(ctx, offset, maxBytes, answerAtOnce)
+	return answerAtOnce
 }
 
 // fetch is like read, but always asks the leader.
-func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, mode fetchMode) (c extent, err error) {
-	var version int
+func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, mode fetchMode) (extent, error) {
+	c, version, err := p.fetchUncached(ctx, offset, maxBytes, mode)
+	if c.size > 0 {
+		p.addToCache(version, c)
+	}
+	return c, err
+}
+
+// fetchUncached is like fetch, but returns the version for addToCache instead of calling that.
+func (p *Partition) fetchUncached(ctx context.Context, offset int64, maxBytes int, mode fetchMode) (c extent, version int, err error) {
 	err = p.ask(ctx, func(ctx context.Context, r cluster.Replica) (err error) {
 		version = p.s.cache.version(&p.cached)
 		c, err = p.fetchOnce(ctx, r, offset, maxBytes, mode)
 		return err
 	})
 	if err != nil {
-		return extent{}, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
+		return extent{}, 0, fmt.Errorf("fetch offset %d of %s: %w", offset, p.Name(), err)
 	}
-	if c.size == 0 {
-		return c, nil
-	}
+	return c, version, nil
+}
+
+func (p *Partition) addToCache(version int, c extent) {
+	var err error
 	for _, piece := range c.pieces() {
 		old := p.s.cache.find(&p.cached, piece.from) // several readers may wait for the same records
 		if err == nil && (old == nil || old.next < piece.next || time.Since(old.fetched) > time.Second) {
@@ -88,7 +103,6 @@ func (p *Partition) fetch(ctx context.Context, offset int64, maxBytes int, mode 
 	if p.s.ctx.Err() == nil {
 		p.s.conditions.Report(p.s.opts.Log, slog.LevelWarn, "fetched records are not cached", err)
 	}
-	return c, nil
 }
 
 func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int64, maxBytes int, mode fetchMode) (extent, error) {
@@ -119,6 +133,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 	current := p.update(r, func(l *logState) {
 		l.start, l.asked = max(l.start, f.LogStart), time.Now()
 		l.raiseEnd(f.End)
+		c.toldEnds = f.ByID && l.hasListedEnd
 		if c.size == 0 {
 			return
 		}
@@ -126,6 +141,7 @@ func (p *Partition) fetchOnce(ctx context.Context, r cluster.Replica, offset int
 		offsets := float64(max(c.next-c.from, 1))
 		l.perOffset, l.perBatch = float64(c.size)/offsets, offsets/float64(c.count)
 		p.topic.fetchedBatchBytes.Store(c.size / int64(c.count))
+		p.topic.fetchedLast.Store(p)
 		l.noteRate(c.size, time.Since(asked))
 		if c.next > l.newest.EndOffset {
 			l.newest, l.newestHeader = cluster.EpochEnd{LeaderEpoch: last.PartitionLeaderEpoch, EndOffset: c.next}, last
@@ -146,6 +162,9 @@ func (s *Store) fetchFrom(ctx context.Context, r cluster.Replica, offset int64, 
 		f, err = s.client.Fetch(ctx, r, offset, maxBytes, fetchWait)
 	case awaitNew:
 		f, err = s.client.Poll(ctx, r, offset, maxBytes, min(pollTime, s.opts.Timeout/2))
+	}
+	if err == nil && mode != awaitNew {
+		s.fetchesByID.Store(f.ByID)
 	}
 	s.fetches.Add(1)
 	s.fetchedBytes.Add(int64(len(f.Batches)))

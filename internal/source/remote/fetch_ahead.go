@@ -55,6 +55,8 @@ type prefetch struct {
 	// from and next are the offsets that it is expected to have.
 	from, next, bytes int64
 
+	// hurry, unless it is nil, ends its wait for memory.
+	hurry  context.CancelFunc
 	cancel context.CancelFunc
 	done   chan struct{}
 	extent extent
@@ -76,12 +78,21 @@ func (a *fetchAhead) isActive() bool { return a.extents >= 2 && a.done >= aheadF
 // take waits for the extent with an offset. It returns an empty one if that isn't fetched ahead. The reader wants the offsets up
 // to another one.
 func (a *fetchAhead) take(ctx context.Context, offset, to int64) (extent, error) {
+	if a.extents == 0 {
+		if c, ok := a.p.takeHead(offset); ok {
+			a.extents++ // its reader is known to want much
+			return c, nil
+		}
+	}
 	if a.extents == 1 && a.done >= aheadFrom && len(a.parts) == 0 { // this extent will make it active
 		a.fetchMore(offset, to)
 	}
 	for {
 		if c, waits := a.arrived(offset); !waits {
 			return c, nil
+		}
+		if hurry := a.parts[0].hurry; hurry != nil {
+			hurry()
 		}
 		select {
 		case <-a.parts[0].done:
@@ -152,6 +163,27 @@ func (a *fetchAhead) fetchMore(next, to int64) {
 		}
 		from = part.next
 	}
+}
+
+// fetchNext fetches some bytes from an offset on, unless there are parts. It is for one of many readers that take turns. Their
+// fetches wait for memory in the order in which they are probably needed.
+func (a *fetchAhead) fetchNext(from int64, bytes int) {
+	log := a.p.state()
+	if len(a.parts) > 0 || from >= log.end {
+		return
+	}
+	ctx, cancel := context.WithCancel(a.p.s.ctx)
+	waiting, hurry := context.WithCancel(ctx)
+	part := &prefetch{from: from, next: from, cancel: cancel, hurry: hurry, done: make(chan struct{})}
+	a.parts = append(a.parts, part)
+	a.truncation = log.truncation
+	go func(p *Partition) {
+		defer close(part.done)
+		if p.s.nextRoom.Acquire(waiting, int64(bytes)) == nil {
+			context.AfterFunc(ctx, func() { p.s.nextRoom.Release(int64(bytes)) })
+		}
+		part.extent, part.err = p.read(ctx, from, bytes)
+	}(a.p)
 }
 
 // begin fetches a part from an offset on, and inserts it at an index. It returns false if there is no memory for it.

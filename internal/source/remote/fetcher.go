@@ -15,7 +15,8 @@ import (
 	"klogfs/logstore/partition"
 )
 
-// fetcher implements fetched.Fetcher. It fetches ahead while each call goes on where the last one has ended.
+// fetcher implements fetched.Fetcher. It fetches ahead while each call goes on where the last one has ended. If many
+// other partitions are read at the same time, it fetches only for the next call.
 type fetcher struct {
 	p *Partition
 
@@ -25,6 +26,7 @@ type fetcher struct {
 	rest       extent
 	truncation *partition.Truncation
 	ahead      fetchAhead
+	share      trafficShare
 	idle       *time.Timer
 }
 
@@ -57,13 +59,10 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 		f.ahead, f.truncation = fetchAhead{p: f.p, isRaw: true}, log.truncation
 	}
 	if !f.rest.has(offset) {
-		if c, err = f.ahead.take(ctx, offset, math.MaxInt64); err == nil && !c.has(offset) {
-			c, err = f.p.read(ctx, offset, f.ownSize(offset, maxBytes))
-		}
+		c, err = f.nextExtent(ctx, offset, maxBytes)
 		if err != nil || !c.has(offset) {
 			return c, err
 		}
-		f.ahead.advance(c, math.MaxInt64)
 		f.rest = c.since(offset)
 	}
 	if f.ahead.taken == 0 { // thousands of partitions must not each keep an extent that isn't counted
@@ -75,10 +74,37 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	} else {
 		c.lease.share()
 	}
-	if f.ahead.bytes > 0 {
+	if f.ahead.bytes > 0 || len(f.ahead.parts) > 0 {
 		f.freeWhenIdle()
 	}
 	return c, nil
+}
+
+// nextExtent returns the extent with an offset, and fetches ahead of it.
+func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (extent, error) {
+	f.share.add(&f.p.s.searchedBytes, 0)
+	c, err := f.ahead.take(ctx, offset, f.aheadTo())
+	if err == nil && !c.has(offset) {
+		c, err = f.p.read(ctx, offset, f.ownSize(offset, maxBytes))
+	}
+	if err != nil || !c.has(offset) {
+		return c, err
+	}
+	f.share.add(&f.p.s.searchedBytes, c.size)
+	f.ahead.advance(c, f.aheadTo())
+	wantsMuch := f.ahead.extents > 1 || c.size >= aheadFrom
+	if wantsMuch && f.share.hasOthers() && maxBytes <= scanBytes { // larger calls fill a round trip
+		f.ahead.fetchNext(c.next, f.ownSize(c.next, maxBytes))
+	}
+	return c, nil
+}
+
+// aheadTo returns the offset up to which several fetches may be in flight.
+func (f *fetcher) aheadTo() int64 {
+	if f.share.isSmall() {
+		return 0
+	}
+	return math.MaxInt64
 }
 
 // ownSize returns how much to fetch for an offset that wasn't fetched ahead.

@@ -89,12 +89,12 @@ func (s *Store) askEnds(ctx context.Context, l *leaderLogs, at int64) ([]cluster
 	return ends, err
 }
 
-// logSizes returns the sizes of a broker's logs, or nil if it doesn't tell them.
-func (s *Store) logSizes(ctx context.Context, b cluster.Broker) map[logstore.TopicPartition]int64 {
+// logSizes returns the sizes of some logs of a broker, or of all. It returns nil if it doesn't tell them.
+func (s *Store) logSizes(ctx context.Context, b cluster.Broker, only ...cluster.Replica) map[logstore.TopicPartition]int64 {
 	if s.deniedSizes.get(b.Address) != nil {
 		return nil
 	}
-	sizes, err := s.client.LogSizes(ctx, b)
+	sizes, err := s.client.LogSizes(ctx, b, only...)
 	if cluster.LacksACL(err) {
 		s.deniedSizes.add(b.Address, err)
 	}

@@ -23,7 +23,7 @@ func (c *describing) Ends(context.Context, cluster.Broker, []cluster.Replica, in
 	return c.ends, c.endsErr
 }
 
-func (c *describing) LogSizes(context.Context, cluster.Broker) (map[logstore.TopicPartition]int64, error) {
+func (c *describing) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[logstore.TopicPartition]int64, error) {
 	if c.sizeRequests++; c.sizesErr != nil {
 		return nil, c.sizesErr
 	}

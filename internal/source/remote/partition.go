@@ -42,6 +42,7 @@ type Partition struct {
 	replicas logstore.Replicas
 
 	cached   cachedLog
+	head     head
 	producer producer
 	refused  atomic.Pointer[partition.RefusedLine]
 	// history is nil until a text is asked for its numbering. savedHistory reads its file once.
@@ -59,6 +60,9 @@ type logState struct {
 	// Records can be read from start up to end. asked is when end was last confirmed, and grown when it last rose.
 	start, end   int64
 	asked, grown time.Time
+	// hasListedEnd is set once the leader of this epoch has answered ListOffsets for the end. It refuses that while its high
+	// watermark may be behind that of the last leader (KIP-207), but it answers fetches.
+	hasListedEnd bool
 	// validated is when Bounds last succeeded.
 	validated time.Time
 	// roundTrip is the shortest time that the leader has taken to tell an offset.
@@ -234,6 +238,7 @@ func (p *Partition) followLeader(ctx context.Context, r cluster.Replica) error {
 		return cluster.ErrAgain // an earlier leader has answered meanwhile
 	}
 	p.log.epoch = r.LeaderEpoch
+	p.log.hasListedEnd = false
 	if end != math.MaxInt64 {
 		p.truncate(end)
 	}
@@ -270,6 +275,7 @@ func (p *Partition) listOffset(ctx context.Context, at int64) (offset, timestamp
 				l.start = max(l.start, offset)
 			case cluster.Latest:
 				l.raiseEnd(offset)
+				l.hasListedEnd = r.LeaderEpoch >= 0
 				l.asked = time.Now()
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/internal/base/timelimit"
 	"klogfs/internal/source"
 	"klogfs/logstore"
@@ -33,7 +34,9 @@ type reader struct {
 func (r *reader) SizeContext(ctx context.Context) (int64, error) {
 	x := r.text.index.Load()
 	end := x.only.To
-	if end > x.p.state().end {
+	if log := x.p.state(); r.text.lookedUp.Load().isCurrent(log) {
+		end = log.end
+	} else if end > log.end {
 		var err error
 		if end, err = x.p.readableEnd(ctx, 0); err != nil {
 			return 0, err
@@ -123,6 +126,7 @@ func (r *reader) Close() {
 		r.idle.Stop()
 	}
 	r.stream.free()
+	recycle.Put(r.stream.text)
 	r.stream.text = nil
 }
 

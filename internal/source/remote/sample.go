@@ -46,7 +46,7 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 	var reads []sampleRead
 	for ; s.count < count && (s.bytes < sampledBytes || s.count == 1 && s.bytes < singleBytes || x.p.diskSize(ctx).isPartial()); s.count++ {
 		if len(reads) == 0 {
-			reads = x.readSamples(ctx, samplePlaces[s.count:][:min(s.missing(), count-s.count)], from, end)
+			reads = x.readSamples(ctx, samplePlaces[s.count:][:min(s.missing(x.p.topic), count-s.count)], from, end)
 		}
 		c, err := reads[0].extent, reads[0].err
 		reads = reads[1:]
@@ -67,7 +67,10 @@ func (x *index) sample(ctx context.Context, end int64, count int) (samples, erro
 }
 
 // missing returns how many more samples are probably needed, at least 1.
-func (s *samples) missing() int {
+func (s *samples) missing(t *Topic) int {
+	if usual := t.fetchedBatchBytes.Load(); s.count == 0 && usual > 0 && usual < singleBytes {
+		return int(sampledBytes/usual) + 2
+	}
 	return max(int(math.Ceil((sampledBytes-s.bytes)*float64(s.count)/max(s.bytes, 1))), 1)
 }
 
@@ -81,9 +84,12 @@ func (x *index) readSamples(ctx context.Context, places []float64, from, end int
 	reads := make([]sampleRead, len(places))
 	var wg sync.WaitGroup
 	for i, place := range places {
-		wg.Go(func() {
-			reads[i].extent, reads[i].err = x.p.read(ctx, from+int64(place*float64(max(end-1-from, 0))), 1)
-		})
+		offset := from + int64(place*float64(max(end-1-from, 0)))
+		if c, ok := x.p.sampleHead(offset); ok {
+			reads[i].extent = c
+			continue
+		}
+		wg.Go(func() { reads[i].extent, reads[i].err = x.p.read(ctx, offset, 1) })
 	}
 	wg.Wait()
 	return reads

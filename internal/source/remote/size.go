@@ -13,14 +13,23 @@ const exactBytes = 1 << 20
 
 // Announce implements textfile.Text. It measures the text if that needs about exactBytes of the log at most.
 func (t *Text) Announce(ctx context.Context) (view.Size, error) {
-	if l := t.lookedUp.Swap(nil); l != nil && l.isCurrent(t.p.state()) {
+	if l := t.lookedUp.Load(); l.isCurrent(t.p.state()) {
 		return l.size, nil
 	}
-	x, end, err := t.update(ctx)
+	isSmall, err := t.firstLook(ctx)
 	if err != nil {
 		return view.Size{}, err
 	}
-	budget, err := x.budget(ctx, end)
+	log := t.p.state()
+	x, err := t.prepare(ctx, min(log.start, log.end), log.end)
+	if err != nil {
+		return view.Size{}, err
+	}
+	end := min(log.end, x.only.To)
+	budget := int64(measuredBytes)
+	if !isSmall {
+		budget, err = x.budget(ctx, end)
+	}
 	if err == nil && budget > 0 {
 		err = x.measure(ctx, end, budget)
 	}
@@ -36,18 +45,6 @@ func (t *Text) Announce(ctx context.Context) (view.Size, error) {
 		return view.Size{}, err
 	}
 	return view.Size{Bytes: 2*(known.pos+x.estimate(ctx, s, end-known.offset)) + 1, Next: end}, nil
-}
-
-// update asks for the ends of the log. It returns the index, and the offset where the text ends now.
-func (t *Text) update(ctx context.Context) (x *index, end int64, err error) {
-	start, end, err := t.p.Bounds(ctx)
-	if err == nil {
-		x, err = t.prepare(ctx, start, end)
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	return x, min(end, x.only.To), nil
 }
 
 // SizeContext returns the length of the text. What it fetches stays in the cache.
@@ -132,5 +129,6 @@ func (x *index) measure(ctx context.Context, end, budget int64) error {
 			return err
 		}
 	}
+	s.noteEnd()
 	return nil
 }

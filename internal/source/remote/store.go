@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"klogfs/batch"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/source"
@@ -38,19 +40,27 @@ type Store struct {
 	catalog    catalog
 	conditions condition.Tracker
 
-	cache   *ring
-	budget  *batch.Budget
-	indexes *cache.Cache[indexKey, *index]
+	// cachingHead is locked while a head is written to the cache, so that a slow disk holds up the next one.
+	cachingHead sync.Mutex
+	cache       *ring
+	budget      *batch.Budget
+	indexes     *cache.Cache[indexKey, *index]
 	// located has the batches of the record that was looked up last in each partition, by its ID. They are read next.
 	located *cache.Cache[uint32, extent]
 	// fetchRoom is for the batches that readers fetch ahead, and decodeRoom for their text.
 	fetchRoom, decodeRoom allowance
+	// nextRoom is for fetchNext.
+	nextRoom *semaphore.Weighted
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
+	// searchedBytes is the total for the trafficShare of each fetcher.
+	searchedBytes atomic.Int64
 	// replaced has the time at which a topic without an ID was last found to have other records, by its name.
 	replaced sync.Map
 	// isKafka is set once the only broker has turned out not to be klogfs serve.
 	isKafka atomic.Bool
+	// fetchesByID is Fetched.ByID of the last fetch.
+	fetchesByID atomic.Bool
 	// deniedGroups has the groups whose offsets were denied, and deniedSizes the brokers that denied their logs' sizes.
 	deniedGroups, deniedSizes denials
 }
@@ -71,9 +81,13 @@ const (
 	indexesMemory = 16 << 20
 	locatedMemory = 16 << 20
 	fetchMemory   = 56 << 20
+	nextMemory    = 72 << 20
 	// decodePerCore is for decoding ahead. All cores together get at most an eighth of the memory for decoding.
 	decodePerCore = 3 << 20
 )
+
+// smallReads is source.Info.SmallReads.
+const smallReads = 256
 
 // Open reads the topics of a cluster. It closes the client with the store, or if it fails.
 func Open(ctx context.Context, client Client, opts source.Options) (*Store, error) {
@@ -82,6 +96,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
+		nextRoom: semaphore.NewWeighted(nextMemory),
 	}
 	s.fetchRoom.left.Store(fetchMemory)
 	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))
@@ -93,7 +108,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
 	s.Can = source.Abilities{
 		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
-		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add,
+		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add, ListedSize: s.listedSize,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {
@@ -116,7 +131,7 @@ func (s *Store) Close() error {
 func (s *Store) Info() source.Info {
 	return source.Info{
 		Name: s.Name(), What: "a Kafka cluster", SkipCorrupt: s.opts.SkipCorrupt, Timeout: s.opts.Timeout, Volatile: true, Readers: fetched.Readers(),
-		Partitioner: s.opts.Partitioner, ClusterID: s.client.ID(),
+		Partitioner: s.opts.Partitioner, ClusterID: s.client.ID(), SmallReads: smallReads,
 	}
 }
 

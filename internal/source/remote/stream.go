@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"klogfs/batch"
+	"klogfs/internal/base/recycle"
 	"klogfs/logstore/format"
 	"klogfs/logstore/partition"
 )
@@ -93,11 +94,15 @@ func (s *stream) noteText(bytes int) {
 
 // advance is the step to the next extent. It takes the text that was decoded ahead.
 func (s *stream) advance(ctx context.Context, want int) (bool, error) {
+	isDecoding := len(s.decoded.runs) > 0
 	r, err := s.decoded.next(ctx, s.x, s.at.offset)
 	if err != nil {
 		return false, err
 	}
 	if r == nil {
+		if !isDecoding {
+			s.extent.lease.release()
+		}
 		return s.load(ctx, want)
 	}
 	if s.extent.lease != r.lease { // all runs with the last extent's memory are done
@@ -109,7 +114,7 @@ func (s *stream) advance(ctx context.Context, want int) (bool, error) {
 			s.at.offset = h.NextOffset()
 			s.x.countRecords(h)
 		}
-		reuseText(s.text)
+		recycle.Put(s.text)
 		s.text, s.extent.batches = r.text, r.batches[r.decoded:]
 		s.noteText(r.decoded)
 	}
@@ -141,6 +146,7 @@ func (s *stream) load(ctx context.Context, want int) (bool, error) {
 	case s.truncation.Next.Load() != nil:
 		return true, nil // the next step begins at another offset
 	case c.next <= s.at.offset:
+		s.noteEnd()
 		return false, nil
 	}
 	s.fetched.advance(c, ahead)

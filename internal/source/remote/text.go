@@ -30,7 +30,7 @@ type Text struct {
 	p     *Partition
 	key   indexKey
 	index atomic.Pointer[index]
-	// lookedUp is the size that a mount has got to look up the file. Its first use, which follows at once, may take it.
+	// lookedUp is the size that a mount has got to open the file. The calls that follow at once may take it.
 	lookedUp atomic.Pointer[lookup]
 }
 
@@ -42,8 +42,11 @@ type lookup struct {
 }
 
 // isCurrent reports whether asking the cluster again would tell nothing that a program can know: no change was seen, and
-// it takes a round trip to make one.
+// it takes a round trip to make one. The lookup may be nil.
 func (l *lookup) isCurrent(now logState) bool {
+	if l == nil {
+		return false
+	}
 	return now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation && time.Since(l.at) < min(now.roundTrip/2, endAge)
 }
 
@@ -165,6 +168,7 @@ func (t *Text) Part(from, to int64) textfile.Text {
 	only := x.only
 	only.From, only.To = max(only.From, from), min(only.To, to)
 	part.index.Store(t.p.newIndex(x.format, only, only.From))
+	part.lookedUp.Store(t.lookedUp.Load())
 	return part
 }
 

@@ -58,7 +58,8 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 	}
 	all := make([]source.State, len(parts))
 	for i, end := range w.s.ends(ctx, parts) {
-		all[i] = w.catalog.State(parts[i].tp.Topic, end, &fetcher{p: parts[i]})
+		f := &fetcher{p: parts[i], share: trafficShare{seen: w.s.searchedBytes.Load()}}
+		all[i] = w.catalog.State(parts[i].tp.Topic, end, f)
 	}
 	return all, nil
 }
@@ -66,29 +67,7 @@ func (w *watcher) Logs(ctx context.Context) ([]source.State, error) {
 // ends returns an End for each of some partitions, which must be sorted by topic. It sends two requests to each leader,
 // however many partitions that has.
 func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
-	logs := askLeaders(ctx, parts, s.ReadsCommitted(), func(ctx context.Context, l *leaderLogs) {
-		before := make([]logState, len(l.parts))
-		for i, p := range l.parts {
-			before[i] = p.state()
-		}
-		starts := make(chan []cluster.End)
-		go func() {
-			answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
-			starts <- answers
-		}()
-		asked := time.Now()
-		ends, _ := s.askEnds(ctx, l, cluster.Latest)
-		took := time.Since(asked)
-		for i, p := range l.parts {
-			if ends[i].Err == nil {
-				ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
-			}
-			if errors.Is(ends[i].Err, logstore.ErrDeleted) {
-				ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, cluster.ErrAgain)
-			}
-		}
-		l.noteEnds(ctx, <-starts, ends, took)
-	})
+	logs := askLeaders(ctx, parts, s.ReadsCommitted(), s.updateEnds)
 	ends, failed := make([]tree.End, len(parts)), map[string]bool{}
 	for i, p := range parts {
 		state := p.state()
@@ -103,6 +82,31 @@ func (s *Store) ends(ctx context.Context, parts []*Partition) []tree.End {
 		_ = s.refresh(ctx, slices.Collect(maps.Keys(failed))) // finds new leaders for the next call
 	}
 	return ends
+}
+
+// updateEnds asks a leader where its logs start and end, and tells the partitions.
+func (s *Store) updateEnds(ctx context.Context, l *leaderLogs) {
+	before := make([]logState, len(l.parts))
+	for i, p := range l.parts {
+		before[i] = p.state()
+	}
+	starts := make(chan []cluster.End)
+	go func() {
+		answers, _ := s.askEnds(ctx, l, cluster.Earliest) // each has the error
+		starts <- answers
+	}()
+	asked := time.Now()
+	ends, _ := s.askEnds(ctx, l, cluster.Latest)
+	took := time.Since(asked)
+	for i, p := range l.parts {
+		if ends[i].Err == nil {
+			ends[i].Err = p.checkNotShorter(ctx, l.replicas[i], before[i].end, ends[i].Offset)
+		}
+		if errors.Is(ends[i].Err, logstore.ErrDeleted) {
+			ends[i].Err = fmt.Errorf("%s was created again: %w", p.tp.Topic, cluster.ErrAgain)
+		}
+	}
+	l.noteEnds(ctx, <-starts, ends, took)
 }
 
 // topicEnds is like ends, for the partitions that a topic has now.
@@ -127,6 +131,7 @@ func (l *leaderLogs) noteEnds(ctx context.Context, starts, ends []cluster.End, t
 		note := func(state *logState) {
 			state.start = max(state.start, starts[i].Offset)
 			state.raiseEnd(ends[i].Offset)
+			state.hasListedEnd = r.LeaderEpoch >= 0
 			state.noteRoundTrip(took)
 		}
 		if log.Err = cmp.Or(ends[i].Err, starts[i].Err); log.Err != nil || p.update(r, note) {

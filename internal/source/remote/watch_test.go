@@ -31,7 +31,7 @@ func (c *fakeCluster) Ends(_ context.Context, _ cluster.Broker, replicas []clust
 	return map[logstore.TopicPartition]cluster.End{{Topic: "t"}: end}, nil
 }
 
-func (c *fakeCluster) LogSizes(context.Context, cluster.Broker) (map[logstore.TopicPartition]int64, error) {
+func (c *fakeCluster) LogSizes(context.Context, cluster.Broker, ...cluster.Replica) (map[logstore.TopicPartition]int64, error) {
 	return nil, cluster.ErrDenied
 }
 

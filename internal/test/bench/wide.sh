@@ -15,7 +15,7 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 export LC_ALL=C
 partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none}
-trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep mount mirror produce write tsv restore disk}
+trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep mount mirror produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
 
 declare -A titles=(
@@ -23,7 +23,8 @@ declare -A titles=(
 	[grep]="\`klogfs cat --grep\`"
 	[mount]="\`cat orders-*/values\`"
 	[mirror]="\`mirror --once\`"
-	[produce]="\`klogfs produce\`"
+	[produce]="\`klogfs produce -K\`"
+	[keyless]="\`klogfs produce\`"
 	[write]="\`cat > write\`"
 	[tsv]="\`cat > write.tsv\`"
 	[restore]="\`restore\`"
@@ -127,6 +128,7 @@ klogfs_grep() { reads matches with_peak "$binary" cat --grep "$pattern" "kafka:/
 klogfs_disk() { reads sorted with_peak "$binary" cat "$work/backup" orders; }
 klogfs_mount() { in_mount reads sorted cat_values; }
 klogfs_produce() { writes warmed "$name" with_peak "$binary" produce -z "$codec" -K $'\t' "kafka://$addr" new "$keyed"; }
+klogfs_keyless() { writes warmed "$name" with_peak "$binary" produce -z "$codec" "kafka://$addr" new "$input"; }
 klogfs_write() { writes in_mount warmed "$name" append "$input" write; }
 klogfs_tsv() { writes in_mount warmed "$name" append "$keyed" write.tsv; }
 klogfs_restore() {
@@ -144,7 +146,7 @@ run_peer() {
 	case $row in
 	cat | mount | disk) reads sorted consume ;;
 	grep) reads matches consume_matches ;;
-	write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
+	keyless | write) writes warmed "$name" franz_go new produce "$codec" <"$input" ;;
 	produce | tsv | restore) writes warmed "$name" franz_go new keyed "$codec" <"$keyed" ;;
 	mirror)
 		warmed "$name" consume_to_file

@@ -1,0 +1,52 @@
+package search
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"klogfs/internal/source"
+)
+
+// readerBytes is the size from which a part takes the whole place of one reader.
+const readerBytes = 2 << 20
+
+// fetchLimit limits the parts that are being read, or wait for a core. A source that puts small reads into shared requests needs
+// many of them to fill a round trip, so parts count by their size.
+type fetchLimit struct {
+	bytes *semaphore.Weighted
+	// least is how much a small part counts.
+	least int64
+	// excess is the size of the largest recent part that was larger than asked for, because a source can't cut a batch.
+	excess atomic.Int64
+	// turn lets a part be weighed only when it is the next one, because excess changes while it waits.
+	turn sync.Mutex
+}
+
+func newFetchLimit(info source.Info) *fetchLimit {
+	all := int64(info.Readers) * readerBytes
+	l := &fetchLimit{bytes: semaphore.NewWeighted(all), least: all / int64(max(info.SmallReads, info.Readers, 1))}
+	l.excess.Store(readerBytes)
+	return l
+}
+
+// acquire waits until a part of some size may be read. The caller must release the weight.
+func (l *fetchLimit) acquire(ctx context.Context, size int64) (weight int64, _ error) {
+	l.turn.Lock()
+	defer l.turn.Unlock()
+	weight = min(max(size, l.excess.Load(), l.least), readerBytes)
+	return weight, l.bytes.Acquire(ctx, weight)
+}
+
+func (l *fetchLimit) release(weight int64) { l.bytes.Release(weight) }
+
+// note notes how many bytes a read has asked for, and how many it has got.
+func (l *fetchLimit) note(asked, got int64) {
+	excess := l.excess.Load() * 7 / 8
+	if got > asked {
+		excess = max(excess, got)
+	}
+	l.excess.Store(excess)
+}
