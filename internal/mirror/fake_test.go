@@ -255,6 +255,7 @@ type fakeSession struct {
 func (s *fakeSession) Set(p cluster.Partition, at cluster.Position) { s.positions[p] = at }
 func (s *fakeSession) Remove(p cluster.Partition)                   { delete(s.positions, p) }
 func (s *fakeSession) Reset()                                       { clear(s.told) }
+func (*fakeSession) Recycle()                                       {}
 func (s *fakeSession) Reorder()                                     { s.turn++ }
 func (s *fakeSession) Close()                                       {}
 

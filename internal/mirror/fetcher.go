@@ -32,6 +32,9 @@ type fetcher struct {
 	begun    time.Time
 	// behind has the replicas in the session for which the leader is known to have records.
 	behind map[*replica]bool
+	// isQuick is set if the last fetch has brought much in little time, so that its round trip has counted.
+	isQuick   bool
+	writeback sync.WaitGroup
 
 	// mu guards the fields below. Its holder takes no other lock.
 	mu sync.Mutex
@@ -106,6 +109,7 @@ func (f *fetcher) run(ctx context.Context) {
 }
 
 func (f *fetcher) keepFetching(ctx context.Context) {
+	defer f.writeback.Wait()
 	defer f.session.Close()
 	pauses := cluster.Backoff{First: firstPause, Most: 2 * time.Second}
 	for ctx.Err() == nil {
@@ -119,14 +123,16 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 		}
 		f.begun = time.Now()
 		before := f.m.clock.Now()
-		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
+		answers, err := f.session.Fetch(ctx, f.m.fetchBytes(f.isQuick))
 		took := f.m.clock.Now().Sub(before)
+		f.isQuick = err == nil && took < slowFetch && batchBytes(answers) > usualFetchBytes/2
 		wasSlow := took > slowFetch && len(f.behind) > 0
 		switch {
 		case err == nil:
 			pauses.Reset()
 			inVain := f.noteWaits(answers, took)
 			f.apply(ctx, answers)
+			f.session.Recycle()
 			f.separateSlow(ctx, wasSlow, inVain)
 		case errors.Is(err, cluster.ErrThrottled): // no problem: the client waits, and reports the quota
 			answered, _ := f.state()
@@ -184,10 +190,8 @@ func (f *fetcher) update(r *replica) {
 
 // apply passes answers to their replicas, and waits until more may be fetched.
 func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
-	now, bytes := time.Now(), 0
-	for i := range answers {
-		bytes += len(answers[i].Batches)
-	}
+	now := time.Now()
+	bytes := batchBytes(answers)
 	release, err := f.m.bucket.reserve(ctx, bytes)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -215,6 +219,7 @@ func (f *fetcher) apply(ctx context.Context, answers []cluster.Answer) {
 	}
 	_ = g.Wait() // the replicas have the errors
 	release()
+	f.startWriteback(answers)
 	f.emptyOvertaken(ctx, answers)
 	for i := range answers {
 		f.update(f.replicas[answers[i].Partition])
@@ -255,9 +260,23 @@ func (f *fetcher) recordMissed(answers []cluster.Answer) {
 	}
 }
 
+func batchBytes(answers []cluster.Answer) (bytes int) {
+	for i := range answers {
+		bytes += len(answers[i].Batches)
+	}
+	return bytes
+}
+
+// usualFetchBytes is the size of a fetch, unless the network is known to be fast.
+const usualFetchBytes = 8 << 20
+
 // fetchBytes returns how much one fetch may return. The fetches from all brokers share some memory.
-func (m *Mirror) fetchBytes() int {
-	const shared, least, most = 24 << 20, 256 << 10, 8 << 20
+func (m *Mirror) fetchBytes(isQuick bool) int {
+	const shared, least = 24 << 20, 256 << 10
+	most := usualFetchBytes
+	if isQuick && m.bucket == nil { // a bucket needs the memory for its uploads
+		most += most / 2
+	}
 	brokers := 1
 	if set := m.topics.Load(); set != nil {
 		brokers = max(set.brokers, 1)

@@ -74,6 +74,8 @@ type topicFollower struct {
 	// asked is when the metadata was asked for that is being applied.
 	asked  time.Time
 	source groupsSource
+	// onlyCommits is set while the other topics wait for the offsets of groups.
+	onlyCommits bool
 }
 
 func newTopicFollower(m *Mirror) *topicFollower {
@@ -98,6 +100,9 @@ func (f *topicFollower) run(ctx context.Context) error {
 			f.failures.set("read the metadata", err)
 		}
 		least := f.interval() / 10
+		if f.onlyCommits { // the records wait for the next update
+			least /= 10
+		}
 		if !sleep(ctx, least, nil) || !sleep(ctx, f.interval()-least, f.outdated) {
 			return ctx.Err()
 		}
@@ -352,7 +357,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 		}
 	}
 	// A single run needs the records of all commits, so it copies the commits first. With a bucket, they wait for the records.
-	onlyCommits := f.opts.Once && f.bucket == nil && f.expectsCommitsSoon()
+	f.onlyCommits = f.opts.Once && f.bucket == nil && f.expectsCommitsSoon()
 	for name, t := range f.next.byName {
 		f.next.partitions += len(t.replicas)
 		for i, r := range t.replicas {
@@ -364,7 +369,7 @@ func (f *topicFollower) assign(ctx context.Context, brokers map[int32]cluster.Br
 				leader.askForLeaderEnd(r, t.Leaders[i].Epoch)
 			}
 			switch {
-			case onlyCommits && name != layout.GroupsTopic:
+			case f.onlyCommits && name != layout.GroupsTopic:
 			case leader != nil:
 				r.assign(leader, t.Leaders[i].Epoch)
 			default:

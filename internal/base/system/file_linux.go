@@ -166,3 +166,8 @@ func residentByMincore(fd int, off, n int64) (int64, error) {
 func Evict(fd int, off, n int64) {
 	_ = unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) // it is only advice
 }
+
+// StartWriteback begins to write a file to its disk, so that a later sync has less to do. That sync reports any error.
+func StartWriteback(fd int) {
+	_ = unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE)
+}

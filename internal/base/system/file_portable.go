@@ -59,3 +59,6 @@ func Resident(_ int, _, _ int64) (int64, error) { return 0, errors.ErrUnsupporte
 
 // Evict leaves the page cache to the kernel.
 func Evict(_ int, _, _ int64) {}
+
+// StartWriteback does nothing, so the next sync writes everything.
+func StartWriteback(int) {}

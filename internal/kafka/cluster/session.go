@@ -73,6 +73,8 @@ type Session interface {
 	// Fetch waits up to half a second for records, and returns about maxBytes of them at most. A partition has no
 	// answer if it has no records and the rest of its last answer still holds.
 	Fetch(ctx context.Context, maxBytes int) ([]Answer, error)
+	// Recycle lets later fetches use the memory of the last one. Nobody may use its batches afterwards.
+	Recycle()
 	// Close frees the session in the broker, which can have only a limited number.
 	Close()
 }
@@ -80,14 +82,17 @@ type Session interface {
 // NewSession returns a session without partitions.
 func (c *Client) NewSession(b Broker) Session {
 	leader := c.pool.Broker(b.Address)
-	return c.newSession(b, func(ctx context.Context, req kmsg.Request) (kmsg.Response, time.Time, error) {
+	s := c.newSession(b, nil)
+	s.leader = func(ctx context.Context, req kmsg.Request) (kmsg.Response, time.Time, error) {
 		call := leader.Start(wire.Request{Request: req, Kind: wire.Poll, Wait: pollTime})
 		resp, err := call.Wait(ctx)
 		if err != nil {
 			return nil, time.Time{}, err
 		}
+		s.recycle = call.Recycler()
 		return resp, call.Connected(), nil
-	})
+	}
+	return s
 }
 
 // A sessionSender sends a request. It also returns when the connection was opened.
@@ -111,6 +116,8 @@ type session struct {
 	halvings int
 	// answered is when the broker last answered, or zero if it hasn't since there were no positions.
 	answered time.Time
+	// recycle is for the last answer, or nil.
+	recycle func()
 }
 
 // Set implements Session.
@@ -142,6 +149,14 @@ func (s *session) Reset() {
 // Reorder implements Session.
 func (s *session) Reorder() { s.epoch = 0 }
 
+// Recycle implements Session.
+func (s *session) Recycle() {
+	if s.recycle != nil {
+		s.recycle()
+		s.recycle = nil
+	}
+}
+
 // Close implements Session.
 func (s *session) Close() {
 	if s.id == 0 {
@@ -168,6 +183,7 @@ func (s *session) send(ctx context.Context, fetch *kmsg.FetchRequest) (_ *kmsg.F
 
 // Fetch implements Session.
 func (s *session) Fetch(ctx context.Context, maxBytes int) ([]Answer, error) {
+	s.recycle = nil
 	parts := s.takeParts()
 	if len(parts) > 1 && s.epoch > 0 { // the first request would be answered for the old positions of the other parts
 		s.epoch = 0

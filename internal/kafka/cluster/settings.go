@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,17 +53,28 @@ func (u *SCRAMUser) Code() (int8, error) { return scramMechanisms.code(u.Mechani
 // ReadSettings updates settings. A field that can't be read keeps its value, and gets an error in failed under its
 // name in JSON. Fields that already have one aren't read.
 func (c *Client) ReadSettings(ctx context.Context, s *Settings, failed map[string]error) {
-	for name, read := range map[string]func(context.Context, *Settings) error{
+	readers := map[string]func(context.Context, *Settings) error{
 		"features": c.readFeatures, "acls": c.readACLs, "quotas": c.readQuotas, "scramUsers": c.readSCRAMUsers,
 		"groupConfigs": c.readGroupConfigs, "unsavedConfigs": c.readUnsavedConfigs,
-	} {
-		if failed[name] != nil {
-			continue
-		}
-		if err := read(ctx, s); err != nil {
-			failed[name] = err
+	}
+	for name, err := range failed {
+		if err != nil {
+			delete(readers, name)
 		}
 	}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for name, read := range readers {
+		wg.Go(func() {
+			err := read(ctx, s) // each has its own fields
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed[name] = err
+			}
+		})
+	}
+	wg.Wait()
 }
 
 func (c *Client) readFeatures(ctx context.Context, s *Settings) error {
