@@ -118,6 +118,7 @@ func bucketOptions(c *cli.Context, log *slog.Logger) (opts bucket.Options, err e
 		return opts, err
 	}
 	opts.FailFast = c.Command.Name == "serve"
+	opts.CacheAll = c.Command.Name == "mount" // it measures a view before a program reads it
 	if timeout := c.Duration("timeout"); timeout > 0 {
 		opts.Waiter = &s3.Waiter{Timeout: timeout}
 	} else if c.IsSet("timeout") {

@@ -53,6 +53,9 @@ type streams struct {
 	byInode *lru.Cache[uint64, []*stream]
 	// active counts the sequential streams in this period, and wasActive those in the one before.
 	period, active, wasActive int64
+	// readThrough is the progress of the last stream that has reached the end of its file, at the time ended.
+	readThrough int64
+	ended       time.Time
 }
 
 func newStreams(fetchBytes, decodeBytes int64) *streams {
@@ -99,6 +102,30 @@ func (all *streams) countActive(s *stream) int64 {
 	return max(all.active, all.wasActive)
 }
 
+// finish notes that a sequential stream has reached the end of its file. It no longer needs a share of the memory.
+func (all *streams) finish(s *stream) {
+	switch s.period {
+	case 0:
+	case all.period:
+		all.active--
+	case all.period - 1:
+		all.wasActive--
+	}
+	s.period = 0
+	all.readThrough = min(s.progress, s.end)
+	all.ended = time.Now()
+}
+
+// inherit makes a stream at the start of a file sequential at once, if another file was just read to its end. That saves a round
+// trip for each segment and partition.
+func (all *streams) inherit(s *stream) {
+	if all.readThrough > 0 && time.Since(all.ended) < time.Second {
+		s.reads = leastReads
+		s.progress = max(min(all.readThrough, longestRequest)/growth, leastProgress)
+	}
+	all.readThrough = 0
+}
+
 // workAhead notes a read of a range, which ends in the piece last. If the reader is sequential, it starts to fetch and
 // decode what follows.
 func (r *Reader) workAhead(f *format.File, from, to int64, last placed) {
@@ -106,8 +133,15 @@ func (r *Reader) workAhead(f *format.File, from, to int64, last placed) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.find(f.Inode, from)
+	size := f.Size() - int64(len(f.Tail))
+	if from == 0 && s.end >= size { // the file is read again
+		*s = stream{}
+	}
 	if to <= s.end {
 		return
+	}
+	if s.end == 0 && size >= leastProgress {
+		all.inherit(s)
 	}
 	s.reads++
 	s.progress += to - max(from, s.end)
@@ -117,6 +151,10 @@ func (r *Reader) workAhead(f *format.File, from, to int64, last placed) {
 	}
 	s.pieceEnd = last.end()
 	if s.reads < leastReads || s.progress < leastProgress {
+		return
+	}
+	if s.end >= size {
+		all.finish(s)
 		return
 	}
 	active := all.countActive(s)

@@ -6,6 +6,7 @@
 #
 #   mirror   mirror --once of the input, beside a mirror into a directory and zstd -3 of its logs
 #   cat      klogfs cat of that backup, beside rclone cat of its data objects piped to zstd -d
+#   keyed    the input in 64 partitions: klogfs cat, cat in a new mount, and a restore to a directory, beside the same peer
 #   lookup   the requests for single records among PARTITIONS=5000
 #   idle     the requests of a mirror of those partitions in IDLE=60 seconds without a record
 #   busy     the same in BUSY=100 seconds, while each partition gets a record every second
@@ -15,13 +16,13 @@ set -euo pipefail
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
 delay=${DELAY:-30ms} partitions=${PARTITIONS:-5000} idle_seconds=${IDLE:-60} busy_seconds=${BUSY:-100}
-rows=${ROWS:-mirror cat lookup idle busy memory ${BEFORE:+start}}
+rows=${ROWS:-mirror cat keyed lookup idle busy memory ${BEFORE:+start}}
 
 for tool in minio rclone zstd curl jq; do
 	command -v "$tool" >/dev/null || die "$tool is missing"
 done
 for row in $rows; do
-	[[ $row =~ ^(mirror|cat|lookup|idle|busy|memory|start)$ ]] || die "ROWS has the unknown row $row"
+	[[ $row =~ ^(mirror|cat|keyed|lookup|idle|busy|memory|start)$ ]] || die "ROWS has the unknown row $row"
 	[ "$row" != start ] || [ -x "${BEFORE:-}" ] || die "the row start needs BEFORE, the absolute path of another klogfs"
 done
 
@@ -103,9 +104,43 @@ row_mirror() {
 	print_row 'its size' "$(ratio "$(rclone size --json near:bench/long | jq .bytes)" 1000000) MB" "\`zstd -3\`: $(ratio "$compressed" 1000000) MB"
 }
 
-download() { rclone cat far:bench/long/data | zstd -d -q; }
+download() { rclone cat "far:bench/$1/data" | zstd -d -q; }
 time_cat() { timed cat run "$klogfs" cat s3://bench/long long >/dev/null; }
-time_rclone() { timed rclone download >/dev/null; }
+time_rclone() { timed rclone download long >/dev/null; }
+
+# in_mount COMMAND... runs a command beside a new mount of the backup keyed.
+in_mount() {
+	: >"$work/klogfs.log"
+	"$klogfs" mount s3://bench/keyed "$cluster" 2>"$work/klogfs.log" &
+	daemon=$!
+	wait_mounted "$cluster" "$daemon" "$work/klogfs.log"
+	"$@"
+	"$klogfs" umount "$cluster"
+	wait "$daemon"
+	daemon=''
+}
+cat_values() { cat "$cluster"/keyed-*/values; }
+
+row_keyed() {
+	local name
+	"$klogfs" topic create "kafka://$addr" --topic keyed --partitions 64 >/dev/null
+	awk -F '"' '{ print $6 "\t" $0 }' "$input" | client keyed keyed none
+	mirror keyed s3://bench/keyed
+	in_mount cat_values >"$work/got"
+	LC_ALL=C sort "$work/got" | cmp - <(LC_ALL=C sort "$input")
+	rm "$work/got"
+	for ((round = 1; round <= rounds; round++)); do
+		timed keyed.rclone download keyed >/dev/null
+		timed keyed.cat run "$klogfs" cat s3://bench/keyed keyed >/dev/null
+		in_mount warmed keyed.mount cat_values >/dev/null
+		warmed keyed.restore run "$klogfs" restore s3://bench/keyed "$work/restored" >/dev/null
+		rm -r "$work/restored"
+	done
+	for name in cat mount restore; do
+		print_row "$name, 64 partitions" "$(median "keyed.$name") ms, $(ratio "$(median keyed.rclone)" "$(median "keyed.$name")") ×" \
+			"\`rclone cat\` and \`zstd -d\`: $(median keyed.rclone) ms"
+	done
+}
 
 row_cat() {
 	once fill_long
