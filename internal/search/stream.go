@@ -36,7 +36,7 @@ type stream struct {
 }
 
 func (s *Search) newStream(r span) *stream {
-	st := &stream{Search: s, span: r, partSize: firstPart, expected: s.memory.half}
+	st := &stream{Search: s, span: r, partSize: min(max(s.memory.share/4, leastPart), firstPart), expected: s.memory.half}
 	st.changed.L = &st.mu
 	return st
 }
@@ -55,8 +55,10 @@ func (s *stream) run(ctx context.Context, from int64) {
 	defer jobs.Wait()
 	defer s.update(func() { s.ended = true })
 	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
+	rest := int64(mostPart)
+	var fetchNext func(size int)
 	for first := from; from < s.End; {
-		size, isAlone := s.awaitRoom(ctx)
+		size, isAlone := s.awaitRoom(ctx, rest, fetchNext)
 		weight, err := s.fetches.acquire(ctx, size)
 		if err != nil {
 			return
@@ -79,8 +81,18 @@ func (s *stream) run(ctx context.Context, from int64) {
 		if next == from {
 			return
 		}
+		rest = restSize(part.Bytes, next-from, s.End-next)
+		fetchNext = part.FetchNext
 		from = next
 	}
+}
+
+// restSize returns a size that is probably enough for the offsets that are left, if the last offsets have had some bytes.
+func restSize(bytes, offsets, left int64) int64 {
+	if bytes == 0 { // they were aborted, or removed
+		return mostPart
+	}
+	return int64(min(1.25*float64(bytes)/float64(offsets)*float64(left)+leastPart, mostPart))
 }
 
 func (s *stream) newJob(from, to int64, isAlone bool) *job {
@@ -90,8 +102,9 @@ func (s *stream) newJob(from, to int64, isAlone bool) *job {
 }
 
 // awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
-// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions.
-func (s *stream) awaitRoom(ctx context.Context) (partSize int64, isAlone bool) {
+// merge continue without a pause. More are for the cores, if few lines are found or there are few partitions. If it must wait
+// for the merge, it calls fetchNext, unless that is nil. The part is at most rest, because a small read can share its request.
+func (s *stream) awaitRoom(ctx context.Context, rest int64, fetchNext func(size int)) (partSize int64, isAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ctx.Err() == nil && s.jobs > 0 {
@@ -99,9 +112,13 @@ func (s *stream) awaitRoom(ctx context.Context) (partSize int64, isAlone bool) {
 		if !s.isEnough && (need <= s.memory.ahead || s.jobs == 1 && need <= s.memory.share) {
 			break
 		}
+		if fetchNext != nil && s.running == 0 && !s.isEnough {
+			fetchNext(int(min(s.partSize, rest)))
+			fetchNext = nil
+		}
 		s.changed.Wait()
 	}
-	return s.partSize, s.jobs == 0
+	return min(s.partSize, rest), s.jobs == 0
 }
 
 // noteResult chooses the size of the next parts by what a job has found in some bytes. The caller must hold mu.

@@ -95,6 +95,8 @@ type Batches struct {
 	Bytes []byte
 	// Release, unless it is nil, may be called once when nobody uses Bytes any more.
 	Release func()
+	// FetchNext is that of source.Part.
+	FetchNext func(size int)
 }
 
 // fetchedLog is the log of a partition of a cluster.
@@ -152,5 +154,5 @@ func (l *fetchedLog) Read(ctx context.Context, only logstore.Selection, size int
 			}
 		}
 	}
-	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode}, nil
+	return source.Part{Next: header.Next, LogStart: header.LogStart, Bytes: header.Size, Batches: decode, FetchNext: batches.FetchNext}, nil
 }

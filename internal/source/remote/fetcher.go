@@ -16,7 +16,7 @@ import (
 )
 
 // fetcher implements fetched.Fetcher. It fetches ahead while each call goes on where the last one has ended. If many
-// other partitions are read at the same time, it fetches only for the next call.
+// other partitions are read at the same time, it does so only if it is asked to.
 type fetcher struct {
 	p *Partition
 
@@ -42,7 +42,8 @@ func (f *fetcher) OffsetForTime(ctx context.Context, timestamp int64) (int64, er
 // Fetch implements fetched.Fetcher.
 func (f *fetcher) Fetch(ctx context.Context, offset int64, maxBytes int) (tree.FetchHeader, fetched.Batches, error) {
 	c, err := f.read(ctx, offset, maxBytes)
-	return f.p.fetchHeader(c), fetched.Batches{Bytes: c.batches, Release: c.lease.release}, fetched.UnavailableIf(err, source.ErrTimeout)
+	batches := fetched.Batches{Bytes: c.batches, Release: c.lease.release, FetchNext: f.fetchNext}
+	return f.p.fetchHeader(c), batches, fetched.UnavailableIf(err, source.ErrTimeout)
 }
 
 func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c extent, err error) {
@@ -92,11 +93,19 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 	}
 	f.share.add(&f.p.s.searchedBytes, c.size)
 	f.ahead.advance(c, f.aheadTo())
-	wantsMuch := f.ahead.extents > 1 || c.size >= aheadFrom
-	if wantsMuch && f.share.hasOthers() && maxBytes <= scanBytes { // larger calls fill a round trip
-		f.ahead.fetchNext(c.next, f.ownSize(c.next, maxBytes))
-	}
 	return c, nil
+}
+
+// fetchNext implements source.Part.FetchNext.
+func (f *fetcher) fetchNext(size int) {
+	if !f.mu.TryLock() {
+		return
+	}
+	defer f.mu.Unlock()
+	if f.ahead.extents > 0 && f.rest.from == f.rest.next {
+		f.ahead.fetchNext(f.rest.next, f.ownSize(f.rest.next, size))
+		f.freeWhenIdle()
+	}
 }
 
 // aheadTo returns the offset up to which several fetches may be in flight.

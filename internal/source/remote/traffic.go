@@ -30,6 +30,3 @@ func (t *trafficShare) isSmall() bool {
 	const manyReaders = 12
 	return t.own*manyReaders < t.all
 }
-
-// hasOthers reports whether the others read at least as much.
-func (t *trafficShare) hasOthers() bool { return 2*t.own <= t.all }
