@@ -85,9 +85,10 @@ type Mount struct {
 	inheritedNothing recentEvents[nodeOpener]
 	// isBucket is set if the log directory is in a bucket.
 	isBucket bool
-	// measuring and inodeNumbers are for the attributes of views.
+	// measuring, inodeNumbers and lastOpened are for the attributes of views.
 	measuring    measuring
 	inodeNumbers inodeNumbers
+	lastOpened   lastOpened
 	// noPassthrough holds the log directories whose files the kernel can't read without klogfs,
 	// because of their file system.
 	noPassthrough map[string]bool

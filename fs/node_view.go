@@ -89,11 +89,11 @@ func (n *viewNode) Open(ctx context.Context, flags uint32) (gofs.FileHandle, uin
 	if r := n.reader(); r != nil {
 		return n.opened(r.Again()), fuse.FOPEN_DIRECT_IO, 0
 	}
-	text, err := n.textToOpen(ctx)
+	h, err := n.openFirst(ctx)
 	if err != nil {
 		return nil, 0, n.m.errno("open view", n.p.Name(), err)
 	}
-	return n.opened(text.Open()), fuse.FOPEN_DIRECT_IO, 0
+	return h, fuse.FOPEN_DIRECT_IO, 0
 }
 
 func (n *viewNode) opened(r TextReader) *viewHandle {
@@ -105,6 +105,9 @@ func (n *viewNode) opened(r TextReader) *viewHandle {
 }
 
 func (n *viewNode) closed(h *viewHandle) {
+	if h.opened != nil {
+		n.m.lastOpened.CompareAndDelete(h.opened.thread, h.opened)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.open = slices.DeleteFunc(n.open, func(other *viewHandle) bool { return other == h }); len(n.open) == 0 {
@@ -131,6 +134,8 @@ func (n *viewNode) Fsync(ctx context.Context, _ gofs.FileHandle, _ uint32) sysca
 type viewHandle struct {
 	r TextReader
 	n *viewNode
+	// opened is its entry in Mount.lastOpened, or nil.
+	opened *openedText
 	// abandoned is set once a read was left behind. Its text may count as read, although no program has got it.
 	abandoned atomic.Bool
 }

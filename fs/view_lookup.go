@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"syscall"
-	"time"
 
 	gofs "github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -44,32 +43,6 @@ func (n *node) enterView(ctx context.Context, file viewFile, out *fuse.EntryOut)
 		}
 		content := fingerprint.Of(int64(v.p.ID()), int64(text.Generation()), v.only.From, v.only.Since, v.only.Before)
 		return n.NewInode(ctx, file, withEdition(id, content)), 0
-	})
-}
-
-// sizesTakeRoundTrips reports whether the source must ask a cluster for each size.
-func (m *Mount) sizesTakeRoundTrips() bool { return m.can.ListedSize != nil }
-
-// keepForOpen lets the file that is opened next go on with the text of a size.
-func (n *viewNode) keepForOpen(size announced) {
-	if text, ok := size.text.(source.Text); ok && n.m.info.Slow() {
-		n.lookedUp.Store(&lookedUpText{text, time.Now()})
-	}
-}
-
-// textToOpen returns the text for the first file that is opened.
-func (n *viewNode) textToOpen(request context.Context) (source.Text, error) {
-	const sameCall = 100 * time.Millisecond // a descriptor with O_PATH can be opened much later
-	if text := n.lookedUp.Swap(nil); text != nil && time.Since(text.at) < sameCall {
-		return text.Text, nil
-	}
-	text := n.p.Select(n.format, n.only)
-	if !n.m.sizesTakeRoundTrips() {
-		return text, nil
-	}
-	return awaitText(request, n, func(ctx context.Context) (source.Text, error) {
-		_, _, err := text.Announce(ctx)
-		return text, err
 	})
 }
 

@@ -56,27 +56,6 @@ func (n *viewNode) announce(request context.Context) (announced, error) {
 	})
 }
 
-// announceTo is like announce, for the stat of a program. It saves a round trip where it can.
-func (n *viewNode) announceTo(request context.Context, caller program.Program) (announced, error) {
-	if !n.m.sizesTakeRoundTrips() || n.reader() != nil {
-		return n.announce(request)
-	}
-	if n.m.opts.checksPermissions() { // the stat may be part of an open, and the kernel then keeps its size
-		size, err := n.announce(request)
-		if err == nil {
-			n.keepForOpen(size)
-		}
-		return size, err
-	}
-	if use, err := n.useOf(request, caller, nil); err == nil && use == program.Lists {
-		text := n.p.Select(n.format, n.only)
-		if bytes, ok := n.m.can.ListedSize(request, text); ok {
-			return announced{bytes: bytes, text: text}, nil
-		}
-	}
-	return n.announce(request)
-}
-
 // awaitText calls f, until the caller is terminated.
 func awaitText[T any](request context.Context, n *viewNode, f func(context.Context) (T, error)) (value T, err error) {
 	if n.format.Decodes() {

@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
@@ -22,20 +21,23 @@ type fetchLimit struct {
 	// excess is the size of the largest recent part that was larger than asked for, because a source can't cut a batch.
 	excess atomic.Int64
 	// turn lets a part be weighed only when it is the next one, because excess changes while it waits.
-	turn sync.Mutex
+	turn *semaphore.Weighted
 }
 
 func newFetchLimit(info source.Info) *fetchLimit {
 	all := int64(info.Readers) * readerBytes
-	l := &fetchLimit{bytes: semaphore.NewWeighted(all), least: all / int64(max(info.SmallReads, info.Readers, 1))}
+	l := &fetchLimit{bytes: semaphore.NewWeighted(all), turn: semaphore.NewWeighted(1)}
+	l.least = all / int64(max(info.SmallReads, info.Readers, 1))
 	l.excess.Store(readerBytes)
 	return l
 }
 
 // acquire waits until a part of some size may be read. The caller must release the weight.
 func (l *fetchLimit) acquire(ctx context.Context, size int64) (weight int64, _ error) {
-	l.turn.Lock()
-	defer l.turn.Unlock()
+	if err := l.turn.Acquire(ctx, 1); err != nil {
+		return 0, err
+	}
+	defer l.turn.Release(1)
 	weight = min(max(size, l.excess.Load(), l.least), readerBytes)
 	return weight, l.bytes.Acquire(ctx, weight)
 }

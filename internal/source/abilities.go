@@ -34,6 +34,9 @@ type Abilities struct {
 	// ListedSize can take the place of a text's Announce if the size is only shown, and would be an estimate anyway. It reports
 	// whether it has one. It is set if each Announce takes a round trip.
 	ListedSize func(ctx context.Context, text Text) (int64, bool)
+	// IsJustAnnounced reports whether a text's Announce has returned less than half a round trip ago, and no change was seen
+	// since. It is set together with ListedSize.
+	IsJustAnnounced func(text Text) bool
 	// AfterTopicChange calls a function after partitions were deleted or a topic has gained or lost its keys, until stop is
 	// called. If this process makes the change, the function returns before the change does.
 	AfterTopicChange func(changed func()) (stop func())

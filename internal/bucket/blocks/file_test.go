@@ -105,6 +105,27 @@ func TestSequentialReadWorksAhead(t *testing.T) {
 	}
 }
 
+func TestOneRoundTripForEachLaterFile(t *testing.T) {
+	fixture.Synctest(t, func(t *testing.T) {
+		b := newBackup(t)
+		content := noise(1, 1<<20)
+		var files []*format.File
+		for range 40 {
+			files = append(files, b.file(b.object(slices.Collect(slices.Chunk(content, 256<<10))...)...))
+		}
+		b.delay()
+		r := b.reader(blocks.Options{})
+		b.readAll(r, files[0], 64<<10, content)
+		begun := time.Now()
+		for _, f := range files[1:] {
+			b.readAll(r, f, 64<<10, content)
+		}
+		if trips := int(time.Since(begun) / latency); trips >= len(files) || b.Counts().Downloaded != b.stored {
+			t.Errorf("got %d round trips and %+v for %d stored bytes", trips, b.Counts(), b.stored)
+		}
+	})
+}
+
 func TestConcurrentReadersShareDownloads(t *testing.T) {
 	fixture.Synctest(t, func(t *testing.T) {
 		b := newBackup(t)

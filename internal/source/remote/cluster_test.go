@@ -249,7 +249,7 @@ func (c *fakeCluster) fetch(r cluster.Replica, offset int64, maxBytes int) (clus
 	case offset < c.start || offset > c.end():
 		return cluster.Fetched{}, cluster.ErrOutOfRange
 	}
-	f := cluster.Fetched{LogStart: c.start, End: c.end()}
+	f := cluster.Fetched{LogStart: c.start, End: c.end(), ByID: c.topicID != ""}
 	if c.empty > 0 {
 		c.empty--
 		f.End -= c.lag

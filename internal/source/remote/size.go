@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 
+	"klogfs/internal/base/recycle"
 	"klogfs/logstore/view"
 )
 
@@ -119,6 +120,7 @@ func (x *index) measure(ctx context.Context, end, budget int64) error {
 	const overhead, mostText = 4, 64 // in budgets; a short line has more bytes in the log, and a compressed one fewer
 	s := stream{x: x, skipBelow: math.MaxInt64, lazy: budget < math.MaxInt64}
 	defer s.free()
+	defer func() { recycle.Put(s.text) }()
 	s.at, s.truncation = x.measured()
 	for start := s.at.pos; s.at.offset < end; {
 		text, done, between := s.at.pos-start, s.fetched.done, s.at.offset >= s.extent.next

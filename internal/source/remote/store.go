@@ -108,7 +108,8 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 	s.Monitor = &activity.Monitor{Started: s.started, Logs: s.sampleLogs, Commits: s.groupOffsets}
 	s.Can = source.Abilities{
 		Source: s, Describe: func(st *tree.Status) { st.Cluster = new(s.status()) }, Metrics: s.collect,
-		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add, ListedSize: s.listedSize,
+		TopicDefaults: s.topicDefaults, TopicEnds: s.topicEnds, AfterTopicChange: s.catalog.afterDeletion.Add,
+		ListedSize: s.listedSize, IsJustAnnounced: isJustAnnounced,
 	}
 	s.ctx, s.close = context.WithCancel(context.Background())
 	if err = s.retry(ctx, func(ctx context.Context) error { return s.refresh(ctx, nil) }); err == nil {

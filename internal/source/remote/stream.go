@@ -195,7 +195,7 @@ func (s *stream) formatBatch(d *batch.Decoding, h *batch.Header, b []byte) (whol
 	if err = p.decode(d, h, b); err == nil {
 		recs := &d.Records
 		if whole = s.at.partial == 0 && only.IncludesBatch(&recs.Header) && recs.Size() <= 2*format.MaxUnsplit; whole {
-			s.text, err = s.x.format.AppendRecords(s.text, recs)
+			s.text, err = s.x.format.AppendRecords(recycle.Grow(s.text, recs.Size()), recs)
 		}
 		if !whole || errors.Is(err, format.ErrLongText) {
 			if err = recs.Validate(); err == nil {

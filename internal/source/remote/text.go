@@ -68,6 +68,12 @@ func (t sourceText) Announce(ctx context.Context) (int64, bool, error) {
 	return size.Bytes, size.Exact, err
 }
 
+// isJustAnnounced implements source.Abilities.IsJustAnnounced.
+func isJustAnnounced(text source.Text) bool {
+	t := text.(sourceText)
+	return t.lookedUp.Load().isCurrent(t.p.state()) && !t.p.Deleted()
+}
+
 // Open implements source.Text.
 func (t sourceText) Open() source.TextReader { return source.NewTextReader(textfile.OpenText(t.Text)) }
 
