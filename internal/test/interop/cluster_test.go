@@ -63,6 +63,7 @@ func TestMountOfCluster(t *testing.T) {
 		{"Compaction", testClusterCompaction},
 		{"AnnouncedSizes", testClusterAnnouncedSizes},
 		{"Page", testClusterPage},
+		{"Wide", testClusterWide},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			nodes.In(t).Start() // a subtest may leave a node killed
