@@ -30,6 +30,8 @@ type viewNode struct {
 	only   logstore.Selection
 	// shownIno is the inode number that the kernel has got last, if it differs from that of the node.
 	shownIno atomic.Uint64
+	// lacksSize is set while the kernel has unknownSize.
+	lacksSize atomic.Bool
 	// lookedUp is the text whose size a network was asked for last. The file that is opened next goes on with it.
 	lookedUp atomic.Pointer[lookedUpText]
 
@@ -69,6 +71,7 @@ func (n *viewNode) attr(a *fuse.Attr, size int64, err error) syscall.Errno {
 	}
 	n.m.fileAttr(a, size, n.p.ModTime())
 	setBlockSize(a)
+	n.lacksSize.Store(size == unknownSize)
 	return 0
 }
 
@@ -135,7 +138,8 @@ type viewHandle struct {
 	r TextReader
 	n *viewNode
 	// opened is its entry in Mount.lastOpened, or nil.
-	opened *openedText
+	opened  *openedText
+	pastEnd pagesPastEnd
 	// abandoned is set once a read was left behind. Its text may count as read, although no program has got it.
 	abandoned atomic.Bool
 }
@@ -153,12 +157,16 @@ func (h *viewHandle) Read(ctx context.Context, dest []byte, off int64) (fuse.Rea
 		release(buf)
 		return nil, h.n.m.errno("read view", h.n.p.Name(), err)
 	}
+	if len(text) == 0 && off > 0 && h.n.lacksSize.Load() && h.n.m.reads.pages.has(ctx) && h.pastEnd.refuses(off, len(dest)) {
+		release(buf)
+		return nil, syscall.EIO
+	}
 	h.n.m.traffic.countText(h.n.p, text)
 	return reply{text, buf}, 0
 }
 
 func (h *viewHandle) read(ctx context.Context, off int64, size int) (text []byte, buf Buffer, err error) {
-	pages := h.n.m.reads.pages.has(ctx)
+	pages := h.n.m.reads.pages.has(ctx) && !h.n.lacksSize.Load()
 	read := func(ctx context.Context) (r reply, err error) {
 		if estimating, ok := h.r.(source.EstimatingReader); ok && pages {
 			r.b, r.buf, err = estimating.ReadPages(ctx, off, size)

@@ -9,7 +9,7 @@ import (
 	"klogfs/internal/source"
 )
 
-// In a cluster, a lookup of a view asks nothing. Each open takes one round trip, and so does a stat, unless this file saves it.
+// In a cluster, a lookup of a view asks nothing. Each open takes one round trip, and a stat at most one.
 
 // sizesTakeRoundTrips reports whether the source must ask a cluster for each size.
 func (m *Mount) sizesTakeRoundTrips() bool { return m.can.ListedSize != nil }

@@ -163,7 +163,7 @@ func (r *Reader) readFrom(ctx context.Context, pos int64, size int, fromEnd, bac
 		return r.tail.read(ctx, pos, size, pages)
 	}
 	b, err := r.text.ReadContext(ctx, pos, size)
-	if err == nil && len(b.B) == 0 && pages {
+	if err == nil && len(b.B) == 0 && r.tail != nil && pages {
 		return r.fillAfterEnd(ctx, pos, size, b)
 	}
 	return b, err

@@ -49,12 +49,19 @@ func testClusterWide(t *testing.T, c *testCluster) {
 	c.produce(records)
 	views.checkRequests(t, c)
 
+	padding := bytes.Repeat([]byte("x"), 128<<10-len(views[wideView(1)])-1) // the text ends with a page
+	c.produce([]*kgo.Record{{Topic: wideTopic, Partition: 1, Value: padding}})
+	views[wideView(1)] = fmt.Appendf(views[wideView(1)], "%s\n", padding)
+
 	// These are too large to be measured.
 	c.produce(slices.Concat(views.add(20, 12_000), views.add(21, 12_000)), smallBatches...)
 	m := c.mountWithTimeout(endlessTimeout)
-	for _, partition := range []int32{0, 20, widePartitions - 1} {
+	for _, partition := range []int32{0, 1, 20, widePartitions - 1} {
 		name := wideView(partition)
-		checkEqual(t, "sendfile of "+name, m.sendWithoutStat(name), views[name])
+		for _, from := range []int{0, 8192, 3 << 20} {
+			want := views[name][min(from, len(views[name])):]
+			checkEqual(t, fmt.Sprint("sendfile of ", name, " from ", from), m.sendWithoutStat(name, int64(from)), want)
+		}
 	}
 	views.checkTail(m)
 	views.checkCat(m)
@@ -142,7 +149,7 @@ func (v wideViews) checkNewRecords(m *mount, c *testCluster) {
 }
 
 // sendWithoutStat returns what sendfile(2) copies while the kernel has only the size from the lookup.
-func (m *mount) sendWithoutStat(name string) []byte {
+func (m *mount) sendWithoutStat(name string, from int64) []byte {
 	m.t.Helper()
 	in, err := unix.Open(m.path(name), unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -155,7 +162,7 @@ func (m *mount) sendWithoutStat(name string) []byte {
 	}
 	defer out.Close()
 	for left := 16 << 20; left > 0; { // a file without an end must not fill the disk
-		n, err := unix.Sendfile(int(out.Fd()), in, nil, left)
+		n, err := unix.Sendfile(int(out.Fd()), in, &from, left)
 		if err != nil {
 			m.t.Fatalf("sendfile of %s: %v", name, err)
 		}
