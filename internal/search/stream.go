@@ -56,7 +56,7 @@ func (s *stream) run(ctx context.Context, from int64) {
 	defer s.update(func() { s.ended = true })
 	defer context.AfterFunc(ctx, func() { s.update(func() {}) })()
 	rest := int64(mostPart)
-	var fetchNext func(size int)
+	var fetchNext func(ctx context.Context, size int)
 	for first := from; from < s.End; {
 		size, isAlone := s.awaitRoom(ctx, rest, fetchNext)
 		weight, err := s.fetches.acquire(ctx, size)
@@ -104,7 +104,7 @@ func (s *stream) newJob(from, to int64, isAlone bool) *job {
 // awaitRoom waits until another job may start, or the context ends. One job may always run. A second one lets the
 // merge continue without a pause. More are for the cores, if few lines are found or there are few partitions. If it must wait
 // for the merge, it calls fetchNext, unless that is nil. The part is at most rest, because a small read can share its request.
-func (s *stream) awaitRoom(ctx context.Context, rest int64, fetchNext func(size int)) (partSize int64, isAlone bool) {
+func (s *stream) awaitRoom(ctx context.Context, rest int64, fetchNext func(ctx context.Context, size int)) (partSize int64, isAlone bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ctx.Err() == nil && s.jobs > 0 {
@@ -113,7 +113,7 @@ func (s *stream) awaitRoom(ctx context.Context, rest int64, fetchNext func(size 
 			break
 		}
 		if fetchNext != nil && s.running == 0 && !s.isEnough {
-			fetchNext(int(min(s.partSize, rest)))
+			fetchNext(ctx, int(min(s.partSize, rest)))
 			fetchNext = nil
 		}
 		s.changed.Wait()

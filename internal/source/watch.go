@@ -61,8 +61,9 @@ type Part struct {
 	// Batches decodes the batches with d. It yields an error for each one that it can't decode, and the loop can continue.
 	// It may be used only once, and the records are valid only within the loop.
 	Batches func(d *batch.Decoding) iter.Seq2[*batch.Records, error]
-	// FetchNext, unless it is nil, tells the source that about size bytes from Next on will be read later. It doesn't wait.
-	FetchNext func(size int)
+	// FetchNext, unless it is nil, tells the source that about size bytes from Next on may be read before the context ends.
+	// It doesn't wait.
+	FetchNext func(ctx context.Context, size int)
 }
 
 // AwaitLogs returns the logs of a Watcher when all are available, or after a timeout.

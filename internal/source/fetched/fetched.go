@@ -96,7 +96,7 @@ type Batches struct {
 	// Release, unless it is nil, may be called once when nobody uses Bytes any more.
 	Release func()
 	// FetchNext is that of source.Part.
-	FetchNext func(size int)
+	FetchNext func(ctx context.Context, size int)
 }
 
 // fetchedLog is the log of a partition of a cluster.

@@ -6,7 +6,8 @@
 //	by_name.go    what replaces topic IDs and leader epochs in a cluster without them
 //	fetch.go      parts of a log, which cache.go keeps on disk; gap.go: answers without records
 //	records.go    single records, by offset and by time
-//	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most
+//	watch.go      the ends of many logs; fetcher.go: their record batches; traffic.go: which of them are read most;
+//	              search_window.go: how many are fetched at once
 //	*_ahead.go    fetching and decoding before a reader asks; lease.go: using their memory again
 //	describe.go   the status, the metrics and what top shows; logs.go: the sizes of many logs
 //	text.go       records as text, with its positions (index.go), its size (size.go, sample.go, disk.go), its readers

@@ -48,6 +48,8 @@ type fetchAhead struct {
 	// done is the size of all extents that the reader has got, and extents their number.
 	done    int64
 	extents int
+	// hasHead is set if the first one was a head, which is fetched only for a reader that wants much.
+	hasHead bool
 }
 
 // prefetch is an extent that is read in the background.
@@ -73,14 +75,14 @@ func isClosed(done <-chan struct{}) bool {
 }
 
 // isActive reports whether the reader seems to want much.
-func (a *fetchAhead) isActive() bool { return a.extents >= 2 && a.done >= aheadFrom }
+func (a *fetchAhead) isActive() bool { return (a.extents >= 2 || a.hasHead) && a.done >= aheadFrom }
 
 // take waits for the extent with an offset. It returns an empty one if that isn't fetched ahead. The reader wants the offsets up
 // to another one.
 func (a *fetchAhead) take(ctx context.Context, offset, to int64) (extent, error) {
 	if a.extents == 0 {
 		if c, ok := a.p.takeHead(offset); ok {
-			a.extents++ // its reader is known to want much
+			a.hasHead = true
 			return c, nil
 		}
 	}
@@ -165,14 +167,15 @@ func (a *fetchAhead) fetchMore(next, to int64) {
 	}
 }
 
-// fetchNext fetches some bytes from an offset on, unless there are parts. It is for one of many readers that take turns. Their
-// fetches wait for memory in the order in which they are probably needed.
-func (a *fetchAhead) fetchNext(from int64, bytes int) {
+// fetchNext fetches some bytes from an offset on, and keeps them until the context ends. There must be no parts. It is for one of
+// many readers that take turns. Their fetches wait for memory in the order in which they are probably needed.
+func (a *fetchAhead) fetchNext(ctx context.Context, from int64, bytes int) {
 	log := a.p.state()
-	if len(a.parts) > 0 || from >= log.end {
+	if from >= log.end {
 		return
 	}
-	ctx, cancel := context.WithCancel(a.p.s.ctx)
+	bytes = max(bytes, int(log.perBatch*log.perOffset)) // a batch comes whole
+	ctx, cancel := context.WithCancel(ctx)
 	waiting, hurry := context.WithCancel(ctx)
 	part := &prefetch{from: from, next: from, cancel: cancel, hurry: hurry, done: make(chan struct{})}
 	a.parts = append(a.parts, part)
@@ -182,7 +185,7 @@ func (a *fetchAhead) fetchNext(from int64, bytes int) {
 		if p.s.nextRoom.Acquire(waiting, int64(bytes)) == nil {
 			context.AfterFunc(ctx, func() { p.s.nextRoom.Release(int64(bytes)) })
 		}
-		part.extent, part.err = p.read(ctx, from, bytes)
+		part.extent, part.err = p.readInWindow(ctx, from, bytes)
 	}(a.p)
 }
 

@@ -75,7 +75,7 @@ func (f *fetcher) read(ctx context.Context, offset int64, maxBytes int) (c exten
 	} else {
 		c.lease.share()
 	}
-	if f.ahead.bytes > 0 || len(f.ahead.parts) > 0 {
+	if f.ahead.bytes > 0 {
 		f.freeWhenIdle()
 	}
 	return c, nil
@@ -86,7 +86,7 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 	f.share.add(&f.p.s.searchedBytes, 0)
 	c, err := f.ahead.take(ctx, offset, f.aheadTo())
 	if err == nil && !c.has(offset) {
-		c, err = f.p.read(ctx, offset, f.ownSize(offset, maxBytes))
+		c, err = f.p.readInWindow(ctx, offset, f.ownSize(offset, maxBytes))
 	}
 	if err != nil || !c.has(offset) {
 		return c, err
@@ -97,14 +97,13 @@ func (f *fetcher) nextExtent(ctx context.Context, offset int64, maxBytes int) (e
 }
 
 // fetchNext implements source.Part.FetchNext.
-func (f *fetcher) fetchNext(size int) {
+func (f *fetcher) fetchNext(ctx context.Context, size int) {
 	if !f.mu.TryLock() {
 		return
 	}
 	defer f.mu.Unlock()
-	if f.ahead.extents > 0 && f.rest.from == f.rest.next {
-		f.ahead.fetchNext(f.rest.next, f.ownSize(f.rest.next, size))
-		f.freeWhenIdle()
+	if f.ahead.extents > 0 && len(f.ahead.parts) == 0 && f.rest.from == f.rest.next {
+		f.ahead.fetchNext(ctx, f.rest.next, f.ownSize(f.rest.next, size))
 	}
 }
 

@@ -28,20 +28,20 @@ func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	if t.key.only != logstore.Everything() || p.s.cache.limit < 2*mostFirstBytes {
 		return false, p.boundsBeside(ctx)
 	}
-	isUpToDate := p.state().roundTrip == 0 // it will be, after the first request about this log
-	if isUpToDate {
+	wasKnown := p.state().roundTrip > 0
+	if !wasKnown {
 		if err := p.boundsBeside(ctx, func() { p.survey(ctx) }); err != nil {
 			return false, err
 		}
 	}
 	plan := t.planLook(ctx)
 	var first extent
-	var fetchErr error
+	var fetchErr, sampleErr error
 	var wg sync.WaitGroup
 	if plan.needsSamples {
-		wg.Go(func() { t.sampleEarly(ctx) })
+		wg.Go(func() { sampleErr = t.sampleEarly(ctx) })
 	}
-	fetchTellsEnds := !isUpToDate && plan.bytes > 0 && p.fetchTellsEnds()
+	fetchTellsEnds := wasKnown && plan.bytes > 0 && p.fetchTellsEnds()
 	if fetchTellsEnds || plan.bytes > 0 && plan.from < p.state().end {
 		fetch := p.fetchHead
 		if plan.isSmall {
@@ -49,7 +49,7 @@ func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 		}
 		wg.Go(func() { first, fetchErr = fetch(ctx, plan.from, plan.bytes) })
 	}
-	if !isUpToDate && !fetchTellsEnds {
+	if wasKnown && !fetchTellsEnds {
 		err = p.boundsBeside(ctx)
 	}
 	wg.Wait()
@@ -57,6 +57,8 @@ func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	case err != nil:
 	case errors.Is(fetchErr, source.ErrTimeout): // another attempt would double the wait; other errors come again if they count
 		err = fetchErr
+	case errors.Is(sampleErr, source.ErrTimeout):
+		err = sampleErr
 	case fetchTellsEnds && !first.toldEnds:
 		err = p.boundsBeside(ctx)
 	}
@@ -102,7 +104,8 @@ func (t *Text) planLook(ctx context.Context) lookPlan {
 		known, _ := x.measured()
 		from = max(from, known.offset)
 	}
-	perOffset := cmp.Or(log.disk.perOffset(), log.perOffset, p.topic.perOffset())
+	last := cmp.Or(p.topic.fetchedLast.Load(), p).state()
+	perOffset := cmp.Or(log.disk.perOffset(), log.perOffset, last.perOffset)
 	if perOffset == 0 && from < log.end {
 		return lookPlan{}
 	}
@@ -110,6 +113,7 @@ func (t *Text) planLook(ctx context.Context) lookPlan {
 	const margin, newBytes = 1.1, 4 * stepBytes
 	plan.bytes = int(min(margin*perOffset*float64(max(log.end-plan.from, 0))+newBytes, 2*mostFirstBytes))
 	if plan.isSmall {
+		plan.bytes = int(min(float64(plan.bytes), max(last.perSecond, scanBytes))) // the fetch has a time limit
 		return plan
 	}
 	if wanted := p.topic.takeWanted(p); wanted < plan.bytes {
@@ -131,12 +135,13 @@ func (p *Partition) firstUncached(offset int64) int64 {
 }
 
 // sampleEarly takes the samples for the ends that the log had when it was last asked.
-func (t *Text) sampleEarly(ctx context.Context) {
+func (t *Text) sampleEarly(ctx context.Context) error {
 	log := t.p.state()
 	x, err := (&Text{p: t.p, key: t.key}).prepare(ctx, log.start, log.end) // t must not keep an index with an old start
 	if err == nil {
-		_, _ = x.sample(ctx, log.end, len(samplePlaces)) // Announce asks again for what is missing
+		_, err = x.sample(ctx, log.end, len(samplePlaces))
 	}
+	return err
 }
 
 // A readThrough says that a program has just read a partition up to its end. So it probably wants as much of the next partition
@@ -163,12 +168,4 @@ func (t *Topic) takeWanted(p *Partition) int {
 		return 0
 	}
 	return last.bytes
-}
-
-// perOffset returns logState.perOffset of the partition that was fetched last, or 0.
-func (t *Topic) perOffset() float64 {
-	if p := t.fetchedLast.Load(); p != nil {
-		return p.state().perOffset
-	}
-	return 0
 }

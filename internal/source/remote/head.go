@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// head keeps the extent of a first look for the reader that is about to come. So that needn't wait for the cache.
+// head keeps the extent of a first look for the reader that is about to come. That saves it the way through the cache.
 type head struct {
 	mu     sync.Mutex
 	extent extent

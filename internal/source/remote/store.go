@@ -50,7 +50,8 @@ type Store struct {
 	// fetchRoom is for the batches that readers fetch ahead, and decodeRoom for their text.
 	fetchRoom, decodeRoom allowance
 	// nextRoom is for fetchNext.
-	nextRoom *semaphore.Weighted
+	nextRoom     *semaphore.Weighted
+	searchWindow *searchWindow
 
 	fetches, fetchedBytes, producedBatches atomic.Int64
 	// searchedBytes is the total for the trafficShare of each fetcher.
@@ -96,7 +97,7 @@ func Open(ctx context.Context, client Client, opts source.Options) (*Store, erro
 		client: client, opts: opts, started: time.Now(), budget: batch.NewBudget(opts.DecodeBudget),
 		catalog: catalog{peers: cluster.NewPeers(client.Seeds()), topics: map[string]*Topic{}, deleted: map[string]time.Time{}},
 		indexes: cache.New[indexKey, *index](indexesMemory), located: cache.New[uint32, extent](locatedMemory),
-		nextRoom: semaphore.NewWeighted(nextMemory),
+		nextRoom: semaphore.NewWeighted(nextMemory), searchWindow: newSearchWindow(),
 	}
 	s.fetchRoom.left.Store(fetchMemory)
 	s.decodeRoom.left.Store(min(decodePerCore*int64(runtime.GOMAXPROCS(0)), opts.DecodeBudget/8))

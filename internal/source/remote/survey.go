@@ -62,7 +62,8 @@ func (s *Store) surveyLeader(ctx context.Context, l *leaderLogs) {
 }
 
 // listedSize implements source.Abilities.ListedSize, for logs that are too large to be measured, but so small that their estimate
-// is mostly spareBytes. Samples and a round trip would cost as much as reading such a log.
+// is mostly spareBytes. Samples and a round trip would cost as much as reading such a log. It answers only the first stat
+// of a text, so that a program that waits for a change sees it at once.
 func (s *Store) listedSize(ctx context.Context, text source.Text) (int64, bool) {
 	const textPerByte = 8
 	t := text.(sourceText)

@@ -37,17 +37,16 @@ type Text struct {
 // lookup is a size, and the state of the log when it was found.
 type lookup struct {
 	size view.Size
-	at   time.Time
 	log  logState
 }
 
-// isCurrent reports whether asking the cluster again would tell nothing that a program can know: no change was seen, and
-// it takes a round trip to make one. The lookup may be nil.
+// isCurrent reports whether a call counts as a part of the open that has found the size: no change was seen, and less than half a
+// round trip has passed, in which no program on this machine could make one. The lookup may be nil.
 func (l *lookup) isCurrent(now logState) bool {
 	if l == nil {
 		return false
 	}
-	return now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation && time.Since(l.at) < min(now.roundTrip/2, endAge)
+	return now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation && time.Since(l.log.asked) < min(now.roundTrip/2, endAge)
 }
 
 // Select returns the selected records as text.
@@ -63,7 +62,7 @@ func (t sourceText) Announce(ctx context.Context) (int64, bool, error) {
 	t.lookedUp.Store(nil)
 	size, err := t.Text.Announce(ctx)
 	if err == nil {
-		t.lookedUp.Store(&lookup{size, time.Now(), t.p.state()})
+		t.lookedUp.Store(&lookup{size, t.p.state()})
 	}
 	return size.Bytes, size.Exact, err
 }
@@ -174,7 +173,7 @@ func (t *Text) Part(from, to int64) textfile.Text {
 	only := x.only
 	only.From, only.To = max(only.From, from), min(only.To, to)
 	part.index.Store(t.p.newIndex(x.format, only, only.From))
-	part.lookedUp.Store(t.lookedUp.Load())
+	part.lookedUp.Store(t.lookedUp.Load()) // for SizeContext; a part is never announced
 	return part
 }
 

@@ -180,31 +180,47 @@ func TestLookingFetchesLittle(t *testing.T) {
 	})
 }
 
-// If the memory has room for only one job of each partition, they must still not be fetched one after the other.
-func TestSearchFetchesPartitionsTogether(t *testing.T) {
+// searchWide checks a search of 100 partitions with four batches each. It returns its round trips, and the share of the logs that
+// it has fetched.
+func searchWide(t *testing.T, memory int64, perSecond time.Duration) (trips int, share float64) {
 	const partitions, batches, lines = 100, 4, 600
-	for _, memory := range []int64{search.DefaultMemory, 16 << 20} {
-		fixture.Synctest(t, func(t *testing.T) {
-			c := newFakeCluster()
-			var want strings.Builder
-			for range batches {
-				want.WriteString(strings.Repeat(c.fill(1, lines), partitions))
-			}
-			s := c.openWide(t, partitions, 0)[0].s
-			opts := search.Options{
-				Topics: source.Topics{"t"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{}, Memory: memory,
-				Report: func(err error) { t.Error(err) },
-			}
-			var got bytes.Buffer
-			trips := roundTrips(func() {
-				if _, err := search.New(s, opts, &got).Run(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-			})
-			checkText(t, "the lines", got.String(), want.String())
-			if trips > 3*batches {
-				t.Errorf("%d round trips with %d bytes of memory", trips, memory)
+	fixture.Synctest(t, func(t *testing.T) {
+		c := newFakeCluster()
+		c.perSecond = perSecond
+		var want strings.Builder
+		for range batches {
+			want.WriteString(strings.Repeat(c.fill(1, lines), partitions))
+		}
+		s := c.openWide(t, partitions, 0)[0].s
+		opts := search.Options{
+			Topics: source.Topics{"t"}, Since: math.MinInt64, Until: math.MaxInt64, Printer: &search.Printer{}, Memory: memory,
+			Report: func(err error) { t.Error(err) },
+		}
+		var got bytes.Buffer
+		trips = roundTrips(func() {
+			if _, err := search.New(s, opts, &got).Run(t.Context()); err != nil {
+				t.Fatal(err)
 			}
 		})
+		checkText(t, "the lines", got.String(), want.String())
+		share = float64(s.fetchedBytes.Load()) / float64(partitions*batches*len(c.log[0]))
+	})
+	return trips, share
+}
+
+// If the memory has room for only one job of each partition, they must still not be fetched one after the other.
+func TestSearchFetchesPartitionsTogether(t *testing.T) {
+	for _, memory := range []int64{search.DefaultMemory, 16 << 20} {
+		if trips, _ := searchWide(t, memory, 0); trips > 16 {
+			t.Errorf("%d round trips with %d bytes of memory", trips, memory)
+		}
+	}
+}
+
+func TestSearchOnSlowNetwork(t *testing.T) {
+	for _, perSecond := range []time.Duration{100_000, 1_000_000} {
+		if _, share := searchWide(t, 16<<20, perSecond); share > 1.2 {
+			t.Errorf("at %d bytes per second, the logs were fetched %.1f times", perSecond, share)
+		}
 	}
 }
