@@ -139,9 +139,9 @@ bench: export KLOGFS_MIN_TIME_LIMIT = 0
 bench:
 	$(GO) test -timeout 60m -run '^$$' -bench . -benchmem $(PACKAGES)
 	ROUNDS=$(ROUNDS) internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) PARTITIONS=1000 internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) HOT_PERCENT=95 internal/test/bench/wide.sh
-	ROUNDS=$(ROUNDS) BROKERS=3 internal/test/bench/wide.sh
+	ROUNDS=$(ROUNDS) TRIPS=20ms PARTITIONS=1000 internal/test/bench/wide.sh
+	ROUNDS=$(ROUNDS) TRIPS=20ms HOT_PERCENT=95 internal/test/bench/wide.sh
+	ROUNDS=$(ROUNDS) TRIPS=20ms BROKERS=3 internal/test/bench/wide.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/peers.sh
 	ROUNDS=$(ROUNDS) internal/test/bench/cluster.sh
 	NETWORK=packets internal/test/bench/cluster.sh

@@ -159,13 +159,13 @@ run_now() { name=$trip.$row.klogfs binary=$klogfs "klogfs_$row"; }
 run_before() { if [ -n "${BEFORE:-}" ]; then name=$trip.$row.before binary=$BEFORE "klogfs_$row"; fi; }
 run_klogfs() { both run_now run_before; }
 
-# each_row FUNCTION TRIP... calls a function for all rows and round trips. A disk has no delay.
+# each_row FUNCTION TRIP... calls a function for all rows and round trips. A disk is read once, beside a peer without a delay.
 each_row() {
 	for trip in "${@:2}"; do
-		addr=$far
-		[ "$trip" != 0ms ] || addr=$direct
 		for row in $rows; do
-			if [ "$row" != disk ] || [ "$trip" = 0ms ]; then "$1"; fi
+			addr=$far
+			if [ "$trip" = 0ms ] || [ "$row" = disk ]; then addr=$direct; fi
+			if [ "$row" != disk ] || [ "$trip" = "$2" ]; then "$1"; fi
 		done
 	done
 }
@@ -173,8 +173,9 @@ each_row() {
 measure() { both run_klogfs run_peer; }
 
 print_row() {
-	local column
-	printf '| %s ms | %s |' "${trip%ms}" "${titles[$row]}"
+	local column shown=${trip%ms}
+	[ "$row" != disk ] || shown=0
+	printf '| %s ms | %s |' "$shown" "${titles[$row]}"
 	for column in peer klogfs ${BEFORE:+before}; do
 		awk -v column="$column" -v ms="$(median "$trip.$row.$column")" -v peer="$(median "$trip.$row.peer")" \
 			-v kib="$(median "$trip.$row.$column.peak")" \
