@@ -9,7 +9,7 @@
 //	node_partition.go  a topic-partition, with
 //	  node_write.go    files that produce
 //	  node_view.go     values and other views, with their nodes (view_lookup.go), inode numbers (view_inode.go)
-//	                   and sizes (view_size.go, measuring.go)
+//	                   and sizes (view_size.go, measuring.go; in a cluster, view_round_trips.go and view_pages.go)
 //	  node_offset.go   records by offset
 //	  node_time.go     records by time
 //	node_raw.go        segments

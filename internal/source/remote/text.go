@@ -46,7 +46,8 @@ func (l *lookup) isCurrent(now logState) bool {
 	if l == nil {
 		return false
 	}
-	return now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation && time.Since(l.log.asked) < min(now.roundTrip/2, endAge)
+	isUnchanged := now.start == l.log.start && now.end == l.size.Next && now.truncation == l.log.truncation
+	return isUnchanged && time.Since(l.log.asked) < min(now.roundTrip/2, endAge)
 }
 
 // Select returns the selected records as text.
