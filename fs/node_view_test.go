@@ -13,6 +13,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"klogfs/internal/source"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore"
 )
@@ -46,7 +47,7 @@ func (closedReader) SizeContext(context.Context) (int64, error) { return 0, fs.E
 
 // TestStatWhileClosing checks that stat works while another program closes the file.
 func TestStatWhileClosing(t *testing.T) {
-	n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{records: []string{"abc"}}}
+	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{records: []string{"abc"}}}
 	n.opened(closedReader{})
 	var out fuse.AttrOut
 	if errno := n.Getattr(t.Context(), nil, &out); errno != 0 || out.Size != 4 {
