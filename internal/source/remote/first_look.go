@@ -22,10 +22,10 @@ const (
 	mostFirstBytes = 2 * aheadBytes
 )
 
-// firstLook brings the ends of the log up to date. It reports whether all that isn't measured is small, and in the cache.
+// firstLook brings the ends of the log up to date. It reports whether all that isn't measured is small, and was fetched.
 func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	p := t.p
-	if t.key.only != logstore.Everything() || p.s.cache.limit < 2*mostFirstBytes {
+	if t.key.only != logstore.Everything() {
 		return false, p.boundsBeside(ctx)
 	}
 	wasKnown := p.state().roundTrip > 0
@@ -44,7 +44,7 @@ func (t *Text) firstLook(ctx context.Context) (isSmall bool, err error) {
 	fetchTellsEnds := wasKnown && plan.bytes > 0 && p.fetchTellsEnds()
 	if fetchTellsEnds || plan.bytes > 0 && plan.from < p.state().end {
 		fetch := p.fetchHead
-		if plan.isSmall {
+		if plan.isSmall && p.s.cache.limit >= 2*mostFirstBytes { // a smaller cache may not keep it
 			fetch = p.fetchIntoCache
 		}
 		wg.Go(func() { first, fetchErr = fetch(ctx, plan.from, plan.bytes) })
