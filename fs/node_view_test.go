@@ -82,7 +82,7 @@ func TestSignalsToReaders(t *testing.T) {
 		"an invisible process": {signaled, 0, time.Minute, syscall.EINTR},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}}
+			n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}}
 			h := n.opened(slowReader{test.takes})
 			raw := requestFlags{RawFileSystem: oneFile{h: h}, reads: &n.m.reads}
 			ctx := &fuse.Context{Cancel: test.cancel, Caller: fuse.Caller{Pid: uint32(test.pid)}}
@@ -117,7 +117,7 @@ func (r stuckReader) SizeContext(context.Context) (int64, error) {
 func TestStatLeavesWaitForSchema(t *testing.T) {
 	signaled := make(chan struct{})
 	close(signaled)
-	n := &viewNode{node: node{m: &Mount{}}, p: &fakePartition{}, format: logstore.FormatDecoded}
+	n := &viewNode{node: node{m: &Mount{can: &source.Abilities{}}}, p: &fakePartition{}, format: logstore.FormatDecoded}
 	h := n.opened(stuckReader{found: t.Context().Done()})
 	ctx := &fuse.Context{Cancel: signaled, Caller: fuse.Caller{Pid: uint32(terminated(t))}}
 	if errno := n.Getattr(ctx, h, &fuse.AttrOut{}); errno != syscall.EINTR {
