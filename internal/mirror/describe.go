@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"klogfs/internal/backup"
@@ -95,9 +96,12 @@ func (d *describer) update(ctx context.Context) error {
 		Topics:    map[string]backup.TopicDescription{},
 		Outdated:  map[string]string{},
 	}
-	failed := d.readSettings(ctx, &next.Settings)
+	var failed map[string]error
+	var reading sync.WaitGroup
+	reading.Go(func() { failed = d.readSettings(ctx, &next.Settings) })
 	unsaved := map[string]error{}
 	settings, err := d.readTopics(ctx, next.Topics, unsaved)
+	reading.Wait()
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,8 @@ type fakeCluster struct {
 	fillsFetches bool
 	// hidesTiers keeps the brokers from telling fakeLog.localStart.
 	hidesTiers bool
+	// brokers is the number of brokers in the metadata, if it isn't three.
+	brokers int32
 	fakeGroups
 }
 
@@ -174,7 +176,7 @@ func (c *fakeCluster) Metadata(context.Context) (cluster.Metadata, error) {
 	if c.id != c.ID() {
 		return m, cluster.ErrOtherCluster
 	}
-	for id := range int32(3) {
+	for id := range cmp.Or(c.brokers, 3) {
 		m.Brokers[id] = cluster.Broker{ID: id, Address: fmt.Sprint("broker", id)}
 	}
 	for name, t := range c.topics {

@@ -23,17 +23,17 @@ type fetcher struct {
 	m      *Mirror
 	broker cluster.Broker
 	wake   signal
-	// fast and slow are the two fetchers of the broker, of which this is one. See slow.go.
-	fast, slow *fetcher
+	// These are the fetchers of the broker, of which this is one. See slow.go and backlog.go.
+	*fetchers
+	// assigned is the number of replicas that have this fetcher.
+	assigned atomic.Int64
 	// Only keepFetching uses these. The session has the partitions of the replicas that aren't held. begun is when the last fetch began.
 	session  cluster.Session
 	replicas map[cluster.Partition]*replica
 	held     map[*replica]*hold
 	begun    time.Time
 	// behind has the replicas in the session for which the leader is known to have records.
-	behind map[*replica]bool
-	// isQuick is set if the last fetch has brought much in little time, so that its round trip has counted.
-	isQuick   bool
+	behind    map[*replica]bool
 	writeback sync.WaitGroup
 
 	// mu guards the fields below. Its holder takes no other lock.
@@ -48,17 +48,21 @@ type fetcher struct {
 	err             error
 }
 
+// fetchers are those of one broker. The fast one has all replicas that need no other.
+type fetchers struct{ fast, slow, helper *fetcher }
+
 // newFetcher returns the fast fetcher of a broker.
 func newFetcher(m *Mirror, b cluster.Broker) *fetcher {
-	fast, slow := newSingleFetcher(m, b), newSingleFetcher(m, b)
-	fast.fast, fast.slow = fast, slow
-	slow.fast, slow.slow = fast, slow
-	return fast
+	all := new(fetchers)
+	all.fast = all.newFetcher(m, b)
+	all.slow = all.newFetcher(m, b)
+	all.helper = all.newFetcher(m, b)
+	return all.fast
 }
 
-func newSingleFetcher(m *Mirror, b cluster.Broker) *fetcher {
+func (all *fetchers) newFetcher(m *Mirror, b cluster.Broker) *fetcher {
 	return &fetcher{
-		m: m, broker: b, wake: newSignal(), session: m.cluster.NewSession(b),
+		m: m, broker: b, fetchers: all, wake: newSignal(), session: m.cluster.NewSession(b),
 		replicas: map[cluster.Partition]*replica{}, moved: map[*replica]bool{}, unasked: map[*replica]int32{},
 		held: map[*replica]*hold{}, behind: map[*replica]bool{},
 	}
@@ -100,12 +104,13 @@ func (f *fetcher) setApplied(answered time.Time) {
 	f.err = nil
 }
 
-// run runs both fetchers of the broker.
-func (f *fetcher) run(ctx context.Context) {
-	var slow sync.WaitGroup
-	slow.Go(func() { f.slow.keepFetching(ctx) })
-	f.keepFetching(ctx)
-	slow.Wait()
+// run runs all fetchers of the broker.
+func (all *fetchers) run(ctx context.Context) {
+	var others sync.WaitGroup
+	others.Go(func() { all.slow.keepFetching(ctx) })
+	others.Go(func() { all.helper.keepFetching(ctx) })
+	all.fast.keepFetching(ctx)
+	others.Wait()
 }
 
 func (f *fetcher) keepFetching(ctx context.Context) {
@@ -123,9 +128,8 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 		}
 		f.begun = time.Now()
 		before := f.m.clock.Now()
-		answers, err := f.session.Fetch(ctx, f.m.fetchBytes(f.isQuick))
+		answers, err := f.session.Fetch(ctx, f.m.fetchBytes())
 		took := f.m.clock.Now().Sub(before)
-		f.isQuick = err == nil && took < slowFetch && batchBytes(answers) > usualFetchBytes/2
 		wasSlow := took > slowFetch && len(f.behind) > 0
 		switch {
 		case err == nil:
@@ -134,10 +138,12 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 			f.apply(ctx, answers)
 			f.session.Recycle()
 			f.separateSlow(ctx, wasSlow, inVain)
+			f.shareBacklog(batchBytes(answers))
 		case errors.Is(err, cluster.ErrThrottled): // no problem: the client waits, and reports the quota
 			answered, _ := f.state()
 			f.setState(answered, nil)
 			f.m.pacing.Store(true)
+			f.shareBacklog(0)
 		case ctx.Err() == nil:
 			if !pauses.HasFailed() {
 				for _, r := range f.replicas {
@@ -267,21 +273,22 @@ func batchBytes(answers []cluster.Answer) (bytes int) {
 	return bytes
 }
 
-// usualFetchBytes is the size of a fetch, unless the network is known to be fast.
-const usualFetchBytes = 8 << 20
+// mostFetchBytes is the size of the largest fetch.
+const mostFetchBytes = 8 << 20
+
+// brokers returns the number of brokers in the cluster, at least 1.
+func (m *Mirror) brokers() int {
+	if set := m.topics.Load(); set != nil {
+		return max(set.brokers, 1)
+	}
+	return 1
+}
 
 // fetchBytes returns how much one fetch may return. The fetches from all brokers share some memory.
-func (m *Mirror) fetchBytes(isQuick bool) int {
+func (m *Mirror) fetchBytes() int {
 	const shared, least = 24 << 20, 256 << 10
-	most := usualFetchBytes
-	if isQuick && m.bucket == nil { // a bucket needs the memory for its uploads
-		most += most / 2
-	}
-	brokers := 1
-	if set := m.topics.Load(); set != nil {
-		brokers = max(set.brokers, 1)
-	}
-	bytes := min(max(shared/brokers, least), most, m.limit.Burst())
+	brokers := m.brokers()
+	bytes := min(max(shared/brokers, least), mostFetchBytes, m.limit.Burst())
 	if m.bucket != nil { // so that a small spool takes the next answers while it uploads the last
 		share := m.bucket.spool.Status().Limit / int64(4*brokers)
 		return int(min(int64(bytes), max(share, 1)))

@@ -4,6 +4,7 @@
 //
 //	topics.go     reads the metadata, adds topics, sets them aside (aside.go), and assigns replicas to their leaders' fetchers
 //	fetcher.go    fetches from one broker, and passes the answers to its replicas (replica.go, leader_end.go, writeback.go)
+//	slow.go       gives partitions in tiered storage a second fetcher; backlog.go adds one for a backlog
 //	groups_*.go   ask the coordinators for the offsets of groups, if __consumer_offsets can't be copied
 //	describe.go   saves the configuration of the cluster (settings.go), applies delayed changes (delay.go), and compacts the logs
 //	mirror.go     syncs the logs, and follows the log start offsets (early*.go)

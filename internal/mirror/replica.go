@@ -100,7 +100,7 @@ func newReplica(m *Mirror, log *partition.Log, topicID string, complete time.Tim
 func (r *replica) assign(f *fetcher, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isAssigned := r.fetcher == f || r.fetcher == f.slow
+	isAssigned := r.fetcher != nil && r.fetcher.fast == f
 	switch {
 	case r.isFinished():
 	case leaderEpoch != r.leaderEpoch:
@@ -128,10 +128,13 @@ func (r *replica) suspend(reason error) {
 // moveTo sets the fetcher. The caller must hold mu.
 func (r *replica) moveTo(f *fetcher) {
 	r.complete, r.confirmed = r.completeAt(), false
-	for _, concerned := range []*fetcher{r.fetcher, f} {
-		if concerned != nil {
-			concerned.notice(r)
-		}
+	if r.fetcher != nil {
+		r.fetcher.assigned.Add(-1)
+		r.fetcher.notice(r)
+	}
+	if f != nil {
+		f.assigned.Add(1)
+		f.notice(r)
 	}
 	if r.fetcher = f; !r.isFinished() || r.stopped {
 		r.forgetComparison()

@@ -80,7 +80,7 @@ func (f *fetcher) noteWaits(answers []cluster.Answer, took time.Duration) (inVai
 	return true
 }
 
-// separateSlow moves replicas between the two fetchers of the broker after a fetch. wasSlow is set if existing records took long.
+// separateSlow moves replicas to and from the slow fetcher after a fetch. wasSlow is set if existing records took long.
 func (f *fetcher) separateSlow(ctx context.Context, wasSlow, inVain bool) {
 	if f == f.slow {
 		for _, r := range f.replicas {
@@ -127,7 +127,7 @@ func (f *fetcher) findTiers(ctx context.Context) {
 	}
 }
 
-// handOver passes a replica to the broker's other fetcher if a condition holds. That is called with the replica's mu.
+// handOver passes a replica to another fetcher of the broker if a condition holds. That is called with the replica's mu.
 func (f *fetcher) handOver(r *replica, to *fetcher, condition func() bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
