@@ -131,9 +131,17 @@ func (s *stream) noteResult(j *job, bytes int64) {
 	s.held += j.weight
 	s.selected += j.found()
 	s.isEnough = s.isEnough || j.isLast || s.reachesLimit(s.selected)
-	want := min(s.memory.share/4, mostText)
+	want := s.wantedText()
 	s.partSize = max(min(bytes*want/j.weight, mostPart), leastPart)
 	s.expected = j.weight * max(s.partSize, bytes) / max(bytes, leastPart)
+}
+
+// wantedText returns how many bytes of lines a job should have. In a cluster, each job of a partition takes a round trip.
+func (s *stream) wantedText() int64 {
+	if s.info.SmallReads > 0 {
+		return min(s.memory.share/2, mostText)
+	}
+	return min(s.memory.share/4, mostText)
 }
 
 // take returns the next job when it has ended, or nil after the last one.
