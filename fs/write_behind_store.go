@@ -12,8 +12,8 @@ import (
 	"klogfs/logstore/produce"
 )
 
-// chunksAhead is how many chunks may be in flight while the next one is encoded. They fill the window of a partition.
-const chunksAhead = 3
+// chunksAhead is how many chunks may be in flight while the next one is encoded. They fill a round trip.
+const chunksAhead = 4
 
 // behindChunk is some lines of a writeBehind that are stored together.
 type behindChunk struct {

@@ -14,17 +14,17 @@ const (
 	localBlockBytes = 1<<20 - 4<<10
 	// clusterBlockBytes makes four batches of up to 1 MiB, which two or four cores share evenly.
 	clusterBlockBytes = 7 << 19
-	// firstBlockBytes makes one batch, because the first one is in flight alone.
-	firstBlockBytes = clusterBlockBytes / 4
+	// firstBlockBytes makes one batch, because the first one is in flight alone. A slow network must take four of them in time.
+	firstBlockBytes = clusterBlockBytes * 3 / 16
 	// leastBlockBytes is for a slow network.
 	leastBlockBytes = 128 << 10
 )
 
 // queuedChunks returns how many chunks may wait between the encoder and the storer. With one, the encoder needn't pause for a
-// round trip to a cluster.
-func queuedChunks(blockBytes int) int {
+// round trip to a cluster. That fills the window of a partition, so only several partitions gain from another one.
+func queuedChunks(blockBytes, partitions int) int {
 	if blockBytes == clusterBlockBytes {
-		return 1
+		return min(partitions, 2)
 	}
 	return 0
 }
@@ -55,7 +55,7 @@ type buffers struct {
 }
 
 func newBuffers(size int) *buffers {
-	b := &buffers{size: size, free: make(chan []byte, 4)}
+	b := &buffers{size: size, free: make(chan []byte, 5)}
 	b.step.Store(firstBlockBytes)
 	return b
 }

@@ -5,7 +5,7 @@
 //	storer.go    stores the batches, and counts them
 //
 // A partition stores the lines of a block only after all earlier ones. So whatever ends a load, the topic has the input up
-// to some line. At most one block is in doubt, or three for a cluster, which gets the next ones while the last is in flight.
+// to some line. At most one block is in doubt, or four for a cluster, which gets the next ones while the last is in flight.
 package load
 
 import (
@@ -78,7 +78,7 @@ func run(ctx context.Context, to *topic, inputs []*Input, opts Options, blockByt
 	defer cancel()
 	pool := newBuffers(blockBytes)
 	blocks := make(chan block)
-	chunks := make(chan chunk, queuedChunks(blockBytes))
+	chunks := make(chan chunk, queuedChunks(blockBytes, to.partitions))
 	go (&reader{pool, blocks, &opts}).run(ctx, inputs)
 
 	e := &encoder{opts: &opts, to: to, buffers: pool, chunks: chunks, warned: map[string]bool{}}

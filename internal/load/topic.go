@@ -16,6 +16,8 @@ type topic struct {
 	name string
 	// only is the partition for all records, or nil.
 	only *int32
+	// partitions is how many could get records at the start.
+	partitions int
 	// config is the configuration at the last call of choose.
 	config *config.Topic
 	// look is nil if the topic's records aren't compared with the input.
@@ -32,7 +34,8 @@ func openTopic(ctx context.Context, s source.Source, newest *recent.Reader, name
 		newest.Prepare(ctx, name)
 	}
 	t := &topic{Destination: to, name: name, only: only}
-	_, _, err = t.choose(ctx, 0)
+	parts, _, err := t.choose(ctx, 0)
+	t.partitions = len(parts)
 	return t, err
 }
 
