@@ -44,13 +44,8 @@ func Encode(s *format.Syntax, lines []byte, partitions []Log, keyless int) (*Enc
 
 // Release frees the batches.
 func (e *Encoded) Release() {
-	for i, enc := range e.lines.encoders {
-		if enc != nil { // the next lines are probably as many, so a buffer for all of them is worth keeping
-			enc.releaseKeeping(max(batch.KeptBuffer, 2*e.size))
-			e.lines.encoders[i] = nil
-		}
-	}
-	e.lines.release()
+	// The next lines are probably as many, so a buffer for all of them is worth keeping.
+	e.lines.releaseKeeping(max(batch.KeptBuffer, 2*e.size))
 }
 
 // Records returns the number of records.

@@ -57,18 +57,21 @@ type encoder struct {
 
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
-func (e *encoder) release() { e.releaseKeeping(batch.KeptBuffer) }
+func (e *encoder) release() { e.releaseTo(&encoders, batch.KeptBuffer) }
 
-// releaseKeeping keeps a buffer of up to size bytes for the next user.
-func (e *encoder) releaseKeeping(size int) {
+// releaseTo keeps a buffer of up to size bytes for the next user of a pool.
+func (e *encoder) releaseTo(pool *sync.Pool, size int) {
 	if cap(e.data) > size {
 		e.data = nil
 	}
-	encoders.Put(e)
+	pool.Put(e)
 }
 
 func newEncoder(c *config.Topic, now int64) *encoder {
-	e := encoders.Get().(*encoder)
+	return encoders.Get().(*encoder).reset(c, now)
+}
+
+func (e *encoder) reset(c *config.Topic, now int64) *encoder {
 	e.data, e.batches, e.consumed = e.data[:0], e.batches[:0], e.consumed[:0]
 	e.opts = batch.BuilderOptions{Codec: c.Compression, Level: c.CompressionLevel}
 	most := min(c.MaxMessageBytes, c.SegmentBytes)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"klogfs/batch"
 	"klogfs/logstore/format"
 )
 
@@ -31,7 +32,9 @@ type encodedLines struct {
 	to     destination
 	// encoders has the batches of each partition, or nil for a partition without records.
 	encoders []*encoder
-	parser   format.Parser
+	// hot has the partitions that have got much more than their share of the last lines. See hot.go.
+	hot    []int
+	parser format.Parser
 	// record is that of the last line. As a variable, it would be allocated for each line.
 	record   format.ProducerRecord
 	warnings warnings
@@ -70,10 +73,14 @@ func newEncodedLines(s *format.Syntax, to destination) *encodedLines {
 	return e
 }
 
-func (e *encodedLines) release() {
+func (e *encodedLines) release() { e.releaseKeeping(batch.KeptBuffer) }
+
+// releaseKeeping keeps buffers of up to size bytes for the next user.
+func (e *encodedLines) releaseKeeping(size int) {
+	e.releaseHot(size)
 	for _, enc := range e.encoders {
 		if enc != nil {
-			enc.release()
+			enc.releaseTo(&encoders, size)
 		}
 	}
 	clear(e.encoders)
@@ -87,7 +94,7 @@ func (e *encodedLines) release() {
 // encoder returns the encoder of a partition.
 func (e *encodedLines) encoder(partition int) *encoder {
 	if e.encoders[partition] == nil {
-		e.encoders[partition] = newEncoder(e.to.Config, e.to.Now)
+		e.encoders[partition] = e.poolFor(partition).Get().(*encoder).reset(e.to.Config, e.to.Now)
 		e.encoders[partition].dry = e.to.dry
 		if e.to.RequestBytes > 0 {
 			e.encoders[partition].enlarge(e.to.RequestBytes)
