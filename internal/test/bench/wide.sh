@@ -17,6 +17,8 @@ export LC_ALL=C
 partitions=${PARTITIONS:-64} brokers=${BROKERS:-1} hot_percent=${HOT_PERCENT:-0} codec=${CODEC:-none}
 trips=${TRIPS:-0ms ${DELAY:-20ms}} rows=${ROWS:-cat grep mount mirror produce keyless write tsv restore disk}
 delay=${trips##* } pattern=SKU-0042 keyed=$work/keyed
+# The name of the current result, and the klogfs that is measured.
+name='' binary=''
 
 declare -A titles=(
 	[cat]="\`klogfs cat\`"
