@@ -145,3 +145,26 @@ func TestNoHelperWithoutGain(t *testing.T) {
 		})
 	}
 }
+
+// TestOtherHistoryAfterHandOver restores the broker from a snapshot while a replica waits for the next fetch of its new fetcher.
+func TestOtherHistoryAfterHandOver(t *testing.T) {
+	simulate(t, func(w *world) {
+		logs := w.createBacklog()
+		w.start()
+		l := logs[w.awaitHelper()[0]]
+		w.change(func() { w.produce(l, strings.Repeat(strings.Repeat("x", 700<<10)+" ", 60)) })
+		for len(w.helped()) > 0 {
+			w.pass(time.Millisecond)
+		}
+		w.pass(100 * time.Millisecond)
+		w.do(func() { w.down[0] = io.EOF })
+		w.do(func() {
+			l.batches, l.end = l.batches[:2], 2
+			w.produce(l, strings.Repeat("other ", 80))
+			clear(w.down)
+		})
+		if s := w.m.Status(); len(s.Problems) != 1 || !strings.Contains(s.Problems[0], "doesn't continue the copy") {
+			w.t.Errorf("got the problems %q", s.Problems)
+		}
+	})
+}

@@ -145,13 +145,12 @@ func (f *fetcher) keepFetching(ctx context.Context) {
 			f.m.pacing.Store(true)
 			f.shareBacklog(0)
 		case ctx.Err() == nil:
-			if !pauses.HasFailed() {
-				for _, r := range f.replicas {
-					r.compareAgain()
-					f.notice(r)
-				}
+			f.setState(time.Time{}, err) // first, so that replicas that come later are compared, too
+			f.updateSession()
+			for _, r := range f.replicas {
+				r.compareAgain()
+				f.notice(r)
 			}
-			f.setState(time.Time{}, err)
 			f.m.outdated.send()
 			f.separateSlow(ctx, wasSlow, false) // the tier may take longer than the client waits
 			sleep(ctx, pauses.Next(), nil)

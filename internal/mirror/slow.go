@@ -137,12 +137,20 @@ func (f *fetcher) handOver(r *replica, to *fetcher, condition func() bool) bool 
 	comparison := r.comparison
 	verified := r.verified
 	r.moveTo(to)
-	// Another comparison may need the slow tier again. No broker has restarted since an answer that has just come.
-	if answered, _ := f.state(); time.Since(answered) < time.Second {
+	if f.mayKeepComparison(to) {
 		r.comparison = comparison
 		r.verified = verified
 	}
 	r.pace.located = time.Time{}
 	to.wake.send()
 	return true
+}
+
+// mayKeepComparison reports whether a replica that has just moved to another fetcher can do without another comparison. That may
+// need the slow tier again. No broker has restarted since an answer that has just come, and the other fetcher notices a later restart.
+func (f *fetcher) mayKeepComparison(to *fetcher) bool {
+	answered, _ := f.state()
+	_, failure := to.state()
+	mayBeTiered := f == f.slow || to == f.slow
+	return mayBeTiered && failure == nil && time.Since(answered) < time.Second
 }
