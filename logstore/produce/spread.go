@@ -17,7 +17,7 @@ type keylessChooser interface {
 	ChooseKeyless(size, partitions int) int
 }
 
-// newDestination returns the destination for some bytes of lines. The lines of a single write(2) stay in one partition.
+// newDestination returns the destination for some bytes of lines. Up to the size of the largest write(2), they stay in one partition.
 func newDestination(partitions []Log, keyless, size int) destination {
 	const largestWrite = 1 << 20
 	to := destination{Encoding: partitions[keyless].Encoding(), partitions: len(partitions), keyless: keyless}

@@ -48,7 +48,7 @@ type fetchAhead struct {
 	// done is the size of all extents that the reader has got, and extents their number.
 	done    int64
 	extents int
-	// hasHead is set if the first one was a head, which is fetched only for a reader that wants much.
+	// hasHead is set if the first one was a head, which is large only for a reader that wants much.
 	hasHead bool
 }
 
@@ -167,8 +167,8 @@ func (a *fetchAhead) fetchMore(next, to int64) {
 	}
 }
 
-// fetchNext fetches some bytes from an offset on, and keeps them until the context ends. There must be no parts. It is for one of
-// many readers that take turns. Their fetches wait for memory in the order in which they are probably needed.
+// fetchNext fetches some bytes from an offset on, and reserves their memory until the context ends. There must be no parts. It is
+// for one of many readers that take turns. Their fetches wait for memory in the order in which they are probably needed.
 func (a *fetchAhead) fetchNext(ctx context.Context, from int64, bytes int) {
 	log := a.p.state()
 	if from >= log.end {
