@@ -58,7 +58,7 @@ func (d *describer) run(ctx context.Context) error {
 	for pause := 100 * time.Millisecond; sleep(ctx, pause, nil); {
 		if set := d.topics.Load(); set != nil {
 			if err := d.update(ctx); ctx.Err() == nil {
-				d.failures.set("save the configuration", err)
+				d.failures.set(configTask, err)
 			}
 			pause = max(least, time.Duration(len(set.byName))*perTopic)
 		}

@@ -189,6 +189,9 @@ func (m *Mirror) finish(ctx context.Context, d *describer, end *finished) error 
 		}
 		return err
 	}
+	for _, task := range []string{deleteTask, syncTask, configTask, metadataTask} {
+		m.failures.set(task, nil)
+	}
 	m.upToDate.advance(end.last)
 	close(m.caughtUp)
 	return upkeep
@@ -201,14 +204,19 @@ func (m *Mirror) maintain(ctx context.Context) error {
 		if errors.Is(err, partition.ErrOffline) {
 			return err
 		}
-		m.failures.set("sync", err)
+		m.failures.set(syncTask, err)
 		m.failures.set(deleteTask, m.followLogStarts())
 	}
 	return ctx.Err()
 }
 
-// deleteTask is the name of followLogStarts in problems.
-const deleteTask = "delete records"
+// These are the names in problems of the periodic tasks that finish repeats.
+const (
+	deleteTask   = "delete records"
+	syncTask     = "sync"
+	configTask   = "save the configuration"
+	metadataTask = "read the metadata"
+)
 
 func (m *Mirror) followLogStarts() error {
 	m.truncating.Lock()

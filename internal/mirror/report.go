@@ -187,7 +187,7 @@ func (m *Mirror) announceCaughtUp() {
 		m.bucket.now.send() // which tells the others
 		return
 	}
-	m.failures.set("sync", m.sync())
+	m.failures.set(syncTask, m.sync())
 	m.failures.set(statusTask, m.writeStatus(true))
 	close(m.caughtUp)
 }

@@ -3,11 +3,14 @@ package mirror
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"klogfs/internal/backup/status"
 	"klogfs/internal/kafka/cluster"
 	"klogfs/internal/test/fixture"
 	"klogfs/logstore/disk/memdisk"
@@ -111,6 +114,31 @@ func TestQuiet(t *testing.T) {
 		w.must(w.once())
 		if got := warnings.String(); !strings.Contains(got, "deleted records before they were copied") {
 			t.Error(got)
+		}
+	})
+}
+
+// TestSingleRunForgetsOutage: if the last update of the configuration succeeds, an earlier failure is no problem of the backup.
+func TestSingleRunForgetsOutage(t *testing.T) {
+	simulate(t, func(w *world) {
+		l := w.create("orders")
+		w.produce(l, "a")
+		l.mute = true
+		w.opts.Once = true
+		w.start()
+		m := w.m
+		w.pass(50 * time.Millisecond)
+		w.change(func() { w.down[0] = io.EOF })
+		w.pass(2 * time.Second)
+		w.change(func() {
+			clear(w.down)
+			l.mute = false
+		})
+		w.must(w.wait())
+		var s status.Status
+		m.readJSON(layout.MirrorStatusFile, &s)
+		if len(s.Problems) > 0 || !s.CaughtUp {
+			t.Errorf("got %+v", s.Summary)
 		}
 	})
 }

@@ -97,7 +97,7 @@ func (f *topicFollower) run(ctx context.Context) error {
 			return err
 		}
 		if ctx.Err() == nil {
-			f.failures.set("read the metadata", err)
+			f.failures.set(metadataTask, err)
 		}
 		least := f.interval() / 10
 		if f.onlyCommits { // the records wait for the next update
