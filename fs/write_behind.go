@@ -33,6 +33,8 @@ type writeBehind struct {
 	pipeline produce.Pipeline
 	// storing has a channel for each chunk in flight, oldest first. It is closed when the chunk has its result.
 	storing []chan struct{}
+	// ahead is the result of chunksAhead.
+	ahead int
 	// report logs the error at once, because the file may stay open for long.
 	report func(error)
 	// hurry ends the wait for more lines.
@@ -80,6 +82,7 @@ func (h *writeHandle) startBehind() produce.Host {
 		report: func(err error) { h.report("append", err) },
 		room:   leastBehind, hurry: make(chan struct{}, 1), memory: memoryShare{of: &h.n.m.memory},
 		progress: make(chan struct{}),
+		ahead:    chunksAhead(h.n.to),
 	}
 	return behindHost{h, h.behind}
 }

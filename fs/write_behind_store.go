@@ -12,8 +12,14 @@ import (
 	"klogfs/logstore/produce"
 )
 
-// chunksAhead is how many chunks may be in flight while the next one is encoded. They fill a round trip.
-const chunksAhead = 4
+// chunksAhead returns how many chunks may be in flight while the next one is encoded. Three fill the window of a partition, so
+// only several partitions gain from another one.
+func chunksAhead(to Target) int {
+	if topic, ok := to.(TopicLog); ok && len(topic.Partitions()) > 1 {
+		return 4
+	}
+	return 3
+}
 
 // behindChunk is some lines of a writeBehind that are stored together.
 type behindChunk struct {
@@ -40,7 +46,7 @@ func (w *writeBehind) run() {
 		c.sent = c.err == nil && w.pipeline.Send(c.encoded)
 		w.storeInTurn(c)
 		if c.sent {
-			w.awaitChunks(chunksAhead)
+			w.awaitChunks(w.ahead)
 		} else {
 			w.awaitChunks(0)
 		}

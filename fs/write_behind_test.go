@@ -226,16 +226,56 @@ func TestWriteBehindInFlight(t *testing.T) {
 			l := &sendingLog{gatedLog: gated}
 			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
 			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
-			for _, line := range slices.Repeat([]string{"a\n"}, chunksAhead+2) {
+			for _, line := range slices.Repeat([]string{"a\n"}, h.behind.ahead+2) {
 				writeText(t, h, line)
 				<-time.After(2 * behindLinger)
 			}
-			for range chunksAhead {
+			for range h.behind.ahead {
 				l.results <- source.ErrDenied
 			}
 			errno := waitsFor(t, gated, later, func() syscall.Errno { return h.Flush(t.Context()) })
-			if errno != syscall.EACCES || l.sent.Load() != chunksAhead+1 || !strings.Contains(h.behind.err.Error(), want) {
+			if errno != syscall.EACCES || int(l.sent.Load()) != h.behind.ahead+1 || !strings.Contains(h.behind.err.Error(), want) {
 				t.Errorf("%v after %d chunks, and the error is %v", errno, l.sent.Load(), h.behind.err)
+			}
+		})
+	}
+}
+
+// topicOfSize is a topic that only has some partitions.
+type topicOfSize struct {
+	Target
+	size int
+}
+
+func (t topicOfSize) Refused() *partition.RefusedLine { return nil }
+func (t topicOfSize) Partitions() []Partition         { return make([]Partition, t.size) }
+
+// TestWriteBehindWindow counts the chunks that are sent while the cluster answers none.
+func TestWriteBehindWindow(t *testing.T) {
+	for name, c := range map[string]struct {
+		to   Target
+		want int32
+	}{
+		"a partition":       {&fakePartition{}, 4},
+		"a topic with one":  {topicOfSize{&fakePartition{}, 1}, 4},
+		"a topic with many": {topicOfSize{&fakePartition{}, 64}, 5},
+	} {
+		fixture.Synctest(t, func(t *testing.T) {
+			other, gated := openBehind(t, syscall.O_DSYNC)
+			l := &sendingLog{gatedLog: gated}
+			other.n.to = c.to
+			other.n.open = func() Writer { return produce.NewLineWriter(l, logstore.FormatValues) }
+			h := other.n.handle(t.Context(), syscall.O_WRONLY|syscall.O_APPEND)
+			for range 10 {
+				writeText(t, h, "a\n")
+				<-time.After(2 * behindLinger)
+			}
+			if got := l.sent.Load(); got != c.want {
+				t.Errorf("%s has %d chunks in flight, want %d", name, got, c.want)
+			}
+			close(l.results)
+			if errno := h.Flush(t.Context()); errno != 0 {
+				t.Errorf("close of %s: %v", name, errno)
 			}
 		})
 	}
